@@ -1,6 +1,6 @@
-/* `raftexample changes ARCHIVE` and `raftexample export ARCHIVE`: print an
- * archive in the format that these commands use for a node. An export also
- * works with a backup. */
+/* This file implements `raftexample changes ARCHIVE` and `raftexample export
+ * ARCHIVE`. They print the same format as they do for a running node. `export`
+ * can also read a backup. */
 
 #include <errno.h>
 
@@ -30,11 +30,12 @@ struct printing {
     struct history_printer lines; /* only for changes */
     struct buf line;              /* only for export */
     bool has_keys;
-    int rc; /* the first error of stdout */
+    int rc; /* first error when writing to stdout */
     struct errmsg *em;
 };
 
-/* Pass the keys that may have the prefix to `cb`, until it returns false. */
+/* Call `cb` for each key that may match the prefix, until it returns false.
+ * This can include other keys, so `cb` must still check key_prefix_covers. */
 static void each_key(struct printing *p, kv_pair_cb *cb)
 {
     struct bytes after = {0};

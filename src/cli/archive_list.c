@@ -1,5 +1,8 @@
-/* `raftexample archive ARCHIVE`: list what an archive has, and what can be
- * restored from it. Changes nothing. */
+/* `raftexample archive ARCHIVE` lists what an archive contains and what can be
+ * restored from it. It never changes the archive.
+ *
+ * We print one entry for each history. A history is a series of runs
+ * (src/archive/runs.h) that one cluster has written, with gaps between them. */
 
 #include <inttypes.h>
 
@@ -14,19 +17,21 @@
 
 #define LOCAL ((struct time_zone){.is_local = true})
 
-/* What `raftexample archive` prints about one history of changes. */
+/* Everything that we print about one history. */
 struct entry {
     const struct runs *all;
-    struct run_set runs;   /* oldest first, with a gap between each two */
+    struct run_set runs;   /* oldest first; there are gaps between them */
     const struct run *end; /* the last of `runs` */
-    char *dir;             /* path that selects the history; owned */
-    char *parent;          /* path from which it was restored, or NULL; owned */
+    char *dir;             /* path that names this history; owned */
+    /* If the cluster was created by a restore, this is the path of the history
+     * that it was restored from. Otherwise it is NULL. Owned. */
+    char *parent;
     const struct age_keys *keys;
     uint64_t bytes;
-    struct archive_state last; /* last state of the history */
+    struct archive_state last;
     bool has_last;
     bool is_sound;       /* all files were read without a problem */
-    struct buf problems; /* texts with newlines */
+    struct buf problems; /* one message per line */
 };
 
 /* --- description of an archive as text --- */
@@ -189,7 +194,9 @@ static void examine(struct entry *e, bool is_verified)
     if (!e->has_last) {
         (void)buf_printf(&e->problems, "%s\n", em.text);
     }
-    /* The last state may also need a file that is not there to be verified. */
+    /* With --verify, we normally leave out these notes, because the
+     * verification reports damaged files itself. But it cannot report a missing
+     * file, so we still add them if we could not read the newest changes. */
     if (!is_verified || e->last.is_damaged) {
         (void)buf_append(&e->problems, e->last.notes.data, e->last.notes.len);
     }
@@ -203,7 +210,8 @@ static void examine(struct entry *e, bool is_verified)
     e->is_sound = is_verified && e->problems.len == 0;
 }
 
-/* Describe the history that ends with `end`. Returns whether it is sound. */
+/* Append a description of the history whose last run is `end`. Returns true if
+ * it was verified and has no problems. */
 static bool put_history(struct buf *b, const struct command_line *c,
                         const struct runs *all, const struct run *end)
 {
@@ -225,8 +233,10 @@ static bool put_history(struct buf *b, const struct command_line *c,
     return e.is_sound;
 }
 
-/* Print all histories, and return whether they are sound. Damage that is found
- * on the way ends a run, so the list then starts over. */
+/* Print all histories. Returns true if all were verified and have no problems.
+ *
+ * We may discover a damaged file while we read. That changes where its run
+ * ends, so we then build the list again from the start. */
 static bool print_histories(const struct command_line *c,
                             struct catalog *catalog)
 {
@@ -258,8 +268,9 @@ static bool print_histories(const struct command_line *c,
     return is_sound;
 }
 
-/* Print what we can read. We still fail if a folder needs another key, because
- * that is how operators learn whether they may discard an old key. */
+/* List what we can read. We still return an error if a folder needs a key that
+ * we don't have, because operators use this to check whether they can discard
+ * an old key. */
 static int list_catalog(const struct command_line *c, struct catalog *catalog,
                         struct errmsg *em)
 {

@@ -1,5 +1,6 @@
-/* Turns flags into an archive_query, and its choices back into commands. A
- * suggestion is the typed command with some arguments replaced. */
+/* Builds an archive_query from the command line (see archive_moment.h). To
+ * suggest another command, we repeat what the user typed and replace some of
+ * the arguments. */
 
 #include "src/cli/archive_moment.h"
 
@@ -59,7 +60,8 @@ int archive_moment_check(struct archive_query q, struct archive_moment at,
     struct archive_state state = {0};
     int rc;
 
-    /* Unlike q.at, q.since may be after the end of the archive. */
+    /* We pass the moment in q.since, because q.at must not be later than the
+     * end of the archive. */
     q.since = at;
     q.cb = ignore_change;
     rc = at.second == 0 ? 0 : archive_read(&q, &state, em);

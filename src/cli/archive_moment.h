@@ -1,5 +1,7 @@
-/* The time or revision of the data that a command reads from an archive, and
- * the commands that the user can run to read another one. */
+/* Commands can read an archive as it was at a given time or revision, which we
+ * call a moment. These functions take the moment from the command line and read
+ * that state. If the archive does not have it, they suggest commands that read
+ * another state. */
 
 #ifndef SRC_CLI_ARCHIVE_MOMENT_H
 #define SRC_CLI_ARCHIVE_MOMENT_H
@@ -8,36 +10,42 @@
 
 struct command_line;
 
-/* Return the moment in `text`, which the parser of flags has checked. NULL and
- * "" stand for the last state. */
+/* Parse `text` as a revision or a time. The flag parser must have validated it
+ * already. NULL and "" select the last state in the archive. */
 struct archive_moment archive_moment_of(const char *text);
 
-/* Return the zone in which the user has typed the command's moment. */
+/* Return the time zone that the user wrote in --at, --to, --since or --until,
+ * so that we can print times in the same zone. */
 struct time_zone archive_moment_zone(const struct command_line *c);
 
-/* Return the query for the archive that `c` names, and for its flag --at. */
+/* Build a query from the archive path and the --at flag in `c`. */
 struct archive_query archive_moment_query(const struct command_line *c);
 
-/* Return ERR_NOT_FOUND if it is uncertain which changes in the archive of `q`
- * were made before `at`, because a clock was wrong. */
+/* Check that we can tell which changes in the archive were made before `at`.
+ * Returns ERR_NOT_FOUND if a wrong clock makes that uncertain. */
 MUST_CHECK int archive_moment_check(struct archive_query q,
                                     struct archive_moment at,
                                     struct errmsg *em);
 
-/* Append a line with the command `c`, but with other arguments: the archive
- * `dir`, the moment `at`, and the member `id` unless that is 0. */
+/* Append a command line that the user can run next. It repeats the command `c`,
+ * but with `dir` as the archive and `at` as the moment. If `id` is not 0, it
+ * replaces the value of --id. */
 void archive_moment_suggest(const struct command_line *c, const char *dir,
                             struct archive_moment at, uint64_t id,
                             struct buf *b);
 
-/* Print the notes of archive_read, and return its result `rc`. If other states
- * can be read instead of the requested one, also print the error and a command
- * for each of them, and leave the text of `em` empty. */
+/* Report the outcome of archive_read, whose return value was `rc`. We print any
+ * notes, and return `rc`.
+ *
+ * If the read failed but other states are available, we also print the error
+ * and a command for each of those states. We then clear `em`, so that the
+ * caller does not print the error again. */
 MUST_CHECK int archive_moment_report(const struct command_line *c,
                                      const struct archive_state *s, int rc,
                                      struct errmsg *em);
 
-/* Call archive_read, try what a refusal suggests, and report the result. */
+/* Call archive_read and then archive_moment_report. If the read fails, we first
+ * try out the alternatives, so that we only suggest commands that work. */
 MUST_CHECK int archive_moment_read(const struct command_line *c,
                                    const struct archive_query *q,
                                    struct archive_state *out,
@@ -47,7 +55,8 @@ MUST_CHECK int archive_moment_read(const struct command_line *c,
 void archive_moment_describe(const struct command_line *c,
                              const struct archive_state *s, struct buf *b);
 
-/* Print to stderr what is missing or uncertain in the state that was read. */
+/* Print each line of `notes` to stderr. Notes tell the user what is missing or
+ * uncertain in a state that we have read. */
 void archive_moment_print_notes(const char *command, const struct buf *notes);
 
 #endif /* SRC_CLI_ARCHIVE_MOMENT_H */

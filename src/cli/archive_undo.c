@@ -1,9 +1,10 @@
-/* `raftexample undo --from ARCHIVE`.
+/* This file implements `raftexample undo --from ARCHIVE`.
  *
- * Finds the changed keys and their old values in the cluster's own history, and
- * treats them as a node does (kv_undo_of). Unlike a node, it keeps only two old
- * versions of each key, because the changes of a month may not fit into memory.
- * Never overwrites a change that the archive lacks. */
+ * We read the cluster's archive to find the keys that have changed and their
+ * old values. We then decide what to do with each key by the same rules as a
+ * node (kv_undo_of). A month of changes may not fit in memory, so we keep only
+ * two old versions of each key. We never overwrite a change that is missing
+ * from the archive. */
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -24,27 +25,27 @@
 #include "src/kv/difference.h"
 #include "src/kv/revision_times.h"
 
-/* Wait up to 9 seconds for the newest changes, which is more than a member
- * needs to archive them. */
+/* The newest changes may not be in the archive yet. We wait up to 9 seconds for
+ * them, which is longer than a member needs to archive them. */
 #define TRIES    7
 #define PAUSE_MS 1500
 
 struct version {
     bool exists;
     int64_t lease;
-    uint64_t ttl;   /* of the lease; 0 if it is known to have ended */
+    uint64_t ttl;   /* TTL of the lease, or 0 if we know it has ended */
     uint8_t *value; /* owned */
     size_t len;
 };
 
 struct changed_key {
     struct version then;  /* version at the time of --to */
-    struct version other; /* newest version that is not to be undone */
+    struct version other; /* newest version that we are not undoing */
     bool has_other;
-    bool has_selected;  /* a change of the key is to be undone */
-    bool ends_selected; /* its last change is to be undone */
+    bool has_selected;  /* we are undoing at least one of its changes */
+    bool ends_selected; /* we are undoing its last change */
 
-    uint64_t revision; /* of the last change */
+    uint64_t revision; /* revision of the key's last change */
     int64_t second;
     uint8_t by[AUTHOR_MAX];
     size_t by_len;
@@ -61,7 +62,7 @@ struct archive_undo {
     size_t n;
     size_t cap;
     struct archive_state state;
-    uint64_t unknown; /* last revision that cannot be undone, or 0 */
+    uint64_t unknown; /* newest revision that we cannot undo, or 0 */
 };
 
 static struct bytes key_of(const void *item)
@@ -104,8 +105,8 @@ static struct changed_key *find_key(struct archive_undo *u,
     return k;
 }
 
-/* Return whether the change is to be undone. A deletion by an expired lease
- * counts as one by the key's last author. */
+/* Return whether we should undo this change. When a lease expires, the deletion
+ * has no author, so we attribute it to whoever wrote the key last. */
 static bool is_selected(struct archive_undo *u, const struct changed_key *k,
                         uint64_t revision, int64_t second, struct bytes by)
 {
@@ -115,7 +116,8 @@ static bool is_selected(struct archive_undo *u, const struct changed_key *k,
     return change_filter_take(&u->undo.period.filter, revision, second, by);
 }
 
-/* Record that a lease has ended, because a client may grant its id again. */
+/* Mark the saved versions whose lease has ended. We cannot just look the lease
+ * up later, because a client may have created a new lease with the same id. */
 static void end_lease(struct changed_key *k, int64_t lease)
 {
     k->then.ttl = k->then.lease == lease ? 0 : k->then.ttl;
@@ -131,7 +133,9 @@ static void take_change(void *arg, const struct kv_change *c, int64_t second,
     if (!undo_covers(&u->undo, c->pair.key)) {
         return;
     }
-    /* The first changes of an archive may be older than its first base. */
+    /* The archive's first changes may be older than its first full backup. We
+     * then don't know the key's previous value, so we cannot undo the
+     * change. */
     if (!c->has_before && (c->is_deletion || c->pair.numbers.version > 1)) {
         u->unknown = c->revision;
     }
@@ -171,7 +175,8 @@ static void forget(struct archive_undo *u)
     archive_state_release(&u->state);
 }
 
-/* Read the field "point" of a JSON object. The sum is 0 if it is not there. */
+/* Parse the "point" field of a JSON object, which holds a revision and a
+ * checksum. If the field is missing, the returned checksum is 0. */
 static struct point point_in(struct bytes object)
 {
     struct bytes v = json_field(object, "point");
@@ -185,7 +190,8 @@ static struct point point_in(struct bytes object)
     return p;
 }
 
-/* Releases up to 0.7 have the point only in their status. */
+/* Releases up to 0.7 report their revision and checksum only in /status, so we
+ * look for them there. */
 static struct point ask_point_of_status(const struct endpoint *to)
 {
     struct point p = {0};
@@ -199,8 +205,9 @@ static struct point ask_point_of_status(const struct endpoint *to)
     return p;
 }
 
-/* Return the current point of the member at `to`. Its sum is 0 if the member
- * keeps none, or if we may not read all keys. */
+/* Ask the member at `to` for its current revision and the checksum of its
+ * history. The checksum is 0 if the member does not keep one, or if we are not
+ * allowed to read all keys. */
 static struct point ask_point(const struct endpoint *to)
 {
     static const struct http_call call = {
@@ -219,8 +226,9 @@ static struct point ask_point(const struct endpoint *to)
     return p.sum != 0 ? p : ask_point_of_status(to);
 }
 
-/* Refuse an undo for which `q` has not found all changes. The state before a
- * gap may still be there. */
+/* Refuse the undo because some changes are missing from the archive. The
+ * archive may still have the requested state itself. We check that, because the
+ * user can then export and import it instead. */
 static int refuse_gap(struct archive_undo *u, struct archive_query q,
                       struct errmsg *em)
 {
@@ -237,8 +245,9 @@ static int refuse_gap(struct archive_undo *u, struct archive_query q,
                        lack, u->unknown);
 }
 
-/* Read the changes after --to. Retries while the archive lacks the cluster's
- * `revision` or point, or a base. */
+/* Read the changes that were made after --to. We retry for a while if the
+ * archive has not caught up with the cluster, which is at `revision`, or if it
+ * has no full backup yet. */
 static int read_changes(struct archive_undo *u, const char *cluster,
                         uint64_t revision, struct errmsg *em)
 {
@@ -286,7 +295,8 @@ static int compare_keys(const void *a, const void *b)
                        key_of(*(struct changed_key *const *)b));
 }
 
-/* Refuse a moment that the cluster, which is at `revision`, has not reached. */
+/* Refuse a --to or --until that lies in the future. `revision` is the cluster's
+ * current revision. */
 static int check_period(const struct undo *u, uint64_t revision,
                         struct errmsg *em)
 {
@@ -309,7 +319,7 @@ static int check_period(const struct undo *u, uint64_t revision,
 static int read_archive(struct archive_undo *u, struct errmsg *em)
 {
     Etcd__StatusResponse *st;
-    char cluster[17]; /* the id in the archive begins with that of the API */
+    char cluster[17]; /* the archive's longer cluster id starts with this */
     int rc = cluster_status(&u->undo.c->to, &st, em);
 
     if (rc < 0) {
@@ -330,9 +340,10 @@ static int read_archive(struct archive_undo *u, struct errmsg *em)
 
 /* --- restoring old values from an archive --- */
 
-/* Set v->ttl to 0 if the lease of `v` has ended. An archive has only leases
- * with keys, so ask the cluster for the others. Those of X-TTL have negative
- * ids, and do not outlive their keys. */
+/* Set v->ttl to 0 if the lease of `v` has ended. An archive only knows about
+ * leases that still have keys, so we ask the cluster about the others. A
+ * negative id means that X-TTL created the lease. Such a lease ends with its
+ * key, so we need not ask. */
 static int check_lease(const struct archive_undo *u, struct version *v,
                        struct errmsg *em)
 {
@@ -344,7 +355,8 @@ static int check_lease(const struct archive_undo *u, struct version *v,
                         : key_lease_ttl(&u->undo.c->to, v->lease, &v->ttl, em);
 }
 
-/* Print a key that the undo lists, and restore it if `b` is not NULL. */
+/* Decide what the undo does with the key `k`, and print it. If the key must be
+ * restored and `b` is not NULL, add the write to `b`. */
 static int undo_key(struct archive_undo *u, struct changed_key *k,
                     struct history_printer *p, struct import_batch *b,
                     struct errmsg *em)

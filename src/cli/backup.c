@@ -1,9 +1,10 @@
-/* A backup over HTTP.
+/* `raftexample backup` downloads a backup from a member over HTTP.
  *
- * The response is a stream of lines {"result":{"blob":BASE64,...}}. The decoded
- * bytes go to a temporary file. It gets its final name after its checksum was
- * verified and its whole content was read (backup_target.h). A backup that is
- * streamed has no such file, so its checksum is computed as the bytes pass. */
+ * The response is a stream of lines {"result":{"blob":BASE64,...}}. We decode
+ * the blobs into a temporary file. We give that file its final name only after
+ * we have verified its checksum and read its whole content (backup_target.h).
+ * If we cannot have a temporary file, we stream the backup to its destination
+ * and compute the checksum on the way. */
 
 #include "src/cli/commands.h"
 
@@ -23,12 +24,12 @@
 #include "src/client/health.h"
 #include "src/client/real_etcd.h"
 
-/* Maximum time without data. The member first takes a snapshot, which can take
- * a minute. */
+/* How long we wait for data before we give up. The member has to take a
+ * snapshot before it sends anything, and that can take a minute. */
 #define SILENCE_MS 90000
 
-/* How often, and after which pause, to repeat a request that a new cluster has
- * refused because of its level. */
+/* A new cluster refuses backups until it has chosen its feature level. These
+ * set how often we retry, and how long we wait between tries. */
 #define LEVEL_TRIES    15
 #define LEVEL_PAUSE_MS 200
 
@@ -38,20 +39,21 @@ struct backup {
     struct endpoint from; /* the member that sends the backup */
     struct backup_target to;
     struct backup_hash *hash; /* checksum of the streamed data */
-    bool is_verified;         /* the checksum of streamed data was right */
+    bool is_verified;         /* the streamed data had the right checksum */
     enum refusal refusal;     /* why the last request was refused */
     struct progress_bar shown;
 };
 
 /* --- receiving the stream of a backup --- */
 
-/* Verify a backup that is streamed. The last blob is the checksum
- * of the others. */
+/* Feed one blob of a streamed backup into the checksum. The last blob holds the
+ * expected checksum, so we compare against it instead. */
 static void hash_blob(struct backup *b, const Etcd__SnapshotResponse *m)
 {
     uint8_t hash[BACKUP_HASH];
 
-    /* For a database, remaining_bytes is 0 one blob before the checksum. */
+    /* When we receive an etcd database, remaining_bytes is already 0 in the
+     * blob before the checksum. So we check the length too. */
     if (m->remaining_bytes > 0 || m->blob.len != sizeof(hash)) {
         backup_hash_add(b->hash, m->blob.data, m->blob.len);
     } else {
@@ -61,8 +63,9 @@ static void hash_blob(struct backup *b, const Etcd__SnapshotResponse *m)
     }
 }
 
-/* Start to stream a backup whose first response has `header`, which is NULL for
- * a database. The backup's own metadata comes last, too late for its name. */
+/* Start streaming a backup. We need the cluster id and revision to name it, but
+ * the backup only has them at its end. So we take them from the `header` of the
+ * first response, which is NULL for an etcd database. */
 static void begin_streaming(struct backup *b,
                             const Etcd__ResponseHeader *header)
 {
@@ -97,8 +100,8 @@ static int write_blob(struct backup *b, const Etcd__SnapshotResponse *m,
     return 0;
 }
 
-/* Process a line of the response: a result, or an error that ends the
- * response. */
+/* Handle one line of the response. It holds either a piece of the backup or an
+ * error. */
 static int process_result(void *ctx, struct bytes line, struct errmsg *em)
 {
     static const char begin[] = "{\"result\":";
@@ -149,8 +152,8 @@ static int receive(struct backup *b, struct errmsg *em)
 
 /* --- printing the name of the cluster --- */
 
-/* Print the value of --cluster-name, if the member has one. It is in a label of
- * a metric. */
+/* Print the member's --cluster-name, if it has one. We find the name in a label
+ * in /metrics. */
 static void print_cluster_name(const struct endpoint *from)
 {
     static const char begin[] = "\nraftexample_cluster_info{name=";
@@ -220,8 +223,8 @@ static int finish_backup(struct backup *b, struct errmsg *em)
     return rc < 0 ? rc : backup_target_finish(&b->to, em);
 }
 
-/* Receive the backup. A member of a new cluster refuses this for a moment after
- * its start, until the cluster has chosen its level. Then try again. */
+/* Receive the backup, retrying if necessary. A new cluster refuses the request
+ * for a short time, until it has chosen its feature level. */
 static int receive_patiently(struct backup *b, struct errmsg *em)
 {
     int rc = receive(b, em);
@@ -236,8 +239,8 @@ static int receive_patiently(struct backup *b, struct errmsg *em)
     return rc;
 }
 
-/* Receive the backup from the first healthy member or, if this fails, from any
- * other. */
+/* Receive the backup from the first healthy member. If that fails, try the
+ * other members in turn. */
 static int receive_any(struct backup *b, const struct command_line *c,
                        struct errmsg *em)
 {
@@ -272,9 +275,9 @@ static int receive_any(struct backup *b, const struct command_line *c,
     return rc;
 }
 
-/* Tell the cluster that it has a new backup, so that it can warn if no further
- * one follows. The backup is good even if this fails, as it does with etcd and
- * with releases up to 0.7. */
+/* Tell the cluster that we have stored a backup, so that it can warn if backups
+ * stop. We ignore errors, because the backup is good anyway. The request always
+ * fails with etcd and with releases up to 0.7. */
 static void report_stored(const struct endpoint *from)
 {
     const struct http_call c = {.method = "POST",
@@ -299,8 +302,10 @@ int backup_run(const struct command_line *c, struct errmsg *em)
     if (rc == 0) {
         rc = finish_backup(&b, em);
     }
-    /* No snapshot of etcd names its cluster, so the directory would grow for
-     * ever. We fail only now, because a backup is still better than none. */
+    /* An etcd snapshot does not say which cluster it is from, so --keep can
+     * never delete one and the directory would grow forever. We report that
+     * only after storing the backup, because a backup is still better than
+     * none. */
     if (rc == 0 && c->keep > 0 && real_etcd_is_at(&b.from)) {
         rc = errmsg_text(em, ERR_REFUSED,
                          "the backup is stored, but --keep does not work with "
@@ -310,7 +315,7 @@ int backup_run(const struct command_line *c, struct errmsg *em)
     if (rc == 0 || b.to.is_named) {
         report_stored(&b.from);
     }
-    if (b.to.is_named) { /* true even if deleting an old backup has failed */
+    if (b.to.is_named) { /* even if we failed to delete an old backup */
         (void)printf("%s: %s, %schecksum verified", b.to.path,
                      size_text_of((uint64_t)b.to.size).text,
                      c->keys == NULL ? "" : "encrypted, ");

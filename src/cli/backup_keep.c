@@ -1,9 +1,10 @@
-/* Deletes a file only if both its name and its content show that it is a backup
- * of this cluster. The order comes from the content, too.
+/* We delete a file only if both its name and its content show that it is a
+ * backup of this cluster. We also sort the backups by the revision in their
+ * content.
  *
  * With a public key, we cannot read the older encrypted backups. For those, we
- * rely on the cluster and the revision in the name, which we chose ourselves.
- */
+ * rely on the cluster and the revision in the name, which we chose
+ * ourselves. */
 
 #include "src/cli/backup_keep.h"
 
@@ -15,9 +16,9 @@
 #include "src/base/text.h"
 #include "src/depot/depot.h"
 
-/* DIR/raftexample-3f09c1d2-20261221T170500Z-1734.backup has the beginning of
- * the cluster's id, the time, and the revision. Up to release 0.3, the name had
- * only the time. */
+/* A backup is named like raftexample-3f09c1d2-20261221T170500Z-1734.backup. The
+ * three parts are the start of the cluster id, the time and the revision. Up to
+ * release 0.3, the name had only the time. */
 #define NAME_BEGIN "raftexample-"
 #define NAME_END   ".backup"
 #define DIGITS     "0123456789"
@@ -73,7 +74,8 @@ struct kept {
     struct backup_origin o;
 };
 
-/* Compare the states of two backups. The later one sorts first. */
+/* Compare two backups by revision, and then by log index. The newer backup
+ * sorts first. */
 static int compare_origins(const void *a, const void *b)
 {
     const struct backup_origin *x = &((const struct kept *)a)->o;
@@ -88,7 +90,7 @@ static int compare_origins(const void *a, const void *b)
     return 0;
 }
 
-/* Like compare_origins, but let the time in the name decide between equals. */
+/* Like compare_origins, but break ties by the time in the file name. */
 static int compare_backups(const void *a, const void *b)
 {
     int order = compare_origins(a, b);
@@ -98,8 +100,8 @@ static int compare_backups(const void *a, const void *b)
                                ((const struct kept *)a)->name);
 }
 
-/* Return whether a name that has_name has accepted is of `cluster`, and take
- * the revision from it. */
+/* Return whether the file name contains the id of `cluster`, and fill in *o
+ * from the name. The name must have passed has_name. */
 static bool is_named_after(const char *name,
                            const struct cluster_identity *cluster,
                            struct backup_origin *o)
@@ -114,7 +116,8 @@ static bool is_named_after(const char *name,
            text_get_u64(text_cut(&last_part, '.'), UINT64_MAX, &o->revision);
 }
 
-/* Read the origin of a backup that may be encrypted. */
+/* Read which cluster and revision a backup is from, decrypting it if
+ * necessary. */
 static int read_origin(struct vfs_file *file, const char *name,
                        const struct age_keys *keys, struct backup_origin *out,
                        struct errmsg *em)
@@ -155,8 +158,8 @@ static bool is_backup_of(struct depot *d, const char *name,
     return rc == 0 && cluster_identity_same_id(&o->cluster, cluster);
 }
 
-/* List the names in the depot. A directory may be large and have other uses, so
- * its subdirectories are not read. */
+/* List the files in the depot. A local directory may be large and contain
+ * unrelated data, so we don't descend into its subdirectories. */
 static int list_names(struct depot *d, struct vfs_names *out, struct errmsg *em)
 {
     struct depot_listing l;
@@ -204,8 +207,8 @@ int backup_keep_last(const char *dir, const char *path,
     }
     qsort(others, n_others, sizeof(*others), compare_backups);
     for (size_t i = 0; i < n_others; i++) {
-        /* Delete this backup if at least `n` backups are newer. The new backup
-         * `o` is not in the array. */
+        /* Delete this backup if at least `n` backups are newer. The one that we
+         * just wrote is not in the array, so we count it separately. */
         bool is_later =
             compare_origins(&others[i], &(struct kept){.o = *o}) < 0;
 

@@ -1,4 +1,5 @@
-/* Names the backups of a cluster in a directory, and deletes old ones. */
+/* When backups go into a directory, these functions choose their file names and
+ * delete old ones for --keep. */
 
 #ifndef SRC_CLI_BACKUP_KEEP_H
 #define SRC_CLI_BACKUP_KEEP_H
@@ -9,10 +10,14 @@
 /* Return the path of a new backup in `dir`, owned by the caller. */
 char *backup_keep_name(const char *dir, const struct backup_origin *o);
 
-/* Delete old backups of a cluster in `dir`, which may be a URL, except the `n`
- * with the highest revisions. Times are not compared, because clocks may be
- * wrong. The new backup `path`, whose origin is `o`, is always kept. So are
- * those that `keys`, which may be NULL, cannot decrypt. */
+/* Delete this cluster's old backups in `dir`, which may be a URL. We keep the
+ * `n` backups with the highest revisions. We don't go by time, because clocks
+ * may be wrong.
+ *
+ * `path` is the backup that we have just written, and `o` is its origin. We
+ * never delete it. We also keep any backup that `keys` cannot decrypt, unless
+ * `keys` has public keys, in which case we go by the file name. `keys` may be
+ * NULL. */
 MUST_CHECK int backup_keep_last(const char *dir, const char *path,
                                 const struct backup_origin *o, uint64_t n,
                                 const struct age_keys *keys, struct errmsg *em);

@@ -1,5 +1,6 @@
-/* A backup is written in its final directory, and then renamed. The temporary
- * file for a pipe or a bucket is in TMPDIR, and has no name. */
+/* We write a local backup under a temporary name in its final directory, and
+ * then rename it. For a pipe or a bucket, we use an unlinked temporary file in
+ * TMPDIR. See backup_target.h. */
 
 #include "src/cli/backup_target.h"
 
@@ -31,7 +32,7 @@ static int parse_destination(struct backup_target *out, const char *name,
 {
     if (is_directory(name)) {
         out->dir = name;
-    } else if (strncmp(name, "s3:", 3) == 0) { /* as for rclone and restic */
+    } else if (strncmp(name, "s3:", 3) == 0) { /* rclone and restic syntax */
         return errmsg_text(em, ERR_USAGE,
                            "write a bucket as s3://BUCKET/PREFIX, or put ./ "
                            "before the name of a local file");
@@ -55,9 +56,9 @@ static int parse_destination(struct backup_target *out, const char *name,
 }
 
 /* Try to create a temporary file for a backup that goes to a pipe or a bucket.
- * This is better than streaming, because the content can be checked first, and
- * the member does not have to wait for a slow destination. But a file in
- * memory would take from a node in the same container. */
+ * This is better than streaming, because we can check the content first, and
+ * the member does not have to wait for a slow destination. We avoid in-memory
+ * file systems, because a node in the same container may need that memory. */
 static void maybe_open_temporary(struct backup_target *t)
 {
     const char *given = getenv("TMPDIR");
@@ -69,7 +70,8 @@ static void maybe_open_temporary(struct backup_target *t)
     }
 }
 
-/* Prepare an object of a bucket, or a folder if the URL ends in "/". */
+/* Prepare to write to a bucket. The URL names an object, or a folder if it ends
+ * in "/". */
 static int open_bucket(struct backup_target *t, const char *url,
                        struct errmsg *em)
 {
@@ -96,8 +98,9 @@ static int open_bucket(struct backup_target *t, const char *url,
     if (rc == 0 || rc == -EREMOTE) {
         return refuse_existing(url, em);
     }
-    /* With a key that may only write, the upload has to check the name. It does
-     * not always do so, because some stores reject conditions. */
+    /* Our credentials may allow writing but not reading. In that case we make
+     * the upload conditional, so that it cannot overwrite an object. We don't
+     * do that for every upload, because some S3 servers reject conditions. */
     t->may_exist = rc == -EACCES;
     return rc == -ENOENT || t->may_exist ? 0 : rc;
 }
@@ -170,7 +173,7 @@ void backup_target_release(struct backup_target *t)
     xfree(t->part);
 }
 
-/* Set `em` to a message for the error `rc` of a write. Returns `rc`. */
+/* Describe the write error `rc` in `em`, and return `rc`. */
 static int fail_write(const struct backup_target *t, int rc, struct errmsg *em)
 {
     if (t->upload != NULL) {
@@ -285,8 +288,9 @@ int backup_target_end(struct backup_target *t, struct errmsg *em)
                : age_open(t->file, t->part, t->keys, &t->content, em);
 }
 
-/* Give the file its final name. An existing file is an error, unless it is a
- * backup of the same state. */
+/* Rename the temporary file to its final name. If the user chose that name, we
+ * refuse to overwrite an existing file. If we chose it, an existing file is a
+ * backup of the same state, so we replace it. */
 static int take_name(struct backup_target *t, struct errmsg *em)
 {
     struct vfs *fs = vfs_posix();
@@ -327,8 +331,9 @@ static int upload(struct backup_target *t, struct errmsg *em)
     return finish_upload(t, em);
 }
 
-/* Get the origin of a backup, and check that it can be restored. One without a
- * cluster id, such as a database, replaces no other, so it is not read. */
+/* Read the origin of a new backup into *o, and check that the backup can be
+ * restored before it replaces older ones. A backup without a cluster id, such
+ * as an etcd database, never replaces anything, so we skip the check. */
 static int check_replacement(struct vfs_file *content, const char *path,
                              struct backup_origin *o, struct errmsg *em)
 {
@@ -342,7 +347,8 @@ static int check_replacement(struct vfs_file *content, const char *path,
     return rc < 0 ? rc : backup_file_read(content, path, &found, em);
 }
 
-/* Apply check_replacement to the object that was uploaded. */
+/* Download the object that we have just uploaded, and run check_replacement on
+ * it. */
 static int read_back(struct backup_target *t, struct backup_origin *o,
                      struct errmsg *em)
 {
@@ -362,8 +368,8 @@ static int read_back(struct backup_target *t, struct backup_origin *o,
     return rc;
 }
 
-/* Complete the upload of a streamed backup. Only its checksum was verified so
- * far, so read its content before it replaces older backups. */
+/* Complete the upload of a streamed backup. So far we have only verified its
+ * checksum, so we read it back in full before we delete any older backups. */
 static int finish_streamed_upload(struct backup_target *t, struct errmsg *em)
 {
     struct backup_origin o;

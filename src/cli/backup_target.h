@@ -1,11 +1,12 @@
-/* The destination of a backup: a file, a directory of backups, the same in
- * a bucket, or a pipe. The backup is first written to a temporary file. It
- * reaches the destination when it is complete. With a key, even the temporary
- * file is encrypted.
+/* Writes a backup to its destination. That can be a file or a directory of
+ * backups, either on disk or in a bucket. It can also be a pipe.
  *
- * If there is no directory for temporary files, as in a container, a backup for
- * a pipe or a bucket is streamed. A bucket shows the object only after
- * backup_target_finish has completed the upload. */
+ * We first write to a temporary file, and move the backup to its destination
+ * once it is complete. If a key is given, the temporary file is encrypted too.
+ *
+ * A container may have no directory for temporary files. In that case we stream
+ * the backup directly to the pipe or bucket. The object appears in the bucket
+ * only when backup_target_finish completes the upload. */
 
 #ifndef SRC_CLI_BACKUP_TARGET_H
 #define SRC_CLI_BACKUP_TARGET_H
@@ -26,14 +27,14 @@ struct backup_target {
     const char *dir;      /* directory for the backup, or NULL; borrowed */
     struct depot *bucket; /* the bucket that contains `path`, or NULL */
     uint64_t keep;        /* number of backups to keep in `dir`; 0 keeps all */
-    bool may_exist; /* the bucket has refused to show whether `path` exists */
+    bool may_exist; /* we were not allowed to check whether `path` exists */
     bool is_named;  /* the backup has its final name */
     const struct age_keys *keys; /* --archive-key, or NULL; borrowed */
     struct age_writer *age; /* NULL without keys, or before the first write */
     uint64_t len;           /* bytes written, before encryption */
-    int64_t size;           /* bytes at `path`, once is_named is set */
-    /* The backup in `file`, decrypted if necessary. Set by backup_target_end.
-     */
+    int64_t size;           /* final file size; valid once is_named is set */
+    /* Reads the backup from `file`, and decrypts it if necessary. This is set
+     * by backup_target_end. */
     struct vfs_file *content;
 };
 
@@ -53,8 +54,9 @@ static inline bool backup_target_is_streamed(const struct backup_target *t)
     return t->file == NULL;
 }
 
-/* Prepare for the first piece of a streamed backup. In a folder, the backup is
- * named after the cluster and the revision of `sender`. */
+/* Call this before writing the first piece of a streamed backup. If the
+ * destination is a folder in a bucket, we name the backup after the cluster and
+ * revision in `sender`. */
 void backup_target_begin_stream(struct backup_target *t,
                                 const struct backup_origin *sender);
 
@@ -62,18 +64,20 @@ void backup_target_begin_stream(struct backup_target *t,
 MUST_CHECK int backup_target_write(struct backup_target *t, struct bytes piece,
                                    struct errmsg *em);
 
-/* Return whether the backup can begin again. It cannot after data has gone to
- * the pipe, or after the upload has failed. */
+/* Return whether we can start the backup over. That is impossible once we have
+ * written to the pipe, or if the upload has failed. */
 bool backup_target_can_reset(const struct backup_target *t);
 
 /* Discard what was written. Requires backup_target_can_reset. */
 MUST_CHECK int backup_target_reset(struct backup_target *t, struct errmsg *em);
 
-/* End the writing, and open t->content if there is a temporary file. */
+/* Finish writing. If there is a temporary file, open it as t->content so that
+ * the caller can verify it. */
 MUST_CHECK int backup_target_end(struct backup_target *t, struct errmsg *em);
 
-/* Make a verified backup durable under its final name, or write the temporary
- * file to stdout. Then delete old backups. */
+/* Call this after verifying the backup. We make it durable under its final
+ * name, or copy it to stdout. Then we delete old backups if --keep asks for
+ * that. */
 MUST_CHECK int backup_target_finish(struct backup_target *t, struct errmsg *em);
 
 #endif /* SRC_CLI_BACKUP_TARGET_H */

@@ -1,12 +1,12 @@
-/* `raftexample undo --from BACKUP`.
+/* This file implements `raftexample undo --from BACKUP`.
  *
  * A backup has no changes that we could walk back. So we list the keys in the
- * cluster, and compare them with those in the backup. Each write has the
- * condition that its key is still as we listed it.
+ * cluster, and compare them with the backup. We make each write conditional on
+ * the key still being as we listed it.
  *
  * The list does not show which lease a key has, so we cannot tell whether a
- * lock still has its old owner. Keys that had a lease in the backup are
- * therefore left to their clients. */
+ * lock still has its old owner. We therefore don't touch keys that had a lease
+ * in the backup. */
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -20,14 +20,15 @@
 #include "src/client/cluster_calls.h"
 #include "src/kv/difference.h"
 
-/* Stands for the lease of a listed key, whose id we don't know. */
+/* Placeholder lease id. The list shows that a key has a lease, but not its
+ * id. */
 #define SOME_LEASE 1
 
 /* A key as it is in the cluster now. */
 struct listed_key {
     bool exists;
     bool has_lease;
-    uint64_t revision; /* of its last write, if it exists */
+    uint64_t revision; /* revision of its last write, if it exists */
     struct buf key;
     struct buf value;
 };
@@ -37,12 +38,13 @@ struct backup_undo {
     const struct kvstore *old; /* the state in the backup */
     struct change_line line;
 
-    /* The keys with the prefix that are in the cluster, the backup, or both. */
+    /* All keys that match the prefix and are in the cluster, the backup, or
+     * both. */
     struct listed_key **keys;
     size_t n;
     size_t cap;
     struct map map;    /* the same keys, by name */
-    uint64_t revision; /* at which the cluster has listed them */
+    uint64_t revision; /* cluster's revision when we listed the keys */
     bool is_listed;
 };
 
@@ -86,7 +88,7 @@ static int take_line(void *ctx, struct bytes text, struct errmsg *em)
                            u->undo.c->to.url);
     }
     if (u->undo.c->is_exact && !undo_covers(&u->undo, buf_bytes(&l->key))) {
-        return 0; /* the member also lists the longer keys */
+        return 0; /* a longer key that only starts with our name */
     }
     struct listed_key *k = find_or_add(u, buf_bytes(&l->key));
 
@@ -144,7 +146,8 @@ static int list_keys(struct backup_undo *u, struct errmsg *em)
 
 /* --- restoring the keys --- */
 
-/* Describe the difference as one change, from the backup to the present. */
+/* Describe how the key differs from the backup, as if a single change had been
+ * made to it. */
 static struct kv_change change_of(const struct backup_undo *u,
                                   const struct listed_key *k)
 {
@@ -157,7 +160,7 @@ static struct kv_change change_of(const struct backup_undo *u,
     };
 
     c.has_before = kvstore_get_pair(u->old, key_of(k), &c.before);
-    c.before.ttl = 0; /* kv_undo_of then skips a key that had a lease */
+    c.before.ttl = 0; /* makes kv_undo_of skip a key that had a lease */
     return c;
 }
 
@@ -186,8 +189,8 @@ static int each_key(struct undo *undo, struct history_printer *p,
     return rc;
 }
 
-/* Implements undo.request. After a question, we write from the list that the
- * user has seen. */
+/* Implements undo.request. We list the keys only once, so that after asking for
+ * confirmation we write exactly what the user has seen. */
 static int request(struct undo *undo, bool is_dry, struct history_printer *p,
                    struct errmsg *em)
 {
@@ -204,12 +207,13 @@ static int request(struct undo *undo, bool is_dry, struct history_printer *p,
 
 /* --- the command "undo" for backups --- */
 
-/* A backup of another cluster is often the right one, because each restore
- * creates a new cluster. But it may be a mistake, so we point it out. */
+/* Tell the user which backup we are using, and point out if it is from another
+ * cluster. That may be a mistake, but we allow it because every restore creates
+ * a new cluster. */
 static int announce(const struct source *s, struct errmsg *em)
 {
     Etcd__StatusResponse *st;
-    char id[17]; /* the id in a backup begins with that of the API */
+    char id[17]; /* a backup's longer cluster id starts with this */
     struct buf b = {0};
     int rc = cluster_status(&s->c->to, &st, em);
 

@@ -1,7 +1,7 @@
 /* `raftexample blame` prints who wrote each line of a value, and when.
  *
- * The member lists the versions of the key. Their values are then read, newest
- * first, until the writer of each line is known. */
+ * We ask the member for the key's versions. Then we read their values, newest
+ * first, until we know who wrote every line. */
 
 #include <inttypes.h>
 
@@ -25,18 +25,18 @@
 struct version {
     uint64_t revision;
     uint64_t version; /* 1 if it created the key, 0 for a deletion */
-    int64_t second;   /* 0: unknown */
-    struct buf by;    /* as it is printed; empty if unknown */
+    int64_t second;   /* Unix time, or 0 if unknown */
+    struct buf by;    /* author, ready to print; empty if unknown */
 };
 
 struct blame {
     const struct command_line *c;
-    struct bytes key; /* c->prefix, or another spelling of it */
+    struct bytes key; /* c->prefix, possibly escaped differently */
     struct change_line line;
     struct version *versions; /* newest first */
     size_t n;
     size_t cap;
-    uint64_t revision; /* revision at which the newest version is read */
+    uint64_t revision; /* revision at which we read the newest value */
 };
 
 /* --- list of the versions --- */
@@ -106,8 +106,9 @@ static void forget_versions(struct blame *b)
     }
 }
 
-/* Read the versions of the typed key or, if it does not exist, of its first
- * spelling that does. */
+/* Read the versions of the key exactly as the user typed it. If there is no
+ * such key, try the other ways to percent-encode it, and use the first that
+ * exists. */
 static int find_versions(struct blame *b, const struct key_prefix *typed,
                          const char *at, struct errmsg *em)
 {
@@ -127,13 +128,14 @@ static int find_versions(struct blame *b, const struct key_prefix *typed,
 
 /* --- values --- */
 
-/* Append the value of version `i`, where JSON has a line for each member.
- * Returns ERR_NOT_FOUND if the member no longer has it. */
+/* Append the value of version `i` to `out`. A JSON value is spread out with one
+ * field per line. Returns ERR_NOT_FOUND if the member no longer has this
+ * version. */
 static int read_value(const struct blame *b, size_t i, struct buf *out,
                       struct errmsg *em)
 {
-    /* The oldest version can be older than all revisions that can be read. So
-     * read the last revision before the next version. */
+    /* The revision that wrote the oldest version may already be compacted away.
+     * So we read each version at the last revision before it was replaced. */
     uint64_t revision = i == 0 ? b->revision : b->versions[i - 1].revision - 1;
     Etcd__RangeResponse *r;
     struct buf body = {0};
@@ -154,8 +156,8 @@ static int read_value(const struct blame *b, size_t i, struct buf *out,
     return rc;
 }
 
-/* Find the writer of each line. *last receives the index of the oldest version
- * whose value was read. */
+/* Find out who wrote each line. *last is set to the index of the oldest version
+ * that we have read. */
 static int find_writers(const struct blame *b, struct line_blame *lines,
                         size_t *last, struct errmsg *em)
 {
@@ -176,8 +178,9 @@ static int find_writers(const struct blame *b, struct line_blame *lines,
 
 /* --- printing the lines --- */
 
-/* Append the time of a version, or its revision if the time is unknown. With
- * `is_limit`, append the next second or revision instead. */
+/* Append the time of a version, or its revision if the time is unknown. If
+ * `is_limit` is set, we add one, so that the result can follow the word
+ * "before". */
 static void put_time(struct buf *b, const struct version *v, bool is_limit)
 {
     if (v->second == 0) {
@@ -193,8 +196,8 @@ struct widths {
     int number;
 };
 
-/* Append the time and the author of a line. `writer` is NULL if the line is
- * older than `oldest`, or was written by it. */
+/* Append the time and author of a line. `writer` is NULL if we only know that
+ * the line already existed in the version `oldest`. */
 static void put_writer(struct buf *b, const struct version *writer,
                        const struct version *oldest, const struct widths *w)
 {
@@ -213,8 +216,8 @@ static void put_writer(struct buf *b, const struct version *writer,
     buf_release(&time);
 }
 
-/* Append a line as JSON. It has no time, revision and author if `writer` is
- * NULL. */
+/* Append a line as JSON. If `writer` is NULL, we leave out the time, revision
+ * and author. */
 static void put_json(struct buf *b, const struct version *writer, size_t number,
                      struct bytes text)
 {

@@ -1,4 +1,5 @@
-/* Collects the authors that it rejects, to name them if nothing is selected. */
+/* Filters changes (see change_filter.h). We remember the authors that we filter
+ * out, so that we can list them if nothing matches. */
 
 #include "src/cli/change_filter.h"
 

@@ -1,4 +1,5 @@
-/* Parses all kinds of lines with one callback, and reuses the buffers. */
+/* Parses the JSON lines that a node sends (see change_line.h). One callback
+ * handles all kinds of lines, and we reuse the buffers from line to line. */
 
 #include "src/cli/change_line.h"
 
@@ -34,8 +35,9 @@ static void refuse(struct change_line *l, const struct json_member *m,
                    (int)m->name.len, (const char *)m->name.data, why);
 }
 
-/* Read the JSON field `name`, such as "key", or its base64 form, "key_base64",
- * and set *has. Returns false if `m` is another field. */
+/* If `m` is the field `name` or its base64 form, such as "key" or "key_base64",
+ * store its value in `out` and set *has. Returns false if `m` is a different
+ * field. */
 static bool take_bytes(struct change_line *l, const struct json_member *m,
                        const char *name, struct buf *out, bool *has)
 {

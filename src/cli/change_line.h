@@ -1,5 +1,6 @@
-/* Parses the lines of JSON that a node sends for lists of keys, versions,
- * changes and undos (docs/http-api.md). Each line is about one key. */
+/* A node sends lists of keys, versions, changes and undo results as one JSON
+ * object per line (docs/http-api.md). This parses such a line, which always
+ * describes a single key. */
 
 #ifndef SRC_CLI_CHANGE_LINE_H
 #define SRC_CLI_CHANGE_LINE_H
@@ -15,13 +16,13 @@ struct change_line {
     bool has_key;
     bool has_value;
     bool has_before;
-    bool has_base64; /* the name of a field ends in _base64 */
+    bool has_base64; /* at least one field was base64-encoded */
     bool is_pair;    /* the line shows a current key, not a change */
-    bool is_expiry;  /* the key was deleted with its lease */
-    bool is_kept;    /* the undo does not change the key */
+    bool is_expiry;  /* the key was deleted because its lease ended */
+    bool is_kept;    /* undo leaves this key unchanged */
     uint64_t revision;
     uint64_t version;
-    uint64_t ttl;     /* seconds; 0: none */
+    uint64_t ttl;     /* in seconds, or 0 if there is none */
     bool has_expired; /* the key's lease has ended */
     char problem[80]; /* what is wrong with the line, or "" */
 };

@@ -1,5 +1,8 @@
-/* put_values chooses how a change is shown: as sizes if a value is binary, as a
- * diff if it has several lines, and otherwise as the values or an excerpt. */
+/* Formats changes as text (see change_text.h).
+ *
+ * put_values chooses how to show a change. For binary values we print only the
+ * sizes, and for multi-line values we print a diff. Otherwise we print both
+ * values, or just the changed part if they are long. */
 
 #include "src/cli/change_text.h"
 
@@ -127,7 +130,8 @@ static void put_diff(struct buf *b, struct bytes before, struct bytes after)
     }
 }
 
-/* Append the changed part of a long line. */
+/* Append the changed part of the long line `v`, with a little context. The
+ * first `first` bytes and the last `last` bytes are unchanged. */
 static void put_difference(struct buf *b, struct bytes v, size_t first,
                            size_t last)
 {

@@ -1,4 +1,4 @@
-/* Changes in a form for people:
+/* Formats changes as human-readable text:
  *
  *   2026-12-22 14:02:07  anna  /config/version  2.14.0 -> 2.15.0
  *   2026-12-22 14:02:09  -     /config/new  new: 5
@@ -7,7 +7,7 @@
  *     - level: info
  *     + level: debug
  *
- * Control characters in keys and values are escaped, because a terminal would
+ * We escape control characters in keys and values, because a terminal would
  * execute them. */
 
 #ifndef SRC_CLI_CHANGE_TEXT_H
@@ -18,12 +18,12 @@
 struct buf;
 struct change_line;
 
-/* Append the text of a change, with its newline. The time is in the time zone
- * of the process. */
+/* Append a change as text, ending in a newline. The time is shown in the local
+ * time zone. */
 void change_text_put(struct buf *b, const struct change_line *l);
 
-/* Append the same for a terminal. Deleted keys and lines are red, and new ones
- * are green. */
+/* Like change_text_put, but with terminal colors. Deleted keys and lines are
+ * red, and new ones are green. */
 void change_text_put_colored(struct buf *b, const struct change_line *l);
 
 /* Append the key and the values of a change, without its time and author. */
@@ -34,13 +34,13 @@ void change_text_put_key(struct buf *b, const struct change_line *l);
  *   kept: /config/a was written by ben at 2026-12-22 14:20:05 */
 void change_text_put_kept(struct buf *b, const struct change_line *l);
 
-/* Append the time `second`, counted from 1970, as a local time such as
- * "2026-12-22 14:02:07". In the hour that is repeated at the end of summer
- * time, the offset follows, so that the time can be typed back. */
+/* Append the Unix time `second` as a local time such as "2026-12-22 14:02:07".
+ * One hour occurs twice when daylight saving time ends. In that hour we add the
+ * UTC offset, so that the user can paste the time into a command. */
 void change_text_put_time(struct buf *b, int64_t second);
 
-/* Add a name in quotes to a list such as `"a", "b"`, which has room for `size`
- * bytes. Does nothing if the list has this name, or is full. */
+/* Add a quoted name to a list such as `"a", "b"`. The buffer `list` holds
+ * `size` bytes. Does nothing if the name is already there or does not fit. */
 void change_text_add_name(char *list, size_t size, struct bytes name);
 
 #endif /* SRC_CLI_CHANGE_TEXT_H */

@@ -1,5 +1,7 @@
-/* Prints the changes of keys in a running cluster or an archive
- * (src/cli/archive_changes.c), as text or as lines of JSON. */
+/* Helpers for the commands that list changes to keys, such as `changes` and
+ * `undo`. They parse the time flags, request the changes from a running
+ * cluster, and print them as text or JSON lines. archive_changes.c uses the
+ * same printer for archives. */
 
 #ifndef SRC_CLI_CHANGES_H
 #define SRC_CLI_CHANGES_H
@@ -15,81 +17,95 @@ struct endpoint;
 struct http_answer;
 struct http_call;
 
-/* Convert a time such as 14:02 or 10m to one with its date and zone, or copy a
- * revision. NULL becomes "". The node at `to` returns the current time; without
- * a URL, this machine does. If the members' clocks differ, --since begins at
- * the earliest possible time, and other flags are refused with ERR_INVALID. */
+/* Convert the value `text` of `flag` into a form that we can send to a member.
+ * A time such as 14:02 or 10m becomes a full time with date and zone. A
+ * revision is copied, and NULL becomes "".
+ *
+ * We get the current time from the member at `to`, or from this machine if
+ * there is no URL. If the members' clocks disagree, the result may be
+ * uncertain. For --since we then use the earliest possible time, and for other
+ * flags we return ERR_INVALID. */
 #define HISTORY_MOMENT_SIZE TIME_TEXT_ZONE_SIZE
 MUST_CHECK int history_moment(const struct endpoint *to, const char *flag,
                               const char *text, char out[HISTORY_MOMENT_SIZE],
                               struct errmsg *em);
 
-/* The changes that a command concerns, with moments from history_moment. */
+/* The period that a command covers. history_moment fills in both strings. */
 struct history_period {
     char since[HISTORY_MOMENT_SIZE];
     char until[HISTORY_MOMENT_SIZE]; /* "" without --until */
-    struct archive_moment start;     /* `since`, for archive_query.since */
-    struct change_filter filter;     /* for --until and --by */
+    struct archive_moment start; /* parsed `since`, for archive_query.since */
+    struct change_filter filter; /* for --until and --by */
 };
 
-/* Read the period from c->target or c->since, and from c->until. */
+/* Fill in the period from the flags. It starts at --to or --since, or by
+ * default ten minutes ago, and ends at --until. */
 MUST_CHECK int history_period(const struct command_line *c,
                               struct history_period *out, struct errmsg *em);
 
-/* Return 1 if a member's clock is before `second`, 0 if not, or an error. */
+/* Return 1 if `second` is still in the future by the cluster's clock, 0 if it
+ * is not, or a negative error. */
 MUST_CHECK int history_is_future(const struct endpoint *to, int64_t second,
                                  struct errmsg *em);
 
-/* Return the beginning of the keys that the command selects: "" for all keys.
- */
+/* Return the key prefix that the command applies to, or "" for all keys. */
 const char *history_prefix(const struct command_line *c);
 
-/* Return ERR_REFUSED if the member cannot list the keys with c->prefix.
- * Releases up to 0.3 list only keys that begin with a slash. If all keys are
- * requested, only print a warning. */
+/* Check that the member can list the keys under c->prefix, and return
+ * ERR_REFUSED if not. Releases up to 0.3 only list keys that begin with a
+ * slash. If the user asked for all keys, we just print a warning. */
 MUST_CHECK int history_check_prefix(const struct command_line *c,
                                     struct errmsg *em);
 
-/* Send `call` for the keys that begin with c->prefix. With --exact, we send the
- * name byte for byte, so that it stands for no other spelling. A list then
- * still has the longer keys. A response that is not a list of JSON objects is
- * an error. */
+/* Send `call` for the keys that begin with c->prefix. The response must be a
+ * list of JSON objects, or we return an error.
+ *
+ * With --exact, we send the name byte for byte, so that it does not match other
+ * percent-encodings of the same name. A list can still include longer keys that
+ * start with that name. */
 MUST_CHECK int history_call(const struct command_line *c,
                             const struct http_call *call, struct http_answer *a,
                             struct errmsg *em);
 
-/* Return false if it is certain that no key begins with c->prefix. */
+/* Return whether any key begins with c->prefix. If we cannot find out, we
+ * return true. */
 bool history_has_keys(const struct command_line *c);
 
-/* Print to stderr why a command lists nothing. The arguments are those of
- * change_filter_check. `f` is NULL for a list of keys. */
+/* Print to stderr why a command had nothing to list. See change_filter_check
+ * for the arguments. Pass NULL for `f` if the command lists keys rather than
+ * changes. */
 void history_explain_empty(const struct change_filter *f, const char *prefix,
                            bool has_keys);
 
 struct history_printer {
-    const char *heading;          /* title of the text, or NULL */
+    const char *heading;          /* printed before the first line, or NULL */
     struct change_filter *filter; /* NULL selects all lines */
-    /* Unless this is empty, the filter sees only the lines of this key. */
+    /* If this is not empty, we skip the lines for all other keys before
+     * filtering. */
     struct bytes only_key;
-    /* Unless it is NULL, this is called for each key that counts in `n`. */
+    /* Optional callback. We call it with the key of each line that we count in
+     * `n`. */
     void (*on_key)(void *ctx, struct bytes key);
     void *ctx;
     struct change_line line;
     struct buf out;
-    uint64_t n;         /* lines selected */
+    uint64_t n;         /* lines that passed the filter */
     uint64_t n_created; /* lines without an old value */
     uint64_t n_deleted; /* lines without a new value */
     uint64_t shown_max;
-    /* Lines of the current response so far, and how many of them an earlier,
-     * interrupted response has already delivered. */
+    /* If a response breaks off, we repeat the request and skip the lines that
+     * we have already seen. n_received counts the lines in the current
+     * response, and n_repeated is how many of them to skip. */
     uint64_t n_received;
     uint64_t n_repeated;
-    /* Unless it is NULL, `source` must still belong to `cluster` when the first
-     * line of a response arrives. */
+    /* If `source` is set, we check at the start of each response that this
+     * member still belongs to the cluster with the id `cluster`. */
     const struct endpoint *source;
     uint64_t cluster;
-    /* Keys that an undo does not change, because another author wrote them
-     * last. Keys written up to revision `kept_after` are ignored. */
+    /* An undo leaves a key alone if its last change is not being undone. We
+     * count those keys in n_kept, and collect their text in `kept` to print at
+     * the end. We skip keys that were last written at or before revision
+     * `kept_after`. */
     uint64_t n_kept;
     uint64_t kept_after;
     struct buf kept;
@@ -101,8 +117,8 @@ void history_printer_init(struct history_printer *p, bool is_json,
                           uint64_t shown_max);
 void history_printer_release(struct history_printer *p);
 
-/* Print a line (change_line.h). Implements http_call.on_line; `printer` is a
- * struct history_printer. */
+/* Print one JSON line from a member (change_line.h). This is an
+ * http_call.on_line callback, and `printer` is a struct history_printer. */
 MUST_CHECK int history_print(void *printer, struct bytes line,
                              struct errmsg *em);
 
@@ -115,17 +131,18 @@ MUST_CHECK int history_print_change(struct history_printer *p,
 /* Without --json, `raftexample undo` prints at most this many keys. */
 #define HISTORY_SHOWN_MAX 50
 
-/* Print how many lines were not shown, and p->kept. */
+/* Print how many lines we left out, and then the keys collected in p->kept. */
 void history_print_rest(const struct history_printer *p);
 
-/* Send a request, and print the lines of the response. *revision receives the
- * field X-Revision of the response. */
+/* Send a request, and print the lines of the response. On success, *revision is
+ * set from the X-Revision response header. */
 MUST_CHECK int history_call_and_print(const struct command_line *c,
                                       const char *method, const char *fields,
                                       struct history_printer *p,
                                       uint64_t *revision, struct errmsg *em);
 
-/* Print the changes in a period, like history_call_and_print. */
+/* Request the changes in `period` and print them. Sets *revision like
+ * history_call_and_print. */
 MUST_CHECK int history_list(const struct command_line *c,
                             struct history_period *period,
                             struct history_printer *p, uint64_t *revision,

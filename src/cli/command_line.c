@@ -1,5 +1,6 @@
-/* Reads the flags first, then the variables, and passes the remaining words to
- * words.c. The flags of a server are set aside for options_parse. */
+/* Parses a command's arguments (see command_line.h). We read the flags first,
+ * then the environment variables, and then pass the positional arguments to
+ * words.c. Server flags are set aside for options_parse. */
 
 #include "src/cli/command_line.h"
 
@@ -30,7 +31,7 @@ struct parser {
     struct command_line *c;
     const char **words; /* owned */
     size_t n_words;
-    const char *member_flag; /* a flag that only a server has, or NULL */
+    const char *member_flag; /* a server-only flag that we saw, or NULL */
     struct errmsg *em;
 };
 
@@ -78,8 +79,8 @@ bool command_line_set_patience(const struct flag *f, const char *v, void *field)
     return is_valid;
 }
 
-/* Return the flag of `flags` with the name t->typed, or NULL. *t then has the
- * most similar name. */
+/* Look up the flag named t->typed in `flags`. If there is none, return NULL and
+ * leave the most similar name in *t. */
 static const struct flag *find_flag(const struct flag *flags, struct typo *t)
 {
     for (const struct flag *f = flags; f != NULL && f->name != NULL; f++) {
@@ -91,8 +92,8 @@ static const struct flag *find_flag(const struct flag *flags, struct typo *t)
     return NULL;
 }
 
-/* Keep the server's flag at argv[i] for options_parse, and return the index of
- * its last argument. */
+/* Set aside the server flag at argv[i], and its value, for options_parse.
+ * Returns the index of the last argument that we used. */
 static size_t keep_member_flag(struct command_line *c, size_t i)
 {
     c->member_argv[c->member_argc++] = c->argv[i];
@@ -103,8 +104,8 @@ static size_t keep_member_flag(struct command_line *c, size_t i)
     return i;
 }
 
-/* Refuse an unknown flag. If it may be a key or a value, explain how to type
- * that. `meant` is a similar flag, or NULL. */
+/* Report an unknown flag. If the user may have meant it as a key or a value,
+ * explain how to pass that. `meant` is a flag with a similar name, or NULL. */
 static int refuse_flag(const struct parser *p, const char *arg,
                        const char *meant)
 {
@@ -121,7 +122,8 @@ static int refuse_flag(const struct parser *p, const char *arg,
                        why.text);
 }
 
-/* Read the flag at argv[*i], and advance *i to its last argument. */
+/* Parse the flag at argv[*i]. If its value is a separate argument, advance *i
+ * to that argument. */
 static int take_flag(struct parser *p, size_t *i)
 {
     struct command_line *c = p->c;
@@ -136,7 +138,8 @@ static int take_flag(struct parser *p, size_t *i)
         return flag_read(f, c->argv, (size_t)c->argc, i, c, p->em);
     }
     f = c->command->with_url == NULL ? NULL : find_flag(connection_flags, &t);
-    /* --cert and others are flags of both clients and servers. */
+    /* Some flags, such as --cert, are valid for both clients and servers. We
+     * don't know yet which is meant, so we record them for both. */
     if (c->command->takes_member_flags && flag_named(t.typed) != NULL) {
         size_t last = keep_member_flag(c, *i);
 
@@ -153,8 +156,9 @@ static int take_flag(struct parser *p, size_t *i)
                      : refuse_flag(p, arg, t.meant);
 }
 
-/* Fill c->typed_connection, before variables complete the flags. A token is a
- * secret, so it gets a placeholder. */
+/* Save the connection flags in c->typed_connection. This must run before
+ * environment variables fill in the missing ones. The token is secret, so we
+ * replace it with a placeholder. */
 static void record_connection(struct command_line *c)
 {
     for (const struct flag *f = connection_flags; f->name != NULL; f++) {
@@ -171,8 +175,8 @@ static void record_connection(struct command_line *c)
 
 /* --- whole command lines --- */
 
-/* Refuse an argument with typographic quotes or dashes. It would be taken for
- * the name of a file or key. */
+/* Refuse an argument with typographic quotes or dashes. Otherwise we would
+ * mistake it for a file name or a key. */
 static int check_typography(const char *arg, struct errmsg *em)
 {
     struct bytes name;
@@ -189,8 +193,9 @@ static int refuse_without_program(struct errmsg *em)
                        "COMMAND is missing: write it at the end, after --");
 }
 
-/* Read the flags, and collect the words. "-" and negative numbers are words.
- * So is everything after "--", unless that is a program to run. */
+/* Parse the flags, and collect the positional arguments. A lone "-" and
+ * negative numbers count as positional. So does everything after "--", unless
+ * it is a program to run. */
 static int read_arguments(struct parser *p)
 {
     struct command_line *c = p->c;
@@ -228,8 +233,8 @@ static int read_arguments(struct parser *p)
     return rc;
 }
 
-/* Return whether the command may call a URL. With the flags of a server in
- * place of a URL, it means that server. */
+/* Return whether the command may contact a URL. If the user gave server flags
+ * instead of a URL, the command is about that server. */
 static bool may_have_url(const struct parser *p, options_getenv *env, void *ctx)
 {
     const struct command_line *c = p->c;
@@ -247,7 +252,7 @@ static bool has_archive_key_flag(const struct cli_command *command)
     return find_flag(command->flags, &t) != NULL;
 }
 
-/* Return whether a flag of a server was typed. */
+/* Return whether the user typed the server flag named `flag`. */
 static bool has_member_flag(const struct command_line *c, const char *flag)
 {
     for (int i = 1; i < c->member_argc; i++) {
@@ -262,12 +267,13 @@ static bool has_member_flag(const struct command_line *c, const char *flag)
     return false;
 }
 
-/* Decide what --env-file may be. Commands that can read an archive without a
- * cluster accept a node's settings, because these lead to the archive.
+/* Decide whether --env-file should hold a client's variables or a node's
+ * settings. Commands that can read an archive offline accept both, because a
+ * node's settings say where its archive is.
  *
- * The package's single node needs no settings at all, so its file may not look
- * like a node's. But if we are to create a member, and nothing else tells us
- * which one, then the file must be the node's. */
+ * The packaged single node needs no settings, so we cannot always recognize a
+ * node's file by its content. But if we are creating a member and nothing else
+ * says which one, the file must be the node's. */
 static enum env_file_kind kind_of_env_file(const struct command_line *c,
                                            options_getenv *env, void *ctx)
 {
@@ -285,7 +291,8 @@ static enum env_file_kind kind_of_env_file(const struct command_line *c,
                                           : ENV_FILE_OF_EITHER;
 }
 
-/* Read --env-file, and the credentials of a command that may call a URL. */
+/* Read --env-file. If the command may contact a URL, also find its
+ * credentials. */
 static int read_variables(const struct parser *p, options_getenv *env,
                           void *ctx)
 {
@@ -312,8 +319,9 @@ static bool uses_archive_key(const struct command_line *c)
     return has_files && !c->in_place && has_archive_key_flag(c->command);
 }
 
-/* Complete --archive-key from --env-file or the environment. Refuse the flag
- * where it has no effect, so that nobody takes an export for encrypted. */
+/* If --archive-key was not given, take it from --env-file or the environment.
+ * We refuse the flag where it has no effect, so that nobody believes that an
+ * export is encrypted. */
 static int find_archive_key(struct command_line *c, options_getenv *env,
                             void *ctx, struct errmsg *em)
 {
@@ -335,9 +343,9 @@ static int find_archive_key(struct command_line *c, options_getenv *env,
     return 0;
 }
 
-/* Take the URL and the archive key from --node-settings, unless we have got
- * them in another way. If the variable for the key is set but empty, the user
- * wants a plain backup even though the node has a key. */
+/* Take the URL and the archive key from --node-settings, unless we already have
+ * them. If the key's environment variable is set but empty, the user wants an
+ * unencrypted backup even though the node has a key. */
 static int complete_from_node(struct command_line *c, options_getenv *env,
                               void *ctx, struct errmsg *em)
 {
@@ -419,10 +427,11 @@ void command_line_release(struct command_line *c)
     credentials_release(&c->credentials);
 }
 
-/* --- flags of the member that a command creates --- */
+/* --- flags for creating a member --- */
 
-/* options_parse reads the variable of each flag that was not typed. We watch
- * it do so, to learn which flags have no value at all. */
+/* For each flag that was not typed, options_parse looks up an environment
+ * variable. We intercept those lookups to find out whether --id or --cluster
+ * has no value at all. */
 struct variables {
     options_getenv *env;
     void *ctx;
@@ -492,7 +501,8 @@ int command_line_member(const struct command_line *c, options_getenv *env,
     if (out->given.members != NULL && !out->given.has_ids) {
         return result == OPTIONS_RUN ? find_self(out, em) : ERR_USAGE;
     }
-    /* If a node's settings lack --id or --cluster, it runs with the default. */
+    /* A node whose settings lack --id or --cluster runs with their defaults, so
+     * we accept those here too. */
     bool has_defaults = vars.is_of_service && !has_member_flag(c, "id") &&
                         !has_member_flag(c, "cluster");
 

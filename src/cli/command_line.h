@@ -1,5 +1,7 @@
-/* The one parser of all commands: words, and flags anywhere between them. The
- * row of a command in table.c says what it accepts. */
+/* All commands share this parser for their arguments. An argument is either a
+ * flag or a positional argument, which we call a word. Flags may appear
+ * anywhere between the words. Each command's row in table.c says which words
+ * and flags it accepts. */
 
 #ifndef SRC_CLI_COMMAND_LINE_H
 #define SRC_CLI_COMMAND_LINE_H
@@ -19,22 +21,23 @@
     "begin with the client URL of a member, such as localhost:12380, or set "  \
     "RAFTEXAMPLE_URL"
 
-/* Error of a command that was typed wrongly, which ends with status 2. Only for
- * errmsg_text, because this code has no text of its own. */
+/* A command returns this error if it was invoked incorrectly, and the process
+ * then exits with status 2. The code has no message of its own, so use it only
+ * with errmsg_text. */
 #define ERR_USAGE (-20000)
 
-/* Like ERR_USAGE, for status 3: with --exit-code, a key is missing or a
- * condition is false. */
+/* Like ERR_USAGE, but the process exits with status 3. With --exit-code,
+ * commands return this if a key is missing or a condition is false. */
 #define ERR_ANSWER_IS_NO (-20001)
 
 enum url_source {
     URL_TYPED,
-    URL_FROM_VARIABLE, /* in the environment, or in --env-file */
-    URL_FROM_NODE,     /* by --node-settings */
+    URL_FROM_VARIABLE, /* from the environment or --env-file */
+    URL_FROM_NODE,     /* from --node-settings */
     URL_DEFAULT,
 };
 
-/* How long a command may wait, where 0 is a choice of its own. */
+/* A timeout for which 0 is a valid value, and means "do not wait". */
 struct patience {
     bool is_limited;
     uint64_t ms;
@@ -47,28 +50,33 @@ struct command_line {
     char *const *argv; /* the arguments of main */
     int argc;
 
-    /* The words of command->arguments, in that order, or NULL. A URL is always
-     * words[0], even if it comes from RAFTEXAMPLE_URL. */
+    /* The positional arguments, in the order of command->arguments. Missing
+     * ones are NULL. The URL is always words[0], even if it came from
+     * RAFTEXAMPLE_URL. */
     const char *words[COMMAND_WORDS_MAX];
-    uint64_t ids[COMMAND_WORDS_MAX]; /* the words whose names end in ID */
-    bool has_name;      /* words[1] is a name, from which ids[1] is looked up */
-    const char *prefix; /* /PREFIX or /KEY, from a word or the URL; or NULL */
-    /* The COMMAND after "--" and its arguments, ended by NULL. It is NULL if
-     * there is no program to run. */
+    uint64_t ids[COMMAND_WORDS_MAX]; /* parsed member id, if words[i] is one */
+    bool has_name; /* words[1] is a member's name; we look up ids[1] */
+    /* The /PREFIX or /KEY argument, or NULL. It can also come from the path of
+     * the URL. */
+    const char *prefix;
+    /* The program to run and its arguments, which follow "--". The array is
+     * NULL-terminated. The pointer is NULL if there is no program. */
     char *const *program;
 
-    char *urls[COMMAND_URLS_MAX]; /* those in words[0], with schemes; owned */
+    char *urls[COMMAND_URLS_MAX]; /* words[0] split into full URLs; owned */
     size_t n_urls;                /* 0 if words[0] is a path, or is missing */
     struct endpoint to;           /* the member to call, one of `urls` */
     enum url_source url_source;
     struct credentials credentials;
     struct local_node node; /* --node-settings */
-    /* The connection_flags that were typed, for a command that we suggest. */
+    /* The connection flags that the user typed. We repeat them when we suggest
+     * another command. */
     struct buf typed_connection;
     struct age_keys *keys; /* read from archive_key, or NULL; owned */
 
-    /* With command->takes_member_flags: the flags for options_parse, after the
-     * name of the program. The array is owned. */
+    /* If command->takes_member_flags is set, we collect the server flags here
+     * for options_parse. As in argv, the first element is the program name. The
+     * array is owned. */
     char **member_argv;
     int member_argc;
 
@@ -84,7 +92,7 @@ struct command_line {
     const char *may_restart;
     const char *prune;
     const char *etcd_snapshot;
-    const char *archive_key; /* also from its variable */
+    const char *archive_key; /* flag or RAFTEXAMPLE_ARCHIVE_KEY */
     uint64_t keep;
     uint64_t ttl_s;
     uint64_t if_revision;
@@ -111,8 +119,9 @@ struct command_line {
     bool choose;
 };
 
-/* Run a command. Returns 0; or an error, whose text in `em` is printed unless
- * it is empty; or an exit status above 0. */
+/* Run a command. Returns 0 on success, a negative error, or a positive exit
+ * status. After an error, the caller prints the message in `em` unless it is
+ * empty. */
 typedef int command_run(const struct command_line *c, struct errmsg *em);
 
 enum argument_kind {
@@ -125,7 +134,8 @@ enum argument_kind {
     ARGUMENT_NEW_ID,         /* the id of a member that has no name yet */
 };
 
-/* A word that cli_command.arguments may use. */
+/* Describes a placeholder, such as URL, that can appear in
+ * cli_command.arguments. */
 struct cli_argument {
     const char *name;
     enum argument_kind kind;
@@ -133,35 +143,39 @@ struct cli_argument {
 
 /* A row of the table of commands. */
 struct cli_command {
-    const char *heading; /* begins a section of --help; usually NULL */
+    const char *heading; /* if set, starts a new section in --help */
     const char *name;    /* one word or two */
-    /* Names from cli_arguments, optional ones in brackets, and then the
-     * required flags. "-- COMMAND..." at the end stands for a program to run.
-     */
+    /* The command's syntax. It lists names from cli_arguments, with optional
+     * ones in brackets, and then any required flags. A final "-- COMMAND..."
+     * stands for a program to run. */
     const char *arguments;
-    /* A second form, which applies if exactly its words are given; or NULL. */
+    /* An alternative syntax with fewer words, or NULL. We use it if the user
+     * typed exactly that many words. */
     const char *short_arguments;
     const char *summary;
-    const char *example;      /* arguments; a test runs them */
+    const char *example;      /* example arguments; a test runs them */
     const char *details;      /* lines for --help, or NULL */
-    const char *other_names;  /* what people type in its place, or NULL */
-    const struct flag *flags; /* ends with a row without a name; or NULL */
+    const char *other_names;  /* names that users may try instead, or NULL */
+    const struct flag *flags; /* last entry has no name; may be NULL */
 
-    /* If with_url cannot work on a server that runs etcd itself: what to use
-     * there. NULL if it works. */
+    /* If the command does not work against a real etcd server, this tells the
+     * user what to use instead. Otherwise it is NULL. */
     const char *on_etcd;
 
-    /* Only the first word decides which function runs. Either may be NULL. */
+    /* We call with_url if the first word is a URL, and without_url otherwise.
+     * Either may be NULL. */
     command_run *with_url;
     command_run *without_url;
-    bool names_cluster; /* with_url deletes or restores, so stderr gets the URL
-                         */
-    bool prints_times;  /* prints local times, except with --json */
-    bool tries_all;     /* with_url chooses among the URLs by itself */
+    /* Print the URL to stderr first, because the command deletes or restores
+     * data. */
+    bool names_cluster;
+    bool prints_times;       /* prints local times, except with --json */
+    bool tries_all;          /* with_url picks one of the URLs itself */
     bool takes_member_flags; /* without_url accepts the flags of a server */
 };
 
-/* Rows for cli_command.flags. `f` is the field of struct command_line. */
+/* These macros build the entries of cli_command.flags. `f` names the field of
+ * struct command_line that receives the value. */
 #define COMMAND_FLAG(name, value, f, help, want, set)                          \
     {                                                                          \
         name, value, 0, help, want, set, offsetof(struct command_line, f), 1,  \
@@ -187,30 +201,34 @@ struct cli_command {
     WORD("env-file", "FILE", credentials.env_path,                             \
          "read the node's settings, or other variables, from this file")
 
-/* Store a text that is not empty; one that is a time or a revision; the seconds
- * of a TTL; a struct patience. */
+/* These functions parse a flag's value and store it in `field`. In order, they
+ * accept a non-empty string, a time or revision, a TTL in seconds, and a
+ * timeout for a struct patience. */
 bool command_line_set_word(const struct flag *f, const char *v, void *field);
 bool command_line_set_moment(const struct flag *f, const char *v, void *field);
 bool command_line_set_ttl(const struct flag *f, const char *v, void *field);
 bool command_line_set_patience(const struct flag *f, const char *v,
                                void *field);
 
-/* The flags of all commands that take a URL. */
+/* Every command that takes a URL also accepts these flags. */
 extern const struct flag connection_flags[];
 
-/* Parse the arguments of main, which begin with the name of `command`. Returns
- * 0 or an error. Release *out, which must not move, even after an error. */
+/* Parse the arguments of main, where argv[1] is the name of `command`. Returns
+ * 0 or an error. The caller must not move *out, and must release it even after
+ * an error. */
 MUST_CHECK int command_line_parse(const struct cli_command *command, int argc,
                                   char *const *argv, options_getenv *env,
                                   void *env_ctx, struct command_line *out,
                                   struct errmsg *em);
 void command_line_release(struct command_line *c);
 
-/* Parse the flags of the member that a command creates. `env` must have the
- * variables of --env-file. The defaults of --id and --cluster would create a
- * cluster of one by accident, so we require both, unless there is --members or
- * --env-file has a node's settings. Returns 0 or ERR_USAGE. Release *out even
- * after an error. */
+/* Parse the server flags for a command that creates a member. `env` must
+ * include the variables from --env-file. Returns 0 or ERR_USAGE. Release *out
+ * even after an error.
+ *
+ * We require both --id and --cluster, because their defaults would create a
+ * one-node cluster by accident. They may be omitted if --members is given, or
+ * if --env-file holds a node's settings. */
 MUST_CHECK int command_line_member(const struct command_line *c,
                                    options_getenv *env, void *env_ctx,
                                    struct options *out, struct errmsg *em);

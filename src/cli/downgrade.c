@@ -1,6 +1,9 @@
-/* `raftexample check-downgrade` finds keys that release 0.3 or 0.4 would not
- * find under every spelling (docs/older-releases.md). Clients of that release
- * could get a lock with such a name twice. */
+/* `raftexample check-downgrade` lists the keys that would cause trouble after a
+ * downgrade to release 0.3 or 0.4 (docs/older-releases.md).
+ *
+ * Clients can percent-encode the same key in different ways, and those releases
+ * don't find some keys under every encoding. If such a key is a lock, two
+ * clients could both acquire it. */
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -15,8 +18,8 @@ struct finder {
     uint64_t n_lost;
 };
 
-/* Release 0.3 compares the URL with the stored name. They are equal only if no
- * client percent-encodes a character of the name. */
+/* Release 0.3 compares the URL with the stored name byte for byte. That is only
+ * safe if the name has no character that a client might percent-encode. */
 static bool is_found_by_3(struct bytes key)
 {
     for (size_t i = 0; i < key.len; i++) {
@@ -27,8 +30,9 @@ static bool is_found_by_3(struct bytes key)
     return true;
 }
 
-/* Release 0.4 does not find new names with both a space and an escape. %2F and
- * %3F are the same in all names. */
+/* Release 0.4 cannot find a key that a newer release stored with both a space
+ * and a percent escape in its name. %2F and %3F don't count, because all
+ * releases store them the same way. */
 static bool is_found_by_4(struct bytes key)
 {
     bool has_escape = false;
@@ -42,8 +46,9 @@ static bool is_found_by_4(struct bytes key)
     return !has_escape || memchr(key.data, ' ', key.len) == NULL;
 }
 
-/* Check the key in a line of the list. If it is not valid UTF-8, the line has
- * key_base64 instead, and is printed as it is. */
+/* Check one key from the list, and print it if the old release would not find
+ * it. A key that is not valid UTF-8 arrives as key_base64. We always report
+ * those, and print the whole line. */
 static int check_line(void *ctx, struct bytes line, struct errmsg *em)
 {
     struct finder *f = ctx;

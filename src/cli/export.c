@@ -1,9 +1,9 @@
-/* `raftexample export` prints keys as lines of JSON, like a list of keys
- * (docs/http-api.md).
+/* `raftexample export` prints keys as JSON lines, in the format of a key
+ * listing (docs/http-api.md).
  *
- * A busy node aborts a list that keeps too many old versions in memory. The
- * export then requests the remaining keys at the same revision, which works as
- * long as the history has this revision. */
+ * A busy node aborts a listing if it has to keep too many old versions in
+ * memory for it. We then request the remaining keys at the same revision. That
+ * works as long as the revision is still in the node's history. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -17,7 +17,7 @@ struct exporter {
     char at[HISTORY_MOMENT_SIZE]; /* value of X-Revision */
     struct buf last;              /* last line that was printed */
     uint64_t n_lines;
-    bool can_resume; /* the last response had keys, and named its revision */
+    bool can_resume; /* last response had keys and an X-Revision header */
 };
 
 static int print_line(void *ctx, struct bytes line, struct errmsg *em)
@@ -34,8 +34,8 @@ static int print_line(void *ctx, struct bytes line, struct errmsg *em)
     return 0;
 }
 
-/* Append the header field that begins a list after the key in `line`. Returns
- * false if the line has no key. */
+/* Append an X-After header, so that the listing resumes after the key in
+ * `line`. Returns false if the line has no key. */
 static bool put_after_field(struct buf *fields, struct bytes line)
 {
     struct change_line l;

@@ -1,5 +1,8 @@
-/* raftexample health: check whether a member serves its clients. For containers
- * without a shell or curl. */
+/* `raftexample health` checks whether a member can serve clients. It is meant
+ * for containers that have no shell and no curl.
+ *
+ * Without arguments, we find the member's process in this container and read
+ * its flags from /proc. */
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -7,10 +10,10 @@
 #include "src/client/health.h"
 #include "src/server/modules.h"
 
-/* Maximum number of arguments of the member that are used. */
+/* We use at most this many of the member's arguments. */
 #define ARGS_MAX 256
 
-/* Maximum size of a command line or environment that is read. */
+/* We read at most this many bytes of a command line or environment. */
 #define TEXT_MAX 65536
 
 /* Maximum number of processes between process 1 and the member. */
@@ -36,7 +39,8 @@ static size_t read_proc(unsigned long pid, const char *name, char *text)
     return len;
 }
 
-/* Return whether an argument is a path that ends with one of these names. */
+/* Return whether any argument in the command line `text` ends with `a` or
+ * `b`. */
 static bool has_name(const char *text, size_t len, const char *a, const char *b)
 {
     for (const char *at = text; at < text + len; at += strlen(at) + 1) {
@@ -47,8 +51,8 @@ static bool has_name(const char *text, size_t len, const char *a, const char *b)
     return false;
 }
 
-/* Return the id of the member among process `pid` and its descendants, or 0.
- * `text` is overwritten. */
+/* Search process `pid` and its descendants for the member. Returns its process
+ * id, or 0 if there is none. `text` is scratch space. */
 static unsigned long find_member(unsigned long pid, int depth, char *text)
 {
     size_t len = read_proc(pid, "cmdline", text);
@@ -58,7 +62,9 @@ static unsigned long find_member(unsigned long pid, int depth, char *text)
     char *at;
     unsigned long found = 0;
 
-    /* The children of other programs, such as systemd, are not a container. */
+    /* We only descend through shells and processes that mention our program. If
+     * process 1 is something else, such as systemd, we are not in the member's
+     * container. */
     if (depth == DEPTH_MAX ||
         (!is_member && !has_name(text, len, "sh", "sh"))) {
         return 0;
@@ -75,8 +81,8 @@ static unsigned long find_member(unsigned long pid, int depth, char *text)
     return found == 0 && is_member ? pid : found;
 }
 
-/* Set the variables for members that are in the environment of process
- * `pid`. */
+/* Copy the RAFTEXAMPLE_* and ETCD_* variables of process `pid` into our own
+ * environment. */
 static void take_environment(unsigned long pid, char *text)
 {
     size_t len = read_proc(pid, "environ", text);
@@ -94,12 +100,13 @@ static void take_environment(unsigned long pid, char *text)
     }
 }
 
-/* Write the command line of the member to `text`, which has space for
- * TEXT_MAX + 1 bytes, and return its length. Each argument ends with a 0 byte.
- * Then set the variables of the member in the environment of this process.
+/* Read the member's command line into `text`, and return its length. `text`
+ * must hold TEXT_MAX + 1 bytes, and each argument ends with a 0 byte. We also
+ * copy the member's settings into our own environment.
  *
- * The member is process 1, or was started by a shell or an init program that is
- * process 1. If there is no member, the command line is that of process 1. */
+ * The member is either process 1, or was started by a shell or init program
+ * that is process 1. If we find no member, we return the command line of
+ * process 1. */
 static size_t read_member(char *text)
 {
     unsigned long pid = find_member(1, 0, text);
@@ -132,9 +139,9 @@ static bool is_name(const char *path, const char *name)
     return strcmp(slash == NULL ? path : slash + 1, name) == 0;
 }
 
-/* Return the first of the member's arguments in `text`, the command line of its
- * process. This may be an init program that starts the member. Sets *is_etcd if
- * these are etcd's flags. */
+/* Skip past the program name in the command line `text`, and return the
+ * member's first argument. The line may begin with an init program that starts
+ * the member. Sets *is_etcd if the arguments are etcd-style flags. */
 static char *skip_program(char *text, const char *end, bool *is_etcd)
 {
     bool is_found = false;
@@ -160,8 +167,8 @@ static int check_first_process(bool alive, struct errmsg *em)
     const char *end = text + read_member(text);
     bool is_etcd = false;
     char *at = skip_program(text, end, &is_etcd);
-    /* Pass etcd's flags to the command "etcd health" of the module etcdflags,
-     * which calls health_print_own. */
+    /* For etcd-style flags, we run the "etcd health" command from the etcdflags
+     * module. It parses them and calls health_print_own. */
     int n = is_etcd ? 3 + alive : 1;
     int rc;
 
@@ -185,6 +192,6 @@ int health_run(const struct command_line *c, struct errmsg *em)
 {
     struct endpoint to = c->to;
 
-    to.n_spare_urls = 0; /* the output names the member that was checked */
+    to.n_spare_urls = 0; /* no failover: the output names this member */
     return health_print(&to, c->alive, em);
 }

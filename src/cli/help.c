@@ -1,8 +1,8 @@
-/* The help of the commands, which is generated from their table. */
+/* Generates the --help text for the commands from their table (table.c). */
 
 #include "src/cli/commands.h"
 
-/* Column at which the descriptions of commands and of their flags begin. */
+/* The descriptions of commands and flags start at this column. */
 #define HELP_COLUMN 20
 
 #define SCREEN_WIDTH 80
@@ -49,8 +49,8 @@ void help_put_list(struct buf *out, const char *group)
                               "and the flags of a command.\n");
 }
 
-/* Append the lines of some flags. Returns whether one of them takes a moment.
- */
+/* Append the help for each of `flags`. Returns true if any of them takes a
+ * MOMENT value. */
 static bool put_flags(struct buf *out, const struct flag *flags)
 {
     bool has_moment = false;

@@ -1,14 +1,15 @@
-/* `raftexample import` sets the keys in an export (import_file.h).
+/* `raftexample import` writes the keys from an export file (import_file.h) to
+ * the cluster.
  *
- * The input is read up to three times. The first pass checks all lines. The
- * second one finds keys that were written after the export. At a terminal, the
- * operator must confirm that they are overwritten. The last pass sets the keys
- * (import_batch.h), except those that are unchanged.
+ * We read the input up to three times. The first pass validates every line. The
+ * second finds keys that were written after the export. If there is a terminal,
+ * the user must confirm that we may overwrite those. The last pass writes the
+ * keys (import_batch.h), and skips those that are unchanged.
  *
  * With --prune, we find the keys to delete after the first pass, and ask about
  * them before we write anything. We delete them last, and only if all writes
- * have succeeded. A key that the file has renamed is thus never missing under
- * both names (import_prune.h). */
+ * have succeeded. So if the file renames a key, it is never missing under both
+ * names (import_prune.h). */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -40,22 +41,22 @@ struct import {
     struct bytes input;
     struct key_prefix from;
     struct import_prune *prune; /* NULL without --prune */
-    bool asks; /* there is a terminal for a confirmation, and no --yes */
+    bool asks; /* we have a terminal to ask on, and --yes is not set */
 
     enum pass pass;
     struct progress_bar bar;
     struct import_batch batch;
     struct import_notes notes;
-    uint64_t n_read; /* in this pass */
+    uint64_t n_read; /* keys read in this pass */
     uint64_t n_keys;
     uint64_t n_expired;
 
-    /* Keys of the input, compared with the cluster. */
+    /* Results of comparing the input with the cluster. */
     uint64_t compared_at; /* revision of the first comparison, or 0 */
     uint64_t n_new;
     uint64_t n_same;
-    uint64_t n_timed; /* of n_same: is written all the same, for its TTL */
-    uint64_t n_older; /* another value, not newer than the input */
+    uint64_t n_timed; /* same value, but rewritten because of a TTL */
+    uint64_t n_older; /* value differs, but is not newer than the export */
     uint64_t n_newer;
     struct buf shown;
     uint64_t n_shown;
@@ -66,8 +67,8 @@ struct import {
 static void show(struct import *im, const struct change_line *l, bool is_newer)
 {
     if (!im->asks && !im->c->dry_run) {
-        /* The log of a script gets all names, but no values, which may be
-         * secret. */
+        /* A script's output may end up in a log. We print every key name there
+         * but no values, because they may be secret. */
         (void)buf_append_str(&im->shown, "newer: ");
         text_put_shown(&im->shown, buf_bytes(&l->key));
         (void)buf_append_byte(&im->shown, '\n');
@@ -141,7 +142,8 @@ static int take_key(void *import, struct change_line *l, struct errmsg *em)
     if (im->pass == CHECKING && im->prune != NULL) {
         import_prune_keep(im->prune, buf_bytes(&l->key));
     }
-    /* Without a revision, as in lines written by hand, no value is newer. */
+    /* A hand-written line may have no revision. We then cannot tell whether the
+     * cluster's value is newer, so we don't compare it. */
     if (im->pass == CHECKING ||
         (im->pass == COMPARING && !im->c->dry_run && l->revision == 0)) {
         return 0;
@@ -173,7 +175,8 @@ static int run_pass(struct import *im, enum pass pass, struct errmsg *em)
     im->n_read = 0;
     import_batch_init(&im->batch, &im->c->to,
                       pass == COMPARING ? on_compared : NULL, im);
-    /* With --missing, the condition of each write skips these keys. */
+    /* With --missing, we need not look for unchanged keys, because each write
+     * is conditional on the key not existing. */
     im->batch.skips_unchanged = pass == WRITING && !im->c->missing;
     im->batch.written_cb = on_written;
     progress_bar_begin(&im->bar, names[pass]);
@@ -247,14 +250,16 @@ static void print_plan(const struct import *im)
     }
 }
 
-/* Return how many keys are known to have the value of the file. */
+/* Return how many keys we know to have the value from the file, whether or not
+ * we had to write them. */
 static uint64_t count_set(const struct import *im)
 {
     return im->batch.n_set + im->batch.n_unchanged;
 }
 
-/* Scripts compare the number of keys that "are set" with their file. So that
- * number includes the unchanged keys, and we mention these only on stderr. */
+/* Scripts compare the "keys are set" count with the number of keys in their
+ * file. So we include unchanged keys in that count, and mention them separately
+ * on stderr. */
 static void print_result(const struct import *im)
 {
     (void)printf("%" PRIu64 " keys are set\n", count_set(im));
@@ -277,8 +282,9 @@ static void print_result(const struct import *im)
 
 /* --- the command "import" --- */
 
-/* List the keys with newer values. Without a terminal, we only warn that they
- * are overwritten, because scripts rely on that since release 0.4. */
+/* List the keys that were written after the export. Without a terminal, we only
+ * warn and then overwrite them, because scripts have relied on that since
+ * release 0.4. */
 static int review_newer(struct import *im, struct errmsg *em)
 {
     int rc = run_pass(im, COMPARING, em);
@@ -315,7 +321,7 @@ static uint64_t count_deletions(const struct import *im)
     return im->prune != NULL ? import_prune_count(im->prune) : 0;
 }
 
-/* Ask one question about all that the import would destroy. */
+/* Ask for confirmation once, covering both the overwrites and the deletions. */
 static int confirm(const struct import *im, struct errmsg *em)
 {
     struct buf question = {0};
@@ -443,8 +449,9 @@ static int run_import(struct import *im, struct errmsg *em)
     return rc;
 }
 
-/* Run the import on a mapping of the file, which may be larger than the memory,
- * or on a copy of the data in a pipe. */
+/* Run the import on the content of `f`. We mmap a regular file, because it may
+ * be larger than memory. A pipe cannot be mapped, so we read it into a
+ * buffer. */
 static int import_from(struct import *im, FILE *f, struct errmsg *em)
 {
     void *map = MAP_FAILED;

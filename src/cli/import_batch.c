@@ -1,5 +1,8 @@
-/* Nests a transaction for each key with a condition, so that a false condition
- * affects no other key. send_ops halves what is too large. */
+/* Sends keys in transactions (see import_batch.h).
+ *
+ * Each conditional write gets its own nested transaction, so that a failed
+ * condition does not affect the other keys. If a request is too large, send_ops
+ * splits it in half. */
 
 #include "src/cli/import_batch.h"
 
@@ -15,16 +18,16 @@
 #include "src/client/key_calls.h"
 #include "src/client/real_etcd.h"
 
-/* Limits of a transaction. By default, members accept 128 operations and
- * 1.5 MiB. */
+/* The most that we put into one transaction. By default, members accept 128
+ * operations and 1.5 MiB. */
 #define BATCH_KEYS  100
 #define BATCH_BYTES (384 * KiB)
 
 struct import_op {
     struct change_line line;
     struct import_condition when;
-    struct import_lease lease; /* a new one if line.ttl is not 0 */
-    bool is_unchanged;         /* is set by a comparison */
+    struct import_lease lease; /* newly created if line.ttl is not 0 */
+    bool is_unchanged;         /* set by take_comparison */
 };
 
 /* --- signals that stop a batch --- */
@@ -52,7 +55,8 @@ static void handle_signals(void (*handler)(int))
     }
 }
 
-/* A shell only ends a loop or a script if the signal has ended the command. */
+/* Raise the signal that we caught earlier. A shell only stops a loop or a
+ * script if the command was really killed by the signal. */
 static void end_by_signal(void)
 {
     (void)fflush(stdout);
@@ -83,7 +87,7 @@ void import_batch_release(struct import_batch *b)
     xfree(b->ops);
 }
 
-/* --- requests of an import in JSON --- */
+/* --- building the JSON requests --- */
 
 static void put_key(struct buf *b, const char *before,
                     const struct import_op *op)
@@ -92,7 +96,8 @@ static void put_key(struct buf *b, const char *before,
     json_field_put_base64(b, "{", "key", buf_bytes(&op->line.key));
 }
 
-/* Append `before`, and the request that writes or deletes a key. */
+/* Append the string `before`, followed by the request to write or delete the
+ * key. */
 static void put_write(struct buf *b, const char *before,
                       const struct import_op *op)
 {
@@ -116,7 +121,8 @@ static void put_operation(struct buf *b, const struct import_op *op)
     (void)buf_append_byte(b, '}');
 }
 
-/* Append `before`, and a transaction that writes a key under its condition. */
+/* Append the string `before`, followed by a transaction that writes the key
+ * only if its condition holds. */
 static void put_conditional(struct buf *b, const char *before,
                             const struct import_op *op)
 {
@@ -133,8 +139,8 @@ static void put_conditional(struct buf *b, const char *before,
     (void)buf_append_str(b, "]}");
 }
 
-/* Append a transaction for `n` keys. That for one key is not nested, because
- * a nested one needs a --max-txn-ops of 2 or more. */
+/* Append a transaction for `n` keys. We don't nest a single conditional write,
+ * because nesting needs a --max-txn-ops of at least 2. */
 static void put_txn(struct buf *b, bool is_read, const struct import_op *ops,
                     size_t n)
 {
@@ -207,7 +213,7 @@ static void take_comparison(struct import_batch *b, struct import_op *op,
 }
 
 /* Return whether a transaction has changed any key. If it has not, the revision
- * in its response is that of an earlier write, perhaps by another client. */
+ * in the response belongs to an earlier write, perhaps by another client. */
 static bool has_written(const Etcd__TxnResponse *r)
 {
     for (size_t i = 0; i < r->n_responses; i++) {
@@ -278,8 +284,9 @@ static int send_txn(struct import_batch *b, struct import_op *ops, size_t n,
 
 /* --- a key that is too large for a transaction ---
  *
- * --max-value-size limits a whole request of etcd's API, but only the value of
- * a PUT. So a member can store values that fit into no transaction. */
+ * In etcd's API, --max-value-size limits the whole request. For a plain HTTP
+ * PUT, it limits only the value. So a member can store values that don't fit in
+ * any transaction. */
 
 static int read_alone(const struct import_batch *b, const struct import_op *op,
                       Etcd__RangeResponse **out, struct errmsg *em)
@@ -304,7 +311,8 @@ static bool is_path_of(const char *path, struct bytes key)
     return is;
 }
 
-/* Write a key with PUT. If it has a condition, `last` is its revision. */
+/* Write a key with a plain HTTP PUT. For a conditional write, `last` is the
+ * revision that the key must still have. */
 static int put_to_path(struct import_batch *b, const struct import_op *op,
                        const char *path, uint64_t last, struct errmsg *em)
 {
@@ -327,7 +335,7 @@ static int put_to_path(struct import_batch *b, const struct import_op *op,
     return rc == ERR_CHANGED ? 0 : rc;
 }
 
-/* Write a key with the call Put, which has no conditions. */
+/* Write a key with etcd's Put call, which does not support conditions. */
 static int put_with_api(struct import_batch *b, const struct import_op *op,
                         struct errmsg *em)
 {
@@ -348,12 +356,14 @@ static int put_with_api(struct import_batch *b, const struct import_op *op,
     return rc;
 }
 
-/* Write a key, whose revision is `last` if it has a condition. */
+/* Write one key outside a transaction. For a conditional write, `last` is the
+ * key's current revision, which the caller has just read. */
 static int write_alone(struct import_batch *b, const struct import_op *op,
                        uint64_t last, struct errmsg *em)
 {
     struct bytes key = buf_bytes(&op->line.key);
-    /* A PUT can set a TTL, but cannot name a lease. */
+    /* A plain HTTP PUT can set a TTL, but cannot attach the key to an existing
+     * lease. */
     bool fits_put =
         op->line.has_value && (op->lease.id == 0 || op->line.ttl > 0);
     struct buf path = {0};
@@ -422,13 +432,12 @@ static int send_ops(struct import_batch *b, struct import_op *ops, size_t n,
     return rc < 0 ? rc : send_ops(b, ops + n / 2, n - n / 2, em);
 }
 
-/* Read the keys of the current transaction, and remove the unchanged ones from
- * it. Another client may write such a key right after we have read it. That is
- * harmless, because it could as well have done so right after our write.
+/* Read the keys in the current transaction, and drop those that already have
+ * the right value. Another client may write such a key just after we read it.
+ * That is harmless, because it could equally have done so just after our write.
  *
- * A member may refuse the read and still accept the write, for example if the
- * client has only the right to write. We then keep all keys that we could not
- * compare. */
+ * A member may refuse the read but accept the write, for example if we only
+ * have write permission. We then keep all keys that we could not compare. */
 static int drop_unchanged(struct import_batch *b, struct errmsg *em)
 {
     struct import_batch reader = {.to = b->to, .is_comparison = true};
@@ -461,7 +470,8 @@ int import_batch_send(struct import_batch *b, struct errmsg *em)
     return rc < 0 ? rc : send_ops(b, b->ops, n, em);
 }
 
-/* Return whether the transaction has this key. It cannot set a key twice. */
+/* Return whether `key` is already in the current transaction. A transaction
+ * cannot write the same key twice. */
 static bool has_key(const struct import_batch *b, struct bytes key)
 {
     for (size_t i = 0; i < b->n; i++) {

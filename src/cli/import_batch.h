@@ -1,12 +1,12 @@
-/* Compares or writes many keys, in transactions of etcd's API.
+/* A batch compares or writes many keys by grouping them into etcd transactions.
  *
- * A client cannot read the limits of a member. Therefore, a transaction that
- * exceeds --max-txn-ops or --max-value-size is sent again in two halves.
+ * A client cannot ask for a member's limits. So if a transaction exceeds
+ * --max-txn-ops or --max-value-size, we split it in half and try again.
  *
- * While a batch exists, SIGINT and SIGTERM only stop it after the current
- * transaction, so that the number of written keys is known. Its functions then
- * return ERR_STOPPED, and the process ends by this signal when it exits. A
- * second signal ends the process at once. */
+ * While a batch exists, we catch SIGINT and SIGTERM and finish the current
+ * transaction, so that we know how many keys were written. The batch functions
+ * then return ERR_STOPPED, and we raise the signal again at exit. A second
+ * signal ends the process at once. */
 
 #ifndef SRC_CLI_IMPORT_BATCH_H
 #define SRC_CLI_IMPORT_BATCH_H
@@ -15,8 +15,8 @@
 
 struct endpoint;
 
-/* Condition for the revision of the last write of a key, which is 0 if the key
- * does not exist. */
+/* Makes a write conditional on the revision at which the key was last written.
+ * A key that does not exist has revision 0. */
 struct import_condition {
     enum {
         IMPORT_ALWAYS,
@@ -26,30 +26,31 @@ struct import_condition {
     uint64_t revision;
 };
 
-/* An existing lease for a key. If the id is 0, a line with a TTL gets a new
- * lease. */
+/* An existing lease to attach the key to. If the id is 0 and the line has a
+ * TTL, we create a new lease. */
 struct import_lease {
     int64_t id;
-    /* The key has this lease already, so the client needs no rights for the
-     * lease's other keys. */
+    /* The key already has this lease. We then write with ignore_lease, so that
+     * we need no permission for the lease's other keys. */
     bool is_attached;
 };
 
-/* What a comparison has found out about a key, besides its value. */
+/* The state of a key in the cluster, apart from its value. */
 struct import_current {
-    uint64_t revision; /* of the last write, or 0 if the key does not exist */
+    uint64_t revision; /* last write, or 0 if the key does not exist */
     bool has_lease;
-    /* The key has the value of the line, and neither of them has a TTL. A write
-     * would change nothing but the revision. */
+    /* The key already has the imported value, and has no TTL either in the file
+     * or in the cluster. A write would change nothing but the revision. */
     bool is_unchanged;
 };
 
-/* Receives a line of the import. l->before is the key's value in the cluster.
- */
+/* Called for each key that we have compared. l->before holds the key's current
+ * value in the cluster. */
 typedef void import_compared_cb(void *arg, const struct change_line *l,
                                 struct import_current current);
 
-/* Receives a revision that the batch has made. */
+/* Called with the new revision after each request that has changed
+ * something. */
 typedef void import_written_cb(void *arg, uint64_t revision);
 
 struct import_batch {
@@ -58,15 +59,15 @@ struct import_batch {
     import_compared_cb *cb; /* may be NULL */
     void *arg;
 
-    /* The caller may set these before it adds keys to write. With
-     * `skips_unchanged`, we read the keys of each transaction first, and leave
-     * out those that are unchanged (import_current). */
+    /* The caller may set these two before adding keys to write. If
+     * `skips_unchanged` is set, we read the keys before each transaction, and
+     * skip those that already have the right value. */
     bool skips_unchanged;
-    import_written_cb *written_cb; /* gets `arg` */
+    import_written_cb *written_cb; /* called with `arg` */
 
-    uint64_t revision; /* of the first response, or 0 */
+    uint64_t revision; /* revision in the first response, or 0 */
     uint64_t n_set;
-    uint64_t n_unchanged; /* keys that were left out; not counted in n_set */
+    uint64_t n_unchanged; /* keys that we skipped; not counted in n_set */
     uint64_t n_refused;   /* keys whose condition was false */
 
     struct import_op *ops; /* keys that are not sent yet */
@@ -74,14 +75,15 @@ struct import_batch {
     size_t bytes;
 };
 
-/* Begin to compare keys with those in the cluster or, if `cb` is NULL, to write
- * them. Only one batch can exist at a time. */
+/* Start a batch. If `cb` is set, the batch compares keys with the cluster. If
+ * it is NULL, the batch writes them. Only one batch can exist at a time. */
 void import_batch_init(struct import_batch *b, const struct endpoint *to,
                        import_compared_cb *cb, void *arg);
 void import_batch_release(struct import_batch *b);
 
-/* Add a key to the current transaction. A full transaction is sent first. A
- * line without a value deletes its key. A comparison ignores the condition. */
+/* Add a key to the current transaction. If that is full, we send it first and
+ * start a new one. If the line has no value, we delete the key. `when` is
+ * ignored when comparing. */
 MUST_CHECK int import_batch_add(struct import_batch *b,
                                 const struct change_line *l,
                                 struct import_condition when,
@@ -90,7 +92,8 @@ MUST_CHECK int import_batch_add(struct import_batch *b,
 /* Send the current transaction. */
 MUST_CHECK int import_batch_send(struct import_batch *b, struct errmsg *em);
 
-/* Return ERR_CHANGED if a condition was false. */
+/* Return ERR_CHANGED if any key was not written because its condition
+ * failed. */
 MUST_CHECK int import_batch_check(const struct import_batch *b,
                                   struct errmsg *em);
 

@@ -1,5 +1,6 @@
-/* Parses each object as a change_line. The fields that remain show whether it
- * is from etcd or Consul, and thus what must be decoded from base64. */
+/* Parses an export file (see import_file.h). We parse each object as a
+ * change_line. Any extra fields tell us whether it came from etcd or Consul,
+ * and so which parts we must decode from base64. */
 
 #include "src/cli/import_file.h"
 
@@ -20,11 +21,11 @@ struct reading {
     struct errmsg *em;
     struct change_line line;
     uint64_t n_items;     /* objects in the current array so far */
-    uint64_t n_pairs;     /* of etcd */
-    bool has_pair_values; /* a pair of etcd has a value */
+    uint64_t n_pairs;     /* keys in etcd's format so far */
+    bool has_pair_values; /* at least one of those keys had a value */
 };
 
-/* The fields of an object that only other programs write. */
+/* What we learn from fields that only etcd and Consul write. */
 struct foreign {
     struct reading *reading;
     bool is_consul;
@@ -33,8 +34,8 @@ struct foreign {
     struct bytes kvs;
 };
 
-/* Return an error about the input at `at`. etcdctl writes all keys in one line,
- * so the message also has the position in an array. */
+/* Report an error at position `at` in the input. etcdctl writes all keys on one
+ * line, so we give the array index as well as the line number. */
 static int refuse(const struct reading *g, const uint8_t *at, const char *what,
                   const char *why)
 {
@@ -80,7 +81,7 @@ static void take_foreign(void *ctx, const struct json_member *m)
     }
 }
 
-/* Replace base64 by the bytes that it encodes. */
+/* Decode the base64 text in `b` in place. */
 static bool decode(struct buf *b)
 {
     struct buf text = *b;
@@ -92,7 +93,8 @@ static bool decode(struct buf *b)
     return ok;
 }
 
-/* Decode the key and the value of a line. Returns what is wrong, or NULL. */
+/* Decode the key and value of the current line. Returns an error message, or
+ * NULL on success. */
 static const char *decode_line(struct reading *g, const struct foreign *f)
 {
     struct change_line *l = &g->line;
@@ -165,7 +167,8 @@ static int take_value(struct json_reader *r, void *reading)
     return take_object(g, (struct bytes){at, (size_t)(r->p - at)});
 }
 
-/* Skip white space and byte order marks. Joined files have several marks. */
+/* Skip white space and byte order marks. If several files were concatenated,
+ * there can be a mark before each one. */
 static void skip_between_values(struct json_reader *r)
 {
     json_skip_space(r);

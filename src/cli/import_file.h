@@ -1,7 +1,7 @@
-/* Reads the keys in the input of `raftexample import`.
+/* Parses the input of `raftexample import`.
  *
- * The input is a sequence of JSON objects, or of arrays of them. The fields of
- * an object show which program has written it:
+ * The input is a sequence of JSON objects, or of arrays of objects. We can tell
+ * from an object's fields which program wrote it:
  *
  *   raftexample export   {"key":"/a","value":"text"}
  *   consul kv export     {"key":"a","flags":0,"value":BASE64}
@@ -13,22 +13,25 @@
 
 #include "src/cli/change_line.h"
 
-/* Receives a line that has a key and a value, both decoded. The callback may
- * change the line, and refuses it by setting l->problem. */
+/* Called for each key in the input, with the key and value already decoded. The
+ * callback may modify the line. To reject it, set l->problem. */
 typedef int import_key_cb(void *ctx, struct change_line *l, struct errmsg *em);
 
-/* Parts of the input that an import cannot store. */
+/* Things in the input that we cannot import, and should warn about. */
 struct import_notes {
-    uint64_t n_flags;  /* keys of Consul with flags other than 0 */
-    uint64_t n_leases; /* keys of etcd with a lease */
+    uint64_t n_flags;  /* Consul keys with nonzero flags */
+    uint64_t n_leases; /* etcd keys that had a lease */
     bool is_partial;   /* etcdctl has left out keys because of --limit */
-    /* No pair of etcd has a value. Empty values look like --keys-only. */
+    /* None of the etcd keys has a value. Either the export used --keys-only or
+     * all values are empty; we cannot tell which. */
     bool lacks_values;
-    char unknown[200]; /* the first unknown fields, see change_text_add_name */
+    /* Names of the first few unknown fields, formatted by
+     * change_text_add_name. */
+    char unknown[200];
 };
 
-/* Pass each key in `text` to `cb`. Returns 0, an error of `cb`, or
- * ERR_MALFORMED with the number of the line and the reason. */
+/* Call `cb` for each key in `text`. Returns 0, an error from `cb`, or
+ * ERR_MALFORMED. For ERR_MALFORMED, `em` has the line number and the reason. */
 MUST_CHECK int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
                                 struct import_notes *notes, struct errmsg *em);
 

@@ -1,7 +1,7 @@
-/* Lists the prefix with etcd's API, so that pruning also works on etcd itself.
- * The list has only names. We then read the keys that the file lacks, to learn
- * their leases and revisions, because a list without values need not have the
- * leases. */
+/* We list the prefix with etcd's API, so that pruning also works against a real
+ * etcd. We ask only for key names, and such a list may omit the leases. So we
+ * then read each key that is not in the file, to learn its lease and
+ * revision. */
 
 #include "src/cli/import_prune.h"
 
@@ -25,7 +25,7 @@
 
 struct entry {
     struct buf key;
-    uint64_t revision; /* of the last write; 0 for a key of the file */
+    uint64_t revision; /* last write; 0 for keys from the file */
 };
 
 struct entries {
@@ -34,7 +34,7 @@ struct entries {
     size_t cap;
 };
 
-/* Consecutive revisions, all of which the import has made. */
+/* A range of consecutive revisions that were all written by the import. */
 struct period {
     uint64_t first;
     uint64_t last;
@@ -43,15 +43,17 @@ struct period {
 struct import_prune {
     const struct command_line *c;
     struct key_prefix prefix;
-    /* The spellings of the prefix, of which the first is the typed one. They
-     * are borrowed from `prefix`. */
+    /* The different ways to percent-encode the prefix. The first is what the
+     * user typed. They are borrowed from `prefix`. */
     struct bytes spellings[1 + SPELLINGS_MAX];
     size_t n_spellings;
 
-    bool file_has_keys;     /* anywhere, not only below the prefix */
-    struct entries in_file; /* below the prefix; the survey sorts them */
-    struct entries doomed;  /* keys to delete */
-    uint64_t n_leased;      /* keys that only stay because they have a lease */
+    bool file_has_keys; /* the file has at least one key, with any prefix */
+    /* The keys under the prefix that are in the file. import_prune_survey sorts
+     * them. */
+    struct entries in_file;
+    struct entries doomed; /* keys to delete */
+    uint64_t n_leased;     /* keys that we spare because they have a lease */
 
     struct period *periods; /* oldest first */
     size_t n_periods;
@@ -105,7 +107,8 @@ struct import_prune *import_prune_new(const struct command_line *c)
     p->spellings[p->n_spellings++] = p->prefix.text;
     aliases = p->prefix.aliases;
 
-    /* On etcd, another spelling is another folder, which we must not touch. */
+    /* A real etcd treats a differently encoded prefix as a separate folder, so
+     * we must not touch it. */
     if (aliases == NULL || real_etcd_is_at(&c->to)) {
         return p;
     }
@@ -129,8 +132,8 @@ void import_prune_free(struct import_prune *p)
     xfree(p);
 }
 
-/* Return the spelling with which `key` begins, or NULL. Several can fit, as
- * /50% and /50%25 do, and we then choose the longest. */
+/* Return the form of the prefix that `key` starts with, or NULL. If several
+ * match, such as /50% and /50%25, we choose the longest. */
 static const struct bytes *find_spelling(const struct import_prune *p,
                                          struct bytes key)
 {
@@ -190,9 +193,9 @@ static int check_file(const struct import_prune *p,
     return 0;
 }
 
-/* Return whether a key below the prefix only shares the beginning of a name
- * with it. For /app, that is true of /application, but not of /app or /app/a.
- */
+/* Return whether the prefix ends in the middle of a path component of the key.
+ * With the prefix /app, that is true for /application, but not for /app or
+ * /app/a. */
 static bool is_neighbour(const struct import_prune *p, const struct entry *e)
 {
     struct bytes key = buf_bytes(&e->key);
@@ -201,10 +204,11 @@ static bool is_neighbour(const struct import_prune *p, const struct entry *e)
     return key.data[len - 1] != '/' && key.len > len && key.data[len] != '/';
 }
 
-/* People type /app when they mean the folder /app/, and must not lose
- * /application for it. We cannot just require the slash, because some keys have
- * other separators, as in app.db.host. So we refuse to delete a neighbour if
- * the file shows that the prefix is the name of a folder or of a key. */
+/* People type /app when they mean the folder /app/, and they should not lose
+ * /application as a result. We cannot just require the slash, because some keys
+ * use other separators, as in app.db.host. So if the file shows that the prefix
+ * is a complete folder or key name, we refuse to delete keys like
+ * /application. */
 static int check_neighbours(const struct import_prune *p, struct errmsg *em)
 {
     bool is_whole_name = false;
@@ -231,7 +235,8 @@ static int check_neighbours(const struct import_prune *p, struct errmsg *em)
 
 /* --- the survey --- */
 
-/* Take a key that the file lacks. Implements import_compared_cb. */
+/* Called for each key that is in the cluster but not in the file. Implements
+ * import_compared_cb. */
 static void on_compared(void *prune, const struct change_line *l,
                         struct import_current current)
 {
@@ -257,7 +262,8 @@ static int add_to_batch(struct import_batch *b, struct bytes key,
     return rc;
 }
 
-/* List the next names with `prefix`, beginning at the key `start`. */
+/* Fetch one page of the key names under `prefix`, beginning at the key
+ * `start`. */
 static int read_page(const struct endpoint *to, struct bytes prefix,
                      struct bytes start, Etcd__RangeResponse **out,
                      struct errmsg *em)
@@ -277,9 +283,9 @@ static int read_page(const struct endpoint *to, struct bytes prefix,
     return rc;
 }
 
-/* Compare the keys of a page that the file lacks, and move `start` behind the
- * page. A key can be listed under several spellings, and we take it only under
- * the one that find_spelling chooses. */
+/* Look up the keys in `page` that are not in the file, and advance `start` past
+ * the page. A key can match several forms of the prefix. To handle it only
+ * once, we take it only for the form that find_spelling returns. */
 static int take_page(struct import_prune *p, const struct bytes *spelling,
                      const Etcd__RangeResponse *page, struct buf *start,
                      struct import_batch *b, struct errmsg *em)
@@ -337,7 +343,8 @@ int import_prune_survey(struct import_prune *p,
     for (size_t i = 0; i < p->n_spellings && rc == 0; i++) {
         rc = survey_spelling(p, &p->spellings[i], &b, em);
 
-        /* The rights of a client may cover only the typed spelling. */
+        /* We may have permission only for the prefix as the user typed it, so
+         * we ignore a refusal for its other encodings. */
         if (rc == ERR_PERMISSION_DENIED && i > 0) {
             rc = 0;
         }
@@ -397,8 +404,9 @@ void import_prune_put_question(struct buf *b, const struct import_prune *p)
 }
 
 /* Print the commands that undo the import. Other clients may have written
- * between our transactions. One undo of the whole time would revert their
- * writes too, so each period gets its own command. etcd has no undo. */
+ * between our transactions, and a single undo would revert their writes too. So
+ * we print one command for each range of our own revisions. A real etcd has no
+ * undo, so we print nothing there. */
 static void print_undo(const struct import_prune *p)
 {
     struct buf command = {0};

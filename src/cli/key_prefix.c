@@ -1,4 +1,6 @@
-/* Uses the server's httpapi/aliases.c, so that both find the same spellings. */
+/* Matches key prefixes (see key_prefix.h). We use the server's own
+ * httpapi/aliases.c, so that commands and members always match the same
+ * keys. */
 
 #include "src/cli/key_prefix.h"
 

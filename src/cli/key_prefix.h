@@ -1,6 +1,9 @@
-/* A prefix of keys that the user has typed. It selects the same keys as in a
- * request to a member: a prefix that begins with a slash is a path, and stands
- * for all its spellings (httpapi/spellings.h). */
+/* Matches keys against a prefix that the user has typed, in the same way as a
+ * member would.
+ *
+ * A prefix that begins with a slash is a URL path, and a path can be
+ * percent-encoded in several ways. We call these its spellings
+ * (httpapi/spellings.h). A key matches if it begins with any of them. */
 
 #ifndef SRC_CLI_KEY_PREFIX_H
 #define SRC_CLI_KEY_PREFIX_H
@@ -9,14 +12,14 @@
 
 struct key_prefix {
     struct bytes text;       /* borrowed */
-    struct aliases *aliases; /* NULL if `text` is the only spelling */
+    struct aliases *aliases; /* other encodings of `text`, or NULL if none */
 };
 
 void key_prefix_init(struct key_prefix *p, const char *text);
 void key_prefix_release(struct key_prefix *p);
 
-/* Return the spelling with which `key` begins. Its `data` is NULL if there is
- * none. */
+/* If `key` matches the prefix, return the form of the prefix that it begins
+ * with. Otherwise the result's `data` is NULL. */
 struct bytes key_prefix_of(const struct key_prefix *p, struct bytes key);
 
 static inline bool key_prefix_covers(const struct key_prefix *p,
@@ -25,11 +28,11 @@ static inline bool key_prefix_covers(const struct key_prefix *p,
     return key_prefix_of(p, key).data != NULL;
 }
 
-/* Return the longest beginning that all spellings share. */
+/* Return the leading bytes that all encodings of the prefix have in common. */
 struct bytes key_prefix_common(const struct key_prefix *p);
 
-/* Append `key` as the path of a request, which cannot contain spaces and
- * control characters. Returns the text of `b`. */
+/* Append `key` as a URL path, percent-encoding any spaces and control
+ * characters. Returns the content of `b` as a C string. */
 const char *key_put_path(struct buf *b, struct bytes key);
 
 #endif /* SRC_CLI_KEY_PREFIX_H */

@@ -1,4 +1,5 @@
-/* Quotes a key if it needs escapes, or could be taken for a flag or a URL. */
+/* Escapes text for a terminal (see key_text.h). We quote a key if it has
+ * special characters, or if it could be mistaken for a flag or a URL. */
 
 #include "src/cli/key_text.h"
 
@@ -8,7 +9,8 @@
 #include "src/cli/words.h"
 #include "src/server/options.h"
 
-/* Return whether a command would take `word` for something other than a key. */
+/* Return whether the argument parser would mistake `word` for something other
+ * than a key. */
 static bool is_mistaken(const char *word)
 {
     return word[0] == '-' || strncmp(word, "$'", 2) == 0 ||

@@ -1,5 +1,5 @@
-/* Keys, values and JSON for a terminal, which would execute their control
- * characters. */
+/* Formats keys, values and JSON for a terminal. We escape control characters,
+ * because the terminal would execute them. */
 
 #ifndef SRC_CLI_KEY_TEXT_H
 #define SRC_CLI_KEY_TEXT_H
@@ -12,7 +12,8 @@
  * into a command. */
 void key_text_put(struct buf *b, struct bytes key);
 
-/* Append the key that the argument `word` names. */
+/* Append the key that the command-line argument `word` stands for. This undoes
+ * the $'...' quoting of key_text_put. */
 void key_text_get(struct buf *b, const char *word);
 
 /* Append a value, with escapes for all control characters except line feeds and

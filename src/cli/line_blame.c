@@ -1,4 +1,5 @@
-/* Follows each line back through the diffs, up to the version that added it. */
+/* We follow each line back through the diffs until we reach the version that
+ * added it. See line_blame.h. */
 
 #include "src/cli/line_blame.h"
 
@@ -7,7 +8,8 @@
 #include "src/base/text.h"
 #include "src/cli/line_diff.h"
 
-/* Copy a text. A missing newline at its end does not make a difference. */
+/* Copy a text, adding a final newline if it has none, so that a missing newline
+ * does not count as a change. */
 static void copy_text(struct buf *b, struct bytes text)
 {
     *b = (struct buf){0};
@@ -123,8 +125,8 @@ static void put_line(struct buf *b, size_t depth)
     (void)buf_printf(b, "\n%*s", (int)(2 * depth), "");
 }
 
-/* Return the length of the string or of the empty object or array at the
- * beginning of `rest`, or 0 if there is none. */
+/* If `rest` starts with a string or with an empty object or array, return the
+ * length of that token. Otherwise return 0. */
 static size_t whole_len(struct bytes rest)
 {
     size_t i = 1;

@@ -1,8 +1,8 @@
-/* Finds who wrote each line of a text, by comparing the text with its earlier
- * versions. Does no I/O.
+/* Finds which version wrote each line of a text, by comparing the text with its
+ * earlier versions. This code does no I/O.
  *
- * The page of the keys does the same (src/modules/pages/text_diff.js). Both
- * pass the cases in tests/lib/samples/blame. */
+ * The web UI implements the same algorithm (src/modules/pages/text_diff.js).
+ * Both must pass the test cases in tests/lib/samples/blame. */
 
 #ifndef SRC_CLI_LINE_BLAME_H
 #define SRC_CLI_LINE_BLAME_H
@@ -10,13 +10,14 @@
 #include "src/base/buf.h"
 
 struct line_blame {
-    /* For each line of the text, the number of the version that wrote it. 0 if
-     * it is in all versions that were compared. */
+    /* For each line of the text, the number of the version that wrote it. It is
+     * 0 as long as we have found the line in every version. */
     size_t *writers;
     size_t n;
     size_t n_open; /* number of lines whose writer is 0 */
-    /* The version that was compared last, and for each of its lines the index
-     * of this line in `writers`, or SIZE_MAX. */
+    /* `version` is the text that we compared last. `places` maps each of its
+     * lines to an index in `writers`, or to SIZE_MAX if the line was later
+     * removed. */
     struct buf version;
     size_t *places;
 };
@@ -24,15 +25,16 @@ struct line_blame {
 void line_blame_init(struct line_blame *b, struct bytes text);
 void line_blame_release(struct line_blame *b);
 
-/* Compare the text with `before`, the version that version number `writer`,
- * from 1, has replaced. Call this for one version after another, beginning with
- * the newest. */
+/* Go back one version. `writer` is the number of the current version, where 1
+ * is the newest, and `before` is the text that it replaced. Lines that are not
+ * in `before` are attributed to `writer`. Call this for each version in turn,
+ * newest first. */
 void line_blame_compare(struct line_blame *b, struct bytes before,
                         size_t writer);
 
-/* Append `text` to `b`. If it is an object or an array of JSON in one line,
- * each of its members gets a line, so that they can be compared. The page of
- * the keys does the same (src/modules/pages/readable.js). */
+/* Append `text` to `b`. If it is a JSON object or array on a single line, we
+ * pretty-print it, so that its fields can be compared line by line. The web UI
+ * does the same (src/modules/pages/readable.js). */
 void line_blame_spread_json(struct buf *b, struct bytes text);
 
 #endif /* SRC_CLI_LINE_BLAME_H */

@@ -1,9 +1,9 @@
-/* Comparing lines. See line_diff.h.
+/* Computes a diff (see line_diff.h).
  *
- * Equal lines at both ends are skipped. The longest common subsequence of the
- * others is found as in Myers, "An O(ND) Difference Algorithm and Its
- * Variations", but from the end to the beginning. The page of the keys does the
- * same (src/modules/pages/text_diff.js). */
+ * We skip the lines that are equal at the start and end of both texts. For the
+ * rest, we find the longest common subsequence as in Myers, "An O(ND)
+ * Difference Algorithm and Its Variations", but working backwards from the end.
+ * The web UI does the same (src/modules/pages/text_diff.js). */
 
 #include "src/cli/line_diff.h"
 
@@ -12,9 +12,10 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
-/* Maximum number of lines to remove or insert, among those that both texts
- * have. A moved line counts twice. Above this limit, all lines between the
- * first and the last difference count as changed. */
+/* We give up the search after this many insertions and deletions, and then
+ * report everything between the first and last difference as changed. Only
+ * lines that occur in both texts count toward the limit, and a moved line
+ * counts twice. */
 #define EDITS_MAX 2000
 
 struct text {
@@ -73,7 +74,8 @@ static void add_steps(struct script *s, enum line_diff_kind kind,
 
 struct numbered_line {
     struct bytes line;
-    /* Index in the first text, or its length + the index in the second. */
+    /* The line's position, counting through the first text and then the
+     * second. */
     size_t at;
 };
 
@@ -86,8 +88,9 @@ static int by_content(const void *a, const void *b)
                           : memcmp(x.data, y.data, x.len);
 }
 
-/* Return a number for each line of `a`, and then of `b`. Equal lines have the
- * same number. It is 0 for lines that only one of the texts has. */
+/* Give each line a number, so that equal lines get the same number. A line that
+ * occurs in only one text gets 0. The returned array has the lines of `a`
+ * first, and then the lines of `b`. */
 static size_t *number_lines(const struct text *a, const struct text *b)
 {
     size_t n = a->n + b->n;
@@ -117,7 +120,7 @@ static size_t *number_lines(const struct text *a, const struct text *b)
     return numbers;
 }
 
-/* The lines of a text that the other text has, too. */
+/* The lines of one text that also occur in the other text. */
 struct known {
     size_t *numbers;
     size_t *at; /* index in the text */
@@ -146,9 +149,12 @@ static void release_known(struct known *k)
 
 /* --- the longest common subsequence --- */
 
-/* x.numbers[i..] and y.numbers[j..] are on the diagonal i - j. reached[n] has,
- * for each second diagonal, the smallest i from which `n` lines are left to
- * remove or insert. */
+/* The state of the Myers search. Position (i, j) means line i of x and line j
+ * of y, and lies on the diagonal i - j.
+ *
+ * For each diagonal, reached[n] holds the smallest i from which we can get to
+ * the end with `n` edits. Only every second diagonal is reachable with a given
+ * `n`, so we store only those. */
 struct search {
     struct known x;
     struct known y;
@@ -158,7 +164,7 @@ struct search {
 
 #define NOT_REACHED INT32_MAX
 
-/* Return whether the texts have lines on the diagonal. */
+/* Return whether the diagonal lies within the bounds of the two texts. */
 static bool has_lines(const struct search *s, ptrdiff_t diagonal)
 {
     return -s->y.n <= diagonal && diagonal <= s->x.n;
@@ -184,7 +190,8 @@ static ptrdiff_t most(ptrdiff_t a, ptrdiff_t b)
     return a > b ? a : b;
 }
 
-/* Fill s->reached[n]. */
+/* Extend the search backwards by one edit, and store the result in
+ * s->reached[n]. */
 static void go_back(struct search *s, ptrdiff_t n)
 {
     s->reached[n] = xcalloc((size_t)n + 1, sizeof(*s->reached[n]));
@@ -226,7 +233,8 @@ struct position {
     size_t j; /* next line of the new text */
 };
 
-/* Add the lines before old line `i` and new line `j`, which have changed. */
+/* Advance `at` to old line `i` and new line `j`, and record the lines that we
+ * pass as removed or added. */
 static void add_changed(struct script *s, const struct text *a,
                         const struct text *b, struct position *at, size_t i,
                         size_t j)

@@ -1,4 +1,5 @@
-/* Parses the settings as the node does, so that we get the same defaults. */
+/* We parse the settings file with the node's own parser, so that we get the
+ * same defaults. See local_node.h. */
 
 #include "src/cli/local_node.h"
 
@@ -36,13 +37,13 @@ static int parse_settings(struct local_node *n, struct options *out,
     return modules_check(out, em);
 }
 
-/* The settings need not name the CA that has issued the node's certificate. We
- * do not need it either, because we can trust exactly that certificate. If the
- * node demands a certificate from its clients, we present the same one. */
+/* The settings may not name the CA that issued the node's certificate, so we
+ * trust that certificate directly. If the node requires client certificates, we
+ * present the node's own. */
 static void add_tls_files(struct tls_files *tls, const struct tls_files *node)
 {
     if (tls->ca == NULL) {
-        /* With --auto-tls, no client verifies the node. */
+        /* With --auto-tls, clients don't verify the node's certificate. */
         tls->is_auto = node->is_auto;
         tls->ca = node->is_auto ? NULL : node->cert;
     }
@@ -62,9 +63,8 @@ int local_node_locate(struct local_node *n, struct tls_files *tls,
         options_release(&o);
         return errmsg_prefix(em, rc, "the node's settings");
     }
-    /* We use the URL that the node gives to clients rather than the address on
-     * which it listens, because its certificate has to be valid for that URL.
-     */
+    /* We connect to the URL that the node advertises rather than to its listen
+     * address, because its certificate must be valid for that URL. */
     ASSERT(o.n_client_urls > 0);
     addr_print_url(&o.client_urls[0], n->url);
     if (o.client_urls[0].is_tls) {

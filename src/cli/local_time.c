@@ -1,4 +1,5 @@
-/* Checks the flags that take a moment, once, before a command runs. */
+/* Checks all flags that take a time, before the command runs. See
+ * local_time.h. */
 
 #include "src/cli/local_time.h"
 
@@ -19,7 +20,8 @@ static int check_zone(struct errmsg *em)
         zone);
 }
 
-/* Check the value of a flag, which is NULL if the flag was not given. */
+/* Check the time that was typed for `flag`. `typed` is NULL if the flag was not
+ * given. */
 static int check_moment(const char *flag, const char *typed, int64_t now,
                         struct errmsg *em)
 {
@@ -31,7 +33,10 @@ static int check_moment(const char *flag, const char *typed, int64_t now,
     if (typed == NULL || !time_text_is_local(text_bytes(typed))) {
         return 0;
     }
-    /* If both times are past, the parser returns the later one. */
+    /* When daylight saving time ends, one hour of local time occurs twice. If
+     * both occurrences are in the past, the parser returns the later one.
+     * `twin` is the other occurrence, or equals `second` if there is only
+     * one. */
     (void)time_text_parse(text_bytes(typed), now, &second);
     int64_t twin = time_text_twin(second);
 

@@ -1,12 +1,15 @@
-/* The commands that show and change the members of a running cluster.
+/* These commands list and change the members of a running cluster.
  *
- * With fixed ids, `member replace` adds the new member, which catches up while
- * the others serve clients. When the new member has the role of the old one,
- * and has everything that was committed when the command began, the old member
- * is removed. If the old member leads, the cluster first transfers leadership.
- * Steps that are already done have no effect, so the command can be repeated.
- * If the new member gets the URL of the old one, because it runs on the same
- * machine with another disk, the old one is removed first. */
+ * This file also has `member replace` for clusters with fixed ids. For clusters
+ * with --members, see replace_seat.c. We first add the new member, which
+ * catches up while the others serve clients. We wait until it has the old
+ * member's role, and has applied everything that was committed when the command
+ * began. Then we remove the old member. If that is the leader, the cluster
+ * transfers leadership first.
+ *
+ * The new member may need the old member's URL, because it is the same machine
+ * with a new disk. In that case we remove the old member first. Steps that are
+ * already done have no effect, so the command can safely be repeated. */
 
 #include "src/cli/commands.h"
 
@@ -22,16 +25,18 @@
 
 #define POLL_MS 300
 
-/* Polls before a command says why it waits, or gives up. Behind a load
- * balancer, a member that lacks the change may respond at first. */
+/* We poll this many times before we explain why we are waiting, or give up.
+ * Behind a load balancer, the first answers may come from a member that has not
+ * seen our change yet. */
 #define PATIENCE 10
 
-/* Time limit for changes that the cluster refuses until it has a majority
- * without the old member. */
+/* How long we retry a membership change. The cluster may refuse it for a while,
+ * until it has a leader and a majority without the old member. */
 #define RETRY_MS 60000
 
-/* etcd's ids are random, and have about 16 digits. A short word such as "b" is
- * more likely a mistyped name than the id 11. */
+/* Minimum length of a hexadecimal member id. etcd's ids are random and have
+ * about 16 digits, so a short word such as "b" is more likely a mistyped
+ * name. */
 #define HEX_ID_MIN 8
 
 /* etcdctl prints ids in hexadecimal. Return whether `word` is such an id of a
@@ -83,11 +88,11 @@ int member_find_id(const struct endpoint *to, const char *word, uint64_t *id,
 
 /* --- the command "member list" --- */
 
-/* A row has the cells id, role, peer URL, client URL, state and name. */
+/* The columns are id, role, peer URL, client URL, state and name. */
 #define N_CELLS 6
 
-/* Append a row. A cluster with --members (`has_seats`) also has names, and
- * shows them first, because its ids change. */
+/* Append one row of the member list. In a cluster with --members (`has_seats`),
+ * ids change over time, so we add a column with the name and put it first. */
 static void put_member(struct buf *b, bool is_json, bool has_seats,
                        const char *const cells[N_CELLS])
 {
@@ -181,8 +186,8 @@ int member_list(const struct command_line *c, struct errmsg *em)
 
 /* --- commands that add, remove, promote or demote a member --- */
 
-/* Print the members as ID=URL,... for --cluster, except the member `but`.
- * `before` is printed before the first one. */
+/* Print all members except `but` in the ID=URL,... syntax of --cluster. The
+ * string `before` goes in front of the first one. */
 static void print_members(const Etcd__MemberListResponse *list, uint64_t but,
                           const char *before)
 {
@@ -196,8 +201,8 @@ static void print_members(const Etcd__MemberListResponse *list, uint64_t but,
     }
 }
 
-/* Print the command that starts the new member. --join needs no URL, because
- * the cluster already has the member. */
+/* Print the command that starts the new member. --join needs no URL here,
+ * because we have already added the member to the cluster. */
 static void print_start(const struct command_line *c,
                         const Etcd__MemberListResponse *list, uint64_t id,
                         const char *peer_url)
@@ -241,8 +246,8 @@ static void warn_of_two(const struct command_line *c,
     }
 }
 
-/* Add member `id`, and print how to start it. `next` is printed before the
- * command. With `is_copy`, the member gets no vote. */
+/* Add member `id`, and print the text `next` followed by the command that
+ * starts it. If `is_copy` is set, the member gets no vote. */
 static int add_and_print(const struct command_line *c, uint64_t id,
                          const char *peer_url, bool is_copy, const char *next,
                          struct errmsg *em)
@@ -302,9 +307,10 @@ enum role {
     ROLE_VOTER,
 };
 
-/* Return the enum role of member `id`, or an error. Unlike a survey, etcd's API
- * lists new voters before they vote. ERR_MALFORMED means that the release of
- * the node does not report roles. */
+/* Return the role of member `id` as an enum role, or a negative error.
+ * ERR_MALFORMED means that the node is too old to report roles. We use
+ * survey_take, because etcd's API lists a new member as a voter before it can
+ * really vote. */
 static int get_role(const struct endpoint *to, uint64_t id, struct errmsg *em)
 {
     struct survey s;
@@ -392,13 +398,14 @@ struct replacement {
     uint64_t old_id;
     uint64_t new_id;
     uint64_t index; /* commit index when the command began */
-    bool is_copy;   /* the old member is a copy, so the new one gets no vote */
+    bool is_copy;   /* the old member has no vote, so the new one gets none */
     bool has_old;   /* the old member existed when the command began */
-    bool promotes;  /* the new member is a copy, and replaces a voter */
+    bool promotes;  /* the new member has no vote yet, but needs one */
 };
 
-/* Return whether the new member has applied all entries up to r->index, and
- * votes unless it is a copy. */
+/* Return whether the new member has applied all entries up to r->index. If it
+ * is replacing a voter, it must also have its vote. If not, `why` says what is
+ * missing. */
 static bool has_caught_up(const struct replacement *r, const char *url,
                           struct errmsg *why)
 {
@@ -417,7 +424,8 @@ static bool has_caught_up(const struct replacement *r, const char *url,
             em.text, r->c->words[1]);
         return false;
     }
-    /* The list of members shows a new voter before it votes. */
+    /* The member list shows a new member as a voter too early, so we go by the
+     * member's own status. */
     has = st->raftappliedindex >= r->index && (r->is_copy || !st->islearner);
     (void)errmsg_text(why, 0,
                       st->raftappliedindex >= r->index ? "does not vote yet"
@@ -426,8 +434,8 @@ static bool has_caught_up(const struct replacement *r, const char *url,
     return has;
 }
 
-/* Return 1 if the new member can take over. Otherwise return 0 or
- * ERR_NOT_FOUND, and set `why`. */
+/* Return 1 if the new member is ready to take over. Otherwise put the reason in
+ * `why`, and return 0, or ERR_NOT_FOUND if the member is not in the cluster. */
 static int poll_new(const struct replacement *r, struct errmsg *why)
 {
     Etcd__MemberListResponse *list;
@@ -453,8 +461,8 @@ static int poll_new(const struct replacement *r, struct errmsg *why)
     return rc;
 }
 
-/* Wait for the new member. Shows the operator why, each time the reason
- * changes. */
+/* Wait until the new member is ready to take over. We print what we are waiting
+ * for whenever that changes. */
 static int await_new(const struct replacement *r, struct errmsg *em)
 {
     struct errmsg last = {{0}};
@@ -478,8 +486,9 @@ static int await_new(const struct replacement *r, struct errmsg *em)
     return 0;
 }
 
-/* If the cluster may be electing a leader, pause and return true. Gives up
- * RETRY_MS after `began_ns`. */
+/* Return whether to retry after the error `rc`. We retry after a short sleep if
+ * the cluster may be electing a leader, but only until RETRY_MS after
+ * `began_ns`. */
 static bool await_leader(int rc, uint64_t began_ns)
 {
     if (rc != ERR_NO_LEADER && rc != ERR_OUTCOME_UNKNOWN) {
@@ -501,9 +510,10 @@ static int remove_old(const struct replacement *r, struct errmsg *em)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* Clients cannot list the ids of removed members, so try to add the new one.
- * The cluster refuses its id if that was used, and otherwise its URL, which the
- * old member still has. */
+/* Check that the new id has never been used. We cannot list the ids of removed
+ * members, so we try to add the new member and look at the error. If the id was
+ * used before, the cluster rejects the id. Otherwise it rejects the URL,
+ * because the old member still has it. */
 static int check_id_is_new(const struct replacement *r,
                            const Etcd__MemberListResponse *list,
                            struct errmsg *em)
@@ -518,7 +528,8 @@ static int check_id_is_new(const struct replacement *r,
     return rc == ERR_REFUSED ? 0 : rc;
 }
 
-/* Refuse mistyped ids before anything is changed, and get the commit index. */
+/* Refuse mistyped ids before we change anything. Also record the current commit
+ * index in r->index. */
 static int check_ids(struct replacement *r,
                      const Etcd__MemberListResponse *list, struct errmsg *em)
 {
@@ -592,8 +603,9 @@ static int free_url(const struct replacement *r,
     return rc;
 }
 
-/* Set *is_copy to whether `m` is a copy, which gets no vote. `m` may be NULL.
- * Returns false if the server's release does not report this. */
+/* Set *is_copy to whether `m` is a permanent non-voter, as opposed to a learner
+ * that is still catching up. `m` may be NULL. Returns false if the server is
+ * too old to tell us. */
 static bool get_copy(const struct replacement *r, const Etcd__Member *m,
                      bool *is_copy)
 {
@@ -604,9 +616,9 @@ static bool get_copy(const struct replacement *r, const Etcd__Member *m,
     return role > ROLE_NONE;
 }
 
-/* Determine the role of the new member, which is that of the old one. If an
- * interrupted command has already removed the old member, the new member keeps
- * its role. */
+/* Give the new member the same role as the old member. If an earlier,
+ * interrupted run has already removed the old member, the new one keeps its
+ * current role. */
 static int choose_role(struct replacement *r,
                        const Etcd__MemberListResponse *list, struct errmsg *em)
 {
@@ -614,8 +626,8 @@ static int choose_role(struct replacement *r,
     const char *url = r->c->to.url;
     bool is_copy;
 
-    /* A new member whose role is not reported will get a vote, because releases
-     * without this report cannot add copies. */
+    /* If the server cannot report the role, the new member is going to be a
+     * voter, because such old releases cannot add permanent non-voters. */
     (void)get_copy(r, cluster_find(list, r->new_id), &is_copy);
     if (old == NULL) {
         r->is_copy = is_copy;
@@ -634,8 +646,8 @@ static int choose_role(struct replacement *r,
     return 0;
 }
 
-/* Check the arguments, and remove the old member if it has the URL of the new
- * one. */
+/* Check the arguments. If the new member needs the old member's URL, also
+ * remove the old member. */
 static int prepare_replacement(struct replacement *r, struct errmsg *em)
 {
     Etcd__MemberListResponse *list;
@@ -655,8 +667,8 @@ static int prepare_replacement(struct replacement *r, struct errmsg *em)
     return rc;
 }
 
-/* Print the value of --cluster with ids. After a replacement, the position of a
- * URL in the list is no longer the id of its member. */
+/* Print the new value for --cluster. We include the ids, because after a
+ * replacement they no longer match the positions in the list. */
 static void print_cluster(const struct command_line *c)
 {
     Etcd__MemberListResponse *list;

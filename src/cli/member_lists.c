@@ -1,4 +1,5 @@
-/* Lists are equal if they have the same URLs, as for the nodes themselves. */
+/* Compares --members lists (see member_lists.h). Like the nodes themselves, we
+ * treat two lists as equal if they have the same URLs. */
 
 #include "src/cli/member_lists.h"
 
@@ -34,7 +35,9 @@ const struct survey_member *member_lists_holder(const struct survey *s,
     return NULL;
 }
 
-/* Return whether `list` has a node that is no member, or only a guest. */
+/* Return whether `list` names a node that is not a full member. Such a node is
+ * either not in the cluster, or is a guest that is still waiting for its
+ * vote. */
 static bool has_outsider(const struct survey *s, const struct seat_list *list)
 {
     for (size_t i = 0; i < list->n; i++) {
@@ -48,8 +51,9 @@ static bool has_outsider(const struct survey *s, const struct seat_list *list)
     return false;
 }
 
-/* Return whether `m` has replaced a node of `list`. Then `list` lacks `m` and
- * has an outsider, whereas the list of `m` has `m` and only other members. */
+/* Return whether `m` has replaced one of the nodes in `list`. We assume so if
+ * `list` is out of date: it lacks `m`, and names a node that is not a full
+ * member. In addition, m's own list must be up to date in both respects. */
 static bool is_successor(const struct survey *s, const struct survey_member *m,
                          const struct seat_list *list)
 {
@@ -64,8 +68,8 @@ static bool is_successor(const struct survey *s, const struct survey_member *m,
     return is_current;
 }
 
-/* Return the position of a member that has replaced a node of `list`, or
- * s->n_members. */
+/* Return the index of a member that has replaced one of the nodes in `list`, or
+ * s->n_members if there is none. */
 static size_t find_successor(const struct survey *s,
                              const struct seat_list *list)
 {
@@ -100,7 +104,7 @@ static bool are_equal(const struct seat_list *a, const struct seat_list *b)
     return seat_list_hash(a) == seat_list_hash(b);
 }
 
-/* Return whether lists[i] is known, and differs from all before it. */
+/* Return whether lists[i] is non-empty and differs from all earlier lists. */
 static bool is_first_of_its_kind(const struct seat_list *lists, size_t i)
 {
     for (size_t j = 0; j < i; j++) {
@@ -111,8 +115,8 @@ static bool is_first_of_its_kind(const struct seat_list *lists, size_t i)
     return lists[i].n > 0;
 }
 
-/* Append a line about all members that have `list`. `lists` has the list of
- * each member. */
+/* Append one line naming all members whose --members equals `list`. lists[i] is
+ * the list that member i uses. */
 static void put_group(struct buf *b, const struct survey *s,
                       const struct seat_list *lists,
                       const struct seat_list *list)

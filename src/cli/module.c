@@ -1,4 +1,6 @@
-/* Finds the command that was typed, runs it, and serves its terminal. */
+/* This is the entry point for all commands. It looks up the command in the
+ * table, parses its arguments, runs it, and reports any error. It also has a
+ * few helpers for the terminal. */
 
 #include "src/server/module.h"
 
@@ -53,7 +55,8 @@ bool terminal_has_color(void)
 
 int terminal_allow_closed_pipe(int rc)
 {
-    /* A connection to a member can end with EPIPE, too. */
+    /* EPIPE can also come from a connection to a member, so we check that
+     * stdout itself has failed. */
     return rc == -EPIPE && ferror(stdout) ? 0 : rc;
 }
 
@@ -94,7 +97,8 @@ static void choose_member(struct command_line *line)
     }
 }
 
-/* Print which cluster the command is about to change, and what selected it. */
+/* Print which cluster the command is about to change, and where its URL came
+ * from. */
 static void name_cluster(const struct command_line *line)
 {
     const struct credentials *found = &line->credentials;
@@ -118,8 +122,8 @@ static bool is_stdin(const char *path)
            (strcmp(path, "-") == 0 || strcmp(path, "/dev/stdin") == 0);
 }
 
-/* Read --archive-key. This is the only time that a command reads the file,
- * because it may be a pipe. */
+/* Read the keys from the --archive-key file. We do this only once per command,
+ * because the file may be a pipe. */
 static int read_keys(struct command_line *line, struct errmsg *em)
 {
     const char *path = line->archive_key;
@@ -135,8 +139,9 @@ static int read_keys(struct command_line *line, struct errmsg *em)
     return age_keys_read(path, &line->keys, em);
 }
 
-/* Run a command that has a URL. Some need our HTTP API. On etcd they fail in
- * many ways, with errors that blame the URL or the key, so we replace these. */
+/* Run a command against a URL. Some commands need our own HTTP API. Against a
+ * real etcd they fail with confusing errors about the URL or the key, so we
+ * replace those with a clear message. */
 static int run_with_url(struct command_line *line, struct errmsg *em)
 {
     const struct cli_command *c = line->command;
@@ -195,8 +200,8 @@ static int exit_status(int rc)
     }
 }
 
-/* Run a command, and return its exit status. *help gets what to print after a
- * usage error. */
+/* Run a command, and return its exit status. After a usage error, we append a
+ * short usage text to `help`. */
 static int run_command(const struct cli_command *c, int argc, char *const *argv,
                        struct buf *help)
 {
@@ -229,8 +234,9 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
 
 /* --- finding a command --- */
 
-/* Return the command whose name is the first argument, or the first two.
- * *is_group is set if the first one only begins names, as "member" does. */
+/* Look up the command named by the first one or two arguments, or return NULL.
+ * Sets *is_group if the first argument starts a two-word command, as "member"
+ * does. */
 static const struct cli_command *find_command(int argc, char *const *argv,
                                               bool *is_group)
 {
@@ -250,8 +256,8 @@ static const struct cli_command *find_command(int argc, char *const *argv,
     return NULL;
 }
 
-/* Compare `typed` with the names of all commands, and return the one that it
- * probably means, or NULL. */
+/* Return the name of the command that the user probably meant by `typed`, or
+ * NULL if none is similar. */
 static const char *find_similar(const char *typed)
 {
     struct typo t = {.typed = text_bytes(typed)};
@@ -297,7 +303,9 @@ static bool has_help_flag(int argc, char *const *argv)
     return false;
 }
 
-/* Implements module.run. The server reports a typographic dash. */
+/* Implements module.run. Returns -1 if the first argument is not a command.
+ * That includes a flag typed with a typographic dash, which the server's parser
+ * will report. */
 static int run(int argc, char **argv)
 {
     bool wants_help = has_help_flag(argc, argv);

@@ -1,9 +1,9 @@
-/* Creating a new cluster from what a member of the old one has committed
- * (src/backup/offline_read.h).
+/* `raftexample recover` creates a new cluster from the data that one member of
+ * the old cluster has committed (src/backup/offline_read.h).
  *
  * If the member's files are damaged, we can often save their intact part. That
  * may lose acknowledged writes, so we only do it with --salvage. Without that
- * flag, every form of the command fails, and shows what the flag would save. */
+ * flag, the command fails and shows what --salvage would save. */
 
 #include "src/cli/commands.h"
 
@@ -41,7 +41,7 @@ static int find_log(const char *dir, char **out, struct errmsg *em)
                            dir);
     }
     while (len > 1 && dir[len - 1] == '/') {
-        len--; /* "-snap" is appended to the path */
+        len--; /* because we append "-snap" later */
     }
     if (vfs_exists(vfs_posix(), dir) && wal_exists(vfs_posix(), dir)) {
         *out = xasprintf("%.*s", (int)len, dir);
@@ -102,8 +102,8 @@ static void report_left_out(uint64_t n)
                  n);
 }
 
-/* Append the time of the last write, and compare it with `archive` unless that
- * is NULL. */
+/* Append the time of the last write. If `archive` is not NULL, also say how the
+ * state compares with that archive. */
 static void put_age(const struct offline_state *s, const char *archive,
                     const struct age_keys *keys, struct buf *out)
 {
@@ -120,16 +120,16 @@ static void put_age(const struct offline_state *s, const char *archive,
 
 /* --- damaged files --- */
 
-/* A read error counts, too, because it may come from a bad sector. */
+/* A read error also counts as damage, because it may come from a bad sector. */
 static bool is_damage(int rc)
 {
     return rc == ERR_DAMAGED || rc == -EIO;
 }
 
-/* Print the error in `em`, and then what --salvage would save. `has_member`
- * tells whether the operator has described a new member that we could create.
- * `archive` may be NULL. Empties `em`, so that the error is not printed
- * again. */
+/* Print the error in `em`, and then show what --salvage would save. We clear
+ * `em`, so that the caller does not print the error again. `has_member` is true
+ * if the operator has given the flags for a new member. `archive` may be
+ * NULL. */
 static void offer_salvage(const struct command_line *l, bool has_member,
                           const char *archive, const struct old_member *old,
                           struct errmsg *em)
@@ -166,9 +166,9 @@ static void offer_salvage(const struct command_line *l, bool has_member,
     offline_state_release(&s);
 }
 
-/* The command has failed before it has read any file. If the files are damaged,
- * the operator needs to know that more than the original error. We then offer
- * the salvage, and return true. */
+/* Call this if the command failed before reading any files. We check whether
+ * the files are damaged, because that matters more to the operator than the
+ * original error. If they are, we suggest --salvage and return true. */
 static bool maybe_offer_salvage(const struct command_line *l,
                                 const char *archive, struct errmsg *em)
 {
@@ -223,7 +223,8 @@ static int create_member(const struct command_line *l, const struct options *o,
     struct buf text = {0};
     int rc;
 
-    /* Describe the old state now, because writing it raises its revision. */
+    /* Describe the old state first, because writing the new cluster increases
+     * the store's revision. */
     put_age(s, o->archive, l->keys, &text);
     if (l->salvage) {
         salvage_put_loss(s, &text);
@@ -252,7 +253,9 @@ static int recover(const struct command_line *l, const struct options *o,
     struct old_member old;
     int rc = new_cluster_check(o, em);
 
-    /* The node's own settings name the old directory as the new one. */
+    /* If the operator passed the node's own settings, the check fails because
+     * the new data directory is the old one. The files may be damaged as well,
+     * so we look for that. */
     if (rc < 0 && strcmp(l->words[0], o->data_dir) == 0) {
         (void)maybe_offer_salvage(l, o->archive, em);
     }
@@ -281,12 +284,15 @@ static enum seat_recover request_of(const struct command_line *c)
     return c->choose ? SEAT_RECOVER_CHOSEN : SEAT_RECOVER_ASKED;
 }
 
-/* Write the request of --in-place into the file that the node watches. */
+/* For --in-place, write our request into the file that the running node
+ * watches. */
 static int send_request(const struct command_line *c, struct vfs_file **files)
 {
     char request = (char)request_of(c);
 
-    /* Our lock must not make the request of a killed command valid again. */
+    /* The node only accepts a request while the command holds its lock. A
+     * killed command may have left a request behind, so we clear the file
+     * before we take the lock. */
     if (vfs_is_locked(files[SEAT_COMMAND])) {
         return ERR_LOCKED;
     }
@@ -310,16 +316,16 @@ static int read_whole(struct vfs_file *file, struct buf *out)
     return (int)n;
 }
 
-/* Wait until the node has replaced the request by its answer, or has ended. The
- * first byte of an answer is the outcome, and the rest is a text. */
+/* Wait until the node overwrites our request with its answer, or exits. The
+ * first byte of the answer is the outcome, and the rest is a message. */
 static int await_answer(struct vfs_file **files, struct buf *answer)
 {
     size_t last_len;
     bool is_running;
     int rc;
 
-    /* We may see a part of a long answer while the node writes it. So we read
-     * until the length stays the same. */
+    /* We may read a long answer while the node is still writing it. So we keep
+     * reading until its length stops changing. */
     do {
         uv_sleep(50);
         last_len = answer->len;
@@ -402,8 +408,9 @@ int recover_run(const struct command_line *c, struct errmsg *em)
             "use either --in-place, with or without --force and --choose, or "
             "the flags of a new member");
     }
-    /* --in-place overwrites the old files. Damaged ones must stay, because they
-     * may have the only copy of the writes that a salvage gives up. */
+    /* --in-place overwrites the old files. We must not do that to damaged
+     * files, because they may hold the only copy of the writes that --salvage
+     * drops. */
     if (c->in_place && c->salvage) {
         (void)errmsg_text(em, ERR_USAGE,
                           "--salvage never changes the old files, so it does "
@@ -414,7 +421,9 @@ int recover_run(const struct command_line *c, struct errmsg *em)
         rc = recover_in_place(c, em);
         return rc < 0 && maybe_offer_salvage(c, NULL, em) ? ERR_DAMAGED : rc;
     }
-    /* A node with damaged files sends the operator here without any flags. */
+    /* A node with damaged files tells the operator to run this command without
+     * any flags. So if the flags are missing, we check for damage before we
+     * report a usage error. */
     rc = command_create_member(c, recover, em);
     return rc == ERR_USAGE && !has_member_flags &&
                    maybe_offer_salvage(c, NULL, em)

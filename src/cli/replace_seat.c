@@ -1,15 +1,19 @@
 /* `raftexample member replace NAME PEER-URL` replaces a dead machine in a
- * cluster with --members. No running node has to restart, so writes continue.
+ * cluster that uses --members. No running node has to restart, so writes
+ * continue.
  *
- *   1. The operator starts the new machine, which catches up as a guest.
- *   2. The old member is removed.
- *   3. The guest gets its vote.
+ *   1. The operator starts the new machine. It joins as a guest, which is
+ *      a member without a vote, and catches up.
+ *   2. We remove the old member.
+ *   3. We give the guest its vote.
  *
- * With steps 2 and 3 exchanged, a cluster of three would have four voters, and
- * would depend on all three running ones. Each step follows from a new survey,
- * so the leader may change, and the command can be repeated.
+ * If we swapped steps 2 and 3, a cluster of three would have four voters, and
+ * would need all three live ones for a majority. Before each step we query all
+ * members again (a survey). So the leader may change in between, and the
+ * command can be repeated.
  *
- * src/seats/leader.h explains why the old lists do not undo the replacement. */
+ * The other nodes still have the old machine in their --members.
+ * src/seats/leader.h explains why that does not undo the replacement. */
 
 #include <uv.h>
 
@@ -26,9 +30,10 @@ struct replacement {
     struct endpoint to;
     const char *name;       /* name or id of the old member */
     char url[ADDR_URL_MAX]; /* peer URL of the new member */
-    bool has_begun;         /* the arguments fit the cluster */
+    bool has_begun;         /* we have checked the arguments */
 
-    /* The last survey, and the two members in it. Either may be NULL. */
+    /* The latest survey of the cluster. `old` and `successor` point into it,
+     * and are NULL if that member is not in the cluster. */
     struct survey s;
     const struct survey_member *old;
     const struct survey_member *successor;
@@ -50,8 +55,9 @@ static bool is_called(const struct survey_member *m, const char *word)
                : strcmp(m->listed.label, word) == 0;
 }
 
-/* Take a survey, and find both members. They may have the same name. A guest is
- * not the old member, but its machine, which has returned after the removal. */
+/* Survey the cluster, and find the old and the new member, which may have the
+ * same name. We skip guests when we look for the old member. A guest with that
+ * name is the old machine, which has come back after we removed it. */
 static int find_members(struct replacement *r, struct errmsg *em)
 {
     survey_release(&r->s);
@@ -84,7 +90,7 @@ static int find_members(struct replacement *r, struct errmsg *em)
     return 0;
 }
 
-/* Return whether the --members of `m` has a node with this name. */
+/* Return whether the --members list on `m` includes a node with this name. */
 static bool lists_name(const struct survey_member *m, const char *name)
 {
     struct seat_list list = member_lists_read(m->status);
@@ -97,7 +103,8 @@ static bool lists_name(const struct survey_member *m, const char *name)
     return found;
 }
 
-/* Return whether the new member runs with a list that lacks the old one. */
+/* Return whether the new member was started with a --members list that leaves
+ * out the old member. */
 static bool was_started_as_successor(const struct replacement *r)
 {
     struct seat_list list = member_lists_read(r->successor->status);
@@ -132,8 +139,9 @@ static int take_url(struct replacement *r, struct errmsg *em)
     return rc;
 }
 
-/* Refuse a mistyped name or URL. After an interruption, the old member may be
- * gone, but a voter still lists its name. */
+/* Refuse a mistyped name or URL. An earlier, interrupted run may already have
+ * removed the old member. So we also accept a name that is still in some
+ * voter's --members. */
 static int check_arguments(const struct replacement *r, struct errmsg *em)
 {
     bool is_member = r->successor != NULL && !r->successor->listed.is_guest;
@@ -184,7 +192,8 @@ static bool has_default_name(const struct listed_member *m)
            (host_and_port != NULL && strcmp(m->label, host_and_port + 1) == 0);
 }
 
-/* Print the list for the new machine, which inherits a chosen name. */
+/* Print the --members list for the new machine. If the old member had a custom
+ * name, the new one inherits it. */
 static void print_start(const struct replacement *r)
 {
     (void)printf("start the new machine with an empty directory and this "
@@ -220,8 +229,8 @@ static void print_result(const struct replacement *r)
 
 /* --- the steps --- */
 
-/* The functions below return ERR_PENDING if a further step has to follow. `em`
- * then describes the state of the replacement. */
+/* The functions below return ERR_PENDING if there is more to do. `em` then
+ * holds a progress message. */
 
 static int set_vote(const struct replacement *r, bool votes, struct errmsg *em)
 {
@@ -266,7 +275,9 @@ static int change_members(const struct replacement *r, struct errmsg *em)
     if (r->old == NULL) {
         return r->successor->listed.is_guest ? set_vote(r, true, em) : 0;
     }
-    /* After the removal, nothing shows whether the old member was a copy. */
+    /* The new member should be a permanent non-voter exactly if the old one
+     * was. We settle that first, because we cannot see the old member's role
+     * once it is removed. */
     if (is_plain_copy(r->old) != is_plain_copy(r->successor)) {
         return set_vote(r, !is_plain_copy(r->old), em);
     }
@@ -301,8 +312,9 @@ static int take_step(struct replacement *r, struct errmsg *em)
     return change_members(r, em);
 }
 
-/* Return whether an election or a restart may be the cause of the error. At the
- * beginning, a member that does not respond is more likely a wrong URL. */
+/* Return whether the error may be due to an election or a restart, so that we
+ * should retry. If we have never had a response, a wrong URL is the more likely
+ * cause. */
 static bool may_pass(const struct replacement *r, int rc)
 {
     bool has_responded = r->url[0] != '\0';

@@ -1,6 +1,6 @@
-/* raftexample restore: create a member of a new cluster from a backup, or with
- * the state of an archive at a moment. With --etcd-snapshot, write that state
- * to a file for etcd instead. */
+/* `raftexample restore` creates a member of a new cluster. It takes the data
+ * from a backup, or from an archive at a given time or revision. With
+ * --etcd-snapshot, it writes that data to a snapshot file for etcd instead. */
 
 #include <inttypes.h>
 
@@ -18,7 +18,7 @@
 
 /* --- reading the state --- */
 
-/* Load the state, without its users if the command asks for that. */
+/* Load the state. With --without-users, drop its users. */
 static int read_state(struct source *s, struct errmsg *em)
 {
     const char *from = s->query.dir;
@@ -43,7 +43,8 @@ static int read_state(struct source *s, struct errmsg *em)
     return rc;
 }
 
-/* Append which changes in the archive the state lacks. */
+/* Tell the user which later changes in the archive are not part of the restored
+ * state. */
 static void put_later(const struct source *source, struct buf *out)
 {
     const struct archive_state *s = &source->state;
@@ -96,8 +97,9 @@ static void describe(const struct source *s, struct buf *out)
 
 /* --- creating a member --- */
 
-/* Print the commands that create the other members from the same state. --at
- * needs the time, too, because changes of users have no revision. */
+/* Print the commands that create the other members from the same state. If the
+ * user gave a time, we keep it in --at, because a revision alone does not say
+ * which changes to users are included. */
 static void propose(const struct archive_state *s,
                     const struct archive_moment *at,
                     const struct command_line *typed, const struct options *o,
@@ -116,9 +118,9 @@ static void propose(const struct archive_state *s,
                               "with");
 }
 
-/* Return the log position after which the new cluster begins. All members must
- * have the same one. An archive records none, so we derive it from the state.
- */
+/* Return the log index and term that the new cluster starts from. All members
+ * must get the same values. An archive does not record them, so we derive them
+ * from the revision. */
 static struct entry_id position_of(const struct source *s)
 {
     if (s->is_backup) {

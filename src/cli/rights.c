@@ -1,4 +1,5 @@
-/* raftexample rights: show who may do what. */
+/* `raftexample rights` shows who is allowed to do what. The member builds the
+ * list, and we print it unchanged. */
 
 #include <stdio.h>
 
@@ -19,7 +20,8 @@ int rights_run(const struct command_line *c, struct errmsg *em)
     struct http_answer a;
     int rc = cluster_call(&c->to, &call, &a, em);
 
-    /* For releases up to 0.4, "/" is a key or a web page. */
+    /* Releases up to 0.4 ignore our Accept header, and treat "/" as a key or a
+     * web page. */
     if ((rc == 0 || a.status == 404) &&
         !text_is(buf_bytes(&a.field), ACCESS_LIST_TYPE)) {
         rc =

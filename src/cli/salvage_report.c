@@ -1,4 +1,4 @@
-/* The texts of `raftexample recover` about damaged files. */
+/* Builds the messages about damaged files (see salvage_report.h). */
 
 #include "src/cli/salvage_report.h"
 
@@ -9,9 +9,9 @@
 #include "src/os/vfs.h"
 #include "src/server/options.h"
 
-/* Folders in the old data directory. We stay inside of it, because the service
- * may have no other place that it can write, and because a directory that
- * recover creates gets the owner of its parent. */
+/* We put both folders inside the old data directory. The service may not be
+ * able to write anywhere else, and a directory that we create there gets the
+ * right owner from its parent. */
 #define SAVED_FOLDER   "salvaged"
 #define DAMAGED_FOLDER "damaged"
 

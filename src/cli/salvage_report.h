@@ -1,5 +1,6 @@
-/* What `raftexample recover` tells the operator about damaged files: what
- * --salvage saves, what is lost, and which command to run next. */
+/* If `raftexample recover` finds damaged files, these functions tell the
+ * operator what --salvage would save, what is lost, and which command to run
+ * next. */
 
 #ifndef SRC_CLI_SALVAGE_REPORT_H
 #define SRC_CLI_SALVAGE_REPORT_H
@@ -17,19 +18,21 @@ struct old_member {
     uint64_t id; /* 1 if it is unknown */
 };
 
-/* Append lines that say how much lies behind `saved`, and where else to look
- * for it. */
+/* Append a description of what is lost after the state `saved`, and where the
+ * operator might still find it. */
 void salvage_put_loss(const struct offline_state *saved, struct buf *out);
 
-/* Append the command that saves the intact part. If the operator has described
- * the new member, it is the typed command with --salvage. Otherwise we propose
- * a cluster of one, in a folder beside the damaged files. */
+/* Append the command that salvages the intact data. If the operator gave the
+ * flags for a new member (`has_member`), we repeat that command with --salvage.
+ * Otherwise we propose a one-node cluster, in a folder next to the damaged
+ * files. */
 void salvage_put_command(const struct command_line *typed, bool has_member,
                          const struct old_member *old,
                          const struct offline_state *saved, struct buf *out);
 
-/* Append the command that puts the new member in place of the old one, if it
- * was created where we proposed. */
+/* Append a shell command that swaps the old member's files for the new ones. We
+ * do this only if the new member is in the folder that salvage_put_command
+ * proposes. */
 void salvage_put_exchange(const struct old_member *old, const struct options *o,
                           struct buf *out);
 

@@ -1,6 +1,6 @@
-/* When root creates a member, its files get the owner of the directory that
- * holds them (new_cluster_write). So we only have to give that directory to the
- * right user. */
+/* When root creates a member, new_cluster_write gives the files the same owner
+ * as their directory. So we only have to set the owner of that directory. See
+ * service_dirs.h. */
 
 #include "src/cli/service_dirs.h"
 
@@ -14,10 +14,10 @@
 #include "src/os/vfs.h"
 #include "src/server/empty_start.h"
 
-/* The user in the unit of the Debian package. */
+/* The Debian package's systemd unit runs as this user. */
 #define SERVICE_USER "raftexample"
 
-/* --- the owner --- */
+/* --- setting the owner --- */
 
 static bool is_empty(const char *dir)
 {
@@ -56,8 +56,8 @@ static int give_to_service(const char *dir, struct errmsg *em)
     return 0;
 }
 
-/* Create `dir` and its missing parents. Each gets the owner of its parent or,
- * if that is root, the user of the service. */
+/* Create `dir` and any missing parents. Each new directory gets the same owner
+ * as its parent. If that is root, it goes to the service's user instead. */
 static int make_dir(const char *dir, struct errmsg *em)
 {
     char *parent = vfs_parent(dir);
@@ -95,10 +95,11 @@ int service_dirs_make(const struct command_line *c, const struct options *o,
     return provide_dir(o->given.wal_dir, em);
 }
 
-/* --- the place --- */
+/* --- checking the location --- */
 
-/* A flag or a variable of the shell can select another directory than the
- * settings do. That is right for a trial, but the service won't find it. */
+/* A flag or an environment variable can override the directory in the settings
+ * file. That is fine for a trial run, but the service won't find the data
+ * there, so we warn. */
 static void compare(const char *used, const char *of_service,
                     const char *variable, const char *path)
 {

@@ -1,25 +1,26 @@
-/* Prepares the directories of a service, before a command creates its member.
+/* Prepares a system service's data directories before restore or recover
+ * creates a member in them.
  *
- * With the node's settings in --env-file, the operator expects that the service
- * starts from the result. It only does so if we write to the directories that
- * it uses, and if its user owns them. */
+ * If the operator passes the node's settings with --env-file, they expect the
+ * service to start from the new member. That only works if we write to the
+ * directories that the service uses, and if its user owns them. */
 
 #ifndef SRC_CLI_SERVICE_DIRS_H
 #define SRC_CLI_SERVICE_DIRS_H
 
 #include "src/cli/command_line.h"
 
-/* `o` has the flags of the member that the command `c` creates. Both functions
- * do nothing unless --env-file has a node's settings. */
+/* In both functions, `o` holds the options of the member that the command `c`
+ * is creating. They do nothing unless --env-file holds a node's settings. */
 
-/* Warn if the directories in `o` are not those of the settings. Fails if one of
- * them is on a volume that is not mounted. */
+/* Warn if the directories in `o` differ from the ones in the settings file.
+ * Fails if a directory is on a volume that is not mounted. */
 MUST_CHECK int service_dirs_check(const struct command_line *c,
                                   const struct options *o, struct errmsg *em);
 
-/* Create the directories that are missing, and give them to the service's user.
- * Call this once the state is loaded, so that a failure leaves nothing behind.
- */
+/* Create any missing directories, and make the service's user their owner. Call
+ * this only after loading the state, so that a failed load leaves nothing
+ * behind. */
 MUST_CHECK int service_dirs_make(const struct command_line *c,
                                  const struct options *o, struct errmsg *em);
 

@@ -1,4 +1,5 @@
-/* Uses binary units, like the examples for --max-data and other flags. */
+/* Formats sizes (see size_text.h). We use binary units, to match the examples
+ * for --max-data and other flags. */
 
 #include "src/cli/size_text.h"
 

@@ -1,4 +1,4 @@
-/* Sizes in a form for people. */
+/* Formats a number of bytes as human-readable text. */
 
 #ifndef SRC_CLI_SIZE_TEXT_H
 #define SRC_CLI_SIZE_TEXT_H

@@ -1,5 +1,6 @@
-/* A directory is an archive, and a single file is a backup. The exception is a
- * file of an archive, which users name to select the history that it is in. */
+/* Tells archives and backups apart (see source.h). A directory is an archive,
+ * and a single file is a backup. The exception is a file inside an archive.
+ * Users name such a file to select the history that it belongs to. */
 
 #include "src/cli/source.h"
 
@@ -14,8 +15,8 @@
 
 /* --- archive or backup? --- */
 
-/* Return 1 if `url` is that of a single file in a bucket, 0 if it is not, or an
- * error. */
+/* Return 1 if `url` names a single non-empty object in a bucket, 0 if it does
+ * not, or a negative error. */
 static int find_object(const char *url, struct errmsg *em)
 {
     struct depot *d = NULL;
@@ -39,8 +40,9 @@ static bool is_backup(struct source *s)
     struct archive_file file;
     enum vfs_kind kind;
 
-    /* A base is a complete backup, and restore takes it as one. That way, a
-     * single file that was saved from an archive is still of use. */
+    /* An archive's base file is a complete backup, so restore accepts it as a
+     * backup. That way, the file is still useful without the rest of the
+     * archive. */
     if (archive_file_parse(from, &file) &&
         !(file.is_base && is_restore && s->c->at == NULL)) {
         return false;
@@ -48,12 +50,15 @@ static bool is_backup(struct source *s)
     if (depot_is_url(from)) {
         int rc = find_object(from, &s->unread);
 
-        /* A policy may deny the prefix itself, and allow the files below it. */
+        /* A bucket policy may deny access to this exact name but allow the
+         * files under it. So after an error, we go on to try the URL as an
+         * archive. */
         s->unread_rc = rc < 0 ? rc : 0;
         return rc > 0;
     }
     if (vfs_stat(vfs_posix(), from, &kind) < 0) {
-        /* For a missing path, this only selects the message. */
+        /* The path does not exist, so our answer only decides which error
+         * message the user gets. */
         return is_restore || strcmp(from, "-") == 0;
     }
     return kind != VFS_DIR;
@@ -114,7 +119,7 @@ static void warn_of_backup(const struct source *s)
     }
 }
 
-/* Move the store of the backup to s->state. */
+/* Move the backup's store into s->state, and fill in the other fields. */
 static void take_backup(struct source *s)
 {
     struct archive_state *state = &s->state;

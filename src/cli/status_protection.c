@@ -1,5 +1,6 @@
-/* Each member reports its own archive, and the times of the last backup and of
- * the archive's end. We combine the reports of all members that respond. */
+/* Each member reports the state of its own archive, how far the archive
+ * reaches, and when the last backup was made. We combine the reports from all
+ * members that respond. See status_protection.h. */
 
 #include "src/cli/status_protection.h"
 
@@ -9,16 +10,16 @@
 #include "src/client/json_field.h"
 #include "src/os/time_text.h"
 
-/* A time that a member reports. We take its age by the clock of that member,
- * so that a wrong clock on the operator's machine does not matter. */
+/* A time that a member has reported. We compute its age with that member's
+ * clock, so that a wrong clock on the operator's machine does not matter. */
 struct reported_time {
-    int64_t second; /* since 1970; 0 if no member reports one */
+    int64_t second; /* Unix time, or 0 if no member reports it */
     int64_t age_s;  /* negative if the time is in the future */
 };
 
 struct protection_report {
-    /* Numbers of members. Releases up to 0.7 report neither the times nor
-     * whether they encrypt. */
+    /* These five fields count members. Releases up to 0.7 don't report any
+     * times, or whether their archive is encrypted. */
     size_t n_with_times;
     size_t n_archives;
     size_t n_failing;
@@ -68,7 +69,8 @@ static void add_member(struct protection_report *r, struct bytes status)
 
 static void put_age(struct buf *b, const struct reported_time *t)
 {
-    /* The clocks of the members may differ a little. */
+    /* We tolerate up to a minute in the future, because the members' clocks may
+     * differ a little. */
     if (t->age_s < -60) {
         (void)buf_append_str(b, "at a future time, by a wrong clock");
         return;
@@ -100,8 +102,9 @@ static void put_archive(struct buf *b, const struct protection_report *r)
         return;
     }
     (void)buf_append_str(b, name_archive(r));
-    /* One member may see a problem that the others cannot see, such as a failed
-     * rehearsal. So we promise nothing unless all of them agree. */
+    /* One member may see a problem that the others cannot, such as a failed
+     * test restore. So we only say that the archive is complete if all of them
+     * agree. */
     if (r->n_failing > 0) {
         (void)buf_append_str(b, " that has a problem (see below)");
     } else if (r->archived.second != 0) {

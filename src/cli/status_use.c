@@ -1,5 +1,6 @@
-/* Prints the numbers of the survey, and the names from one more request.
- * docs/metrics.md describes who gets which names. */
+/* The survey already has the numbers that we print. We make one more request
+ * for the names of prefixes and clients, because not everybody may see them
+ * (docs/metrics.md). */
 
 #include "src/cli/status_use.h"
 
@@ -11,8 +12,9 @@
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
 
-/* Return the JSON array of a member's clients, or an empty text. `names` is the
- * response of the member that was asked. */
+/* Return the JSON array of a member's clients, or an empty string if we don't
+ * have it. For the member that we asked directly, the array is in its response
+ * `names`. */
 static struct bytes clients_of(const struct survey *s,
                                const struct node_status *st, struct bytes names)
 {
@@ -74,7 +76,8 @@ static void put_clients(struct buf *b, const struct node_status *st,
     }
 }
 
-/* Leave out what would only show that nobody uses the cluster. */
+/* Append the tables. We leave out any that would only show that the cluster is
+ * empty or idle. */
 static void put_tables(struct buf *b, const struct survey *s,
                        struct bytes names, const char *why_not)
 {

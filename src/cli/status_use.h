@@ -5,10 +5,13 @@
 
 #include "src/client/survey.h"
 
-/* Append the largest prefixes, the leases, and the watches and clients of each
- * member: as tables, or as JSON fields that each follow a comma. `to` is the
- * member that gave the survey, and is asked for the names that need rights.
- * Appends nothing if that member runs release 0.5 or earlier. */
+/* Append the largest prefixes, the number of leases, and each member's watches
+ * and clients. The output is either tables, or JSON fields that each start with
+ * a comma.
+ *
+ * `to` is the member that ran the survey. We ask it separately for the prefixes
+ * and clients, because seeing those needs permission. We append nothing if it
+ * runs release 0.5 or earlier. */
 void status_put_use(struct buf *b, const struct survey *s,
                     const struct endpoint *to, bool is_json);
 

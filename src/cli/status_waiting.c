@@ -1,5 +1,6 @@
-/* Several of the nodes that we ask can report on the same listed node. We go by
- * its peer URL, and keep the first report. */
+/* We may ask several nodes, and hear about the same waiting node from each. We
+ * identify it by its peer URL, and keep only the first report. See
+ * status_waiting.h. */
 
 #include "src/cli/status_waiting.h"
 

@@ -1,6 +1,7 @@
-/* The members produce their own warnings (src/base/warning.h), and we show them
- * as they are. We only add what takes a look at several members, and what
- * members up to release 0.7 report without a warning. */
+/* The members produce their own warnings (src/base/warning.h), and we print
+ * them unchanged. We add warnings of our own for problems that only show when
+ * comparing members. We also add some for releases up to 0.7, which report
+ * certain problems without warning about them. */
 
 #include "src/cli/status_warnings.h"
 
@@ -18,7 +19,8 @@ static void warn_of(struct buf *lines, const struct survey_member *m,
 
 /* --- the warnings that the members report --- */
 
-/* Return a field of a status. It is empty if `st` is NULL. */
+/* Return a field from a member's status. The result is empty if `st` is
+ * NULL. */
 static struct bytes status_field(const struct node_status *st, const char *name)
 {
     return json_field(st != NULL ? buf_bytes(&st->json) : text_bytes(""), name);
@@ -53,8 +55,8 @@ static bool reports_code(const struct node_status *st, enum warning_code code)
     return false;
 }
 
-/* Append a warning of the member `m`. Several members can report the same one.
- * We then show it only for the first of them, with the names of all. */
+/* Append a warning from the member `m`. If several members report the same
+ * warning, we print it only once, with all their names. */
 static void relay_warning(struct buf *lines, const struct survey *s,
                           const struct survey_member *m, struct bytes warning)
 {
@@ -102,7 +104,8 @@ bool status_has_few_warnings(const struct node_status *st)
     return st != NULL && status_field(st, "warning_details").len == 0;
 }
 
-/* Append the warnings that such a member would have about itself. */
+/* Releases up to 0.7 don't warn about these problems themselves, so we derive
+ * the warnings from the member's status. */
 static void warn_for_old_member(struct buf *lines, const struct survey *s,
                                 const struct survey_member *m)
 {
@@ -116,7 +119,8 @@ static void warn_for_old_member(struct buf *lines, const struct survey *s,
     if (st->archive_fault[0] != '\0') {
         warn_of(lines, m, "has an incomplete archive: ", st->archive_fault);
     }
-    /* A newer member reports the clocks of all others itself. */
+    /* If the member that we asked is newer, it already warns about clock
+     * differences itself. */
     if (status_has_few_warnings(s->own) && (ahead > 1 || ahead < -1)) {
         (void)buf_printf(lines,
                          "the clock of member %s is %.0f s %s that of "
@@ -126,7 +130,8 @@ static void warn_for_old_member(struct buf *lines, const struct survey *s,
     }
 }
 
-/* Append the warnings that such a leader would have about the member `m`. */
+/* A leader running release 0.7 or earlier doesn't warn about these problems
+ * with the member `m`, so we do it here. */
 static void warn_for_old_leader(struct buf *lines,
                                 const struct survey_member *m)
 {
@@ -178,8 +183,9 @@ static void warn_of_answer(struct buf *lines, const struct survey *s,
 void status_put_warnings(struct buf *lines, const struct survey *s,
                          const char *url)
 {
-    /* If a new machine waits to replace a voter, the leader names the command.
-     * The lists then differ on purpose, and their turn comes after it. */
+    /* If a new machine is waiting to replace a voter, the leader's warning
+     * already gives the command to run. The --members lists are expected to
+     * differ until then, so we don't warn about them. */
     bool has_successor = reports_code(s->leader, WARNING_REPLACEMENT_WAITS);
 
     if (!s->own->is_full && s->own->warning[0] != '\0') {

@@ -1,4 +1,5 @@
-/* raftexample undo: restores keys of a running cluster. See undo.h. */
+/* This file runs the steps of `raftexample undo`, and sends the request if the
+ * old values come from the members themselves. See undo.h. */
 
 #include "src/cli/undo.h"
 
@@ -25,9 +26,9 @@ bool undo_covers(const struct undo *u, struct bytes key)
                           : key_prefix_covers(&u->prefix, key);
 }
 
-/* Return the header for the moment of --to. Each kind of undo has its own, so
- * that an earlier release refuses a kind that it does not know. It would
- * otherwise undo too much. */
+/* Return the name of the HTTP header that carries --to. Each kind of undo uses
+ * a different header, so that an older release refuses a kind that it does not
+ * know. Otherwise it would undo too much. */
 static const char *header_of_moment(const struct undo *u)
 {
     if (u->c->is_exact) {
@@ -52,7 +53,8 @@ static void put_scope(struct buf *b, const struct undo *u)
     }
 }
 
-/* Pass the changes of the period to its filter. */
+/* List the changes in the period without printing them, so that the filter
+ * counts them. check_for_typo needs these counts. */
 static int count_changes(struct undo *u, struct errmsg *em)
 {
     struct history_printer p;
@@ -134,8 +136,8 @@ static void put_counts(struct buf *b, const struct history_printer *p,
                      p->n_deleted);
 }
 
-/* Append "as they were at revision 8", or at a time in the zone in which the
- * user has typed it. */
+/* Append a phrase such as "as they were at revision 8". If the user gave a
+ * time, we print it in the zone that they used. */
 static void put_state(struct buf *b, const struct undo *u, uint64_t n)
 {
     bool is_time = u->period.start.second != 0;
@@ -188,7 +190,8 @@ static void put_result(struct buf *b, const struct undo *u,
         u->c->is_exact ? "--exact " : "", u->revision - 1);
 }
 
-/* Return false if it is certain that the key of --exact does not exist. */
+/* Return whether the key named with --exact exists. If we cannot find out, we
+ * assume that it does. */
 static bool has_exact_key(const struct undo *u)
 {
     Etcd__RangeResponse *r;
@@ -205,8 +208,8 @@ static bool has_exact_key(const struct undo *u)
     return has_key;
 }
 
-/* There is nothing to undo. Return an error if the reason may be a mistyped
- * name or author. */
+/* Called when there is nothing to undo. Returns an error if the user has
+ * probably mistyped the key, the prefix or the author. */
 static int check_for_typo(const struct undo *u, struct errmsg *em)
 {
     const struct command_line *c = u->c;
@@ -227,12 +230,12 @@ static int check_for_typo(const struct undo *u, struct errmsg *em)
 enum step {
     DRY_RUN,
     ASK,       /* a dry run that ends with a question */
-    WRITE,     /* without a question */
-    CONFIRMED, /* write the keys that were shown, unless they have changed */
+    WRITE,     /* write without asking */
+    CONFIRMED, /* write what the user confirmed, if still unchanged */
 };
 
-/* Run a step, and print its keys and its result. Returns 1 if the user has
- * confirmed the undo, otherwise 0 or an error. */
+/* Run one step of the undo, and print the affected keys and a summary. Returns
+ * 1 if the user has confirmed the undo, otherwise 0 or an error. */
 static int run_step(struct undo *u, enum step step, struct errmsg *em)
 {
     const struct command_line *c = u->c;

@@ -1,4 +1,5 @@
-/* Quotes each word for a shell. See undo_advice.h. */
+/* Builds undo commands (see undo_advice.h). We quote every word, so that it is
+ * safe to paste into a shell. */
 
 #include "src/cli/undo_advice.h"
 

@@ -1,5 +1,5 @@
-/* The name counts as a key if it exists now, or if the undo would bring it
- * back. See undo_overlap.h. */
+/* We treat the prefix as a key if that key exists now, or if the undo would
+ * bring it back. See undo_overlap.h. */
 
 #include "src/cli/undo_overlap.h"
 
@@ -13,7 +13,8 @@
 
 /* --- finding an overlap --- */
 
-/* Return whether the user has typed a prefix other than that of all keys. */
+/* Return whether the undo is limited to a prefix. It is not with --exact, or if
+ * it covers all keys. */
 static bool has_prefix(const struct undo *u)
 {
     return u->prefix.text.len > 0;
@@ -48,8 +49,9 @@ void undo_overlap_release(struct undo_overlap *o)
     buf_release(&o->longer);
 }
 
-/* Ask the cluster whether the name is a key now, and if so, set o->key. A
- * failure costs only the note, so it must not stop the undo. */
+/* Ask the cluster whether a key with exactly the prefix's name exists, and if
+ * so, set o->key. We ignore errors, because a missing note is no reason to stop
+ * the undo. */
 static bool find_present_key(struct undo_overlap *o)
 {
     const struct undo *u = o->undo;
@@ -74,8 +76,9 @@ static void put_flag(struct buf *b, const char *flag, const char *value)
     }
 }
 
-/* Append the command that is running, without the name. We print the moments
- * with their dates, because 10m will mean another moment a little later. */
+/* Append the current command, leaving out its prefix. We print times with their
+ * full date, because a relative time such as 10m would mean something else when
+ * the user runs it. */
 static void put_command(struct buf *b, const struct undo *u)
 {
     const struct command_line *c = u->c;
@@ -125,9 +128,9 @@ void undo_overlap_report(struct undo_overlap *o)
     }
 }
 
-/* Return whether a silent dry run could find an overlap. A dry run transfers
- * all values, and large undos are those of folders. So we spare a folder the
- * dry run, unless a key with its name exists. */
+/* Return whether a silent dry run is worth its cost. It transfers all values,
+ * which can be a lot for a whole folder. So we skip it for a prefix that ends
+ * in a slash, unless a key has exactly that name. */
 static bool is_worth_looking(struct undo_overlap *o)
 {
     struct bytes name = o->undo->prefix.text;

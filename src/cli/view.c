@@ -1,9 +1,11 @@
-/* `raftexample view ARCHIVE`: look at the state of an archive, and at its
- * history, before a restore. A backup works, too, but has only one state.
+/* `raftexample view ARCHIVE` serves the data in an archive, so that users can
+ * inspect it and its history before a restore. It also works with a backup,
+ * which has only one state.
  *
- * The node starts with the requested state. The whole history is loaded later,
- * into a second store, because a store can only be extended at its end. The
- * history of a small archive is loaded before the start. */
+ * We start serving as soon as we have loaded the requested state. We then load
+ * the whole history in the background. That needs a second store, because we
+ * cannot add older revisions to an existing one. For a small archive, we load
+ * the history before we start. */
 
 #include <inttypes.h>
 
@@ -19,13 +21,13 @@
 #include "src/server/module.h"
 #include "src/server/server_fixed.h"
 
-/* Read the history before the node starts if its files have at most this size.
- * This takes a second or two. */
+/* If the archive is no larger than this, we read its history before we start
+ * serving. That takes a second or two. */
 #define SMALL_BYTES (16 * MiB)
 
 struct view {
     struct server_fixed node;
-    struct source source;     /* has the requested state */
+    struct source source;     /* holds the requested state */
     uint64_t sum;             /* checksum of the requested state */
     struct timeline timeline; /* the whole history */
 };
@@ -48,7 +50,8 @@ static uint64_t sum_of(const struct kvstore *s, uint64_t revision)
     return sum;
 }
 
-/* Return whether the history has the requested state. */
+/* Return whether the history that we have loaded contains the requested
+ * state. */
 static bool has_state(const struct view *v)
 {
     const struct kvstore *s = v->timeline.store;
@@ -58,7 +61,8 @@ static bool has_state(const struct view *v)
            kvstore_compacted(s) <= revision && sum_of(s, revision) == v->sum;
 }
 
-/* Pass a store to the node. Removes the users, because a view has no login. */
+/* Fill in `out` so that the node serves `store`. We remove the users, because a
+ * view has no login. */
 static void set_data(const struct view *v, struct kvstore *store,
                      struct fixed_data *out)
 {
@@ -150,7 +154,7 @@ static int read_data(struct view *v, struct errmsg *em)
     v->sum = sum_of(v->source.state.store, v->source.state.revision);
     if (v->source.is_backup) {
         kvstore_reset_settings(
-            v->source.state.store); /* an alarm could block reads */
+            v->source.state.store); /* clear alarms, which could block reads */
     } else if (v->source.state.bytes > SMALL_BYTES) {
         v->node.read_more = read_timeline;
         v->node.on_more = print_notes;
@@ -170,8 +174,8 @@ static int read_data(struct view *v, struct errmsg *em)
 
 int view_run(const struct command_line *c, struct errmsg *em)
 {
-    /* Never released, because a worker may read the history until the process
-     * exits. */
+    /* We never free this, because a worker thread may still be reading the
+     * history when the process exits. */
     static struct view v;
     struct options o;
     int rc = ERR_USAGE;

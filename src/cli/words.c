@@ -1,5 +1,6 @@
-/* Uses the usage text of a command as its grammar (struct form). An ambiguous
- * first word is refused, with a command for each meaning. */
+/* We use a command's usage text as its grammar (struct form). If the first
+ * argument is ambiguous, we refuse it and print the command for each meaning.
+ * See words.h. */
 
 #include "src/cli/words.h"
 
@@ -13,7 +14,7 @@
 #define DIGITS  "0123456789"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
-/* The words in cli_command.arguments. */
+/* A command's syntax, parsed from cli_command.arguments. */
 struct form {
     struct cli_argument arguments[COMMAND_WORDS_MAX];
     size_t n;
@@ -109,7 +110,8 @@ bool words_need_program(const struct cli_command *command)
     return ends_with_program(command->arguments);
 }
 
-/* Return whether `word` looks like URLs that select no keys by their path. */
+/* Return whether `word` looks like a URL or a list of URLs, with no key in the
+ * path. */
 static bool is_bare_url(const char *word)
 {
     const char *last = strrchr(word, ',');
@@ -121,9 +123,9 @@ static bool is_bare_url(const char *word)
     return is_address(last) && strlen(last + strcspn(last, "/")) <= 1;
 }
 
-/* If the program is optional, scripts may use "--" to protect a prefix that
- * begins with a dash, as in `watch URL -- "$prefix"`. So a program can only
- * follow once we have the prefix. */
+/* In `watch`, the program is optional. A script may also use "--" to protect a
+ * prefix that begins with a dash, as in `watch URL -- "$prefix"`. So "--" only
+ * starts a program if we already have the prefix. */
 bool words_precede_program(const struct cli_command *command,
                            const char *const *typed, size_t n)
 {
@@ -134,8 +136,8 @@ bool words_precede_program(const struct cli_command *command,
            (n > 1 || (n == 1 && !is_bare_url(typed[0])));
 }
 
-/* Return the length of the first URL in a list. A comma can also be a part of a
- * path. */
+/* Return the length of the first URL in a comma-separated list. A path can
+ * contain commas too, so we only split where another address follows. */
 static size_t first_url_len(const char *list)
 {
     const char *comma = strchr(list, ',');
@@ -146,8 +148,9 @@ static size_t first_url_len(const char *list)
     return comma == NULL ? strlen(list) : (size_t)(comma - list);
 }
 
-/* Split and check a list of URLs. A client with files of TLS means https if it
- * names no scheme, so that its token is not sent in the clear. */
+/* Split a list of URLs, and validate each. If a URL has no scheme and the
+ * client has TLS files, we assume https, so that its token is not sent in the
+ * clear. */
 static int take_urls(struct command_line *c, const char *list,
                      struct errmsg *em)
 {
@@ -193,18 +196,21 @@ static bool is_archive(const struct command_line *c, const char *word)
     struct archive_file file;
     enum vfs_kind kind;
 
-    /* With RAFTEXAMPLE_URL, /home/ may just as well be a prefix of keys. */
+    /* If RAFTEXAMPLE_URL is set, a path such as /home/ could also be a key
+     * prefix. So we require that it really contains an archive. */
     if (c->credentials.url != NULL && word[0] != '.') {
         return archive_exists(vfs_posix(), word);
     }
-    /* A refusal may name a single file, which selects its run. */
+    /* We also accept a single file from an archive. Our error messages suggest
+     * such paths, to select the part of the history that the file belongs
+     * to. */
     return vfs_stat(vfs_posix(), word, &kind) == 0 &&
            (kind == VFS_DIR || archive_file_parse(word, &file));
 }
 
 /* Return whether `word` names a backup on this machine. If it could also be a
- * key or an address, we only believe that of a file that looks like a backup.
- * Otherwise any file or pipe will do, and we report later what is wrong. */
+ * key or an address, the file must really look like a backup. Otherwise we
+ * accept any file or pipe, and report any problem when we read it. */
 static bool is_backup(const struct command_line *c, const char *word)
 {
     bool may_be_key = c->credentials.url != NULL && word[0] != '.' &&
@@ -219,8 +225,8 @@ static bool is_backup(const struct command_line *c, const char *word)
            (vfs_stat(vfs_posix(), word, &kind) == 0 && kind != VFS_DIR);
 }
 
-/* Append the command that was typed, with two words in place of `word`. The
- * second may be NULL. */
+/* Append the command as it was typed, but with `word` replaced by `first` and
+ * `second`. `second` may be NULL. */
 static void put_choice(struct buf *b, const struct command_line *c,
                        const char *word, const char *first, const char *second)
 {
@@ -251,8 +257,9 @@ static int refuse_ambiguous(const struct command_line *c, const char *word,
     return ERR_USAGE;
 }
 
-/* Return an enum first_word, or ERR_USAGE. With RAFTEXAMPLE_URL, "user:7" or
- * "/backup/" can be a key, too. The number of words often tells which. */
+/* Classify the first argument. Returns an enum first_word, or ERR_USAGE if it
+ * is ambiguous. When RAFTEXAMPLE_URL is set, "user:7" or "/backup/" could also
+ * be a key. We can often tell from the number of arguments. */
 static int judge_first(const struct command_line *c, const struct form *f,
                        const char *word, size_t n, struct errmsg *em)
 {
@@ -294,8 +301,8 @@ static int refuse_wrong_url(const struct form *f, const char *word,
             : "not a URL");
 }
 
-/* Return whether the first word, which is no URL, was probably meant as a URL
- * or an archive, as in `put db1 /a` and `export ./archvie`. */
+/* The first argument is not a valid URL or archive. Return whether the user
+ * probably meant it as one, as in `put db1 /a` or `export ./archvie`. */
 static bool stands_for_url(const struct form *f, const char *const *typed,
                            size_t n)
 {
@@ -310,9 +317,9 @@ static bool stands_for_url(const struct form *f, const char *const *typed,
     return typed[0][0] != '/' && (precedes_key || takes_archive(f));
 }
 
-/* Return whether `word`, which begins with a slash, may be the path of an
- * archive that is mistyped or not mounted: it has the form /NAME, or it begins
- * with a directory of this machine. */
+/* Return whether the absolute path `word` might be an archive that is mistyped
+ * or not mounted. We assume so if it has only one component, or if its first
+ * component is a local directory. */
 static bool may_be_missing_archive(const char *word)
 {
     const char *slash = strchr(word + 1, '/');
@@ -343,8 +350,9 @@ static int refuse_missing_archive(const struct command_line *c,
     return ERR_USAGE;
 }
 
-/* Set the URLs of a command that was typed without one. Returns the number of
- * words set, which is 0 if the command needs no URL, or ERR_USAGE. */
+/* The user typed no URL, so take it from RAFTEXAMPLE_URL or use the default.
+ * Returns 1 if we have set the URL, 0 if the command can run without one, or
+ * ERR_USAGE. */
 static int take_omitted_url(struct command_line *c, const struct form *f,
                             const char *const *typed, size_t n,
                             struct errmsg *em)
@@ -370,9 +378,11 @@ static int take_omitted_url(struct command_line *c, const struct form *f,
                : 1;
 }
 
-/* Set the URLs, and the words that were not typed on their own: the default
- * URL, or a URL and the key in its path. Returns the number of words set, and
- * *n_used is the number of typed words that they replace. */
+/* Work out the command's URL, and store it in c->words[0]. If the URL has a key
+ * in its path, that goes into c->words[1].
+ *
+ * Returns how many entries of c->words we have set, or ERR_USAGE. If the URL
+ * came from typed[0], we set *n_used to 1. */
 static int take_first(struct command_line *c, const struct form *f,
                       const char *const *typed, size_t n, size_t *n_used,
                       struct errmsg *em)
