@@ -1,6 +1,9 @@
-/* Writes and parses the first block as text, and hashes with OpenSSL. */
+/* Writes and parses a backup's header block, which is plain text (see
+ * backup.h). The checksum is computed with OpenSSL. */
 
-#include <openssl/evp.h> /* first: uses names that banned.h forbids */
+/* OpenSSL must be included first, because it uses names that banned.h
+ * forbids. */
+#include <openssl/evp.h>
 
 #include "src/backup/backup.h"
 

@@ -1,5 +1,6 @@
-/* The first block and the checksum of a backup file. The snapshot is between
- * them. src/modules/etcdapi/snapshot.c describes the format. */
+/* A backup file consists of a header block, a snapshot of the store, and a
+ * checksum. This file handles the header and the checksum. The format is
+ * described in src/modules/etcdapi/snapshot.c. */
 
 #ifndef SRC_BACKUP_BACKUP_H
 #define SRC_BACKUP_BACKUP_H
@@ -12,26 +13,27 @@
 /* The end of the year 9999. We treat a later time in a file as unknown. */
 #define BACKUP_SECOND_MAX UINT64_C(253402300799)
 
-/* Return the size of a backup file with a snapshot of `len` bytes. */
+/* Return how large a backup file is if its snapshot has `len` bytes. */
 uint64_t backup_size(uint64_t len);
 
-/* Write the first block of a backup file. The snapshot has `len` bytes. */
+/* Write the header block for a snapshot of `len` bytes. */
 void backup_put_head(uint64_t len, uint8_t out[BACKUP_BLOCK]);
 
-/* Get the length of the snapshot from the first block of a file. Returns false
- * if the file is not a backup. */
+/* Read the snapshot's length from the first block of a file. Returns false if
+ * the file is not a backup. */
 bool backup_read_head(const uint8_t block[BACKUP_BLOCK], uint64_t *len);
 
-/* Add the time of the backup to a block that backup_put_head has written.
- * `second` counts from 1970. If it is 0, the time stays unknown. */
+/* Record in the header when the backup was made, in seconds since 1970. Call
+ * this after backup_put_head. If `second` is 0, we record nothing. */
 void backup_put_time(int64_t second, uint8_t block[BACKUP_BLOCK]);
 
-/* Return the time in a block that backup_read_head has accepted, or 0 if there
- * is none. Releases up to 0.7 wrote none, and they ignore ours. */
+/* Return when the backup was made, or 0 if the header does not say. The block
+ * must have passed backup_read_head. Releases up to 0.7 neither write nor read
+ * this time. */
 int64_t backup_read_time(const uint8_t block[BACKUP_BLOCK]);
 
-/* Compute the SHA-256 of all data that is passed to backup_hash_add.
- * backup_hash_end frees `h`. Its `out` may be NULL. */
+/* Compute a SHA-256 hash piece by piece. backup_hash_end stores the result in
+ * `out`, unless that is NULL, and frees `h`. */
 struct backup_hash;
 struct backup_hash *backup_hash_begin(void);
 void backup_hash_add(struct backup_hash *h, const void *data, size_t len);

@@ -1,5 +1,6 @@
-/* Tells the two kinds of backup apart by their first block (find_content).
- * Their content is then read in place, through a struct raft_file. */
+/* Reads backup files (see backup_file.h). The first block tells us whether a
+ * file is in our format or in etcd's. We then read the snapshot or database
+ * directly from the file, through a struct raft_file. */
 
 #include "src/backup/backup_file.h"
 
@@ -38,8 +39,9 @@ static int compute_hash(struct vfs_file *file, uint64_t size,
     return n < 0 ? (int)n : 0;
 }
 
-/* Find the snapshot or database in the file. A checksum follows the database if
- * the file's size is not a multiple of BACKUP_BLOCK. */
+/* Work out where the snapshot or database lies in the file. An etcd database
+ * consists of whole blocks, so any bytes after the last block must be a
+ * checksum. */
 static int find_content(const uint8_t head[BACKUP_BLOCK], uint64_t size,
                         const char *path, struct backup_file *out,
                         struct errmsg *em)
@@ -166,14 +168,16 @@ struct raft_file *backup_file_content(struct vfs_file *file, uint64_t end)
     return &s->base;
 }
 
-/* Decode the snapshot in a backup of this program. Its data stays in `file`. */
+/* Decode the snapshot in one of our own backups. The keys and values stay in
+ * `file` until the caller reads them. */
 static int open_snapshot(struct vfs_file *file, const struct backup_file *b,
                          struct raft_snapshot **out, struct errmsg *em)
 {
     struct raft_file *content = backup_file_content(file, b->off + b->len);
     int rc = raft_snapshot_decode_file(&content, b->off, b->len, out, em);
 
-    if (content != NULL) { /* otherwise the snapshot owns it */
+    /* If the snapshot has taken over the file, `content` is now NULL. */
+    if (content != NULL) {
         close_file(content);
     }
     return rc;

@@ -1,6 +1,8 @@
-/* A backup file of this program (src/modules/etcdapi/snapshot.c has the
- * format), or a database of etcd. A database from a member's directory has no
- * checksum. */
+/* Checks and reads backup files. We accept two formats: our own backups (see
+ * src/modules/etcdapi/snapshot.c) and etcd's databases.
+ *
+ * Both normally end with a checksum. An etcd database lacks it if it was copied
+ * straight from a member's directory. */
 
 #ifndef SRC_BACKUP_BACKUP_FILE_H
 #define SRC_BACKUP_BACKUP_FILE_H
@@ -14,34 +16,34 @@ struct kvstore;
 struct vfs_file;
 
 struct backup_file {
-    bool is_database; /* a database of etcd */
+    bool is_database; /* the file is an etcd database */
     bool is_unhashed; /* the database has no checksum */
-    uint64_t off;     /* offset of the snapshot or database */
+    uint64_t off;     /* where the snapshot or database starts in the file */
     uint64_t len;
-    int64_t second; /* when the backup was made, since 1970; 0 if unknown */
+    /* When the backup was made, in seconds since 1970, or 0 if unknown. */
+    int64_t second;
 };
 
-/* Check the length and the checksum. Returns ERR_DAMAGED, or an error from
- * reading. The messages contain `path`. */
+/* Detect the file's format, and verify its length and checksum. Returns
+ * ERR_DAMAGED or a read error. `path` is only used in error messages. */
 MUST_CHECK int backup_file_check(struct vfs_file *file, const char *path,
                                  struct backup_file *out, struct errmsg *em);
 
-/* Append the checksum to a database of `size` bytes. Returns an error of the
- * file. */
+/* Append a checksum to an etcd database of `size` bytes. Returns 0 or an I/O
+ * error. */
 MUST_CHECK int backup_file_append_hash(struct vfs_file *file, uint64_t size);
 
-/* Read the whole content of a file that backup_file_check has accepted, without
- * keeping it in memory. Returns an error if it cannot be restored. */
+/* Check that a backup can be restored, by reading all of it without keeping it
+ * in memory. The file must have passed backup_file_check. */
 MUST_CHECK int backup_file_read(struct vfs_file *file, const char *path,
                                 const struct backup_file *b, struct errmsg *em);
 
-/* Return a file that reads from `file`, and shows the progress on the terminal.
- * The content ends at offset `end`. `file` is borrowed. The caller must close
- * the returned file. */
+/* Wrap `file` so that reading it shows a progress bar, which is full at offset
+ * `end`. The caller must close the wrapper. That does not close `file`. */
 struct raft_file *backup_file_content(struct vfs_file *file, uint64_t end);
 
-/* Origin of a backup: the cluster, and the last revision and log entry. All
- * fields are 0 for a database of etcd. */
+/* Says which cluster a backup came from, and how far that cluster had got. All
+ * fields are 0 for an etcd database. */
 struct backup_origin {
     struct cluster_identity cluster; /* may have no id */
     uint64_t revision;
@@ -49,19 +51,19 @@ struct backup_origin {
     uint64_t term;
 };
 
-/* Load a backup of this program into the store. */
+/* Load a backup in our own format into `store`. */
 MUST_CHECK int backup_file_load(struct vfs_file *file,
                                 const struct backup_file *b,
                                 struct kvstore *store,
                                 struct backup_origin *out, struct errmsg *em);
 
-/* Read the lineage of a backup of this program. Backups up to release 0.7 have
- * an empty one. */
+/* Read the lineage (proto/lineage.h) from a backup in our own format. It is
+ * empty if the backup was made by release 0.7 or earlier. */
 MUST_CHECK int backup_file_lineage(struct vfs_file *file,
                                    const struct backup_file *b,
                                    struct lineage *out, struct errmsg *em);
 
-/* Read the origin of a backup, without verifying the checksum. Returns
+/* Find out where a backup came from, without verifying its checksum. Returns
  * ERR_DAMAGED if the file is not a complete backup. */
 MUST_CHECK int backup_file_origin(struct vfs_file *file, const char *path,
                                   struct backup_origin *out, struct errmsg *em);

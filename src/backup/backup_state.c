@@ -1,7 +1,9 @@
-/* We peel off one layer after the other: the pipe or the bucket, age, and gzip.
- * Each layer gives us a file that we can read at any offset. For age, that is a
- * view that decrypts on demand, so the content stays off the disk. The others
- * need a temporary copy. */
+/* Loads a backup (see backup_state.h) by unwrapping it layer by layer. We first
+ * fetch it from the pipe or bucket, then decrypt it, and then decompress it.
+ *
+ * Each step must give us a file that we can read at any offset. We decrypt on
+ * demand, so that this step writes no plaintext to disk. The other steps need a
+ * temporary copy. */
 
 #include "src/backup/backup_state.h"
 
@@ -23,18 +25,19 @@
 
 #define COPY_BYTES (64 * KiB)
 
-/* The open files. Those that the backup does not need are NULL. */
+/* One open file for each layer. A layer that the backup does not have is
+ * NULL. */
 struct layers {
     struct vfs_file *stored;
     struct vfs_file *decrypted;
     struct vfs_file *unpacked;
-    struct vfs_file *top; /* the last one of these that is open */
+    struct vfs_file *top; /* the innermost layer that we have opened */
 };
 
 /* --- files, pipes and buckets --- */
 
-/* Create a file without a name in `scratch_dir`, or in its nearest parent that
- * exists. */
+/* Create an anonymous temporary file in `scratch_dir`. If that directory does
+ * not exist yet, use the nearest parent that does. */
 static int open_scratch(const char *scratch_dir, struct vfs_file **out,
                         struct errmsg *em)
 {
@@ -99,7 +102,7 @@ static int open_pipe(const char *path, const char *scratch_dir,
     return rc;
 }
 
-/* Copy an object to a temporary file, so that it is downloaded only once. */
+/* Download an S3 object to a temporary file, so that we fetch it only once. */
 static int download(const struct backup_query *q, struct vfs_file **out,
                     struct errmsg *em)
 {
@@ -147,8 +150,9 @@ static int open_backup(const struct backup_query *q, struct vfs_file **out,
 
 /* --- age and gzip --- */
 
-/* Copy the content of all gzip streams in `from`. Like gunzip, ignore other
- * bytes after a stream: the check of the backup finds what is missing. */
+/* Decompress all gzip streams in `from` into `to`. Like gunzip, we ignore
+ * garbage after a stream. If data is lost that way, we notice it later, when we
+ * verify the backup. */
 static int copy_unpacked(struct vfs_file *from, struct vfs_file *to)
 {
     uint8_t *bytes = xmalloc(COPY_BYTES);
@@ -201,8 +205,9 @@ static int maybe_decrypt(const struct backup_query *q, struct layers *l,
     }
     l->top = l->decrypted;
 
-    /* Only the last chunk proves that the file was not cut off, and we would
-     * not otherwise read it for a database that has no checksum. */
+    /* Decrypt the last chunk, which proves that the file was not truncated. If
+     * the backup is a database without a checksum, nothing else would read that
+     * far. */
     uint64_t size = (uint64_t)vfs_size(l->top);
     uint8_t last;
     int64_t n = size == 0 ? 0 : vfs_pread(l->top, &last, 1, size - 1);
@@ -220,7 +225,7 @@ static int load_database(struct vfs_file *file, const struct backup_query *q,
     int rc = etcd_database_load(content, s->file.len, s->store, &db, em);
 
     content->ops->close(content);
-    /* The term is 0 in a database of etcd 3.4. */
+    /* etcd 3.4 does not store the term, so it can be 0 here. */
     s->origin.index = max_u64(db.index, 1);
     s->origin.term = max_u64(db.term, 1);
     s->needs_auth = db.needs_auth && !q->skips_users;
@@ -293,7 +298,7 @@ bool backup_state_recognizes(const char *path)
         vfs_open(vfs_posix(), path, VFS_READ, &file) < 0) {
         return false;
     }
-    /* Files in /proc have the size 0, and reading one of them can block. */
+    /* Skip files of size 0. They may be in /proc, where a read can block. */
     bool is_known =
         vfs_size(file) > 0 && vfs_pread(file, head, sizeof(head), 0) > 0 &&
         (backup_read_head(head, &len) || etcd_database_begins(head) ||

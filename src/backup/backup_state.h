@@ -1,6 +1,8 @@
-/* Loads a backup into a store in memory, wherever and however it is kept: in a
- * file, a pipe or a bucket; encrypted, packed with gzip, or both; in our format
- * or as a database of etcd. */
+/* Loads any kind of backup into a store in memory.
+ *
+ * The backup can come from a file, a pipe or an S3 bucket. It can be encrypted,
+ * compressed with gzip, or both. Inside, it can be in our own format or an etcd
+ * database (backup_file.h). */
 
 #ifndef SRC_BACKUP_BACKUP_STATE_H
 #define SRC_BACKUP_BACKUP_STATE_H
@@ -12,8 +14,8 @@ struct age_keys;
 struct backup_query {
     const char *from;            /* path or URL, or "-" for stdin */
     const struct age_keys *keys; /* --archive-key, or NULL */
-    /* A backup is read twice, so we may need a temporary copy. It goes to this
-     * directory, or to its nearest parent that exists. */
+    /* We read a backup twice, so we may need a temporary copy. We put it in
+     * this directory, or in the nearest parent that exists. */
     const char *scratch_dir;
     bool skips_users; /* leave out the users and roles */
 };
@@ -21,19 +23,21 @@ struct backup_query {
 struct backup_state {
     struct kvstore *store; /* owned */
     struct backup_file file;
-    /* For a database of etcd, only the index and the term are set. */
+    /* For an etcd database, only the index and the term are set. */
     struct backup_origin origin;
-    struct lineage lineage; /* owned; empty for a database of etcd */
+    struct lineage lineage; /* owned; empty for an etcd database */
     bool is_encrypted;
-    /* The rest is only set for a database of etcd. Its users are disabled in
-     * `store`, even if `needs_auth` shows that etcd required a login. */
+    /* The remaining fields are only set for an etcd database. `needs_auth`
+     * tells whether etcd required a login. Even if it did, authentication is
+     * still turned off in `store`. */
     bool needs_auth;
     size_t n_users;
     size_t n_roles;
 };
 
-/* Return whether `path` is a regular file that begins like a backup, or like an
- * encrypted or packed file. */
+/* Guess from its first bytes whether `path` is a backup. Any encrypted or
+ * compressed file counts, too. Returns false if `path` is not a regular
+ * file. */
 bool backup_state_recognizes(const char *path);
 
 /* Verify the checksum of a backup, and load it. Release *out even after an

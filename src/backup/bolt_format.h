@@ -52,7 +52,7 @@
 #define PAGE_SIZE_MIN 512
 #define PAGE_SIZE_MAX 65536
 
-#define PAGE_SIZE_WRITTEN 4096 /* in our own files */
+#define PAGE_SIZE_WRITTEN 4096 /* the page size in files that we write */
 
 #define PAGE_HEAD    16
 #define ELEMENT_SIZE 16
@@ -69,9 +69,9 @@ enum page_kind {
 
 #define META_MAGIC   0xed0cdaedU
 #define META_VERSION 2
-#define META_END     80 /* offset in the page */
+#define META_END     80 /* where the metadata ends in its page */
 
-/* Offsets in the page. */
+/* Offsets of the metadata fields, counted from the start of the page. */
 #define META_PAGE_SIZE 24
 #define META_ROOT      32
 #define META_FREELIST  48

@@ -1,5 +1,8 @@
-/* Loads etcd's database bucket by bucket (load_all). Roles come before users,
- * and leases before keys, because the latter refer to the former. */
+/* Loads an etcd database into a store, one bucket at a time (see
+ * etcd_database.h).
+ *
+ * The order matters. Users refer to roles, so we load the roles first.
+ * Likewise, we load the leases before the keys. */
 
 #include <inttypes.h>
 
@@ -15,7 +18,7 @@
 #include "src/kv/users.h"
 #include "src/os/vfs.h"
 
-/* Maximum revision in a database. It leaves room for later revisions. */
+/* We refuse higher revisions, so that the new cluster has room to count on. */
 #define REVISION_MAX (INT64_MAX / 4)
 
 #define KEY_BYTES_MAX (16 * MiB) /* keys must be shorter */
@@ -65,8 +68,8 @@ static bool has_valid_numbers(const struct kv_change *c)
                               n->created <= n->mod && n->version > 0);
 }
 
-/* Clear the lease of a key if the database does not contain that lease. etcd
- * does the same. */
+/* If a key refers to a lease that is not in the database, keep the key without
+ * a lease, as etcd does. */
 static void drop_missing_lease(const struct loading *l, struct kv_numbers *n)
 {
     uint64_t ttl;
@@ -131,12 +134,12 @@ static bool add_permission(struct kvstore *store, struct bytes role,
     if (rc == 0) {
         rc = kvstore_change_users(store, &c);
     }
-    /* Ignore ranges without a key. Earlier releases of etcd store them, and
-     * they permit nothing. */
+    /* Earlier etcd releases could store a permission with an empty key range.
+     * It permits nothing, so we ignore that the store rejects it. */
     return rc == 0 || rc == ERR_AUTH_MANAGEMENT;
 }
 
-/* Return the name in the protobuf message of a role or a user. */
+/* Extract the name from a protobuf-encoded role or user. */
 static struct bytes name_in(struct bytes value)
 {
     struct pb_reader r = pb_reader_of(value);
@@ -172,7 +175,7 @@ static bool has_no_password(struct bytes options)
     return pb_next(&r, &f) > 0 && f.number == 1 && f.value == 1;
 }
 
-/* Add a user to the store, which must have all roles already. Returns false if
+/* Add a user to the store. The roles must be loaded already. Returns false if
  * `value` is damaged. */
 static bool load_user(struct kvstore *store, struct bytes value)
 {
@@ -268,7 +271,9 @@ static int load_all(struct loading *l)
                                "the database is not from etcd 3: the bucket "
                                "\"key\" is missing");
         }
-        if (rc < 0 && rc != ERR_NOT_FOUND) { /* etcd 3.4 omits unused buckets */
+        /* A missing bucket is not an error, because etcd 3.4 omits unused
+         * ones. */
+        if (rc < 0 && rc != ERR_NOT_FOUND) {
             return rc;
         }
     }

@@ -1,8 +1,9 @@
-/* Reading a file in bbolt's format. bolt_reader.h has the contract,
- * bolt_format.h the format.
+/* Reads a bbolt file (see bolt_reader.h). The format is described in
+ * bolt_format.h.
  *
- * A damaged file can have loops. Therefore the keys of a tree must ascend, and
- * its height and number of nodes are limited. */
+ * In a damaged file, the pages can point to each other in a loop. To be sure
+ * that we finish, we require the keys to ascend, and we limit a tree's height
+ * and its number of nodes. */
 
 #include "src/backup/bolt_reader.h"
 
@@ -15,12 +16,12 @@
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 
-/* Maximum height of a tree. Even with only two children in each branch, no file
- * needs more. */
+/* Maximum height of a tree. No real file gets this deep, even if every branch
+ * has only two children. */
 #define DEPTH_MAX 48
 
-/* Maximum total size of a leaf and the branches above it, which are in memory
- * together. bbolt may store four values of the maximum size in one leaf. */
+/* Memory limit for a leaf and all branches above it, which we hold at the same
+ * time. bbolt may put four values of the maximum size into one leaf. */
 #define NODE_BYTES_MAX (4 * (VALUE_SIZE_LIMIT + MiB))
 
 static int damaged(const struct bolt_reader *r, uint64_t page, const char *what)
@@ -48,7 +49,8 @@ static bool is_valid_meta(const uint8_t *page)
            get_le(page + META_CHECKSUM, 8) == meta_checksum(page);
 }
 
-/* Use the metadata at `off`, if it is valid and the newest so far. */
+/* Read the metadata page at `off`. Adopt it if it is valid and newer than any
+ * that we have seen. */
 static int try_meta(struct bolt_reader *r, uint64_t off, uint64_t size,
                     uint64_t *txid)
 {
@@ -81,8 +83,8 @@ int bolt_reader_open(struct bolt_reader *r, struct raft_file *file,
     if (rc == 0 && r->page_size > 0) {
         rc = try_meta(r, r->page_size, size, &txid);
     }
-    /* If the first metadata page is damaged, try the second at each possible
-     * page size. */
+    /* If the first metadata page is damaged, we do not know the page size. So
+     * we look for the second one at every offset where it could be. */
     for (uint64_t at = PAGE_SIZE_MIN;
          rc == 0 && r->page_size == 0 && at <= PAGE_SIZE_MAX; at *= 2) {
         rc = try_meta(r, at, size, &txid);
@@ -113,11 +115,12 @@ void bolt_reader_release(struct bolt_reader *r)
 
 struct node {
     uint64_t page;
-    struct bytes bytes; /* content, including the head of the page */
+    struct bytes bytes; /* the whole node, including the page header */
     unsigned depth;
 };
 
-/* Receives either the buckets or the other entries in the leaves of a tree. */
+/* A callback for the entries in a tree. Depending on `takes_buckets`, it sees
+ * either only the nested buckets or only the ordinary keys. */
 struct visitor {
     bool takes_buckets;
     bolt_entry_cb *cb;
@@ -127,7 +130,7 @@ struct visitor {
 static int walk(struct bolt_reader *r, const struct node *n,
                 const struct visitor *v);
 
-/* Read the pages of a node into *out, which is owned by the caller. */
+/* Read the node that starts at `page`. The caller must free out->data. */
 static int read_node(struct bolt_reader *r, uint64_t page, struct bytes *out)
 {
     uint8_t head[PAGE_HEAD];
@@ -179,8 +182,8 @@ static int walk_page(struct bolt_reader *r, uint64_t page, unsigned depth,
     return rc;
 }
 
-/* Get the `len` bytes at offset `pos` from an element. Returns false if they
- * are outside the node. */
+/* Point *out at the `len` bytes that start `pos` bytes after `element`. Returns
+ * false if they do not lie within the node. */
 static bool find_data(const struct node *n, const uint8_t *element,
                       uint64_t pos, uint64_t len, struct bytes *out)
 {
@@ -249,7 +252,8 @@ static int walk(struct bolt_reader *r, const struct node *n,
     return rc;
 }
 
-/* Visit the elements of `bucket`, whose format bolt_format.h describes. */
+/* Visit all entries in a bucket. `bucket` is the encoded value that points to
+ * its tree (see bolt_format.h). */
 static int walk_bucket(struct bolt_reader *r, struct bytes bucket,
                        const struct visitor *v)
 {
@@ -278,7 +282,7 @@ static int walk_bucket(struct bolt_reader *r, struct bytes bucket,
 
 struct search {
     const char *name;
-    struct buf bucket; /* value of the bucket with this name */
+    struct buf bucket; /* receives the value stored under `name` */
 };
 
 static int look_at_bucket(void *arg, struct bytes key, struct bytes value)

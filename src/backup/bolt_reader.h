@@ -1,7 +1,7 @@
-/* Reads a file in bbolt's format. Checks every number in it, because the file
- * may be damaged.
+/* Reads the buckets of a bbolt file (bolt_format.h). The file may be damaged,
+ * so we check every offset and length before we use it.
  *
- * Needs memory for one node of each level of a tree. */
+ * We keep only one node per tree level in memory. */
 
 #ifndef SRC_BACKUP_BOLT_READER_H
 #define SRC_BACKUP_BOLT_READER_H
@@ -18,26 +18,26 @@ struct bolt_reader {
     uint8_t root[16]; /* the root bucket */
     struct errmsg *em;
 
-    /* Progress in the current tree. */
+    /* State of our walk through the current tree. */
     uint64_t n_read; /* number of nodes read */
-    uint64_t held;   /* bytes of memory for nodes */
+    uint64_t held;   /* total size of the nodes now in memory */
     struct buf last_key;
     bool has_key;
 };
 
-/* Open a database in the first `size` bytes of the file. `em` is borrowed, and
- * gets the errors of all calls. Returns ERR_DAMAGED, or an error of the
- * file. */
+/* Open the database that occupies the first `size` bytes of `file`. We keep
+ * `em`, and report the errors of later calls there, too. Returns ERR_DAMAGED or
+ * a read error. */
 MUST_CHECK int bolt_reader_open(struct bolt_reader *r, struct raft_file *file,
                                 uint64_t size, struct errmsg *em);
 void bolt_reader_release(struct bolt_reader *r);
 
-/* Receives a key and its value, which are borrowed for the call. A negative
- * result ends the reading, and is returned. */
+/* Called for each key and its value, which are only valid during the call. A
+ * negative result stops bolt_reader_each, which then returns it. */
 typedef int bolt_entry_cb(void *arg, struct bytes key, struct bytes value);
 
-/* Call `cb` for all keys of a bucket, ascending. Returns ERR_NOT_FOUND, without
- * a message, if there is no such bucket. */
+/* Call `cb` for each key in a bucket, in ascending order. If the bucket does
+ * not exist, we return ERR_NOT_FOUND and set no error message. */
 MUST_CHECK int bolt_reader_each(struct bolt_reader *r, const char *bucket,
                                 bolt_entry_cb *cb, void *arg);
 

@@ -1,4 +1,5 @@
-/* Writes a view of the store as etcd's database, bucket by bucket (fill). */
+/* Writes a frozen view of the store as an etcd database, one bucket at a time
+ * (see etcd_database.h). */
 
 #include "proto/pb_append.h"
 #include "src/backup/bolt_format.h"
@@ -14,15 +15,16 @@ struct saving {
     struct bolt_writer w;
     struct buf value;
     uint64_t revision; /* revision of the last change */
-    uint64_t n;        /* number of that change in its revision, from 0 */
-    /* Sign of the ids that put_lease writes. */
+    uint64_t n;        /* index of that change within its revision */
+    /* If set, put_lease writes only the leases with negative ids. Otherwise it
+     * writes only the others. */
     bool is_negative;
 };
 
 /* --- saving keys in etcd's database --- */
 
-/* The fields are in the same order as in etcd, because etcd computes hashes of
- * the encoded message. */
+/* Keep these fields in the same order as etcd does, because etcd hashes the
+ * encoded message. */
 const struct pb_member bolt_pair_members[] = {
     PB_MEMBER(1, PB_DATA, struct kv_pair, key),
     PB_MEMBER(2, PB_NUMBER, struct kv_pair, numbers.created),
@@ -72,8 +74,8 @@ static int put_lease(void *arg, int64_t id, uint64_t ttl)
                            buf_bytes(&s->value));
 }
 
-/* Write all leases. Those with negative ids come last, because the ids are
- * sorted as unsigned numbers. */
+/* Write all leases in key order. The ids sort as unsigned numbers, so we write
+ * the negative ones in a second pass. */
 static int put_leases(struct saving *s, const struct kv_view *view)
 {
     int rc = kv_view_each_lease(view, put_lease, s);
@@ -112,7 +114,8 @@ static void encode_user(struct buf *b, const struct user *user)
     pb_end_message(b, at);
 }
 
-/* Returns ERR_TOO_LARGE for more than 65535 users or roles. */
+/* Write all users or all roles. Returns ERR_TOO_LARGE if there are more than
+ * 65535. */
 static int put_names(struct saving *s, const struct names *names,
                      bool are_users)
 {
@@ -174,8 +177,8 @@ static int put_auth(struct saving *s, const struct users *users,
     return rc < 0 ? rc : put_number(s, "authRevision", users->revision);
 }
 
-/* Write the content of a bucket. Buckets that are not listed here stay
- * empty. */
+/* Write the entries of the bucket with this name. Any bucket that we do not
+ * handle here stays empty. */
 static int fill(struct saving *s, const char *bucket,
                 const struct kv_view *view, const struct etcd_database *db)
 {

@@ -1,10 +1,11 @@
-/* Writing a file in bbolt's format. bolt_writer.h has the contract.
+/* Writes a bbolt file (see bolt_writer.h).
  *
- * Each bucket has its leaves first, and then the branches above them. The list
- * of buckets follows. The metadata in the first two pages is written last.
+ * For each bucket, we write the leaves and then build the branches above them.
+ * After the last bucket comes the root, which lists them all. Finally we go
+ * back and fill in the two metadata pages at the start.
  *
- * bbolt requires at least two children in each branch. So the children of a
- * level are distributed evenly. */
+ * bbolt requires at least two children in every branch, so we spread the
+ * children evenly over the branches of a level. */
 
 #include "src/backup/bolt_writer.h"
 
@@ -13,7 +14,7 @@
 #include "src/base/bounds.h"
 #include "src/os/vfs.h"
 
-/* The page size of etcd on most machines. etcd reads other sizes, too. */
+/* etcd uses this page size on most machines, but it can read others, too. */
 #define PAGE_SIZE ((size_t)PAGE_SIZE_WRITTEN)
 
 #define CHILDREN_MAX ((PAGE_SIZE - PAGE_HEAD) / (ELEMENT_SIZE + BOLT_KEY_MAX))
@@ -58,9 +59,11 @@ static void put_page_head(uint8_t *p, uint64_t page, enum page_kind kind,
     put_le(p + 12, n_pages - 1, 4);
 }
 
-/* Append a page with the collected elements and data, and return its number.
- * bbolt counts the position of a key from its element, not from the data.
- * `pos_at` is the offset of this position in an element. */
+/* Turn the collected elements and data into a page, and return its number.
+ *
+ * So far, each element holds its key's offset within w->data. bbolt counts from
+ * the element itself, so we adjust the offsets here. `pos_at` says where in an
+ * element the offset is stored. */
 static uint64_t add_page(struct bolt_writer *w, enum page_kind kind,
                          size_t pos_at)
 {
@@ -164,8 +167,8 @@ static void add_branch_element(struct bolt_writer *w,
     w->n_elements++;
 }
 
-/* Add branches above the pages in w->children. The list then has the
- * branches. */
+/* Build the next level of the tree. We create branches that point to the pages
+ * in w->children, and then replace that list with the new branches. */
 static void add_level(struct bolt_writer *w)
 {
     size_t n = w->n_children;

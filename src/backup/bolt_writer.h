@@ -1,17 +1,13 @@
-/* Writing a new file in bbolt's format, from its beginning to its end.
+/* Writes a new bbolt file (bolt_format.h) in a single pass. Use it like this:
  *
  *     bolt_writer_init(&w, file);
- *     bolt_writer_put(&w, key, value);           ascending keys of one bucket
- *     bolt_writer_end_bucket(&w, "name");        ascending names
+ *     bolt_writer_put(&w, key, value);       for each key, in ascending order
+ *     bolt_writer_end_bucket(&w, "name");    for each bucket, sorted by name
  *     bolt_writer_finish(&w, &size);
  *     bolt_writer_release(&w);
  *
- * Needs memory for one page, for 1 MiB of output, and 32 bytes for each page of
- * the bucket.
- *
- * After bolt_writer_use_one_leaf, the next bucket is a single leaf of any size,
- * and its keys may be longer than BOLT_KEY_MAX. This is for buckets with few
- * entries. */
+ * We keep the current page and up to 1 MiB of output in memory, plus 32 bytes
+ * for each page in the current bucket. */
 
 #ifndef SRC_BACKUP_BOLT_WRITER_H
 #define SRC_BACKUP_BOLT_WRITER_H
@@ -28,38 +24,43 @@ struct vfs_file;
 struct bolt_child {
     uint64_t page;
     uint8_t key_len;
-    uint8_t key[BOLT_KEY_MAX]; /* first key in or below the page */
+    uint8_t key[BOLT_KEY_MAX]; /* lowest key in the page or its subtree */
 };
 
 struct bolt_writer {
-    struct vfs_file *file; /* borrowed, and empty */
+    struct vfs_file *file; /* must be empty at first; borrowed */
     uint64_t n_pages;      /* number of pages so far */
-    struct buf out;        /* last pages, which are not written yet */
+    struct buf out;        /* finished pages that we have not written yet */
     uint64_t written;      /* number of bytes written to `file` */
 
-    /* The leaf that is being filled: its elements, and the data to which they
-     * refer. */
+    /* The page that we are filling. `elements` collects the fixed-size entries,
+     * and `data` the keys and values that they point to. */
     struct buf elements;
     struct buf data;
     size_t n_elements;
 
     bool has_one_leaf; /* the bucket is a single leaf */
 
-    struct bolt_child *children; /* pages of the bucket, owned */
+    /* The pages in the current bucket that have no parent yet; owned. */
+    struct bolt_child *children;
     size_t n_children;
     size_t children_cap;
 
-    /* Elements of the root: names of buckets, with their pages. */
+    /* The name and root page of each finished bucket. They go into the file's
+     * root bucket at the end. */
     struct buf buckets;
 };
 
 void bolt_writer_init(struct bolt_writer *w, struct vfs_file *file);
 void bolt_writer_release(struct bolt_writer *w);
 
+/* Store the next bucket as a single leaf, however large it gets. Its keys may
+ * then be longer than BOLT_KEY_MAX. Use this only for buckets with few
+ * entries. */
 void bolt_writer_use_one_leaf(struct bolt_writer *w);
 
-/* Add an entry, which is copied. Returns an error of the file, or ERR_TOO_LARGE
- * if there are too many entries for one leaf. */
+/* Copy an entry into the current bucket. Returns a write error, or
+ * ERR_TOO_LARGE if the bucket must be a single leaf and that is full. */
 MUST_CHECK int bolt_writer_put(struct bolt_writer *w, struct bytes key,
                                struct bytes value);
 

@@ -1,4 +1,5 @@
-/* Recognizes a member's directories by their names alone (options_dir_id). */
+/* See data_dir.h. A member's directories have its id in their names
+ * (options_dir_id), so we never need to look inside them. */
 
 #include "src/backup/data_dir.h"
 

@@ -1,4 +1,5 @@
-/* Finding and deleting the directories of a member. */
+/* Helpers to find out which member's data is in a data directory, and to delete
+ * that data. */
 
 #ifndef SRC_BACKUP_DATA_DIR_H
 #define SRC_BACKUP_DATA_DIR_H
@@ -6,15 +7,18 @@
 #include "src/os/vfs.h"
 
 /* A node with --members creates this file in its data directory. A restore
- * locks it, so that an empty node does not start from half of the files. */
+ * locks the file while it writes, so that the node does not start with half of
+ * the data. */
 #define DATA_DIR_RESTORE_LOCK "seat.restore"
 
-/* Set *id to the member that has directories in `dir`, if there is one. Returns
- * ERR_INVALID if there are several, counting the one that *id already names. */
+/* Look for a member's directories in `dir`, and store its id in *id. If there
+ * are none, *id is unchanged. Returns ERR_INVALID if we find several members,
+ * or if *id was already set to a different one. */
 MUST_CHECK int data_dir_find(struct vfs *fs, const char *dir, uint64_t *id,
                              struct errmsg *em);
 
-/* Delete the files in `dir`, if it exists, in alphabetical order. */
+/* Delete all files in `dir`, in alphabetical order. It is not an error if `dir`
+ * does not exist. */
 MUST_CHECK int data_dir_clear(struct vfs *fs, const char *dir,
                               struct errmsg *em);
 

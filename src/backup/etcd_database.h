@@ -1,10 +1,9 @@
-/* etcd's database: the state of a member as etcd 3.4 to 3.7 store it, in a file
- * of bbolt. `etcdctl snapshot save` copies it, and `etcdutl snapshot restore`
- * creates new members from it.
+/* Reads and writes etcd's database. This is the bbolt file in which etcd 3.4 to
+ * 3.7 keep a member's state. `etcdctl snapshot save` copies it, and `etcdutl
+ * snapshot restore` creates new members from it.
  *
- * The folder src/backup reads and writes such files. bolt_writer.c and
- * bolt_reader.c implement bbolt's format (bolt_format.h), bolt_save.c and
- * bolt_load.c what etcd stores in it:
+ * bolt_reader.c and bolt_writer.c implement the file format (bolt_format.h). On
+ * top of them, bolt_load.c and bolt_save.c handle the data that etcd stores:
  *
  *   bucket     key                      value
  *   key        change (see below)       KeyValue of etcd's API
@@ -21,20 +20,21 @@
  *   alarm, cluster, members, members_removed
  *                                       not used
  *
- * A change has the form: revision (8 bytes), '_', number within the revision,
- * from 0 (8 bytes), and 't' if a key was deleted. The KeyValue of a deletion
- * has only the field `key`.
+ * A change is encoded as its revision (8 bytes), a '_', and its index within
+ * that revision (8 bytes, counted from 0). For a deletion, a 't' follows, and
+ * the KeyValue has only the field `key`.
  *
  * A Permission has the fields right (1), key (2) and range_end (3). Options has
  * no_password (1).
  *
- * Numbers are big-endian. Fields that only 3.6 and later have are left out, so
- * that each release accepts the file.
+ * Numbers are big-endian. We leave out the fields that were added in 3.6, so
+ * that every release accepts the file.
  *
- * etcd records no time. We put ours in the unused rest of both metadata pages,
- * at offset TIME_NOTE_AT: the text TIME_NOTE, and then the seconds since 1970
- * (8 bytes). In a bucket, the time would live on in etcd, and make etcd's later
- * snapshots look old. Here, etcd's first transaction erases it from one page.
+ * etcd does not record when a snapshot was made, but we do. At offset
+ * TIME_NOTE_AT in both metadata pages, which bbolt leaves unused, we write the
+ * text TIME_NOTE and the seconds since 1970 (8 bytes). If we put the time in a
+ * bucket, etcd would keep it, and its later snapshots would look old. In the
+ * metadata, etcd's first transaction erases one of the two copies.
  *
  * Counterpart: etcd server/storage/schema, server/storage/mvcc. */
 
@@ -49,8 +49,7 @@ struct kvstore;
 struct raft_file;
 struct vfs_file;
 
-/* Return whether a file that begins with these 20 bytes is a database of
- * bbolt. */
+/* Check the first 20 bytes of a file for bbolt's magic number. */
 bool etcd_database_begins(const uint8_t head[20]);
 
 #define TIME_NOTE    "raftexample time"
@@ -60,30 +59,35 @@ bool etcd_database_begins(const uint8_t head[20]);
  * there is none, or if the file cannot be read. */
 int64_t etcd_database_time(struct vfs_file *file);
 
-/* Information about a database file that struct kvstore does not have. */
+/* Details of a database that have no place in struct kvstore. */
 struct etcd_database {
-    bool skips_users; /* option for loading: leave out users and roles */
+    bool skips_users; /* when loading, leave out users and roles */
     uint64_t index;   /* index of the last log entry in the database */
     uint64_t term;    /* term of that entry; 0 if unknown */
-    int64_t second;   /* for saving: time of the state, or 0 if unknown */
-    /* Users are enabled. For saving, it is enough if the store says so. */
+    int64_t second;   /* when saving, the time to record; 0 if unknown */
+    /* Clients must log in. When saving, we also turn this on in the file if the
+     * store has authentication enabled. */
     bool needs_auth;
     size_t n_users;
     size_t n_roles;
 };
 
-/* Write the state in `view` to an empty file, with the facts in `db`. The
- * store must have revisions (kvstore_has_revisions). *size receives the length
- * of the file. May run on another thread. Returns an error of the file, or
- * ERR_STOPPED. */
+/* Write `view` and `db` to an empty file, and store its length in *size. The
+ * store must have revisions turned on (kvstore_has_revisions). This may run on
+ * another thread.
+ *
+ * Returns a write error, ERR_STOPPED, or ERR_TOO_LARGE if there are more than
+ * 65535 users or roles. */
 MUST_CHECK int etcd_database_save(const struct kv_view *view,
                                   const struct etcd_database *db,
                                   struct vfs_file *file, uint64_t *size);
 
-/* Load a database of `size` bytes into an empty store. Keeps only the newest
- * version of each key. Leases get their full TTL again, and users are disabled.
- * Returns ERR_DAMAGED or an error of the file. The caller must then free the
- * store. */
+/* Load a database of `size` bytes into an empty store. We keep only the newest
+ * version of each key. Leases start again with their full TTL, and
+ * authentication stays turned off.
+ *
+ * Returns ERR_DAMAGED, ERR_TOO_LARGE or a read error. After an error, the store
+ * is incomplete, and the caller must free it. */
 MUST_CHECK int etcd_database_load(struct raft_file *file, uint64_t size,
                                   struct kvstore *store,
                                   struct etcd_database *db, struct errmsg *em);

@@ -1,5 +1,6 @@
-/* The database is written under a temporary name. Its first pages come last, so
- * we compute the checksum by reading the file back. */
+/* Writes an etcd snapshot under a temporary name, and then renames it (see
+ * etcd_snapshot.h). The first pages of a database are written last, so we have
+ * to read the file back to compute its checksum. */
 
 #include "src/backup/etcd_snapshot.h"
 
@@ -36,8 +37,9 @@ static int write_content(struct kvstore *store, const struct etcd_database *db,
 {
     uint64_t size;
 
-    /* etcd takes its revision from the newest change or from the compaction. A
-     * restored cluster skips revisions, so there may be no such change. */
+    /* etcd derives its current revision from the newest change or the last
+     * compaction. A restored cluster skips revisions, so we may have no change
+     * at our revision. Compact up to it, so that etcd still finds it. */
     kvstore_go_on_at(store, kvstore_revision(store));
     struct kv_view *view = kvstore_freeze(store);
     int rc = etcd_database_save(view, db, file, &size);
@@ -47,8 +49,9 @@ static int write_content(struct kvstore *store, const struct etcd_database *db,
     return rc < 0 ? rc : vfs_sync_result(vfs_datasync(file));
 }
 
-/* A rename would replace a file that has appeared in the meantime, so we first
- * reserve the name with an empty file. */
+/* Rename the finished file to `path`. A plain rename would overwrite a file
+ * that has appeared there in the meantime, so we first reserve the name with an
+ * empty file. */
 static int take_name(const char *part, const char *path, struct errmsg *em)
 {
     struct vfs *fs = vfs_posix();

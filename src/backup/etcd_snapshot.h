@@ -10,9 +10,9 @@
  * this before you spend time on loading the store. */
 MUST_CHECK int etcd_snapshot_check(const char *path, struct errmsg *em);
 
-/* Write the current state of `store`, which loses its history for that. The
- * file gets its name only when it is complete and synced. Returns -EEXIST if
- * the name is taken, because we never overwrite a file. */
+/* Write the current state of `store` to `path`. As a side effect, this compacts
+ * the store. The file gets its name only when it is complete and synced. We
+ * never overwrite a file, and return -EEXIST instead. */
 MUST_CHECK int etcd_snapshot_write(struct kvstore *store,
                                    const struct etcd_database *db,
                                    const char *path, struct errmsg *em);

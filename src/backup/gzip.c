@@ -1,4 +1,4 @@
-/* A writer, a reader, and a view that seeks back by starting over. */
+/* Wraps zlib's deflate and inflate for use with our files (see gzip.h). */
 
 #include "src/backup/gzip.h"
 
@@ -11,8 +11,8 @@
 #define GZIP_WINDOW (MAX_WBITS + 16)
 #define GZIP_MEMORY 8 /* zlib's default */
 
-/* Compression level. Level 6 would take twice as long, and save 5 % of the
- * bytes. */
+/* We use a low compression level. Level 6 would take twice as long, and save
+ * only 5 % more. */
 #define GZIP_LEVEL 3
 
 static voidpf zlib_alloc(voidpf ctx, uInt n, uInt size)
@@ -125,7 +125,7 @@ void gzip_reader_release(struct gzip_reader *r)
     r->in = NULL;
 }
 
-/* Read the next bytes of the file. Returns ERR_EOF at its end. */
+/* Refill the input buffer from the file. Returns ERR_EOF if nothing is left. */
 static int fill(struct gzip_reader *r)
 {
     int64_t n = vfs_pread(r->file, r->in, CHUNK_BYTES, r->at);
@@ -205,7 +205,7 @@ static int64_t view_size(struct vfs_file *f)
     return (int64_t)((struct view *)f)->size;
 }
 
-/* Read up to `len` bytes, fewer only at the end. */
+/* Read `len` bytes from the current position, or fewer if the data ends. */
 static int64_t read_on(struct view *v, uint8_t *p, size_t len)
 {
     size_t got = 0;
@@ -219,8 +219,8 @@ static int64_t read_on(struct view *v, uint8_t *p, size_t len)
     return n < 0 && n != ERR_EOF ? n : (int64_t)got;
 }
 
-/* Go to `off`. If that is before the current position, start again from the
- * beginning. */
+/* Seek to `off` by decompressing and discarding data. gzip cannot go backwards,
+ * so for an earlier offset we start over from the beginning. */
 static int64_t skip_to(struct view *v, uint64_t off)
 {
     uint8_t *skipped = xmalloc(CHUNK_BYTES);
@@ -250,7 +250,6 @@ static int64_t view_pread(struct vfs_file *f, void *p, size_t len, uint64_t off)
 
 struct vfs_file *gzip_view(struct vfs_file *file, uint64_t size)
 {
-    /* The view is read-only. */
     static const struct vfs_file_ops ops = {
         .close = view_close,
         .pread = view_pread,

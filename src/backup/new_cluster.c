@@ -1,18 +1,18 @@
-/* Creating a new cluster from an old state.
+/* Creates a new cluster from existing data (see new_cluster.h).
  *
- * Each member gets a snapshot of the state, and a log that begins after the
- * snapshot. The snapshots of all members are equal, except after a move from
- * etcd. Then each member keeps the state, index and term that it had in etcd,
- * so that raft elects no member that lacks entries.
+ * Each member gets a snapshot of the data, and a log that begins after the
+ * snapshot. Normally all members get the same snapshot. After a move from etcd,
+ * however, each member keeps the data, index and term that it had there, so
+ * that raft cannot elect a member that lacks entries.
  *
- * Clients of the old cluster may have seen later revisions than the state has.
- * The new cluster therefore continues at a much higher revision. Another
- * cluster from the same state would continue there, too, so the first leader
- * chooses a unique revision (src/machine/restored_revision.c).
+ * Clients of the old cluster may have seen later revisions than our data has.
+ * So the new cluster continues at a much higher revision. A second cluster made
+ * from the same data would jump to the same number, so the first leader then
+ * picks a unique revision (src/machine/restored_revision.c).
  *
- * A cluster of one member gets a random id, so that two attempts at a restore
- * are two clusters. Several members have to agree on the id without talking to
- * each other, so they derive it from the state. */
+ * A single-member cluster gets a random id, so that restoring twice gives two
+ * distinct clusters. Several members have to agree on the id without talking to
+ * each other, so they derive it from the data. */
 
 #include "src/backup/new_cluster.h"
 
@@ -44,7 +44,8 @@
 
 /* --- protection of existing data --- */
 
-/* A node with --members does not start beside the data of a second member. */
+/* If a node with --members uses the data directory, refuse to add a second
+ * member there. The node would not start with two. */
 static int check_no_other(const struct options *o, struct errmsg *em)
 {
     char *lock = vfs_join(o->data_dir, DATA_DIR_RESTORE_LOCK);
@@ -141,7 +142,7 @@ static struct backup_hash *hash_state(struct content *content,
     return hash;
 }
 
-/* Ends `hash`. */
+/* Make a cluster identity out of `hash`, and free the hash. */
 static struct cluster_identity identity_from(struct backup_hash *hash)
 {
     struct cluster_identity made = {.level = 3, .origin = 3};
@@ -215,7 +216,7 @@ static struct raft_snapshot *new_snapshot(const struct new_cluster *c,
 
 /* --- lineage of the new cluster --- */
 
-/* What the store had before it skipped revisions. */
+/* Describes the store as it was before we raised its revision. */
 struct old_state {
     uint64_t revision;
     bool has_data;
@@ -227,7 +228,7 @@ static void add_parent(const struct new_cluster *c, uint64_t revision,
     struct lineage_parent parent = {.revision = revision,
                                     .sum = c->parent.sum,
                                     .is_recovered = c->is_recovery};
-    /* A lineage names a cluster by the first half of its id. */
+    /* A lineage stores only the first half of a cluster id. */
     struct bytes first_half = {(const uint8_t *)c->parent.cluster,
                                2 * sizeof(parent.cluster)};
 
@@ -239,9 +240,8 @@ static void add_parent(const struct new_cluster *c, uint64_t revision,
     }
 }
 
-/* Continue the old lineage with a new epoch, and store it in `snap`. All
- * members that are made from one state have to agree on the id of that epoch,
- * so we take it from the id of the cluster. */
+/* Add a new epoch to the old lineage, and store the result in `snap`. All
+ * members must agree on the epoch's id, so we take it from the cluster id. */
 static void set_lineage(const struct new_cluster *c, struct old_state old,
                         struct raft_snapshot *snap)
 {
@@ -274,8 +274,9 @@ static void set_lineage(const struct new_cluster *c, struct old_state old,
 
 /* --- data directory of a new member --- */
 
-/* Return the time in microseconds since 1970, or 1 if the clock cannot be read.
- * Notes cannot store 0 (src/node/storage/notes.h). */
+/* Return the time in microseconds since 1970. We store it in a note
+ * (src/node/storage/notes.h), which cannot hold 0, so we return 1 if the clock
+ * fails. */
 static uint64_t clock_us(void)
 {
     uv_timeval64_t now;
@@ -286,8 +287,9 @@ static uint64_t clock_us(void)
                          1);
 }
 
-/* Return a term that no other cluster from the same state uses. Otherwise raft
- * could mistake the log entries of one cluster for those of the other. */
+/* Pick the term in which the new cluster starts. Two clusters made from the
+ * same data must get different terms, or raft could confuse their log
+ * entries. */
 static uint64_t first_term(const struct new_cluster *c)
 {
     return machine_draw_revision(c->now_us, c->term * 1000, SECOND_US,
@@ -315,10 +317,13 @@ static int write_state(const struct new_cluster *c, const struct options *o,
     return rc;
 }
 
-/* A snapshot of etcd does not name its cluster. If it is restored twice, and
- * the attempts get random ids, an archive would take them for unrelated
- * clusters. So we make up a parent that both attempts have in common. Its id
- * does not depend on the keys, because it must not confirm a guess of them. */
+/* Invent a parent cluster for data that does not name one, such as an etcd
+ * snapshot.
+ *
+ * If the snapshot is restored twice, each attempt gets a random id, and an
+ * archive would treat them as unrelated. A common parent links them. We do not
+ * hash the keys into its id, because that would let someone confirm a guess
+ * about them. */
 static void make_up_parent(struct new_cluster *c, const struct options *o)
 {
     char *origin =
@@ -330,8 +335,9 @@ static void make_up_parent(struct new_cluster *c, const struct options *o)
     xfree(origin);
 }
 
-/* Write the id of the old cluster to archive.json
- * (src/modules/archive/shelf.c). If the id is unknown, delete the file. */
+/* Record the old cluster's id in archive.json, where the archive module looks
+ * for it (src/modules/archive/shelf.c). If we do not know the id, delete the
+ * file. */
 static int note_parent(const struct new_cluster *c, const struct options *o,
                        struct errmsg *em)
 {
@@ -381,8 +387,8 @@ int new_cluster_open(const struct options *o, const struct logger *lg,
     return open_disk(&(struct new_cluster){.fs = vfs_posix()}, o, lg, out, em);
 }
 
-/* End the alarms CORRUPT, except for member `kept`. They name members of the
- * old cluster, whose ids the new one may give to others. */
+/* Clear the CORRUPT alarms for all members except `kept`. They refer to members
+ * of the old cluster, and the new cluster may reuse those ids. */
 static void end_alarms(struct kvstore *store, uint64_t kept,
                        const struct logger *lg)
 {
@@ -438,8 +444,8 @@ int new_cluster_replace(const struct new_cluster *given,
     return rc < 0 ? rc : closed;
 }
 
-/* Write a log without entries, and the file NOTE_JOINING. Both together make
- * the node join the existing cluster (src/node/members/joining.c). */
+/* We write an empty log and the note NOTE_JOINING. When the node finds both at
+ * startup, it joins the existing cluster (src/node/members/joining.c). */
 int new_cluster_join(const struct options *o, const struct logger *lg,
                      struct errmsg *em)
 {
@@ -460,8 +466,8 @@ int new_cluster_join(const struct options *o, const struct logger *lg,
 
 /* --- data directories of new members, and their owner --- */
 
-/* Give `path` the owner of its parent directory. Often root restores a backup,
- * but the server runs as another user. */
+/* Give `path` the same owner as its parent directory. Backups are often
+ * restored by root, while the server runs as another user. */
 static void give_to_owner(const char *path, const struct logger *lg)
 {
     int rc = vfs_posix_give_to_owner(path);
@@ -496,7 +502,8 @@ static int make_data_dir(const char *dir, const struct logger *lg,
     return rc;
 }
 
-/* Make a node that runs in `dir` wait until *lock is closed. */
+/* If a node with --members uses `dir`, take the restore lock, so that the node
+ * waits for us. Closing *lock lets it continue. */
 static int hold_node(const char *dir, struct vfs_file **lock, struct errmsg *em)
 {
     char *path = vfs_join(dir, DATA_DIR_RESTORE_LOCK);
@@ -525,7 +532,8 @@ int new_cluster_write(const struct new_cluster *c, const struct options *o,
         }
         end_alarms(c->store, RAFT_NONE, lg);
         rc = new_cluster_replace(&made, o, lg, em);
-        /* Do this after a failure, too, because files may be left. */
+        /* Even a failed attempt may leave files, so we always fix their
+         * owner. */
         give_to_owner(o->wal_dir, lg);
         give_to_owner(o->snap_dir, lg);
     }

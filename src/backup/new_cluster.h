@@ -1,6 +1,6 @@
-/* Creates the directory of one member of a new cluster. The state is from a
- * backup (raftexample restore), or from an old member (raftexample recover,
- * --force-new-cluster). */
+/* Starts a new cluster from existing data, by writing the directories for one
+ * of its members. The data comes from a backup (raftexample restore), or from a
+ * member of the old cluster (raftexample recover, --force-new-cluster). */
 
 #ifndef SRC_BACKUP_NEW_CLUSTER_H
 #define SRC_BACKUP_NEW_CLUSTER_H
@@ -14,58 +14,69 @@ struct mark;
 struct persist;
 struct vfs;
 
-/* The old cluster whose data a new cluster has received. */
+/* Identifies the old cluster that the data came from. */
 struct new_cluster_parent {
     char cluster[CLUSTER_ID_TEXT_SIZE]; /* empty if it is unknown */
-    /* Checksum of the point whose keys and users the new cluster has
-     * (src/kv/point.h), or 0. */
+    /* The old cluster's history checksum (src/kv/point.h) at the moment that we
+     * restore, or 0 if unknown. */
     uint64_t sum;
-    bool is_recorded; /* by an interrupted attempt, so the rest is ignored */
+    /* An interrupted attempt has already recorded the parent, so we ignore the
+     * other fields. */
+    bool is_recorded;
 };
 
 struct new_cluster {
     struct kvstore *store; /* borrowed, but modified */
     uint64_t index;        /* index of the new snapshot */
     uint64_t term;
-    /* Text from which the cluster's identity is derived. If this is NULL, a
-     * cluster of one member gets a random identity. A larger one derives it
-     * from the state, which must then be the same for all members. */
+    /* If this is set, we derive the cluster id from this text. Otherwise a
+     * single-member cluster gets a random id. A larger cluster gets a hash of
+     * its data, so all members must then start from the same data. */
     const char *origin;
-    /* Description of the state for the operator. If it is NULL, `index` is
-     * printed. */
+    /* Tells the operator which moment was restored. If this is NULL, we print
+     * `index` instead. */
     const char *moment;
     struct new_cluster_parent parent;
-    /* The lineage of the old state, or NULL if it has none. The new cluster
-     * continues it with an epoch of its own. */
+    /* The lineage (proto/lineage.h) that came with the data, or NULL. We add a
+     * new epoch to it. */
     const struct lineage *lineage;
-    bool is_recovery; /* the state is that of a member, not of a backup */
-    /* The nodes that a recovery has seen. Their field `recovery` is ignored. */
+    bool is_recovery; /* the data comes from a member, not from a backup */
+    /* For a recovery, how far each reachable node had got. We fill in
+     * mark.recovery ourselves. */
     const struct mark *marks;
     size_t n_marks;
-    /* Advice on creating the other members, or NULL for the usual text. */
+    /* Tells the operator how to create the other members. If this is NULL, we
+     * print the usual text. */
     const char *next;
-    uint64_t id_end;         /* second half of the cluster's id, unless 0 */
-    uint64_t stage;          /* enum cluster_stage */
-    struct bytes attributes; /* for the snapshot (proto/attributes.h) */
-    /* If `fs` is set, new_cluster_replace uses these four values, and not the
-     * real files, clock and random numbers. */
+    /* If this is not 0, it replaces the second half of the cluster id. */
+    uint64_t id_end;
+    uint64_t stage; /* enum cluster_stage */
+    /* Stored in the snapshot; see proto/attributes.h. */
+    struct bytes attributes;
+    /* Set `fs` to supply a different file system, clock and random number
+     * through these fields. If it is NULL, new_cluster_replace uses the real
+     * ones. */
     struct vfs *fs;
     uint64_t segment_bytes;
     uint64_t now_us;
     uint64_t chance;
 };
 
-/* Return the identity that follows from new_cluster.origin. */
+/* Return the identity that a new cluster gets if new_cluster.origin is
+ * `origin`. */
 struct cluster_identity new_cluster_identity(const char *origin);
 
-/* Record the cluster from which the new one is made. Does nothing if `parent`
- * has no id. */
+/* Record `parent` as the cluster that the data came from. Does nothing if
+ * `parent` has no id. */
 void new_cluster_set_parent(struct new_cluster *c,
                             const struct cluster_identity *parent);
 
-/* Return ERR_INVALID if the directories in `o` have data, or if a node with
- * --members has other ones there. new_cluster_write checks this, too, but only
- * after the state was loaded. */
+/* Check that we would not clash with existing data. Returns ERR_INVALID if the
+ * member's directories already hold data, or if a node with --members keeps
+ * another member in the data directory.
+ *
+ * new_cluster_write checks this, too. Call this function to fail early, before
+ * you load a backup. */
 MUST_CHECK int new_cluster_check(const struct options *o, struct errmsg *em);
 
 /* Open the directories of the member, or create them. The caller closes *out
@@ -74,20 +85,22 @@ MUST_CHECK int new_cluster_open(const struct options *o,
                                 const struct logger *lg, struct persist **out,
                                 struct errmsg *em);
 
-/* Write the state to new directories. All members need the same --cluster. They
- * also need the same state, unless c->origin is set. */
+/* Create the member's directories, and write c->store to them. Every member
+ * must be given the same --cluster. Unless c->origin is set, they must also be
+ * given the same data. */
 MUST_CHECK int new_cluster_write(const struct new_cluster *c,
                                  const struct options *o,
                                  const struct logger *lg, struct errmsg *em);
 
-/* Replace the member's old data, which is kept until the new data is complete.
- * `given` must have a higher index and term than the old log. */
+/* Replace the member's existing data with given->store. The old data stays
+ * until the new data is complete. The index and term in `given` must be higher
+ * than any in the old log. */
 MUST_CHECK int new_cluster_replace(const struct new_cluster *given,
                                    const struct options *o,
                                    const struct logger *lg, struct errmsg *em);
 
-/* Create the directory of a member that gets all data from the others. It does
- * not vote until it has the data. */
+/* Create empty directories for a member that will get all its data from the
+ * others. It does not vote until it has caught up. */
 MUST_CHECK int new_cluster_join(const struct options *o,
                                 const struct logger *lg, struct errmsg *em);
 

@@ -1,4 +1,5 @@
-/* Reading the store of a stopped node. */
+/* Reads a stopped node's store (see offline_read.h). We let a temporary node
+ * replay the log (src/node/members/offline.h), and then take its state. */
 
 #include "src/backup/offline_read.h"
 
@@ -68,8 +69,9 @@ int offline_read_intact(struct vfs *fs, const char *wal_dir,
         offline_salvage(fs, wal_dir, snap_dir, is_whole, new_machine(), &n, em);
 
     *out = (struct offline_state){0};
-    /* We know the members only after we have applied the log, so we have to
-     * start over to add the last entries. */
+    /* If the node was the only member, we want its uncommitted entries, too. We
+     * only learn that by applying the log, so we have to replay it a second
+     * time. */
     if (rc == 0 && !is_whole && n.n_uncommitted > 0 &&
         was_alone(fs, wal_dir, &n)) {
         offline_release(&n);

@@ -16,34 +16,38 @@ struct logger;
 struct vfs;
 
 struct offline_state {
-    struct kvstore *store;  /* owned by the caller; see kvstore_free */
-    struct roster roster;   /* owned by the caller; see roster_release */
+    struct kvstore *store;  /* owned */
+    struct roster roster;   /* owned */
     struct lineage lineage; /* owned */
     struct cluster_identity identity;
     uint64_t index; /* index of the last applied entry */
     uint64_t term;
-    uint64_t last_term;     /* term of the last entry, committed or not */
-    int64_t written_at;     /* second of the last write; 0 if unknown */
+    uint64_t last_term; /* term of the last entry, committed or not */
+    /* Time of the last write, in seconds since 1970, or 0 if unknown. */
+    int64_t written_at;
     uint64_t n_uncommitted; /* number of entries after the last committed one */
     struct offline_loss loss; /* only set by offline_read_intact */
 };
 
-/* Read the state, with the arguments and errors of offline_replay. */
+/* Rebuild the node's state from its snapshot and log. See offline_replay for
+ * the arguments and errors. */
 MUST_CHECK int offline_read(struct vfs *fs, const struct logger *lg,
                             const char *wal_dir, const char *snap_dir,
                             bool is_whole, struct offline_state *out,
                             struct errmsg *em);
 
-/* Read the intact part of damaged files, with the arguments and errors of
- * offline_salvage. If the node was the only member, nobody could replace its
- * entries. We then use them all, even without `is_whole`, and none counts as
- * uncommitted. */
+/* Like offline_read, but recover what we can from damaged files. See
+ * offline_salvage for the arguments and errors.
+ *
+ * If the node was the only member, no other leader could have overwritten its
+ * entries. In that case we treat them all as committed, even if `is_whole` is
+ * false. */
 MUST_CHECK int offline_read_intact(struct vfs *fs, const char *wal_dir,
                                    const char *snap_dir, bool is_whole,
                                    struct offline_state *out,
                                    struct errmsg *em);
 
-/* Free what the state owns. Also accepts the state after an error. */
+/* Free everything in `s`. This is also safe after a failed read. */
 void offline_state_release(struct offline_state *s);
 
 #endif /* SRC_BACKUP_OFFLINE_READ_H */

@@ -20,7 +20,8 @@ const char *packer_of(struct bytes head)
         size_t at = packers[i].offset;
         size_t len = strlen(packers[i].magic);
 
-        /* A text may have "mustard" there, but no 0 byte before it. */
+        /* tar's magic "ustar" also occurs in ordinary text ("mustard"), so we
+         * require a 0 byte before it. */
         if (head.len >= at + len &&
             memcmp(head.data + at, packers[i].magic, len) == 0 &&
             (at == 0 || head.data[at - 1] == 0)) {

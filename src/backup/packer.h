@@ -1,12 +1,13 @@
-/* Recognizes packed files, so that a command can say why it cannot read one. */
+/* Recognizes compressed files and archives, so that a command can tell the user
+ * to unpack them first. */
 
 #ifndef SRC_BACKUP_PACKER_H
 #define SRC_BACKUP_PACKER_H
 
 #include "src/base/common.h"
 
-/* Return the program that has packed a file with these first bytes, such as
- * "zip", or NULL. */
+/* Given the first bytes of a file, return the program that packed it, such as
+ * "zip". Returns NULL if we do not recognize the format. */
 const char *packer_of(struct bytes head);
 
 #endif /* SRC_BACKUP_PACKER_H */

@@ -1,5 +1,6 @@
-/* Takes the current time from the new file, because the clock of a shared file
- * system may differ from that of this machine. */
+/* Creates temporary files, and cleans up old ones (see part_file.h). A shared
+ * file system may have a different clock than this machine. So to judge a
+ * file's age, we compare it with the file that we have just created. */
 
 #include "src/backup/part_file.h"
 
@@ -26,7 +27,7 @@ static bool is_part(const char *name)
            strcmp(name + begin + ID_LEN, NAME_END) == 0;
 }
 
-/* Get the time of the last write, by the clock of the file system. */
+/* Get a file's modification time, in seconds. */
 static bool written_at(const char *path, int64_t *out)
 {
     uv_fs_t req;
@@ -37,8 +38,8 @@ static bool written_at(const char *path, int64_t *out)
     return rc == 0;
 }
 
-/* Delete temporary files whose time differs from `now` by more than a day.
- * Another machine may still be writing younger ones. */
+/* Delete temporary files that are dated more than a day before or after `now`.
+ * We keep the others, because another machine may still be writing them. */
 static void delete_left(const char *dir, int64_t now)
 {
     struct vfs_names names;

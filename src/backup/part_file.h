@@ -1,4 +1,5 @@
-/* Temporary files of commands: raftexample-16HEXDIGITS.part. */
+/* Creates temporary files for commands such as backup and restore. They are
+ * named raftexample-ID.part, where ID has 16 random hex digits. */
 
 #ifndef SRC_BACKUP_PART_FILE_H
 #define SRC_BACKUP_PART_FILE_H
@@ -7,14 +8,16 @@
 
 struct vfs_file;
 
-/* Create a file in `dir` that only this process uses. Also deletes files that
- * killed commands left there more than a day ago. The caller owns *path and
- * *file. */
+/* Create a temporary file with a unique name in `dir`. The caller owns *path
+ * and *file.
+ *
+ * A killed command leaves its file behind, so we also delete any such files
+ * that are more than a day old. */
 MUST_CHECK int part_file_open(const char *dir, char **path,
                               struct vfs_file **file, struct errmsg *em);
 
-/* Write all bytes of `from` to `to`, from the first to the last. Returns the
- * error of the read or write that has failed. */
+/* Copy the whole content of `from` to `to`, in order. Returns the first read or
+ * write error. */
 MUST_CHECK int part_file_copy(struct vfs_file *from, struct vfs_file *to);
 
 #endif /* SRC_BACKUP_PART_FILE_H */

@@ -1,4 +1,5 @@
-/* Redraws the line at most every EVERY_MS. Short work shows no line at all. */
+/* See progress_bar.h. We wait FIRST_MS before we draw the line, so that a short
+ * operation shows nothing. After that, we redraw it at most every EVERY_MS. */
 
 #include "src/backup/progress_bar.h"
 

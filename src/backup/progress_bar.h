@@ -1,5 +1,5 @@
-/* Shows the progress of long work in a line on stderr, if that is a
- * terminal. */
+/* Shows a progress line on stderr during a long operation. If stderr is not a
+ * terminal, we show nothing. */
 
 #ifndef SRC_BACKUP_PROGRESS_BAR_H
 #define SRC_BACKUP_PROGRESS_BAR_H
@@ -14,11 +14,12 @@ struct progress_bar {
 
 void progress_bar_begin(struct progress_bar *p, const char *what);
 
-/* Show numbers of `unit`, such as "keys". `total` is 0 if it is unknown. */
+/* Report that `done` of `total` items are finished. `unit` names the items,
+ * such as "keys". Pass 0 for `total` if it is unknown. */
 void progress_bar_count(struct progress_bar *p, uint64_t done, uint64_t total,
                         const char *unit);
 
-/* Show numbers of bytes, in MiB. */
+/* Like progress_bar_count, but takes bytes and displays them as MiB. */
 void progress_bar_show(struct progress_bar *p, uint64_t done, uint64_t total);
 
 /* Remove the progress line from the terminal. */

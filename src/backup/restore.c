@@ -1,5 +1,6 @@
-/* etcd keeps no key for login tokens in its database, so we have to make one
- * before a cluster from that database can require logins. */
+/* Creates a member from an etcd database (see restore.h). The database contains
+ * no key for signing login tokens. If etcd required logins, we therefore have
+ * to make such a key. */
 
 #include "src/backup/restore.h"
 

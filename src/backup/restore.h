@@ -1,5 +1,5 @@
-/* Creates a member from a database of etcd. A server does this by itself when
- * it starts in etcd's directory. */
+/* Turns an etcd database into one of our members. The server does this
+ * automatically when it is started in etcd's data directory. */
 
 #ifndef SRC_BACKUP_RESTORE_H
 #define SRC_BACKUP_RESTORE_H
@@ -19,8 +19,9 @@ struct restore {
 MUST_CHECK int restore_backup(const struct restore *r, const struct logger *lg,
                               struct errmsg *em);
 
-/* Make a store that was loaded from etcd's database require logins. `o` has the
- * flags of the new member, which select the advice after an error. */
+/* Turn on authentication in a store that was loaded from an etcd database. We
+ * use the new member's flags `o` only to give suitable advice after an
+ * error. */
 MUST_CHECK int restore_enable_users(struct kvstore *store,
                                     const struct options *o, struct errmsg *em);
 

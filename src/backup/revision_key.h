@@ -1,5 +1,5 @@
-/* The entries of etcd's bucket "key". etcd_database.h has the format. Private
- * to src/backup. */
+/* Describes the entries in etcd's "key" bucket, for bolt_load.c and
+ * bolt_save.c. See etcd_database.h for the format. Private to src/backup. */
 
 #ifndef SRC_BACKUP_REVISION_KEY_H
 #define SRC_BACKUP_REVISION_KEY_H
@@ -10,11 +10,12 @@
 /* Maps etcd's message KeyValue to struct kv_pair. */
 extern const struct pb_member bolt_pair_members[];
 
-/* Lengths of the keys of a write and of a deletion. */
+/* Length of a database key. A deletion has one extra byte, the marker 't'. */
 #define REVISION_KEY 17
 #define DELETION_KEY (REVISION_KEY + 1)
 
-/* Write the key of change `n` of a revision. The first change is 0. */
+/* Encode the database key for the n-th change in a revision, counting from
+ * 0. */
 static inline void put_revision(uint8_t p[REVISION_KEY], uint64_t revision,
                                 uint64_t n)
 {
