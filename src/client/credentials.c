@@ -1,11 +1,12 @@
-/* Reads --env-file, then the environment. Each fills only what is unset. */
+/* See credentials.h. We read --env-file first and the environment second. Each
+ * source only fills in settings that are still missing. */
 
 #include "src/client/credentials.h"
 
 #include "src/modules/tls/tls.h"
 
-/* Return whether a token has only visible ASCII characters. A line break would
- * end the header field. */
+/* Check that a token has only visible ASCII characters. We send it in an HTTP
+ * header, where a line break would end the field. */
 static bool is_token(const char *text)
 {
     for (; *text > ' ' && *text <= '~'; text++) {
@@ -41,8 +42,9 @@ static const char *read_env_file(void *ctx, const char *name)
     return NULL;
 }
 
-/* Set the credentials and files of TLS that are not set yet. A user and the
- * password, or a certificate and its key, are always from the same source. */
+/* Fill in the missing settings from the variables that `env` returns. We never
+ * mix sources within a pair: a password comes from the same place as its user,
+ * and a key from the same place as its certificate. */
 static int take_variables(struct credentials *c, struct endpoint *to,
                           options_getenv *env, void *ctx, struct errmsg *em)
 {
@@ -54,7 +56,8 @@ static int take_variables(struct credentials *c, struct endpoint *to,
             values[i] = NULL;
         }
     }
-    /* An empty URL in the file must not select the environment's cluster. */
+    /* If --env-file sets an empty URL, we must not fall back to the URL in the
+     * environment, which may be another cluster. */
     if (c->url == NULL && !c->has_empty_url) {
         c->url = values[CLIENT_URL];
         c->has_empty_url =

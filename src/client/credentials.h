@@ -1,7 +1,8 @@
-/* What a client takes from variables: its URL, token or user, and files of TLS.
+/* Finds a command's connection settings in variables: the URL, the token or
+ * user, and the TLS files.
  *
- * Flags have priority over the file of --env-file, and that file over the
- * environment. */
+ * A command-line flag takes priority over --env-file, which in turn takes
+ * priority over the environment. */
 
 #ifndef SRC_CLIENT_CREDENTIALS_H
 #define SRC_CLIENT_CREDENTIALS_H
@@ -11,9 +12,10 @@
 #include "src/net/lookups.h"
 
 struct credentials {
-    const char *env_path;        /* --env-file, or NULL; set by the caller */
-    enum env_file_kind env_kind; /* what it may be; set by the caller */
-    struct env_file env_file;    /* its content */
+    const char *env_path; /* --env-file, or NULL; set by the caller */
+    /* The kind of file that env_path may be; set by the caller. */
+    enum env_file_kind env_kind;
+    struct env_file env_file; /* the parsed file */
     struct login login;       /* user and password, if endpoint.login is set */
     const char *url;          /* RAFTEXAMPLE_URL, or NULL */
     bool has_empty_url;       /* RAFTEXAMPLE_URL is set, but empty */
@@ -22,8 +24,8 @@ struct credentials {
     struct buf long_text;     /* see endpoint.long_text */
 };
 
-/* Set the credentials and files of TLS that *to lacks. *to then points into *c,
- * which must not move. Release *c even after an error. */
+/* Fill in the credentials and TLS files that are not yet set in *to. Afterwards
+ * *to points into *c, so *c must not move. Release *c even after an error. */
 MUST_CHECK int credentials_find(struct credentials *c, struct endpoint *to,
                                 options_getenv *env, void *env_ctx,
                                 struct errmsg *em);

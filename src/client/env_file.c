@@ -1,5 +1,6 @@
-/* We read the whole file first, because only its content may show of which kind
- * it is, and a pipe cannot be read again. */
+/* Parses --env-file (see env_file.h). We may have to parse the file once just
+ * to learn which kind it is. A pipe cannot be read twice, so we load the whole
+ * file into memory first. */
 
 #include "src/client/env_file.h"
 
@@ -58,8 +59,8 @@ static char *cut_comment(char *text)
     return trim(text);
 }
 
-/* Return the text between the quote at text[0] and its partner. Returns NULL if
- * there is no partner, or if more than a comment follows. */
+/* `text` starts with a quote. Return the string up to the closing quote.
+ * Returns NULL if that is missing, or if anything but a comment follows it. */
 static char *unquote(char *text)
 {
     char *end = strchr(text + 1, text[0]);
@@ -71,9 +72,11 @@ static char *unquote(char *text)
     return text + 1;
 }
 
-/* Return the value in the text after an equals sign, or NULL if shells and
- * other programs read it in different ways. Passwords often contain a $, so
- * `is_login` takes it literally: at worst, the login fails. */
+/* Parse the value after an equals sign. Returns NULL if shells and other
+ * programs would read it differently.
+ *
+ * Passwords often contain a $, so if `is_login` is set, we take it literally.
+ * At worst, the login fails. */
 static char *read_value(char *text, bool is_login)
 {
     char *first = text + strspn(text, BLANKS);
@@ -99,8 +102,8 @@ static char *read_value(char *text, bool is_login)
 
 /* --- lines of a client's file --- */
 
-/* Return whether any word of a line may set a variable that commands use. Other
- * lines, such as PATH=$PATH:/opt, need not be understood. */
+/* Return whether a line might set a variable that our commands use. If not, as
+ * with PATH=$PATH:/opt, it does not matter whether we can parse the value. */
 static bool affects_commands(const char *line)
 {
     static const char *const prefixes[] = {
@@ -119,7 +122,8 @@ static bool affects_commands(const char *line)
     return false;
 }
 
-/* Return the name in the text before an equals sign, or NULL if it has none. */
+/* Parse the variable name before an equals sign, skipping any "export". Returns
+ * NULL if the name is invalid. */
 static char *read_name(char *text)
 {
     char *name = trim(text);
@@ -189,8 +193,9 @@ static int check_mode(const char *path, mode_t mode, struct errmsg *em)
 {
     struct statvfs fs;
 
-    /* Kubernetes and Docker provide secrets that everybody in the container can
-     * read, on a read-only file system or with mode 444. */
+    /* We accept a private file, and also a read-only one. Kubernetes and Docker
+     * make secrets readable for everybody in the container, either with mode
+     * 444 or on a read-only file system. */
     if ((mode & (S_IRWXG | S_IRWXO)) == 0 ||
         (mode & (S_IWUSR | S_IWGRP | S_IWOTH)) == 0 ||
         (statvfs(path, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0)) {
@@ -222,7 +227,8 @@ int env_file_parse(struct env_file *f, const char *path, struct errmsg *em)
 
 /* --- a node's settings --- */
 
-/* Take a name or a value from the front of a list such as env_file.others. */
+/* Remove the first string from a list of 0-terminated strings, and return
+ * it. */
 static const char *take_text(struct bytes *list)
 {
     return (const char *)text_cut(list, '\0').data;
@@ -261,8 +267,9 @@ static bool is_relative_path(const char *name, const char *value)
     return is_path && value[0] != '\0' && value[0] != '/';
 }
 
-/* The service resolves a relative path in its own working directory, but a
- * command runs wherever the operator is. So we make such paths absolute. */
+/* Copy a node's settings into `f`. The service resolves relative paths in its
+ * working directory, but a command can run anywhere, so we make those paths
+ * absolute. */
 static void take_settings(struct env_file *f, const struct systemd_env *e)
 {
     for (struct bytes rest = buf_bytes(&e->pairs); rest.len > 0;) {
@@ -281,8 +288,8 @@ static void take_settings(struct env_file *f, const struct systemd_env *e)
     (void)buf_append(&f->warnings, e->warnings.data, e->warnings.len);
 }
 
-/* Read f->text as a node's settings if it is of that kind, and set
- * f->is_of_node accordingly. */
+/* Decide whether f->text holds a node's settings, and record that in
+ * f->is_of_node. If it does, parse it. */
 static int maybe_read_settings(struct env_file *f, const char *path,
                                enum env_file_kind kind, struct errmsg *em)
 {
@@ -298,8 +305,8 @@ static int maybe_read_settings(struct env_file *f, const char *path,
     return f->is_of_node ? rc : 0;
 }
 
-/* The operator's shell may have AWS_ variables of its own, which the service
- * never sees. Remove those that would override or spoil one of the settings. */
+/* The operator's shell may have AWS_ variables that the service never sees.
+ * Unset them if they would override or conflict with the node's settings. */
 static void unset_rivals(const struct env_file *f)
 {
     static const struct {
@@ -345,8 +352,9 @@ static bool sets_variables(const struct env_file *f)
     return f->others.len > 0;
 }
 
-/* A file is often empty because the program that should fill it has failed. If
- * we went on, the command would use the cluster of the environment instead. */
+/* An empty file often means that the program that should have filled it has
+ * failed. We refuse it, because the command would otherwise fall back to the
+ * environment and might reach the wrong cluster. */
 static int refuse_empty(const char *path, struct errmsg *em)
 {
     return errmsg_text(em, ERR_INVALID,

@@ -1,16 +1,16 @@
-/* The environment variables that commands read, and the file of --env-file,
- * which can replace them. There are two kinds of such files. In both, nothing
- * is expanded, and the last line for a variable wins.
+/* Lists the environment variables that commands read, and parses --env-file,
+ * which can supply them from a file. There are two kinds of such files. In
+ * both, we expand nothing, and the last line for a variable wins.
  *
- * A client's file is written for commands:
+ * A client's file is written for our commands:
  *
  *   # comment
  *   RAFTEXAMPLE_USER=root:secret
  *   export RAFTEXAMPLE_CACERT='/etc/my ca.pem'
  *   AWS_REGION="eu-west-1" # comment
  *
- * People also give it to shells and to Docker, so we refuse a line that these
- * would read in different ways.
+ * People also give this file to shells and to Docker, so we refuse a line that
+ * these would read in different ways.
  *
  * A node's settings, such as /etc/default/raftexample, are written for systemd.
  * We must get the same values as the service, so we read every line as systemd
@@ -37,8 +37,8 @@ enum client_variable {
 /* Names of the variables, such as "RAFTEXAMPLE_TOKEN". */
 extern const char *const client_variables[CLIENT_N_VARIABLES];
 
-/* The package's unit makes this the working directory of the service, and also
- * its data directory, unless the settings name another. */
+/* Our packaged systemd unit runs the service in this directory. It is also the
+ * default data directory there. */
 #define ENV_FILE_SERVICE_DIR "/var/lib/raftexample"
 
 #define ENV_FILE_DATA_DIR "RAFTEXAMPLE_DATA_DIR"
@@ -47,42 +47,46 @@ extern const char *const client_variables[CLIENT_N_VARIABLES];
 enum env_file_kind {
     ENV_FILE_OF_CLIENT,
     ENV_FILE_OF_NODE,
-    /* A node's settings that may be empty, as a running node's can be. */
+    /* Like ENV_FILE_OF_NODE, but the file may be empty. */
     ENV_FILE_OF_RUNNING_NODE,
-    /* The file is a node's if it has a variable that only nodes read. */
+    /* Decide by the content. If the file sets a variable that only nodes read,
+     * we treat it as a node's settings. */
     ENV_FILE_OF_EITHER,
 };
 
 struct env_file {
     bool is_of_node;
     struct buf text;
-    /* Names and values for the environment, each followed by a 0 byte. Of a
-     * client's file, those in `values` are left out. */
+    /* The variables for env_file_export, as names and values that each end with
+     * a 0 byte. For a client's file, this excludes the variables in
+     * `values`. */
     struct buf others;
-    /* These point into `text` or `others`, or are NULL. */
+    /* The value of each client variable, or NULL if it is not set. The strings
+     * point into `text` or `others`. */
     const char *values[CLIENT_N_VARIABLES];
-    struct buf warnings; /* lines for the user */
+    struct buf warnings; /* warnings to print, one per line */
 };
 
 /* Read the file at `path`, which may be a pipe. Release *out even after an
  * error. We refuse an empty file, and a client's file that has only comments.
  *
- * A client's file can have a password, so we refuse it if other users can open
- * it, unless it is read-only like a mounted secret. A node's settings may have
- * any mode, because the package lets a group read them. */
+ * A client's file can contain a password, so other users must not have access
+ * to it. We make an exception for read-only files, such as mounted secrets. A
+ * node's settings may have any mode, because our package makes them
+ * group-readable. */
 MUST_CHECK int env_file_read(const char *path, enum env_file_kind kind,
                              struct env_file *out, struct errmsg *em);
 
 /* Return the value of a variable in f->others, or NULL. */
 const char *env_file_get(const struct env_file *f, const char *name);
 
-/* Parse the lines of a client's file in f->text, each of which ends with '\n'.
- * `path` is only for error messages. */
+/* Parse f->text as a client's file. Every line must end with '\n'. `path` is
+ * only used in error messages. */
 MUST_CHECK int env_file_parse(struct env_file *f, const char *path,
                               struct errmsg *em);
 
-/* Copy f->others, such as TZ and AWS_REGION, to the environment of the process,
- * which must not have other threads yet. Returns 0 or -errno. */
+/* Put the variables in f->others, such as TZ and AWS_REGION, into our
+ * environment. Call this before starting any threads. Returns 0 or -errno. */
 MUST_CHECK int env_file_export(const struct env_file *f, struct errmsg *em);
 
 void env_file_release(struct env_file *f);

@@ -1,5 +1,6 @@
-/* Requests /health or /livez without a login. A member that refuses the
- * client's certificate has responded, and therefore counts as alive. */
+/* Checks a member's health by requesting /health or /livez, without logging in
+ * (see health.h). A member that rejects our TLS certificate has still
+ * responded, so it counts as alive. */
 
 #include "src/client/health.h"
 
@@ -8,13 +9,13 @@
 #include "src/client/json_field.h"
 #include "src/client/real_etcd.h"
 
-/* Time limits if there are other members to ask. A limit starts again once
- * after the request was sent, so a member that hangs costs twice this time. */
+/* Timeouts for when we have other members to try. The timer restarts after we
+ * have sent the request, so a hanging member can cost twice this time. */
 #define BRIEF_MS   500
 #define PATIENT_MS 2500
 
-/* Copy the reason in a response of /health or /livez to *why. Returns false if
- * there is none. */
+/* Extract the reason for a failed check from a /health or /livez response into
+ * *why. Returns false if the response gives no reason. */
 static bool find_reason(const struct endpoint *to, struct buf *body,
                         struct errmsg *why)
 {
@@ -126,9 +127,9 @@ int health_print(const struct endpoint *to, bool alive, struct errmsg *em)
     return rc;
 }
 
-/* Return the TLS files for requests to the member on this machine. They include
- * the member's certificate if clients need one. The server is not verified,
- * because its certificate may lack localhost. */
+/* Choose the TLS files for talking to the local member. If it requires a client
+ * certificate, we present the member's certificate. We do not verify the
+ * server, because its certificate may not cover localhost. */
 static struct tls_files client_files(const struct tls_files *own)
 {
     struct tls_files f = {.is_auto = true};

@@ -1,5 +1,6 @@
-/* Each call opens its own connection, and runs a loop until that is closed. If
- * the token of a login has expired, the call is repeated once. */
+/* Implements blocking HTTP calls (see http_call.h). Each call opens a new
+ * connection, and runs an event loop until the connection is closed. If our
+ * login token has expired, we log in again and repeat the call once. */
 
 #include "src/client/http_call.h"
 
@@ -17,7 +18,7 @@
 #define SILENCE_MS 10000 /* longer than the default --request-timeout */
 #define HEAD_MAX   (16 * KiB)
 
-/* Limit of http_answer.body: the largest value, in base64. */
+/* Size limit for http_answer.body. It must hold the largest value in base64. */
 #define BODY_MAX (2 * VALUE_SIZE_LIMIT)
 
 struct running_call {
@@ -26,7 +27,7 @@ struct running_call {
     struct http_answer *answer;
     struct errmsg *em;
     int rc;
-    bool is_foreign;            /* the response contradicts c->success */
+    bool is_foreign;            /* the response does not match c->success */
     struct line_splitter lines; /* for c->on_line */
     uv_loop_t loop;
     uv_prepare_t prepare;
@@ -115,8 +116,8 @@ static int refuse_foreign(const struct running_call *r)
                          : 0;
 }
 
-/* Pass the complete lines to the caller. An endless line shows that the server
- * is another program. */
+/* Pass each complete line to the caller. If a line grows beyond the limit, we
+ * conclude that the server is not one of our members. */
 static int take_lines(struct running_call *r, struct bytes piece)
 {
     int rc = line_splitter_add(&r->lines, piece, r->em);
@@ -159,7 +160,7 @@ static void on_body(void *ctx, struct bytes piece)
     }
 }
 
-/* Return what the operator can do about a failure of TLS, or NULL. */
+/* Return advice for the operator about a TLS error, or NULL if we have none. */
 static const char *find_remedy(int rc)
 {
     switch (rc) {
@@ -199,8 +200,8 @@ static void on_prepare(uv_prepare_t *h)
     http_net_flush(((struct running_call *)h->data)->net);
 }
 
-/* Append the header field with the token, if there is one. etcd's API takes the
- * token alone, and etcd 3.4 refuses it after the word "Bearer". */
+/* Append the Authorization header if we have a token. For etcd's API we omit
+ * the word "Bearer", because etcd 3.4 does not accept it. */
 static void put_authorization(struct buf *fields, const struct endpoint *to,
                               const char *target)
 {
@@ -274,7 +275,7 @@ static int run_request(struct running_call *r, const struct addr *addr,
     send_request(r, addr, tls);
     (void)uv_run(&r->loop, UV_RUN_DEFAULT);
     http_net_free(r->net);
-    (void)uv_run(&r->loop, UV_RUN_DEFAULT); /* close the timer of r->net */
+    (void)uv_run(&r->loop, UV_RUN_DEFAULT); /* let r->net close its timer */
     (void)uv_loop_close(&r->loop);
     rc = r->rc < 0 ? r->rc : line_splitter_end(&r->lines, r->em);
     line_splitter_release(&r->lines);
@@ -312,8 +313,8 @@ static int call_once(const struct endpoint *to, const struct http_call *c,
 {
     struct running_call r = {.to = to, .c = c, .answer = out, .em = em};
     struct tls_options to_tls = {
-        /* Do not send a certificate that the node has created itself. No server
-         * requires it. */
+        /* No server requires a certificate that the node has generated itself,
+         * so we do not send it. */
         .cert = to->tls.is_auto ? NULL : to->tls.cert,
         .key = to->tls.is_auto ? NULL : to->tls.key,
         .dial_cert = to->tls.dial_cert,
@@ -333,7 +334,9 @@ static int call_once(const struct endpoint *to, const struct http_call *c,
     if (rc < 0) {
         return rc;
     }
-    (void)tls_refresh(*tls); /* a watch may outlive its certificate */
+    /* A watch can run for longer than a certificate is valid, so pick up
+     * renewed files. */
+    (void)tls_refresh(*tls);
     if (addr.is_tls && *tls == NULL) {
         rc = tls_new(&to_tls, tls, em);
     }

@@ -1,4 +1,5 @@
-/* Builds no tree: each lookup parses the whole JSON object again. */
+/* See json_field.h. We build no tree, so every lookup parses the object
+ * again. */
 
 #include "src/client/json_field.h"
 

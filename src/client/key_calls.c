@@ -1,4 +1,5 @@
-/* Expands a typed name into its spellings, and tries them in order. */
+/* See key_calls.h. We expand a typed name into the spellings under which the
+ * key may be stored, and try them in order. */
 
 #include "src/client/key_calls.h"
 
@@ -10,7 +11,8 @@
 #include "src/client/real_etcd.h"
 #include "src/kv/kvstore.h"
 
-/* Longest key that is sent as a path. The request line has up to 8 KiB. */
+/* Longest key that we send as a URL path. A request line is limited to 8
+ * KiB. */
 #define PATH_BYTES_MAX 2048
 
 /* --- spellings of a typed name --- */
@@ -19,7 +21,8 @@ struct names {
     struct bytes items[1 + SPELLINGS_MAX]; /* the typed name comes first */
     size_t n;
     struct buf path; /* the name as a request target */
-    bool has_path;   /* `path` selects all items, including the typed name */
+    /* A request for `path` covers all the items, including the typed name. */
+    bool has_path;
     struct spellings all;
 };
 
@@ -48,8 +51,9 @@ static void names_init(struct names *s, struct bytes typed)
     }
 }
 
-/* Like names_init, for requests that also work on etcd. There, another spelling
- * is another key, which we must neither show nor change. */
+/* Like names_init, but keep only the typed name if the server is a real etcd.
+ * To etcd, another spelling is an unrelated key, which we must neither show nor
+ * change. */
 static void names_init_for(struct names *s, const struct endpoint *to,
                            struct bytes typed)
 {
@@ -78,8 +82,8 @@ void key_put_name_for_curl(struct buf *b, struct bytes typed)
 
 /* --- reading keys --- */
 
-/* Append `before`, and the fields that select a key, or all keys that begin
- * with it. */
+/* Append `before`, and then the JSON fields that select `key`. With
+ * `is_prefix`, they select all keys that begin with it. */
 static void put_selection(struct buf *b, const char *before, struct bytes key,
                           bool is_prefix)
 {
@@ -93,9 +97,11 @@ static void put_selection(struct buf *b, const char *before, struct bytes key,
     buf_release(&end);
 }
 
-/* Read the key s->items[i], or count the keys that begin with it. *out is NULL
- * if there are none, or if the client has no right for this further spelling.
- */
+/* Read the key s->items[i]. With `is_prefix`, count the keys that begin with it
+ * instead. *out is NULL if nothing matches.
+ *
+ * The user did not ask for the alternative spellings, so if we may not read
+ * one, we treat it as missing. */
 static int read_spelling(const struct endpoint *to, const struct names *s,
                          size_t i, bool is_prefix, Etcd__RangeResponse **out,
                          struct errmsg *em)
@@ -179,11 +185,12 @@ int key_revision(const struct endpoint *to, struct bytes prefix,
 
 /* --- writing a key --- */
 
-/* Go's HTTP server skips a shorter body that it has no use for. */
+/* From this size on, Go's HTTP server no longer reads an unwanted request body
+ * to its end. */
 #define LARGE_BODY_BYTES (256 * KiB)
 
-/* Return `rc`, the result of a write. If the member may have made the change in
- * spite of an error, add this to `em`. */
+/* Pass on the result `rc` of a write. If the write failed but may still have
+ * taken effect, say so in `em` and return ERR_OUTCOME_UNKNOWN. */
 static int note_outcome(int rc, struct errmsg *em)
 {
     return cluster_was_interrupted(rc)
@@ -193,7 +200,8 @@ static int note_outcome(int rc, struct errmsg *em)
                : rc;
 }
 
-/* Return whether a PUT to the path `key` writes the key with this name. */
+/* Return whether `key` can serve as a URL path as it is, so that a PUT writes
+ * exactly this key. */
 static bool is_own_path(struct bytes key)
 {
     bool is = text_starts_with(key, "/") && key.len <= PATH_BYTES_MAX &&
@@ -243,7 +251,8 @@ int key_write_to_path(const struct endpoint *to, const struct key_write *w,
     return note_outcome(rc, em);
 }
 
-/* Send a transaction, whose operations are all puts or all deletions. */
+/* Send a transaction, and count the keys that it has changed. It must consist
+ * only of puts or only of deletions. */
 static int send_change(const struct endpoint *to, struct buf *txn,
                        struct key_change *out, struct errmsg *em)
 {
@@ -335,10 +344,13 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
     return rc;
 }
 
-/* Return whether to try a PUT, which needs no separate request for the lease of
- * a TTL. etcd has no such route, and we usually learn that from its refusal.
- * But it cuts off a large body, which looks like a write that may have
- * happened, so then we ask first. */
+/* Decide whether to try a plain PUT, which saves us a separate lease request if
+ * there is a TTL.
+ *
+ * A real etcd has no such route, and normally just refuses the PUT. With a
+ * large body, however, it drops the connection, and we could not tell whether
+ * the write happened. So for a large value we first check whether the server is
+ * etcd. */
 static bool should_try_path(const struct endpoint *to,
                             const struct key_write *w)
 {
@@ -364,7 +376,8 @@ int key_write(const struct endpoint *to, const struct key_write *w,
     if (found != NULL) {
         key = (struct bytes){found->kvs[0]->key.data, found->kvs[0]->key.len};
     }
-    if (rc == 0 || rc == ERR_PERMISSION_DENIED) { /* it may only write */
+    /* The client may be allowed to write a key that it cannot read. */
+    if (rc == 0 || rc == ERR_PERMISSION_DENIED) {
         rc = write_exact(to, w, key, out, em);
     }
     cluster_free(found);
@@ -373,8 +386,8 @@ int key_write(const struct endpoint *to, const struct key_write *w,
 
 /* --- deleting all keys with a prefix --- */
 
-/* Return whether the keys that begin with s->items[i] also begin with a shorter
- * spelling, as for /50%25 and /50%. */
+/* Return whether another spelling is a prefix of s->items[i], and so already
+ * covers its keys. For example, /50% covers /50%25. */
 static bool is_included(const struct names *s, size_t i)
 {
     bool is = false;

@@ -1,4 +1,4 @@
-/* Copies only the lines that span several pieces. */
+/* See line_splitter.h. We copy a line only if it spans several pieces. */
 
 #include "src/client/line_splitter.h"
 

@@ -1,4 +1,4 @@
-/* Splits a stream of text into lines. */
+/* Splits text that arrives in arbitrary pieces into lines. */
 
 #ifndef SRC_CLIENT_LINE_SPLITTER_H
 #define SRC_CLIENT_LINE_SPLITTER_H
@@ -8,8 +8,8 @@
 
 struct line_splitter {
     struct buf rest; /* beginning of an incomplete line */
-    /* Receives a line without its newline. The line is borrowed. After an
-     * error, no more lines follow. */
+    /* Called for each line, without its newline. The line is only valid during
+     * the call. Returning an error stops the splitting. */
     int (*take)(void *ctx, struct bytes line, struct errmsg *em);
     void *ctx;
 };
@@ -20,8 +20,8 @@ void line_splitter_init(struct line_splitter *l,
                         void *ctx);
 void line_splitter_release(struct line_splitter *l);
 
-/* Add a piece of the text. Implements http_call.on_body; `lines` is a struct
- * line_splitter. */
+/* Add the next piece of text. `lines` is a struct line_splitter, passed as void
+ * * so that this function can serve as http_call.on_body. */
 MUST_CHECK int line_splitter_add(void *lines, struct bytes piece,
                                  struct errmsg *em);
 

@@ -1,4 +1,4 @@
-/* Logs in with etcd's Authenticate. A server without users is not an error. */
+/* Logs in by calling Authenticate in etcd's API (see login.h). */
 
 #include "src/client/login.h"
 
@@ -46,8 +46,9 @@ static int take_token(struct login *l, const struct endpoint *to,
     return rc;
 }
 
-/* Process the refusal of a login. Servers without users or without this method
- * get the request without a token, and refuse it themselves if necessary. */
+/* Handle a refused login. If the server has authentication turned off, or does
+ * not know this method, we carry on without a token. The server will refuse the
+ * actual request if it needs one. */
 static int process_refusal(struct login *l, const struct endpoint *to,
                            const struct http_answer *a, struct errmsg *em)
 {

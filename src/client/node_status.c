@@ -1,4 +1,6 @@
-/* Joins the list of members with the objects that have a field for each id. */
+/* Parses /status (see node_status.h). The page lists the members in one array,
+ * but keeps further details in separate objects that are keyed by member id. We
+ * merge both into struct listed_member. */
 
 #include "src/client/node_status.h"
 
@@ -12,7 +14,8 @@
 #define READ_TEXT(object, name, out)                                           \
     json_field_shown(object, name, out, sizeof(out))
 
-/* Set the label from the id in `object`, or from its name if `is_named`. */
+/* Use the object's "name" as the label if `is_named`, and otherwise its
+ * "id". */
 static void read_label(struct bytes object, bool is_named, char out[LABEL_SIZE])
 {
     if (is_named) {
@@ -48,7 +51,8 @@ void client_read_members(struct bytes json, struct node_status *out)
     }
 }
 
-/* Read the objects of a status that have a field for each member. */
+/* Add the details from the "restart", "progress" and "clocks" objects to each
+ * member. */
 static void read_details(struct bytes json, struct node_status *st)
 {
     struct bytes restarts = json_field(json, "restart");

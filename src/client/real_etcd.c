@@ -1,6 +1,6 @@
-/* Our own nodes imitate etcd's /version and its API, so these tell us nothing.
- * But only in etcd does /debug/vars have the statistics of Go's runtime beside
- * the state of raft. The page needs no login. */
+/* See real_etcd.h. Our nodes imitate etcd's /version and its API, so we cannot
+ * tell them apart that way. Instead we fetch /debug/vars, which needs no login.
+ * Only etcd reports both Go's memory statistics and the raft status there. */
 
 #include "src/client/real_etcd.h"
 

@@ -1,8 +1,8 @@
-/* Recognizes a server that runs etcd itself.
+/* Detects whether a server is a real etcd, and not one of our nodes.
  *
- * People try our commands on etcd. It has the API under /v3/, but not our HTTP
- * API. We only ask after a failure, or where the answer changes what we do, so
- * that ordinary commands need no further request. */
+ * People try our commands on etcd, which has the API under /v3/ but not our
+ * HTTP API. Detecting it costs an extra request. So we only check after a
+ * failure, or where the answer changes what we do. */
 
 #ifndef SRC_CLIENT_REAL_ETCD_H
 #define SRC_CLIENT_REAL_ETCD_H
@@ -13,8 +13,9 @@
  * does not respond. */
 bool real_etcd_is_at(const struct endpoint *to);
 
-/* Return whether a request that failed with `rc` has reached etcd. If the
- * server has not responded, we do not make the user wait for it again. */
+/* Return whether a request failed with `rc` because the server is a real etcd.
+ * If the server did not respond at all, we return false without asking, so that
+ * the user does not have to wait for it again. */
 bool real_etcd_has_refused(const struct endpoint *to, int rc);
 
 #endif /* SRC_CLIENT_REAL_ETCD_H */

@@ -1,12 +1,12 @@
-/* The error texts that clients recognize. They are part of the protocol: if a
- * server rewords one, add a row and keep the old one. */
+/* Maps error texts to codes (see refusal.h). These texts are part of the
+ * protocol. If a server rewords one, add a row and keep the old one. */
 
 #include "src/client/refusal.h"
 
 #include "src/base/alloc.h"
 #include "src/client/cluster_calls.h"
 
-/* The first row whose text occurs in the error applies. */
+/* We use the first row whose text occurs in the error message. */
 static const struct {
     const char *text;
     enum refusal refusal;

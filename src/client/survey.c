@@ -1,6 +1,7 @@
-/* Polls the page until each member has a fresh status. A member that is cut off
- * is awaited only while the page says `asking`. The states are derived anew
- * from each page, in survey_read. */
+/* Takes a survey by polling one member until it has a fresh status from all
+ * others (see survey.h). If a member is disconnected, we wait for it only while
+ * the page has the flag "asking". survey_read evaluates each page from
+ * scratch. */
 
 #include "src/client/survey.h"
 
@@ -65,8 +66,9 @@ static void read_statuses(struct bytes first, struct bytes page,
     buf_release(&text);
 }
 
-/* Return the status of a member, or NULL. A node of another cluster may have
- * taken over its URL. */
+/* Return the status for member `id`, or NULL. We ignore a status from a
+ * different cluster, because a foreign node may have taken over the member's
+ * URL. */
 static const struct node_status *status_of(const struct survey *s, uint64_t id)
 {
     for (size_t i = 0; i < s->n_statuses; i++) {
@@ -80,8 +82,9 @@ static const struct node_status *status_of(const struct survey *s, uint64_t id)
     return NULL;
 }
 
-/* Return the leader of the latest term that has one, or 0. A former leader that
- * is cut off still reports itself for a while. */
+/* Return the current leader's id, or 0. A deposed leader that is cut off still
+ * claims to lead for a while, so we believe the status with the highest term
+ * that names a leader. */
 static uint64_t latest_leader(const struct survey *s)
 {
     const struct node_status *latest = s->own;
@@ -117,7 +120,7 @@ static void read_listed(struct bytes page, struct survey *s)
 
 /* --- state of each member --- */
 
-/* Return the object of a member in `page`. It is empty if there is none. */
+/* Return the JSON object for member `id` in `page`, or an empty value. */
 static struct bytes find_item(struct bytes page, uint64_t id)
 {
     struct bytes items = json_field(page, "members");
@@ -239,8 +242,9 @@ void survey_release(struct survey *s)
 
 /* --- requests for the page --- */
 
-/* A process that waits sends its page with status 503. We also look at 404, to
- * tell the operator about an earlier release. */
+/* Return whether a request with this result has a body worth parsing. A waiting
+ * node sends its page with status 503. We also accept 404, so that we can tell
+ * the operator that the member may run an earlier release. */
 static bool has_page(int rc)
 {
     return rc == 0 || rc == ERR_NO_LEADER || rc == ERR_NOT_FOUND;
@@ -268,7 +272,8 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
         bool has_own = survey_read(buf_bytes(&first.body), latest, out);
         bool is_waiting = rc == ERR_NO_LEADER;
 
-        /* A new node lists itself once it has applied its first entries. */
+        /* A new node appears in its own member list only after it has applied
+         * its first log entries. */
         if (!has_own && json_field_u64(latest, "id") != 0) {
             rc = errmsg_text(
                 em, ERR_PENDING,

@@ -1,10 +1,11 @@
-/* Determines the state of all members through the client port of one of them.
+/* A survey finds out the state of every member by asking just one of them, on
+ * its client port.
  *
- * That member requests /status from its peers once per second, and returns the
- * last responses (src/modules/pages/module.c). A response that it had before
- * the survey began may describe a member that was stopped a moment later.
- * Therefore, a status counts only if it differs from the one in the first page.
- * Each status differs, because it contains the uptime. */
+ * That member polls its peers for /status once per second, and serves their
+ * latest responses in one page (src/modules/pages/module.c). The first page
+ * that we get may be stale: a member in it may have stopped a moment ago. So we
+ * keep fetching the page, and trust a peer's status only once it has changed. A
+ * fresh status always differs, because it contains the uptime. */
 
 #ifndef SRC_CLIENT_SURVEY_H
 #define SRC_CLIENT_SURVEY_H
@@ -15,7 +16,7 @@ enum survey_state {
     SURVEY_UP,
     SURVEY_CATCHING_UP,
     SURVEY_UNHEALTHY,
-    SURVEY_UNREACHABLE, /* some members have contact with it, others do not */
+    SURVEY_UNREACHABLE, /* some members can reach it, others cannot */
     SURVEY_WAITING,     /* its process runs, but cannot take part yet */
     SURVEY_NOT_STARTED,
     SURVEY_DOWN,
@@ -24,24 +25,28 @@ enum survey_state {
 /* Return the word for a state, such as "catching-up". */
 const char *survey_state_name(enum survey_state state);
 
-/* Return what people read for a role. JSON has "learner" for a copy that is
- * catching up. */
+/* Translate a role into the word that we show to users. The JSON says "learner"
+ * where we say "copy". */
 const char *survey_role_word(const char *role);
 
 struct survey_member {
-    struct listed_member listed; /* as the leader sees it, if that responds */
-    const struct node_status *status; /* its own; NULL if it does not respond */
+    /* The leader's view of this member, or the asked member's view if no leader
+     * responds. */
+    struct listed_member listed;
+    /* What the member reports about itself, or NULL if it does not respond. */
+    const struct node_status *status;
     const char *role; /* leader, voter, learner, copy or leaving */
     bool is_voter;
     enum survey_state state;
-    char *waits_for; /* in its own words; empty if it does not wait; owned */
-    /* The leader reports that a restart is safe, and a majority of the voters
-     * is up without this member. */
+    /* The member's explanation of what it is waiting for, or ""; owned. */
+    char *waits_for;
+    /* True if the leader considers a restart safe, and a majority of the voters
+     * would still be up without this member. */
     bool may_restart;
 };
 
-/* A node of --members that has answered, but is not connected to the one that
- * was asked. That one is among them, too. All texts are owned. */
+/* A node from --members that responds, but is not connected to the node that we
+ * asked. The asked node appears in this form, too. All strings are owned. */
 struct survey_node {
     char *name;
     char *url;       /* peer URL */
@@ -49,33 +54,38 @@ struct survey_node {
 };
 
 struct survey {
-    struct node_status *statuses; /* of the members that respond; owned */
+    struct node_status *statuses; /* one per member that responds; owned */
     size_t n_statuses;
-    const struct node_status *own;    /* of the member that was asked */
+    const struct node_status *own;    /* status of the member that we asked */
     const struct node_status *leader; /* NULL if no leader responds */
     struct survey_member *members;    /* owned */
     size_t n_members;
     struct survey_node *listed; /* owned */
     size_t n_listed;
     int n_voters;
-    int spare; /* voters that are up beyond a majority; < 0: too few are up */
-    bool is_complete; /* no further status is expected */
+    /* How many more voters are up than a majority needs. Negative if there is
+     * no majority. */
+    int spare;
+    bool is_complete; /* we are not waiting for any more statuses */
 };
 
-/* Longest time that a survey needs: a member sends the next request to its
- * peers after 1 s, and waits 2 s for their responses. */
+/* The longest time that a survey can need. A member polls its peers every
+ * second, and waits up to 2 s for their responses. */
 #define SURVEY_MS 3500
 
-/* Ask the member at `to`, and wait up to `patience_ms` for the statuses of the
- * others. With 0, only the roles are reliable. Returns ERR_PENDING if the
- * member is starting, or an error of cluster_call. A process that waits with
- * --members causes an error, too, but still sets out->listed. Release *out even
- * after an error. */
+/* Ask the member at `to`, and wait up to `patience_ms` for fresh statuses from
+ * the others. If that is 0, only the roles are reliable. Release *out even
+ * after an error.
+ *
+ * Returns ERR_PENDING if the member is still starting, and otherwise fails like
+ * cluster_call. A node that is still waiting for the others in --members also
+ * gives an error, but we fill in out->listed. */
 MUST_CHECK int survey_take(const struct endpoint *to, uint64_t patience_ms,
                            struct survey *out, struct errmsg *em);
 
-/* Evaluate `page`, without the statuses of peers that are also in `first`.
- * Returns false if it is not such a page. Release *out in both cases. */
+/* Build a survey from `page`. We ignore any peer status that already appeared
+ * in the earlier page `first`, because it may be stale. Returns false if `page`
+ * lacks the asked member's status. Release *out in either case. */
 bool survey_read(struct bytes first, struct bytes page, struct survey *out);
 
 /* Return the member with this id, or NULL. */

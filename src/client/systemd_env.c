@@ -1,6 +1,8 @@
-/* A value consists of any number of quoted parts, and then of unquoted text up
- * to the end of the line. Each kind of part has its own rules for backslashes.
- */
+/* Parses an EnvironmentFile as systemd does (see systemd_env.h).
+ *
+ * A value starts with any number of quoted parts, and continues with unquoted
+ * text up to the end of the line. Backslashes work differently in single
+ * quotes, in double quotes and in unquoted text. */
 
 #include "src/client/systemd_env.h"
 
@@ -18,9 +20,9 @@
 struct reader {
     const char *path;
     struct bytes rest;
-    size_t line; /* number of the line in which `rest` begins */
+    size_t line; /* the line number that we are at */
     struct systemd_env *out;
-    int rc; /* the first error; we read on after it */
+    int rc; /* the first error; we keep parsing after it */
     struct errmsg *em;
 };
 
@@ -91,8 +93,8 @@ static void read_quoted(struct reader *r, uint8_t quote, struct buf *value)
     }
 }
 
-/* Read up to the end of the line. Blanks at the end are not part of the value,
- * unless a backslash follows them or escapes them. */
+/* Read unquoted text up to the end of the line. We drop trailing blanks, unless
+ * they are escaped or followed by a backslash. */
 static void read_unquoted(struct reader *r, struct buf *value)
 {
     size_t kept = value->len;
@@ -126,8 +128,8 @@ static void read_value(struct reader *r, struct buf *value)
 
 /* --- lines --- */
 
-/* Return whether the next line, with its continuations, has an equals sign and
- * is not a comment. */
+/* Peek at the next line, including its continuation lines, and return whether
+ * it would set a variable. */
 static bool is_before_assignment(struct reader r)
 {
     (void)take(&r);
@@ -143,9 +145,9 @@ static bool is_before_assignment(struct reader r)
     return is_at(&r, "=");
 }
 
-/* Up to release 253 of systemd, a backslash at the end of a comment makes the
- * next line a comment, too. We don't know which release runs the service, so we
- * refuse the file if that line would set a variable. */
+/* Skip a comment line. If it ends with a backslash, systemd 253 and earlier
+ * treat the next line as a comment, too. We do not know which release runs the
+ * service, so we refuse the file if that line would set a variable. */
 static void skip_comment(struct reader *r)
 {
     bool is_escaped = false;
@@ -167,9 +169,8 @@ static bool is_name(const char *text)
            text[strspn(text, NAME_CHARACTERS)] == '\0';
 }
 
-/* People write `export`, and editors add a byte order mark. systemd then skips
- * the line. So do we, but we say so if the line is about one of our variables.
- */
+/* systemd skips a line that starts with `export` or with a byte order mark. We
+ * skip it too, but we warn if it was meant to set one of our variables. */
 static void warn_of_bad_name(struct reader *r, size_t line, const char *name)
 {
     bool has_mark = text_starts_with(text_bytes(name), UTF8_BOM);
@@ -201,7 +202,7 @@ static void add_pair(struct reader *r, size_t line, struct buf *name,
     }
 }
 
-/* Read a line that is not a comment. Without an equals sign, it is ignored. */
+/* Parse a NAME=VALUE line. We ignore a line without an equals sign. */
 static void read_assignment(struct reader *r)
 {
     size_t line = r->line;

@@ -22,17 +22,17 @@ struct systemd_env {
     /* The names and values in the order of the file, each followed by a 0 byte.
      * If a name occurs twice, its last value counts. */
     struct buf pairs;
-    /* A line of text for each assignment that systemd ignores, although it was
-     * probably meant for us. Values are left out, because they can be secret.
-     */
+    /* One warning line for each assignment that systemd ignores, although it
+     * was probably meant for us. We omit the values, because they can be
+     * secret. */
     struct buf warnings;
 };
 
-/* Parse the content of a file. `path` is only for messages.
+/* Parse the content of a file. `path` is only used in messages.
  *
- * Returns ERR_INVALID if systemd would reject the file, or if its releases read
- * the file in different ways. *out has the assignments that we found even then,
- * so always release it. */
+ * Returns ERR_INVALID if systemd would reject the file, or if different systemd
+ * releases would read it differently. Even then, *out holds the assignments
+ * that we found, so always release it. */
 MUST_CHECK int systemd_env_parse(const char *path, struct bytes text,
                                  struct systemd_env *out, struct errmsg *em);
 void systemd_env_release(struct systemd_env *e);
