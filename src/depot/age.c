@@ -1,5 +1,8 @@
-/* The nonce of a chunk has its number, and whether it is the last one. Chunks
- * can therefore be read in any order, but not be moved or dropped unnoticed. */
+/* Encrypts and decrypts the content of an age file (see age.h).
+ *
+ * Each chunk's nonce contains the chunk's number, and a flag that marks the
+ * last chunk. This lets us read the chunks in any order, and still notice if
+ * one was moved or dropped. */
 
 #include "src/depot/age.h"
 
@@ -37,9 +40,9 @@ static void make_nonce(uint64_t number, bool is_last,
 struct age_writer {
     struct vfs_file *file;
     uint64_t at; /* offset of the next write */
-    int rc;      /* first error of the file */
+    int rc;      /* first write error */
     uint8_t key[AGE_KEY_BYTES];
-    uint64_t number; /* of the chunk that is being filled */
+    uint64_t number; /* index of the chunk that we are filling */
     size_t len;      /* bytes in `chunk` */
     uint8_t chunk[STORED_BYTES];
 };
@@ -84,7 +87,8 @@ struct age_writer *age_writer_new(const struct age_keys *keys,
 int age_writer_put(struct age_writer *w, struct bytes piece)
 {
     for (size_t done = 0; w->rc == 0 && done < piece.len;) {
-        /* A full chunk waits until now, because it might have been the last. */
+        /* We write a full chunk only once more data arrives, because until then
+         * it might be the last chunk. */
         if (w->len == CHUNK_BYTES) {
             write_chunk(w, false);
         }
@@ -114,15 +118,16 @@ struct age_reader {
     struct vfs_file content;
     struct vfs_file *file;
     uint64_t start; /* offset of the first chunk in `file` */
-    uint64_t size;  /* of the content */
+    uint64_t size;  /* plaintext size */
     uint8_t key[AGE_KEY_BYTES];
-    uint64_t number; /* of the decrypted chunk, or NO_CHUNK */
+    uint64_t number; /* index of the chunk in `chunk`, or NO_CHUNK */
     size_t len;      /* bytes in `chunk` */
     uint8_t chunk[STORED_BYTES];
 };
 
-/* Return the size of the content in chunks of `len` bytes, or ERR_DAMAGED. Only
- * the single chunk of an empty file may be empty. */
+/* Return how much plaintext there is in `len` bytes of encrypted chunks.
+ * Returns ERR_DAMAGED if `len` is impossible. A chunk may only be empty if the
+ * whole content is empty. */
 static int64_t size_without_tags(uint64_t len)
 {
     uint64_t n_chunks = (len + STORED_BYTES - 1) / STORED_BYTES;
@@ -216,8 +221,9 @@ int age_probe(struct vfs_file *file)
            text_starts_with(start, ARMOR_START);
 }
 
-/* Read the header, which must fit into r->chunk, and the first chunk. Returns
- * ERR_MALFORMED for ASCII armor, or an error of age_open. */
+/* Read the header, and decrypt the first chunk. The header must fit into
+ * r->chunk. Returns ERR_MALFORMED for an ASCII-armored file, and otherwise
+ * fails like age_open. */
 static int read_start(struct age_reader *r, const struct age_keys *keys)
 {
     uint8_t file_key[AGE_FILE_KEY_BYTES];

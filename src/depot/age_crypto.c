@@ -1,5 +1,8 @@
-/* Uses only functions that OpenSSL 3.0 has, and has not deprecated. Clears the
- * thread's queue of errors after a failure, because TLS would report them. */
+/* See age_crypto.h. We use only functions that exist in OpenSSL 3.0 and are not
+ * deprecated there.
+ *
+ * After a call that may fail, we clear OpenSSL's error queue. Otherwise the TLS
+ * code on this thread would later report our errors. */
 
 /* OpenSSL comes first, because its headers use a name that banned.h forbids. */
 #include <openssl/err.h>
@@ -73,8 +76,8 @@ void age_hmac(struct bytes key, struct bytes text, uint8_t out[AGE_KEY_BYTES])
     ASSERT(result != NULL);
 }
 
-/* The output is a single block, so extracting and expanding are one HMAC each.
- */
+/* We only need one block of output, so HKDF's extract and expand steps each
+ * take a single HMAC. */
 void age_hkdf(struct bytes secret, struct bytes salt, const char *info,
               uint8_t out[AGE_KEY_BYTES])
 {

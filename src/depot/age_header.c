@@ -1,5 +1,5 @@
-/* Accepts only the canonical form of a header, as the specification requires.
- */
+/* See age_header.h. As the specification requires, we reject any header that is
+ * not in canonical form. */
 
 #include "src/depot/age_header.h"
 
@@ -14,13 +14,13 @@
 static const uint8_t zero_nonce[AGE_NONCE_BYTES];
 
 struct stanza {
-    bool is_x25519; /* otherwise the other fields are not set */
+    bool is_x25519; /* if false, the other fields are not set */
     uint8_t share[AGE_KEY_BYTES];
     uint8_t body[AGE_FILE_KEY_BYTES + AGE_TAG_BYTES];
 };
 
-/* Derive the key that encrypts the body of a stanza for `recipient`. `shared`
- * is the secret on which the ephemeral key and that of the recipient agree. */
+/* Derive the key that encrypts a stanza's body. `shared` is the X25519 secret
+ * between the stanza's ephemeral key and `recipient`. */
 static void derive_wrap_key(const uint8_t shared[AGE_KEY_BYTES],
                             const struct stanza *s,
                             const uint8_t recipient[AGE_KEY_BYTES],
@@ -121,8 +121,9 @@ static bool take_whole_line(struct bytes *in, struct bytes *line)
     return is_whole;
 }
 
-/* Decode exactly `len` bytes, which are at least one. Encoding them again shows
- * whether the text is canonical. */
+/* Decode base64 text that must yield exactly `len` bytes, where `len` is not 0.
+ * To check that the text is canonical, we encode the result again and
+ * compare. */
 static bool decode(struct bytes text, uint8_t *out, size_t len)
 {
     struct buf b = {0};
@@ -138,7 +139,8 @@ static bool decode(struct bytes text, uint8_t *out, size_t len)
     return is_valid;
 }
 
-/* Return whether a line has words of visible ASCII, with single spaces. */
+/* Check that a line consists of visible ASCII words, separated by single
+ * spaces. */
 static bool are_arguments(struct bytes line)
 {
     uint8_t previous = ' ';
@@ -170,7 +172,7 @@ static bool skip_body(struct bytes *in)
     return true;
 }
 
-/* Take a stanza, whose arrow is already taken. */
+/* Parse a stanza. The caller has already consumed the leading "-> ". */
 static bool take_stanza(struct bytes *in, struct stanza *out)
 {
     struct bytes arguments;
@@ -188,7 +190,8 @@ static bool take_stanza(struct bytes *in, struct stanza *out)
            decode(body, out->body, sizeof(out->body));
 }
 
-/* Try each key on a stanza. Errors are those of age_header_take. */
+/* Try each of our keys to decrypt the file key in a stanza. Fails like
+ * age_header_take. */
 static int unwrap(const struct stanza *s, const struct age_keys *keys,
                   uint8_t file_key[AGE_FILE_KEY_BYTES])
 {

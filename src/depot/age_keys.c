@@ -1,5 +1,6 @@
-/* Decodes keys from Bech32 [BIP 173], and recognises what people mistake
- * for one. Messages give the number of a line, and never its text. */
+/* Parses key files (see age_keys.h). The keys are encoded in Bech32 [BIP 173].
+ * If a line is not a valid key, we try to recognize the mistake and explain it.
+ * Messages give only the line number, because the text may be secret. */
 
 #include "src/depot/age_keys.h"
 
@@ -17,7 +18,8 @@
 #define FILE_MAX ((size_t)65536)
 #define UTF8_BOM "\xef\xbb\xbf"
 
-/* A key is its prefix, "1", and digits of five bits each. */
+/* An encoded key consists of a prefix, a "1", and then digits that carry five
+ * bits each. The last digits are a checksum. */
 #define PREFIX        "age-secret-key-"
 #define PUBLIC_PREFIX "age"
 #define DIGITS        "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
@@ -99,7 +101,7 @@ static bool decode_key(struct bytes line, const char *prefix,
     "is encrypted or protected by a passphrase: decrypt the file with age -d"
 #define IS_UTF16 "is in UTF-16: save the file as UTF-8"
 
-/* Return why a line is no identity. */
+/* Explain why `line` is not a valid secret key. */
 static const char *explain_line(struct bytes line)
 {
     static const struct {
@@ -129,8 +131,9 @@ static const char *explain_line(struct bytes line)
     return "is not a secret key of age" USE_KEYGEN;
 }
 
-/* Take the next line, without what editors add. Each file of a concatenation
- * may begin with a byte order mark. */
+/* Take the next line, and strip any white space, carriage return and byte order
+ * mark. The mark can occur on any line, because people concatenate key
+ * files. */
 static struct bytes take_line(struct bytes *text)
 {
     struct bytes line = text_cut(text, '\n');
@@ -145,8 +148,8 @@ static struct bytes take_line(struct bytes *text)
     return text_trim(line);
 }
 
-/* age-keygen prints "Public key:" to stderr, which people save with the rest.
- */
+/* Return whether to skip a line. This includes the "Public key:" line that
+ * age-keygen prints to stderr, because people often save it with the key. */
 static bool is_comment(struct bytes line)
 {
     return line.len == 0 || line.data[0] == '#' ||
@@ -193,8 +196,9 @@ static int add_public_key(struct age_keys *keys, struct bytes line,
                            "post-quantum keys are not supported",
                            number);
     }
-    /* A few points of the curve give the same shared secret with every key.
-     * age-keygen never prints one, and age_agree refuses them. */
+    /* A few curve points give the same shared secret with every key, and
+     * age-keygen never prints them. age_agree refuses them, so we try it once
+     * with a dummy key. */
     age_complete_key(&any);
     if (!decode_key(line, PUBLIC_PREFIX, key) ||
         !age_agree(&any, key, shared)) {
@@ -245,8 +249,9 @@ static int add_keys(struct age_keys *keys, struct bytes text,
     return 0;
 }
 
-/* A clone of a running machine would repeat the numbers of a generator in this
- * process, whereas the kernel can notice the cloning. */
+/* We always take random bytes from the kernel. If a running machine is cloned,
+ * a generator in our process would repeat its numbers, but the kernel can
+ * notice the cloning. */
 static void fill_from_kernel(void *ctx, uint8_t *out, size_t len)
 {
     int rc = uv_random(NULL, NULL, out, len, 0, NULL);
@@ -294,8 +299,9 @@ int age_keys_parse_for_writing(const char *path, struct bytes text,
     return parse(path, text, true, out, em);
 }
 
-/* A shell may put a regular file behind a descriptor, but the descriptor's path
- * still means nothing to the next command. */
+/* Return whether a later command would be unable to read the keys from `path`.
+ * That includes paths such as /dev/fd/3, even if a regular file is behind
+ * them. */
 static bool is_pipe(const char *path, FILE *file)
 {
     struct bytes name = text_bytes(path);

@@ -1,5 +1,6 @@
-/* Passes calls on to struct depot_ops. Adds the checks for depot_cancel, sorts
- * listings, and makes an upload keep its first error. */
+/* The part of a depot that directories and buckets share (see depot.h). We
+ * forward each call to struct depot_ops. Along the way, we check for
+ * cancellation, sort listings, and remember an upload's first error. */
 
 #include "src/depot/depot.h"
 

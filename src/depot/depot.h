@@ -1,32 +1,35 @@
-/* A depot is a place that holds files which never change: a directory, or a
- * prefix in a bucket of S3. A file appears whole and durable, or not at all.
+/* A depot stores files that never change once they are written. It is either a
+ * directory, or a prefix in an S3 bucket. A new file appears complete and
+ * durable, or not at all.
  *
  * Names are relative to the depot, with "/" between folders. All functions
  * block, so a node calls them on a worker thread. Only one thread may use a
  * depot at a time, except for depot_cancel. Several files may be open at once.
  *
- * Each error has a message that names the file and the cause, and has no
- * secret. These codes have the same meaning for directories and buckets:
+ * Every error message names the file and the cause, and never contains a
+ * secret. These codes mean the same for directories and buckets:
  *
  *   -ENOENT      the file, its folder or the bucket does not exist
- *   -EACCES      the rights or the credentials do not allow it
+ *   -EACCES      we lack the rights or the credentials
  *   -EREMOTE     the file is there, but the store cannot deliver it until
  *                somebody acts: it is in cold storage, or the store cannot use
  *                the key with which it has encrypted the file (KMS, SSE-C)
  *   ERR_STOPPED  depot_cancel was called
  *
- *   depot.c         what both kinds have in common
- *   directory.c     a directory of a struct vfs
- *   s3.c            a bucket: listings and deletions
+ * The code is divided as follows:
+ *
+ *   depot.c         what both kinds of depot have in common
+ *   directory.c     a depot in a directory
+ *   s3.c            opens a bucket, lists and deletes files
  *   s3_upload.c     writes files, in parts if they are large
  *   s3_download.c   reads files in parts, and several files at once
- *   s3_request.c    sends and repeats a request
- *   s3_signature.c  the header of a request, and its signature
+ *   s3_request.c    sends and retries a request
+ *   s3_signature.c  builds and signs a request's header
  *   s3_refusal.c    explains why a request was refused
  *   s3_text.c       percent escapes, header fields and XML
- *   s3_settings.c   the endpoint and the credentials
+ *   s3_settings.c   finds the endpoint and the credentials
  *   s3_http.c       the real struct s3_system (s3.h)
- *   age*.c          the encryption of files, for archives and backups */
+ *   age*.c          encrypts files, for archives and backups */
 
 #ifndef SRC_DEPOT_DEPOT_H
 #define SRC_DEPOT_DEPOT_H
@@ -37,74 +40,82 @@
 struct depot_ops;
 struct s3_system;
 
-/* A listing of a directory enters at most this number of levels. */
+/* When we list a directory, we descend at most this many levels. */
 #define DEPOT_DEPTH_MAX 3
 
-/* An implementation has this struct as a member. */
+/* The common part of all depots. Each implementation embeds this struct. */
 struct depot {
     const struct depot_ops *ops;
-    char *location;           /* path or URL, without "/" at the end; owned */
+    char *location;           /* path or URL, with no trailing "/"; owned */
     struct depot *inner;      /* the depot that this one wraps, or NULL */
-    size_t list_max;          /* limit of files for depot_list; 0: none */
-    bool is_cancelled;        /* access is atomic */
-    struct errmsg read_error; /* cause of the last failed read, or empty */
+    size_t list_max;          /* most files for depot_list; 0 for no limit */
+    bool is_cancelled;        /* only accessed atomically */
+    struct errmsg read_error; /* why the last read failed, or empty */
 };
 
 /* Return whether `location` is a URL such as s3://BUCKET/PREFIX, not a path. */
 bool depot_is_url(const char *location);
 
-/* Open the depot at a path or URL, without accessing it. `fs` has the directory
- * and the files with credentials. `system` is NULL except in tests. Both must
- * outlive the depot. Returns ERR_INVALID for a wrong URL or setting. */
+/* Open the depot at a path or URL. We do not access the depot yet, but we
+ * return ERR_INVALID for a wrong URL or setting.
+ *
+ * We use `fs` to reach a directory, and to read AWS configuration files. Pass
+ * NULL for `system`, except in tests. Both must outlive the depot. */
 MUST_CHECK int depot_open(const char *location, struct vfs *fs,
                           const struct s3_system *system, struct depot **out,
                           struct errmsg *em);
 
-/* Open the depot that contains the file at `url`, with the real system. *name
- * points into `url`, and is "" if the URL names a bucket or ends in "/". */
+/* Split a file's URL into a depot and a name, and open that depot. *name points
+ * into `url`. It is "" if the URL names only a bucket, or ends in "/". */
 MUST_CHECK int depot_open_parent(const char *url, struct depot **out,
                                  const char **name, struct errmsg *em);
 
-/* Free `d`, which may be NULL. None of its files may be open. */
+/* Free `d`, which may be NULL. Close all its files first. */
 void depot_close(struct depot *d);
 
 /* Make the running call and all later ones fail with ERR_STOPPED. Any thread
- * may call this. It cannot interrupt a share or a name server that hangs. */
+ * may call this. It cannot interrupt a call that hangs in a network file system
+ * or a DNS lookup. */
 void depot_cancel(struct depot *d);
 
 /* --- writing a file --- */
 
-/* A file that is being written. Write to `file` with vfs_pwrite, each time at
+/* A file that is being written. Append to it by calling vfs_pwrite on `file` at
  * the offset `size`. After an error, all later writes fail, too. */
 struct depot_upload {
     struct vfs_file file;
     struct depot *depot;
     uint64_t size;     /* bytes written so far */
     int rc;            /* first error */
-    struct errmsg why; /* message of `rc` */
-    /* If the caller sets this, depot_finish returns -EEXIST instead of
-     * replacing a file. Only buckets that obey If-None-Match do so. If a
-     * response is lost and the file in the way may be our own, the error is
-     * -EIO instead. */
+    struct errmsg why; /* error message for `rc` */
+    /* Set this to make depot_finish return -EEXIST instead of replacing a file.
+     * It only works in buckets that support If-None-Match.
+     *
+     * If a response was lost, the existing file may be the one that we
+     * uploaded. If we cannot tell, the error is -EIO instead. */
     bool keeps_existing;
 };
 
-/* Create `folder` and all that is missing above it, including the directory of
- * the depot. Does nothing in a bucket.
+/* Create `folder` and any missing parents, including the depot's directory.
+ * Does nothing in a bucket.
  *
- * No other function creates a directory. Once a mount point has lost its share,
- * writes therefore fail with -ENOENT, and nothing is written below it. So do
- * not call this while files are missing that are known to have been there. */
+ * No other function creates directories. So if a network share gets unmounted,
+ * writes fail with -ENOENT, and nothing lands on the local disk below the mount
+ * point. To keep that protection, do not call this function when files that you
+ * know of have gone missing. */
 MUST_CHECK int depot_make_folder(struct depot *d, const char *folder,
                                  struct errmsg *em);
 
-/* Begin to write the file `name`. Its folder must exist. End the upload with
- * depot_finish or depot_abandon. All errors are reported by depot_finish. */
+/* Start writing the file `name`, whose folder must exist. End the upload with
+ * depot_finish or depot_abandon. If this call fails, depot_finish reports the
+ * error. */
 struct depot_upload *depot_create(struct depot *d, const char *name);
 
-/* Make the file durable under its name, and free `u`. Returns the first error
- * of the upload. After an error, the file is missing or whole, and it may be
- * written again. An existing file with this name is replaced. */
+/* Make the file durable under its name, replacing any existing file, and free
+ * `u`. Returns the upload's first error.
+ *
+ * After an error, the file is either missing or complete, and you can write it
+ * again. */
 MUST_CHECK int depot_finish(struct depot_upload *u, struct errmsg *em);
 
 /* Discard what was written, and free `u`. */
@@ -116,20 +127,22 @@ MUST_CHECK int depot_put(struct depot *d, const char *name,
 
 /* --- reading a file --- */
 
-/* Open a file for vfs_pread, vfs_size and vfs_close. A bucket sends it in
- * pieces of some MiB, so only sequential reading is fast. */
+/* Open a file for vfs_pread, vfs_size and vfs_close. From a bucket, we download
+ * several MiB at a time, so only sequential reading is fast. */
 MUST_CHECK int depot_read(struct depot *d, const char *name,
                           struct vfs_file **out, struct errmsg *em);
 
-/* Announce the files that will be read next, in their order, so that a bucket
- * can fetch several at once. That takes at most 8 MiB, and the names, which are
- * copied. The caller may still skip files or read others, and errors are only
- * reported for files that it reads. Replaces the previous announcement. */
+/* Tell the depot which files you will read next, and in which order, so that it
+ * can prefetch several at once from a bucket. This replaces any earlier list.
+ * We copy the names, and buffer at most 8 MiB.
+ *
+ * The list is only a hint. You can still skip files or read others, and you
+ * only see errors for the files that you read. */
 void depot_read_ahead(struct depot *d, const char *const *names, size_t n);
 
-/* Describe the error `rc` that occurred while the file `name` was read. Unlike
- * errmsg_set, this includes the reason that a bucket has given. Returns `rc`.
- * An error of vfs_pread is always -errno or ERR_STOPPED. */
+/* Set *em to a message for the error `rc` from reading the file `name`, and
+ * return `rc`. vfs_pread can only return -errno or ERR_STOPPED, so we add the
+ * reason that the bucket gave. */
 int depot_read_failed(struct depot *d, const char *name, int rc,
                       struct errmsg *em);
 
@@ -141,52 +154,56 @@ MUST_CHECK int depot_get(struct depot *d, const char *name, struct buf *out,
 
 struct depot_entry {
     char *name; /* relative to the depot, not to the listed folder; owned */
-    /* Size in bytes, or -errno for a file or folder in a directory that cannot
-     * be read, such as the folder of another user. */
+    /* The size in bytes. It is -errno if we may not read the file or folder,
+     * for example because it belongs to another user. */
     int64_t size;
 };
 
 struct depot_listing {
-    struct depot_entry *items; /* sorted by the bytes of their names */
+    struct depot_entry *items; /* sorted by name, bytewise */
     size_t n;
     size_t cap;
 };
 
-/* List all finished files in and below `folder`, which is "" for the whole
- * depot. A missing folder is empty, but a missing directory of the depot or a
- * missing bucket is -ENOENT. Returns ERR_TOO_LARGE for more than d->list_max
- * files. *out is empty after an error. */
+/* List all finished files in `folder` and its subfolders. Pass "" to list the
+ * whole depot. A missing folder gives an empty list.
+ *
+ * Returns -ENOENT if the depot's directory or bucket is missing, or
+ * ERR_TOO_LARGE if there are more than d->list_max files. *out is empty after
+ * an error. */
 MUST_CHECK int depot_list(struct depot *d, const char *folder,
                           struct depot_listing *out, struct errmsg *em);
 void depot_listing_release(struct depot_listing *l);
 
-/* Append a copy of `name` to a listing, which may then need to be sorted. */
+/* Append an entry with a copy of `name`. This does not keep the listing
+ * sorted. */
 void depot_listing_add(struct depot_listing *l, const char *name, int64_t size);
 void depot_listing_sort(struct depot_listing *l);
 
 struct depot_scan {
     const char *folder;
-    /* Receives the fields of a struct depot_entry. An error ends the scan. */
+    /* Called for each file, with `name` and `size` as in struct depot_entry.
+     * Returning an error ends the scan. */
     int (*visit)(void *ctx, const char *name, int64_t size, struct errmsg *em);
     void *ctx;
-    /* Do not enter the folders in `folder`, but visit each as "NAME/". This
-     * takes few requests, however many files there are. Only for buckets. */
+    /* Report each subfolder as "NAME/" instead of entering it. This takes only
+     * a few requests, however many files there are. Only buckets support it. */
     bool is_shallow;
 };
 
-/* Visit the files of depot_list without collecting them, so that a bucket needs
- * memory for only one page. Most stores send them in the order of their names.
- */
+/* Like depot_list, but pass each file to a callback instead of collecting them.
+ * For a bucket, we then keep only one page of the listing in memory. Most
+ * stores list the files in name order. */
 MUST_CHECK int depot_scan(struct depot *d, const struct depot_scan *scan,
                           struct errmsg *em);
 
-/* Delete a file, and the folders that become empty. It is not an error if the
- * file is missing. After a crash, a directory may have the file again. */
+/* Delete a file, and any folders that this leaves empty. A missing file is not
+ * an error. In a directory, the file may reappear after a crash. */
 MUST_CHECK int depot_delete(struct depot *d, const char *name,
                             struct errmsg *em);
 
-/* Delete what unfinished uploads have left in and below `folder`, for example
- * after a crash. An upload that is still running there fails. */
+/* Delete the remains of unfinished uploads in `folder` and its subfolders, for
+ * example after a crash. Any upload that is still running there will fail. */
 MUST_CHECK int depot_sweep(struct depot *d, const char *folder,
                            struct errmsg *em);
 

@@ -1,15 +1,17 @@
-/* What a directory, a bucket, and a wrapper around them implement. */
+/* The interface that each kind of depot implements: a directory, a bucket, or a
+ * wrapper around another depot. depot.c calls it. */
 
 #ifndef SRC_DEPOT_DEPOT_OPS_H
 #define SRC_DEPOT_DEPOT_OPS_H
 
 #include "src/depot/depot.h"
 
-/* The functions have the contracts of those in depot.h. */
+/* Each function behaves like its counterpart in depot.h. */
 struct depot_ops {
-    /* Allocate an upload. An error goes to its fields `rc` and `why`. */
+    /* Allocate an upload. On failure, still return it, with `rc` and `why`
+     * set. */
     struct depot_upload *(*create)(struct depot *d, const char *name);
-    /* `append` and `commit` describe an error in u->why. */
+    /* If `append` or `commit` fails, it puts its error message in u->why. */
     int (*append)(struct depot_upload *u, struct bytes piece);
     int (*commit)(struct depot_upload *u);
     /* Free the upload. If u->rc is an error, delete what it has written. */

@@ -1,9 +1,10 @@
-/* A depot in a directory.
+/* Implements a depot in a directory (see depot.h).
  *
- * A file is written as NAME.part, from its first byte to its last. It is then
- * synced, closed and renamed, and its folder is synced. Network shares report
- * the errors of writes only at the sync or the close, and `rclone mount`
- * uploads a file when it is closed, so an error of any step fails the file. */
+ * We write a file sequentially under the name NAME.part. We then sync, close
+ * and rename it, and sync its folder. An error in any of these steps fails the
+ * upload, even in the close. Network shares report write errors only at the
+ * sync or the close, and `rclone mount` uploads a file only when it is
+ * closed. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -40,9 +41,11 @@ static char *path_of(const struct depot *d, const char *name)
 
 /* --- writing a file --- */
 
-/* Create a directory and its missing parents. `is_list` is for vfs_share. The
- * names inside the depot are always synced, because another process may have
- * created them just now. */
+/* Create a directory and its missing parents. `is_list` is passed on to
+ * vfs_share.
+ *
+ * Inside the depot, we also sync the directories that already exist, because
+ * another process may have only just created them. */
 static int make_path(struct depot *d, const char *path, bool is_list)
 {
     bool is_inside = strlen(path) > strlen(d->location);
@@ -62,7 +65,10 @@ static int make_path(struct depot *d, const char *path, bool is_list)
         if (is_new || rc == -EEXIST) {
             rc = vfs_sync_result(vfs_sync_dir(fs_of(d), parent));
         }
-        if (rc < 0 && is_new) { /* the next call must not excuse the error */
+        /* If the sync failed, remove the directory again. Otherwise the next
+         * call would find it, and vfs_sync_found might ignore the same
+         * error. */
+        if (rc < 0 && is_new) {
             (void)vfs_rmdir(fs_of(d), path);
         }
     } else if (rc == 0) {
@@ -103,9 +109,9 @@ static struct depot_upload *create_part(struct depot *d, const char *name)
     return &p->upload;
 }
 
-/* A volume in memory accepts files until the kernel kills us, so we have to
- * look for ourselves whether it is full. We do that at the beginning of a file,
- * and after each MiB. */
+/* Return whether writing `len` more bytes would overfill a tmpfs. Such a volume
+ * can accept data until the kernel kills us, so we have to check the space
+ * ourselves. We do that at the start of a file, and after each MiB. */
 static bool is_out_of_memory(const struct part *p, size_t len)
 {
     uint64_t size = p->upload.size;
@@ -201,8 +207,8 @@ struct walk {
     struct errmsg *em;
 };
 
-/* List the file or folder `name`, which is `depth` levels below the listed one.
- */
+/* Add the file `name` to the listing, or descend into it if it is a folder.
+ * `depth` says how far we are below the folder where the walk began. */
 static int visit(const struct walk *w, const char *name, size_t depth)
 {
     struct vfs *fs = fs_of(w->depot);

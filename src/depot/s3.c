@@ -1,5 +1,6 @@
-/* A depot in a bucket of S3. This file opens it, and lists and deletes its
- * files. s3_upload.c writes them, and s3_download.c reads them. */
+/* Implements a depot in an S3 bucket (see depot.h). This file opens the depot,
+ * and lists and deletes files. s3_upload.c writes them, and s3_download.c reads
+ * them. */
 
 #include <errno.h>
 
@@ -7,7 +8,8 @@
 #include "src/base/bounds.h"
 #include "src/depot/s3_client.h"
 
-#define PART_BYTES (8 * MiB) /* 10,000 parts allow files of 78 GiB */
+/* S3 allows 10,000 parts per upload, so a file can have up to 78 GiB. */
+#define PART_BYTES (8 * MiB)
 
 /* --- listing and deleting files --- */
 
@@ -15,12 +17,13 @@
 struct pages {
     struct s3 *s;
     const struct depot_scan *scan;
-    char *prefix; /* beginning of all listed keys */
-    char *token;  /* requests the next page; "" for the first one */
-    /* In a shallow scan, the last folder from which the server has sent files
-     * in spite of the delimiter, without its "/". Otherwise NULL. */
+    char *prefix; /* we list the keys that start with this */
+    char *token;  /* continuation token for the next page, or "" */
+    /* Some servers ignore the delimiter in a shallow scan, and send the files
+     * in subfolders. If that happened on this page, this is the last such
+     * folder, without its "/". Otherwise it is NULL. */
     char *entered;
-    bool has_escapes; /* the keys of the current page have percent escapes */
+    bool has_escapes; /* keys on this page are percent-encoded */
 };
 
 static int refuse_page(const struct pages *p, struct errmsg *em)
@@ -41,8 +44,9 @@ static int visit_key(const struct pages *p, const char *key, uint64_t size,
                           (int64_t)size, em);
 }
 
-/* Visit the folder that is the first `len` bytes of `key`, unless the previous
- * key was in it, too. Shortens `key`. */
+/* In a shallow scan, the server has sent us a file from a subfolder. Report the
+ * folder instead, but only once. Its name is the first `len` bytes of `key`,
+ * which we truncate. */
 static int visit_entered(struct pages *p, char *key, size_t len,
                          struct errmsg *em)
 {
@@ -66,7 +70,7 @@ static int visit_object(struct pages *p, struct bytes item, struct errmsg *em)
     if (p->scan->is_shallow && slash != NULL) {
         rc = visit_entered(p, key, (size_t)(slash - key), em);
     } else if (text_ends_in(key, "/")) {
-        rc = 0; /* some programs create such an object for each folder */
+        rc = 0; /* skip the folder markers that some programs create */
     } else if (text_get_u64(s3_xml_next(&item, "Size"), INT64_MAX, &size)) {
         rc = visit_key(p, key, size, em);
     } else {
@@ -76,7 +80,8 @@ static int visit_object(struct pages *p, struct bytes item, struct errmsg *em)
     return rc;
 }
 
-/* Visit the page in the last response. Returns 1 if another page follows. */
+/* Report the entries on the page that we have just received. Returns 1 if
+ * another page follows. */
 static int visit_page(struct pages *p, struct errmsg *em)
 {
     struct bytes xml = buf_bytes(&p->s->x.answer);
@@ -115,7 +120,8 @@ static int request_page(const struct pages *p, struct errmsg *em)
         (void)buf_append_str(&query, "delimiter=%2F&");
     }
     s3_escape(&query, "encoding-type=url&list-type=2&prefix=", p->prefix, "");
-    if (p->entered != NULL) { /* skip the rest of that folder */
+    /* Skip the remaining files in the subfolder that the server has entered. */
+    if (p->entered != NULL) {
         s3_escape(&query, "&start-after=", p->entered, "");
         (void)buf_append_byte(&query, '/' + 1);
     }
@@ -127,8 +133,9 @@ static int request_page(const struct pages *p, struct errmsg *em)
     return rc;
 }
 
-/* To notice pages that form a circle, each token is compared with that of the
- * last page whose number is a power of two. */
+/* A broken server could send us round in circles. To detect that, we remember
+ * the continuation token of pages 1, 2, 4, 8 and so on, and fail if it comes up
+ * again. */
 static int scan_objects(struct depot *d, const struct depot_scan *scan,
                         struct errmsg *em)
 {

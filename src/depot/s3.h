@@ -1,5 +1,6 @@
-/* What a bucket needs from the system: variables, time, and HTTP. Tests replace
- * it, to run the code of the protocol against a bucket in memory. */
+/* The system services that the S3 code needs: environment variables, a clock
+ * and HTTP. s3_http.c provides the real ones. Tests replace them, to run the
+ * protocol code against a bucket in memory. */
 
 #ifndef SRC_DEPOT_S3_H
 #define SRC_DEPOT_S3_H
@@ -33,13 +34,13 @@ struct s3_system {
     int64_t (*now_s)(void *ctx); /* seconds since 1970 */
     void (*sleep_ms)(void *ctx, unsigned ms);
     /* Send the request, and receive the whole response. Returns 0 for any HTTP
-     * status. After an error, the server may have executed the request. The
-     * request is repeated unless the error is ERR_REFUSED or ERR_STOPPED. */
+     * status. After an error, the server may still have executed the request.
+     * The caller retries after any error except ERR_REFUSED and ERR_STOPPED. */
     int (*exchange)(void *ctx, struct s3_exchange *x, struct errmsg *em);
-    /* Run `n` exchanges at once, and wait for all of them. One that fails gets
-     * the status 0. */
+    /* Run `n` exchanges in parallel, and wait for all of them. A failed
+     * exchange has its status set to 0. */
     void (*exchange_all)(void *ctx, struct s3_exchange *all, size_t n);
-    /* Size of the parts of uploads and downloads in bytes; 0 selects 8 MiB. */
+    /* We upload and download in parts of this many bytes. 0 means 8 MiB. */
     size_t part_bytes;
 };
 

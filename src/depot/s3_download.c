@@ -1,10 +1,10 @@
-/* Reads the files of a bucket, with one GET for each part, so that a lost
- * connection only repeats that part.
+/* Reads files from a bucket. We use a separate GET for each part, so that a
+ * lost connection only costs us that part.
  *
- * When a file of depot_read_ahead is opened, its beginning is requested
- * together with those of the following files. If one of these requests fails,
- * its file is later read like any other, which repeats the request or explains
- * the error. */
+ * When the caller opens a file that it has named in depot_read_ahead, we fetch
+ * the beginning of this file and of the next ones in parallel. We ignore
+ * failures at that point. Such a file is later read in the normal way, which
+ * retries or reports the error. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -47,7 +47,8 @@ void s3_read_ahead(struct depot *d, const char *const *names, size_t n)
     }
 }
 
-/* Replace the batch with one that begins at the announced file `first`. */
+/* Discard the current batch, and prefetch a new one, starting with
+ * files[first]. */
 static void fetch_batch(struct s3 *s, size_t first)
 {
     struct s3_ahead *a = &s->ahead;
@@ -68,8 +69,9 @@ static void fetch_batch(struct s3 *s, size_t first)
     a->end = first + n;
 }
 
-/* Return the response with the beginning of an announced file, after fetching
- * its batch if necessary. Returns NULL if there is none. */
+/* Return the prefetched response for `name`, fetching its batch first if
+ * necessary. Returns NULL if the file is not in the prefetch list, or if its
+ * request failed. */
 static struct s3_exchange *find_ahead(struct s3 *s, const char *name)
 {
     struct s3_ahead *a = &s->ahead;
@@ -96,12 +98,12 @@ struct download {
     struct s3 *s;
     char *name;
     uint64_t size;   /* 0 before the first response */
-    uint64_t at;     /* offset of `part` */
+    uint64_t at;     /* where `part` starts in the file */
     struct buf part; /* the last part that was received */
 };
 
-/* Move the body of the response `x` to f->part. Returns false if it lacks the
- * byte `at`, or belongs to a file of another size. */
+/* Move the response body from `x` into f->part. Returns false if it does not
+ * contain the byte at offset `at`, or if the file's size has changed. */
 static bool take_part(struct download *f, uint64_t at, struct s3_exchange *x)
 {
     struct bytes given = s3_field(buf_bytes(&x->head), "content-range");
@@ -110,7 +112,8 @@ static bool take_part(struct download *f, uint64_t at, struct s3_exchange *x)
     bool is_valid = true;
 
     if (x->status == 206 || given.len > 0) {
-        /* "bytes FIRST-LAST/SIZE". rclone sends it with the status 200. */
+        /* Content-Range has the form "bytes FIRST-LAST/SIZE". rclone sends it
+         * with status 200 instead of 206. */
         (void)text_cut(&given, ' ');
         is_valid = text_get_u64(text_cut(&given, '-'), at, &first) &&
                    text_cut(&given, '/').len > 0 &&
@@ -128,7 +131,7 @@ static bool take_part(struct download *f, uint64_t at, struct s3_exchange *x)
     f->at = first;
     f->size = size;
     buf_init(&x->answer, buf_limit(&f->part));
-    x->status = 0; /* the response cannot be used again */
+    x->status = 0; /* mark the response as used */
     return true;
 }
 
@@ -141,7 +144,9 @@ static int fetch_part(struct download *f, uint64_t at, struct errmsg *em)
     int rc =
         s3_call(s, (struct s3_request){"GET", f->name, .range = range}, em);
 
-    if (rc < 0) { /* 416: an empty file has no first byte */
+    /* An empty file has no first byte, so the store answers 416 to our range.
+     * That is not an error. */
+    if (rc < 0) {
         return s->x.status == 416 && at == 0 && f->size == 0 ? 0 : rc;
     }
     if (!take_part(f, at, &s->x)) {

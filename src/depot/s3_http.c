@@ -1,7 +1,9 @@
-/* The real struct s3_system. It runs the HTTP client of src/net in an event
- * loop of its own, on the calling thread, and only during an exchange.
- * Connections stay open for the next ones. A timer ends the exchanges if the
- * depot is cancelled. The process must ignore SIGPIPE. */
+/* The real struct s3_system (see s3.h), built on the HTTP client in src/net.
+ *
+ * We have a private event loop, which runs on the calling thread while it waits
+ * for a response. Connections stay open for later requests. A timer polls for
+ * depot_cancel, and aborts the running requests. The process must ignore
+ * SIGPIPE. */
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
@@ -11,10 +13,11 @@
 
 #define CONNECT_MS 5000
 #define SILENCE_MS 20000
-#define POLL_MS    50u /* how often a cancellation is looked for */
+#define POLL_MS    50u /* how often we check for depot_cancel */
 
-/* A download times out unless this much arrives within each SILENCE_MS. Other
- * responses may trickle: S3 sends spaces while it completes an upload. */
+/* A download times out unless at least this much arrives every SILENCE_MS.
+ * Other responses may be slower, because S3 sends only spaces while it
+ * completes an upload. */
 #define PROGRESS_BYTES (16 * KiB)
 
 static const struct logger silent = {.level = LOG_NONE};
@@ -23,12 +26,12 @@ static const struct logger silent = {.level = LOG_NONE};
 struct channel {
     struct s3_http *h;
     struct http_client *client; /* or NULL */
-    struct addr to;             /* server of `client` */
+    struct addr to;             /* the server that `client` talks to */
     struct s3_exchange *x;      /* the running exchange, or NULL */
     int rc;                     /* result of the last exchange */
     struct errmsg *em;
     uint64_t progress_ms; /* when the response last made progress */
-    size_t progress_len;  /* its length at that time */
+    size_t progress_len;  /* how many bytes we had received by then */
 };
 
 struct s3_http {
@@ -39,7 +42,7 @@ struct s3_http {
     struct http_net *net; /* NULL before the first exchange */
     struct tls *tls;      /* shared by the channels, or NULL */
     struct channel channels[S3_PARALLEL_MAX];
-    size_t n_running; /* channels that have an exchange */
+    size_t n_running; /* number of busy channels */
 };
 
 static void on_s3_head(void *ctx, const struct http_head *head)
@@ -116,7 +119,8 @@ static void on_poll(uv_timer_t *timer)
     }
 }
 
-/* Return a variable such as https_proxy, or else its form in upper case. */
+/* Read a proxy variable. The lower-case name takes priority over the upper-case
+ * one. */
 static struct bytes proxy_variable(const char *lower, const char *upper)
 {
     const char *value = getenv(lower) != NULL ? getenv(lower) : getenv(upper);
@@ -124,7 +128,8 @@ static struct bytes proxy_variable(const char *lower, const char *upper)
     return text_trim(text_bytes(value == NULL ? "" : value));
 }
 
-/* Return whether NO_PROXY has "*", the host, or a domain that contains it. */
+/* Return whether NO_PROXY exempts this host. It can list "*", the host itself,
+ * or a parent domain. */
 static bool is_direct(const struct addr *to)
 {
     struct bytes list = proxy_variable("no_proxy", "NO_PROXY");
@@ -145,7 +150,8 @@ static bool is_direct(const struct addr *to)
     return is;
 }
 
-/* Set the proxy of `o` from [http://][USER:PASSWORD@]HOST[:PORT]. */
+/* Set the proxy in `o` from HTTPS_PROXY or HTTP_PROXY, which must have the form
+ * [http://][USER:PASSWORD@]HOST[:PORT]. */
 static int set_proxy(struct http_client_options *o, struct errmsg *em)
 {
     struct bytes url = o->addr.is_tls
@@ -188,8 +194,9 @@ static int set_proxy(struct http_client_options *o, struct errmsg *em)
                              "http://[USER:PASSWORD@]HOST:PORT");
 }
 
-/* Return the file with the trusted CAs, or NULL for the default of OpenSSL. The
- * default of a static program is that of the system on which it was built. */
+/* Return the file with the trusted CAs, or NULL to use OpenSSL's default. In a
+ * static build, that default is a path from the build machine, so we first look
+ * in the usual places. */
 static const char *find_cas(const struct s3 *s)
 {
     static const char *const usual[] = {"/etc/ssl/certs/ca-certificates.crt",
@@ -281,8 +288,9 @@ static void await_exchanges(struct s3_http *h)
     if (h->n_running > 0) {
         (void)uv_run(&h->loop, UV_RUN_DEFAULT); /* until the last on_s3_end */
     }
-    /* A lookup cannot be cancelled. Wait for it on this thread, which a process
-     * can leave behind, and not in s3_http_close. */
+    /* A DNS lookup cannot be cancelled, so we wait for it here. A process can
+     * exit without waiting for this worker thread, but it would hang if
+     * s3_http_close had to wait. */
     (void)uv_run(&h->loop, UV_RUN_NOWAIT);
     while (http_net_only_resolves(h->net)) {
         (void)uv_run(&h->loop, UV_RUN_ONCE);

@@ -1,9 +1,9 @@
-/* Turns a refusal of S3 or STS into an error code and a message.
+/* Turns an error response from S3 or STS into an error code and a message.
  *
  * The status alone says little. Amazon responds 400 to an expired token, to a
- * disabled KMS key and to a slow upload, and each needs another reaction. So we
- * go by the code in the body [AWS S3, Error responses], and use the status only
- * for codes that we do not know. */
+ * disabled KMS key and to a slow upload, and each needs a different reaction.
+ * So we go by the code in the body [AWS S3, Error responses], and use the
+ * status only for codes that we do not know. */
 
 #include <errno.h>
 
@@ -11,15 +11,17 @@
 #include "src/depot/s3_client.h"
 
 #define QUOTE_MAX 140
-#define WORD_MAX  36 /* a longer word of a server may be a token */
+/* We hide longer words in a server's message, because they may be tokens. */
+#define WORD_MAX 36
 
 struct refusal {
-    /* A part of the code, because stores spell codes in different ways. */
+    /* We match this as a substring, because stores spell their error codes
+     * differently. */
     const char *code;
     int rc;
     const char *advice; /* may be NULL */
     /* Some codes have many causes. If this is set, the row only applies if the
-     * server's message contains it, in any case of letters. */
+     * server's message contains it, ignoring case. */
     const char *message;
 };
 
@@ -30,14 +32,14 @@ struct refusal {
 
 /* The first row that matches applies. */
 static const struct refusal known[] = {
-    /* These may pass. They come first, because KMS has such failures too, and
-     * those must not make a file count as unreadable. */
+    /* Temporary errors. They must come before the "KMS" row, or a temporary KMS
+     * failure would make a file count as unreadable. */
     {"SlowDown", -EAGAIN, .advice = "the store limits the rate of requests"},
     {"Throttl", -EAGAIN, .advice = "the store limits the rate of requests"},
     {"Timeout", .rc = -EAGAIN},
     {"Internal", .rc = -EAGAIN},
     {"KeyUnavailable", .rc = -EAGAIN},
-    {"BadDigest", .rc = -EAGAIN}, /* the body was damaged on its way */
+    {"BadDigest", .rc = -EAGAIN}, /* the body was damaged in transit */
     {"SHA256Mismatch", .rc = -EAGAIN},
     {"IncompleteBody", .rc = -EAGAIN},
     {"IDPCommunication", .rc = -EAGAIN}, /* STS cannot reach the issuer */
@@ -118,8 +120,8 @@ static const char *advise_on_status(int status, const char *code)
     return NULL;
 }
 
-/* Append `before` and the element `tag` of a response as printable text. Leave
- * out what may be a secret, because some servers quote the request. */
+/* Append `before`, followed by the text of the response's <tag> element. Some
+ * servers echo our request, so we leave out anything that may be a secret. */
 static void put_quoted(const struct s3 *s, const char *before, const char *tag,
                        struct buf *out)
 {
@@ -178,7 +180,8 @@ int s3_explain_refusal(const struct s3 *s, struct errmsg *em)
     (void)buf_printf(&text, "%s responds %d", s->x.to.host, status);
     put_quoted(s, " ", "Code", &text);
     if (advice == NULL || strcmp(code, "AccessDenied") == 0) {
-        put_quoted(s, ", ", "Message", &text); /* it may name the policy */
+        /* The message may name the policy. */
+        put_quoted(s, ", ", "Message", &text);
     }
     if (region.len > 0) {
         (void)buf_append_str(&text,

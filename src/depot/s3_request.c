@@ -1,31 +1,34 @@
-/* Sends a request to a bucket, and repeats it after errors that may pass.
+/* Sends requests to a bucket, and retries them after temporary errors.
  *
  * If a response is lost, the store may have executed the request all the same.
  * Repeating it is harmless for reads, deletions and plain uploads. Other
- * requests may be refused the second time because the first has succeeded. We
- * tell the caller when that is possible (s->may_have_succeeded).
+ * requests may be refused the second time because the first attempt has
+ * succeeded. We tell the caller when that is possible (s->may_have_succeeded).
  *
- * Redirects are not followed. */
+ * We do not follow redirects. */
 
 #include <errno.h>
 
 #include "src/depot/s3_client.h"
 
-/* A request is repeated with doubling pauses, which add up to 4 s. */
+/* We double the pause after each failed attempt. All pauses add up to 4 s. */
 #define TRIES          6
 #define FIRST_PAUSE_MS 125u
-#define TIMEOUTS_MAX   3 /* a server that stays silent gets fewer tries */
+#define TIMEOUTS_MAX   3 /* give up sooner if the server stays silent */
 
-/* Within this file, -EAGAIN and ERR_TIMED_OUT are errors that may pass, and
- * ERR_REFUSED means that the keys are unknown or have expired. */
+/* In this file, -EAGAIN and ERR_TIMED_OUT stand for temporary errors.
+ * ERR_REFUSED means that our keys are unknown or have expired. */
 
-#define SKEW_MAX_S 120 /* stores accept signatures within 5 to 15 minutes */
+/* We correct our clock if it is off by more than this. Stores tolerate 5 to 15
+ * minutes. */
+#define SKEW_MAX_S 120
 
 /* --- sending a request once --- */
 
-/* Return whether the response in `x` is a success. S3 sends some errors after
- * the status 200. Other servers accept a PUT without storing anything, or
- * answer a GET with a page of their own. `end` is as in struct s3_request. */
+/* Return whether the request in `x` has succeeded. A 2xx status is not enough,
+ * because S3 sends some errors after a 200. A server that is not S3 may also
+ * accept a PUT without storing it, or answer a GET with some web page. See
+ * struct s3_request for `end`. */
 static bool is_success(const struct s3_exchange *x, const char *end)
 {
     struct bytes head = buf_bytes(&x->head);
@@ -113,8 +116,8 @@ void s3_try_all(struct s3 *s, const struct s3_request *requests, size_t n,
     }
 }
 
-/* Sign with the time of the server from now on, if that differs. Returns
- * whether it does. */
+/* Compare our clock with the Date header in the last response. If it is too far
+ * off, we sign with the server's time from now on, and return true. */
 static bool adopt_clock(struct s3 *s)
 {
     struct bytes date = s3_field(buf_bytes(&s->x.head), "date");
@@ -132,16 +135,18 @@ static bool adopt_clock(struct s3 *s)
     return differs;
 }
 
-/* Return whether the store may have executed a request that has failed. Only a
- * refusal from 300 to 499 rules that out. A server error can come from a proxy
- * that has given up waiting. */
+/* Return whether the store may have executed a request even though it failed.
+ * Only a 3xx or 4xx status rules that out. A 5xx can come from a proxy that
+ * gave up waiting. */
 static bool leaves_doubt(const struct s3_exchange *x)
 {
     return x->status < 300 || x->status >= 500;
 }
 
-/* After a conflict, a PUT can be repeated, but a multipart upload must begin
- * again [AWS S3, CompleteMultipartUpload]. We no longer have its parts. */
+/* Return whether completing a multipart upload has collided with another
+ * writer. A PUT could simply be retried, but a multipart upload must start over
+ * [AWS S3, CompleteMultipartUpload]. We cannot do that, because we no longer
+ * have the parts. */
 static bool is_lost_race(const struct s3 *s, const struct s3_request *r)
 {
     return strcmp(r->method, "POST") == 0 &&

@@ -1,6 +1,8 @@
-/* The endpoint and the credentials of a bucket, from the variables and files of
- * the AWS CLI (docs/buckets.md). No address is contacted unless a setting
- * names it, so there is no fallback to the metadata service of an instance. */
+/* Finds the endpoint and the credentials for a bucket. We use the same
+ * variables and files as the AWS CLI (docs/buckets.md).
+ *
+ * We only ask a credential service if a setting names it. Unlike the CLI, we
+ * therefore never fall back to the instance metadata service. */
 
 #include <errno.h>
 
@@ -13,7 +15,7 @@
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyz0123456789-"
 #define TOKEN_FILE "AWS_WEB_IDENTITY_TOKEN_FILE"
-#define RENEW_S    1800 /* half of the default duration of a session */
+#define RENEW_S    1800 /* half of the default session duration */
 #define RETRY_S    60
 
 #define FORM_TYPE                                                              \
@@ -36,7 +38,8 @@ static const char *either(const char *first, const char *second)
     return first != NULL ? first : second;
 }
 
-/* Return a copy without the white space around it, or NULL if that is all. */
+/* Copy `v` without its leading and trailing white space. Returns NULL if
+ * nothing is left. */
 static char *copy_trimmed(struct bytes v)
 {
     while (v.len > 0 && v.data[v.len - 1] <= ' ') {
@@ -63,8 +66,10 @@ static const char *profile_name(const struct s3 *s)
     return either(variable(s, profile_variable(s)), "default");
 }
 
-/* Append the settings of the profile in a shared file to `out`, as lines for
- * s3_field. Returns the number of its sections. A missing file is empty. */
+/* Read our profile from ~/.aws/NAME, or from the file that `path_variable`
+ * names. We append its settings to `out` as "key:value" lines, for s3_field.
+ * Returns how many sections matched the profile. A missing file counts as
+ * empty. */
 static int read_profile(const struct s3 *s, const char *path_variable,
                         const char *name, struct buf *out, struct errmsg *em)
 {
@@ -83,7 +88,8 @@ static int read_profile(const struct s3 *s, const char *path_variable,
     int rc = vfs_read_file(s->fs, path, MiB, &data, &len, em);
 
     (void)buf_append(&text, data, len);
-    /* A service often has a home directory that it may not enter. */
+    /* A service often may not enter its home directory, so we treat that like a
+     * missing file. */
     if (rc == 0 || rc == -ENOENT ||
         (given == NULL && vfs_stat(s->fs, path, &kind) < 0)) {
         rc = text_file_decode(path, &text, em);
@@ -111,8 +117,9 @@ static int read_profile(const struct s3 *s, const char *path_variable,
     return rc < 0 ? rc : n_sections;
 }
 
-/* Read the profile from both shared files. It must exist even if variables have
- * the keys, because the data would otherwise go to the default endpoint. */
+/* Read our profile from the credentials file and the config file. A named
+ * profile must exist, even if the keys come from variables. Otherwise a typo
+ * would send the data to the default endpoint. */
 static int read_profiles(const struct s3 *s, struct buf *out, struct errmsg *em)
 {
     *out = (struct buf){0};
@@ -141,7 +148,8 @@ static int read_profiles(const struct s3 *s, struct buf *out, struct errmsg *em)
     return 0;
 }
 
-/* Return a copy of `value`, otherwise of the setting `key`, otherwise NULL. */
+/* Return a copy of `value`. If that is NULL, use the setting `key` from the
+ * profile instead. Returns NULL if the result is empty. */
 static char *setting(const char *value, const struct buf *profile,
                      const char *key)
 {
@@ -151,8 +159,9 @@ static char *setting(const char *value, const struct buf *profile,
 
 /* --- values in quotes --- */
 
-/* Like the AWS CLI, we do not remove quotes from a value. The server would only
- * say that a key or a region is wrong, so we refuse such values ourselves. */
+/* Like the AWS CLI, we do not strip quotes from a value. If we sent such a
+ * value, the server would only say that the key or region is wrong. So we check
+ * for quotes ourselves, and give a clear error. */
 
 static bool is_in_quotes(struct bytes value)
 {
@@ -200,8 +209,8 @@ static int check_profile_quotes(const struct s3 *s, const struct buf *profile,
         either(variable(s, "AWS_CONFIG_FILE"), "~/.aws/config"));
 }
 
-/* Check the settings of the endpoint. We look only at the values that we will
- * use, because other programs share the files. */
+/* Refuse endpoint settings that are in quotes. Other programs share these
+ * files, so we check only the values that we will use. */
 static int check_endpoint_quotes(const struct s3 *s, const struct buf *profile,
                                  struct errmsg *em)
 {
@@ -230,7 +239,8 @@ static int check_endpoint_quotes(const struct s3 *s, const struct buf *profile,
     return rc;
 }
 
-/* Check the credentials in a profile, or in the variables if it is NULL. */
+/* Refuse credentials that are in quotes. We check the profile, or the variables
+ * if `profile` is NULL. */
 static int check_key_quotes(const struct s3 *s, const struct buf *profile,
                             struct errmsg *em)
 {
@@ -272,8 +282,8 @@ bool s3_parse_url(struct bytes url, struct addr *out, struct bytes *path)
     return is_valid && !out->is_unix;
 }
 
-/* Set the endpoint of a service. `bucket` is "" for STS. The message does not
- * repeat the URL, which may contain a password. */
+/* Work out the endpoint for S3, or for STS if `bucket` is "". Our error message
+ * omits the URL, because it may contain a password. */
 static int set_endpoint(const struct s3 *s, const struct buf *profile,
                         const char *bucket, struct s3_endpoint *out,
                         struct errmsg *em)
@@ -285,7 +295,9 @@ static int set_endpoint(const struct s3 *s, const struct buf *profile,
                         "endpoint_url");
     char *style = setting(variable(s, "AWS_S3_ADDRESSING_STYLE"), profile,
                           "addressing_style");
-    /* The certificates of AWS do not cover the name of a bucket with dots. */
+    /* Decide whether the bucket name goes into the host name. By default we do
+     * that only for AWS, and not for a name with dots, which AWS's certificates
+     * do not cover. */
     bool is_in_host =
         is_s3 &&
         (style != NULL && strcmp(style, "auto") != 0
@@ -293,7 +305,9 @@ static int set_endpoint(const struct s3 *s, const struct buf *profile,
              : url == NULL && bucket[strspn(bucket, NAME_CHARS)] == '\0');
     struct bytes path;
 
-    /* Do not send to AWS what is meant for the endpoint of such a section. */
+    /* A profile with a "services" setting may define its endpoint in a section
+     * that we do not read. We must not send its data to AWS instead, so we fail
+     * with an invalid URL. */
     if (url == NULL && s3_field(buf_bytes(profile), "services").len > 0) {
         url = xstrdup("");
     } else if (url == NULL) {
@@ -335,7 +349,8 @@ int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
                     strstr(path, "/../") == NULL;
 
     xfree(path);
-    if (!is_valid) { /* the message omits the URL, which may contain keys */
+    /* The URL may contain keys, so we leave it out of the message. */
+    if (!is_valid) {
         return errmsg_text(em, ERR_INVALID,
                            "the URL is not of the form s3://BUCKET/PREFIX: set "
                            "keys and endpoint with variables such as "
@@ -373,8 +388,8 @@ void s3_keys_release(struct s3_keys *k)
     xfree(k->token);
 }
 
-/* Replace s->keys with `k` if it is complete and fits into header fields.
- * Otherwise free `k`. */
+/* Replace s->keys with `k`, taking ownership. If `k` is incomplete, or has line
+ * breaks that would corrupt a header, we free it and return -EACCES. */
 static int take_keys(struct s3 *s, struct s3_keys k, struct errmsg *em)
 {
     if (either(k.id, "")[0] == '\0' || either(k.secret, "")[0] == '\0' ||
@@ -390,8 +405,9 @@ static int take_keys(struct s3 *s, struct s3_keys k, struct errmsg *em)
     return 0;
 }
 
-/* Read the file that the variable `name` names. *out is owned by the caller, or
- * NULL. Each login reads it again, because Kubernetes replaces it. */
+/* Read a token from the file named in the variable `name`. The caller must free
+ * *out, which may be NULL. We read the file again for every login, because
+ * Kubernetes rotates the token. */
 static int read_token(const struct s3 *s, const char *name, char **out,
                       struct errmsg *em)
 {
@@ -407,7 +423,8 @@ static int read_token(const struct s3 *s, const char *name, char **out,
     return 0;
 }
 
-/* Gets temporary keys. Returns after how many seconds to renew them. */
+/* Logs in and stores temporary keys in s->keys. Returns the number of seconds
+ * until we should renew them, or an error. */
 typedef int login_fn(struct s3 *s, struct errmsg *em);
 
 /* Log in with a web identity [AWS STS, AssumeRoleWithWebIdentity]. */
@@ -475,8 +492,9 @@ static void on_agent_member(void *ctx, const struct json_member *m)
     }
 }
 
-/* Take the keys from the agent's response. Returns half of their lifetime in
- * seconds. No message quotes the response, which may contain secrets. */
+/* Store the keys from the agent's response, and return in how many seconds to
+ * renew them. We aim for half of their lifetime. The response may contain
+ * secrets, so our messages never quote it. */
 static int take_agent_keys(struct s3 *s, struct errmsg *em)
 {
     int64_t now = s->system.now_s(s->system.ctx) + s->skew_s;
@@ -503,8 +521,8 @@ static int take_agent_keys(struct s3 *s, struct errmsg *em)
                : (int)min_u64((uint64_t)(a.expiry - now) / 2, RENEW_S);
 }
 
-/* Send the request for keys. `token` may be NULL. The request avoids the proxy,
- * because the agent runs on this machine. */
+/* Ask the agent for keys. `token` may be NULL. We bypass any proxy, because the
+ * agent runs on this machine. */
 static int call_agent(struct s3 *s, const char *token, struct errmsg *em)
 {
     const char *url = variable(s, AGENT_URI);
@@ -549,8 +567,8 @@ static int log_in_at_agent(struct s3 *s, struct errmsg *em)
 
 /* --- choosing the credentials --- */
 
-/* Log in if that is due. While logins fail, the old keys are used until the
- * store refuses them. */
+/* Log in if we have no keys, or if it is time to renew them. If a renewal
+ * fails, we keep using the old keys until the store refuses them. */
 static int maybe_log_in(struct s3 *s, login_fn *log_in, struct errmsg *em)
 {
     int64_t now = s->system.now_s(s->system.ctx);

@@ -1,11 +1,12 @@
-/* Builds the target and the header fields of a request, and signs them [AWS
- * Signature Version 4].
+/* Builds a request's target and header fields, and signs them [AWS Signature
+ * Version 4].
  *
  * Amazon refuses a request if certain fields are present but not signed, while
- * most other stores accept it. So there is one list of fields, in s3_compose,
- * from which we make both the header and the signature. Only the HTTP client
- * adds fields later, such as Content-Length, which the official SDKs do not
- * sign either. tests/foreign/buckets compares our requests with theirs. */
+ * most other stores accept it. To rule out that mistake, s3_compose makes both
+ * the header and the signature from a single list of fields. The HTTP client
+ * later adds a few more, such as Content-Length, but the official SDKs do not
+ * sign those either. tests/foreign/buckets compares our requests with
+ * theirs. */
 
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
@@ -52,8 +53,8 @@ static void print_signature(const struct s3 *s, const char *scope,
     xfree(secret);
 }
 
-/* Append the field Authorization for a request in its canonical form. `names`
- * lists the fields that the canonical form contains. */
+/* Sign the canonical request, and append the Authorization header. `names`
+ * lists the signed header fields. */
 static void put_authorization(const struct s3 *s, struct bytes canonical,
                               const char *names, const char *timestamp,
                               struct buf *out)
@@ -121,7 +122,7 @@ void s3_compose(const struct s3 *s, const struct s3_request *r,
     for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
         const struct field *f = &fields[i];
 
-        /* The signature needs the fields in the order of their names. */
+        /* The signature requires the fields to be sorted by name. */
         ASSERT(i == 0 || strcmp(fields[i - 1].name, f->name) < 0);
         if (f->value == NULL || f->value[0] == '\0') {
             continue;

@@ -1,7 +1,8 @@
-/* The text formats of S3: percent escapes, header fields and XML.
+/* Helpers for the text formats that S3 uses: percent escapes, header fields and
+ * XML.
  *
- * The XML of S3 is flat and has no attributes on the elements that we need, so
- * we search for tags instead of parsing the document. */
+ * S3's XML is simple, and the elements that we need have no attributes. So we
+ * just search for tags instead of parsing the document. */
 
 #include <ctype.h>
 

@@ -1,14 +1,15 @@
-/* Writes the files of a bucket.
+/* Writes files to a bucket.
  *
- * A file of up to one part is written with a single PUT. A larger one is a
- * multipart upload: we create it, send the parts, and complete it. After an
+ * If a file fits into one part, we send it with a single PUT. For a larger
+ * file, we create a multipart upload, send the parts, and complete it. After an
  * error we abort it.
  *
  * Each body is protected by its SHA-256 in the signature, and by Content-MD5,
  * which buckets with object lock require. We do not send the newer
  * x-amz-checksum fields, because many stores reject them.
  *
- * Any response can be lost, and s3_call then repeats the request:
+ * Any response can be lost, and s3_call then repeats the request. This is what
+ * happens in each step:
  *
  *   create    We get a second upload. The first stays empty, until depot_sweep
  *             or a lifecycle rule aborts it.
@@ -36,9 +37,9 @@ struct s3_upload {
     struct depot_upload upload;
     struct s3 *s;
     char *name;
-    char *id;              /* of the multipart upload, or NULL */
+    char *id;              /* id of the multipart upload, or NULL */
     struct buf part;       /* bytes that are not sent yet */
-    struct buf completion; /* body of the request that completes the upload */
+    struct buf completion; /* XML for the final request, listing the parts */
     struct buf digests;    /* the MD5 of each body that we have sent */
     unsigned n_parts;      /* 0 for a single PUT */
 };
@@ -65,9 +66,9 @@ enum owner {
     OWNER_OTHER
 };
 
-/* Print the ETag that S3 gives to our file unless it encrypts it with KMS. That
- * is the MD5 of the content. For a multipart upload, it is the MD5 of the
- * digests of the parts, followed by their number. */
+/* Compute the ETag that S3 would give our file, unless it encrypts it with KMS.
+ * For a single PUT, this is the content's MD5. For a multipart upload, S3
+ * hashes the parts' MD5s again, and appends the number of parts. */
 static void print_etag(const struct s3_upload *u, char out[ETAG_SIZE])
 {
     struct buf md5 = {0};
@@ -83,16 +84,17 @@ static void print_etag(const struct s3_upload *u, char out[ETAG_SIZE])
     buf_release(&md5);
 }
 
-/* Check whether the bucket lists our file with the ETag of our content. This
- * saves a download, and needs no right to read. Another ETag proves nothing,
- * because a store may compute it differently. */
+/* Check whether the bucket lists our file with the ETag that we expect. This
+ * saves a download, and works without read permission. A different ETag proves
+ * nothing, because a store may compute it in another way. */
 static bool is_listed(struct s3_upload *u)
 {
     struct s3 *s = u->s;
     struct buf query = {0};
     char expected[ETAG_SIZE];
 
-    /* Our key comes first among those that begin with it. */
+    /* If our key exists, it sorts first among all keys with this prefix, so one
+     * result is enough. */
     s3_escape(&query,
               "encoding-type=url&list-type=2&max-keys=1&prefix=", s->prefix,
               "");
@@ -121,7 +123,8 @@ static bool is_listed(struct s3_upload *u)
     return is_ours;
 }
 
-/* Compare `file`, which has the size of ours, with the bodies that we sent. */
+/* Download `file`, and compare each part's MD5 with what we sent. The caller
+ * has checked that the size matches. */
 static enum owner compare_content(struct s3_upload *u, struct vfs_file *file)
 {
     size_t part_bytes = u->s->system.part_bytes;
@@ -146,7 +149,7 @@ static enum owner compare_content(struct s3_upload *u, struct vfs_file *file)
     return owner;
 }
 
-/* Find out whether the file with our name has our content. */
+/* Find out whether the file in the bucket is the one that we uploaded. */
 static enum owner find_owner(struct s3_upload *u)
 {
     struct vfs_file *file;
@@ -170,10 +173,12 @@ static enum owner find_owner(struct s3_upload *u)
     return owner;
 }
 
-/* Return whether we should look for our file, now that the last request of the
- * upload has ended with `rc`. A plain PUT only stumbles over its own file if
- * the store forbids overwriting. Its other errors mean that the store is down,
- * and more requests would only delay that news. */
+/* The upload's last request has ended with `rc`. Return whether we should check
+ * if the file was stored anyway.
+ *
+ * A repeated plain PUT can only be refused because of our first attempt if the
+ * store forbids overwriting. Any other error means that the store is down, and
+ * more requests would only delay our report. */
 static bool is_in_doubt(const struct s3_upload *u, int rc)
 {
     bool is_plain_put = u->id == NULL && !u->upload.keeps_existing;
@@ -184,8 +189,8 @@ static bool is_in_doubt(const struct s3_upload *u, int rc)
     return !is_plain_put || rc == -EACCES;
 }
 
-/* The last request of the upload has failed with `rc`, but one of its tries may
- * have stored the file. Return 0 if it has. If we cannot tell, we say
+/* The upload's last request has failed with `rc`, but an earlier attempt may
+ * have stored the file. Return 0 if it did. If we cannot tell, our message says
  * so, because "already exists" or "discarded" could be untrue. */
 static int settle_doubt(struct s3_upload *u, int rc)
 {
@@ -257,7 +262,8 @@ static int begin_parts(struct s3_upload *u)
     }
     u->id = s3_xml_text(buf_bytes(&u->s->x.answer), "UploadId");
     if (u->id[0] == '\0') {
-        /* A store could take a part without an id for the whole file. */
+        /* We must not send parts without an id, because the store could mistake
+         * one for the whole file. */
         return errmsg_text(&u->upload.why, -EIO,
                            "POST %s/%s: the response has no UploadId",
                            u->s->depot.location, u->name);
@@ -371,7 +377,8 @@ void s3_upload_release(struct depot_upload *upload)
     xfree(u);
 }
 
-/* A listing has at most 1,000 uploads. The next sweep gets the rest. */
+/* S3 lists at most 1,000 unfinished uploads at a time. If there are more, the
+ * next sweep aborts them. */
 int s3_sweep(struct depot *d, const char *folder, struct errmsg *em)
 {
     struct s3 *s = s3_of(d);
@@ -391,8 +398,8 @@ int s3_sweep(struct depot *d, const char *folder, struct errmsg *em)
         char *key = s3_xml_text(item, "Key");
         char *id = s3_xml_text(item, "UploadId");
 
-        /* Leave the uploads of others alone, even if the store lists them. None
-         * of our files has a line break in its name. */
+        /* A store may list uploads outside our prefix, and we must not abort
+         * those. Nor is an upload ours if its name has a line break. */
         if (text_starts_with(text_bytes(key), prefix) &&
             strpbrk(key, "\r\n") == NULL) {
             rc = abort_upload(s, key + strlen(s->prefix), id, em);
