@@ -1,4 +1,5 @@
-/* Reads a data directory, and passes its parts to format.c. */
+/* Walks through a data directory, reads each member's log and snapshots, and
+ * passes what it finds to format.c for printing (see dump.h). */
 
 #include "src/dump/dump.h"
 
@@ -19,7 +20,7 @@ struct dump {
     struct out out;
     /* Name of the current segment; "" if none yet. */
     char file[SEGMENT_NAME_BYTES];
-    /* The valid snapshot files of this member. */
+    /* The valid snapshots that we have found for the current member. */
     struct entry_id *whole;
     size_t n_whole;
     /* The first damage or read error. */
@@ -52,8 +53,9 @@ static void on_record(void *ctx, uint64_t off, const struct record *rec,
     format_record(&d->out, off, rec, crc);
 }
 
-/* Return whether reading ended because a running node was changing the log. It
- * may be writing the last segment, or may have deleted an old one. */
+/* Return whether we stopped reading only because a running node is changing the
+ * log. It may be appending to the last segment, or may have deleted an old
+ * one. */
 static bool is_being_written(const struct dump *d, const char *dir,
                              const struct recovery *rec, int rc)
 {
@@ -67,8 +69,8 @@ static bool is_being_written(const struct dump *d, const char *dir,
     return rc == -ENOENT || strcmp(d->file, last) == 0;
 }
 
-/* Print where and why reading of the log ended. Returns `rc`, or 0 if a running
- * node was changing the log. */
+/* Print where and why we stopped reading the log. Returns `rc`, or 0 if the
+ * cause was a running node changing the log. */
 static int print_end(struct dump *d, const char *dir,
                      const struct recovery *rec, int rc,
                      const struct errmsg *em)
@@ -142,7 +144,7 @@ static int read_pairs(const struct raft_snapshot *snap,
     return snapshot_json_read(raft_snapshot_read, &reader, cb, arg, em);
 }
 
-/* Read the records of a snapshot into s->store, as a node does. */
+/* Load a snapshot into s->store in the same way as a node does. */
 static int read_store(struct dump_snapshot *s, struct errmsg *em)
 {
     const struct raft_snapshot *snap = s->snap;
@@ -198,8 +200,8 @@ static void print_store(struct dump *d, struct kvstore *store)
     }
 }
 
-/* Read the whole content first, so that no part of a damaged snapshot is
- * printed. */
+/* Read the whole snapshot before we print any of it, so that we never print
+ * part of a damaged one. */
 static int read_content(struct dump_snapshot *s, struct errmsg *em)
 {
     if (s->is_notice) {
@@ -299,8 +301,8 @@ static void dump_snapshots(struct dump *d, const char *dir)
 
 /* --- dump of one member --- */
 
-/* Return 0 if the file of this snapshot is valid, or ERR_NO_SNAPSHOT.
- * Implements wal_load_snapshot_cb. */
+/* A wal_load_snapshot_cb that loads nothing. It returns 0 if we have seen a
+ * valid file for this snapshot, and otherwise ERR_NO_SNAPSHOT. */
 static int find_whole(void *ctx, struct entry_id id, struct raft_snapshot **out,
                       struct errmsg *em)
 {
@@ -326,8 +328,8 @@ static void print_start(struct dump *d, const struct replay *log)
     format_start(&d->out, start.index >= log->base.index ? &start : NULL);
 }
 
-/* Dump one member from its two directories. A directory that does not exist is
- * NULL. */
+/* Dump one member, given its log and snapshot directories. Pass NULL for a
+ * directory that does not exist. */
 static void dump_member(struct dump *d, const char *wal, const char *snap)
 {
     struct recovery rec = {0};
@@ -359,8 +361,8 @@ static void dump_pair_of_dirs(struct dump *d, const char *wal)
     xfree(snap);
 }
 
-/* Return whether the first `len` bytes of `name` are the name of a member's log
- * directory, "raftexample-N". The rest of `name` is empty or SNAP_DIR. */
+/* Return whether the first `len` bytes of `name` have the form "raftexample-N",
+ * like a member's log directory. */
 static bool is_member_name(const char *name, size_t len)
 {
     size_t skip = strlen(NAME_PREFIX);
@@ -369,8 +371,8 @@ static bool is_member_name(const char *name, size_t len)
            strspn(name + skip, "0123456789") == len - skip;
 }
 
-/* Dump all members of a data directory, and return their number. A member may
- * have only a snapshot directory. */
+/* Dump all members in a data directory, and return how many there are. We also
+ * include a member that has only a snapshot directory. */
 static size_t dump_all(struct dump *d, const char *dir,
                        const struct vfs_names *names)
 {
@@ -441,7 +443,9 @@ int dump_run(const struct dump_options *o, struct errmsg *em)
     int rc;
 
     while (len > 1 && o->path[len - 1] == '/') {
-        len--; /* "-snap" is appended to the path */
+        /* Strip trailing slashes, because we will append "-snap" to the
+         * path. */
+        len--;
     }
     path = xasprintf("%.*s", (int)len, o->path);
     rc = dump_path(&d, path);

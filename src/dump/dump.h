@@ -14,24 +14,25 @@
 
 struct vfs;
 
-/* Receives the output, in whole lines; `text` is borrowed for the call. */
+/* Receives the output in whole lines. `text` is only valid during the call. */
 typedef void dump_write_cb(void *ctx, struct bytes text);
 
 struct dump_options {
     struct vfs *fs; /* borrowed */
-    /* The data directory, the log directory or the snapshot directory to print.
-     * For a log directory, the snapshots of its member are printed, too. */
+    /* The directory to print: a data directory, a log directory or a snapshot
+     * directory. For a log directory, we also print that member's snapshots. */
     const char *path;
-    bool json; /* one JSON object per line (dump_usage), not text */
+    bool json; /* print JSON lines instead of text; see dump_usage */
     dump_write_cb *write;
     void *ctx;
 };
 
-/* Print everything that can be read. A damaged log is printed up to the damage.
+/* Print everything that we can read. A damaged log is printed up to the damage.
  *
- * Returns 0, or the first error: ERR_DAMAGED, ERR_WAL_NOT_FOUND, ERR_NOT_FOUND
- * if there is nothing to print, or -errno. A torn tail is not an error, because
- * a node repairs it. */
+ * Returns 0 or the first error, which can be ERR_DAMAGED, ERR_WAL_NOT_FOUND or
+ * -errno. Returns ERR_NOT_FOUND if there is nothing to print. An incomplete
+ * write at the end of the log is not an error, because a node repairs that when
+ * it starts. */
 MUST_CHECK int dump_run(const struct dump_options *o, struct errmsg *em);
 
 extern const char dump_usage[]; /* text of --help */

@@ -1,5 +1,5 @@
-/* The lines of a dump, as text or JSON. Programs read the JSON, so its fields
- * must keep their names and their order. */
+/* Prints the lines of a dump, as text or JSON (see format.h). Programs read the
+ * JSON, so its fields must keep their names and their order. */
 
 #include "src/dump/format.h"
 
@@ -47,7 +47,7 @@ static bool format_content(struct out *o, const struct record *rec)
 
     switch ((enum walpb_record_type)rec->pb.type) {
     case WALPB_METADATA:
-        out_words(o, "metadata"); /* always without data */
+        out_words(o, "metadata"); /* this record never has data */
         return true;
     case WALPB_ENTRY:
         if (raft_entry_decode(data, &e) < 0) {
@@ -242,8 +242,8 @@ static void format_members(struct out *o, const struct raft_snapshot *snap)
     out_close(o, "]");
 }
 
-/* Append the state that a snapshot contains. In the text format, the members
- * are last, one on each line. */
+/* Append the details of a snapshot. The text format lists the members last,
+ * because each takes a separate line. */
 static void format_state(struct out *o, const struct dump_snapshot *s)
 {
     const struct raft_snapshot *snap = s->snap;

@@ -1,5 +1,6 @@
-/* The lines of a dump. Each item is described once, for both text and JSON
- * (out.h). */
+/* Prints each kind of item in a dump, such as a log record or a snapshot. The
+ * same function produces both the text and the JSON form, with the help of
+ * out.h. */
 
 #ifndef SRC_DUMP_FORMAT_H
 #define SRC_DUMP_FORMAT_H
@@ -9,9 +10,9 @@
 #include "src/kv/kvstore.h"
 #include "wal/inspect.h"
 
-/* Where and why reading of the log ended. */
+/* Says where and why we stopped reading the log. */
 struct dump_end {
-    const char *file; /* segment; NULL if none was read */
+    const char *file; /* the last segment read, or NULL */
     uint64_t offset;
     enum dump_end_state {
         DUMP_END_CLEAN,
@@ -24,7 +25,7 @@ struct dump_end {
     const char *why;
 };
 
-/* A file of the snapshot directory. */
+/* Describes one file in the snapshot directory. */
 struct dump_snapshot {
     const char *file;
     uint64_t size;
@@ -32,28 +33,29 @@ struct dump_snapshot {
     const char *why;                  /* why the file is damaged */
     uint64_t keys;
     struct kvstore *store; /* content of a .snap2 file, or NULL */
-    /* The keys are in the .snap2 file of the same name. */
+    /* This .snap file is only a placeholder for older releases. The keys are in
+     * the .snap2 file with the same name. */
     bool is_notice;
 };
 
-/* Print the directories of a member. A directory that does not exist is
- * NULL. */
+/* Print a member's directories. Pass NULL for a directory that does not
+ * exist. */
 void format_member(struct out *o, const char *wal, const char *snap);
 void format_segment(struct out *o, const char *file, uint64_t size);
 void format_record(struct out *o, uint64_t off, const struct record *rec,
                    enum record_fit crc);
 void format_end(struct out *o, const struct dump_end *end);
 
-/* Print the last hard state, the valid entries and the usable snapshot markers
- * of the log. */
+/* Print a summary of the log: its last hard state, its valid entries, and its
+ * usable snapshot markers. */
 void format_log(struct out *o, const struct replay *log);
 void format_snapshot(struct out *o, const struct dump_snapshot *s);
 
 /* Print a key and its value from a .snap file. */
 void format_pair(struct out *o, struct bytes key, struct bytes value);
 
-/* Print the content of a .snap2 file: first the leases, then the keys, then the
- * changes. */
+/* Each of these prints one item from a .snap2 file. We print the leases first,
+ * then the keys, and then the changes. */
 void format_lease(struct out *o, const struct kv_lease *lease);
 void format_key(struct out *o, const struct kv_pair *pair);
 void format_change(struct out *o, const struct kv_change *change);
@@ -66,8 +68,8 @@ void format_start(struct out *o, const struct entry_id *m);
 
 void format_entry(struct out *o, const struct raft_entry *e);
 
-/* Append the identity of the cluster, and the names of the members
- * (proto/attributes.h), if the entry or snapshot has them. */
+/* Append the cluster's identity, or the members' names (proto/attributes.h).
+ * Both append nothing if the information is absent. */
 void format_identity(struct out *o, const struct cluster_identity *c);
 void format_attributes(struct out *o, struct bytes attributes);
 

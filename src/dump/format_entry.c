@@ -1,5 +1,5 @@
-/* The fields of a log entry in a dump. Transactions have the field names of
- * command.proto. */
+/* Decodes a log entry, and prints its fields for a dump (see format.h). For
+ * transactions, we use the field names from command.proto. */
 
 #include "src/dump/format.h"
 
@@ -15,7 +15,7 @@
 
 /* --- transactions in a dump --- */
 
-/* Append a key, or a range of keys, which excludes its end. */
+/* Append a key, and the exclusive end of the range if there is one. */
 static void format_keys(struct out *o, const char *words, struct bytes key,
                         struct bytes range_end)
 {
@@ -162,7 +162,7 @@ static void format_leases(struct out *o, const struct command_revoke *c)
     if (c->n_times == 0) {
         return;
     }
-    /* The remaining time of leases, by their ids. */
+    /* c->times holds pairs of a lease id and its remaining time. */
     out_open(o, "left_ms", NULL, "{");
     for (size_t i = 0; i < c->n_times; i += 2) {
         (void)snprintf(id, sizeof(id), "%016" PRIx64, c->times[i]);
@@ -173,8 +173,8 @@ static void format_leases(struct out *o, const struct command_revoke *c)
     out_close(o, "}");
 }
 
-/* Append the leases of a COMMAND_REVOKE. If it is about something else, also
- * append its purpose. */
+/* Append a COMMAND_REVOKE. This command also serves other purposes than
+ * revoking leases, and we then print the purpose, too. */
 static void format_revoke(struct out *o, const struct command *c)
 {
     const char *purpose = NULL;
@@ -318,7 +318,7 @@ static void format_type(struct out *o, const char *name, uint64_t request_id)
     out_maybe_id(o, "id", NULL, request_id);
 }
 
-/* Append the id of a request at the end of a line of text. */
+/* In the text format, append the request id, unless it is 0. */
 static void format_request_id(struct out *o, uint64_t request_id)
 {
     if (request_id != 0) {
@@ -447,8 +447,8 @@ static bool format_payload(struct out *o, uint64_t type, struct bytes data)
         return format_conf_change_v2(o, data);
     }
     if (data.len == 0) {
-        /* An empty entry is from a new leader, or replaces a refused member
-         * change. */
+        /* An empty entry is either a new leader's first entry, or stands in for
+         * a refused membership change. */
         format_type(o, "empty", 0);
         return true;
     }

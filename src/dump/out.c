@@ -1,4 +1,5 @@
-/* Writer of the lines of a dump, as text or as JSON. */
+/* Builds the lines of a dump (see out.h). We collect each line in a buffer, and
+ * write it when it is complete. */
 
 #include "src/dump/out.h"
 
@@ -8,7 +9,8 @@
 #include "src/base/json.h"
 #include "src/base/text.h"
 
-#define SHOWN_MAX 64 /* maximum length of a key or value in the text format */
+/* In the text format, we truncate keys and values to this many bytes. */
+#define SHOWN_MAX 64
 
 void out_words(struct out *o, const char *fmt, ...)
 {
@@ -21,8 +23,9 @@ void out_words(struct out *o, const char *fmt, ...)
     }
 }
 
-/* Append what precedes a value: its name in JSON, `words` in text. Returns
- * false if the format lacks the field. */
+/* Start a field, by appending its name in JSON or `words` in text. Returns
+ * false if the field is left out of this format, and the caller must then skip
+ * the value. */
 static bool out_field(struct out *o, const char *name, const char *suffix,
                       const char *words)
 {
@@ -137,7 +140,8 @@ static void put_quoted(struct buf *b, struct bytes v)
     }
 }
 
-/* Append bytes. `encode` is used if they are not UTF-8. */
+/* Append a field that holds bytes. If they are not valid UTF-8, the JSON gets
+ * them through `encode`, and `suffix` is added to the name. */
 static void out_encoded(struct out *o, const char *name, const char *words,
                         struct bytes v, const char *suffix,
                         void (*encode)(struct buf *b, struct bytes v))

@@ -1,11 +1,12 @@
-/* Writer of the lines of a dump, as text or as JSON.
+/* Builds the lines of a dump, as text or as JSON.
  *
- * Each function takes the name of a field for JSON, and the words before its
- * value for text. JSON leaves out a field whose name is NULL, and text leaves
- * out a field whose words are NULL. An item of a JSON list has the name "".
+ * Most functions take both a `name` and `words`. In JSON, we print the value as
+ * the field `name`. In text, we print `words` and then the value. To leave a
+ * field out of one format, pass NULL for its argument. For an item in a JSON
+ * list, pass the name "".
  *
- * In JSON, bytes that are not valid UTF-8 are encoded, and the name shows how:
- * "value_hex" or "value_base64" instead of "value". The text cuts long
+ * In JSON, we encode bytes that are not valid UTF-8, and mark that in the name:
+ * "value" becomes "value_hex" or "value_base64". In text, we truncate long
  * values. */
 
 #ifndef SRC_DUMP_OUT_H
@@ -19,7 +20,7 @@ struct out {
     struct buf line;
 };
 
-/* A value of an enum: its name in JSON, and its words in the text format. */
+/* How we print an enum value: `name` in JSON, and `words` in text. */
 struct out_label {
     const char *name;
     const char *words;
@@ -34,8 +35,8 @@ void out_end(struct out *o);
 /* If the output is text, append these words. If it is JSON, do nothing. */
 void out_words(struct out *o, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
-/* Begin (out_open) or end (out_close) a JSON list or object. `bracket` is its
- * first or last character, such as "[". */
+/* Open or close a JSON list or object. `bracket` is the character to print,
+ * such as "[". */
 void out_open(struct out *o, const char *name, const char *words,
               const char *bracket);
 void out_close(struct out *o, const char *bracket);
@@ -50,13 +51,13 @@ void out_id(struct out *o, const char *name, const char *words, uint64_t id);
  * nothing if it is false. */
 void out_flag(struct out *o, const char *name, const char *words, bool v);
 
-/* Append a text that ends in NUL, such as a file name. For keys and values, use
- * out_bytes. A NULL pointer becomes null in JSON, and "none" in text. */
+/* Append a C string, such as a file name. For keys and values, use out_bytes. A
+ * NULL pointer becomes null in JSON, and "none" in text. */
 void out_string(struct out *o, const char *name, const char *words,
                 const char *s);
 
-/* Append bytes that a user has written. They are in hexadecimal or base64 if
- * they are not UTF-8. */
+/* Append arbitrary bytes, such as a key or a value. If they are not valid
+ * UTF-8, the JSON has them in hex (out_bytes) or in base64 (out_base64). */
 void out_bytes(struct out *o, const char *name, const char *words,
                struct bytes v);
 void out_base64(struct out *o, const char *name, const char *words,
