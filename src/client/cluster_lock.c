@@ -125,9 +125,9 @@ static enum lock_write choose_write(const struct cluster_lock *l)
     return l->is_view_current ? LOCK_WRITE_NAME : LOCK_WRITE_NOTHING;
 }
 
-/* Bring the view up to date. If it is already, then it is our turn, and we try
- * to take the name. Members may fail for a long time before one answers, so we
- * renew in between. */
+/* Read the lock's state again. If our view is still current, it must be our
+ * turn, so we also try to write NAME. Members may fail for a long time before
+ * one answers, so we renew the lease between attempts. */
 static int try_look(void *ctx, struct errmsg *em)
 {
     struct cluster_lock *l = ctx;
@@ -238,7 +238,8 @@ static int advance(struct cluster_lock *l, uint64_t until_ms, struct errmsg *em)
         return repeat(l, try_look, em);
     }
     if (!l->view.has_ticket) {
-        /* Somebody has deleted it. The lease must not keep a name for us. */
+        /* Somebody has deleted our ticket. Revoke the lease, so that it does
+         * not keep NAME for us. */
         int rc = repeat(l, try_revoke, em);
 
         return rc < 0 ? rc : LEASE_IS_GONE;
@@ -272,7 +273,7 @@ int cluster_lock_take(struct cluster_lock *l, uint64_t until_ms,
         if (rc == LEASE_IS_GONE) {
             l->keys.lease = 0; /* start again, at the end of the queue */
         } else if (rc < 0) {
-            /* If our last look has failed, we go by the one before. */
+            /* If the last read has failed, we rely on the previous view. */
             bool is_late = l->has_waited && platform_uptime_ms() >= until_ms;
 
             return is_late ? ERR_CHANGED : rc;

@@ -6,9 +6,9 @@
  * exclude both kinds by doing both: we wait until our ticket is the oldest, and
  * then create NAME. The two keys share one lease, so they also go together.
  *
- *   no lease --grant--> no ticket --write it--> in the queue --write NAME-->
- * held ^                                            |
- *       '------- the lease or the ticket is gone ----'
+ *   no lease --grant--> no ticket --write it--> queued --write NAME--> held
+ *       ^                                         |
+ *       '----- the lease or the ticket is gone ---'
  *
  * A lease never ends earlier than one TTL after its last renewal. We cannot
  * know when the leader saw a renewal, so we count from the moment that we sent
@@ -39,8 +39,8 @@ struct cluster_lock {
     struct roaming *cluster; /* borrowed */
     struct cluster_lock_options o;
     struct lock_keys keys;
-    struct lock_view view; /* what we saw last, with the fence and the holder */
-    uint64_t ttl_ms;       /* as the cluster has granted it */
+    struct lock_view view; /* the lock's state when we last read it */
+    uint64_t ttl_ms;       /* the TTL that the cluster has granted */
     uint64_t renewed_ms;   /* when we sent the last renewal that succeeded */
 
     /* Private to cluster_lock.c. */
@@ -60,7 +60,7 @@ void cluster_lock_release(struct cluster_lock *l);
 
 /* Wait until we hold the lock. We always make one attempt, even if `until_ms`
  * has passed. Returns ERR_CHANGED if somebody else still has the lock at that
- * time. Other errors are those of roaming_repeat. */
+ * time. Otherwise it fails like roaming_repeat. */
 MUST_CHECK int cluster_lock_take(struct cluster_lock *l, uint64_t until_ms,
                                  struct errmsg *em);
 

@@ -8,8 +8,8 @@
 #include "src/client/json_field.h"
 #include "src/kv/kvstore.h"
 
-#define QUEUE_MAX  10000 /* keys that we read at most below the name */
-#define HOLDER_MAX 100   /* bytes of a value that we show as the holder */
+#define QUEUE_MAX  10000 /* we read at most this many keys under NAME/ */
+#define HOLDER_MAX 100   /* we truncate the holder's name to this length */
 
 /* A firewall may drop an idle connection without telling us. So we end a watch
  * that has been silent for this long, and our caller begins a new one. */
@@ -253,7 +253,7 @@ static void read_name(const struct lock_keys *k, const Etcd__KeyValue *name,
     }
 }
 
-/* Fill *view. Returns false if the response is not one to our transaction. */
+/* Fill *view. Returns false if `r` does not match our transaction. */
 static bool read_view(const struct lock_keys *k, const Etcd__TxnResponse *r,
                       struct lock_view *view)
 {

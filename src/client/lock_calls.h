@@ -1,7 +1,7 @@
-/* The single requests of which a lock is made. cluster_lock.h explains the
+/* The individual requests that we need for a lock. cluster_lock.h explains the
  * keys, and decides when to send which request.
  *
- * Each request is safe to repeat. Errors are those of cluster_call, and
+ * Each request is safe to repeat. They fail like cluster_call, or return
  * ERR_LEASE_NOT_FOUND if our lease has ended. */
 
 #ifndef SRC_CLIENT_LOCK_CALLS_H

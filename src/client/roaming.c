@@ -1,4 +1,5 @@
-/* Goes round the given URLs and then the announced ones.
+/* See roaming.h. We try the user's URLs in turn, and then the client URLs that
+ * the members have announced.
  *
  * A member that hangs must not cost much time, but a slow network must still
  * work. So the time limit of a request starts low, and grows with each timeout.
@@ -35,8 +36,8 @@ static void set_url(struct roaming *r, const char *url)
     r->to.url = r->url;
 }
 
-/* Fetch the list of members from the current one, and keep it if it is that of
- * our cluster. */
+/* Ask the current member for the member list. We keep the list only if it
+ * belongs to our cluster. */
 static void list_members(struct roaming *r)
 {
     uint64_t began_ms = platform_uptime_ms();
