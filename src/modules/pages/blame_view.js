@@ -1,15 +1,16 @@
-/* The history of the chosen key: a row of its versions, the lines that they have changed, and who wrote
- * each line. A part of the script of keys_page.html. */
+/* Shows the history of the chosen key: its versions, the lines that each version changed, and who wrote
+ * each line. This file is part of the script in keys_page.html. */
 
-const VERSIONS = 100; /* to read at once */
+const VERSIONS = 100; /* how many versions we read per request */
 const VERSIONS_SHOWN = 5;
-const BLAME_BYTES = 2 ** 24; /* size of the old values that are read to find the writers of lines */
+const BLAME_BYTES = 2 ** 24; /* most bytes of old values that we read to find who wrote each line */
 const LINES_SHOWN = 5000;
 
 /* --- versions of a key --- */
 
-/* Reads versions of a key. In the result, `all` has {revision, second, by, version, size, deleted, expired}
- * for each, newest first. `asOf` is the revision at which the value of the newest one is read. */
+/* Reads a key's versions up to `revision`. In the result, `all` lists them newest first, each as
+ * {revision, second, by, version, size, deleted, expired}. `asOf` is the revision at which we can read
+ * the newest version's value. */
 async function readVersions(key, revision) {
     const {lines: all, asOf} = await allLines(await list(key, {
         'X-Versions': String(VERSIONS), 'X-Consistency': 'local', ...revision > 0 ? {'X-Revision': String(revision)} : {},
@@ -21,7 +22,8 @@ async function readVersions(key, revision) {
     };
 }
 
-/* Returns the versions up to now or, if these are too many, up to the end of the stretch that is shown. */
+/* Returns a key's latest versions. If there are so many that they do not reach back to the time range
+ * on display, we return the versions up to the end of that range instead. */
 async function versionsOf(key) {
     const versions = await readVersions(key, latest);
     const last = past?.last ?? null;
@@ -29,7 +31,7 @@ async function versionsOf(key) {
     return last !== null && versions.all.length === VERSIONS && versions.all.at(-1).revision > past.revision ? readVersions(key, last) : versions;
 }
 
-/* Adds the versions before the oldest one, as long as the node has them. */
+/* Reads the next batch of older versions, if the node still has any, and appends them. */
 async function readOlder(versions) {
     versions.reading ??= readVersions(versions.key, versions.all.at(-1).revision - 1).catch((error) => {
         if (!error.isFinal) {
@@ -40,15 +42,15 @@ async function readOlder(versions) {
     });
     const {all, hasMore} = await versions.reading;
 
-    if (versions.reading !== null) { /* another call has not added them yet */
+    if (versions.reading !== null) { /* unless a concurrent call has already added them */
         versions.reading = null;
         versions.all.push(...all);
         versions.hasMore = hasMore;
     }
 }
 
-/* Returns the pair at version `i`, or undefined if the key did not exist. The revision of the oldest
- * version itself may be forgotten. */
+/* Returns the key-value pair at version `i`, or undefined if the key did not exist then. We read it
+ * just before the next version, because the revision of the oldest version may have been compacted. */
 function pairAt(versions, i) {
     if (!versions.pairs.has(i)) {
         const revision = i === 0 ? versions.asOf : versions.all[i - 1].revision - 1;
@@ -60,8 +62,8 @@ function pairAt(versions, i) {
 }
 const linesOfPair = async (pair) => (pair === undefined ? '' : (await readable(pair.value, true)).text);
 
-/* Finds the version that wrote each line of version `i`, or {before} for lines that are older than the
- * versions that can be read. Shows the lines of version `i` itself first. */
+/* Finds out which version wrote each line of version `i`. Lines that are older than all readable
+ * versions get {before} instead. We redraw as soon as we know which lines version `i` wrote itself. */
 async function findWriters(versions, i) {
     const {all} = versions;
     versions.writers.set(i, []);
@@ -94,7 +96,8 @@ async function findWriters(versions, i) {
 
 /* --- row of the versions --- */
 
-/* Returns 20:08, or 21 Dec 20:08 for another day. `others` are times that it must differ from. */
+/* Formats a time as 20:08, or as 21 Dec 20:08 if it is not today. We add the seconds if one of the
+ * times in `others` falls in the same minute. */
 function clockText(second, others = []) {
     const isClose = others.some((other) => other !== second && Math.floor(other / 60) === Math.floor(second / 60));
 
@@ -111,7 +114,8 @@ function versionButton(versions, i, isShown) {
     return make('li', '', button);
 }
 
-/* Shows the versions from `newest` to before `oldest` as chosen, and some others beside them. */
+/* Draws the row of version buttons. The versions in the range [newest, oldest) are highlighted, and a
+ * few neighbours are shown around them. */
 function drawVersions({versions, newest, oldest}) {
     const n = versions.all.length;
     const first = Math.max(0, Math.min(newest - Math.floor(VERSIONS_SHOWN / 2), n - VERSIONS_SHOWN));
@@ -137,7 +141,8 @@ function selectVersion(i) {
     showDifference().catch(showFault);
 }
 
-/* Left and right lead to the version before and after, wherever these keys have no other use. */
+/* The left and right arrow keys select the previous and next version, unless the focused element uses
+ * those keys itself. */
 addEventListener('keydown', (event) => {
     const step = {ArrowLeft: 1, ArrowRight: -1}[event.key];
     const {versions, newest} = chosen?.compared ?? {};
@@ -160,11 +165,11 @@ function writerElement(writer = null) {
         const time = clockText(writer.second) || `revision ${count(writer.revision)}`;
         return make('span', 'who', ...writer.by === '' ? [time] : [make('b', '', writer.by), ` ${time}`]);
     }
-    /* The last write at this time may have been one of these lines, so the next minute is meant. */
+    /* The lines may have been written at exactly that time, so we round up to the next minute. */
     return make('span', 'who', writer.before === 0 ? 'earlier' : `before ${clockText(writer.before + 60)}`);
 }
 
-/* `writers` has the writer of each line of the later text. */
+/* Builds one line of a diff. `writers` says who wrote each line of the newer text. */
 function lineElement(line, writers) {
     if (line === null) {
         return make('div', 'gap', make('span', 'who'), make('span', 'number', '⋯'));
@@ -181,8 +186,9 @@ function drawLines(element, lines, writers) {
 
 /* --- what one or several versions have changed --- */
 
-/* Returns {versions, newest, oldest, before, after}: the pairs before and after the change that is
- * shown, and the versions from `newest` to before `oldest`, which have made it. */
+/* Works out what to compare, and returns {versions, newest, oldest, before, after}. `before` and
+ * `after` are the key-value pairs on either side of the change. The versions in the range [newest,
+ * oldest) made that change. */
 async function findCompared() {
     const {key, selected, pair, today} = chosen;
     const versions = await (chosen.versions ??= versionsOf(key).catch((error) => (
@@ -239,11 +245,12 @@ function comparedText(compared, texts, expires) {
     ].join(' · ');
 }
 
-/* Returns whether the value before this version is forgotten. */
+/* Returns whether this is the oldest version that the node still has, so that its previous value is
+ * unknown. */
 const isOldest = ({versions, newest}) => chosen.selected !== null && newest + 1 >= versions.all.length && versions.all[newest]?.version > 1;
 
-/* Shows what has changed in the key: by the version that is selected or, if none is, in the time that
- * is shown. */
+/* Shows how the selected version changed the key. If no version is selected, we show how the key
+ * changed during the time range on display. */
 async function showDifference() {
     const [shownPair, moment, {selected}] = [chosen, past, chosen];
     const isShown = () => chosen === shownPair && past === moment && chosen.selected === selected;
@@ -258,9 +265,10 @@ async function showDifference() {
     }
     const isSame = before?.value === after?.value;
     const isUnknown = isOldest(compared);
-    /* A moment is shown with the value of that time, a change with the value that it has made. */
+    /* For a past moment, we show the value that the key had then. For a change, we show the new value. */
     const [whole, wholePair, wholeText] = isMoment ? [compared.oldest, before, texts[0]] : [newest, after, texts[1]];
-    /* Do not offer to restore a key with a lease. Without the lease, a lock would be held for ever. */
+    /* We do not offer to restore a key that has a lease. If it is a lock, it would come back without
+     * the lease and be held forever. */
     const expires = [before, after].some((pair) => (pair?.lease ?? '0') !== '0');
     const hunks = isSame || isUnknown ? [] : hunksOf(diffLines(...texts));
     const draw = () => {
@@ -294,10 +302,10 @@ $('blame').addEventListener('toggle', () => { chosen?.drawLines?.(); });
 
 /* --- undoing a change --- */
 
-/* Returns the text `present` without the change from `before` to `after`. Returns null if the same lines
- * have changed again since. */
+/* Reverts the change from `before` to `after` in the text `present`, and returns the result. Returns
+ * null if the same lines have been changed again since. */
 function withoutChange(before, after, present) {
-    const places = [0]; /* of the lines of `after` in `present`; both count from 1 */
+    const places = [0]; /* maps line numbers in `after` to those in `present`, counting from 1 */
     const lines = linesIn(present);
     let number = 0;
 
@@ -307,7 +315,7 @@ function withoutChange(before, after, present) {
         }
     }
     places.push(lines.length + 1);
-    const edits = []; /* [first line of `after`, number of its lines, lines to put there] */
+    const edits = []; /* each is [first line in `after`, number of lines, replacement lines] */
     number = 1;
     for (const [sign, , text] of diffLines(after, before)) {
         const edit = edits.at(-1);
@@ -323,7 +331,8 @@ function withoutChange(before, after, present) {
         }
     }
     for (const [first, n, old] of edits.reverse()) {
-        /* Lines that the change has only removed belong between the lines beside them. */
+        /* If the change only removed lines, we put them back between their neighbours, which must still
+         * be adjacent. */
         const kept = n > 0 ? places.slice(first, first + n) : places.slice(first - 1, first + 1);
         if (kept.some((place, k) => place === null || place !== kept[0] + k)) {
             return null;
@@ -333,14 +342,14 @@ function withoutChange(before, after, present) {
     return lines.join('\n') + (present.endsWith('\n') ? '\n' : '');
 }
 
-/* Undoes the change that is shown. Later changes of other lines stay. The write fails unless the key
- * is still as in `present`, so it does what the label of the button states. */
+/* Undoes the change on display, and keeps any later changes to other lines. We write only if the key
+ * still matches `present`, so the button never does more than its label says. */
 async function undoShown() {
     const {key, compared: {before, after, present}} = chosen;
     const write = (value) => change(key, async () => {
         const revision = await writeIf(key, present, value);
         if (revision > 0 && past !== null && chosen?.key === key) {
-            await backToNow(); /* the past does not show the result */
+            await backToNow(); /* return to the present, where the result is visible */
         }
         return revision;
     }, present, value === undefined ? 'Deleted.' : 'Restored only this key.');

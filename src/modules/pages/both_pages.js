@@ -1,5 +1,5 @@
-/* The first part of the scripts of both pages: elements and numbers, the members of a cluster, and
- * requests to the node. */
+/* Helpers that both pages share: building elements, formatting numbers, describing members, and sending
+ * requests to the node. This file comes first in each page's script. */
 
 const $ = (id) => document.getElementById(id);
 const sleep = (ms) => new Promise((done) => { setTimeout(done, ms); });
@@ -39,21 +39,23 @@ function svg(name, attributes, ...content) {
     return element;
 }
 
-/* Sets a text only if it differs, because screen readers read out every text that is set. */
+/* Sets an element's text only if it has changed, because screen readers announce the text every time it
+ * is set. */
 function setText(element, text) {
     if (element.textContent !== text) {
         element.textContent = text;
     }
 }
 
-/* Replaces the children only if they differ, so that the focus and the selection remain. */
+/* Replaces the children only if they have changed, so that we do not lose the focus or the selection. */
 function setChildren(parent, children) {
     if (parent.innerHTML !== children.map((child) => child.outerHTML).join('')) {
         parent.replaceChildren(...children);
     }
 }
 
-/* Makes these elements the children of `parent`. Those that are in their place keep the focus. */
+/* Makes `elements` the children of `parent`. We do not move elements that are already in the right
+ * place, so they keep the focus. */
 function placeChildren(parent, elements) {
     const kept = new Set(elements);
 
@@ -65,25 +67,29 @@ function placeChildren(parent, elements) {
     });
 }
 
-/* We name members as `raftexample status` does: by their names with --members, and otherwise by their
- * ids. Each node knows the names of all members, so a member keeps its name while it is down. */
+/* Like `raftexample status`, we call members by name if the cluster uses --members, and by id
+ * otherwise. Every node knows all the names, so we can still name a member that is down. */
 const names = new Map();
 const nameOf = (id) => names.get(id) ?? `Member ${id}`;
 const learnNames = ({members}) => members.filter(({name}) => name).forEach(({id, name}) => names.set(id, name));
 
-/* JavaScript has no numbers for ids up to 2^64 - 1, so large ones are quoted and remain text. The pattern
- * also matches strings, in order to skip the digits in them. */
+/* Parses a status page. Member ids can be as large as 2^64 - 1, which a JavaScript number cannot hold,
+ * so we turn large integers into strings first. The pattern also matches JSON strings, so that we skip
+ * the digits inside them. */
 const parseStatus = (text) => JSON.parse(text?.replace(/"(?:[^"\\]|\\.)*"|[-\d][-+.\de]*/gi,
     (word) => (/^\d+$/.test(word) && !Number.isSafeInteger(Number(word)) ? `"${word}"` : word)) ?? null);
 
-/* Returns whether a member answers the leader, whose status is `leader`. `recent_active` alone remains
- * true for up to an election timeout after the connection has ended. */
+/* Returns whether member `id` is responding to the leader, given the leader's status. We cannot rely on
+ * `recent_active` alone, because it stays true for up to an election timeout after the connection is
+ * lost. */
 const answersLeader = (leader, id) => leader?.progress[id]?.recent_active === true && leader.restart?.[id]?.waits_for !== 'connection';
 
-/* Our words for a member that is behind, by its `waits_for` in the field `restart` of the leader. */
+/* How we describe a member that is behind. The keys are the `waits_for` values from the `restart` field
+ * in the leader's status. */
 const CATCHING_UP = {snapshot: 'needs a snapshot', entries: 'catching up', vote: 'does not vote yet'};
 
-/* Returns the URL, or null if the text is not a URL for browsers. Texts come from users. */
+/* Parses a URL, or returns null if it is not an http or https URL. The text comes from users, so we
+ * cannot trust it. */
 function urlOf(text) {
     try {
         return /^https?:\/\//.test(text) ? new URL(text) : null;
@@ -92,8 +98,8 @@ function urlOf(text) {
     }
 }
 
-/* Returns the name from --cluster-name, or the domain that all members have in common, such as prod-eu
- * for kv1.prod-eu and kv2.prod-eu, or else their hosts. */
+/* Returns a name to display for the cluster. We use --cluster-name if it is set. Otherwise we use the
+ * members' common domain, such as prod-eu for kv1.prod-eu and kv2.prod-eu, or else their host names. */
 function clusterName({cluster_name: name}, members) {
     const hosts = [...new Set(members.flatMap(({url}) => urlOf(url)?.hostname ?? []))];
     const domains = new Set(hosts.map((host) => (/[^\d.]/.test(host) ? host.split('.').slice(1).join('.') : '')));
@@ -108,9 +114,10 @@ function clusterName({cluster_name: name}, members) {
         : hosts.length <= 3 ? hosts.join(', ') : `${hosts.slice(0, 2).join(', ')} and ${hosts.length - 2} more`;
 }
 
-/* --- what to change before something fails --- */
+/* --- warnings --- */
 
-/* Releases up to 0.7 have each warning as one text, and report some troubles only in other fields. */
+/* Collects the warnings from a node with release 0.7 or older. Such a node sends each warning as a
+ * plain string, and reports some problems only in other fields. */
 function oldWarningsOf({warnings = [], warning, archive, clocks = {}}) {
     const causes = [...warning ? [warning] : [], ...warnings];
 
@@ -123,8 +130,9 @@ function oldWarningsOf({warnings = [], warning, archive, clocks = {}}) {
     return causes.map((cause) => ({cause}));
 }
 
-/* Returns the warnings of a member as {code, cause, remedy}. Only the node knows the cause, so we add
- * no advice of our own. Unless the store is full, the field `warning` has the advice for two voters. */
+/* Returns a member's warnings, each as {code, cause, remedy}. We add no advice of our own, because only
+ * the node knows the cause. We also include the `warning` field, which warns about having only two
+ * voters, unless the store is full. */
 function warningsOf(status) {
     const {warning_details: details, warning, full: isFull} = status;
 
@@ -133,7 +141,8 @@ function warningsOf(status) {
 
 const hasWarning = (status, wanted) => status?.warning_details?.some(({code}) => code === wanted) === true;
 
-/* Returns a line for each node of --members that waits, unless one of `members` has its message. */
+/* Returns one line of text for each node in --members that is waiting for something. We skip nodes
+ * whose reason is already shown for one of `members`. */
 const linesOfWaiting = (listed = [], members = []) => listed
     .filter(({url, waits_for: reason}) => reason !== '' && !members.some((m) => m.url === url && m.waitsFor))
     .map(({name, waits_for: reason}) => `${name} says: ${reason}`);
@@ -153,7 +162,8 @@ function showWarnings(statuses, more = []) {
         const {cause, remedy} = JSON.parse(text);
         return make('li', '', `${members.join(', ')}: ${cause}.`, ...remedy ? [' ', make('span', 'remedy', `What to do: ${remedy}.`)] : []);
     });
-    /* While a voter waits for its replacement, a restart of another one would stop the writes. */
+    /* We do not suggest restarts while a voter is waiting to be replaced, because restarting another
+     * voter would stop all writes. */
     if (lists.size > 1 && !statuses.some((status) => hasWarning(status, 'replacement_waits'))) {
         items.push(make('li', '', 'The lists differ: give all machines the same --members, and restart them one at a time.'));
     }
@@ -164,13 +174,13 @@ function showWarnings(statuses, more = []) {
 
 /* --- requests to the client port of the node that served the page --- */
 
-/* The URL of the node, which may have the path of a proxy. It has no "/" at the end. */
+/* The node's base URL, without a trailing "/". Behind a proxy, it may include a path. */
 const root = new URL('.', location.href).href.slice(0, -1);
 
-/* A proxy has ended the login of the user. */
+/* Thrown if the user's login at a proxy has expired. */
 class LoggedOut extends Error {}
 
-/* The process that served the page has closed its node. `listed` is as in module.c. */
+/* Thrown if the server process is running, but has closed its node. module.c describes `listed`. */
 class NodeWaits extends Error {
     constructor(listed) {
         super('This node is waiting');
@@ -178,23 +188,27 @@ class NodeWaits extends Error {
     }
 }
 
-/* Browsers add cookies and client certificates to these requests, for proxies and nodes that require
- * them. Without the field, the browser would open its own login window after status 401. */
+/* Sends a request to the node. The browser adds cookies and client certificates, in case a proxy or the
+ * node needs them. We set X-Requested-With, because otherwise a 401 would make the browser open its own
+ * login dialog. */
 async function fetchHere(path, {headers, ...options}) {
     const answer = await fetch(root + path, {
         cache: 'no-store', redirect: 'manual', headers: {...headers, 'X-Requested-With': 'XMLHttpRequest'}, ...options,
     });
 
-    /* The node never redirects, and describes its own login with status 401. */
+    /* A redirect or an unfamiliar 401 must come from a proxy. The node never redirects, and we
+     * recognize its own 401 by the WWW-Authenticate header. */
     if (answer.type === 'opaqueredirect' || (answer.status === 401 && !/^Bearer$|"raftexample"/.test(answer.headers.get('WWW-Authenticate')))) {
         throw new LoggedOut('The proxy of this node requires a login');
     }
     return answer;
 }
 
-/* Returns the answer that module.c describes, or null while the node still waits for other members.
- * `statuses` has the status of each member, or null, by its id as text. `own` is that of the node.
- * `waits` has the reasons of the members that run, but have no status yet. */
+/* Fetches the cluster's state, in the format that module.c describes. Returns null while the node is
+ * still waiting for other members to respond. In the result:
+ * - `own` is the status of the node that we asked.
+ * - `statuses` maps each member's id, as a string, to its status or null.
+ * - `waits` maps the id to a reason if that member is running but has no status yet. */
 async function readCluster() {
     const answer = await fetchHere('/', {
         headers: {Accept: 'application/vnd.raftexample.cluster+json'}, signal: AbortSignal.timeout(5000),

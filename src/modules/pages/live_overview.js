@@ -1,11 +1,11 @@
-/* What an operator asks besides who is up: how full the store is, how the data is protected, and what
- * has happened lately. A part of the script of live_page.html. */
+/* Shows the overview for operators: how full the store is, the state of archives and backups, and
+ * recent events. This file is part of the script in live_page.html. */
 
-const ANNOUNCE_MS = 5000; /* between announcements to screen readers */
+const ANNOUNCE_MS = 5000; /* minimum time between announcements to screen readers */
 
 const highest = (list, key) => list.reduce((a, b) => (a && a[key] >= b[key] ? a : b), null);
 
-/* Returns a time span in the words of `raftexample status`. */
+/* Formats a duration in the same way as `raftexample status`. */
 function ageText(seconds) {
     return seconds < 120 ? plural(Math.max(0, Math.floor(seconds)), 'second') : seconds < 7200 ? `${Math.floor(seconds / 60)} minutes`
         : seconds < 48 * 3600 ? `${(seconds / 3600).toFixed(1)} hours` : `${(seconds / 86400).toFixed(1)} days`;
@@ -28,8 +28,8 @@ function showStore({keys, data_bytes: bytes = 0, data_limit: limit = 0, full: is
  *
  * We combine the reports of the members as `raftexample status` does (status_protection.c). */
 
-/* Returns how long ago the newest time in this field of `protection` was, or null if no member reports
- * one. We use the clock of the member, because that of the browser may be wrong. */
+/* Returns how long ago the latest time in `protection[field]` was, as text, or null if no member
+ * reports one. We compare with the member's own clock, because the browser's clock may be wrong. */
 function agoText(statuses, field) {
     const ages = statuses.flatMap(({protection: times}) => (times?.[field] > 0 ? [times.now - times[field]] : []));
     const [age] = ages.sort((a, b) => Math.abs(a) - Math.abs(b));
@@ -61,7 +61,7 @@ function showProtection(statuses, nMembers) {
 
 const EVENT_ICONS = {leader: 'leader', lost: 'bad', back: 'good', warning: 'warn', resolved: 'good'};
 
-let eventItems = new Map(); /* the elements of the list, by the time and the text of their event */
+let eventItems = new Map(); /* the list's elements, keyed by each event's time and text */
 let announced = -Infinity;
 let unannounced = [];
 
@@ -78,8 +78,8 @@ function eventItem({age_seconds: age, kind, text}) {
         svg('svg', {class: `icon ${icon}`, 'aria-hidden': true}, svg('use', {href: `#${icon}`})), capital(text));
 }
 
-/* Events of a few seconds are read out together, but only the newest ones if there
- * are many. */
+/* Announces new events to screen readers. We collect them for a few seconds, and announce only the last
+ * three. */
 function announce(now) {
     if (unannounced.length > 0 && now - announced >= ANNOUNCE_MS) {
         $('announcement').textContent = unannounced.slice(-3).join('. ');
@@ -88,7 +88,7 @@ function announce(now) {
     }
 }
 
-/* Shows the events in the status of a member, the newest first. */
+/* Shows the events from one member's status, newest first. */
 function showEvents({id, uptime_seconds: uptime, events}, now) {
     eventItems = new Map(events.map((event) => {
         const key = `${event.time} ${event.text}`;

@@ -1,21 +1,21 @@
-/* The last part of the script of live_page.html: asking the members for their status, and showing who
- * is up. */
+/* Polls the members for their status, and shows which ones are up. This file comes last in the script
+ * of live_page.html. */
 
 const PERIOD_MS = 1000;
 const ANSWER_MS = 2500;   /* time limit for the answer of a member */
-const TURN_MS = 400;      /* how long an update of the page waits for answers */
-const ACTIVE_MS = 2500;   /* longer than the time between two resets of recent_active */
-const ELECTION_MS = 5000; /* by then the followers know whether the leader is down */
+const TURN_MS = 400;      /* how long we wait for responses before we update the page */
+const ACTIVE_MS = 2500;   /* longer than the interval at which the leader resets recent_active */
+const ELECTION_MS = 5000; /* time enough for the followers to notice that the leader is down */
 
 /* --- requests to the members --- */
 
-/* At the client port, the browser usually cannot reach peer ports, so the node relays the status of
- * the other members. Their metrics are not available there. */
+/* If the page came from the client port, the browser usually cannot reach the peer ports. The node then
+ * relays the other members' status for us, but not their metrics. */
 const isRelayed = location.search === '?cluster';
 const members = new Map(); /* by id */
 let servedBy = null;       /* id of the node that served this page */
 let isPaused = false;
-let wake = () => {};       /* ends the wait of a page that is not active */
+let wake = () => {};       /* resumes polling when a paused or hidden page becomes active */
 let shownAt = null;        /* when the page last showed the state of the cluster */
 
 function newMember(id) {
@@ -23,12 +23,12 @@ function newMember(id) {
         id,
         url: null,
         role: null,          /* voter, learner or leaving */
-        isAwaited: false,    /* a founder that has never run */
-        isCopy: false,       /* it is meant to stay without a vote */
+        isAwaited: false,    /* a founding member that has never been started */
+        isCopy: false,       /* it is meant to remain a non-voter */
         status: null,        /* its last status */
         answers: false,      /* it answered the last request */
         answeredAt: 0,
-        waitsFor: '',        /* why it has no status although it runs; only if isRelayed */
+        waitsFor: '',        /* why it runs but has no status yet; only set if isRelayed */
         wasOffline: false,   /* the last request failed because the browser had no network */
         isPolled: false,      /* a request is in progress */
         progress: null,      /* its entry in the leader's status */
@@ -49,8 +49,8 @@ async function read(base, path) {
 }
 
 async function poll(member) {
-    /* The browser can reach the node that served this page at the URL of the page,
-     * even if it cannot resolve the host name in the URL of the member. */
+    /* For the node that served this page, we use the page's own URL. That works even if the browser
+     * cannot resolve the host name in the member's URL. */
     const base = member.id === servedBy ? location.origin : member.url;
 
     if (member.isPolled || base === null) {
@@ -71,7 +71,8 @@ async function poll(member) {
     member.isPolled = false;
 }
 
-/* Takes the answer from the URL of a member. It may be missing, or come from another node. */
+/* Records the status that we got from a member's URL. We ignore it if it is missing, or if a different
+ * node has answered. */
 function takeStatus(member, status) {
     member.answers = status?.id === member.id;
     if (member.answers) {
@@ -82,15 +83,14 @@ function takeStatus(member, status) {
 
 async function readMetrics(base) {
     try {
-        /* At the client port, /metrics without a query may be a key. */
+        /* We add a query, because on the client port a plain /metrics could be a key. */
         takeMetrics(await read(base, '/metrics?page'), performance.now());
     } catch {
-        /* The plots get a gap. */
+        /* Ignore the error. The plots will show a gap. */
     }
 }
 
-/* Takes the first answer of the node that served the page. No member is known before
- * that. */
+/* Handles the first status from the node that served the page, from which we learn the members. */
 function begin(status) {
     servedBy = status.id;
     members.set(servedBy, newMember(servedBy));
@@ -105,16 +105,17 @@ async function pollEach() {
         begin(parseStatus(await read(location.origin, '/status?minutes')));
     }
     await Promise.race([Promise.all([...members.values()].map(poll)), sleep(TURN_MS)]);
-    /* Members on this machine answer without a network, too. */
+    /* We may be offline and still get responses, from members on this machine. */
     if (!navigator.onLine && ![...members.values()].some((m) => m.answers)) {
         showStale('This browser is offline');
         return false;
     }
-    /* When the network is back, the failures from before say nothing about the members. */
+    /* If we have just come back online, skip this update. The earlier failures were not the members'
+     * fault. */
     return !navigator.onLine || ![...members.values()].some((m) => m.wasOffline);
 }
 
-let listedNodes; /* the field `listed` of the last answer to readCluster */
+let listedNodes; /* the `listed` field from the last readCluster */
 
 /* Like pollEach, but sends requests only to the node that served the page. */
 async function pollRelay() {
@@ -155,9 +156,9 @@ function followMembership(status) {
     [...members.keys()].filter((id) => !listed.has(id)).forEach((id) => members.delete(id));
 }
 
-/* Returns the member that reports itself as leader. If there is none, returns the
- * one that the followers report, if the browser has not reached it for longer than
- * an election takes. */
+/* Returns the member that says it is the leader. If none does, we fall back on the leader that the
+ * followers name. We do so only if we have not reached it for longer than an election takes, because
+ * otherwise it may have just gone down. */
 function findLeader(answers, now) {
     const leader = highest(answers.filter((s) => s.role === 'leader'), 'term');
     const follower = highest(answers, 'term');
@@ -170,14 +171,16 @@ function findLeader(answers, now) {
         ? reported : null;
 }
 
-/* up       it answers the browser
- * hidden   it answers only the leader
- * awaited  it answers neither, and there is no sign that it ever ran
- * down     it answers neither, or only says why it waits
- * unknown  the browser has reached neither it nor the leader */
+/* Classifies a member as one of:
+ *
+ *    up       it responds to the browser
+ *    hidden   it responds only to the leader
+ *    awaited  it responds to neither, and there is no sign that it ever ran
+ *    down     it responds to neither, or only says why it is waiting
+ *    unknown  the browser can reach neither this member nor the leader */
 function conditionOf(member, leader, now) {
-    /* The leader resets recent_active at each check of its quorum. So a member that
-     * the browser never reaches is inactive for moments. */
+    /* The leader resets recent_active whenever it checks its quorum, so a healthy member briefly looks
+     * inactive. If we only know a member through the leader, we allow a grace period. */
     const graceMs = member.status === null ? ACTIVE_MS : 0;
 
     if (member.answers) {
@@ -233,8 +236,8 @@ function clusterState(now) {
 
 /* --- summary of the state of the cluster --- */
 
-/* Returns what happens to writes if voters fail. Only the leader knows how many may
- * fail while writes continue. */
+/* Describes what happens to writes if voters fail. Only the leader knows how many failures the cluster
+ * can tolerate. */
 function safetyOf({leader, down, nLive, majority}) {
     const spare = leader.answers ? leader.status.spare_voters : undefined;
 
@@ -266,8 +269,8 @@ function verdictOf(state) {
         return ['warn', 'This node cannot reach all members', `${leads}Open its page, which shows all members.`];
     }
     if (isPartial) {
-        /* This page is then at the port of --listen-metrics, which has no TLS, but
-         * the URLs of the members require a certificate. */
+        /* If the page has no TLS but the members' URLs do, it was served from the --listen-metrics
+         * port. The members' URLs would need a certificate, so we point to that port instead. */
         const isApart = location.protocol === 'http:' && leader.url?.startsWith('https:');
         return ['warn', 'This browser cannot reach all members',
                 `${leads}Open its page, which shows all members, at its ${isApart ? 'port of --listen-metrics' : 'URL'}.`];
@@ -302,7 +305,7 @@ function showVerdict([icon, verdict, detail]) {
     document.title = `${verdict} – ${$('name').textContent} – raftexample`;
 }
 
-/* Shows that the page is not up to date. The rest of it stays as it is. */
+/* Shows in the headline that the page is out of date, and leaves the rest as it is. */
 function showStale(reason) {
     showVerdict(['paused', reason, shownAt === null ? ''
         : `The page shows the state at ${shownAt.toLocaleTimeString('en-GB')}.`]);
@@ -350,7 +353,8 @@ function roleOf(member, leader) {
     return [status.role === 'follower' ? 'follower' : 'candidate', 'Voter'];
 }
 
-/* Returns what a healthy member lacks, or whether it may be restarted. Only the leader knows that. */
+/* Describes a healthy member: whether it is still catching up, and whether it is safe to restart. Only
+ * the leader knows this. */
 function readinessOf({id, role, isCopy}, leader) {
     const {safe, waits_for: lacks} = (leader?.answers && leader.status.restart?.[id]) || {};
 

@@ -1,29 +1,29 @@
-/* The plots of the requests to the node that served the page. They begin with the minutes that the node
- * has kept (last_hours.h), and we add a sample each second from its metrics. A part of the script of
- * live_page.html. */
+/* Plots the request rate and latency of the node that served the page. We start with the per-minute
+ * statistics that the node has kept (last_hours.h), and then add a sample from its metrics every
+ * second. This file is part of the script in live_page.html. */
 
 const MINUTE_MS = 60000;
-const WINDOW_MIN_MS = 2 * MINUTE_MS;   /* the plots show as long a period as we know, */
-const WINDOW_MAX_MS = 120 * MINUTE_MS; /* within these limits */
-const GAP_MS = 4000;                   /* a longer time without a sample is a gap in the plots */
+const WINDOW_MIN_MS = 2 * MINUTE_MS;   /* shortest period that the plots show */
+const WINDOW_MAX_MS = 120 * MINUTE_MS; /* longest period that the plots show */
+const GAP_MS = 4000;                   /* we draw a gap if samples are further apart than this */
 
 /* --- samples --- */
 
 const NO_FIGURES = {requests: null, median: null, slow: null, sync: null};
 
-const samples = []; /* {at} with the fields of NO_FIGURES, oldest first */
-let marks = [];     /* when the leader has changed */
+const samples = []; /* each has `at` and the fields of NO_FIGURES; oldest first */
+let marks = [];     /* times at which the leader changed */
 
-/* Patterns for the lines of two histograms in the text format of Prometheus. Streams of
- * etcd's API are left out, because their duration depends on the client. */
+/* Patterns that match the lines of two histograms in /metrics. We leave out streaming calls of etcd's
+ * API, because their duration depends on the client. */
 const HISTOGRAMS = {
     requests: /^(?:raftexample_request_duration|grpc_server_handling)_seconds_bucket\{(?!.*_stream")/,
     syncs: /^etcd_disk_wal_fsync_duration_seconds_bucket\{/,
 };
-let lastMetrics = null; /* {at}, and the buckets of each histogram */
+let lastMetrics = null; /* the previous reading: its time `at`, and each histogram's buckets */
 
-/* The node does not say when its last minute ended. On average, the middle of that minute was a minute
- * ago. */
+/* Turns the node's per-minute statistics into samples. The node does not tell us when its last minute
+ * ended, so we place that sample one minute ago, which is right on average. */
 function takeMinutes(minutes, now) {
     samples.push(...minutes.map(([n, medianUs, slowUs], i) => ({
         ...NO_FIGURES, at: now - (minutes.length - i) * MINUTE_MS, requests: n / 60,
@@ -31,8 +31,8 @@ function takeMinutes(minutes, now) {
     })));
 }
 
-/* Returns the buckets of a histogram: how many values are at most each limit in
- * seconds, added up over all other labels. */
+/* Parses a histogram into a map from each bucket's upper bound, in seconds, to its cumulative count. We
+ * sum over all other labels. */
 function parseHistogram(text, lines) {
     const counts = new Map();
 
@@ -67,8 +67,8 @@ function quantile(counts, q) {
     return null;
 }
 
-/* Returns the figures for the time between two readings of the metrics. Returns null after a pause,
- * and after a restart of the node, which resets its counts. */
+/* Computes the rate and latencies between two readings of the metrics. Returns null if the readings are
+ * too far apart, or if the node has restarted and reset its counters. */
 function figuresBetween(before, after) {
     const [requests, syncs] = ['requests', 'syncs'].map(
         (key) => new Map([...after[key]].map(([limit, n]) => [limit, n - (before[key].get(limit) ?? 0)])));
@@ -98,10 +98,10 @@ function takeMetrics(text, now) {
 
 /* --- drawing the plots --- */
 
-/* A scale has the values of its grid, and a function that returns the place of a
- * value, from 0 to 1. */
+/* A scale is {grid, place}. `grid` lists the values that get grid lines, and `place` maps a value to a
+ * position from 0 to 1. */
 
-/* Returns a scale from 0 to the next of 10, 20, 50, 100, ... */
+/* Returns a linear scale from 0 to `most`, rounded up to 10, 20, 50, 100 and so on. */
 function linearScale(most) {
     const power = 10 ** Math.floor(Math.log10(Math.max(most, 10)));
     const top = power * [1, 2, 5, 10].find((step) => step * power >= most);
@@ -109,8 +109,8 @@ function linearScale(most) {
     return {grid: [0, top / 2, top], place: (value) => value / top};
 }
 
-/* Returns a scale from 0.1 up with one step for each power of ten, because the
- * slowest requests take many times as long as most. */
+/* Returns a logarithmic scale that starts at 0.1. We need it because the slowest requests take many
+ * times longer than typical ones. */
 function powerScale(most) {
     const n = Math.max(2, 1 + Math.ceil(Math.log10(most)));
     const grid = Array.from({length: n + 1}, (_, i) => 10 ** i / 10);
@@ -118,8 +118,8 @@ function powerScale(most) {
     return {grid, place: (value) => Math.max(0, 1 + Math.log10(value)) / n};
 }
 
-/* Returns the path of the samples. It begins anew after each gap, with a dot, because a sample between
- * two gaps would otherwise be invisible. */
+/* Returns the SVG path for one series. After each gap we start with a dot, because a lone sample
+ * between two gaps would otherwise be invisible. */
 function pathOf(key, x, y) {
     return samples.map((sample, i) => {
         if (sample[key] === null) {
@@ -137,7 +137,7 @@ function windowMs(now) {
     return Math.min(WINDOW_MAX_MS, Math.max(WINDOW_MIN_MS, known));
 }
 
-/* Draws a plot. `lines` are pairs of a key and a class. Returns the highest value. */
+/* Draws a plot. Each entry in `lines` is [sample field, CSS class]. Returns the highest value. */
 function plot(element, lines, scaleOf, now) {
     const [width, height] = [element.clientWidth, element.clientHeight - 16];
     const most = Math.max(0, ...samples.flatMap((s) => lines.map(([key]) => s[key] ?? 0)));
@@ -193,7 +193,7 @@ function showPlots(now) {
     showLatency(now);
 }
 
-/* Marks each change of the leader among the events of a node. */
+/* Finds the leader changes in a node's events, so that the plots can mark them. */
 function markLeaders(events, now) {
     marks = events.filter(({kind}) => kind === 'leader').map(({age_seconds: age}) => now - 1000 * age);
 }

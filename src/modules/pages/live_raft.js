@@ -1,11 +1,11 @@
-/* Raft's view of the members: their roles, their terms and the ends of their logs. A part of the script
- * of live_page.html. */
+/* Shows each member's Raft state: its role, its term and the extent of its log. This file is part of
+ * the script in live_page.html. */
 
 let lastCommit = null; /* {index, at} */
 
-/* Returns the ends of a member's log. The last index comes from the leader if
- * possible, so that both are from the same moment, and load does not look like lag.
- * `match` is 0 until a new leader has an answer from the member. */
+/* Returns the first, snapshot, commit and last index of a member's log. If possible, we take the last
+ * index from the leader's status. It is then from the same instant as the leader's own, so a busy
+ * cluster does not appear to lag. A new leader reports `match` as 0 until it hears from the member. */
 function logOf(member, leader) {
     const {first_index: first = 1, snapshot_index: snapshot = 0, commit, last_index: own} = member.status ?? {};
     const isFromLeader = member !== leader && leader?.answers;
@@ -45,7 +45,7 @@ function showLog({raftRow: row, status}, log, {low, high}) {
     });
 }
 
-/* Returns how many entries a second the cluster has committed since the last call, or null. */
+/* Returns the number of entries committed per second since the last call, or null if unknown. */
 function commitRate(answering) {
     const commits = answering.map((m) => ({index: m.status.commit, at: m.answeredAt}));
     const commit = highest(commits, 'index');

@@ -1,12 +1,13 @@
-/* Parses times as people type them, and as the commands parse them (src/os/time_text.h):
+/* Parses the times that users type. We accept the same forms as the command line does
+ * (src/os/time_text.h):
  *
- *   14:02  14:02:30  14:02+01:00       today, or yesterday if it is not that late yet
- *   2026-12-21  2026-12-21 14:02       also 2026-12-21T14:02:30Z
- *   10m  1h30m  2d  10m ago            a time before now
- *   13:40 to 13:50                     a stretch of time
+ *    14:02  14:02:30  14:02+01:00       today, or yesterday if it is not that late yet
+ *    2026-12-21  2026-12-21 14:02       also 2026-12-21T14:02:30Z
+ *    10m  1h30m  2d  10m ago            a time before now
+ *    13:40 to 13:50                     a time range
  *
- * Without a zone, times are in the time zone of the browser. All numbers are seconds since 1970. A
- * part of the script of keys_page.html. */
+ * Times without a zone are in the browser's time zone. All results are in seconds since 1970. This file
+ * is part of the script in keys_page.html. */
 
 const DAY = 86400;
 const UNITS = {h: 3600, m: 60, s: 1, ms: 1e-3, us: 1e-6, 'µs': 1e-6, ns: 1e-9};
@@ -15,8 +16,8 @@ const UNITS = {h: 3600, m: 60, s: 1, ms: 1e-3, us: 1e-6, 'µs': 1e-6, ns: 1e-9};
 const clockAt = (second) => second - 60 * new Date(1000 * second).getTimezoneOffset();
 const beginOfDay = (second) => Math.floor(second / DAY) * DAY;
 
-/* Returns the time at which the local clock shows `clock`. At the end of summer time, it shows an
- * hour twice. The later time is returned unless it is after `now`. */
+/* Converts a local time to UTC. When daylight saving time ends, one hour occurs twice. We then pick the
+ * later time, unless it is after `now`. */
 function whenShown(clock, now) {
     const [first, last] = [clock - DAY, clock + DAY].map((near) => clock - (clockAt(near) - near));
 
@@ -60,13 +61,13 @@ function parseTime(text, now) {
     return second <= now ? second : whenShown(today - DAY, now);
 }
 
-/* Returns the begin and the end of "13:40 to 13:50", where the end is the first 13:50 after the begin.
- * The end is null if the text is a single time, or ends with "to now". */
+/* Parses a range such as "13:40 to 13:50" into [begin, end]. The end is the first 13:50 after the
+ * start. It is null if the text is a single time, or ends in "to now". */
 function parseStretch(text, now) {
     const [from, to = 'now'] = text.trim().split(/ +(?:to|-|–) +/);
     const begin = parseTime(from, now);
     const end = to === 'now' ? null : parseTime(to, /^\d\d:/.test(to) ? begin + DAY - 1 : now);
 
-    /* Refuse "13:50 to 13:40", unless it lasted until the next day. */
+    /* Refuse "13:50 to 13:40" if its end, on the next day, is still in the future. */
     return end === null || (end > begin && !(end > now && to < from)) ? [begin, end] : [NaN, null];
 }
