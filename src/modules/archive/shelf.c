@@ -253,7 +253,7 @@ int shelf_sync(const struct shelf *s, const struct depot_listing *l,
 void shelf_take_stock(const struct shelf *s, const char *folder,
                       struct depot_listing *l, size_t end)
 {
-    /* Leftovers do no harm. */
+    /* We ignore errors, because leftover uploads do no harm. */
     int ignored = depot_sweep(s->depot, folder, NULL);
 
     (void)ignored;
