@@ -1,4 +1,4 @@
-/* See archive_base.h. */
+/* Writes archive files without a node (see archive_base.h). */
 
 #include "tests/lib/archive_base.h"
 

@@ -1,5 +1,6 @@
-/* Writes the files of an archive, without a node. Missing folders are
- * created. */
+/* Lets a test write archive files directly, without running a node. Most of
+ * them are bases, which are the backups of all keys in an archive. We create
+ * any folders that are missing. */
 
 #ifndef TESTS_LIB_ARCHIVE_BASE_H
 #define TESTS_LIB_ARCHIVE_BASE_H

@@ -1,4 +1,4 @@
-/* See dump_rig.h. */
+/* Runs raftexample-dump on a disk in memory (see dump_rig.h). */
 
 #include "tests/lib/dump_rig.h"
 

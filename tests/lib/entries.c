@@ -1,4 +1,4 @@
-/* See entries.h. */
+/* Creates and compares log entries in tests (see entries.h). */
 
 #include "tests/lib/entries.h"
 

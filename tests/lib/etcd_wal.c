@@ -1,4 +1,4 @@
-/* See etcd_wal.h. */
+/* Builds a log segment in etcd's format (see etcd_wal.h). */
 
 #include "tests/lib/etcd_wal.h"
 

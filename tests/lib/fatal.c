@@ -1,4 +1,4 @@
-/* Catches fatal log lines. */
+/* Catches a fatal log line and jumps back to the test (see fatal.h). */
 
 #include "tests/lib/fatal.h"
 

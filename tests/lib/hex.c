@@ -1,4 +1,4 @@
-/* Bytes as hexadecimal text, for tables of vectors. */
+/* Converts between bytes and hexadecimal text (see hex.h). */
 
 #include "tests/lib/hex.h"
 

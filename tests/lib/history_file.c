@@ -1,4 +1,5 @@
-/* See history_file.h. Each format has a parser that fills a struct event. */
+/* Reads histories for the linearizability checker (see history_file.h). Each
+ * format has a parser that turns a line into a struct event. */
 
 #include "tests/lib/history_file.h"
 

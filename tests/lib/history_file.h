@@ -1,9 +1,10 @@
-/* Reads files of histories for the linearizability checker (linear.h).
+/* Reads a history of client operations from a file, and feeds it to the
+ * linearizability checker (linear.h).
  *
- * Each line may have any of three formats. Blank lines and lines that begin
- * with # are ignored.
+ * We accept three formats, and recognize the format of each line separately.
+ * Blank lines and lines that begin with # are ignored.
  *
- * The format of this project has one event per line:
+ * Our own format has one event per line:
  *
  *     PROCESS invoke put KEY VALUE
  *     PROCESS invoke get KEY
@@ -13,12 +14,13 @@
  *     PROCESS fail                    it did not happen and will not, or a read
  *                                     had no response
  *
- * A process is a number. It has one operation at a time, and can begin the next
- * one after `info`. A value is any word but nil; equal words stand for equal
- * bytes.
+ * PROCESS is a number that identifies a client. A client has one operation at a
+ * time, and may begin its next operation after `info`. VALUE is any word except
+ * nil, and equal words stand for equal bytes.
  *
- * The other formats are Jepsen's log of one register, and the key-value
- * histories of porcupine's tests, where an absent key is "":
+ * We also read Jepsen's logs of a single register, and the key-value histories
+ * from porcupine's tests. The latter write an absent key as "". Here is a line
+ * of each:
  *
  *     INFO  jepsen.util - 2 :invoke :cas [3 0]
  *     {:process 0, :type :invoke, :f :append, :key "0", :value "x 0 0 y"} */

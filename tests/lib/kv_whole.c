@@ -1,4 +1,4 @@
-/* See kv_whole.h. */
+/* Applies a transaction or handles a snapshot in one call (see kv_whole.h). */
 
 #include "tests/lib/kv_whole.h"
 

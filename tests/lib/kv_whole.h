@@ -1,5 +1,6 @@
-/* Transactions and snapshots of a store in one call. A node does both in
- * steps. */
+/* A node applies transactions and handles snapshots in small steps. Most tests
+ * do not care about the steps, so these wrappers do the whole job in one
+ * call. */
 
 #ifndef TESTS_LIB_KV_WHOLE_H
 #define TESTS_LIB_KV_WHOLE_H

@@ -1,4 +1,4 @@
-/* A bucket in memory. See mem_bucket.h. */
+/* A mock of an S3 bucket in memory (see mem_bucket.h). */
 
 #include "tests/lib/mem_bucket.h"
 

@@ -1,10 +1,11 @@
-/* A bucket of S3 in memory, behind struct s3_system. It has listings in pages,
- * ranges, uploads in parts, and STS.
+/* A mock of an S3 bucket in memory, which the code under test reaches through
+ * struct s3_system. It supports paged listings, range requests, multipart
+ * uploads and STS.
  *
- * It refuses what Amazon's reference says that S3 refuses, because a client
- * that only pleases a lenient mock may not work at all. It acts as a bucket
- * with object lock, where each PUT needs a checksum. It also has some habits of
- * other stores, and the code says where.
+ * A client that only pleases a lenient mock may not work at all, so we refuse
+ * whatever Amazon's reference says that S3 refuses. We act as a bucket with
+ * object lock, where each PUT needs a checksum. We also imitate some habits of
+ * other object stores, which are noted in the code.
  *
  *     struct mem_bucket b;
  *     struct mem_link link;

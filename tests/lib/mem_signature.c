@@ -1,4 +1,4 @@
-/* Authenticates a request to S3. See mem_signature.h. */
+/* Authenticates requests to the mock bucket (see mem_signature.h). */
 
 /* OpenSSL comes first, because its headers use words that ours forbid. */
 #include <ctype.h>

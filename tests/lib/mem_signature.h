@@ -1,6 +1,6 @@
-/* The checks with which Amazon authenticates a request to S3, for the bucket in
- * memory. They follow Amazon's description of Signature Version 4, and share no
- * code with the client. */
+/* Authenticates requests to the mock bucket (mem_bucket.h) as Amazon S3 would.
+ * We follow Amazon's description of Signature Version 4, and share no code with
+ * the client under test. */
 
 #ifndef TESTS_LIB_MEM_SIGNATURE_H
 #define TESTS_LIB_MEM_SIGNATURE_H

@@ -1,4 +1,4 @@
-/* One file in memory. memory_file.h has the contract. */
+/* A single file in memory (see memory_file.h). */
 
 #include "tests/lib/memory_file.h"
 

@@ -1,4 +1,4 @@
-/* See raw_answers.h. */
+/* Parses HTTP/1.1 responses for tests (see raw_answers.h). */
 
 #include "tests/lib/raw_answers.h"
 

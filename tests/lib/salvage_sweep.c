@@ -1,4 +1,4 @@
-/* The sweep of salvage_sweep.h. */
+/* Salvages damaged logs and judges the results (see salvage_sweep.h). */
 
 #include "tests/lib/salvage_sweep.h"
 

@@ -1,12 +1,16 @@
-/* Salvages a log after each fault of wal_sweep.h, once from the empty state and
- * once from each of its snapshots. Each of these results is checked, and the
- * one from the newest snapshot is counted:
+/* Tests how well a damaged log can be salvaged. We damage the log in every way
+ * that wal_sweep.h does. Each time, we salvage it starting from the empty
+ * state, and again starting from each of its snapshots.
+ *
+ * We check all of these results, but only count the result for the newest
+ * snapshot, unless an earlier one is "lost":
  *
  *   same      every committed entry was saved
  *   repaired  an earlier state was saved
  *   refused   nothing was saved beyond the snapshot
- *   lost      an entry is not the one that was committed, the loss is
- *             understated, intact entries were given up, or a file changed */
+ *   lost      a saved entry differs from the committed entry, the salvage
+ *             understates the loss or drops intact entries, or a file changed
+ */
 
 #ifndef TESTS_LIB_SALVAGE_SWEEP_H
 #define TESTS_LIB_SALVAGE_SWEEP_H

@@ -1,4 +1,4 @@
-/* Old clusters. sim_age.h has the contract. */
+/* Makes a simulated cluster look old (see sim_age.h). */
 
 #include "tests/lib/sim_age.h"
 

@@ -1,9 +1,10 @@
-/* Old clusters for the simulators, without the time that they take to grow old.
+/* Lets the simulators start with a cluster that looks old, without simulating
+ * its whole life.
  *
- * The members begin with a snapshot as a long life leaves it. After they have
- * elected a leader, the simulator skips hours or months in which nothing
- * happens. Large numbers are mostly just below a power of two, so that the run
- * crosses the limit of a type that is too small. */
+ * The members start from a snapshot such as a long-lived cluster would have.
+ * Once they have elected a leader, the simulator skips hours or months in which
+ * nothing happens. We mostly set large counters just below a power of two, so
+ * that a type that is too small overflows during the run. */
 
 #ifndef TESTS_LIB_SIM_AGE_H
 #define TESTS_LIB_SIM_AGE_H

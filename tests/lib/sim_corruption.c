@@ -1,4 +1,5 @@
-/* Reaches past the interfaces of a node, as faulty hardware does. */
+/* Damages the memory of a node (see sim_corruption.h). Like faulty hardware, we
+ * bypass the store's interface and change the bytes in place. */
 
 #include "tests/lib/sim_corruption.h"
 

@@ -1,4 +1,6 @@
-/* Damaged memory in a simulated cluster, and the alarm that it leads to. */
+/* Lets a test damage the memory of a node in a simulated cluster
+ * (sim_cluster.h), and raise or clear the alarm CORRUPT that such damage leads
+ * to. */
 
 #ifndef TESTS_LIB_SIM_CORRUPTION_H
 #define TESTS_LIB_SIM_CORRUPTION_H

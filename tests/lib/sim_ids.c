@@ -1,4 +1,4 @@
-/* Member ids of simulated machines. sim_ids.h has the contract. */
+/* Maps simulated machines to member ids (see sim_ids.h). */
 
 #include "tests/lib/sim_ids.h"
 

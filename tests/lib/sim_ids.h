@@ -1,8 +1,9 @@
-/* The member ids of simulated machines.
+/* Maps simulated machines to member ids.
  *
  * Tests number their machines from 1 to SIM_NODES_MAX, and use these numbers as
- * indexes (sim_node.id). The code under test gets the member id of a machine
- * instead, which can have any of 64 bits set. By default, both are equal. */
+ * array indexes (sim_node.id). The code under test sees member ids instead,
+ * which can use all 64 bits. Until sim_ids_draw is called, a machine's member
+ * id equals its number. */
 
 #ifndef TESTS_LIB_SIM_IDS_H
 #define TESTS_LIB_SIM_IDS_H

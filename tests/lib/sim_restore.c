@@ -1,4 +1,4 @@
-/* A member of a restored cluster. sim_restore.h has the contract. */
+/* Restores a backup to a simulated disk (see sim_restore.h). */
 
 #include "tests/lib/sim_restore.h"
 

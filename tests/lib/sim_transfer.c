@@ -1,4 +1,4 @@
-/* See sim_transfer.h. */
+/* Simulates both ends of a snapshot transfer (see sim_transfer.h). */
 
 #include "tests/lib/sim_transfer.h"
 

@@ -1,7 +1,10 @@
-/* The two ends of a snapshot's transfer, which the transport connects in a real
- * node. The sender reads the snapshot long after the node has passed it on, and
- * again after a cut. The receiver appends it to a file, which stays open while
- * the transfer is cut. */
+/* Simulates both ends of a snapshot transfer. In a real node this is the job of
+ * the transport.
+ *
+ * The sender may read the snapshot long after its node has handed it over, and
+ * reads it again if the connection is cut. The receiver appends the data to a
+ * file. It keeps that file open after a cut, so that the transfer can
+ * resume. */
 
 #ifndef TESTS_LIB_SIM_TRANSFER_H
 #define TESTS_LIB_SIM_TRANSFER_H

@@ -1,5 +1,6 @@
-/* Lets tests read, change and damage the files of a disk in memory. These calls
- * are not counted and have no faults, and their changes are durable. */
+/* Lets a test read, change and damage files on a disk in memory (see
+ * sim_vfs.h). Unlike calls through struct vfs, these calls are not counted and
+ * get no injected faults. Their changes are durable at once. */
 
 #include <inttypes.h>
 

@@ -1,4 +1,5 @@
-/* What sim_vfs.c and sim_vfs_access.c share. */
+/* The state of a disk in memory, shared by sim_vfs.c and sim_vfs_access.c.
+ * Tests use sim_vfs.h instead. */
 
 #ifndef TESTS_LIB_SIM_VFS_INTERNAL_H
 #define TESTS_LIB_SIM_VFS_INTERNAL_H

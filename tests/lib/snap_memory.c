@@ -1,4 +1,4 @@
-/* Load snapshots into memory. */
+/* Reads the data of a snapshot into memory (see snap_memory.h). */
 
 #include "tests/lib/snap_memory.h"
 

@@ -1,4 +1,4 @@
-/* Decoding a snapshot file in memory. snappb_memory.h has the contract. */
+/* Decodes a snapshot file in memory (see snappb_memory.h). */
 
 #include "tests/lib/snappb_memory.h"
 

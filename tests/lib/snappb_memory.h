@@ -1,5 +1,5 @@
-/* A second decoder of snapshot files, with which tests look into the files that
- * the program writes. */
+/* Decodes a snapshot file in memory, so that tests can look into the files that
+ * the program writes. The program itself uses a different decoder. */
 
 #ifndef TESTS_LIB_SNAPPB_MEMORY_H
 #define TESTS_LIB_SNAPPB_MEMORY_H

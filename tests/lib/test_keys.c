@@ -1,4 +1,5 @@
-/* Writes and reads in pieces that do not fit the chunks. See test_keys.h. */
+/* Encrypts and decrypts in memory (see test_keys.h). We write and read in
+ * pieces that do not line up with the chunks of the age format. */
 
 #include "tests/lib/test_keys.h"
 

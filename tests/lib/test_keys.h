@@ -1,4 +1,5 @@
-/* Keys for --archive-key that protect nothing. age-keygen has made them. */
+/* Keys for tests of --archive-key, and helpers that encrypt and decrypt in
+ * memory. The keys were made with age-keygen, and protect nothing real. */
 
 #ifndef TESTS_LIB_TEST_KEYS_H
 #define TESTS_LIB_TEST_KEYS_H

@@ -1,4 +1,4 @@
-/* Real files in a temporary directory. */
+/* A temporary directory for tests with real files (see vfs_dir.h). */
 
 #include "tests/lib/vfs_dir.h"
 

@@ -1,10 +1,15 @@
-/* linear [-s STEPS] FILE...: checks whether histories
- * (tests/lib/history_file.h) are linearizable.
+/* linear [-s STEPS] FILE...
  *
- * Prints "FILE VERDICT" for each file: "linearizable", "not", or "undecided" if
- * STEPS steps of the search for one key are not enough. Details go to stderr,
- * with the lines of the operation that no order explains. The status is 0 if
- * all files are linearizable, 1 if not, and 2 if a file cannot be read. */
+ * Checks whether the histories in the files are linearizable.
+ * tests/lib/history_file.h describes the formats.
+ *
+ * For each file we print "FILE VERDICT". The verdict is "linearizable", "not",
+ * or "undecided" if the search for some key needs more than STEPS steps.
+ * Details go to stderr, including the line numbers of the operation at which
+ * the search got stuck.
+ *
+ * The exit status is 0 if all files are linearizable, 2 if a file cannot be
+ * read, and otherwise 1. */
 
 #include <inttypes.h>
 

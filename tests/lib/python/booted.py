@@ -1,7 +1,7 @@
 """Boot systemd as process 1 of a container. This needs root on Debian, and systemd-nspawn.
 
-The container's disk is an overlay of our own root file system, whose changes are in memory. It
-runs in the network namespace that the test gives it, and in a control group of its own.
+The container sees our own root file system through an overlay, which keeps all changes in
+memory. It runs in a new control group, and in the network namespace that the test provides.
 """
 
 import os

@@ -1,8 +1,9 @@
-"""Read the streams of etcd's API piece by piece, as they are on the wire.
+"""Read the streaming responses of etcd's API in the pieces in which the server sends them.
 
-Most libraries join HTTP chunks or WebSocket frames before a test can see them. Some real
-clients parse each piece by itself, so these readers fail unless a piece is a whole response.
-They work with etcd, too."""
+Some real clients parse each HTTP chunk or WebSocket frame separately, so each piece must be a
+whole response. Most libraries join the pieces before a test can see them. Our readers do not,
+and fail if a piece is not a whole response. They also work against etcd itself.
+"""
 
 import base64
 import collections

@@ -1,7 +1,7 @@
-"""Control a page in headless Chromium by its DevTools protocol, over a pipe.
+"""Control a page in headless Chromium, using the DevTools protocol over a pipe.
 
-This needs only Python's standard library. The browser has its own profile in a
-temporary directory, and ends with the with statement.
+This needs only Python's standard library. Use a Browser in a with statement. It gets a profile
+in a temporary directory, and is stopped when the statement ends.
 """
 
 import base64

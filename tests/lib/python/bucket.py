@@ -1,7 +1,8 @@
-"""A bucket of S3 in memory, served on a loopback port, for tests with real processes.
+"""Serve a mock S3 bucket on a loopback port, for tests with real processes.
 
-s3_rules.py has the behaviour of S3. This file has the server, which can also act as STS, as the
-agent of EKS Pod Identity, and as the HTTP proxy in front of itself.
+This file has the HTTP server, while s3_rules.py decides how S3 would answer each request. The
+server can also act as STS, as the agent of EKS Pod Identity, and as an HTTP proxy in front of
+the bucket.
 """
 
 import json

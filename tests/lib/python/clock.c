@@ -1,8 +1,10 @@
-/* A clock that a test moves forward. clock.py loads this library before libc.
+/* Lets a test move the clocks of real nodes forward. clock.py preloads this
+ * library into each node, where it replaces the time functions of libc.
  *
- * The file in the variable TEST_CLOCK contains a struct shared. All processes
- * that use the same file have the same time. The event loop of a node reports
- * there which time it has processed, so that the test can wait for it. */
+ * The variable TEST_CLOCK names a file that holds a struct shared. All
+ * processes that use the same file see the same time. Each node's event loop
+ * also reports there how far it has caught up with the clock, so that the test
+ * can wait for it. */
 
 #include <dlfcn.h>
 #include <fcntl.h>

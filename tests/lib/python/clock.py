@@ -1,8 +1,8 @@
-"""A cluster whose time the test moves forward, so that it need not wait for timeouts.
+"""Let a test move the clock of its cluster forward, so that it need not wait for timeouts.
 
-The time moves in steps of one tick, and each step waits until all nodes have processed
-it. A node that gets no processor therefore holds up the time, and no other node takes it
-for dead. Real time passes, too. clock.c is the part that runs in the nodes.
+We move the clock one tick at a time, and wait until all nodes have processed each step. If a
+node gets no CPU time, it holds up the clock, so the others do not take it for dead. Real time
+keeps passing as well. The part that runs inside the nodes is in clock.c.
 """
 
 import contextlib

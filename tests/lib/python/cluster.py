@@ -1,9 +1,11 @@
-"""Run real nodes on free loopback ports, for the tests of this folder.
+"""Run real nodes on free loopback ports. This needs only Python's standard library.
 
-A Cluster owns a temporary directory with the data and logs of its nodes. At the end it
-stops the nodes and deletes the directory. Tests do not wait for fixed times, but call
-wait_for with a condition and a generous time limit. No timer of the nodes fires, unless
-the test moves their clock (clock.py). This needs only Python's standard library.
+A Cluster keeps the data and logs of its nodes in a temporary directory. At the end, it stops
+the nodes and deletes that directory.
+
+Tests never wait for a fixed time. They call wait_for with a condition and a generous time
+limit. We give the nodes a long election timeout, so that it does not expire by accident. A test
+that needs a timeout moves their clock instead (clock.py).
 """
 
 import base64

@@ -1,5 +1,8 @@
-"""Releases of etcd with their tools, for comparison: Debian's release, and the one in
-tests/foreign/etcd/go.mod, which is built with Go. Releases that are not available are left out."""
+"""Run real releases of etcd and their tools, so that tests can compare us with them.
+
+We use Debian's release, and build the release in tests/foreign/etcd/go.mod with Go. If either
+is not available, we leave it out.
+"""
 
 import functools
 import json

@@ -1,4 +1,8 @@
-"""Requests that need a feature on all members (proto/features.h)."""
+"""Helpers for tests of features that only work once all members support them.
+
+They send requests that need such a feature (proto/features.h), and look up which releases the
+log has recorded for the members.
+"""
 
 import json
 import os

@@ -1,4 +1,5 @@
-"""Build Go programs: those of tests/foreign/etcd, and those in Debian's packages."""
+"""Build Go programs for tests, such as the programs in tests/foreign/etcd and the sources that
+Debian's packages install."""
 
 import fcntl
 import os

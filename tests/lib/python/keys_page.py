@@ -1,4 +1,7 @@
-"""The page of the keys in Chromium: what tests of it have in common."""
+"""Helpers for tests that open the web page for browsing keys in Chromium.
+
+Page is the base class of these tests. Proxy lets them put an HTTP proxy in front of the node.
+"""
 
 import hashlib
 import http.client

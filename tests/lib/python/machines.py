@@ -1,8 +1,8 @@
 """Run nodes on separate machines, to test network faults. This needs root on Linux.
 
-A machine is a network namespace with a link to a bridge, which has its own namespace.
-Each namespace is held by a process that ends with its pipe. So nothing remains if a
-test dies, and nothing outside is changed.
+Each "machine" is a network namespace with a link to a bridge, and the bridge is in yet another
+namespace. We keep each namespace alive with a process that exits when its pipe to us closes. So
+nothing is left behind if a test dies, and the host's network is never changed.
 """
 
 import ctypes

@@ -1,7 +1,7 @@
-"""Control a page in WebKit, the engine of Safari, and in Firefox.
+"""Control a page in Firefox or in WebKit, the engine of Safari. For Chromium, see browser.py.
 
-WebKit needs Debian's packages webkit2gtk-driver and xvfb, and Firefox needs
-firefox-esr. Both browsers end with the with statement.
+WebKit needs Debian's packages webkit2gtk-driver and xvfb, and Firefox needs firefox-esr. Use
+either browser in a with statement, which stops it at the end.
 """
 
 import glob

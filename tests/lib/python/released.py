@@ -1,5 +1,8 @@
-"""Programs of earlier releases, which make check-releases builds. The variable RELEASED
-lists those that are to be tested, as in "0.1=PATH 0.2=PATH"."""
+"""Run clusters in which some members use an earlier release.
+
+`make check-releases` builds the programs of these releases. The variable RELEASED lists the
+releases to test, as in "0.1=PATH 0.2=PATH".
+"""
 
 import os
 import re

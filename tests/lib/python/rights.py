@@ -1,11 +1,11 @@
-"""A model of the rights of clients, as docs/rights.md, docs/http-api.md and
-docs/etcd-api.md describe them. It uses no code of the program.
+"""A model of what each client may do, according to docs/rights.md, docs/http-api.md and
+docs/etcd-api.md. It shares no code with the program. The class Random sends random requests,
+and compares each response with the model.
 
-A name is the text of a key as bytes, without escapes except %2F and %3F, which are not
-the same as / and ?. Each program sends a name in its own spelling. Over HTTP, all
-spellings are the same key. etcd's API compares bytes.
-
-Random sends random requests, and compares each response with the model.
+Programs differ in which characters of a key they escape, so one key has several "spellings".
+Over HTTP all spellings mean the same key, while etcd's API compares the bytes. The "name" of a
+key is its text with the escapes decoded. Only %2F and %3F stay escaped in a name, because they
+do not mean the same as / and ?.
 """
 
 import base64

@@ -1,5 +1,5 @@
-"""Restart the members of a cluster one after the other, as an operator does for an
-upgrade, while a program uses the cluster."""
+"""Restart the members of a cluster one by one while clients are using it, as an operator does
+in a rolling upgrade."""
 
 import os
 import subprocess

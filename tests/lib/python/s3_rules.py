@@ -1,4 +1,5 @@
-"""What Amazon S3 does with a request, according to its API reference, for the server in bucket.py.
+"""Answer a request as Amazon S3 would, according to its API reference. The server is in
+bucket.py.
 
 A client that only pleases a lenient mock may not work at all, so we refuse what Amazon refuses.
 We act as a bucket with object lock, where each PUT needs a checksum.

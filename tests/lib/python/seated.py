@@ -1,4 +1,7 @@
-"""Nodes that run with --members. Each has a name, and a data directory of its own."""
+"""Run real nodes with --members. A "seat" is one of the peer URLs in that list.
+
+The node at each seat has a name and a separate data directory.
+"""
 
 import json
 import os

@@ -1,5 +1,5 @@
-"""Check whether a cluster still serves clients. Used by the tests with hostile clients
-and with many clients."""
+"""Check that a cluster keeps serving while a test attacks it with hostile clients, or loads it
+with many clients."""
 
 import threading
 import unittest

@@ -1,6 +1,6 @@
-/* A library for LD_PRELOAD that imitates a silent name server: a lookup of
- * "silent.test" writes a line to the log, and never ends. Without the variable
- * TEST_SILENT, it fails at once. */
+/* A library for LD_PRELOAD that imitates a name server that does not answer. If
+ * the variable TEST_SILENT is set, a lookup of "silent.test" writes a line to
+ * stderr and then hangs forever. Otherwise that lookup fails at once. */
 
 #include <dlfcn.h>
 #include <netdb.h>

@@ -1,4 +1,4 @@
-"""A client of examples/replicated_sqlite.c."""
+"""A client for testing the example server in examples/replicated_sqlite.c."""
 
 import os
 import socket

@@ -1,5 +1,6 @@
-/* A library for LD_PRELOAD that stops the process when it has written a
- * snapshot, just before the file gets its name. SIGCONT lets it continue. */
+/* A library for LD_PRELOAD that stops the process after it has written a
+ * snapshot, just before it renames the file to its final name. The test can
+ * resume the process with SIGCONT. */
 
 #include <fcntl.h>
 #include <signal.h>

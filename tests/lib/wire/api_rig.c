@@ -1,4 +1,4 @@
-/* See api_rig.h. */
+/* Serves the HTTP client API without a network (see api_rig.h). */
 
 #include "tests/lib/wire/api_rig.h"
 

@@ -1,6 +1,6 @@
-/* The client API without a network. Node 1 of a simulated cluster
- * (tests/lib/sim_cluster.h) serves connections whose other ends the test
- * controls.
+/* Lets a test use the HTTP client API without a network. Node 1 of a simulated
+ * cluster (tests/lib/sim_cluster.h) serves fake connections (fake_uv.h), and
+ * the test plays the client on each.
  *
  *     struct api_rig *r = API_RIG(.n = 1);
  *     assert_int_equal(api_ask("GET /k HTTP/1.1\r\n\r\n")->status, 404); */

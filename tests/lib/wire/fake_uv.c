@@ -1,4 +1,4 @@
-/* See fake_uv.h. */
+/* A fake libuv that works in memory (see fake_uv.h). */
 
 #include "tests/lib/wire/fake_uv.h"
 

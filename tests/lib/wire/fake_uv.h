@@ -1,11 +1,12 @@
-/* The functions of libuv that src/net calls, in memory, without sockets.
+/* A fake libuv that works in memory, without sockets. It has only the functions
+ * that src/net needs.
  *
  * A program that links fake_uv.o instead of libuv controls the other end of
- * each connection. Callbacks run only in fake_uv_dial, fake_uv_give,
- * fake_uv_end_input and fake_uv_turn. As in libuv, a handle is closed when its
- * close callback runs, in a later turn.
+ * each connection. Callbacks run only inside fake_uv_dial, fake_uv_give,
+ * fake_uv_end_input and fake_uv_turn. As in libuv, a handle is not closed until
+ * its close callback runs in a later turn.
  *
- * There is one loop, and its time advances only in fake_uv_turn. */
+ * There is a single loop, and its time advances only in fake_uv_turn. */
 
 #ifndef TESTS_LIB_WIRE_FAKE_UV_H
 #define TESTS_LIB_WIRE_FAKE_UV_H

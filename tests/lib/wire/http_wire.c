@@ -1,4 +1,5 @@
-/* See http_wire.h. */
+/* Feeds input to a fake connection, and parses the responses (see
+ * http_wire.h). */
 
 #include "tests/lib/wire/http_wire.h"
 

@@ -1,5 +1,5 @@
-/* Functions that the HTTP fuzz targets share. They send to a connection in
- * pieces, and parse the responses. */
+/* Helpers for the HTTP fuzz targets. They feed input to a fake connection
+ * (fake_uv.h) piece by piece, and parse the responses. */
 
 #ifndef TESTS_LIB_WIRE_HTTP_WIRE_H
 #define TESTS_LIB_WIRE_HTTP_WIRE_H
