@@ -1,4 +1,6 @@
-/* Runs that begin with an old cluster (tests/lib/sim_age.h). */
+/* Lets a run begin with an old cluster (tests/lib/sim_age.h). We prepare the
+ * founders' disks, let them elect a leader, and then skip ahead by the
+ * cluster's age. */
 
 #include "src/kv/kvstore.h"
 #include "tests/sim/world.h"

@@ -1,5 +1,5 @@
-/* Reads archives, and compares them with their expected content. See
- * archiving.h. */
+/* Reads past states from the members' archives, and checks that the cluster
+ * really had these states (see archiving.h). */
 
 #include "tests/sim/archiving.h"
 

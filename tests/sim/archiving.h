@@ -1,6 +1,7 @@
-/* The archives of the members in an ordinary run. archives.c runs them, and
- * archives_check.c reads random moments, during the run and at its end (I43).
- */
+/* The state that an ordinary run keeps for each member that has an archive.
+ * archives.c drives the archives and injects their faults. archives_check.c
+ * reads random revisions and times from them, both during the run and at its
+ * end (I43). */
 
 #ifndef TESTS_SIM_ARCHIVING_H
 #define TESTS_SIM_ARCHIVING_H

@@ -1,4 +1,4 @@
-/* The archive of one member. See archivist.h. */
+/* Runs and checks the archive of one member (see archivist.h). */
 
 #include "tests/sim/archivist.h"
 

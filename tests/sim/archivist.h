@@ -1,12 +1,17 @@
-/* The archive of one member (src/modules/archive), with the checks that need no
- * reader (I43):
+/* Runs the archive of one member, as src/modules/archive does in the daemon. We
+ * also watch what the archive does, and check everything that we can without
+ * reading it back (I43):
  *
- * - It leaves no gap while its store has the missing changes.
- * - What it reports as durable has been put, and survives a power failure.
- * - While it reports no problem, its changes can soon be restored.
- * - It deletes a file only if a larger one has its changes, or if the writer of
- *   the file had --archive-for.
- * - It writes nothing below a mount point that has lost its share. */
+ * - It leaves no gap as long as the member's store still has the missing
+ *   changes.
+ * - Whatever it reports as durable has really been written, and survives a
+ *   power failure.
+ * - Unless it reports a problem, each change can be restored soon after it is
+ *   made.
+ * - It deletes a file only if a larger file has the same changes, or if the
+ *   file was written with --archive-for.
+ * - If a network share is no longer mounted, it writes nothing below the empty
+ *   mount point. */
 
 #ifndef TESTS_SIM_ARCHIVIST_H
 #define TESTS_SIM_ARCHIVIST_H

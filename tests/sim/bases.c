@@ -1,6 +1,9 @@
-/* Members that are restored from different archives form a cluster only if
- * their states have the same bytes. So each base must give the state that the
- * files before it give (I43). */
+/* Checks the bases in an archive, which are its backups of all keys (I43).
+ *
+ * Members may be restored from different archives, and can only form a cluster
+ * if they end up with exactly the same bytes. So it must not matter whether a
+ * restore starts from a base or replays the files before it. We restore both
+ * ways and compare. */
 
 #include "src/archive/replayer.h"
 #include "tests/lib/kv_whole.h"

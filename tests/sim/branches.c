@@ -1,19 +1,21 @@
-/* Simulates clusters that keep their archives in one directory or bucket, while
- * their histories branch:
+/* Simulates several clusters that write their archives to the same directory or
+ * bucket, while their histories branch. These things can happen:
  *
- * - a copy of a whole machine runs with the settings of the original;
- * - a machine is set back to an earlier image of its disk;
- * - either of these then has a wrong clock;
- * - a new cluster is restored from the archive, to use it or only as a trial;
- * - that restore is abandoned, and repeated from the same state;
- * - clusters that have nothing in common are founded, with other periods;
- * - members are lost, and return after keys and users have changed;
- * - the place fails and loses files (mishaps.c), or is copied;
- * - minutes or an hour pass, so that files are joined and deleted;
- * - at the end, days pass in which nobody writes.
+ * - A whole machine is copied, and the copy runs with the original's settings.
+ * - A machine is set back to an earlier image of its disk.
+ * - A machine that was copied or set back gets a wrong clock.
+ * - A new cluster is restored from the archive, for real use or just as a
+ *   trial.
+ * - Such a restore is abandoned, and then repeated from the same state.
+ * - Unrelated clusters are founded, with other values of --archive-for.
+ * - Members are lost, and return after keys and users have changed.
+ * - The directory or bucket fails, loses files (mishaps.c), or is copied.
+ * - Minutes or an hour pass, so that files are joined and deleted.
+ * - At the end, days pass in which nobody writes.
  *
- * Meanwhile random moments are read. Each result must be right, or a refusal
- * of a moment that the files do not have (I46). */
+ * Meanwhile we read random revisions and times from the archive. Each result
+ * must be right, and a read may only be refused if the files do not have that
+ * state (I46). */
 
 #include "tests/sim/branches.h"
 

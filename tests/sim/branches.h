@@ -1,5 +1,6 @@
-/* Clusters that share an archive, while their machines are copied, set back,
- * restored and replaced. */
+/* The last run of each seed. Several clusters share one archive, while their
+ * machines are copied, set back to old disk images, restored and replaced.
+ * branches.c lists the events. */
 
 #ifndef TESTS_SIM_BRANCHES_H
 #define TESTS_SIM_BRANCHES_H

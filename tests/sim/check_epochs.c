@@ -1,9 +1,10 @@
-/* Checks that all members which know an epoch agree on its writes (I49). The
- * comparison of histories relies on this: a member that counted one write more
- * than its peers would seem to have a write that they lack.
+/* Checks that all members agree on the number of writes in an epoch (I49). An
+ * epoch begins with each new leader, recovery or restore. Nodes compare these
+ * numbers to tell whether their histories differ. If a member counted one write
+ * too many, it would seem to have a write that its peers lack.
  *
- * For each index, the ledger has the epoch of the first member that we saw
- * there. We compare all others with it. */
+ * For each log index, we remember the epoch and the count from the first member
+ * that we saw there, and compare all other members with that. */
 
 #include "src/machine/state.h"
 #include "tests/sim/check_internal.h"

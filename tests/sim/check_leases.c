@@ -1,13 +1,14 @@
 /* Checks that no lease ends later than docs/guarantees.md allows (I35).
  *
- * Faults can delay a revocation for any time, so these checks look at the
- * countdown of the leader. Together, they limit what a new leader adds to half
- * of the TTL:
+ * Faults can delay a revocation indefinitely, so we cannot simply check when
+ * the lease ends. Instead we check three rules about the leader's countdown.
+ * Together they ensure that a new leader extends a lease by at most half of its
+ * TTL:
  *
- *   1. A leader starts from the last time in the log, whichever term wrote it,
- *      and counts in real time.
- *   2. The time in the log is at most half of the TTL behind.
- *   3. A leader tries to revoke a lease at the first tick after its end. */
+ *   1. A leader starts from the remaining time that was last logged, in any
+ *      term, and counts down in real time.
+ *   2. The logged time lags behind the countdown by at most half of the TTL.
+ *   3. A leader tries to revoke a lease at the first tick after it expires. */
 
 #include <inttypes.h>
 

@@ -1,4 +1,4 @@
-/* The sequence of random choices. choice.h has the contract. */
+/* Makes, records and replays the random choices of a run (see choice.h). */
 
 #include "tests/sim/choice.h"
 

@@ -1,11 +1,10 @@
-/* The wall clocks of the machines, and what their nodes know of each other's.
- * Each clock is a little wrong, in some runs by 1.5 s. In a part of the time,
- * one of them is far ahead or behind, because somebody has set it, or because
- * its machine has started without a battery. Nodes compare their clocks as in
- * transport/polling.c.
+/* Simulates the wall clocks of the machines. Every clock is slightly wrong, in
+ * some runs by 1.5 s. From time to time one clock is far ahead or behind, as if
+ * somebody had set it or its machine had started without a battery. Nodes probe
+ * each other's clocks, as in transport/polling.c.
  *
- * The node is asked for the state at times of the last minutes. The answer must
- * be right or refused (I45). */
+ * We regularly ask each node for the state at some time in the last two
+ * minutes. It must give the right answer or refuse (I45). */
 
 #include "src/machine/clocks.h"
 #include "src/machine/state.h"

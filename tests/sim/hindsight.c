@@ -1,4 +1,7 @@
-/* Checksums of keys are sums over the pairs, so an undo needs no store. */
+/* Reads an archive as `undo --from` and `view` do (see hindsight.h).
+ *
+ * The checksum of the keys is a sum over all pairs. So we need no store to
+ * simulate an undo, and just subtract what the changes have added. */
 
 #include "tests/sim/hindsight.h"
 

@@ -1,8 +1,9 @@
-/* Reads an archive as the commands `undo --from` and `view` do. The results are
- * checksums of keys (record_sum.keys), which the caller judges.
+/* Reads an archive as the commands `undo --from` and `view` do. We return a
+ * checksum of the resulting keys (record_sum.keys), and the caller checks
+ * whether it is right.
  *
- * Nothing here makes a choice while the place works, so these reads do not
- * change the course of a run. */
+ * As long as the archive's storage has no fault, these reads make no random
+ * choices, so they do not change the course of a run. */
 
 #ifndef TESTS_SIM_HINDSIGHT_H
 #define TESTS_SIM_HINDSIGHT_H

@@ -1,4 +1,5 @@
-/* Comparing archives with the records of their clusters. See judge.h. */
+/* Checks what is read from a shared archive against the recorded states of its
+ * clusters (see judge.h). */
 
 #include "tests/sim/judge.h"
 

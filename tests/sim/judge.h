@@ -1,5 +1,6 @@
-/* Reads an archive that several clusters share, and compares what it returns
- * with the records of these clusters (I46). */
+/* Reads an archive that several clusters share (branches.c), and checks each
+ * result against the states that these clusters really had (I46). record.h
+ * keeps those states. */
 
 #ifndef TESTS_SIM_JUDGE_H
 #define TESTS_SIM_JUDGE_H

@@ -1,6 +1,11 @@
-/* Accidents of encrypted archives. The members of a place write with either of
- * two keys, so a reader who has only one of them has lost some files. A forger
- * has no key, and adds plain files. */
+/* Checks how an encrypted archive copes with two accidents (I46).
+ *
+ * In the first, a key is lost. Members encrypt with either of two keys, so a
+ * reader who has only one key cannot open some files. It must still get the
+ * right state, or a refusal.
+ *
+ * In the second, a forger who has no key adds unencrypted files. A reader must
+ * not trust them. */
 
 #include "tests/sim/places.h"
 

@@ -1,4 +1,5 @@
-/* Connections over links with faults. links.h has the model. */
+/* Sends messages over links that are slow or lose large packets (see
+ * links.h). */
 
 #include "tests/sim/links.h"
 

@@ -1,18 +1,19 @@
-/* Links that are thin, long, or lose large packets.
+/* Models network links that have little bandwidth ("thin" links), have a long
+ * delay, or lose large packets.
  *
- * A link leads from one machine to another, and carries three TCP connections,
- * as in transport/peer.c: a stream of appends, a stream of all other messages,
- * and the POST of a snapshot. Each connection keeps the order of its messages,
- * so a small message waits behind a large one.
+ * A link leads from one machine to another. As in transport/peer.c, it carries
+ * three TCP connections: a stream for appends, a stream for all other messages,
+ * and a POST for snapshots. Each connection delivers in order, so a small
+ * message has to wait behind a large one.
  *
- * The connections of a thin link share its bandwidth equally. While a long
- * message arrives on a stream, its receiver gets reports, as in
- * transport/stream.c.
+ * On a thin link, the connections share the bandwidth equally. While a long
+ * message is arriving on a stream, we tell the receiving node that data is
+ * coming in, as transport/stream.c does.
  *
- * A link with a wrong MTU loses each packet above a size. TCP sends such a
- * packet again and again, so nothing passes on that connection any more, while
- * the others still work. The receiver of a stream, or the sender of a snapshot,
- * gives up after its time limit. The queued messages are then lost, and a new
+ * A link with a wrong MTU loses every packet above a certain size. TCP keeps
+ * resending that packet, so its connection is stuck, while the other
+ * connections still work. Eventually the receiver of the stream, or the sender
+ * of the snapshot, times out. The queued messages are then lost, and a new
  * connection begins. */
 
 #ifndef TESTS_SIM_LINKS_H

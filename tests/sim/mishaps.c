@@ -1,4 +1,6 @@
-/* Faults of the place of an archive. See places.h. */
+/* Injects faults into the directory or bucket that holds an archive (see
+ * places.h). Calls fail or hang, the power is cut, and files are lost. We can
+ * also copy the archive while it is in use. */
 
 #include "tests/sim/places.h"
 

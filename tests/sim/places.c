@@ -1,4 +1,5 @@
-/* The place of an archive, and the list of its files. See places.h. */
+/* Stores an archive, and keeps a list of every file that was put into it (see
+ * places.h). */
 
 #include "tests/sim/places.h"
 

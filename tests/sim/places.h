@@ -1,9 +1,11 @@
-/* The place of an archive: a directory on a simulated disk, or a bucket in
- * memory. Writers and readers reach it through the shipped code of src/depot.
+/* A "place" is where an archive is stored: a directory on a simulated disk, or
+ * a bucket in memory. Writers and readers access it through the production code
+ * in src/depot.
  *
- * A place keeps a list of all files that were ever put there. This list shows
- * which moments the archive must return, without asking a writer or a reader.
- * places.c has the list, and mishaps.c the faults of a place. */
+ * We keep a list of every file that was ever put into a place. From this list
+ * we can tell which revisions and times the archive must be able to return,
+ * without trusting the code under test. places.c maintains the list, and
+ * mishaps.c injects the faults. */
 
 #ifndef TESTS_SIM_PLACES_H
 #define TESTS_SIM_PLACES_H

@@ -1,4 +1,4 @@
-/* Recording what the clients of a cluster have seen. See record.h. */
+/* Records the states that a cluster goes through (see record.h). */
 
 #include "tests/sim/record.h"
 

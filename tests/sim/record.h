@@ -1,9 +1,11 @@
-/* Records what the clients of a cluster have seen: its keys, leases, users and
- * roles after each revision.
+/* A record lists the states that a cluster has gone through: its keys, leases,
+ * users and roles after each revision. judge.h checks what it reads from an
+ * archive against these records.
  *
- * If the data of a cluster is copied or set back, the new record begins with a
- * copy of the states that both have. The record of a restored cluster refers to
- * a state of its parent, whose record has the earlier moments. */
+ * If a cluster is copied or set back, we start a new record with a copy of the
+ * states that both histories share. If a cluster is restored, its record points
+ * to the restored state in the parent's record, where the earlier states can be
+ * found. */
 
 #ifndef TESTS_SIM_RECORD_H
 #define TESTS_SIM_RECORD_H

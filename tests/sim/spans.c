@@ -1,5 +1,7 @@
-/* Checks that an archive has the moments that it lists or suggests. It derives
- * them from the names of its files. */
+/* Checks that an archive can deliver what it offers (I46). An archive lists the
+ * spans of revisions and times that it covers, going only by its file names.
+ * When it refuses a read, it also suggests other requests. We try both, and
+ * check that they work. */
 
 #include "tests/sim/places.h"
 

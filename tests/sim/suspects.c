@@ -1,6 +1,7 @@
-/* Operators who give a member the alarm CORRUPT, and disarm it later. Its data
- * stays sound, so that all other checks apply. They leave the alarm of a
- * removed member to the leader. */
+/* Simulates operators who raise the alarm CORRUPT for a member, and disarm it
+ * later. We do not really damage the member's data, so all other checks still
+ * apply. If the member is removed in the meantime, we leave it to the leader to
+ * clear the alarm. */
 
 #include "proto/command.h"
 #include "src/kv/alarms.h"

@@ -1,4 +1,4 @@
-/* A small cluster with archives. See tenants.h. */
+/* Runs one of the clusters that share an archive (see tenants.h). */
 
 #include "tests/sim/tenants.h"
 

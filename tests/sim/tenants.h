@@ -1,5 +1,6 @@
-/* A small cluster whose members have archives, in one place that several
- * clusters share. */
+/* A "tenant" is one of the small clusters in branches.c. All tenants write
+ * their archives to the same directory or bucket. This module runs a tenant's
+ * members and its client, and can copy the tenant or set it back. */
 
 #ifndef TESTS_SIM_TENANTS_H
 #define TESTS_SIM_TENANTS_H

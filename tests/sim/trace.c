@@ -1,4 +1,4 @@
-/* The trace of a run. trace.h has the contract. */
+/* Records and prints the events of a run (see trace.h). */
 
 #include "tests/sim/trace.h"
 

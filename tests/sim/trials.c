@@ -1,12 +1,14 @@
-/* Trials check that a majority which can work does work, while a fault lasts
+/* A "trial" checks that a healthy majority keeps working while a fault lasts
  * (I47).
  *
- * A trial has a new cluster of three or five voters, connections that keep the
- * order of messages (links.h), and a single fault. So it is known which members
- * can work, and how fast. A client at each member writes and reads, and repeats
- * each request until it succeeds. A request may take the usual time, which
- * follows from the delays of the network and the disks. All time beyond that is
- * an outage, and the outages of a client are added up.
+ * It runs a new cluster of three or five voters over connections that deliver
+ * in order (links.h), and injects a single fault. So we know which members can
+ * work, and how fast. A client at each member writes and reads, and repeats
+ * each request until it succeeds.
+ *
+ * We calculate how long a request should take from the delays of the network
+ * and the disks. Any time beyond that counts as an outage, and we add up the
+ * outages for each client. These are the limits:
  *
  *   fault                          outage             new leaders
  *   large packets are lost         HOLE_OUTAGE_US     HOLE_LEADERS
@@ -14,12 +16,12 @@
  *   large write over thin links    time of its bytes  none
  *   slow member                    HANDOVER_US        one, after a minute
  *
- * The limit for outages holds at each member that the fault does not touch, and
- * at a majority. Data must cross a thin link about once, and in about the time
- * that its bytes need.
+ * The limit for outages must hold at every member that the fault does not
+ * affect, and at a majority of all members. We also check that data crosses a
+ * thin link only about once, and about as fast as the bandwidth allows.
  *
- * Values, messages and bandwidths are a thirtieth of real ones or less, because
- * the simulation of a megabyte takes as long as the rest of a trial. */
+ * Simulating a megabyte takes as long as the rest of a trial, so we scale
+ * values, messages and bandwidths down to a thirtieth or less. */
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,5 +1,6 @@
-/* An operator who knows nothing but the printed messages, and does literally
- * what they say. This is the rule `advice` (truth.h). */
+/* Simulates an operator who knows nothing except what the nodes print, and
+ * follows their advice word for word. This checks the rule `advice` in
+ * truth.h. */
 
 #include <stdlib.h>
 

@@ -1,4 +1,5 @@
-/* Scenes that begin with an old cluster (tests/lib/sim_age.h). */
+/* Lets a scene begin with an old cluster (tests/lib/sim_age.h). We prepare the
+ * machines' drives, and later skip ahead by the cluster's age. */
 
 #include "src/node/storage/persist.h"
 #include "tests/sim/seats/scenes.h"

@@ -1,4 +1,5 @@
-/* Scenes in which a cluster begins: by founding, by recovery, or from an
+/* Scenes (scenes.h) in which a new cluster begins. It is founded from empty
+ * machines, recovered from the survivors of an old cluster, or restored from an
  * archive. */
 
 #include "src/base/alloc.h"

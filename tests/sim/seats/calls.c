@@ -1,5 +1,6 @@
-/* Requests to /raft/seat. A request and its response each take time, and are
- * lost if the path is cut when they arrive. */
+/* Simulates the requests that machines send to each other's /raft/seat. A
+ * request and its response each take some time, and are lost if the network is
+ * cut at the moment when they would arrive. */
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"

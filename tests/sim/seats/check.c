@@ -1,23 +1,25 @@
-/* What must hold at every moment. A violation names its rule:
+/* Checks the rules that must hold at every moment of a scene. A violation is
+ * reported with the name of its rule:
  *
- *   durability  A store that has reached the revision of a confirmed write has
- *               this write, and linearizable reads find it.
- *   ids         No id of a cluster has two directories, and a directory is
- *               created only for an id whose entry is committed.
- *   files       The log of a member leaves its place only after the removal of
- *               the member is committed, or its cluster was recovered.
- *   clusters    Only one cluster confirms writes. Another one is founded only
- *               if all listed machines were empty at one moment, or if the
- *               first founding has confirmed nothing.
+ *   durability  Once a store has reached the revision of a confirmed write, it
+ *               has that write. Linearizable reads find it, too.
+ *   ids         No two directories are created for the same member id. None is
+ *               created before the entry that adds the id is committed.
+ *   files       A member's log is only moved away after its removal has been
+ *               committed, or after its cluster has been recovered.
+ *   clusters    Only one cluster confirms writes. A second cluster may only be
+ *               founded if all listed machines were empty at the same moment,
+ *               or if the first cluster never confirmed a write.
  *   histories   Only one history of that cluster confirms writes, and it has
- *               all that were confirmed before.
- *   forming     A founded cluster confirms its first write after all listed
+ *               all writes that were confirmed before.
+ *   forming     A newly founded cluster confirms no write until all listed
  *               seats vote.
- *   leaders     A term has one leader.
- *   exits       A process with a working disk never exits.
+ *   leaders     A term has at most one leader.
+ *   exits       A process never exits while its disk works.
  *
- * The scenes add the rule "expected". In those with several histories, truth.h
- * replaces all rules here but the last. */
+ * A scene reports its own failed expectations under the rule "expected". In
+ * scenes with several histories, truth.h replaces all of the rules above except
+ * `exits`. */
 
 #include <unistd.h>
 

@@ -1,5 +1,6 @@
-/* Clients, which use any machine whose node runs. Each write has a new key,
- * and each read is for the key of the last confirmed write. */
+/* Simulates clients that keep writing and reading during a scene, at any
+ * machine whose node is running. Each write uses a new key. Each read asks for
+ * the key of the last confirmed write, and must find it. */
 
 #include "src/base/text.h"
 #include "src/machine/machine.h"

@@ -1,4 +1,5 @@
-/* Volumes, and their accidents. world.h has the contract. */
+/* Simulates the volumes that hold the machines' data, and the accidents that
+ * wipe, hide, swap or damage them (see world.h). */
 
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"

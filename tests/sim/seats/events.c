@@ -1,4 +1,5 @@
-/* Virtual time, random numbers, and the trace. world.h has the contract. */
+/* Runs the events of a scene in virtual time, and provides random numbers and
+ * the trace (see world.h). */
 
 #include "src/base/alloc.h"
 #include "tests/sim/seats/world.h"

@@ -1,5 +1,5 @@
-/* The accidents and outcomes that the simulation counts, with their lines in
- * its summary. */
+/* A "fact" is an accident or an outcome that the simulation counts. This file
+ * lists all facts, each with the text that the final summary prints for it. */
 
 #ifndef TESTS_SIM_SEATS_FACTS_H
 #define TESTS_SIM_SEATS_FACTS_H

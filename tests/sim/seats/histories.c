@@ -1,5 +1,6 @@
-/* Scenes in which a mistake brings two histories under one list. The clients
- * use both, so check.c fails if the wrong one confirms a write or a read. */
+/* Scenes (scenes.h) in which a mistake leaves machines with two different
+ * histories in the same --members list. Clients use all machines, so check.c
+ * notices if the wrong history confirms a write or answers a read. */
 
 #include "tests/sim/seats/scenes.h"
 

@@ -1,4 +1,6 @@
-/* Scenes in which the command lines change. */
+/* Scenes (scenes.h) in which the operator changes the machines' command lines.
+ * They cover resizing the cluster, mistakes in --members, rolling updates, and
+ * moves to new URLs. */
 
 #include "tests/sim/seats/scenes.h"
 

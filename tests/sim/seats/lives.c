@@ -1,6 +1,10 @@
-/* One cluster goes through several large events, with or without clients. Each
- * event meets what the earlier ones have left in logs, volumes and the archive.
- * It takes the machines that vote, and returns those that must vote next. */
+/* A scene (scenes.h) that takes one cluster through several major events, such
+ * as resizing, moving or losing disks, with or without clients. Each event has
+ * to cope with whatever the earlier events have left in the logs, the volumes
+ * and the archive.
+ *
+ * The function for an event takes the set of machines that vote now, and
+ * returns the set that must vote afterwards. */
 
 #include "tests/sim/seats/scenes.h"
 

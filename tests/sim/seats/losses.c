@@ -1,4 +1,5 @@
-/* Scenes with lost, damaged, copied and old disks. */
+/* Scenes (scenes.h) in which disks are lost, damaged, copied, or set back to an
+ * old state. */
 
 #include "proto/raftpb.h"
 #include "src/node/state.h"

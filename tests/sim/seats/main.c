@@ -1,13 +1,17 @@
-/* seats: clusters that run with --members, in virtual time, from a seed.
+/* The program `seats` simulates clusters that run with --members, in virtual
+ * time. A seed determines everything that happens. See world.h for an overview.
  *
  *   seats [--seed N] [--seeds N] [--jobs N] [--scene NAME] [--fail-fast]
  *         [--trace [--trace]]
  *
- * Each seed plays one scene (scenes.h), which --scene can choose instead. A
- * seed that fails prints the end of its trace and the command that repeats it,
- * and the others continue, unless --fail-fast is given. --trace prints the
- * whole trace, and a second one adds the raft messages. At the end, the program
- * prints how often each accident and each outcome has happened. */
+ * Each seed plays one scene (scenes.h). The seed selects the scene, unless
+ * --scene is given. If a seed fails, we print the end of its trace and a
+ * command that repeats it. We then go on with the other seeds, unless
+ * --fail-fast is given.
+ *
+ * --trace prints the whole trace, and giving it twice adds the raft messages.
+ * At the end, we print how often each accident and each outcome has
+ * happened. */
 
 #include <getopt.h>
 #include <stdlib.h>

@@ -1,9 +1,11 @@
-/* The rule `majority`: no stray stops a working majority (truth.h).
+/* Checks the rule `majority` in truth.h: a stray node, such as a clone or a
+ * machine with an old disk image, must not stop a working majority.
  *
- * We follow the last write that production has confirmed. The nodes that have
- * applied it while they served are known to share a history, and that write is
- * their own against any stray. They are *protected* while they have their
- * drives, reach each other, and are most of their voters and of their list. */
+ * We track the last write that the production cluster has confirmed. Nodes that
+ * applied this write while they were serving must share a history, and have a
+ * write that any stray node lacks. We call these nodes "protected" as long as
+ * they keep their drives and reach each other. They must also be a majority
+ * both of their voters and of their --members list. */
 
 #include "tests/sim/seats/scenes.h"
 

@@ -1,4 +1,6 @@
-/* The steps of scenes with several histories. scenes.h has the contract. */
+/* The steps from which we build the scenes with several histories, such as
+ * taking disk images, setting machines back and restoring backups (see
+ * scenes.h). */
 
 #include "proto/command.h"
 #include "src/backup/new_cluster.h"

@@ -1,10 +1,12 @@
-/* The connections between nodes, in place of the folder transport.
+/* Simulates the connections between nodes, in place of the real transport.
  *
- * A node dials the URL of each peer, and then reads a stream of its messages.
- * The stream outlasts a change of the name, so it can lead to another process
- * than the URL does. Snapshots, and messages to a member that reads no stream,
- * are posted to the URL. Hellos are exchanged with each request, and by a probe
- * every four seconds, so they can be as old as real ones. */
+ * A node dials each peer's URL, and then reads that peer's messages from a
+ * stream. The stream stays open if the host name is given to another machine,
+ * so the stream and the URL may lead to different processes. If a peer has no
+ * open stream, we post its messages to its URL. Snapshots are always posted.
+ *
+ * Nodes exchange hellos with each request, and in a probe every four seconds.
+ * So a hello can be just as stale here as in a real cluster. */
 
 #include "proto/message_check.h"
 #include "src/base/alloc.h"

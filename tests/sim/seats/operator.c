@@ -1,4 +1,5 @@
-/* The steps and expectations that scenes share. scenes.h has the contract. */
+/* The steps and expectations that many scenes share, such as founding a
+ * cluster, stopping machines and waiting for it to heal (see scenes.h). */
 
 #include <errno.h>
 

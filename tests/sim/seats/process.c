@@ -1,5 +1,7 @@
-/* A process and its supervisor. The glue is that of src/modules/seats: it opens
- * and closes the node as src/seats orders, and decides nothing itself. */
+/* Simulates the process on a machine, and the supervisor that restarts it.
+ *
+ * We stand in for src/modules/seats here. Like that module, we open and close
+ * the node when src/seats tells us to, and decide nothing ourselves. */
 
 #include <errno.h>
 

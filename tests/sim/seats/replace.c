@@ -1,5 +1,6 @@
-/* A machine dies, and the operator replaces it by one with another URL. The
- * scene sends the requests of src/cli/replace_seat.c. */
+/* A scene (scenes.h) in which a machine dies, and the operator replaces it with
+ * a machine at another URL. We send the same requests as `member replace`
+ * (src/cli/replace_seat.c). */
 
 #include "tests/sim/seats/scenes.h"
 

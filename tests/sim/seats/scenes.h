@@ -1,6 +1,7 @@
-/* Scenes: accidents, and what each of them must lead to. A scene is a function
- * that acts as the operator and as fate, and lets virtual time pass. check.c
- * applies its rules meanwhile.
+/* A scene is a function that plays through an accident and checks its outcome.
+ * It causes the faults, acts as the operator, and lets virtual time pass.
+ * Meanwhile check.c checks the rules that must always hold. The scenes and
+ * their helpers are in these files:
  *
  *   operator.c   the steps and expectations that scenes share
  *   losses.c     lost, damaged, copied and old disks
@@ -11,11 +12,12 @@
  *   lives.c      several large events in the life of one cluster
  *   storms.c     random accidents that overlap
  *
- * Those with several histories have another judge (truth.h):
+ * Some scenes create several histories on purpose, and are checked by truth.h
+ * instead:
  *
- *   mishaps.c    the steps that they share
+ *   mishaps.c    the steps that these scenes share
  *   advice.c     an operator who follows the printed advice
- *   strays.c     strangers, trials, clones, old images and a standby
+ *   strays.c     foreign clusters, trial restores, clones and old disk images
  *   tangle.c     all of these in random order */
 
 #ifndef TESTS_SIM_SEATS_SCENES_H

@@ -1,4 +1,5 @@
-/* Scenes in which random accidents overlap. */
+/* Scenes (scenes.h) in which random accidents follow each other so quickly that
+ * they overlap. */
 
 #include "src/node/state.h"
 #include "tests/sim/seats/scenes.h"

@@ -1,5 +1,9 @@
-/* Scenes in which one kind of stray meets a cluster. truth.h judges them, and
- * each scene adds who must serve in the end, and whether a person is needed. */
+/* Scenes (scenes.h) in which a cluster meets "strays", which are nodes with a
+ * different history. Each scene has one kind, such as a foreign cluster, a
+ * trial restore, a clone or an old disk image.
+ *
+ * truth.h checks the general rules. In addition, each scene checks which
+ * machines serve in the end, and whether an operator had to step in. */
 
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"

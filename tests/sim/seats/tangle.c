@@ -1,6 +1,9 @@
-/* A scene of random accidents that create histories, on a network with cuts,
- * one-way links and slow reports. Nothing is expected but the rules of truth.h,
- * and that the printed advice untangles it all in the end. */
+/* A scene (scenes.h) in which random accidents create several histories.
+ * Meanwhile the network has cuts and one-way links, and delays the nodes'
+ * reports to each other.
+ *
+ * We expect no particular outcome. The rules in truth.h must hold, and
+ * following the printed advice must lead to a working cluster in the end. */
 
 #include "tests/sim/seats/scenes.h"
 

@@ -1,5 +1,5 @@
-/* Tracks the writes of each drive, and applies the rules `overlap`, `kept` and
- * `strangers`. truth.h has the contract. */
+/* Tracks which writes each drive has, and checks the rules `overlap`, `kept`
+ * and `strangers` (see truth.h). */
 
 #include "src/backup/offline_read.h"
 #include "src/base/text.h"

@@ -1,20 +1,22 @@
-/* The judge for scenes with several histories.
+/* Checks the scenes in which several histories exist at once. We call this
+ * module the "judge".
  *
- * check.c follows one history, and a scene has to excuse each departure from
- * it. This judge needs no excuses. Each write has a key of its own, so the keys
- * in a store show which writes it really has. We never look at a lineage.
+ * check.c follows a single history, so a scene has to tell it about every
+ * legitimate departure from that history. The judge needs no such help. Each
+ * write uses a new key, so the keys in a store show which writes it really has.
+ * We never rely on the lineage that a node reports.
  *
- * The rules are the promise of docs/guarantees.md:
+ * We check the promises in docs/guarantees.md:
  *
- *   overlap    Two histories do not serve side by side, if their nodes heed and
- *              reach each other. truth.c has the exception.
- *   kept       A node gives up a write that it knows to be committed only after
- *              a recovery has announced that.
- *   strangers  A node gets no seat from a foreign cluster.
+ *   overlap    Two histories never serve at the same time if their nodes heed
+ *              and reach each other. truth.c describes the one exception.
+ *   kept       A node never gives up a write that it knows to be committed,
+ *              unless a recovery has announced that loss.
+ *   strangers  A node never gets a seat from a foreign cluster.
  *   majority   A working majority stops only for a recovery, a restore, or an
  *              equally large rival (majority.c).
- *   advice     The printed advice leads to a serving cluster, and costs no more
- *              writes than it says (advice.c). */
+ *   advice     Following the printed advice leads to a serving cluster, and
+ *              loses no more writes than the advice says (advice.c). */
 
 #ifndef TESTS_SIM_SEATS_TRUTH_H
 #define TESTS_SIM_SEATS_TRUTH_H

@@ -1,22 +1,23 @@
-/* Machines that run with --members, in virtual time.
+/* Simulates machines that run with --members, in virtual time.
  *
- * The processes are the shipped code of src/seats, with its nodes, logs and
- * stores. Unlike in tests/sim/world.h, a machine has no fixed member id.
+ * Each process runs the production code in src/seats, with a real node, log and
+ * store. Unlike in tests/sim/world.h, a machine has no fixed member id. These
+ * files make up the simulation:
  *
  *   events.c    time, random numbers and the trace
- *   process.c   a process, its supervisor, and the glue of src/modules/seats
+ *   process.c   a machine's process, and the supervisor that restarts it
  *   network.c   connections between nodes
  *   calls.c     requests to /raft/seat
- *   drives.c    accidents of volumes
+ *   drives.c    volumes and their accidents
  *   age.c       clusters that are old when the scene begins
  *   clients.c   clients that write and read all the time
- *   check.c     what must hold at every moment
- *   truth.h     the same for scenes with several histories
- *   scenes.h    the accidents, and what each of them must lead to
+ *   check.c     the rules that must hold at every moment
+ *   truth.h     the rules for scenes with several histories
+ *   scenes.h    the scenes, which each play an accident and check its outcome
  *
- * Seat N is the URL http://dbN:2380, and a set of seats has the bit 1 << N for
- * it. The trace names machines by the letters A to H. Times are in
- * microseconds, unless their names end in _ms. */
+ * A "seat" is a peer URL in --members. Seat N is http://dbN:2380, and is the
+ * bit 1 << N in a set of seats. The trace calls the machines A to H. Times are
+ * in microseconds, unless their names end in _ms. */
 
 #ifndef TESTS_SIM_SEATS_WORLD_H
 #define TESTS_SIM_SEATS_WORLD_H

@@ -1,4 +1,4 @@
-/* Failing allocations. allocs.h describes the method. */
+/* Makes each allocation in a workload fail in turn (see allocs.h). */
 
 #include "tests/sim/sweep/allocs.h"
 

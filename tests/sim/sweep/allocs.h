@@ -1,13 +1,14 @@
-/* Makes each allocation of a workload fail, one per process.
+/* Makes each allocation in a workload fail in turn.
  *
- * At each allocation of this job the process forks. The allocation fails in the
- * child, which must print one line and abort. Its handler of SIGABRT forks
- * again, and the new process starts the program on the disk in memory and
- * checks the result. So an allocation costs two forks, not another run.
+ * We fork at each allocation that is assigned to this job. In the child the
+ * allocation fails, and the program must print one line and abort. The child's
+ * SIGABRT handler then forks again. That new process restarts the program on
+ * the disk in memory, and checks what it finds. The parent then goes on with
+ * the workload, so each allocation costs two forks instead of a whole run.
  *
- * The linker replaces malloc, calloc and realloc, which only src/base/alloc.c
- * calls. Allocations of the disk in memory never fail, because in a real
- * process the kernel would make them. */
+ * We have the linker replace malloc, calloc and realloc, which only
+ * src/base/alloc.c calls. Allocations by the simulated disk never fail, because
+ * in a real process the kernel would make them. */
 
 #ifndef TESTS_SIM_SWEEP_ALLOCS_H
 #define TESTS_SIM_SWEEP_ALLOCS_H

@@ -1,7 +1,9 @@
-/* Makes the k-th disk call of a node's storage fail, for each k and each error,
- * once or from then on. Then the power is cut, and the disk keeps all, some or
- * none of the writes that were not synced. The node must start again, with
- * everything that was acknowledged and nothing that was not written. */
+/* Makes each disk call in the storage workload (host.h) fail in turn. We try
+ * several errors, and let either that one call fail or all calls from then on.
+ *
+ * Afterwards we cut the power, and let the disk keep all, some or none of the
+ * unsynced writes. The node must be able to start again. It must find
+ * everything that was acknowledged, and nothing that was never written. */
 
 #include <errno.h>
 #include <inttypes.h>

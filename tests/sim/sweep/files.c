@@ -1,5 +1,7 @@
-/* Damages logs and snapshot files of this program, and those of etcd's
- * raftexample in the directory --samples. */
+/* Damages logs and snapshot files at every position, and checks that no damage
+ * silently changes their content (see sweep.h). We use files that our own code
+ * writes, and files from etcd's raftexample in the directory given by
+ * --samples. */
 
 #include <stdio.h>
 

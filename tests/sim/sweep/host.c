@@ -1,4 +1,4 @@
-/* The storage of a node, with a workload. host.h has the contract. */
+/* Runs a fixed workload on a node's storage (see host.h). */
 
 #include "tests/sim/sweep/host.h"
 

@@ -1,8 +1,11 @@
-/* The storage of a node, which is its log and its snapshot files, on a disk in
- * memory. A fixed workload makes some sixty writes over several segments,
- * snapshots of the node's own state and one from the leader, changes of
- * members, and restarts. A model has what a start may find after a crash at any
- * point. */
+/* Runs a fixed workload on a node's storage, so that the sweeps can inject
+ * faults into it. The storage consists of the log and the snapshot files, on a
+ * disk in memory.
+ *
+ * The workload makes about sixty writes across several segments. It also takes
+ * snapshots, receives a snapshot from the leader, changes the membership, and
+ * restarts. Alongside, we keep a model of what the next start may find after a
+ * crash at any point. */
 
 #ifndef TESTS_SIM_SWEEP_HOST_H
 #define TESTS_SIM_SWEEP_HOST_H

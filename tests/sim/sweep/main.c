@@ -1,6 +1,8 @@
-/* sweep files|calls|memory [--jobs N] [--samples DIR] [--quick]: runs one of
- * the sweeps of sweep.h in N processes, and prints the counts of each corpus.
- * The exit status is 1 if data was lost or a process died. */
+/* sweep files|calls|memory [--jobs N] [--samples DIR] [--quick]
+ *
+ * Runs one of the sweeps in sweep.h, divided among N processes, and prints how
+ * often each result occurred. The exit status is 1 if data was lost or a
+ * process died. */
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,8 +1,10 @@
-/* Makes the k-th allocation fail, for each k. The program must abort with one
- * line, and a start on the remaining disk must find everything that was
- * acknowledged. There are three workloads: writes to the storage of a node
- * (host.h), its recovery after a crash at each disk call, and a cluster in one
- * process. */
+/* Makes each allocation fail in turn (see allocs.h). The program must abort
+ * with one line of output. When we start it again on the same disk, it must
+ * find everything that was acknowledged.
+ *
+ * We do this for three workloads: writing to a node's storage (host.h),
+ * recovering that storage after a crash at each disk call, and running a whole
+ * cluster in one process. */
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,6 +1,9 @@
-/* Each sweep tries all faults of one kind: damage to a file (files.c), a failed
- * disk call (calls.c), or a failed allocation (memory.c). A corpus is a group
- * of these faults, which are divided among the jobs. */
+/* A sweep tries every possible fault of one kind: damage to a file (files.c), a
+ * failed disk call (calls.c), or a failed allocation (memory.c).
+ *
+ * The faults are divided among several processes, which we call jobs. We count
+ * the results for each "corpus", which is a group of related faults, such as
+ * all damage to one sample log. */
 
 #ifndef TESTS_SIM_SWEEP_SWEEP_H
 #define TESTS_SIM_SWEEP_SWEEP_H
