@@ -70,8 +70,9 @@ bool report_has_data_of(const struct seat_report *r,
                         const struct seat_report *other);
 
 /* Return whether `a` is a better node to recover the cluster from than `b`.
- * They must have the same history. Ties are broken by URL, so all nodes agree
- * on the best one. */
+ * They must have the same history. The newer log wins, and after that a node
+ * without --copy. Remaining ties are broken by URL, so all nodes agree on the
+ * best one. */
 bool report_is_better(const struct seat_report *a, const struct seat_report *b);
 
 #endif /* SRC_SEATS_CENSUS_H */

@@ -25,10 +25,11 @@
  * we only report an improvement once it has lasted this long. */
 #define CALM_MS 3000
 
-/* Clients must leave this much memory free, though never more than
- * 1/HEADROOM_SHARE of the total. We need it for the program's code, and for the
- * three copies of a large log entry that one turn can make. On a small node,
- * GAUGE_CLIENTS_PERCENT alone would leave too little. */
+/* Clients must leave this much memory free, or 1/HEADROOM_SHARE of the total if
+ * that is less. We need it for the program's code, and for the three copies of
+ * a large log entry that one turn can make. On a small node,
+ * GAUGE_CLIENTS_PERCENT alone would leave too little. If --max-value-size is
+ * raised, we add budget.large_values on top. */
 #define HEADROOM_BYTES (32 * MiB)
 #define HEADROOM_SHARE 4
 

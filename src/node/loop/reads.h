@@ -110,7 +110,8 @@ void reads_put_answer(struct bytes ctx,
  * once `index` is applied. */
 void reads_wait(struct reads *r, struct request *req, uint64_t index);
 
-/* Remove and return the next request whose index is <= applied, or NULL. */
+/* Remove and return the next confirmed request whose index is <= applied, or
+ * NULL. We skip reads with a question while holds_questions is set. */
 struct request *reads_applied(struct reads *r, uint64_t applied);
 
 /* Remove a request, whatever its stage. */

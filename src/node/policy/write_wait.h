@@ -26,10 +26,12 @@ enum write_wait {
     WAIT_FOR_EARLIER_WRITES,
     WAIT_FOR_COMPARISON, /* we may still get a snapshot (comparison.h) */
     WAIT_FOR_MEMORY,     /* the state machine is about to free memory */
-    WAIT_FOR_CLOCKS,     /* we have not read the members' clocks yet */
-    WAIT_FOR_SNAPSHOT,   /* the log may not grow until a snapshot is saved */
-    WAIT_FOR_MEMBER,     /* the log is full of entries for a slow member */
-    WAIT_FOR_WINDOW,     /* too many bytes are not applied yet */
+    /* We are the first leader since our start, and have not read the members'
+     * clocks yet. */
+    WAIT_FOR_CLOCKS,
+    WAIT_FOR_SNAPSHOT, /* the log may not grow until a snapshot is saved */
+    WAIT_FOR_MEMBER,   /* the log is full of entries for a slow member */
+    WAIT_FOR_WINDOW,   /* too many bytes are not applied yet */
 
     /* We do propose writes, but delay writing them to disk (sync_delay.h). */
     WAIT_FOR_SHARED_SYNC,
