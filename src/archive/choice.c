@@ -242,7 +242,8 @@ static bool may_be_ancestor(const struct choice *c, const struct run *run)
 
 /* Return whether the selected runs belong to unrelated clusters. We skip a run
  * if unreadable headers keep us from knowing its relatives. This is safe,
- * because we check later that it ended before the run that we read. */
+ * because query.c refuses to choose between several runs, unless they agree or
+ * one of them is clearly the last. */
 static bool has_strangers(const struct choice *c)
 {
     const struct run *known = NULL;
@@ -361,7 +362,8 @@ void choice_init(struct choice *c, const struct runs *all,
     c->has_strangers = has_strangers(c);
     find_claims(c, &c->selected);
     /* We never ignore a trial when members restore their own cluster. They may
-     * already have served its state, and must not go back on it. */
+     * already have served its state, and must not go back on it. We also keep
+     * trials if the query asks for a revision. */
     if (q->is_member == NULL && q->at.revision == 0) {
         keep(c, &c->claims, counts);
     }

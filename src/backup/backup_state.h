@@ -27,9 +27,9 @@ struct backup_state {
     struct backup_origin origin;
     struct lineage lineage; /* owned; empty for an etcd database */
     bool is_encrypted;
-    /* The remaining fields are only set for an etcd database. `needs_auth`
-     * tells whether etcd required a login. Even if it did, authentication is
-     * still turned off in `store`. */
+    /* The remaining fields are only set for an etcd database. `needs_auth` is
+     * true if etcd required a login and we did not skip its users. Even then,
+     * authentication is turned off in `store`. */
     bool needs_auth;
     size_t n_users;
     size_t n_roles;

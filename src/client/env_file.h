@@ -9,8 +9,9 @@
  *   export RAFTEXAMPLE_CACERT='/etc/my ca.pem'
  *   AWS_REGION="eu-west-1" # comment
  *
- * People also give this file to shells and to Docker, so we refuse a line that
- * these would read in different ways.
+ * People also give this file to shells and to Docker, which read some lines in
+ * different ways. We refuse such a line if it may affect our commands, and skip
+ * it otherwise.
  *
  * A node's settings, such as /etc/default/raftexample, are written for systemd.
  * We must get the same values as the service, so we read every line as systemd

@@ -248,8 +248,9 @@ static struct time_correction step_correction(const struct revision_times *o)
 }
 
 /* The clock was set by o->step and has not gone back, so make the step final.
- * We widen the time ranges of all revisions up to `revision` by that amount.
- * `now` is the new time, or UINT32_MAX if unknown. */
+ * We widen the time ranges of the revisions up to `revision` by that amount,
+ * but only if they were made after o->since. `now` is the new time, or
+ * UINT32_MAX if unknown. */
 static void keep_step(struct revision_times *o, uint64_t revision, uint64_t now)
 {
     struct time_correction c = step_correction(o);
