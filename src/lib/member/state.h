@@ -87,7 +87,7 @@ struct etcdraft_member {
     char *url; /* URL of this member */
     struct raftnode_peer *members;
     size_t n_members;
-    bool is_list_old; /* `address` differs from our entry in `members` */
+    bool is_list_old; /* o.address overrides our entry in o.members */
     struct addr listen;
     char *wal_dir;
     char *snap_dir;
@@ -113,7 +113,7 @@ struct etcdraft_member {
     struct list calls;    /* passed to the node, or to a worker */
     struct list polled;   /* waiting for a condition (member_poll) */
     struct list finished; /* waiting for us to report the result */
-    uv_mutex_t lock;      /* protects the inbox, is_shut and has_ended */
+    uv_mutex_t lock;      /* protects the inbox and has_ended */
     uv_async_t mail;      /* signals that the inbox has new calls */
     bool is_shut;         /* `mail` is not open */
     bool has_ended;       /* tells other threads that `error` is set */
@@ -201,9 +201,10 @@ MUST_CHECK int member_open_parts(struct etcdraft_member *m, struct origin from,
 
 /* --- functions in roll_call.c --- */
 
-/* Check that no member is running at any address in `logged` or in the options.
- * Returns ERR_INVALID if one may be running. Blocks for a few seconds. We use
- * this as rescue.check_others. */
+/* Check that no other member is running at any address in `logged` or in the
+ * options. Returns ERR_INVALID if one may be running. This can block for
+ * several seconds, or longer if DNS is slow. We use it as
+ * rescue.check_others. */
 MUST_CHECK int member_check_others_are_down(void *member,
                                             const struct roster *logged,
                                             struct errmsg *em);

@@ -12,13 +12,15 @@
  *    encrypts our path        have no key        warn, and list more often
  *    encrypts another place   have no key        warn
  *
- * We stop only if we have no key at all. If two members lacked each other's key
- * and both stopped, the cluster would have no archive. Using different places
- * is not a mistake in itself, because each site may have its own archive.
+ * A hello only makes us stop if we have no key at all. If two members lacked
+ * each other's key and both stopped, the cluster would have no archive. Using
+ * different places is not a mistake in itself, because each site may have its
+ * own archive.
  *
  * The same path may lead to a different disk on each machine. Only a listing
- * can show whether we share the directory. If it finds files that we have no
- * key for, we stop then. */
+ * can show whether we share the directory. If a listing shows that the archive
+ * is being written with a key that we lack, we stop, even if we have another
+ * key (archive_listing.c). */
 
 #include "src/modules/archive/archive_internal.h"
 

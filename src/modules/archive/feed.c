@@ -9,7 +9,7 @@
 #include "src/machine/steps.h"
 #include "src/machine/times.h"
 
-#define TAKE_CHANGES 1024 /* maximum number of changes read in one turn */
+#define TAKE_CHANGES 1024 /* about how many changes we read at a time */
 
 static bool is_full(const struct feed *f)
 {
@@ -27,7 +27,8 @@ static void add_line(struct feed *f, const struct line *l)
     }
 }
 
-/* Append any changes to users that happened after the feed's last revision. */
+/* Append the steps (src/machine/steps.h) that come between the feed's last
+ * revision and the next revision. Most steps are changes to users. */
 static void add_steps(struct feed *f)
 {
     struct history_step s;

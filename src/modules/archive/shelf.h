@@ -39,7 +39,7 @@ struct own_file {
     struct archive_file f; /* without `name` */
     size_t head_len;       /* size of the compressed header */
     uint32_t crc;          /* checksum of the bytes after the header */
-    unsigned n_joins;      /* how many joins its lines have been through */
+    unsigned n_joins;      /* how often we have tried to join its lines */
     uint64_t put_ms;       /* when it became durable */
     uint64_t n_listings;   /* value of archive.n_listings at that time */
     uint64_t delete_ms;    /* when to delete it; 0 while it is needed */
@@ -55,8 +55,9 @@ struct shelf_notes {
 MUST_CHECK int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
                                 struct errmsg *em);
 
-/* List the cluster's files. Fails if the cluster's folder used to exist and is
- * now missing. For a large bucket, consecutive files are merged into one entry
+/* List the cluster's files. Fails if the cluster's folder used to exist in the
+ * directory and is now missing, or if the archive is encrypted and we have no
+ * key. For a large bucket, consecutive files are merged into one entry
  * (src/archive/outline.h). */
 MUST_CHECK int shelf_list(struct shelf *s, struct depot_listing *out,
                           struct errmsg *em);
@@ -96,6 +97,8 @@ MUST_CHECK int shelf_join(const struct shelf *s, struct own_file *file,
                           struct bytes head, struct own_file *parts, size_t n,
                           struct errmsg *em);
 
+/* Write `snap` to the archive as a compressed backup file, and store its size
+ * in *file. */
 MUST_CHECK int shelf_put_base(const struct shelf *s, struct own_file *file,
                               const struct raft_snapshot *snap,
                               struct errmsg *em);

@@ -33,8 +33,8 @@ MUST_CHECK int put_aside_rest(struct vfs *fs, const char *data_dir,
 bool own_log_is_in_member(const char *data_dir, const char *path);
 
 /* Release 0.4 could store its log in DATA/member/wal, and then failed to start
- * again. If we find such a log, we move it to DATA, and delete DATA/member if
- * that leaves it empty. Returns 0 or -errno. */
+ * again. If we find such a log there or in DATA/member.etcd/wal, we move it to
+ * DATA, and delete DATA/member if that leaves it empty. Returns 0 or -errno. */
 MUST_CHECK int own_log_repair(struct vfs *fs, const char *data_dir,
                               struct errmsg *em);
 

@@ -258,8 +258,8 @@ bool self_await_address(const struct seating *g, int rc,
     wait_a_second(em);
     /* If this machine had no address yet, we took our URL from the data
      * directory. It may since have been given the address of a different entry
-     * in --members. In that case we give up, so that the process starts
-     * afresh. */
+     * in --members. In that case we give up and let the start fail. The next
+     * start will find the right entry. */
     bool has_moved = look(g, url, NULL) == 0 && strcmp(url, g->url) != 0;
 
     return !has_moved;
