@@ -93,18 +93,18 @@ class Leases(Releases):
             self.hand_over(c, c[3])
             self.assertAlmostEqual(self.left(c[3], last), TTL / 2, delta=300)
 
-            old = since("0.7")["0.7"]
-            self.go_on_as(c, c[2], old)
-            self.assertEqual(c[2].status()["leases"], CROWD)
-            c[2].kill()
-            behind = c[3].applied()
-            with KeepAlive(c[3]) as k:
-                while c[3].status()["first_index"] < behind + 10:
-                    k.put_many([("/a", b"1")] * 500)
-            c[2].start()
-            c.wait_caught_up()
-            c[2].wait_said("restored from a snapshot")
-            self.assertEqual(c[2].status()["leases"], CROWD)
+            for old in since("0.7").values():
+                self.go_on_as(c, c[2], old)
+                self.assertEqual(c[2].status()["leases"], CROWD)
+                c[2].kill()
+                behind = c[3].applied()
+                with KeepAlive(c[3]) as k:
+                    while c[3].status()["first_index"] < behind + 10:
+                        k.put_many([("/a", b"1")] * 500)
+                c[2].start()
+                c.wait_caught_up()
+                c[2].wait_said("restored from a snapshot")
+                self.assertEqual(c[2].status()["leases"], CROWD)
 
 
 if __name__ == "__main__":
