@@ -182,8 +182,9 @@ bool member_is_applying(const struct raftnode *rn)
     return rn != NULL && caller == rn && program_of(rn)->is_applying;
 }
 
-/* Find our own write with this tag, or return NULL. An entry from an earlier
- * attempt can still commit while we wait to retry, or after we have retried. */
+/* Find our own write with this tag, or return NULL. We search by tag because we
+ * may have proposed the write several times, and any of these entries can
+ * commit. */
 static struct member_write *find_tagged(const struct program *p,
                                         const struct once_tag *tag)
 {
