@@ -1,5 +1,5 @@
 # Shell functions that use the HTTP API with curl: lock, leader election, counter,
-# watcher, service registration. docs/recipes.md shows how to use them.
+# watcher, service registration. docs/locks.md shows how to use them.
 #
 #   . ./recipes.sh
 #   nodes='http://10.0.0.1:12380 http://10.0.0.2:12380'

@@ -1,5 +1,5 @@
 /* Updates, encodes and decodes a lineage (see lineage.h). The encoding is
- * described in docs/formats.md. */
+ * described in docs/dev/formats.md. */
 
 #include "proto/lineage.h"
 

@@ -1,6 +1,6 @@
 # The folders of the source, and what each may use besides itself. This is the only
 # copy of the table: make links programs and unit tests by it, and `make lint` checks
-# includes and calls against it. docs/architecture.md describes the folders.
+# includes and calls against it. docs/dev/architecture.md describes the folders.
 #
 # A folder is named by the last part of its path, unless DIR_NAME gives its path. The
 # path of a header allows only what this header declares. Subfolders, such as those of

@@ -1,5 +1,5 @@
 # The gate for each change, the nightly run, and on request the run for a release.
-# docs/contributing.md describes them.
+# docs/dev/contributing.md describes them.
 name: CI
 
 on:

@@ -1,6 +1,6 @@
 """This program writes a key, increments a counter by compare-and-swap, works under a lock,
 and then watches the key until you press Ctrl-C. It carries on if a node fails at any point,
-and needs rights only for the prefix /app/. docs/etcd-clients.md lists the environment
+and needs rights only for the prefix /app/. docs/etcd-api.md lists the environment
 variables that it reads.
 
     pip install etcd3gw && python3 client.py

@@ -1,6 +1,6 @@
 /* Reads the full backups in an archive, which we call *bases*. A restore loads
  * a base, and then applies the later changes to it. Each base is a compressed
- * backup file (docs/formats.md, "Backup files"). */
+ * backup file (docs/dev/formats.md, "Backup files"). */
 
 #ifndef SRC_ARCHIVE_BASE_H
 #define SRC_ARCHIVE_BASE_H

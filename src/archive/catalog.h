@@ -1,4 +1,4 @@
-/* A catalog lists the folders and files of an archive (docs/formats.md,
+/* A catalog lists the folders and files of an archive (docs/dev/formats.md,
  * "Archives"). Every reader of an archive starts by opening one, and then sorts
  * its files into runs (runs.h).
  *

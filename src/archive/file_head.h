@@ -1,7 +1,8 @@
 /* Prints and parses the header of a file of changes, which the code calls its
  * *head*. It is the file's first line, and describes the cluster and the member
- * that wrote it (docs/formats.md, "Archives"). In the old format (legacy.h),
- * each folder has the same information in about.json and times.json. */
+ * that wrote it (docs/dev/formats.md, "Archives"). In the old format
+ * (legacy.h), each folder has the same information in about.json and
+ * times.json. */
 
 #ifndef SRC_ARCHIVE_FILE_HEAD_H
 #define SRC_ARCHIVE_FILE_HEAD_H

@@ -1,5 +1,5 @@
 /* Computes the names of folders and files in an encrypted archive
- * (docs/formats.md, "Encrypted archives").
+ * (docs/dev/formats.md, "Encrypted archives").
  *
  * All files in a folder are encrypted with the same key, and the folder's name
  * ends with that key's id. File names contain checksums, which would let an

@@ -1,5 +1,6 @@
-/* Reads archives in the old format (docs/formats.md, "Archives of releases 0.4
- * and 0.5"). Nothing writes this format any more, so these rules are frozen.
+/* Reads archives in the old format (docs/dev/formats.md, "Archives of releases
+ * 0.4 and 0.5"). Nothing writes this format any more, so these rules are
+ * frozen.
  *
  * The old format has no checksums, so we connect its files by their revisions
  * alone. That is unsafe if a member has several folders, because its machine

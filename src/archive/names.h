@@ -1,6 +1,6 @@
-/* Prints and parses the names of archive files (docs/formats.md, "Archives"). A
- * name shows which part of the history the file covers, so we can plan most
- * work without opening any file.
+/* Prints and parses the names of archive files (docs/dev/formats.md,
+ * "Archives"). A name shows which part of the history the file covers, so we
+ * can plan most work without opening any file.
  *
  *   CLUSTER/FOLDER/changes-NUMBER-REVISION-SUM-REVISION-SUM-SINCE-UNTIL.gz
  *   CLUSTER/FOLDER/base-NUMBER-REVISION-SUM-UNTIL.gz

@@ -1,6 +1,6 @@
-/* The main entry point for reading an archive (docs/formats.md, "Archives"). A
- * query rebuilds the state at a given time or revision, and can also list the
- * changes that led to it. No running node is needed.
+/* The main entry point for reading an archive (docs/dev/formats.md,
+ * "Archives"). A query rebuilds the state at a given time or revision, and can
+ * also list the changes that led to it. No running node is needed.
  *
  * An archive may hold several clusters and runs (runs.h). If more than one
  * matches the query, we do not guess. We fail, and list them for the user to

@@ -1,4 +1,4 @@
-/* Sorts the files of an archive into runs (docs/formats.md, "Runs").
+/* Sorts the files of an archive into runs (docs/dev/formats.md, "Runs").
  *
  * A *run* is a sequence of files in which each one continues an earlier one, as
  * their checksums prove. It ends at its *tip*, a point from which no file

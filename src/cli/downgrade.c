@@ -1,5 +1,5 @@
 /* `raftexample check-downgrade` lists the keys that would cause trouble after a
- * downgrade to release 0.3 or 0.4 (docs/older-releases.md).
+ * downgrade to release 0.3 or 0.4 (docs/upgrade.md).
  *
  * Clients can percent-encode the same key in different ways, and those releases
  * don't find some keys under every encoding. If such a key is a lock, two

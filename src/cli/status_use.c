@@ -1,6 +1,6 @@
 /* The survey already has the numbers that we print. We make one more request
  * for the names of prefixes and clients, because not everybody may see them
- * (docs/metrics.md). */
+ * (docs/monitoring.md). */
 
 #include "src/cli/status_use.h"
 

@@ -1,4 +1,4 @@
-/* A point identifies a position in a cluster's history (docs/formats.md,
+/* A point identifies a position in a cluster's history (docs/dev/formats.md,
  * "Points").
  *
  * It consists of a revision and a running checksum of everything that has

@@ -1,7 +1,7 @@
 /* Manages the data directory of a node with --members. We find out what the
  * directory holds, and replace its content when the node gets a new member id,
  * or is recovered or restored. Besides the log and the snapshots, it has a few
- * small files that we call "notes". docs/formats.md lists all files.
+ * small files that we call "notes". docs/dev/formats.md lists all files.
  *
  * A crash at any point leaves the old content, the new content, or
  * SEAT_DIR_DAMAGED. A directory that once had data never looks empty.

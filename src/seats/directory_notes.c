@@ -1,5 +1,5 @@
 /* Reads and writes our "notes". These are small files in the snapshot
- * directory, for facts that the log cannot hold. docs/formats.md describes
+ * directory, for facts that the log cannot hold. docs/dev/formats.md describes
  * their format.
  *
  *   seat       our URL, and the cluster and members that we started with

@@ -1,5 +1,6 @@
 /* A report is a protobuf message in which a node describes itself and its data
- * (see docs/formats.md). Nodes with --members exchange reports at /raft/seat:
+ * (see docs/dev/formats.md). Nodes with --members exchange reports at
+ * /raft/seat:
  *
  *   GET ?from=URL  Fetch a node's report. The sender may add its own peer URL.
  *   POST           Ask the leader for a member id. The body is the sender's

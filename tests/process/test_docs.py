@@ -12,14 +12,16 @@ import unittest
 import printed
 from cluster import BINARY, ROOT, Cluster, wait_for
 
-PAGES = sorted(glob.glob(os.path.join(ROOT, "docs", "*.md")))
+PAGES = sorted(glob.glob(os.path.join(ROOT, "docs", "**", "*.md"), recursive=True))
 
 
 class Manual(unittest.TestCase):
     def test_index_has_every_page(self):
-        index = printed.page("docs/README.md")
-        for name in {os.path.basename(page) for page in PAGES} - {"README.md"}:
-            self.assertIn("(" + name, index)
+        """Each folder has an index of its own."""
+        for page in PAGES:
+            folder, name = os.path.split(page)
+            if name != "README.md":
+                self.assertIn("(" + name, printed.page(folder + "/README.md"))
 
 
 class Names(unittest.TestCase):
@@ -27,7 +29,7 @@ class Names(unittest.TestCase):
         self.pages = {}
         for page in PAGES:
             with open(page, encoding="utf-8") as f:
-                self.pages[os.path.basename(page)] = f.read()
+                self.pages[os.path.relpath(page, ROOT + "/docs")] = f.read()
 
     def test_files(self):
         for name, text in self.pages.items():
@@ -45,7 +47,7 @@ class Names(unittest.TestCase):
                     source += f.read()
         names = set(re.findall(r"\w+", source))
         for name in re.findall(r"`([a-z]+(?:_[a-z0-9]+)+)(?:\(\))?`",
-                               self.pages["architecture.md"]):
+                               self.pages["dev/architecture.md"]):
             with self.subTest(name):
                 self.assertTrue(name in names)
 
@@ -126,4 +128,4 @@ class Docs(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("etcdctl"), "needs etcdctl in PATH")
     def test_etcdctl_as_printed(self):
-        self.follow("etcd-clients.md")
+        self.follow("etcd-api.md")

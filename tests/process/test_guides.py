@@ -17,9 +17,9 @@ from guides import Guide, blocks, follows
 READ_BY = {"tutorial.md": "tests/process/test_readme.py",
            "keys.md": "tests/process/test_docs.py",
            "history.md": "tests/process/test_docs.py",
-           "etcd-clients.md": "tests/process/test_docs.py",
+           "etcd-api.md": "tests/process/test_docs.py",
            "locks.md": "tests/process/test_lock.py",
-           "recipes.md": "tests/process/test_recipes.py",
+           "locks.md": "tests/process/test_recipes.py",
            "kubernetes.md": "tests/foreign/kubelet/test_kubernetes_page.py"}
 
 # The numbers of blocks below the headings that no test declares with guides.follows.
@@ -29,14 +29,14 @@ NOT_FOLLOWED = {
     # This needs macOS.
     ("install.md", "macOS"): 1,
     # These need `docker build`, and kubeadm with a registry.
-    ("kubernetes-store.md", "Static pods"): 2,
+    ("from-etcd.md", "Static pods"): 2,
 }
 
 
 def guides():
     """Return the pages that the index lists before the reference."""
     index = printed.page("docs/README.md").split("\n## Reference\n")[0]
-    return set(re.findall(r"\]\(([\w-]+\.md)", index)) - {"errors.md", "etcd-api.md"}
+    return set(re.findall(r"\]\(([\w-]+\.md)", index)) - {"keys.md", "etcd-api.md"}
 
 
 def followed():

@@ -12,7 +12,7 @@ from clock import FEW_TICKS, TimedCluster
 from cluster import (ELECTION_S, Conn, free_port, preloaded_library, preloading, request_bytes,
                      wait_for)
 
-# A link heartbeat: type 8, to node 0 (docs/formats.md).
+# A link heartbeat: type 8, to node 0 (docs/dev/formats.md).
 HEARTBEAT = b"\x08\x08\x10\x00"
 SNAPSHOTS = {"tick_ms": 1000, "election_ticks": 1000, "snapshot_count": 1,
              "snapshot_catchup_entries": 1}

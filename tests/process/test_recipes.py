@@ -1,5 +1,5 @@
 """Run the functions of docs/recipes.sh in several processes at once, while nodes are
-killed and responses are lost. The examples are those of docs/recipes.md, as printed,
+killed and responses are lost. The examples are those of docs/locks.md, as printed,
 with other ports."""
 
 import base64
@@ -23,9 +23,9 @@ def read_docs(name):
 
 
 def examples():
-    """Return the shell blocks of docs/recipes.md by heading."""
+    """Return the shell blocks of docs/locks.md by heading."""
     found = {}
-    for section in re.split(r"^## ", read_docs("recipes.md"), flags=re.M):
+    for section in re.split(r"^## ", read_docs("locks.md"), flags=re.M):
         found[section.splitlines()[0]] = re.findall(r"^```shell\n(.*?)^```", section,
                                                     re.S | re.M)
     return found

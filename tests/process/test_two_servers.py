@@ -1,11 +1,11 @@
-"""Run every command of docs/two-servers.md as printed (guides.py)."""
+"""Run every command of docs/sites.md as printed (guides.py)."""
 
 import json
 
 from cluster import wait_for
 from guides import Guide, blocks, follows
 
-PAGE = "two-servers.md"
+PAGE = "sites.md"
 
 
 def curl(server, port, path, *options):
@@ -50,7 +50,7 @@ class TwoServers(Guide):
         wait_for(lambda: roles(server) == expected and status(server)["healthy"],
                  "%s of %s" % (expected, server.address))
 
-    @follows("two-servers.md", "Set up", "Maintenance")
+    @follows("sites.md", "Set up", "Maintenance")
     def test_maintenance(self):
         """The vote moves to the other server and back. Each server is stopped while the
         other accepts writes."""
@@ -68,7 +68,7 @@ class TwoServers(Guide):
         self.copy.switch_off()
         self.assertTrue(put(self.voter, "/c", "3"))
 
-    @follows("two-servers.md", "The copy is lost")
+    @follows("sites.md", "The copy is lost")
     def test_copy_is_lost(self):
         """A copy that still has its data continues after a restart. One without data is
         replaced by a new copy."""
@@ -82,7 +82,7 @@ class TwoServers(Guide):
         self.wait_for(self.voter, {1: "voter", 3: "copy"})
         wait_for(lambda: has(self.copy, "/c", "3"), "the new copy to have all data")
 
-    @follows("two-servers.md", "The voter is lost")
+    @follows("sites.md", "The voter is lost")
     def test_voter_is_lost(self):
         self.voter.lose_disk()
         self.start_again(self.voter, 1)

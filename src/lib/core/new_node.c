@@ -5,7 +5,7 @@
  *
  * Differs: etcd requires the storage to return the members as of
  * raft_config.applied, and a commit index of at least raft_config.applied. We
- * require neither [docs/raft-rules.md NEW-9, NEW-10]. */
+ * require neither [docs/dev/raft-rules.md NEW-9, NEW-10]. */
 
 #include "src/lib/core/etcdraft.h"
 #include "src/raft/raft_internal.h"

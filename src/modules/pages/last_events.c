@@ -1,4 +1,4 @@
-/* Stores recent events in a ring buffer (see last_events.h). docs/metrics.md
+/* Stores recent events in a ring buffer (see last_events.h). docs/monitoring.md
  * describes their JSON format. */
 
 #include "src/modules/pages/last_events.h"

@@ -2,8 +2,8 @@
  *
  * A policy decides when something happens, such as an election or a snapshot.
  * Each policy has its own files in this folder, and its header begins by saying
- * what it decides. docs/architecture.md lists them all. Some policies react to
- * the events below. Others, such as write_wait.h, answer questions from the
+ * what it decides. docs/dev/architecture.md lists them all. Some policies react
+ * to the events below. Others, such as write_wait.h, answer questions from the
  * loop. */
 
 #ifndef SRC_NODE_POLICY_POLICIES_H

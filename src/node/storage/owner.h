@@ -6,7 +6,7 @@
  * belongs to.
  *
  * In a cluster below feature level 3 (proto/cluster_identity.h), an operator
- * may copy both directories to another member (docs/older-releases.md). In that
+ * may copy both directories to another member (docs/upgrade.md). In that
  * case we only log a warning.
  *
  * The first line of the file is one digit. It is the level that was the default

@@ -1,4 +1,4 @@
-"""Follow the procedures of docs/backup.md and docs/encryption.md that tests/process leaves out
+"""Follow the procedures of docs/backup.md and docs/backup.md that tests/process leaves out
 (tests/process/guides.py)."""
 
 import json
@@ -8,7 +8,7 @@ import re
 from cluster import wait_for
 from guides import Guide, blocks, follows, needs
 
-PAGE = "encryption.md"
+PAGE = "backup.md"
 
 
 class Archives(Guide):
@@ -30,7 +30,7 @@ class Archives(Guide):
         self.assert_has_greeting()
 
     @needs("age")
-    @follows("encryption.md", "Turn it on")
+    @follows("backup.md", "Turn it on")
     def test_turn_encryption_on(self):
         self.set_up_three_with_archive()
         create, install, setting, verify, decrypt = blocks(PAGE, "Turn it on")
@@ -56,7 +56,7 @@ class Archives(Guide):
         self.you.type("$ raftexample get /config/password\nswordfish")
 
     @needs("age")
-    @follows("encryption.md", "Replace the key", "A key is missing or wrong", "Turn it off")
+    @follows("backup.md", "Replace the key", "A key is missing or wrong", "Turn it off")
     def test_replace_the_key_and_turn_it_off(self):
         self.set_up_three_with_archive()
         create, install, setting, verify, _ = blocks(PAGE, "Turn it on")

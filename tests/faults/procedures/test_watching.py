@@ -47,10 +47,10 @@ class Watching(Guide):
         self.assert_has_greeting()
 
     @needs("etcdctl")
-    @follows("kubernetes-store.md", "External nodes")
+    @follows("from-etcd.md", "External nodes")
     def test_certificate_of_the_api_server(self):
         """kubeadm does not run. etcdctl connects with the values of its configuration."""
-        setting, install, configuration = blocks("kubernetes-store.md", "External nodes")
+        setting, install, configuration = blocks("from-etcd.md", "External nodes")
         self.set_up_three(setting)
         control_plane = self.add_machine(4)
         self.you.type(install)

@@ -56,7 +56,7 @@ class OneKey(Releases):
                     self.assertEqual(node.get(target).status, 200, target)
 
     def test_lock_after_a_downgrade(self):
-        """The steps of docs/older-releases.md keep a lock from being given twice."""
+        """The steps of docs/upgrade.md keep a lock from being given twice."""
         target, free = "/lock/stra%c3%9fe", {"If-None-Match": "*"}
         with cluster_of(BINARY) as c:
             c.start()

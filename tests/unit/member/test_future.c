@@ -101,7 +101,7 @@ await_paused(struct etcdraft_member_future *f, int ms)
 
 /* --- results --- */
 
-/* docs/library.md quotes the following function. */
+/* docs/lib/library.md quotes the following function. */
 
 /* Add 1 to the counter. Returns the new count, or -1. */
 static int64_t add_one(struct etcdraft_member *m)
