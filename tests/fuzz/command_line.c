@@ -6,6 +6,7 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
+#include "src/cli/words.h"
 #include "tests/fuzz/lib/fuzz.h"
 
 #define ARGS_MAX 16
@@ -35,6 +36,13 @@ static void check(const struct command_line *c)
     ASSERT(c->words[0] != NULL || c->command->arguments[0] == '[');
     ASSERT((c->n_urls > 0 ? c->command->with_url : c->command->without_url) !=
            NULL);
+    if (words_need_program(c->command)) {
+        ASSERT(c->program != NULL);
+    }
+    if (c->program != NULL) {
+        ASSERT(c->program < c->argv + c->argc);
+        ASSERT(c->prefix != NULL);
+    }
     for (size_t i = 0; i < c->n_urls; i++) {
         to.url = c->urls[i];
         ASSERT(endpoint_addr(&to, &addr, NULL) == 0);
