@@ -3,8 +3,8 @@
  * compare.h establishes the facts, such as who has which writes. Which side
  * should continue is a matter of policy, and the table in verdict.c is the
  * whole policy. If no row of the table decides, both sides stop and the
- * operator has to choose. docs/guarantees.md explains what this promises to
- * users. */
+ * operator has to choose. docs/dev/healing.md explains the table, and what it
+ * promises. */
 
 #ifndef SRC_SEATS_VERDICT_H
 #define SRC_SEATS_VERDICT_H

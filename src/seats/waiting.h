@@ -11,7 +11,7 @@
  *   2. After each of these, check waiting_status.order, and open or close the
  *      node as it says.
  *
- * docs/guarantees.md explains why the decisions are safe. */
+ * docs/dev/healing.md explains why the decisions are safe. */
 
 #ifndef SRC_SEATS_WAITING_H
 #define SRC_SEATS_WAITING_H

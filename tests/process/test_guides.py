@@ -112,7 +112,7 @@ class Guides(Guide):
         self.you.type("raftexample put /greeting hello")
         self.wait_archived("hello")
 
-    @follows("monitoring.md", "At a glance", "Probes")
+    @follows("monitoring.md", "At a glance", "Health checks", "Leaving out a check", "/status", "/members")
     def test_nodes_on_your_own_computer(self):
         """The variables for three machines do not disturb the examples for local nodes."""
         self.export_variables([self.you])
@@ -124,7 +124,8 @@ class Guides(Guide):
         (command, shown), = printed.steps(self.filled_in(status))
         # A follower may lack the last entry for a moment.
         wait_for(lambda: printed.fits(self.you.type(command), shown), command)
-        self.you.type(*blocks("monitoring.md", "Probes"))
+        for heading in ("Health checks", "Leaving out a check", "/status", "/members"):
+            self.you.type(*blocks("monitoring.md", heading))
 
     @follows("sites.md", "Two sites", "Switch to the second site")
     def test_standby(self):

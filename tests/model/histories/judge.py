@@ -1,4 +1,4 @@
-"""The promise (docs/guarantees.md), checked with knowledge that the nodes do not have.
+"""The promise (docs/dev/healing.md), checked with knowledge that the nodes do not have.
 
 A lost write is a fault in any step, so World.check_loss looks for that. The checks here apply to a
 site at rest, in which each node has the current reports of all that it reaches. Until then, two

@@ -6,7 +6,7 @@
  * write uses a new key, so the keys in a store show which writes it really has.
  * We never rely on the lineage that a node reports.
  *
- * We check the promises in docs/guarantees.md:
+ * We check the promises in docs/dev/healing.md:
  *
  *   overlap    Two histories never serve at the same time if their nodes heed
  *              and reach each other. truth.c describes the one exception.
