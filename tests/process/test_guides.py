@@ -18,8 +18,7 @@ READ_BY = {"tutorial.md": "tests/process/test_readme.py",
            "keys.md": "tests/process/test_docs.py",
            "history.md": "tests/process/test_docs.py",
            "etcd-api.md": "tests/process/test_docs.py",
-           "locks.md": "tests/process/test_lock.py",
-           "locks.md": "tests/process/test_recipes.py",
+           "locks.md": "tests/process/test_lock.py",  # and test_recipes.py
            "kubernetes.md": "tests/foreign/kubelet/test_kubernetes_page.py"}
 
 # The numbers of blocks below the headings that no test declares with guides.follows.

@@ -345,8 +345,10 @@ class Access(unittest.TestCase):
 
 class Manual(Locks):
     def test_blocks(self):
-        export, report, cleanup, watch = printed.blocks(printed.page("docs/locks.md"), "shell")
-        unit, = printed.blocks(printed.page("docs/locks.md"), "ini")
+        """test_recipes.py runs the blocks of the recipes."""
+        commands, _ = printed.page("docs/locks.md").split("\n## Recipes for curl\n")
+        export, report, cleanup, watch = printed.blocks(commands, "shell")
+        unit, = printed.blocks(commands, "ini")
         service = unit.partition("ExecStart=/usr/bin/")[2].partition("\n")[0]
         for port in ("12380", "22380", "32380"):
             export = export.replace(port, str(self.node.port))

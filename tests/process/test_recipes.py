@@ -15,6 +15,7 @@ import tempfile
 import threading
 import unittest
 
+import printed
 from cluster import PATIENCE, ROOT, Cluster, Conn, wait_for
 
 def read_docs(name):
@@ -24,14 +25,12 @@ def read_docs(name):
 
 def examples():
     """Return the shell blocks of docs/locks.md by heading."""
-    found = {}
-    for section in re.split(r"^## ", read_docs("locks.md"), flags=re.M):
-        found[section.splitlines()[0]] = re.findall(r"^```shell\n(.*?)^```", section,
-                                                    re.S | re.M)
-    return found
+    return {heading: printed.blocks(text, ("shell",))
+            for heading, text in printed.parts("docs/locks.md").items()}
 
 
 FUNCTIONS, EXAMPLES = read_docs("recipes.sh"), examples()
+WITH_LOCK, WHILE_LEADER = EXAMPLES["Locks and leaders with curl"]
 
 # The recipes pause for 1 to 5 s between their attempts. Here they pause for a tenth of that.
 QUICK_SLEEP = 'sleep() { command sleep "0.$1"; }'
@@ -201,7 +200,7 @@ class Recipes(Scripts):
     # --- update ---
 
     def test_counter(self):
-        create_and_add = EXAMPLES["Update"][0]
+        create_and_add = EXAMPLES["Update a value"][0]
         self.run_script(create_and_add)
         self.assertEqual(json.loads(self.value("/visits")), 1)
         relays = self.forget_answers()
@@ -211,7 +210,7 @@ class Recipes(Scripts):
         self.assertGreater(sum(r.n_lost for r in relays), 5)
 
     def test_counter_while_nodes_die(self):
-        create_and_add = EXAMPLES["Update"][0]
+        create_and_add = EXAMPLES["Update a value"][0]
         self.run_script(create_and_add)
         processes = [self.start("\n".join([create_and_add] * 20)) for _ in range(3)]
         for i in range(3):
@@ -224,8 +223,8 @@ class Recipes(Scripts):
         self.assertEqual(self.value("/visits").split("\n")[0], "61")
 
     def test_configuration_with_several_writers(self):
-        create, edit = EXAMPLES["Update"][1].split("\n\n")
-        self.run_script(create)
+        edit = "update /config sed 's/^workers=.*/workers=8/'"
+        self.run_script("ask /config -X PUT -d workers=4")
         self.forget_answers()
         self.finish([self.start("\n".join(
             "update /config sed '$ a %s=%d'" % (name, i) for i in range(4)))
@@ -273,7 +272,7 @@ class Recipes(Scripts):
     # --- lock ---
 
     def test_lock(self):
-        self.run_script(EXAMPLES["Lock"][0])
+        self.run_script(WITH_LOCK)
         self.assertRegex(self.read("report.txt"), r"^report by \d+, number \d+\n$")
         relays = self.forget_answers()
         work = "with_lock /l 600 sh -c 'echo $fence >> work; sleep 0.01; echo $fence >> work'"
@@ -291,10 +290,10 @@ class Recipes(Scripts):
         def lines():
             return [line.split() for line in self.read("mailer.txt").splitlines()]
         self.forget_answers()
-        first = self.start(EXAMPLES["Leader election"][0])
+        first = self.start(WHILE_LEADER)
         wait_for(lines, "the first leader")
         leader = lines()[0]
-        self.start(EXAMPLES["Leader election"][0])
+        self.start(WHILE_LEADER)
         before = len(lines())
         wait_for(lambda: len(lines()) > before + 3, "further work")
         self.assertEqual({line[1] for line in lines()}, {leader[1]})
@@ -305,7 +304,7 @@ class Recipes(Scripts):
         self.assertGreater(int(lines()[-1][0]), int(leader[0]))
 
     def test_a_leader_without_its_seat_stops(self):
-        self.start(EXAMPLES["Leader election"][0])
+        self.start(WHILE_LEADER)
         wait_for(lambda: self.read("mailer.txt"), "the leader")
         self.cluster[1].put("/leaders/mailer", "another")
 
@@ -328,13 +327,13 @@ class Recipes(Scripts):
 
     def test_kill_ends_all_of_it(self):
         """If a recipe runs in the background and is killed, no process is left."""
-        run, leader, _, kill = EXAMPLES["Leader election"][1].splitlines()
-        watch = EXAMPLES["Configuration watcher"][0].rstrip() + " &"
+        run = WHILE_LEADER.rstrip() + " &"
+        watch = EXAMPLES["Watch with curl"][0].rstrip() + " &"
         self.cluster[1].put("/config", "a=1")
         for background, sign in ((run, "mailer.txt"), (watch, "app.conf")):
             with self.subTest(sign):
                 p = self.start("\n".join([
-                    background, leader, "until [ -s %s ]; do sleep 1; done" % sign, kill]))
+                    background, "pid=$!", "until [ -s %s ]; do sleep 1; done" % sign, "kill $pid"]))
                 self.assertEqual(p.wait(120 * PATIENCE), 0)
                 wait_for(lambda: not self.has_processes(p), "the end of its processes")
                 os.unlink(os.path.join(self.dir, sign))
@@ -344,8 +343,8 @@ class Recipes(Scripts):
         """Ctrl-C ends the recipe with all processes that it has started, but not the
         shell."""
         self.cluster[1].put("/config", "a=1")
-        for run, sign in ((EXAMPLES["Leader election"][0], "mailer.txt"),
-                          (EXAMPLES["Configuration watcher"][0], "app.conf"),
+        for run, sign in ((WHILE_LEADER, "mailer.txt"),
+                          (EXAMPLES["Watch with curl"][0], "app.conf"),
                           ("register /services/web/1 x", None)):
             with self.subTest(run):
                 with open(os.path.join(self.dir, "recipe"), "w", encoding="utf-8") as f:
@@ -381,7 +380,7 @@ class Recipes(Scripts):
         """Signals also end a script, so that the commands after the recipe are not
         executed."""
         for number in (signal.SIGTERM, signal.SIGINT):
-            p = self.start(EXAMPLES["Leader election"][0] + "echo next > next\n")
+            p = self.start(WHILE_LEADER + "echo next > next\n")
             wait_for(lambda: self.read("mailer.txt"), "the leader")
             p.send_signal(number)
             self.assertEqual(p.wait(60 * PATIENCE), 1)
@@ -430,7 +429,7 @@ class Recipes(Scripts):
 
     def test_configuration_watcher(self):
         self.cluster[1].put("/config", "a=1")
-        self.start(EXAMPLES["Configuration watcher"][0])
+        self.start(EXAMPLES["Watch with curl"][0])
         wait_for(lambda: self.read("app.conf") == "a=1\n", "the first state")
         for i, node in enumerate(self.cluster.nodes):
             node.kill()
