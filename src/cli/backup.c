@@ -65,7 +65,8 @@ static void hash_blob(struct backup *b, const Etcd__SnapshotResponse *m)
 
 /* Start streaming a backup. We need the cluster id and revision to name it, but
  * the backup only has them at its end. So we take them from the `header` of the
- * first response, which is NULL for an etcd database. */
+ * first response, which is NULL for an etcd database. Clients may have written
+ * since the backup was taken, so the revision in the name can be too high. */
 static void begin_streaming(struct backup *b,
                             const Etcd__ResponseHeader *header)
 {

@@ -1,5 +1,9 @@
 /* The real struct s3_system (see s3.h), built on the HTTP client in src/net.
  *
+ * We use our own client rather than a general one, which would add about 30
+ * libraries to the static program, each with security fixes to keep up with.
+ * The price is that we only support plain HTTP proxies.
+ *
  * We have a private event loop, which runs on the calling thread while it waits
  * for a response. Connections stay open for later requests. A timer polls for
  * depot_cancel, and aborts the running requests. The process must ignore

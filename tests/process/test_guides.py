@@ -17,6 +17,7 @@ from guides import Guide, blocks, follows
 READ_BY = {"tutorial.md": "tests/process/test_readme.py",
            "keys.md": "tests/process/test_docs.py",
            "history.md": "tests/process/test_docs.py",
+           "import.md": "tests/process/test_docs.py",
            "etcd-api.md": "tests/process/test_docs.py",
            "locks.md": "tests/process/test_lock.py",  # and test_recipes.py
            "kubernetes.md": "tests/foreign/kubelet/test_kubernetes_page.py"}

@@ -5,7 +5,11 @@
  * called *steps*, come from src/machine/steps.h. When the feed is full, further
  * changes wait in the store, which has its own limit (src/kv/watch.h). If the
  * store has to drop one, the feed is *lost*: it keeps the lines that it has,
- * but gets no more until it is restarted. */
+ * but gets no more until it is restarted.
+ *
+ * A lost feed leaves a gap in the archive. The usual cause is a long outage of
+ * the archive. But it also happens if one request deletes very many long keys
+ * while the store is full, because there is no memory to keep them all. */
 
 #ifndef SRC_MODULES_ARCHIVE_FEED_H
 #define SRC_MODULES_ARCHIVE_FEED_H

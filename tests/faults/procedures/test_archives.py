@@ -1,5 +1,4 @@
-"""Follow the procedures of docs/backup.md and docs/backup.md that tests/process leaves out
-(tests/process/guides.py)."""
+"""Follow the procedures of docs/backup.md that tests/process leaves out (tests/process/guides.py)."""
 
 import json
 import pathlib
@@ -21,8 +20,21 @@ class Archives(Guide):
         return {m[1] for name in self.bucket.objects.copy() if (m := re.search(r"-age-(\w+)/.*base", name))}
 
     @follows("backup.md", "Restore")
+    def test_restore_on_one_machine(self):
+        """Any machine will do, so we do not take the first."""
+        self.set_up_three()
+        self.you.type(blocks(PAGE, "Back up")[0])
+        self.you.type("scp cluster.backup 10.0.0.2:")
+        for computer in self.three:
+            computer.lose_disk()
+        self.three[1].type(*blocks(PAGE, "Restore"))
+        self.type_on_all("systemctl start raftexample")
+        self.you.type("raftexample status --wait")
+        self.assert_has_greeting()
+
+    @follows("backup.md", "Restore automatically")
     def test_cluster_restores_itself(self):
-        self.set_up_three_with_archive(*blocks("backup.md", "Restore"))
+        self.set_up_three_with_archive(*blocks(PAGE, "Restore automatically"))
         for computer in self.three:
             computer.lose_disk()
         self.type_on_all("systemctl start raftexample")
@@ -30,10 +42,10 @@ class Archives(Guide):
         self.assert_has_greeting()
 
     @needs("age")
-    @follows("backup.md", "Turn it on")
+    @follows("backup.md", "Turn on encryption")
     def test_turn_encryption_on(self):
         self.set_up_three_with_archive()
-        create, install, setting, verify, decrypt = blocks(PAGE, "Turn it on")
+        create, install, setting, verify, decrypt = blocks(PAGE, "Turn on encryption")
         self.you.type(create)
         self.type_for_each(install)
         self.restart_one_at_a_time(setting)
@@ -56,10 +68,10 @@ class Archives(Guide):
         self.you.type("$ raftexample get /config/password\nswordfish")
 
     @needs("age")
-    @follows("backup.md", "Replace the key", "A key is missing or wrong", "Turn it off")
+    @follows("backup.md", "Replace the key", "Turn off encryption")
     def test_replace_the_key_and_turn_it_off(self):
         self.set_up_three_with_archive()
-        create, install, setting, verify, _ = blocks(PAGE, "Turn it on")
+        create, install, setting, verify, _ = blocks(PAGE, "Turn on encryption")
         self.you.type(create)
         self.type_for_each(install)
         self.restart_one_at_a_time(setting)
@@ -67,11 +79,11 @@ class Archives(Guide):
         self.write_and_archive("first")
         old, = wait_for(self.keys_in_use, "an encrypted full backup")
 
-        append, install, prefer, check, remove = blocks(PAGE, "Replace the key")
-        for step, value in ((append, "second"), (prefer, "third")):
-            self.you.type(step)
-            self.type_for_each(install)
-            self.write_and_archive(value)
+        add, install, check, remove = blocks(PAGE, "Replace the key")
+        self.you.type(add)
+        for computer in self.three:
+            self.type_for_each(install, [computer])
+            self.write_and_archive("after-" + computer.address)
         new, = wait_for(lambda: self.keys_in_use() - {old}, "a full backup with the new key")
         self.assertIn(old, self.you.type(check, status=1))
         self.leave_out_the_new_key(install)
@@ -82,12 +94,12 @@ class Archives(Guide):
         self.you.type(check)
         self.you.type(remove)
         self.type_for_each(install)
-        self.write_and_archive("fourth")
+        self.write_and_archive("second")
 
-        self.type_on_all(*blocks(PAGE, "Turn it off"))
+        self.type_on_all(*blocks(PAGE, "Turn off encryption"))
         self.restart_one_at_a_time()
         self.you.type("unset RAFTEXAMPLE_ARCHIVE_KEY")
-        self.write_and_archive("fifth", "s3://backups/plain")
+        self.write_and_archive("third", "s3://backups/plain")
 
     def leave_out_the_new_key(self, install):
         def alarm():
@@ -99,8 +111,7 @@ class Archives(Guide):
         self.you.type(install)
         self.you.type("cp both.key archive.key")
         wait_for(lambda: "lacks the key" in alarm().get("reason", ""), "the alarm")
-        self.you.type(*blocks(PAGE, "A key is missing or wrong"))
-        self.you.type(install)  # the new key is at the top again
+        self.you.type(install)
         self.you.type("raftexample status --wait\nraftexample move-leader 10.0.0.1")
         self.write_and_archive("again")
         wait_for(lambda: alarm().get("ok"), "the end of the alarm")

@@ -111,7 +111,7 @@ class Systemd(Guide):
         self.first.type(start)
 
     def turn_on_encryption(self):
-        create, install, setting, verify, _ = blocks("backup.md", "Turn it on")
+        create, install, setting, verify, _ = blocks("backup.md", "Turn on encryption")
         self.you.type(create)
         self.type_for_each(install)
         self.restart_one_at_a_time(setting)
