@@ -320,10 +320,9 @@ class Manual(unittest.TestCase):
 
     def start(self, commands, c, etcd):
         names = {"10.0.0.1:12380": "127.0.0.1:%d" % c[1].port,
-                 "https://10.0.0.1:12379": c[1].url,
                  "10.0.0.9:2379": "127.0.0.1:%d" % etcd.port,
                  "http://10.0.0.9:2380": etcd.peer_url,
-                 "/var/lib/raftexample": c.data,
+                 "/etc/default/raftexample": os.path.join(c.dir, "settings"),
                  "/var/lib/etcd/default": etcd.data,
                  "chown -R etcd:": "chown -R %d" % os.getuid()}
         for name, value in names.items():
@@ -345,9 +344,11 @@ class Manual(unittest.TestCase):
         self.assertEqual(p.returncode, 0, said)
 
     def test_by_snapshot(self):
-        there, _ = blocks("from-etcd.md", "With a snapshot")
+        there, _ = blocks("from-etcd.md", "Move with a snapshot")
         save, _, restore, _ = blocks("from-etcd.md", "Back to etcd")
         with Cluster(1, start=False) as c:
+            with open(os.path.join(c.dir, "settings"), "w", encoding="utf-8") as settings:
+                settings.write("RAFTEXAMPLE_MEMBERS=%s\nRAFTEXAMPLE_DATA_DIR=%s\n" % (c[1].url, c.data))
             with Server(releases()[-1], c.dir) as old:
                 fill(old)
                 before = all_keys(old)["kvs"]
@@ -364,7 +365,7 @@ class Manual(unittest.TestCase):
                 self.assertEqual(revision(new), revision(c[1]))
 
     def test_by_mirror(self):
-        there = without_tls(blocks("from-etcd.md", "While it is in use")[0])
+        there = without_tls(blocks("from-etcd.md", "Copy the keys while etcd is in use")[0])
         back = re.sub(r"(--endpoints=)(\S+) make-mirror (\S+)", r"\1\3 make-mirror \2", there)
         with Cluster(1) as c, Server(releases()[-1], c.dir) as etcd:
             for commands, old, new in ((there, etcd, c[1]), (back, c[1], etcd)):

@@ -33,11 +33,11 @@ class FromEtcd(Guide):
         self.assertEqual(os.path.basename(os.readlink("/proc/%d/exe" % member.service("etcd").proc.pid)), program)
         member.type("$ etcdctl --endpoints=%s:2379 get %s --print-value-only\n%s" % (member.address, key, value))
 
-    @follows("from-etcd.md", "With a snapshot", "Back to etcd")
+    @follows("from-etcd.md", "Move with a snapshot", "Back to etcd")
     def test_snapshot_and_back(self):
         etcd, = self.start_etcd(9)
         self.prepare_three()
-        restore, start = blocks(PAGE, "With a snapshot")
+        restore, start = blocks(PAGE, "Move with a snapshot")
         self.three[0].type(restore)
         self.type_on_all(start)
         self.you.type(blocks("run.md", "Connect")[0])
@@ -51,11 +51,13 @@ class FromEtcd(Guide):
         etcd.type(start)
         self.expect(etcd, "etcd", "/later", "1")
 
-    @follows("from-etcd.md", "In etcd's place")
+    @follows("from-etcd.md", "Replace etcd on its own machines", "Let members repair themselves", "Put etcd back on its machines")
     def test_in_its_place_and_back(self):
         members = self.start_etcd(9, 8, 7)
         self.export_variables([self.you])
-        turn_off, check, stop, swap, start, heal, undo = blocks(PAGE, "In etcd's place")
+        turn_off, check, stop, swap, start = blocks(PAGE, "Replace etcd on its own machines")
+        heal, = blocks(PAGE, "Let members repair themselves")
+        undo, = blocks(PAGE, "Put etcd back on its machines")
         for member in members:
             self.install_package(member)
         self.type_on_all(turn_off, members)
@@ -85,14 +87,14 @@ class FromEtcd(Guide):
         for member in members:
             self.expect(member, "etcd", "/later", "1")
 
-    @follows("from-etcd.md", "While it is in use")
+    @follows("from-etcd.md", "Copy the keys while etcd is in use")
     def test_mirror(self):
         self.start_etcd(9)
         self.prepare_three()
         self.type_on_all(blocks("run.md", "Start the nodes")[2])
         self.you.type(blocks("run.md", "Connect")[0])
         self.you.type("raftexample status --wait")
-        mirror, switch_over = blocks(PAGE, "While it is in use")
+        mirror, switch_over = blocks(PAGE, "Copy the keys while etcd is in use")
         self.you.type(mirror)
         self.wait_until_succeeds("raftexample get /greeting")
         self.you.type(ETCDCTL + "put /during 1")

@@ -25,6 +25,7 @@ from node import Node
 from writer import MARK, Writer
 
 PAGE = printed.page("docs/kubernetes.md")
+ARCHIVE = "Keep an archive in a bucket"
 FROM_BACKUP = "From a backup, or to an earlier moment"
 GZIP_MAGIC = b"\x1f\x8b"
 
@@ -95,9 +96,9 @@ class KubernetesPage(unittest.TestCase):
         self.store.check("No pod is ready")
 
     def scale(self):
-        self.manual.type("Scale")
+        self.manual.type("Grow")
         self.store.check("Scale to 5", size=5)
-        self.manual.type("Scale")
+        self.manual.type("Shrink")
         self.store.check("Scale to 3")
         self.assertEqual(len(self.store.volumes()), 3)
 
@@ -105,10 +106,10 @@ class KubernetesPage(unittest.TestCase):
         with self.writer.paused():
             self.in_backup = self.writer.expected.copy()
             self.manual.type("Back up")
-        self.type_and_replace_pods("Back up")
-        self.manual.type("Back up")
+        self.type_and_replace_pods(ARCHIVE)
+        self.manual.type(ARCHIVE)
         self.check_bucket_is_encrypted()
-        self.type_and_replace_pods("Back up")
+        self.type_and_replace_pods(ARCHIVE)
 
     def decrypt(self, content):
         """Return the content of a file of age, without its compression."""
