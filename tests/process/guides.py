@@ -186,14 +186,12 @@ class Guide(unittest.TestCase):
     # --- secure.md ---
 
     def turn_on_tokens(self):
-        """Your own commands then use the token that may do anything. It is the word "root"."""
-        compute_hash, tokens, add_for_backups, give_to_backups, install, setting, _ = blocks("secure.md", "Tokens")
-        self.you.type(compute_hash)
-        self.you.write("tokens", tokens)
-        self.you.type(add_for_backups)
-        self.type_for_each(give_to_backups)
+        """Your own commands then use the token that may do anything."""
+        define, create, hand_out, install, setting, _ = blocks("secure.md", "Tokens")
+        self.you.type(define)
+        self.you.type(create)
+        self.type_for_each(hand_out)
         self.type_for_each(install)
-        self.you.type("export RAFTEXAMPLE_TOKEN=root")
         self.restart_one_at_a_time(setting)
 
     # --- sites.md ---

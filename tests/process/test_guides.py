@@ -66,13 +66,13 @@ class Guides(Guide):
     @follows("run.md", "Make certificates", "Start the nodes", "Connect")
     @follows("upgrade.md", "Upgrade")
     @follows("backup.md", "Daily backups")
-    @follows("secure.md", "Revoke a certificate")
+    @follows("secure.md", "Give a client a certificate", "Revoke a certificate")
     def test_daily_backup_and_revocation(self):
         self.set_up_three()
         self.assertIn(b"hello", pathlib.Path(self.make_daily_backup()).read_bytes())
 
         revoke, install, lists = blocks("secure.md", "Revoke a certificate")
-        self.you.type("raftexample-certificates certs --client alice")
+        self.you.type(*blocks("secure.md", "Give a client a certificate"))
         as_alice = "raftexample get /greeting --cert certs/alice/client.pem --key certs/alice/client.key"
         self.you.type(as_alice)
         self.you.type(revoke)

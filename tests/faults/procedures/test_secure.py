@@ -1,6 +1,6 @@
-"""Follow the procedures of docs/secure.md that tests/process leaves out (tests/process/guides.py)."""
+"""Follow the procedures of docs/secure.md and docs/run.md that tests/process leaves out
+(tests/process/guides.py)."""
 
-import re
 import time
 
 from cluster import wait_for
@@ -45,6 +45,23 @@ class Secure(Guide):
         self.wait_until_in_use(self.three[0])
         self.you.type("raftexample status --wait")
 
+    def test_keep_the_keys_of_a_single_node(self):
+        """run.md says to leave out the `rm` on the machine whose keys you want to keep."""
+        reset, settings, start = blocks("run.md", "Start the nodes")
+        for block in blocks("run.md", "Make certificates"):
+            self.you.type(block)
+        first, kept, third = self.three
+        self.install_package(kept)
+        kept.type("raftexample status --wait\nraftexample put /greeting hello")
+        kept.type("".join(line for line in reset.splitlines(keepends=True) if not line.startswith("rm ")))
+        kept.add_settings(settings)
+        self.prepare(first)
+        self.prepare(third)
+        self.type_on_all(start)
+        self.you.type(blocks("run.md", "Connect")[0])
+        self.you.type("raftexample status --wait")
+        self.assert_has_greeting()
+
     @follows("secure.md", "Replacing the CA")
     def test_replace_the_ca(self):
         """The nodes also have a list of revoked certificates, which the old CA has signed."""
@@ -69,20 +86,30 @@ class Secure(Guide):
         self.restart_one_at_a_time()
         self.assert_has_greeting()
 
-    @follows("secure.md", "Tokens")
+    @follows("secure.md", "Tokens", "The token file")
     def test_tokens(self):
         self.set_up_three()
         self.turn_on_tokens()
         self.you.type("grep -q hello " + self.make_daily_backup())
         self.you.type("unset RAFTEXAMPLE_TOKEN")
-        _, tokens, _, _, install, _, use = blocks(PAGE, "Tokens")
+        *_, install, _, use = blocks(PAGE, "Tokens")
         self.assertEqual(self.you.type(use), "Welcome")
         self.you.type("raftexample get /web/title", status=1)
-        self.you.type("RAFTEXAMPLE_TOKEN=example-token raftexample get /greeting", status=1)
+        as_deploy = "RAFTEXAMPLE_TOKEN=$(cat deploy.token) raftexample "
+        self.you.type(as_deploy + "get /greeting", status=1)
 
-        self.you.write("tokens", re.sub(r"(?m)^deploy:.*\n", "", tokens))
+        (example,) = blocks(PAGE, "The token file")
+        digest = self.you.type("printf %s $(cat deploy.token) | sha256sum").split()[0]
+        self.you.type("sed -i /^deploy:/d tokens")
+        self.you.type("RAFTEXAMPLE_TOKEN=$(cat admin.token) raftexample put '/my keys/a' 1")
         self.type_for_each(install)
-        wait_for(lambda: not self.you.succeeds(use.splitlines()[0]), "the end of the token")
+        wait_for(lambda: not self.you.succeeds(as_deploy + "put /web/title Welcome"), "the end of the token")
+
+        self.you.write("tokens", self.filled_in(example, {"HASH": digest}), "a")
+        self.type_for_each(install)
+        self.wait_until_succeeds(as_deploy + "get /greeting")
+        self.wait_until_succeeds("raftexample get '/my keys/a'")
+        self.you.type(as_deploy + "put /greeting changed", status=1)
 
     @needs("etcdctl")
     @follows("secure.md", "Users")

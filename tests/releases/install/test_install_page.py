@@ -61,12 +61,13 @@ class InstallPage(unittest.TestCase):
     def headers_of(self, path):
         return self.terminal.type("readelf --file-header --program-headers " + path)
 
-    @follows("install.md", "From source", "llhttp")
+    @follows("install.md", "From source", "llhttp", "Uninstall")
     def test_from_source(self):
         for heading in ("From source", "llhttp"):
             self.type(*blocks("install.md", heading))
             self.check_program("/usr/local/bin/raftexample")
-            self.terminal.type("make uninstall && test ! -e /usr/local/bin/raftexample")
+            self.type(*blocks("install.md", "Uninstall"))
+            self.terminal.type("test ! -e /usr/local/bin/raftexample")
 
     @follows("install.md", "Debian packages")
     def test_debian_packages(self):
