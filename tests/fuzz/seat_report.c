@@ -128,7 +128,10 @@ static void compare(struct bytes first, struct bytes second)
         (void)reports_belong(&a, &b);
         ask_about(&a, &b);
         ask_about(&b, &a);
-        judge(&a, &b);
+        /* As in sides.c, a node without a history is no side. */
+        if (report_has_history(&a) && report_has_history(&b)) {
+            judge(&a, &b);
+        }
     }
     seat_report_release(&a);
     seat_report_release(&b);
