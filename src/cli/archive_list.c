@@ -81,7 +81,7 @@ static void put_text(struct buf *b, const struct entry *e)
         (void)buf_append_str(b, "  raftexample restore");
         text_put_shell_word(b, e->dir);
         age_keys_put_flag(b, e->keys);
-        (void)buf_append_str(b, " --id N --cluster ID=URL,...\n");
+        (void)buf_append_str(b, " --members URL,...\n");
     }
 }
 

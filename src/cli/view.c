@@ -137,7 +137,7 @@ static void on_open(struct server_fixed *node, const char *url)
     if (!v->source.is_backup) {
         (void)buf_printf(&b, " --at %s", at);
     }
-    (void)buf_append_str(&b, " --id N --cluster ID=URL,...");
+    (void)buf_append_str(&b, " --members URL,...");
     (void)puts(buf_cstr(&b));
     (void)fflush(stdout);
     buf_release(&b);

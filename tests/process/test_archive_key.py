@@ -128,7 +128,7 @@ class ArchiveKey(unittest.TestCase):
                 self.assertIn("lacks the key", command(*args, "--archive-key", self.other, status=1))
                 command(*args, env={"RAFTEXAMPLE_ARCHIVE_KEY": self.key})
         listed = command("archive", self.archive, *self.flag)
-        printed = re.search(r"raftexample restore (.*) --id N", listed)[1]
+        printed = re.search(r"raftexample restore (.*) --members", listed)[1]
         self.assertIn("swordfish", command("export", *shlex.split(printed)))
         self.assertIn("no effect", command("export", client_url(self.c[1]), *self.flag, status=2))
 

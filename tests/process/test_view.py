@@ -14,7 +14,8 @@ import browser
 import clock
 from bucket import Bucket
 from clock import TimedCluster
-from cluster import BINARY, Cluster, Process, free_port, http, wait_for
+from cluster import BINARY, Process, free_port, http, wait_for
+from seated import SeatedCluster
 from test_archive import bases_in, text_of, wait_archived
 from test_commands import command
 
@@ -185,12 +186,12 @@ class Small(unittest.TestCase):
         with self.view("--at", text_of(self.middle)) as v:
             line = re.search(r"raftexample (restore .*)", v.line)[1]
             shown = v.http("GET", "/", headers=NDJSON).body
-        with Cluster(1, start=False) as new:
-            line = line.replace("--id N", "--id 1").replace("ID=URL,...", "1=" + new[1].url)
-            subprocess.run("%s %s --data-dir %s" % (BINARY, line, new.data), shell=True,
-                           check=True, stdout=subprocess.DEVNULL)
+        with SeatedCluster(1, start=False) as new:
+            node, = new.listed
+            subprocess.run("%s %s --data-dir %s" % (BINARY, line.replace("URL,...", node.url), node.data),
+                           shell=True, check=True, stdout=subprocess.DEVNULL)
             new.start()
-            self.assertEqual(new[1].http("GET", "/", headers=NDJSON).body, shown)
+            self.assertEqual(node.http("GET", "/", headers=NDJSON).body, shown)
 
     def test_calls_of_etcd(self):
         with self.view("--at", text_of(self.late)) as v:
