@@ -92,6 +92,13 @@ class Guide(unittest.TestCase):
         with ThreadPoolExecutor() as pool:
             list(pool.map(lambda computer: computer.type(block), computers or self.three))
 
+    def apply_settings(self, lines, restart):
+        """Add settings on all three machines, and type the block `restart` for each."""
+        for computer in self.three:
+            computer.add_settings(lines)
+        self.type_for_each(restart)
+        self.you.type("raftexample status --wait")
+
     def wait_until_succeeds(self, command):
         wait_for(lambda: self.you.succeeds(command), command)
 
@@ -211,7 +218,6 @@ class Guide(unittest.TestCase):
     def switch_to(self, standby):
         for computer in self.three:
             computer.switch_off()
-        recover, start, connect = blocks("sites.md", "Switch to the second site")
+        recover, connect = blocks("sites.md", "Switch to the second site")
         standby.type(recover)
-        standby.type(start)
         self.you.type(connect)

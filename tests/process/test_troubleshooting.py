@@ -1,4 +1,4 @@
-"""Break a cluster, and repair it as docs/troubleshooting.md describes (guides.py).
+"""Break a cluster, and repair it as docs/troubleshooting.md and docs/fixed-ids.md describe (guides.py).
 test_guides.py has the repairs that need an archive, and tests/faults/procedures the rest."""
 
 import os
@@ -125,10 +125,7 @@ class Troubleshooting(Guide):
         self.you.type("raftexample get /leased --exit-code", status=3)
 
         fill()
-        for computer in self.three:
-            computer.add_settings(limit)
-        self.type_for_each(restart)
-        self.you.type("raftexample status --wait")
+        self.apply_settings(limit, restart)
         self.you.type(put + "/newer")
 
 
@@ -142,7 +139,7 @@ class FixedIds(Guide):
     def set_up_fixed_ids(self):
         self.export_variables([self.you, *self.computers.values()])
         for n, computer in enumerate(self.three, 1):
-            computer.type(blocks("members.md", "Members with fixed ids")[0], {"--id 1": "--id %d" % n})
+            computer.type(blocks("fixed-ids.md", "Starting a new cluster")[0], {"--id 1": "--id %d" % n})
         self.wait_for_voters(1, 2, 3)
         self.you.type("raftexample put http://10.0.0.1:12380 /greeting hello")
 
@@ -150,18 +147,16 @@ class FixedIds(Guide):
         for computer in self.three:
             self.you.type("$ curl http://%s:12380/greeting\nhello" % computer.address)
 
-    @follows("members.md", "Members with fixed ids")
-    @follows("troubleshooting.md", "The majority is lost, with fixed ids")
+    @follows("fixed-ids.md", "Starting a new cluster", "Adding a member", "Removing a member", "The majority is lost")
     def test_add_remove_and_lose_the_majority(self):
         fourth = self.add_machine(4)
         self.set_up_fixed_ids()
-        _, join, remove = blocks("members.md", "Members with fixed ids")
-        fourth.type(join)
+        fourth.type(*blocks("fixed-ids.md", "Adding a member"))
         self.wait_for_voters(1, 2, 3, 4)
-        self.you.type(remove)
+        self.you.type(*blocks("fixed-ids.md", "Removing a member"))
         self.assertEqual(fourth.jobs[-1].wait_exit(), 0)
 
-        set_aside, copy, recover, wait = blocks(PAGE, "The majority is lost, with fixed ids")
+        set_aside, copy, recover, wait = blocks("fixed-ids.md", "The majority is lost")
         self.assert_has_greeting()
         for computer in self.three[1:]:
             computer.lose_disk()
@@ -173,10 +168,25 @@ class FixedIds(Guide):
         self.you.type(wait)
         self.assert_has_greeting()
 
-    @follows("troubleshooting.md", "A disk is lost, with fixed ids")
+    def test_single_voter_with_a_copy(self):
+        """A voter that has lost its disk finds the copy in its list, and refuses to start."""
+        voter, copy = self.three[0], self.add_machine(4)
+        start, = blocks("fixed-ids.md", "Starting a new cluster")
+        others = ",2=http://10.0.0.2:12379,3=http://10.0.0.3:12379"
+        voter.type(start, {others: ""})
+        copy.type(*blocks("fixed-ids.md", "Adding a member"), {"--join": "--copy --join"})
+        self.wait_until_succeeds("raftexample put http://10.0.0.4:12380 /a 1")
+        self.assertRegex(self.you.type("raftexample member list http://10.0.0.1:12380"), r"(?m)^4 +copy ")
+
+        voter.lose_disk()
+        voter.type(start, {others: ",4=http://10.0.0.4:12379"})
+        self.assertEqual(voter.jobs[-1].wait_exit(), 1)
+        copy.jobs[-1].wait_said("raftexample recover makes a new cluster from this data")
+
+    @follows("fixed-ids.md", "A disk is lost")
     def test_lost_disk(self):
         self.set_up_fixed_ids()
-        replace, start, wait = blocks(PAGE, "A disk is lost, with fixed ids")
+        replace, start, wait = blocks("fixed-ids.md", "A disk is lost")
         self.three[2].lose_disk()
         self.wait_until_succeeds("raftexample put http://10.0.0.1:12380 /a 1")
         self.you.type(replace)

@@ -84,7 +84,7 @@ class HardProcedures(procedures.Procedure):
         self.open_terminal()
         self.lose(3)
         self.age()
-        _, join, remove = printed.blocks(printed.section(procedures.PAGE, "Members with fixed ids"))
+        join, remove = printed.blocks(printed.section("docs/fixed-ids.md", "Changing members"))
         new = self.c.add_node(4)
         join = self.localize(join).replace("--port 12380", "--port %d" % new.port)
         words = shlex.split(join.replace("/var/lib/raftexample", self.c.data))

@@ -2,6 +2,7 @@
 (tests/process/guides.py). tests/process/procedures.py has a writer and a faster clock instead."""
 
 import json
+import re
 
 from cluster import wait_for
 from guides import Guide, blocks, follows
@@ -49,6 +50,25 @@ class Members(Guide):
         self.type_for_each(switch_off, new, "10.0.0.4")
         self.expect(self.three)
 
+    @follows("members.md", "Grow a single node")
+    def test_grow_a_single_node(self):
+        """The package has started a node on each machine, and only the first one has a key."""
+        for computer in self.three:
+            self.install_package(computer)
+        self.three[0].type("raftexample put /greeting hello")
+        for block in blocks("run.md", "Make certificates"):
+            self.you.type(block)
+        prepare, settings, _ = blocks("run.md", "Start the nodes")
+        self.three[0].type(re.sub(r"(?m)^rm .*", "", prepare))
+        self.type_on_all(prepare, self.three[1:])
+        for computer in self.three:
+            computer.add_settings(settings)
+        start, wait = blocks(PAGE, "Grow a single node")
+        self.you.type(start)
+        self.you.type(blocks("run.md", "Connect")[0])
+        self.you.type(wait)
+        self.expect(self.three)
+
     @follows("members.md", "Replace a member")
     def test_replace(self):
         self.set_up_three()
@@ -81,14 +101,12 @@ class Members(Guide):
     def test_main_site_returns(self):
         standby = self.set_up_standby()
         self.switch_to(standby)
+        standby.type("systemctl restart raftexample")
         self.you.type("raftexample put /later 1")
         self.type_on_all("systemctl start raftexample")
-        self.type_on_all(*blocks("sites.md", "The main site returns"))
-
-        # Their list already has all four. A lone voter is restarted without --may-restart.
-        self.type_on_all("systemctl start raftexample")
-        standby.add_settings(self.three[0].type("grep ^RAFTEXAMPLE_MEMBERS /etc/default/raftexample"))
-        standby.type("systemctl restart raftexample")
-        self.you.type(blocks(PAGE, "Grow")[-1])
-        self.expect(self.three + [standby])
+        empty, start, demote = blocks("sites.md", "The main site returns")
+        self.type_on_all(empty)
+        self.type_on_all(start)
+        self.you.type(demote)
+        self.expect(self.three, [standby])
         self.you.type("$ raftexample get 10.0.0.1:12380 /later\n1")

@@ -127,13 +127,14 @@ class Secure(Guide):
         self.you.type("export RAFTEXAMPLE_USER=root:FORGOTTEN")
         self.you.type("raftexample get /greeting", status=1)
 
-        create, set_password, revoke, install, setting = blocks("troubleshooting.md", "The root password is lost")
+        create, set_password, revoke, install, setting, restart = blocks(
+            "troubleshooting.md", "The root password is lost")
         as_root = "RAFTEXAMPLE_USER= raftexample get /greeting --cert certs/root/client.pem --key certs/root/client.key"
         self.you.type(create)
         self.you.type(set_password)
         self.you.type(as_root)
         self.you.type(revoke)
         self.type_for_each(install)
-        self.restart_one_at_a_time(setting)
+        self.apply_settings(setting, restart)
         self.you.type(as_root, status=1)
         self.assert_has_greeting()
