@@ -164,7 +164,7 @@ def other_ports():
 # Ports of the members in the samples of tests/releases. They are recorded in the samples'
 # files.
 SAMPLE_PORTS = [*range(15417, 15421), 24062, *range(27100, 27103), 27116, 27200,
-                *range(27300, 27303), 29295]
+                *range(27300, 27303), *range(27400, 27403), 29295]
 
 _given = {*PROCFILE_PORTS, *SAMPLE_PORTS}
 
