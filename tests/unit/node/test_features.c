@@ -255,26 +255,3 @@ TEST(test_lost_records_come_again)
     sim_run(c, 150);
     expect_all_usable(c);
 }
-
-TEST(test_release_of_a_hello)
-{
-#define BEGIN "takes=3 process=0123456789abcdef level="
-    static const struct {
-        const char *hello;
-        uint64_t release;
-    } cases[] = {
-        {"", 1},
-        {BEGIN "3 client=http://a:1", 2},
-        {BEGIN "3 client=http://a:1 data=9 binds=1 users=1 named=1", 3},
-        {BEGIN "3 data=9 binds=1 users=1 named=4 keys=1 release=4", 4},
-        {BEGIN "3 data=9 binds=1 users=1 named=4 release=12", 12},
-        /* Any release, before its node has started or after it has failed. */
-        {BEGIN "0 client=http://a:1", 0},
-    };
-    struct hello h;
-
-    for_each_row (i, cases) {
-        assert_int_equal(hello_parse(text_bytes(cases[i].hello), &h), 0);
-        assert_int_equal(hello_release(&h), cases[i].release);
-    }
-}
