@@ -10,6 +10,7 @@
 #include "tests/lib/test.h"
 #include "tests/lib/wal_rig.h"
 #include "wal/record.h"
+#include "wal/recover.h"
 
 #define ONE_FILE   65536
 #define MANY_FILES 2048
@@ -233,4 +234,52 @@ TEST(test_bad_sectors_are_damage_but_other_errors_are_not)
     sim_vfs_make_unreadable(r.v, path);
     xfree(path);
     expect(&r, snapshot, everything);
+}
+
+/* The lock file names the newest segment. Without it, we cannot tell whether
+ * that segment is missing. */
+TEST(test_unreadable_lock_file_leaves_the_loss_open)
+{
+    struct wal_rig r;
+
+    write_log(&r, MANY_FILES);
+    sim_vfs_make_unreadable(r.v, "wal/" WAL_LOCK_NAME);
+    expect(&r, snapshot, (struct result){40, 0, 40, false});
+}
+
+/* The node has installed a leader's snapshot at index 9, but we start without
+ * it. Its marker shows that entry 2 was not the end of the log. */
+TEST(test_marker_beyond_the_entries_leaves_the_loss_open)
+{
+    struct wal_rig r;
+
+    rig_must_create(&r, ONE_FILE);
+    rig_must_save(&r, 3, 1, 2, 2);
+    assert_int_equal(rig_restore(&r, 9, 3), 0);
+    assert_int_equal(rig_close(&r), 0);
+    expect(&r, NO_SNAPSHOT, (struct result){2, 0, 9, false});
+}
+
+TEST(test_missing_directory_leaves_only_the_snapshot)
+{
+    struct wal_rig r;
+
+    rig_init(&r, ONE_FILE);
+    expect(&r, snapshot, (struct result){20, 0, 20, false});
+}
+
+TEST(test_error_of_listing_the_directory_is_returned)
+{
+    struct errmsg em;
+    struct salvage s;
+    struct wal_rig r;
+
+    write_log(&r, ONE_FILE);
+    sim_vfs_fail(r.v, (struct sim_fault){.ops = SIM_CALL_LIST, .rc = -EACCES});
+    assert_int_equal(salvage_read(sim_vfs_base(r.v), "wal", snapshot, &s, &em),
+                     -EACCES);
+    assert_contains(em.text, "list wal");
+    assert_int_equal(s.entries.len, 0);
+    assert_int_equal(s.commit, 0);
+    rig_release(&r);
 }
