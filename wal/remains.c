@@ -39,8 +39,8 @@ struct reader {
     struct remains_stretch stretch;
     bool has_gap;
 
-    /* Index of the last entry that we passed to the callback, or 0 after a
-     * gap. */
+    /* Index at which the log ends so far. It is 0 from a gap until the next
+     * entry, because we do not know it then. */
     uint64_t last_index;
 };
 
@@ -53,12 +53,28 @@ struct reader {
  *   entry        type   term   index    data
  *   hard state   term   vote   commit
  *
- * The next two functions refuse every record that might be the other kind. */
+ * Most records fit only one kind. But a membership change without data has the
+ * same bytes as a hard state of term 1 or 2. We tell these apart by their third
+ * number. If it is the next index of the log, the record must be an entry,
+ * because a commit index can never point past the end of the log. Otherwise we
+ * accept it only as a hard state. */
 
-static bool decode_state(struct bytes data, struct hard_state *out)
+static bool is_next_index(const struct reader *r, uint64_t index)
 {
-    return hard_state_decode(data, out) == 0 && out->term > 0 &&
-           hard_state_size(out) == data.len;
+    return r->last_index > 0 && index == r->last_index + 1;
+}
+
+static bool decode_state(const struct reader *r, struct bytes data,
+                         struct hard_state *out)
+{
+    if (hard_state_decode(data, out) < 0) {
+        return false;
+    }
+    if (out->term == 0 || hard_state_size(out) != data.len) {
+        return false;
+    }
+    return out->term > RAFT_ENTRY_CONF_CHANGE_V2 ||
+           !is_next_index(r, out->commit);
 }
 
 static bool decode_entry(const struct reader *r, struct bytes data,
@@ -72,12 +88,8 @@ static bool decode_entry(const struct reader *r, struct bytes data,
     if (e->index == 0 || e->term == 0) {
         return false;
     }
-    /* A hard state misread as an entry looks like an empty membership change.
-     * Real entries like that exist too. We accept one only if it directly
-     * follows the last entry, because a commit index can never point past the
-     * end of the log. */
     return e->type == RAFT_ENTRY_NORMAL || e->len > 0 ||
-           (r->last_index > 0 && e->index == r->last_index + 1);
+           is_next_index(r, e->index);
 }
 
 static bool decode_marker(struct bytes data, struct entry_id *out)
@@ -97,6 +109,17 @@ static void note_gap(struct reader *r)
     r->last_index = 0;
 }
 
+/* Keep track of where the log ends. A snapshot from the leader can move the end
+ * forward without any entry. */
+static void note_end(struct reader *r, const struct remains_record *rec)
+{
+    if (rec->type == WALPB_ENTRY) {
+        r->last_index = rec->entry->index;
+    } else if (rec->type == WALPB_SNAPSHOT && r->last_index > 0) {
+        r->last_index = max_u64(r->last_index, rec->marker.index);
+    }
+}
+
 static void pass_on(struct reader *r, const struct walpb_record *pb)
 {
     struct remains_record rec = {.stretch = r->stretch,
@@ -112,7 +135,7 @@ static void pass_on(struct reader *r, const struct walpb_record *pb)
         is_valid = decode_entry(r, pb->data, &rec.entry);
         break;
     case WALPB_STATE:
-        is_valid = decode_state(pb->data, &rec.hs);
+        is_valid = decode_state(r, pb->data, &rec.hs);
         break;
     case WALPB_SNAPSHOT:
         is_valid = decode_marker(pb->data, &rec.marker);
@@ -121,7 +144,7 @@ static void pass_on(struct reader *r, const struct walpb_record *pb)
     if (is_valid) {
         r->cb(r->ctx, &rec);
         r->has_gap = false;
-        r->last_index = rec.entry != NULL ? rec.entry->index : r->last_index;
+        note_end(r, &rec);
     } else {
         note_gap(r);
     }

@@ -24,7 +24,8 @@
 #define EMPTY_CHANGE_1 "0802 1002 1801"
 #define EMPTY_CHANGE_5 "0802 1002 1805"
 #define STATE_4        "0802 1001 1804" /* term 2, vote 1, commit 4 */
-#define MARKER_5       "0805 1002"      /* index 5, term 2 */
+#define STATE_5        "0802 1001 1805"
+#define MARKER_5       "0805 1002" /* index 5, term 2 */
 #define CUT_FIELD      "08"
 
 struct raw_record {
@@ -149,13 +150,42 @@ TEST(test_entry_needs_a_term_and_an_index)
 /* The crc does not cover the type, so damage can change it unnoticed. */
 TEST(test_entry_is_not_taken_for_a_hard_state)
 {
-    static const char *const entries[] = {ENTRY_5, EMPTY_ENTRY_5, CHANGE_7};
+    static const char *const entries[] = {ENTRY_5, EMPTY_ENTRY_5, CHANGE_7,
+                                          EMPTY_CHANGE_5};
 
     for_each_row (i, entries) {
         expect(&(struct log_case){
             {{WALPB_ENTRY, ENTRY_4}, {WALPB_STATE, entries[i]}},
             "entry 4;gap;"});
     }
+}
+
+/* A snapshot from the leader commits an index for which the log has no entry.
+ * And no type of entry has the number 3, so a hard state of that term cannot be
+ * an entry. */
+TEST(test_hard_state_may_commit_the_index_after_the_last_entry)
+{
+    static const struct log_case cases[] = {
+        {{{WALPB_ENTRY, ENTRY_4},
+          {WALPB_SNAPSHOT, MARKER_5},
+          {WALPB_STATE, STATE_5}},
+         "entry 4;marker 5;commit 5;"},
+        {{{WALPB_ENTRY, ENTRY_4}, {WALPB_STATE, "0803 1001 1805"}},
+         "entry 4;commit 5;"},
+    };
+
+    for_each_row (i, cases) {
+        expect(&cases[i]);
+    }
+}
+
+/* The node's own snapshots lag behind its log. So if we have seen no entry, a
+ * marker does not tell us where the log ends. */
+TEST(test_marker_alone_does_not_show_the_end_of_the_log)
+{
+    expect(&(struct log_case){
+        {{WALPB_SNAPSHOT, MARKER_5}, {WALPB_STATE, "0802 1001 1806"}},
+        "marker 5;commit 6;"});
 }
 
 TEST(test_hard_state_is_not_taken_for_an_entry)

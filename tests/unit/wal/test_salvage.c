@@ -283,3 +283,28 @@ TEST(test_error_of_listing_the_directory_is_returned)
     assert_int_equal(s.commit, 0);
     rig_release(&r);
 }
+
+/* The entry that leaves a joint configuration has type 2 and no data. If one
+ * bit of its record's type flips, it reads as a hard state of term 2, with its
+ * own index as the commit index. */
+TEST(test_entry_with_a_damaged_type_commits_nothing)
+{
+    struct raft_entry *e =
+        raft_entry_new(RAFT_ENTRY_CONF_CHANGE_V2, (struct bytes){0});
+    struct wal_rig r;
+
+    e->term = 2;
+    e->index = 4;
+    rig_must_create(&r, ONE_FILE);
+    rig_must_save(&r, 2, 1, 3, 1);
+    assert_int_equal(rig_save_entry(&r, e, 1), 0);
+    assert_int_equal(rig_close(&r), 0);
+
+    /* The type comes after the length field and a tag of one byte. */
+    uint64_t off = find_record(&r, WALPB_ENTRY, 4) + RECORD_LENGTH_BYTES + 1;
+    char *path = rig_segment(&r, 0);
+
+    sim_vfs_flip(r.v, path, off, WALPB_ENTRY ^ WALPB_STATE);
+    xfree(path);
+    expect(&r, NO_SNAPSHOT, (struct result){1, 2, 3, false});
+}
