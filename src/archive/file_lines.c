@@ -57,9 +57,8 @@ bool file_lines_is_unread(int rc)
     return rc < 0 && !is_about_content(rc) && rc != -ENOENT;
 }
 
-/* Stop reading the file, and record the reason `rc` with a message. Always
- * returns false. */
-static bool end_file(struct file_lines *l, int rc)
+/* Stop reading the file, and record the reason `rc` with a message. */
+static void end_file(struct file_lines *l, int rc)
 {
     ASSERT(rc < 0);
     if (rc == ERR_EOF && !l->f->is_old && !point_equal(l->at, l->f->to)) {
@@ -76,7 +75,6 @@ static bool end_file(struct file_lines *l, int rc)
         l->rc = depot_read_failed(l->depot, name, rc, &l->why);
     }
     xfree(name);
-    return false;
 }
 
 static bool next_text(struct file_lines *l, struct bytes *out)
@@ -87,10 +85,12 @@ static bool next_text(struct file_lines *l, struct bytes *out)
 
         l->left = buf_bytes(&l->part);
         if (rc < 0) {
-            return end_file(l, rc);
+            end_file(l, rc);
+            return false;
         }
         if (l->left.len > 0 && l->left.data[l->left.len - 1] != '\n') {
-            return end_file(l, ERR_DAMAGED);
+            end_file(l, ERR_DAMAGED);
+            return false;
         }
     }
     if (l->rc != 0) {
@@ -132,7 +132,8 @@ bool file_lines_next(struct file_lines *l, struct line *out)
     struct bytes text;
 
     if (l->f->is_cut && point_equal(l->at, l->f->to)) {
-        return end_file(l, ERR_EOF);
+        end_file(l, ERR_EOF);
+        return false;
     }
     do {
         if (!next_text(l, &text)) {
@@ -140,7 +141,8 @@ bool file_lines_next(struct file_lines *l, struct line *out)
         }
     } while (file_head_is(text));
     if (!line_parse(text, &l->memory, out) || !may_follow(l, out)) {
-        return end_file(l, ERR_DAMAGED);
+        end_file(l, ERR_DAMAGED);
+        return false;
     }
     if (l->f->is_old) {
         out->is_old = true;

@@ -74,7 +74,10 @@ static bool is_in_section(struct section s, size_t i)
     if (s.is_before_start != NULL && s.is_before_start[i]) {
         return false;
     }
-    return is_before_end(s, i) ||
+    if (s.end == NULL) {
+        return true;
+    }
+    return s.is_before_end[i] ||
            s.run->files.items[i].f.from.revision < s.end->f.to.revision;
 }
 

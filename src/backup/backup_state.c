@@ -269,6 +269,7 @@ int backup_state_read(const struct backup_query *q, struct backup_state *out,
     if (rc < 0) {
         return rc;
     }
+    ASSERT(l.stored != NULL);
     l.top = l.stored;
     rc = maybe_decrypt(q, &l, em);
     rc = rc < 0 ? rc : maybe_unpack(q, &l, em);

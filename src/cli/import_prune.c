@@ -199,7 +199,11 @@ static int check_file(const struct import_prune *p,
 static bool is_neighbour(const struct import_prune *p, const struct entry *e)
 {
     struct bytes key = buf_bytes(&e->key);
-    size_t len = find_spelling(p, key)->len;
+    const struct bytes *spelling = find_spelling(p, key);
+
+    /* We only collect keys that start with a form of the prefix. */
+    ASSERT(spelling != NULL);
+    size_t len = spelling->len;
 
     return key.data[len - 1] != '/' && key.len > len && key.data[len] != '/';
 }

@@ -259,9 +259,10 @@ static int recover(const struct command_line *l, const struct options *o,
     if (rc < 0 && strcmp(l->words[0], o->data_dir) == 0) {
         (void)maybe_offer_salvage(l, o->archive, em);
     }
-    if (rc == 0) {
-        rc = find_member(l->words[0], &old, em);
+    if (rc < 0) {
+        return rc;
     }
+    rc = find_member(l->words[0], &old, em);
     if (rc < 0) {
         return rc;
     }

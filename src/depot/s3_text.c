@@ -113,8 +113,10 @@ static void unescape(char *text)
         if (is_escape) {
             *out++ = (char)c;
             in += 2;
+        } else if (*in == '+') {
+            *out++ = ' ';
         } else {
-            *out++ = *in == '+' ? ' ' : *in;
+            *out++ = *in;
         }
     }
     *out = '\0';

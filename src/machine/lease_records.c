@@ -32,7 +32,7 @@
 
 /* Up to this many leases, all records are sure to fit into the metadata. An id
  * takes at most 10 bytes, and a time at most 7. */
-#define FITTING_LEASES 15000
+#define FITTING_LEASES ((size_t)15000)
 
 static_assert(FITTING_LEASES * (10 + 7) < SAVED_BYTES, "they fit");
 static_assert(FITTING_LEASES < SEARCHED_LEASES, "they are found");

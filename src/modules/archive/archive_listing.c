@@ -146,7 +146,7 @@ static void drop_other_attempts(const struct archive *a,
 /* Return whether the process that wrote `f` may still be running. */
 static bool is_fresh(const struct archive *a, const struct archive_file *f)
 {
-    return f->until + 2 * RUN_SILENCE_S > a->list_second;
+    return f->until + 2 * (int64_t)RUN_SILENCE_S > a->list_second;
 }
 
 /* Fail if our cluster is being archived with a key that we do not have, because

@@ -201,7 +201,8 @@ bool rule_index_grants(const struct rule_index *x, const uint8_t *hash,
                        enum access_right right, const struct bytes *key,
                        struct bytes end)
 {
-    struct grant wanted = {hash, right, key == NULL ? (struct bytes){0} : *key};
+    struct bytes none = {0};
+    struct grant wanted = {hash, right, key == NULL ? none : *key};
     const struct grant *g = find_grant(x, &wanted, key != NULL);
 
     if (g == NULL || compare_token_and_right(g, &wanted) != 0) {

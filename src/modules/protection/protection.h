@@ -23,7 +23,7 @@ struct vfs;
 
 /* We warn after two days, so a daily backup may fail once. The alert
  * RaftexampleBackupOld uses the same limit. */
-#define PROTECTION_AGE_MAX_S (2 * 86400)
+#define PROTECTION_AGE_MAX_S (2 * UINT64_C(86400))
 
 struct protection_options {
     struct raftnode *node; /* borrowed, like the pointers below */

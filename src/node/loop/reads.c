@@ -182,7 +182,7 @@ static void queue_deferred(struct reads *r)
 
     list_init(&first);
     for (; room > 0 && !list_is_empty(&r->deferred); room--) {
-        list_push_back(&first, list_pop_front(&r->deferred));
+        list_move_back(&first, r->deferred.next);
     }
     list_splice(&first, &r->queued);
     list_splice(&r->queued, &first);
