@@ -25,7 +25,7 @@ static volatile sig_atomic_t job_hears_terminal;
 static void send_order(enum order_kind kind, uint64_t value)
 {
     const struct order order = {.kind = kind, .value = value};
-    ssize_t n = write(orders_fd, &order, sizeof(order));
+    ssize_t n = write((int)orders_fd, &order, sizeof(order));
 
     (void)n;
 }
@@ -208,12 +208,14 @@ int job_exit_status(const struct job_outcome *outcome)
 
 int job_caught_signal(void)
 {
-    return caught_signal;
+    return (int)caught_signal;
 }
 
 void job_die_by_signal(void)
 {
-    ASSERT(caught_signal != 0);
-    (void)raise(caught_signal);
-    _exit(128 + caught_signal); /* process 1 of a container survives `raise` */
+    int number = job_caught_signal();
+
+    ASSERT(number != 0);
+    (void)raise(number);
+    _exit(128 + number); /* process 1 of a container survives `raise` */
 }

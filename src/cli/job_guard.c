@@ -254,7 +254,7 @@ static volatile sig_atomic_t child_bell;
 static void on_child_ended(int number)
 {
     int saved = errno;
-    ssize_t n = write(child_bell, "", 1);
+    ssize_t n = write((int)child_bell, "", 1);
 
     (void)n;
     (void)number;
