@@ -320,6 +320,13 @@ static void meet_nobody(struct world *w, struct computer *c,
     w->counts->facts[FACT_IMAGE_LIMIT] += w->n_writes < n_writes;
     holder->drive->is_diverged = true;
     w->confirming->term = w->confirming->applied = 0;
+    /* Reports of release 0.7 have no lineage. Then only the terms in the log or
+     * in a snapshot can show that the holder has another history. */
+    if (chance(w, 50)) {
+        c->flags.has_old_reports = true;
+        lagging->flags.has_old_reports = true;
+        holder->flags.has_old_reports = true;
+    }
     start_all(w, two);
     /* After many writes, the holder needs a snapshot. */
     for (unsigned n = chance(w, 50) ? 1 : 50; n > 0; n--) {
