@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
@@ -183,7 +184,13 @@ static void reap_orphans(void)
 
 int job_wait(struct job *j, struct job_outcome *out, struct errmsg *em)
 {
+    struct pollfd outcome = {.fd = j->outcome[0], .events = POLLIN};
+
     ASSERT(j->guard != 0);
+    /* We spend the long wait in poll, because ThreadSanitizer would hold back
+     * our signal handler for as long as waitpid blocks. */
+    while (poll(&outcome, 1, -1) < 0 && errno == EINTR) {
+    }
     while (waitpid(j->guard, NULL, 0) < 0 && errno == EINTR) {
     }
     reap_orphans();
