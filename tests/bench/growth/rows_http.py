@@ -123,6 +123,14 @@ def http_keys_of_a_lease_undone(stage, n):
         assert n_lines(stage.http.one("POST", APP, {"X-Undo-To": old})) == n
 
 
+@row(size=1000)
+def http_keys_undone_one_by_one(stage, n):
+    old = fill(stage, n)
+    stage.etcd.many("KV/Put", ({1: key(i), 2: b"wrong"} for i in range(n)))
+    with stage.measured():
+        assert n_lines(*stage.http.many("POST", for_keys(n, {"X-Undo-Key-To": old}))) == n
+
+
 @row("tokens", "users")
 def http_changes_of_an_author_undone(stage, n):
     old = fill(stage, n)

@@ -260,6 +260,7 @@ FORMS: dict[str, Callable[[Draft], Call]] = {
     "undo": lambda d: calls.undo(Ballast.FOLDER, d.past()),
     "undo-some": lambda d: Call(method="POST", path=Ballast.FOLDER, body=b"", fields={
         "x-since": str(d.past()), "x-until": str(d.store.revision)}),
+    "undo-key": lambda d: Call(method="POST", path=d.key(), body=b""),
     "folder": lambda d: calls.delete(Ballast.FOLDER),
     "member": lambda d: Call(method="DELETE", path=f"/{NO_MEMBER}"),
     "page": lambda d: Call(path=d.pick("page", PAGES)),
@@ -302,6 +303,7 @@ HEADER_VALUES: dict[str, tuple[str, Callable[[Draft], object]]] = {
     "x-sizes": ("search", lambda d: "true"),
     "x-ttl": ("put", lambda d: d.pick("ttl", ["0s", "1s", "1h"])),
     "x-undo-by": ("undo-some", lambda d: "-"),
+    "x-undo-key-to": ("undo-key", Draft.past),
     "x-undo-to": ("undo", Draft.past),
     "x-until": ("changes undo-some", lambda d: d.store.revision),
     "x-versions": ("get", lambda d: 100),
