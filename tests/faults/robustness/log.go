@@ -24,6 +24,7 @@ type entry struct {
 	Lease      string
 	TTL        int64
 	Leases     []string
+	Purpose    string           // why an entry revokes no lease, for example to begin an epoch
 	OnlyInTerm uint64           `json:"only_in_term"`
 	Left       map[string]int64 `json:"left_ms"`
 	Revision   int64            // for a compaction

@@ -106,6 +106,7 @@ func TestParseEntry(t *testing.T) {
 		{entry: `"type":"lease_revoke","leases":["0000000000000001","0000000000000002"]`, want: []model.EtcdRequest{revoke(1), revoke(2)}},
 		{entry: `"type":"lease_revoke","leases":["0000000000000001"],"only_in_term":3`, want: []model.EtcdRequest{revoke(1)}},
 		{entry: `"type":"lease_revoke","leases":["0000000000000001"],"only_in_term":2`},
+		{entry: `"type":"lease_revoke","purpose":"epoch","leases":[]`},
 		{entry: `"type":"compaction","revision":5`,
 			want: []model.EtcdRequest{{Type: model.Compact, Compact: &model.CompactRequest{Revision: 5}}}},
 		{entry: `"type":"restored","revision":5`, err: true},
