@@ -3,6 +3,7 @@
 import os
 import resource
 import sys
+import tempfile
 import unittest
 from contextlib import ExitStack, closing
 
@@ -19,7 +20,10 @@ class ManyWatchers(unittest.TestCase):
         if most < 4096:
             self.skipTest("too few file descriptors")
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+        # Files on a tmpfs would take half of the node's memory.
+        disk = self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("TMPDIR", "/var/tmp")))
         with Cluster(1, start=False, certs="certs") as c, ExitStack() as stack:
+            c.data = disk
             node = c[1]
             member = Member(node, 256 * MiB, may_group=True, may_mount=False)
             stack.callback(member.close)
