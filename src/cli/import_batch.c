@@ -493,7 +493,11 @@ static int find_lease(struct import_batch *b, struct import_op *op,
             return 0;
         }
     }
-    return key_grant_lease(b->to, op->line.ttl, &op->lease.id, em);
+    struct key_lease lease = {0};
+    int rc = key_grant_lease(b->to, op->line.ttl, &lease, em);
+
+    op->lease.id = lease.id;
+    return rc;
 }
 
 int import_batch_add(struct import_batch *b, const struct change_line *l,

@@ -277,22 +277,26 @@ static int send_change(const struct endpoint *to, struct buf *txn,
     return rc;
 }
 
-int key_grant_lease(const struct endpoint *to, uint64_t ttl_s, int64_t *id,
-                    struct errmsg *em)
+int key_grant_lease(const struct endpoint *to, uint64_t ttl_s,
+                    struct key_lease *out, struct errmsg *em)
 {
     Etcd__LeaseGrantResponse *r;
     char body[40];
-    int rc;
 
     (void)snprintf(body, sizeof(body), "{\"TTL\":\"%" PRIu64 "\"}", ttl_s);
-    rc = cluster_post(to, "/v3/lease/grant", body,
-                      &etcd__lease_grant_response__descriptor, &r, em);
-    *id = rc == 0 ? r->id : 0;
+    int rc = cluster_post(to, "/v3/lease/grant", body,
+                          &etcd__lease_grant_response__descriptor, &r, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (r->id == 0 || r->ttl <= 0) {
+        rc = errmsg_text(em, ERR_MALFORMED, CLUSTER_NOT_A_MEMBER, to->url);
+    } else {
+        *out = (struct key_lease){.id = r->id, .ttl_s = (uint64_t)r->ttl};
+    }
     cluster_free(r);
-    return rc == 0 && *id == 0
-               ? errmsg_text(em, ERR_MALFORMED, "%s: the response has no lease",
-                             to->url)
-               : rc;
+    return rc;
 }
 
 int key_lease_ttl(const struct endpoint *to, int64_t id, uint64_t *ttl_s,
@@ -315,7 +319,7 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
                        struct bytes key, struct key_change *out,
                        struct errmsg *em)
 {
-    int64_t lease = 0;
+    struct key_lease lease = {0};
     struct buf b = {0};
     int rc = w->ttl_s > 0 ? key_grant_lease(to, w->ttl_s, &lease, em) : 0;
 
@@ -336,7 +340,7 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
         json_field_put_base64(&b, "],\"success\":[{\"requestPut\":{", "key",
                               key);
         json_field_put_base64(&b, ",", "value", w->value);
-        (void)buf_printf(&b, ",\"lease\":\"%" PRId64 "\"", lease);
+        (void)buf_printf(&b, ",\"lease\":\"%" PRId64 "\"", lease.id);
     }
     (void)buf_append_str(&b, "}}]}");
     rc = send_change(to, &b, out, em);

@@ -6,6 +6,7 @@
 
 #include "src/base/text.h"
 #include "src/client/json_field.h"
+#include "src/client/key_calls.h"
 #include "src/kv/kvstore.h"
 
 #define QUEUE_MAX  10000 /* we read at most this many keys under NAME/ */
@@ -33,23 +34,14 @@ static int post_with_lease(const struct endpoint *to, const char *target,
 int lock_call_grant(const struct endpoint *to, struct lock_keys *k,
                     uint64_t *ttl_s, struct errmsg *em)
 {
-    Etcd__LeaseGrantResponse *r;
-    char body[40];
-
-    (void)snprintf(body, sizeof(body), "{\"TTL\":\"%" PRIu64 "\"}", *ttl_s);
-    int rc = cluster_post(to, "/v3/lease/grant", body,
-                          &etcd__lease_grant_response__descriptor, &r, em);
+    struct key_lease lease;
+    int rc = key_grant_lease(to, *ttl_s, &lease, em);
 
     if (rc < 0) {
         return rc;
     }
-    if (r->id == 0 || r->ttl <= 0) {
-        cluster_free(r);
-        return errmsg_text(em, ERR_MALFORMED, CLUSTER_NOT_A_MEMBER, to->url);
-    }
-    k->lease = r->id;
-    *ttl_s = (uint64_t)r->ttl;
-    cluster_free(r);
+    k->lease = lease.id;
+    *ttl_s = lease.ttl_s;
     buf_reset(&k->ticket);
     (void)buf_append(&k->ticket, k->queue.data, k->queue.len);
     (void)buf_printf(&k->ticket, "%" PRIx64, (uint64_t)k->lease);
