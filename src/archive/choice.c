@@ -149,6 +149,116 @@ char *run_history_path(const struct runs *all, const struct run *run)
     return path != NULL ? path : run_path(all, run);
 }
 
+/* --- folders with gaps ---
+ *
+ * A run may *turn off* from the folder that the user named, although that
+ * folder goes on after a gap:
+ *
+ *   the named folder   ---+         ------
+ *   another folder        +------
+ *
+ * Only the missing files could show whether the other folder has the same
+ * changes, or is a fork. So we use such a run only up to the turn. */
+
+/* Return whether `a` ends later than `b`, which lies in the same folder. */
+static bool ends_later(const struct run_file *a, const struct run_file *b)
+{
+    if (a->f.to.revision != b->f.to.revision) {
+        return a->f.to.revision > b->f.to.revision;
+    }
+    return a->f.number > b->f.number;
+}
+
+/* Return the run's last file in the named folder, or NULL if it has none. */
+static const struct run_file *last_named(const struct run *run)
+{
+    const struct run_file *last = NULL;
+
+    for (size_t i = 0; i < run->files.n; i++) {
+        const struct run_file *file = &run->files.items[i];
+
+        if (is_named(file) && (last == NULL || ends_later(file, last))) {
+            last = file;
+        }
+    }
+    return last;
+}
+
+/* Return the file after which `run` turns off, or NULL if it does not. If two
+ * processes have written the folder, both of their runs belong to it. */
+static const struct run_file *find_turn(const struct runs *all,
+                                        const struct run *run)
+{
+    const struct run_file *turn = run->last->is_named ? NULL : last_named(run);
+
+    if (turn == NULL || turn->source->folder->has_two_writers) {
+        return NULL;
+    }
+    for (const struct run *r = all->items; r < all->items + all->n; r++) {
+        const struct run_file *last = last_named(r);
+
+        if (last != NULL && ends_later(last, turn)) {
+            return turn;
+        }
+    }
+    return NULL;
+}
+
+/* Return whether a named file shows the run's state at `second`, or later. A
+ * base does not, because the cluster goes on while it is uploaded. */
+static bool is_named_until(const struct run *run, int64_t second)
+{
+    for (size_t i = 0; i < run->files.n; i++) {
+        const struct run_file *file = &run->files.items[i];
+
+        if (is_named(file) && !file->f.is_base && file->f.until >= second) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return whether the run has a named file that is later than every turn. */
+static bool is_after_turns(const struct runs *all, const struct run *run)
+{
+    for (const struct run *r = all->items; r < all->items + all->n; r++) {
+        const struct run_file *turn = find_turn(all, r);
+
+        if (turn != NULL && !ends_later(last_named(run), turn)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Return whether the run stays with the named folder up to the moment q->at.
+ * For the last state, we also skip the runs before a turn. Otherwise we could
+ * fall back to one of them, although the folder has a newer state. */
+static bool stays_on_path(const struct choice *c, const struct run *run)
+{
+    const struct archive_moment *at = &c->q->at;
+
+    if (moment_is_last(at)) {
+        return is_after_turns(c->all, run);
+    }
+    const struct run_file *turn = find_turn(c->all, run);
+
+    if (turn == NULL) {
+        return true;
+    }
+    if (at->second != 0) {
+        return is_named_until(run, at->second);
+    }
+    return at->revision <= turn->f.to.revision;
+}
+
+struct point choice_stop(const struct choice *c, const struct run *run)
+{
+    const struct run_file *turn = find_turn(c->all, run);
+
+    return turn == NULL || c->has_own_point ? c->q->own.point : turn->f.to;
+}
+
 /* --- selecting by the members, or by a running cluster --- */
 
 /* Return whether the run's cluster may be the one that q->members describes.
@@ -350,6 +460,7 @@ void choice_init(struct choice *c, const struct runs *all,
             run_set_add(&c->selected, &all->items[i]);
         }
     }
+    keep(c, &c->selected, stays_on_path);
     if (q->is_member != NULL) {
         keep(c, &c->selected, may_be_of_members);
         keep(c, &c->selected, still_matters);

@@ -38,6 +38,10 @@ bool choice_is_claimed(const struct choice *c, const struct run *run);
  * time, or 0 if a newer run has taken over from `run`. */
 int64_t choice_now(const struct choice *c, const struct run *run);
 
+/* Return the point beyond which `run` must not be replayed for this query. Its
+ * checksum is 0 if there is no such limit. */
+struct point choice_stop(const struct choice *c, const struct run *run);
+
 /* Return the shortest path that a user can give to select only `run`. The
  * caller frees it.
  *

@@ -198,7 +198,7 @@ static void prepare_replay(struct reading *r, const struct run *run)
     r->replay = (struct replayer){.all = r->all,
                                   .run = run,
                                   .at = r->q->at,
-                                  .stop = r->q->own.point,
+                                  .stop = choice_stop(&r->choice, run),
                                   .now = choice_now(&r->choice, run),
                                   .notes = &r->out->notes};
 }

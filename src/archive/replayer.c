@@ -329,15 +329,31 @@ static void apply_all(struct replayer *r)
     replayer_end(r);
 }
 
+/* Return whether the replay is at r->stop, or would get there at the same
+ * revision if r->at had not ended it. */
+static bool leads_to_stop(const struct replayer *r)
+{
+    struct chain rest;
+    struct line line;
+
+    chain_open(&rest, r->all->catalog, r->run, r->point);
+    while (!point_equal(rest.at, r->stop) &&
+           rest.at.revision == r->stop.revision && chain_next(&rest, &line)) {
+    }
+    bool leads = point_equal(rest.at, r->stop);
+
+    chain_close(&rest);
+    return leads;
+}
+
 /* Return whether we started from a base that is already past r->stop. Changes
  * to users create no revision, so a base can have the same revision as r->stop
- * and still be newer. We only find out when the replay never reaches
- * r->stop. */
+ * and still be newer. We only find out when its lines never lead to r->stop. */
 static bool has_missed_stop(const struct replayer *r)
 {
     ASSERT(r->base != NULL);
     return r->stop.sum != 0 && r->base->f.to.revision == r->stop.revision &&
-           !point_equal(r->point, r->stop);
+           !leads_to_stop(r);
 }
 
 enum replay_result replayer_restore(struct replayer *r)

@@ -195,15 +195,8 @@ static struct judge_state check_state(const struct reading *r,
 {
     struct judge_state found = {0};
 
-    /* A folder with a gap has several runs, and a fork may continue any. */
-    for (size_t i = r->place->v.n; f != NULL && i-- > 0;) {
-        const struct place_file *it = &r->place->v.files[i];
-        bool may_select = it == f || (r->is_forked && r->place->has_failed &&
-                                      place_same_folder(it, f));
-
-        if (found.record == NULL && may_select) {
-            found = find_answer(r, (struct judge_state){it->record, it->state});
-        }
+    if (f != NULL) {
+        found = find_answer(r, (struct judge_state){f->record, f->state});
     }
     for (size_t i = r->j->n_records; f == NULL && i-- > 0;) {
         if (found.record == NULL &&

@@ -124,3 +124,80 @@ TEST(test_a_folder_without_a_state_leads_to_other_runs)
     refuse(p->dir, 11, 2);
     follow_choices();
 }
+
+/* Write a folder that goes on after a gap, while a machine that was set back
+ * continues the files before that gap. Returns the folder's process. */
+static struct process *fork_before_gap(void)
+{
+    struct process *p = found();
+    struct process *again = start(SHOP, p);
+
+    put(p, 20, "deleted");
+    finish(p, 21);
+    delete_last(p);
+    put(p, 30, "original");
+    finish(p, 31);
+    put(again, 50, "fork");
+    finish(again, 60);
+    return p;
+}
+
+TEST(test_a_folder_with_a_gap_is_not_continued_by_a_fork)
+{
+    struct process *p = fork_before_gap();
+    struct archive_query q = {.dir = p->dir, .at.revision = p->at.revision - 1};
+
+    write_base(p, 32);
+    finish(p, 40);
+    expect(p->dir, 11, "1");
+    expect(p->dir, 35, "original");
+    expect(p->dir, LAST, "original");
+    assert_int_equal(read_query(q, LAST), ERR_NOT_FOUND);
+    follow_choices();
+    for (int second = 25; second <= 55; second += 30) {
+        refuse(p->dir, second, 2);
+        follow_choices();
+    }
+}
+
+TEST(test_a_folder_without_a_last_state_does_not_fall_back_to_a_fork)
+{
+    refuse(fork_before_gap()->dir, LAST, 2);
+    follow_choices();
+}
+
+/* The gap and the later files have only changes of users. */
+TEST(test_a_folder_with_a_gap_at_one_revision_is_not_continued_by_a_fork)
+{
+    struct process *p = found();
+    struct process *again = start(SHOP, p);
+
+    change_user(p, 20, AUTH_USER_ADD);
+    finish(p, 21);
+    delete_last(p);
+    write_base(p, 22);
+    finish(p, 40);
+    put(again, 50, "fork");
+    finish(again, 60);
+    refuse(p->dir, 55, 2);
+    follow_choices();
+    expect(p->dir, LAST, "1");
+    assert_true(has_anna());
+}
+
+/* The copy has changed the key while the original was still quiet. */
+TEST(test_a_folder_with_a_gap_is_read_up_to_that_gap)
+{
+    struct process *p = found();
+    struct process *copy = start(SHOP, p);
+
+    put(copy, 20, "copy");
+    finish(copy, 21);
+    finish(p, 40);
+    put(p, 45, "deleted");
+    finish(p, 46);
+    delete_last(p);
+    put(p, 50, "original");
+    finish(p, 51);
+    expect(p->dir, 30, "1");
+}

@@ -315,8 +315,8 @@ SLOW_PROPERTY(test_a_folder_gives_no_state_of_the_other_side, COST)
     const struct folder *own = &model.folders[n];
 
     for (int i = 1; i <= own->end; i++) {
-        /* In a gap of the folder, a copy may continue its run. */
-        if (!own->files.has_event[i] || !own->files.has_event[i + 1]) {
+        /* A copy may continue the folder's last state, as a restart would. */
+        if (i == own->end && i <= model.fork) {
             continue;
         }
         PROPERTY_CHECK(p, !read_moment(p, processes[n].dir, moment_of(i)) ||

@@ -221,7 +221,8 @@ TEST(test_a_quiet_file_after_a_gap_begins_no_history)
     expect("ar", LAST, "2");
 }
 
-/* The file of another process has the first line of a damaged one. */
+/* The file of another process has the first line of a damaged one. Nothing
+ * shows that it is the same line, so the damaged folder only offers it. */
 TEST(test_another_process_has_a_step_before_a_gap)
 {
     struct process *first = found();
@@ -235,9 +236,11 @@ TEST(test_another_process_has_a_step_before_a_gap)
     sim_vfs_put(disk, second->path, text_bytes("cut"));
     put(second, 30, "3");
     finish(second, 31);
-    expect(second->dir, LAST, "1");
+    expect("ar", LAST, "1");
     assert_true(has_anna());
     assert_true(got.is_damaged);
+    refuse(second->dir, LAST, 2);
+    follow_choices();
 }
 
 /* Return a process that begins after a gap, with one change. */
