@@ -348,7 +348,7 @@ bool run_precedes(const struct runs *all, const struct run *a,
     if (run_same_cluster(a, b)) {
         return precedes_gap(a, b);
     }
-    if (a->seen > b->began + RUN_OVERLAP_S || run_descends(all, a, b)) {
+    if (a->seen > b->founded + RUN_OVERLAP_S || run_descends(all, a, b)) {
         return false;
     }
     return a->founded < b->founded || run_descends(all, b, a);

@@ -136,3 +136,23 @@ TEST(test_members_wait_after_a_rollback)
     finish(back, 102);
     expect_self_restore(NULL);
 }
+
+/* The drill outlives the original, and has lost the files from the time in
+ * which both ran. */
+TEST(test_a_gap_does_not_hide_that_two_clusters_ran_together)
+{
+    struct process *p = found();
+    struct process *drill = restore(BANK, p, 1000);
+
+    put(drill, 20, "drill");
+    finish(drill, 21);
+    put(p, 30, "original");
+    finish(p, 40);
+    put(drill, 45, "lost");
+    finish(drill, 50);
+    delete_last(drill);
+    write_base(drill, 60);
+    finish(drill, 70);
+    refuse("ar", LAST, 2);
+    follow_choices();
+}
