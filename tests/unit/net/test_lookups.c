@@ -15,9 +15,9 @@
 
 #define HOST "db.test"
 
-/* A link-local address needs an interface. Without one, the kernel refuses to
- * connect, and sends no packet. */
-#define UNUSABLE "fe80::1"
+/* TCP cannot use a multicast address, so the kernel refuses to connect, and
+ * sends no packet. */
+#define UNUSABLE "ff02::1"
 
 static struct {
     struct http_fixture f;
