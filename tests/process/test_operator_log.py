@@ -30,13 +30,21 @@ def lines_of(c):
 
 
 def settle(c, condition, what):
-    """Move the time until `condition` holds. The time stands still while a node loads its
-    data, because a busy machine would otherwise make that short state last."""
+    """Move the time until `condition` holds. We do not move it while a node loads its data, or
+    while running nodes connect, because a busy machine would otherwise make these states last."""
     def is_loading(node):
         page = node.page("/status")
         return page is None or b"loading" in page.body
 
-    with c.hurried(unless=lambda: any(map(is_loading, c.running()))):
+    def lacks_connection(node):
+        page = node.page("/metrics")
+        return page is None or re.search(rb"(?m)^etcd_network_active_peers\S* 0$", page.body)
+
+    def is_starting():
+        nodes = c.running()
+        return any(map(is_loading, nodes)) or (nodes == c.nodes and any(map(lacks_connection, nodes)))
+
+    with c.hurried(unless=is_starting):
         wait_for(condition, what)
 
 
