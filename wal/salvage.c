@@ -241,6 +241,9 @@ static int read_log(struct vfs *fs, const char *dir,
         keep_up_to(c, out->commit);
     }
     out->term = our_term_at(c, last_index(c));
+    /* Count the snapshot only now. Otherwise, collect would think that it had
+     * seen the snapshot's last entry before. */
+    out->last_index = max_u64(out->last_index, c->start.index);
     for (size_t i = 0; i < segments->len; i++) {
         note_name(out, segments->items[i]);
     }
@@ -255,7 +258,7 @@ int salvage_read(struct vfs *fs, const char *dir, struct entry_id start,
     struct segment_list segments;
     int rc = segment_list_scan(fs, dir, NULL, &segments, em);
 
-    *out = (struct salvage){.commit = start.index, .last_index = start.index};
+    *out = (struct salvage){.commit = start.index};
     if (rc == 0 || rc == -ENOENT) {
         rc = read_log(fs, dir, &segments, &c, em);
     }

@@ -131,6 +131,28 @@ TEST(test_damage_before_the_snapshot_costs_nothing)
     expect(&r, snapshot, everything);
 }
 
+TEST(test_snapshot_of_the_last_entry_leaves_no_doubt)
+{
+    struct wal_rig r;
+
+    rig_must_create(&r, ONE_FILE);
+    rig_fill(&r, 1, 39);
+    rig_must_save(&r, 1, 40, 1, 40);
+    assert_int_equal(rig_snapshot(&r, 40), 0);
+    assert_int_equal(rig_close(&r), 0);
+    zero(&r, find_record(&r, WALPB_ENTRY, 10) + 50, 8);
+    expect(&r, (struct entry_id){.term = 1, .index = 40}, everything);
+}
+
+TEST(test_snapshot_beyond_the_log_leaves_the_loss_open)
+{
+    struct wal_rig r;
+
+    write_log(&r, ONE_FILE);
+    expect(&r, (struct entry_id){.term = 1, .index = 41},
+           (struct result){41, 0, 41, false});
+}
+
 TEST(test_nothing_without_the_first_entry_or_a_snapshot)
 {
     struct wal_rig r;
