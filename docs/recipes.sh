@@ -95,7 +95,8 @@ start_job()
 }
 
 # job_processes PIDS: print the processes that have the tag or are among PIDS, and all
-# their descendants. Zombies have already ended, so we leave them out.
+# their descendants. Zombies have already ended, so we leave them out. Parents come first,
+# because a script could end without cleaning up if its child got a signal before it.
 job_processes()
 {
     {
@@ -110,8 +111,12 @@ job_processes()
             for (pid in parent)
                 for (p = pid; (p in parent) && p + 0 > 1; p = parent[p])
                     if (p in known) found[pid] = 1
-            for (pid in found) print pid
-        }'
+            for (pid in found) {
+                depth = 0
+                for (p = pid; (p in parent) && p + 0 > 1; p = parent[p]) depth++
+                print depth, pid
+            }
+        }' | sort -k 1,1n -k 2,2n | cut -d ' ' -f 2
 }
 
 # Send SIGTERM to the whole job, and SIGKILL to what is left after 5 s. Return when all

@@ -29,6 +29,17 @@ job()
 """
 N_PROCESSES = 5
 
+# This kill pauses before it sends SIGTERM to each process, as it may on a busy machine.
+SLOW_KILL = """
+kill()
+{
+    case $1 in
+    -*) command kill "$@" ;;
+    *) for pid; do command sleep 0.05; command kill "$pid"; done ;;
+    esac
+}
+"""
+
 
 def is_running(pid):
     try:
@@ -94,12 +105,16 @@ class Faults(test_recipes.Scripts):
         self.assertEqual(self.running(), [])
 
     def test_a_job_gets_time_to_clean_up(self):
-        p = self.start("""unset -f sleep; while_leader /l sh -c '
-            (trap "sleep 1; echo > cleaned; exit" TERM; echo > started; sleep 600 & wait); :'""")
-        wait_for(lambda: self.read("started"), "the job")
+        """A shell that waits would end without its trap if its child got the signal first."""
+        p = self.start(SLOW_KILL + """unset -f sleep; while_leader /l sh -c '
+            for i in $(seq %d); do
+                (trap "sleep 1; echo >> cleaned; exit" TERM; sleep 600 & echo >> started; wait) &
+            done
+            wait'""" % N_PROCESSES)
+        wait_for(lambda: len(self.read("started")) == N_PROCESSES, "the job")
         p.terminate()
         p.wait(60 * PATIENCE)
-        self.assertEqual(self.read("cleaned"), "\n")
+        self.assertEqual(self.read("cleaned"), "\n" * N_PROCESSES)
 
     def test_a_restart_ends_the_rest_of_the_job(self):
         # The leader must have seen a process that has no tag before its parent ends.
