@@ -7,7 +7,7 @@ import socket
 import unittest
 
 from interop import MixedCluster
-from cluster import Conn, free_port, request_bytes, wait_for
+from cluster import Conn, request_bytes, wait_for
 
 GOOD = {"X-Server-Version": "3.4.23", "X-Min-Cluster-Version": "3.0.0",
         "X-Etcd-Cluster-ID": "1000"}
@@ -56,9 +56,7 @@ class Urls(unittest.TestCase):
         with MixedCluster(("c", "go", "c")) as c:
             c[1].put_surely("/k", "v")
             for node in (c[1], c[2]):
-                with self.subTest(node.kind), socket.socket() as listener:
-                    listener.bind(("127.0.0.1", free_port()))
-                    listener.listen()
+                with self.subTest(node.kind), socket.create_server(("127.0.0.1", 0)) as listener:
                     url = "http://127.0.0.1:%d" % listener.getsockname()[1]
                     wait_for(lambda: self.is_answered(node, url, listener), "a connection")
                     line, fields, body = taken_request(listener)
