@@ -38,14 +38,14 @@ class MemberIsDown(unittest.TestCase):
                                    memberID=node.id)
                 self.assertEqual([a["alarm"] for a in answer["alarms"]], ["NOSPACE"])
 
-    def test_member_that_has_never_started_is_named(self):
+    def test_features_do_not_wait_for_a_member_that_has_never_started(self):
         with TimedCluster(3, FEW_TICKS, start=False) as c:
             for node in (c[1], c[2]):
                 node.start()
             c.hurry_until(c.leader, "a leader")
             c.wait_caught_up()
-            self.assertIn(b"member 3 is not connected, and its release is unknown",
-                          add_user(c[1]).body)
+            self.assertEqual(name_of_new_key(c[1], "/a/"), "ticket %2312")
+            self.assertEqual(add_user(c[1]).status, 200)
 
     def test_limit_of_the_smallest_member_still_counts(self):
         with Cluster(3, start=False) as c:

@@ -28,8 +28,7 @@ void suspects_strike(struct sim *s, struct host *m)
     struct host *leader = sim_leader(s);
 
     if (leader == NULL ||
-        !kvstore_has_revisions(machine_store(leader->n.node)) ||
-        !members_can(leader->n.node, FEATURE_ALARMS, NULL)) {
+        !kvstore_has_revisions(machine_store(leader->n.node))) {
         return;
     }
     fault_note(s, m, "gets the alarm CORRUPT", 0);

@@ -1,5 +1,5 @@
 /* Replicates the attributes of members: their names, their URLs for clients,
- * and their abilities (proto/features.h). We keep them in the log, so that we
+ * and their abilities (proto/abilities.h). We keep them in the log, so that we
  * know them even while a member is down.
  *
  * Each member sends its attributes to the others in its hello (proto/hello.h).

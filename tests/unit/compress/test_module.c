@@ -217,13 +217,14 @@ TEST(test_receiver_without_compression)
     assert_int_equal(seen.packed, 0);
 }
 
-/* Like an earlier release, the receiver does not accept the question. */
-TEST(test_receiver_without_transfers)
+/* The receiver has nowhere to store a file, so it refuses the question. */
+TEST(test_refused_question_fails_the_snapshot)
 {
     node(1)->t->handler.new_file = NULL;
     peer_net_send(2, snapshot(1));
-    expect_arrival(1);
-    assert_int_equal(seen.packed, 0);
+    RUN_UNTIL(peer_net_logged("snapshot not delivered: 400"));
+    RUN_UNTIL(node(2)->snapshots_failed == 1);
+    assert_int_equal(node(1)->n_got, 0);
 }
 
 static void check_resumption(void)

@@ -281,45 +281,6 @@ static void write_now(uint64_t id)
     assert_true(r.is_confirmed[r.n_commands]);
 }
 
-TEST(test_once_waits_for_an_earlier_release)
-{
-    begin(1, (struct sim_options){.n = 3});
-    r.is_once = true;
-    r.c.nodes[3].release = 5;
-    start();
-    while (r.n_commands == 0) {
-        begin_request(&r.clients[0], 1);
-        sim_run(&r.c, 2);
-    }
-    assert_true(r.is_refused[1]);
-    assert_non_null(member_problem(r.c.nodes[1].node));
-    r.c.nodes[3].release = HELLO_RELEASE;
-    sim_run(&r.c, 20);
-    write_now(1);
-    end();
-}
-
-/* Member 3 is down, so only the log shows its release. */
-TEST(test_once_goes_by_the_release_of_a_member_that_is_down)
-{
-    for (uint64_t release = 5; release <= 6; release++) {
-        begin(1, (struct sim_options){.n = 3});
-        r.is_once = true;
-        r.c.nodes[3].release = release;
-        start();
-        assert_int_equal(sim_elect(&r.c), 1);
-        sim_run(&r.c, 20);
-        stop(3);
-        while (r.n_commands == 0) {
-            begin_request(&r.clients[0], 1);
-            sim_run(&r.c, 2);
-        }
-        assert_int_equal(r.is_refused[1], release == 5);
-        assert_int_equal(r.is_confirmed[1], release == 6);
-        end();
-    }
-}
-
 TEST(test_once_does_not_wait_for_a_member_that_has_never_connected)
 {
     begin(1, (struct sim_options){.n = 3});

@@ -130,9 +130,8 @@ TEST(test_lost_names_come_again)
     expect(c, other, &said);
 }
 
-/* A member of release 0.2 sends its URL but no name, so the former name
- * remains. */
-TEST(test_earlier_release)
+/* A member that sends its URL but no name keeps its former name. */
+TEST(test_hello_without_a_name)
 {
     struct sim_cluster *c = CLUSTER(.n = 3, .level = 3);
     uint64_t leader = sim_elect(c);
@@ -140,8 +139,8 @@ TEST(test_earlier_release)
 
     sim_run(c, 20);
     sim_stop(c, other);
-    c->nodes[other].release = 2;
     sim_start_now(c, other, false);
+    c->nodes[other].name[0] = '\0';
     sim_run(c, 20);
     assert_string_equal(sim_node_hello(&c->nodes[other]).name, "");
     assert_string_equal(listed(c, leader, other).client_urls,

@@ -1,8 +1,8 @@
-/* Check for each feature that the cluster uses it exactly if all members have
- * it, whichever members are down. Whole nodes run in one process
- * (tests/lib/sim_cluster.h), and imitate the hellos of earlier releases. */
+/* Check that a node knows whether all members run its release, whichever of
+ * them are down. Whole nodes run in one process (tests/lib/sim_cluster.h), and
+ * some imitate the hello of the last release. */
 
-#include "proto/features.h"
+#include "proto/abilities.h"
 
 #include "proto/attributes.h"
 #include "src/base/buf.h"
@@ -13,11 +13,7 @@
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/test.h"
 
-static const enum feature features[] = {
-#define X(name, text, release, if_unknown) FEATURE_##name,
-    FEATURES(X)
-#undef X
-};
+#define LAST_RELEASE (HELLO_RELEASE - 1)
 
 /* Elect a leader, and give it the time to record the members. */
 static uint64_t settle(struct sim_cluster *c)
@@ -71,38 +67,21 @@ static void take_snapshot(struct sim_cluster *c)
     }
 }
 
-/* Check the answer of members 1 and 2. `reason` is the end of the explanation
- * that we expect, or NULL if they may use the feature. */
-static void expect(struct sim_cluster *c, enum feature f, const char *reason)
+/* Ask members 1 and 2 whether all run this release. `reason` is the end of the
+ * explanation that we expect, or NULL if the answer must be yes. */
+static void expect(struct sim_cluster *c, const char *reason)
 {
     for (uint64_t id = 1; id <= 2; id++) {
-        char why[LEVEL_TEXT_MAX] = "";
+        const struct raftnode *rn = c->nodes[id].node;
+        struct errmsg why = {{0}};
 
-        assert_int_equal(members_can(c->nodes[id].node, f, why),
+        assert_int_equal(members_run_release(rn, HELLO_RELEASE, &why),
                          reason == NULL);
-        assert_int_equal(members_can(c->nodes[id].node, f, NULL),
+        assert_int_equal(members_run_release(rn, HELLO_RELEASE, NULL),
                          reason == NULL);
         if (reason != NULL) {
-            assert_contains(why, feature_row(f)->text);
-            assert_contains(why, reason);
+            assert_contains(why.text, reason);
         }
-    }
-}
-
-static void expect_all_usable(struct sim_cluster *c)
-{
-    for_each_row (i, features) {
-        expect(c, features[i], NULL);
-    }
-}
-
-static void expect_unknown(struct sim_cluster *c, const char *reason)
-{
-    for_each_row (i, features) {
-        bool is_used =
-            features[i] == FEATURE_SPELLINGS || features[i] == FEATURE_ONCE;
-
-        expect(c, features[i], is_used ? NULL : reason);
     }
 }
 
@@ -110,31 +89,28 @@ static void expect_unknown(struct sim_cluster *c, const char *reason)
 #define WAS_OLDER "member 3 is not connected, and last ran an older release"
 #define UNKNOWN   " is not connected, and its release is unknown"
 
-TEST(test_refused_beside_an_older_member_up_or_down)
+TEST(test_older_member_counts_up_or_down)
 {
-    for_each_row (i, features) {
-        struct sim_cluster *c = begin(feature_row(features[i])->release - 1);
+    struct sim_cluster *c = begin(LAST_RELEASE);
 
-        expect(c, features[i], OLDER);
-        stop(c, 3);
-        expect(c, features[i], WAS_OLDER);
-        take_snapshot(c);
-        restart_as(c, 1, HELLO_RELEASE);
-        expect(c, features[i], WAS_OLDER);
-        start_as(c, 3, HELLO_RELEASE);
-        expect(c, features[i], NULL);
-    }
+    assert_true(members_run_release(c->nodes[1].node, LAST_RELEASE, NULL));
+    expect(c, OLDER);
+    stop(c, 3);
+    expect(c, WAS_OLDER);
+    take_snapshot(c);
+    restart_as(c, 1, HELLO_RELEASE);
+    expect(c, WAS_OLDER);
+    start_as(c, 3, HELLO_RELEASE);
+    expect(c, NULL);
 }
 
-TEST(test_allowed_while_a_member_with_the_feature_is_down)
+TEST(test_upgraded_member_may_be_down)
 {
-    for_each_row (i, features) {
-        struct sim_cluster *c = begin(feature_row(features[i])->release);
+    struct sim_cluster *c = begin(HELLO_RELEASE);
 
-        expect(c, features[i], NULL);
-        stop(c, 3);
-        expect(c, features[i], NULL);
-    }
+    expect(c, NULL);
+    stop(c, 3);
+    expect(c, NULL);
 }
 
 TEST(test_record_outlives_restarts_snapshots_and_leaders)
@@ -149,7 +125,7 @@ TEST(test_record_outlives_restarts_snapshots_and_leaders)
         restart_as(c, 1, HELLO_RELEASE);
         restart_as(c, 2, HELLO_RELEASE);
         assert_true(raftnode_term(c->nodes[1].node) > term);
-        expect_all_usable(c);
+        expect(c, NULL);
         take_snapshot(c);
     }
 }
@@ -158,26 +134,24 @@ TEST(test_record_outlives_restarts_snapshots_and_leaders)
  * of the leader. */
 TEST(test_record_arrives_in_a_snapshot)
 {
-    struct sim_cluster *c = begin(2);
+    struct sim_cluster *c = begin(LAST_RELEASE);
 
     stop(c, 2);
     restart_as(c, 3, HELLO_RELEASE);
     take_snapshot(c);
     sim_stop(c, 3);
     start_as(c, 2, HELLO_RELEASE);
-    expect_all_usable(c);
+    expect(c, NULL);
 }
 
-TEST(test_downgrade_replaces_the_record)
+TEST(test_record_follows_the_latest_hello)
 {
-    for_each_row (i, features) {
-        struct sim_cluster *c = begin(HELLO_RELEASE);
+    struct sim_cluster *c = begin(HELLO_RELEASE);
 
-        restart_as(c, 3, feature_row(features[i])->release - 1);
-        expect(c, features[i], OLDER);
-        stop(c, 3);
-        expect(c, features[i], WAS_OLDER);
-    }
+    restart_as(c, 3, LAST_RELEASE);
+    expect(c, OLDER);
+    stop(c, 3);
+    expect(c, WAS_OLDER);
 }
 
 TEST(test_founder_that_has_never_started)
@@ -186,10 +160,10 @@ TEST(test_founder_that_has_never_started)
 
     sim_start_now(c, 1, false);
     start_as(c, 2, HELLO_RELEASE);
-    expect_unknown(c, "member 3" UNKNOWN);
+    expect(c, "member 3" UNKNOWN);
     start_as(c, 3, HELLO_RELEASE);
     stop(c, 3);
-    expect_all_usable(c);
+    expect(c, NULL);
 }
 
 TEST(test_added_member_that_has_never_connected)
@@ -198,19 +172,19 @@ TEST(test_added_member_that_has_never_connected)
 
     assert_int_equal(sim_member_now(c, 1, REQUEST_ADD_MEMBER, 4), 0);
     sim_run(c, 20);
-    expect_unknown(c, "member 4" UNKNOWN);
+    expect(c, "member 4" UNKNOWN);
     assert_int_equal(sim_member_now(c, 1, REQUEST_REMOVE_MEMBER, 4), 0);
     sim_run(c, 20);
-    expect_all_usable(c);
+    expect(c, NULL);
 
     assert_int_equal(sim_member_now(c, 1, REQUEST_ADD_MEMBER, 5), 0);
     sim_start_now(c, 5, true);
     sim_run(c, 50);
     stop(c, 5);
-    expect_all_usable(c);
+    expect(c, NULL);
 }
 
-/* Log the name of member 3 as a leader of release 0.7 does. */
+/* Log the name of member 3 as it stands in the logs of release 0.7. */
 static void log_name_without_abilities(struct sim_cluster *c)
 {
     struct raftnode *leader = c->nodes[settle(c)].node;
@@ -226,23 +200,23 @@ static void log_name_without_abilities(struct sim_cluster *c)
     sim_run(c, 20);
 }
 
-TEST(test_older_leader_clears_the_record)
+TEST(test_entry_without_abilities_clears_the_record)
 {
     struct sim_cluster *c = begin(HELLO_RELEASE);
 
     stop(c, 3);
     log_name_without_abilities(c);
-    expect_unknown(c, "member 3" UNKNOWN);
+    expect(c, "member 3" UNKNOWN);
 
     /* While the member is connected, our leader writes the record again. */
     start_as(c, 3, HELLO_RELEASE);
     log_name_without_abilities(c);
     stop(c, 3);
-    expect_all_usable(c);
+    expect(c, NULL);
 }
 
-/* A follower is upgraded, and starts from its snapshot of release 0.7. It gets
- * the records from the leader, even the one of a member that is down. */
+/* A follower starts from a snapshot of release 0.7, which has no records. It
+ * gets the records from the leader, even the one of a member that is down. */
 TEST(test_lost_records_come_again)
 {
     struct sim_cluster *c = begin(HELLO_RELEASE);
@@ -251,7 +225,7 @@ TEST(test_lost_records_come_again)
     struct raftnode *follower = c->nodes[3 - settle(c)].node;
 
     roster_set_abilities(&follower->roster, 3, (struct abilities){0});
-    assert_false(members_can(follower, FEATURE_USERS, NULL));
+    assert_false(members_run_release(follower, HELLO_RELEASE, NULL));
     sim_run(c, 150);
-    expect_all_usable(c);
+    expect(c, NULL);
 }
