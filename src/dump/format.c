@@ -288,7 +288,7 @@ void format_snapshot(struct out *o, const struct dump_snapshot *s)
     if (s->snap == NULL) {
         out_string(o, "why", "DAMAGED: ", s->why);
     } else if (s->is_notice && !o->to->json) {
-        out_words(o, "for older releases; the content is in the %s",
+        out_words(o, "a placeholder; the content is in the %s",
                   snapshot_suffix(s->snap));
     } else {
         format_state(o, s);

@@ -33,8 +33,8 @@ struct dump_snapshot {
     const char *why;                  /* why the file is damaged */
     uint64_t keys;
     struct kvstore *store; /* content of a .snap2 file, or NULL */
-    /* This .snap file is only a placeholder for older releases. The keys are in
-     * the .snap2 file with the same name. */
+    /* This .snap file is only a placeholder, as releases up to 0.8 wrote it.
+     * The keys are in the .snap2 file with the same name. */
     bool is_notice;
 };
 

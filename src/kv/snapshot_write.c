@@ -97,8 +97,7 @@ struct kv_encoder {
 static void write_metadata(const struct kv_view *v, struct record_writer *w)
 {
     struct buf *b = record_begin_item(w, 'M');
-    uint64_t version =
-        v->has_deletions ? RECORDS_WITH_DELETIONS : RECORDS_WITHOUT_DELETIONS;
+    uint64_t version = RECORDS_WITH_DELETIONS;
 
     version += v->max_data > 0 ? RECORDS_WITH_LIMIT : 0;
     version += v->users != NULL ? RECORDS_WITH_USERS : 0;
@@ -106,10 +105,8 @@ static void write_metadata(const struct kv_view *v, struct record_writer *w)
     record_put_varint(b, version);
     record_put_varint(b, v->revision);
     record_put_varint(b, v->compacted);
-    if (v->has_deletions) {
-        record_put_varint(b, v->deletions_since);
-        record_put_varint(b, v->deletions_recent);
-    }
+    record_put_varint(b, v->deletions_since);
+    record_put_varint(b, v->deletions_recent);
     if (v->max_data > 0) {
         record_put_varint(b, v->max_data);
     }
@@ -215,7 +212,7 @@ static bool write_deletion(struct kv_encoder *e)
 {
     const struct kv_view *v = e->view;
 
-    if (!v->has_deletions || v->deletions_since >= v->compacted) {
+    if (v->deletions_since >= v->compacted) {
         return false;
     }
     const struct item *item = next_item_of_section(e);
@@ -270,9 +267,7 @@ static void write_end(struct kv_encoder *e)
     record_put_varint(b, e->n_leases);
     record_put_varint(b, e->n_keys);
     record_put_varint(b, e->view->end - e->view->first);
-    if (e->view->has_deletions) {
-        record_put_varint(b, e->n_deletions);
-    }
+    record_put_varint(b, e->n_deletions);
     record_writer_finish(&e->w);
 }
 

@@ -128,8 +128,8 @@ static void add_files(struct vfs *fs, const char *dir, struct volume_use *use)
             uint64_t size = size_of(fs, dir, name);
 
             use->snapshots += size;
-            /* A snapshot may have a small .snap file and a large .snap2 file.
-             * The .snap2 file sorts last, so we end up with its size. */
+            /* Releases up to 0.8 put a small .snap file beside each .snap2
+             * file. The .snap2 file sorts last, so we end up with its size. */
             if (id.index > 0 && id.index >= newest) {
                 newest = id.index;
                 use->newest = size;

@@ -55,6 +55,32 @@ class Directories(unittest.TestCase):
             c.check_all(dict({"/k%d" % j: "v" for j in range(2000)},
                              **{"/first": "x", "/last": "x"}))
 
+    def refuses_directory(self, node):
+        """Start the Go program on the node's directory. It must exit, and change nothing."""
+        node.wait_snapshots()
+        node.stop()
+        before = dump(node.wal_dir)
+        node.swap()
+        node.start(wait=False)
+        self.assertEqual(node.wait_exit(), 1)
+        self.assertEqual(dump(node.wal_dir), before)
+        node.swap()
+
+    def test_go_program_refuses_a_directory_of_level_3(self):
+        """It does not know .snap2 files, but must not take the directory for an empty one."""
+        with MixedCluster(("c",), {"level": 3, "snapshot_count": 20}) as c:
+            node = c[1]
+            node.put_surely("/k", "v")
+            self.refuses_directory(node)
+            node.start()
+            for _ in range(110):
+                node.put_surely("/big", b"x" * (1 << 20))
+            wait_for(lambda: not glob.glob(node.wal_dir + "/0000000000000000-*"),
+                     "the first segment to go")
+            self.refuses_directory(node)
+            node.start()
+            c.check_all({"/k": "v"})
+
     def test_samples_of_every_version(self):
         n = 0
         for path in sorted(glob.glob(SAMPLES + "/*/raftexample-[0-9]")):

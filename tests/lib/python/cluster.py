@@ -576,7 +576,7 @@ class Node(Process):
         if not known:
             return None
         leader = int(known[-1][0] or 0)
-        snapshots = [n for n in os.listdir(self.snap_dir) if n.endswith(".snap")]
+        snapshots = [n for n in os.listdir(self.snap_dir) if n.endswith((".snap", ".snap2"))]
         return {"leader": leader, "term": int(known[-1][1]),
                 "role": "leader" if leader == self.id else "follower",
                 "snapshot_index": max((int(n[17:33], 16) for n in snapshots), default=0)}

@@ -160,10 +160,6 @@ TEST(test_equal_requests_give_equal_snapshots)
         struct kvstore *b = kvstore_new(2);
 
         kvstore_begin_revisions(b);
-        if (i % 2 == 0) {
-            kvstore_keep_deletions(a);
-            kvstore_keep_deletions(b);
-        }
         run_requests(&r, a, b);
         kvstore_free(a);
         kvstore_free(b);
