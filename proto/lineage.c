@@ -23,8 +23,7 @@ const struct pb_member lineage_mark_fields[] = {
     PB_END,
 };
 
-/* Release 0.7 already sends fields 1 and 2 in its reports, where it calls these
- * items "ancestors". */
+/* The reports in a file `histories` of release 0.7 have only fields 1 and 2. */
 const struct pb_member lineage_parent_fields[] = {
     PB_MEMBER(1, PB_NUMBER, struct lineage_parent, cluster),
     PB_MEMBER(2, PB_NUMBER, struct lineage_parent, revision),

@@ -1,11 +1,10 @@
 /* etcd's raft leaves some fields unused in each type of message. We use them to
  * send extra information.
  *
- * Nodes that run etcd's raftexample send 0 in these fields, and ignore them.
- * Releases up to 0.5 do the same with most of them. So 0 always means "behave
- * like etcd", and mixed clusters work. Always access the fields through the
- * functions below. Each function's name starts with the type of message that it
- * applies to.
+ * Nodes that run etcd's raftexample send 0 in these fields, and ignore them. So
+ * 0 always means "behave like etcd", and mixed clusters work. Always access the
+ * fields through the functions below. Each function's name starts with the type
+ * of message that it applies to.
  *
  *   message              field                meaning
  *   MsgProp              log_term             term that may accept it

@@ -217,8 +217,9 @@ char *host_check_url(void *ctx, struct bytes url)
     struct addr addr;
 
     (void)ctx;
-    /* Refuse URLs of UNIX sockets, because releases up to 0.7 do. All members
-     * must accept the same membership changes. */
+    /* Refuse URLs of UNIX sockets, which other machines cannot reach. This must
+     * never change, because all members must accept the same membership
+     * changes, also when they replay an old log. */
     if (addr_parse_url(url, &addr, NULL) < 0 || addr.is_unix) {
         return NULL;
     }

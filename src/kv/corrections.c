@@ -51,7 +51,7 @@ static enum pair_shape shape_of_pair(const struct time_correction *older,
 {
     uint64_t after = min_u64(older->after, newer->after);
     uint64_t until = max_u64(older->until, newer->until);
-    /* Release 0.6 did not record an end time when the clock jumped back. */
+    /* In data of release 0.6, a jump back of the clock has no end time. */
     bool are_endless = older->until == UINT32_MAX && newer->until == UINT32_MAX;
 
     if (older->until <= newer->after) {

@@ -58,9 +58,9 @@ void correction_apply(const struct time_correction *t, int64_t *second,
 void corrections_apply(const struct corrections *c, uint64_t revision,
                        int64_t *second, int64_t *latest);
 
-/* Encode or decode a list of corrections. The field `back` is left out, because
- * release 0.5 does not have it. corrections_decode advances `in` past the list,
- * and returns false if the bytes are invalid. */
+/* Encode or decode a list of corrections. The field `back` is not part of this
+ * encoding (revision_times.c stores it). corrections_decode advances `in` past
+ * the list, and returns false if the bytes are invalid. */
 void corrections_encode(const struct corrections *c, struct buf *b);
 bool corrections_decode(struct corrections *c, struct bytes *in);
 

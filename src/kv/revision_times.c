@@ -476,10 +476,9 @@ struct revision_times_moment revision_times_at(const struct revision_times *o,
  *
  * Any rows after the last group have latest == second.
  *
- * Release 0.5 knows neither `step` nor the `back` field of corrections. If we
- * need them, we store them in front as groups of 0 rows, which that release
- * skips. These groups hold the step forward, the step back, and then `back` for
- * each correction. */
+ * If we need `step` or the `back` field of corrections, we store them in front
+ * as groups of 0 rows. These groups hold the step forward, the step back, and
+ * then `back` for each correction. */
 
 static void encode_rows(const struct revision_times *o, size_t begin,
                         struct buf *b)

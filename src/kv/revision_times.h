@@ -33,16 +33,13 @@ enum clock_kind {
     /* Most clocks in the cluster agree on this time. If we have already
      * recorded a later time, then that recorded time was wrong. */
     CLOCK_AGREED,
-    /* The leader's clock has jumped forward or back. Release 0.5 wrote this
-     * kind. */
+    /* The leader's clock has jumped forward or back. Only logs of release 0.5
+     * have this kind. */
     CLOCK_JUMPED,
     /* The remaining kinds report that the clock was set. It went forward from
      * `earliest` to `latest`, or the other way for the BACK kinds. With STEPPED
      * we keep using the old time, because the clock may still return to it.
-     * With MOVED we use the new time from now on.
-     *
-     * Release 0.5 ignores the highest bit of the kind, which only makes it
-     * treat more times as uncertain. */
+     * With MOVED we use the new time from now on. */
     CLOCK_MOVED,
     CLOCK_STEPPED_BACK,
     CLOCK_MOVED_BACK,
@@ -53,8 +50,7 @@ enum clock_kind {
  * members' clocks disagree, it is a range from the slowest clock to the
  * fastest.
  *
- * In the log, we pack it into one number as shown below. Releases up to 0.4
- * ignore any number that needs more than 32 bits.
+ * In the log, we pack it into one number as shown below.
  *
  *   bits 0-31   start of the range
  *   bits 32-60  length of the range in seconds; 0 if the clocks agree.
@@ -178,8 +174,7 @@ struct bytes origin_author_name(const struct origin_row *row);
 #define ORIGINS_SAVED_MAX (1 * MiB)
 void revision_times_encode(const struct revision_times *o, struct buf *b);
 
-/* Append a list of the revisions whose exact time is unknown to `b`. Releases
- * up to 0.4 ignore this part of a snapshot. */
+/* Append a list of the revisions whose exact time is unknown to `b`. */
 void revision_times_encode_doubts(const struct revision_times *o,
                                   struct buf *b);
 

@@ -7,8 +7,9 @@
  * (LeaseGuard in proto/command.proto). The leader checks the guard when it
  * appends the command.
  *
- * It would be simpler to check when the command is applied. But members running
- * releases up to 0.5 would skip that check, and end up with different data. */
+ * It would be simpler to check when the command is applied. But that would
+ * change the meaning of entries that are already in logs, and members that
+ * apply them in different releases would end up with different data. */
 
 #include "proto/pb_wire.h"
 #include "src/base/alloc.h"

@@ -1,8 +1,8 @@
 /* Replicates the cluster's parent (see parent.h). It travels in snapshots, and
  * in a COMMAND_REVOKE with no leases.
  *
- * Releases up to 0.6 ignore it in both places, so a member that was just
- * upgraded may not have it. We therefore propose it again whenever we see that
+ * Snapshots of releases up to 0.6 lack it, so a member that has started from
+ * one may not have it. We therefore propose it again whenever we see that
  * another member has started or restarted.
  *
  * We encode it as the length-prefixed cluster id, followed by the revision and
@@ -20,7 +20,7 @@ const struct cluster_parent *machine_parent(const struct raftnode *rn)
 {
     const struct cluster_parent *p = &machine_of(rn)->parent.value;
 
-    /* Release 0.5 could record an earlier folder of this same cluster here.
+    /* Data of release 0.5 may name an earlier folder of this same cluster here.
      * That is not a parent, so we ignore it. */
     if (!cluster_identity_has_id(&p->cluster) ||
         cluster_identity_same_id(&p->cluster, members_identity(rn))) {

@@ -4,9 +4,8 @@
  * somebody asks for it. To get the checksum for an earlier revision, we
  * subtract the changes made since then.
  *
- * A seed is sent as a COMMAND_REVOKE with no leases, which releases up to 0.5
- * ignore. Members that already have a checksum apply the seed too, so that
- * everyone ends up with the same value.
+ * A seed is sent as a COMMAND_REVOKE with no leases. Members that already have
+ * a checksum apply the seed too, so that everyone ends up with the same value.
  *
  * A snapshot stores the current point and the newest steps as these varints:
  *

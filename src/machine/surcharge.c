@@ -11,8 +11,8 @@
  *   too much (src/node/policy/flow.h). That gives it time to compact the
  *   history.
  *
- * Neither check changes what an entry does, so members that run older releases
- * get the same results from the log. */
+ * Neither check changes what an entry does, so all members get the same results
+ * from the log, whatever their memory. */
 
 #include "src/machine/state.h"
 

@@ -6,8 +6,7 @@
  * machine_report.checked. The member sends both values to its peers in its
  * hello (proto/hello.h).
  *
- * We encode the entry as a membership change without effect, so that releases
- * up to 0.2 can read it. Members that run such a release report no checksum.
+ * We encode the entry as a membership change without effect (propose.h).
  *
  * The state machine decides when to compare, and what to do about a
  * mismatch. */

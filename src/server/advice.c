@@ -166,7 +166,7 @@ static const char *const endings[] = {
                               "start it with --level 3",
     [SITUATION_SELF_IS_OLD] = ": start this node with --level 3",
     [SITUATION_FOUNDING_LEVELS_DIFFER] =
-        ". For a new cluster with older releases or Go nodes, start every "
+        ". For a new cluster with Go nodes, start every "
         "member with --level 2. To join a running cluster, start this node "
         "with --join",
     [SITUATION_PEER_REFUSES_LEVEL_3] =

@@ -8,7 +8,6 @@
  * If the mark is ENTRY_ONCE, an entry continues with the four numbers in struct
  * once_tag. A state continues with the length of a once_table, and then the
  * table (once.c). The remaining bytes are the program's command or state.
- * Release 0.5 can only read ENTRY_PLAIN.
  *
  * One entry is different: the entry that raises the cluster to level 3 uses the
  * format in proto/command.h. Its first byte differs from both marks. */

@@ -254,9 +254,7 @@ struct etcdraft_member_options {
     /* Your program's version number. See ETCDRAFT_MEMBER_LOWEST_VERSION. */
     uint32_t version;
     /* Set this to 1 to ensure that a write is applied only once, even if
-     * etcdraft_member_repeat sends it again. While any member still runs
-     * release 0.5 of this library, such writes fail with
-     * ETCDRAFT_MEMBER_NOT_DONE. */
+     * etcdraft_member_repeat sends it again. */
     uint32_t once;
 
     /* Return a checksum of your state. All members call this after the same

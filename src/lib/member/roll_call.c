@@ -114,8 +114,8 @@ static bool needs_probe(const struct roll_call *c, const char *url)
     return true;
 }
 
-/* We include a hello in the probe. Otherwise the member would log that we run
- * release 0.1. */
+/* We include a hello in the probe. Otherwise the member would take us for
+ * etcd's raftexample, and log that we cannot read its log. */
 static void send_probe(struct http_client *client)
 {
     char hello[HELLO_TEXT_SIZE];

@@ -11,7 +11,7 @@
  * of later terms drop it (requests_is_late). So once we apply an entry from a
  * later term, every earlier proposal is either applied or lost.
  *
- * Leaders that run a release up to 0.2 ignore the term. If we lose a proposal
+ * A leader that runs etcd's raftexample ignores the term. If we lose a proposal
  * to such a leader, its outcome is unknown.
  *
  * Counterpart: etcd pkg/wait. */

@@ -4,11 +4,11 @@
  *
  * Each member sends its attributes to the others in its hello (proto/hello.h).
  * If they differ from what the log says, the leader writes them to the log. It
- * attaches them to a membership change that has no effect, so that releases up
- * to 0.2 can apply the entry.
+ * attaches them to a membership change that has no effect, so that etcd's
+ * raftexample can apply the entry.
  *
- * Leaders of releases 0.3 to 0.7 write names without abilities. This clears the
- * abilities of those members, until a newer leader writes them again.
+ * Logs of releases 0.3 to 0.7 have names without abilities. Such an entry
+ * clears the abilities of its members, until the leader writes them again.
  *
  * Snapshots written by release 0.7 or earlier contain no abilities, and up to
  * 0.2 they contain no names either. A node may start from such a snapshot, for
@@ -126,7 +126,7 @@ void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
 /* --- proposing the attributes of members, on the leader --- */
 
 /* Return whether a peer has reported a lower count than ours. A hello contains
- * the count plus 1, or 0 if the peer's release does not report it. */
+ * the count plus 1, or 0 if the peer does not report it. */
 static bool is_fewer(uint64_t announced, uint64_t own)
 {
     return announced > 0 && announced - 1 < own;
@@ -182,7 +182,7 @@ static bool are_equal(const struct member_attributes *a,
 
 /* Append a member's attributes to `b` if they differ from the log, or if
  * `repeats` is set. If the member's hello leaves out an attribute, we keep the
- * recorded value. Release 0.2, for example, sends no name. */
+ * recorded value. A Go node, for example, sends no name. */
 static void put_news(struct raftnode *rn, const struct roster_member *m,
                      bool repeats, struct buf *b)
 {

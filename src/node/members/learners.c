@@ -27,9 +27,9 @@
 #include "src/node/propose.h"
 #include "src/node/state.h"
 
-/* Return whether a connected voter runs release 0.1 or etcd's example program.
- * New members must then vote immediately, because the example program connects
- * only to voters. */
+/* Return whether a connected voter runs etcd's example program, which sends no
+ * hello. New members must then vote immediately, because the example program
+ * connects only to voters. */
 static bool has_go_voter(const struct raftnode *rn)
 {
     for (size_t i = 0; i < rn->conf_state.voters.n; i++) {

@@ -1,6 +1,6 @@
 /* Moves the cluster to feature level 3 (proto/cluster_identity.h). From then
- * on, the log contains commands (src/machine/commands.c), which release 0.1
- * cannot read.
+ * on, the log contains commands (src/machine/commands.c), which etcd's
+ * raftexample cannot read.
  *
  * New clusters begin at level 3. Every founding member starts its log with the
  * same entries: one for each member, and then one that begins level 3. If most
@@ -11,10 +11,10 @@
  * different entries. A node with the wrong list would miscount majorities, so
  * it stops as soon as it receives an entry that reveals the difference.
  *
- * A cluster created by a release up to 0.2 moves to level 3 when every member
- * is connected and supports it. If the release that founded it did not have
- * level 3, every member also needs the flag --level 3, because the change
- * cannot be undone. */
+ * A cluster that began at a lower level moves to level 3 when every member is
+ * connected and supports it. If the program that founded it did not have level
+ * 3, every member also needs the flag --level 3, because the change cannot be
+ * undone. */
 
 #include "proto/command.h"
 #include "proto/hello.h"
@@ -83,7 +83,7 @@ bool levels_found(const struct raftnode *rn, struct raftnode_recovered *found)
     return false;
 }
 
-/* --- level of clusters of releases up to 0.2 --- */
+/* --- raising the level of a running cluster --- */
 
 static const char not_level_3[] = "does not accept level 3";
 

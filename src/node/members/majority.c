@@ -9,8 +9,7 @@
  *
  * The leader checks each change just before it adds it to the log. If it
  * refuses a change that another member has forwarded, it sends the reason back
- * in a log entry that changes nothing. Releases up to 0.4 report an error to
- * their clients when they apply such an entry.
+ * in a log entry that changes nothing.
  *
  * Counterpart: etcd server/etcdserver server.go, mayRemoveMember, mayAddMember.
  * Differs: etcd adds no member while a voter is down. We allow that, because a

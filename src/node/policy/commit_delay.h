@@ -19,8 +19,8 @@
  * tells it so in an "announcement", which saves a round trip [raft-rules FC-1].
  * This costs a message, and reads must wait for announced entries. So a
  * follower only asks for announcements while its clients write or watch, and
- * only if the leader is far away. Releases up to 0.5 neither make nor honor
- * such requests.
+ * only if the leader is far away. Go nodes neither make nor honor such
+ * requests.
  *
  * Counterpart: none in etcd, which sends each commit index at once. */
 

@@ -289,8 +289,8 @@ void founding_begin_level(struct raftnode *rn, const struct raft_entry *e)
         return; /* two successive leaders both proposed the level */
     }
     rn->membership.identity.level = level;
-    /* Take a snapshot, so that our newest one has the format of level 3. In
-     * a new cluster, we leave that to identity_apply. */
+    /* Take a snapshot, so that our newest one has the format of level 3. In a
+     * new cluster, we leave that to identity_apply. */
     rn->take.is_wanted |= !is_new;
     rn->machine.begin_level_3(rn->machine.ctx, is_new);
 }

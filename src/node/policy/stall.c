@@ -94,8 +94,8 @@ static bool is_long_ago(const struct raftnode *rn, const struct stall_member *s,
                              STALL_MIN_MS / rn->cfg.tick_ms);
 
     ASSERT(tick <= rn->now);
-    /* Older releases do not report that they are receiving a large entry, so we
-     * give them more time. */
+    /* Go nodes do not report that they are receiving a large entry, so we give
+     * them more time. */
     if (s->report == STALL_REPORT_NONE) {
         limit *= 4;
     }

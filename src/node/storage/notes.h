@@ -3,7 +3,7 @@
  * A note holds one number, as 16 hexadecimal digits. We use notes for values
  * that we need after a restart but cannot get from the log.
  *
- * etcd's raftexample and releases up to 0.2 ignore these files. */
+ * etcd's raftexample ignores these files. */
 
 #ifndef SRC_NODE_STORAGE_NOTES_H
 #define SRC_NODE_STORAGE_NOTES_H

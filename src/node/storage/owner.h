@@ -10,10 +10,10 @@
  * case we only log a warning.
  *
  * The first line of the file is one digit. It is the level that was the default
- * when the directory was created, or 0 if unknown. Releases 0.2 to 0.4 read
- * only this digit, and etcd's raftexample ignores the file. The second line has
- * the owner and a checksum. If it is missing or invalid, the owner is
- * unknown. */
+ * when the directory was created, or 0 if unknown. The second line has the
+ * owner and a checksum. If it is invalid, or missing as in directories of
+ * releases up to 0.4, the owner is unknown. etcd's raftexample ignores the
+ * file. */
 
 #ifndef SRC_NODE_STORAGE_OWNER_H
 #define SRC_NODE_STORAGE_OWNER_H
