@@ -40,6 +40,21 @@ static int take(struct raft_snapshot **s, struct errmsg *em)
     return rc;
 }
 
+int snap_memory_copy(const struct raft_snapshot *s, struct raft_snapshot **out,
+                     struct errmsg *em)
+{
+    ASSERT(raft_snapshot_is_whole(s));
+    size_t size = raft_snapshot_size(s);
+    uint8_t *p = xmalloc(size);
+    int rc = s->file->ops->read(s->file, p, size, 0, em);
+
+    if (rc == 0) {
+        rc = raft_snapshot_decode((struct bytes){p, size}, out);
+    }
+    xfree(p);
+    return rc;
+}
+
 int snap_memory_load(struct snapshotter *s, uint64_t term, uint64_t index,
                      struct raft_snapshot **out, struct errmsg *em)
 {

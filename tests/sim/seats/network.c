@@ -12,6 +12,7 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/node/members/members.h"
+#include "tests/lib/snap_memory.h"
 #include "tests/sim/seats/world.h"
 
 #define PROBE_INTERVAL (4 * SECOND)
@@ -412,7 +413,7 @@ static void post_snapshot(struct computer *c, const struct raft_message *m)
     struct raft_snapshot *loaded;
     struct errmsg em;
 
-    if (raft_snapshot_load(m->snapshot, &loaded, &em) < 0) {
+    if (snap_memory_copy(m->snapshot, &loaded, &em) < 0) {
         report(c, MS, (struct report){.id = m->to, .is_snapshot = true});
         return;
     }

@@ -8,6 +8,7 @@
 #include "src/node/storage/persist.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/sim_transfer.h"
+#include "tests/lib/snap_memory.h"
 #include "tests/lib/test.h"
 
 #define PIECE_BYTES 100
@@ -34,7 +35,7 @@ static void begin_with(uint64_t level)
                               .term = c->nodes[leader].node->term};
     assert_int_equal(
         raftnode_open_snapshot(c->nodes[leader].node, 1, &in_file, NULL), 0);
-    assert_int_equal(raft_snapshot_load(in_file, &m.snapshot, NULL), 0);
+    assert_int_equal(snap_memory_copy(in_file, &m.snapshot, NULL), 0);
     raft_snapshot_unref(in_file);
 }
 

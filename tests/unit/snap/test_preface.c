@@ -6,6 +6,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "tests/lib/snap_disk.h"
+#include "tests/lib/snap_memory.h"
 #include "tests/lib/test.h"
 
 #define PIECE_BYTES 10000
@@ -81,7 +82,7 @@ TEST(test_content_with_a_preface)
         assert_int_equal(snapshotter_open_to_send(&d->s, raft_snapshot_id(head),
                                                   &back, NULL),
                          0);
-        assert_int_equal(raft_snapshot_load(back, &in_memory, NULL), 0);
+        assert_int_equal(snap_memory_copy(back, &in_memory, NULL), 0);
         expect_part(in_memory, false, all + preface_len, len);
         raft_snapshot_unref(in_memory);
         raft_snapshot_unref(back);

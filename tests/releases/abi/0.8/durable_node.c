@@ -14,7 +14,7 @@
 static struct etcdraft_store *store;
 static struct etcdraft *node;
 static struct etcdraft_errmsg why;
-static uint64_t term; /* current term; 0: not known yet */
+static uint64_t term; /* the current term, or 0 if not known yet */
 
 static void must(int rc)
 {
@@ -37,14 +37,13 @@ static void start(const char *dir)
         .max_inflight_msgs = 256,
         .check_quorum = true,
         .pre_vote = true,
-        .seed = 1, /* should differ between nodes */
+        .seed = 1, /* give each node a different seed */
     });
-    if (etcdraft_store_is_new(store)) {
-        must(etcdraft_bootstrap(node, &(struct etcdraft_peer){.id = 1}, 1));
-    }
+    must(etcdraft_found(node, &(struct etcdraft_peer){.id = 1}, 1));
 }
 
-/* Apply a committed entry. Returns whether this run has proposed it. */
+/* Apply a committed entry. Returns true if it is the word that we proposed in
+ * this run. */
 static bool apply(const struct etcdraft_entry *e)
 {
     struct etcdraft_conf_state members;
@@ -59,7 +58,7 @@ static bool apply(const struct etcdraft_entry *e)
     return e->term == term;
 }
 
-/* Do the work of one Ready. */
+/* Do the work of one Ready. Returns true once our word has been applied. */
 static bool work(void)
 {
     struct etcdraft_ready rd;
@@ -69,12 +68,14 @@ static bool work(void)
     if (rd.hard_state != NULL) {
         term = rd.hard_state->term;
     }
-    must(etcdraft_store_save(store, &rd, &why)); /* 1. and 2. */
-    /* 3. Send rd.messages here; a group of one has none. */
-    for (size_t i = 0; i < rd.n_committed_entries; i++) { /* 4. */
+    /* Steps 1 and 2: write to the disk, and update the storage in memory. */
+    must(etcdraft_store_save(store, &rd, &why));
+    /* Step 3 would send rd.messages, but a single node has none. */
+    /* Step 4: apply the committed entries. */
+    for (size_t i = 0; i < rd.n_committed_entries; i++) {
         done |= apply(rd.committed_entries[i]);
     }
-    etcdraft_advance(node); /* 5. */
+    etcdraft_advance(node); /* Step 5: tell the node that we are done. */
     return done;
 }
 

@@ -1,9 +1,9 @@
-/* Asynchronous storage writes: a node continues to work while its disk is busy.
+/* With asynchronous storage, a node keeps working while its disk is busy.
  *
- * Three nodes run in one process, as in three_nodes.c. The disk of each node is
- * a queue here; in a real program it would be a thread. The order matters:
- * first write to the disk, then update the storage that the node reads, then
- * deliver the responses. Requests for votes must wait for the disk, too. */
+ * Three nodes run in one process, as in three_nodes.c. A queue stands in for
+ * each node's disk, where a real program would use a thread. The order matters:
+ * first write to the disk, then update the storage that the node reads, and
+ * then deliver the responses. Vote requests must wait for the disk too. */
 
 #include <etcdraft/etcdraft.h>
 
@@ -47,8 +47,8 @@ static void start(struct node *n, uint64_t id)
     must(etcdraft_bootstrap(n->raft, peers, NODES), "bootstrap");
 }
 
-/* Deliver messages to the nodes that they are addressed to. A node also sends
- * messages to itself. */
+/* Pass each message to the node that it is addressed to. This may be the node
+ * that sent it. */
 static void deliver(const struct etcdraft_message *m, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -73,8 +73,8 @@ static void apply(struct node *n, const struct etcdraft_message *m)
     deliver(m->responses, m->n_responses);
 }
 
-/* Process one Ready. Messages for the disk are copied, because the next Ready
- * invalidates them. */
+/* Process one Ready. We copy the messages that must wait for the disk, because
+ * the next Ready invalidates them. */
 static void take_ready(struct node *n)
 {
     struct etcdraft_ready rd;
@@ -95,8 +95,8 @@ static void take_ready(struct node *n)
     }
 }
 
-/* Complete everything in the queue of the disk, as if it had been written and
- * synced with one sync. */
+/* Pretend that the disk has written and synced everything in its queue, and
+ * deliver the messages that were waiting for that. */
 static void disk_is_done(struct node *n)
 {
     for (size_t i = 0; i < n->n_disk; i++) {
@@ -107,8 +107,8 @@ static void disk_is_done(struct node *n)
         } else {
             struct etcdraft_hard_state hs = {m->term, m->vote, m->commit};
 
-            /* The log is never compacted, so there is no m->snapshot. */
-            if (hs.term != 0) { /* 0: the hard state is unchanged */
+            /* We never compact the log, so m->snapshot is never set. */
+            if (hs.term != 0) { /* 0 means the hard state is unchanged */
                 etcdraft_memory_storage_set_hard_state(&n->storage, &hs);
             }
             etcdraft_memory_storage_append(&n->storage, m->entries.items,
@@ -130,7 +130,7 @@ int main(void)
     }
     for (int round = 0; round < 100; round++) {
         for (struct node *n = nodes; n < nodes + NODES; n++) {
-            disk_is_done(n); /* complete what was queued in the last round */
+            disk_is_done(n); /* finish the writes from the previous round */
             etcdraft_tick(n->raft);
             while (etcdraft_has_ready(n->raft)) {
                 take_ready(n);

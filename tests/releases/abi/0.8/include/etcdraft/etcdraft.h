@@ -1,4 +1,4 @@
-/* Declarations of libetcdraft in release 666ba4e2. */
+/* Declarations of libetcdraft in release 0.8. */
 
 #ifndef ETCDRAFT_ETCDRAFT_H
 #define ETCDRAFT_ETCDRAFT_H
@@ -37,6 +37,10 @@ enum etcdraft_error {
     ETCDRAFT_ERR_QUEUE_FULL = -10021,
     ETCDRAFT_ERR_NOT_FOUND = -10022,
     ETCDRAFT_ERR_INVALID = -10023,
+    ETCDRAFT_ERR_OUTCOME_UNKNOWN = -10029,
+    ETCDRAFT_ERR_CHANGE_PENDING = -10078,
+    ETCDRAFT_ERR_PROPOSAL_LOST = -10079,
+    ETCDRAFT_ERR_LOG_MISMATCH = -10080,
 };
 const char *etcdraft_err_str(int rc);
 struct etcdraft_errmsg {
@@ -343,6 +347,9 @@ struct etcdraft_peer {
     uint64_t id;
     struct etcdraft_bytes context;
 };
+ETCDRAFT_MUST_CHECK int etcdraft_found(struct etcdraft *raw,
+                                       const struct etcdraft_peer *peers,
+                                       size_t n);
 ETCDRAFT_MUST_CHECK int etcdraft_bootstrap(struct etcdraft *raw,
                                            const struct etcdraft_peer *peers,
                                            size_t n);
@@ -352,6 +359,14 @@ ETCDRAFT_MUST_CHECK int etcdraft_propose(struct etcdraft *raw,
 ETCDRAFT_MUST_CHECK int
 etcdraft_propose_batch(struct etcdraft *raw,
                        struct etcdraft_entry *const *entries, size_t n);
+struct etcdraft_proposal {
+    uint64_t term;
+    uint64_t index;
+};
+void etcdraft_last_proposal(const struct etcdraft *raw,
+                            struct etcdraft_proposal *p);
+ETCDRAFT_MUST_CHECK int etcdraft_outcome(const struct etcdraft *raw,
+                                         const struct etcdraft_proposal *p);
 ETCDRAFT_MUST_CHECK int etcdraft_step(struct etcdraft *raw,
                                       const struct etcdraft_message *m);
 int etcdraft_campaign(struct etcdraft *raw);
@@ -367,6 +382,7 @@ void etcdraft_read_index(struct etcdraft *raw, struct etcdraft_bytes ctx);
 bool etcdraft_has_ready(const struct etcdraft *raw);
 void etcdraft_ready(struct etcdraft *raw, struct etcdraft_ready *rd);
 void etcdraft_advance(struct etcdraft *raw);
+bool etcdraft_is_applying(const struct etcdraft *raw);
 ETCDRAFT_MUST_CHECK int
 etcdraft_propose_conf_change(struct etcdraft *raw,
                              const struct etcdraft_conf_change *cc);
@@ -376,6 +392,8 @@ etcdraft_propose_conf_change_v2(struct etcdraft *raw,
 bool etcdraft_conf_change_pending(const struct etcdraft *raw);
 void etcdraft_conf_state(const struct etcdraft *raw,
                          struct etcdraft_conf_state *cs);
+void etcdraft_commit_with_leader(struct etcdraft *raw);
+void etcdraft_announce_stored(struct etcdraft *raw, uint64_t id);
 void etcdraft_basic_status(const struct etcdraft *raw,
                            struct etcdraft_soft_state *soft,
                            struct etcdraft_hard_state *hard, uint64_t *applied);
@@ -443,9 +461,9 @@ ETCDRAFT_MUST_CHECK int
 etcdraft_check_storage(const struct etcdraft_storage_trial *t,
                        struct etcdraft_errmsg *em);
 #define ETCDRAFT_VERSION_MAJOR 0
-#define ETCDRAFT_VERSION_MINOR 4
+#define ETCDRAFT_VERSION_MINOR 8
 #define ETCDRAFT_VERSION_PATCH 0
-#define ETCDRAFT_VERSION       "0.4.0"
+#define ETCDRAFT_VERSION       "0.8.0"
 const char *etcdraft_version(void);
 #define ETCDRAFT_ENTRY_SIZE_MAX      67117376
 #define ETCDRAFT_MEMBERS_MAX         1024

@@ -1,4 +1,4 @@
-/* Declarations of libetcdraft-store in release 666ba4e2. */
+/* Declarations of libetcdraft-store in release 0.8. */
 
 #ifndef ETCDRAFT_STORE_H
 #define ETCDRAFT_STORE_H
