@@ -144,6 +144,10 @@ bool s3_is_refusal(const struct s3 *s, const char *code);
 void s3_escape(struct buf *out, const char *before, const char *text,
                const char *kept);
 
+/* Decode the percent escapes of `text` in place, and return its new length. All
+ * other characters stay, including "+" and a "%" that begins no escape. */
+size_t s3_unescape(char *text);
+
 /* Write `v` as lower-case hex. `out` must have room for 2 * v.len + 1 bytes. */
 void s3_print_hex(struct bytes v, char *out);
 

@@ -161,9 +161,7 @@ static int set_proxy(struct http_client_options *o, struct errmsg *em)
     struct bytes url = o->addr.is_tls
                            ? proxy_variable("https_proxy", "HTTPS_PROXY")
                            : proxy_variable("http_proxy", "HTTP_PROXY");
-    struct buf login = {0};
     struct buf field = {0};
-    uint64_t c;
 
     if (url.len == 0 || is_direct(&o->addr)) {
         return 0;
@@ -176,20 +174,15 @@ static int set_proxy(struct http_client_options *o, struct errmsg *em)
         text_find(url, '@') != NULL ? text_cut(&url, '@') : text_bytes("");
     char *plain = xasprintf("http://%.*s", (int)url.len, url.data);
     bool is_valid = is_http && s3_parse_url(text_bytes(plain), &o->proxy, &url);
+    char *login = xasprintf("%.*s", (int)user.len, user.data);
+    size_t login_len = s3_unescape(login);
 
-    for (size_t i = 0; i < user.len; i++) {
-        bool is_escape = user.data[i] == '%' && i + 2 < user.len &&
-                         text_get_hex((struct bytes){user.data + i + 1, 2}, &c);
-
-        (void)buf_append_byte(&login, is_escape ? (uint8_t)c : user.data[i]);
-        i += is_escape ? 2 : 0;
-    }
-    text_put_base64(&field, buf_bytes(&login));
+    text_put_base64(&field, (struct bytes){(const uint8_t *)login, login_len});
     is_valid &= field.len < sizeof(o->proxy_login);
     (void)snprintf(o->proxy_login, sizeof(o->proxy_login), "%s",
                    buf_cstr(&field));
-    buf_release(&login);
     buf_release(&field);
+    xfree(login);
     xfree(plain);
     return is_valid
                ? 0

@@ -9,6 +9,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/depot/s3_client.h"
+#include "src/server/flag.h"
 #include "src/server/text_file.h"
 #include "src/base/json.h"
 #include "src/os/time_text.h"
@@ -165,19 +166,9 @@ static char *setting(const char *value, const struct buf *profile,
 
 static bool is_in_quotes(struct bytes value)
 {
-    static const char *const pairs[][2] = {
-        {"\"", "\""},
-        {"'", "'"},
-        {"\xe2\x80\x9c", "\xe2\x80\x9d"}, /* typographic quotes */
-        {"\xe2\x80\x98", "\xe2\x80\x99"},
-    };
     char *text = copy_trimmed(value);
-    bool is = false;
+    bool is = text != NULL && flag_is_quoted(text);
 
-    for (size_t i = 0; text != NULL && i < ARRAY_LEN(pairs); i++) {
-        is |= text_starts_with(text_bytes(text), pairs[i][0]) &&
-              text_ends_in(text, pairs[i][1]);
-    }
     xfree(text);
     return is;
 }

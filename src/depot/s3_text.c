@@ -22,6 +22,27 @@ void s3_escape(struct buf *out, const char *before, const char *text,
     }
 }
 
+size_t s3_unescape(char *text)
+{
+    char *out = text;
+    uint64_t c;
+
+    for (const char *in = text; *in != '\0'; in++) {
+        bool is_escape =
+            in[0] == '%' && strnlen(in, 3) == 3 &&
+            text_get_hex((struct bytes){(const uint8_t *)in + 1, 2}, &c);
+
+        if (is_escape) {
+            *out++ = (char)c;
+            in += 2;
+        } else {
+            *out++ = *in;
+        }
+    }
+    *out = '\0';
+    return (size_t)(out - text);
+}
+
 void s3_print_hex(struct bytes v, char *out)
 {
     for (size_t i = 0; i < v.len; i++) {
@@ -99,35 +120,16 @@ bool s3_has_escaped_keys(struct bytes page)
     return text_is(s3_xml_next(&page, "EncodingType"), "url");
 }
 
-/* Decode percent escapes in place. Amazon sends a space as "+". */
-static void unescape(char *text)
-{
-    char *out = text;
-    uint64_t c;
-
-    for (const char *in = text; *in != '\0'; in++) {
-        bool is_escape =
-            in[0] == '%' && strnlen(in, 3) == 3 &&
-            text_get_hex((struct bytes){(const uint8_t *)in + 1, 2}, &c);
-
-        if (is_escape) {
-            *out++ = (char)c;
-            in += 2;
-        } else if (*in == '+') {
-            *out++ = ' ';
-        } else {
-            *out++ = *in;
-        }
-    }
-    *out = '\0';
-}
-
 char *s3_xml_key(struct bytes item, const char *tag, bool has_escapes)
 {
     char *key = s3_xml_text(item, tag);
 
     if (has_escapes) {
-        unescape(key);
+        /* Amazon sends a space as "+". */
+        for (char *c = key; (c = strchr(c, '+')) != NULL; c++) {
+            *c = ' ';
+        }
+        (void)s3_unescape(key);
     }
     return key;
 }

@@ -222,8 +222,10 @@ class Buckets(unittest.TestCase):
     def test_proxy(self):
         # No server listens at the endpoint, so only the proxy can answer.
         endpoint = "127.0.0.1:%d" % free_port()
-        proxy = self.bucket.url.replace("//", "//anna:%40" + SECRET + "@")
-        self.bucket.proxy_login = "Basic " + base64.b64encode(b"anna:@" + SECRET.encode()).decode()
+        # In the password, "+" is no space, and a "%" without two digits stands for itself.
+        proxy = self.bucket.url.replace("//", "//anna:%40" + SECRET + "+%2B%-%21@")
+        login = "anna:@" + SECRET + "++%-!"
+        self.bucket.proxy_login = "Basic " + base64.b64encode(login.encode()).decode()
         self.backup("s3://b/plain", AWS_ENDPOINT_URL="http://" + endpoint, http_proxy=proxy)
         self.backup("s3://b/tunnel", AWS_ENDPOINT_URL="https://" + endpoint, https_proxy=proxy,
                     AWS_CA_BUNDLE=self.certs + "/ca.pem")

@@ -199,6 +199,8 @@ TEST(test_quoted_values_are_named)
         {"AWS_ENDPOINT_URL=", "endpoint_url=\"https://localhost\"",
          "endpoint_url has quotes"},
         {"AWS_REGION=", "region='far'", "region has quotes"},
+        {"AWS_REGION=", "region=\u201efar\u201c", "region has quotes"},
+        {"AWS_REGION=\u00abfar\u00bb ", "", "AWS_REGION has quotes"},
         {"AWS_DEFAULT_REGION='far'", "", "AWS_DEFAULT_REGION has quotes"},
         {"AWS_SECRET_ACCESS_KEY=\"SECRET\"", "",
          "AWS_SECRET_ACCESS_KEY has quotes"},
