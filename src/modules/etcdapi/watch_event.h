@@ -28,6 +28,13 @@ enum {
     RESPONSE_EVENTS = 11,
 };
 
+/* Field numbers of Event. */
+enum {
+    EVENT_TYPE = 1,
+    EVENT_PAIR = 2,
+    EVENT_BEFORE = 3,
+};
+
 /* Which events a client wants. */
 struct event_filter {
     uint64_t compacted; /* compacted revision when the watch began */
@@ -59,10 +66,10 @@ static inline void event_put(struct rope *r, const struct event_filter *f,
                   (has_before ? pair_size(e->before, false) : 0);
 
     pb_append_head(&r->text, RESPONSE_EVENTS, size);
-    pb_append_u64(&r->text, 1, is_deletion);
-    lend_pair(r, 2, pair, false);
+    pb_append_u64(&r->text, EVENT_TYPE, is_deletion);
+    lend_pair(r, EVENT_PAIR, pair, false);
     if (has_before) {
-        lend_pair(r, 3, e->before, false);
+        lend_pair(r, EVENT_BEFORE, e->before, false);
     }
 }
 
