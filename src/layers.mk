@@ -4,7 +4,8 @@
 #
 # A folder is named by the last part of its path, unless DIR_NAME gives its path. The
 # path of a header allows only what this header declares. Subfolders, such as those of
-# src/node, are part of their folder.
+# src/node, are part of their folder. A row lists exactly what its folder includes or
+# calls itself: `make lint` also fails if it allows more.
 
 # The core makes a write durable on a majority.
 USES_base      :=
@@ -17,48 +18,54 @@ USES_node      := base proto os wal snap raft
 
 # The state machine must do the same on all members.
 USES_kv        := base proto/command.h
-USES_machine   := $(USES_node) node kv
+USES_machine   := base proto os raft node kv
 
 # The server connects the members, and serves clients.
 USES_net       := base
 USES_transport := base proto net src/os/time_text.h
-USES_host      := $(USES_node) node net transport
+USES_host      := base os node net transport
 USES_httpapi   := base proto kv net src/node/raftnode.h src/node/services.h src/node/policy/startup.h src/node/members/members.h \
                   $(patsubst %,src/machine/%.h,machine moment requests times) src/os/time_text.h
-USES_server    := $(USES_host) host kv machine httpapi
+USES_server    := base proto os wal node kv machine net transport host httpapi
 
 # The folders of every build.
-ESSENTIAL := $(USES_server) server
+ESSENTIAL := base proto os wal snap raft node net transport host kv machine httpapi server
 
 # What modules and commands build on.
-USES_rpc       := $(ESSENTIAL)
-USES_depot     := $(ESSENTIAL) tls
-USES_backup    := $(ESSENTIAL) depot
-USES_archive   := $(ESSENTIAL) backup depot
-USES_seats     := $(ESSENTIAL) backup archive depot
-USES_client    := $(ESSENTIAL) rpc tls
+USES_rpc       := base proto net
+USES_depot     := base os net tls $(patsubst %,src/server/%.h,flag secrets text_file)
+USES_backup    := base proto os node kv machine depot src/server/advice.h src/server/options.h
+USES_archive   := base proto os kv backup depot httpapi/pair_json.h
+USES_seats     := base proto os wal node kv machine net archive backup depot src/server/options.h
+USES_client    := base proto os kv net rpc tls httpapi/spellings.h \
+                  $(patsubst %,src/server/%.h,flag options text_file)
 
 # Modules of the server.
-USES_tls       := $(ESSENTIAL)
-USES_auth      := $(ESSENTIAL)
-USES_browser   := $(ESSENTIAL)
-USES_etcdapi   := $(ESSENTIAL) auth backup rpc
-USES_changes   := $(ESSENTIAL)
-USES_pages     := $(ESSENTIAL) src/modules/etcdapi/version.h
-USES_etcdflags := $(ESSENTIAL) backup client src/modules/etcdapi/version.h
-USES_archiver  := $(ESSENTIAL) archive backup depot
-USES_protection := $(ESSENTIAL)
-USES_seating   := $(ESSENTIAL) browser client pages rpc seats tls src/depot/age_keys.h
-USES_compress  := $(ESSENTIAL)
-USES_join      := $(ESSENTIAL) client
+USES_tls       := base os net host server
+USES_auth      := base node kv machine net host server
+USES_browser   := base node net transport httpapi server
+USES_etcdapi   := base proto os node kv machine transport host httpapi server auth backup rpc
+USES_changes   := base proto node kv machine net httpapi server
+USES_pages     := base proto raft node kv machine net transport httpapi server \
+                  src/modules/etcdapi/version.h
+USES_etcdflags := base proto os wal snap node kv machine net server backup client \
+                  src/modules/etcdapi/version.h
+USES_archiver  := base proto os node kv machine host server archive backup depot
+USES_protection := base proto os node host server
+USES_seating   := base os node net transport host server browser client pages rpc seats tls \
+                  src/depot/age_keys.h
+USES_compress  := base server
+USES_join      := base proto os wal node server client
 
 # The commands.
-USES_cli       := $(ESSENTIAL) archive backup client depot src/seats/directory.h src/seats/list.h
+USES_cli       := base proto os wal node kv net httpapi server archive backup client depot \
+                  src/seats/directory.h src/seats/list.h
 
 # raftexample-dump, libetcdraft and libetcdraft-member.
-USES_dump      := $(USES_node) kv
-USES_library   := $(USES_node) node
-USES_member    := $(ESSENTIAL) $(patsubst %,src/modules/tls/%.h,cert_watch http_tls tls)
+USES_dump      := base proto os wal snap kv
+USES_library   := base proto os wal snap raft node
+USES_member    := base proto os wal node net transport host \
+                  $(patsubst %,src/modules/tls/%.h,cert_watch http_tls tls)
 
 DIR_archiver := src/modules/archive
 DIR_seating  := src/modules/seats
