@@ -1,8 +1,8 @@
 /* The real struct s3_system (see s3.h), built on the HTTP client in src/net.
  *
- * We use our own client rather than a general one, which would add about 30
- * libraries to the static program, each with security fixes to keep up with.
- * The price is that we only support plain HTTP proxies.
+ * We do not use libcurl, because Debian's build of it cannot be linked into a
+ * static program. docs/dev/architecture.md has the other reasons. The price is
+ * that we only support plain HTTP proxies.
  *
  * We have a private event loop, which runs on the calling thread while it waits
  * for a response. Connections stay open for later requests. A timer polls for
