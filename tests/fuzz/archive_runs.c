@@ -2,7 +2,7 @@
  * of an archive claim, even circles of points or parents. Method: the input
  * describes files with a few clusters, points and times, so that many meet. */
 
-#include "src/archive/old_files.h"
+#include "src/archive/expired_files.h"
 #include "src/archive/query.h"
 #include "src/archive/timeline.h"
 #include "src/base/alloc.h"
@@ -126,16 +126,16 @@ static void query(const struct archive_query *q)
 /* Check that nothing has expired before the time of the first file. */
 static void expire(struct vfs *fs)
 {
-    struct old_files old;
+    struct expired_files expired;
     struct errmsg em;
     struct depot *d;
     int rc = depot_open("ar", fs, NULL, &d, &em);
 
     ASSERT(rc == 0);
-    rc = archive_old_files(d, "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/0", 1, SECOND,
-                           &old, &em);
-    ASSERT(rc < 0 || old.own.n + old.leftovers.n == 0);
-    old_files_release(&old);
+    rc = archive_expired_files(d, "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/0", 1,
+                               SECOND, &expired, &em);
+    ASSERT(rc < 0 || expired.own.n + expired.leftovers.n == 0);
+    expired_files_release(&expired);
     depot_close(d);
 }
 

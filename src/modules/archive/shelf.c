@@ -10,7 +10,7 @@
 
 #include "proto/raftpb.h"
 #include "src/archive/file_lines.h"
-#include "src/archive/old_files.h"
+#include "src/archive/expired_files.h"
 #include "src/backup/backup.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
@@ -470,12 +470,13 @@ static int try_deletion(const struct shelf *s, const struct own_file *due,
 }
 
 /* Search for expired files. `due` is passed on to try_deletion. */
-static int find_old(const struct shelf *s, const struct shelf_expiry *x,
-                    const struct own_file *due, struct old_files *out,
-                    struct errmsg *em)
+static int find_expired(const struct shelf *s, const struct shelf_expiry *x,
+                        const struct own_file *due, struct expired_files *out,
+                        struct errmsg *em)
 {
     s->depot->list_max = depot_is_url(s->depot->location) ? MANY_FILES : 0;
-    int rc = archive_old_files(s->depot, x->folder, x->keep_s, x->now, out, em);
+    int rc =
+        archive_expired_files(s->depot, x->folder, x->keep_s, x->now, out, em);
 
     s->depot->list_max = 0;
     if (rc != ERR_TOO_LARGE) {
@@ -483,8 +484,8 @@ static int find_old(const struct shelf *s, const struct shelf_expiry *x,
     }
     rc = try_deletion(s, due, em);
     return rc < 0 ? rc
-                  : archive_old_files(s->depot, x->folder, x->keep_s, x->now,
-                                      out, em);
+                  : archive_expired_files(s->depot, x->folder, x->keep_s,
+                                          x->now, out, em);
 }
 
 static int delete_listed(const struct shelf *s, const struct depot_listing *l,
@@ -502,7 +503,7 @@ static int delete_listed(const struct shelf *s, const struct depot_listing *l,
 int shelf_delete(const struct shelf *s, const struct own_file *files, size_t n,
                  struct shelf_expiry *x, struct errmsg *em)
 {
-    struct old_files old = {0};
+    struct expired_files expired = {0};
     int rc = 0;
     /* If we cannot save the time, we still delete files and report the error
      * afterwards. The cause may be a full disk. */
@@ -512,9 +513,9 @@ int shelf_delete(const struct shelf *s, const struct own_file *files, size_t n,
                                  (uint64_t)x->passed, em);
 
     if (x->folder != NULL) {
-        rc = find_old(s, x, n > 0 ? files : NULL, &old, em);
+        rc = find_expired(s, x, n > 0 ? files : NULL, &expired, em);
     }
-    rc = rc < 0 ? rc : delete_listed(s, &old.own, x, em);
+    rc = rc < 0 ? rc : delete_listed(s, &expired.own, x, em);
     for (size_t i = 0; rc == 0 && i < n; i++) {
         char *name = archive_file_name(s->folder, &files[i].f);
 
@@ -522,8 +523,9 @@ int shelf_delete(const struct shelf *s, const struct own_file *files, size_t n,
         xfree(name);
     }
     if (rc == 0) {
-        x->leftovers_rc = delete_listed(s, &old.leftovers, x, &x->leftovers_em);
+        x->leftovers_rc =
+            delete_listed(s, &expired.leftovers, x, &x->leftovers_em);
     }
-    old_files_release(&old);
+    expired_files_release(&expired);
     return rc < 0 ? rc : noted;
 }

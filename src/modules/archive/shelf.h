@@ -104,7 +104,7 @@ MUST_CHECK int shelf_put_base(const struct shelf *s, struct own_file *file,
                               struct errmsg *em);
 
 /* Parameters and results of a search for expired files (see
- * archive_old_files). */
+ * archive_expired_files). */
 struct shelf_expiry {
     int64_t passed;     /* time to save in the notes; 0 to save nothing */
     const char *folder; /* if NULL, we save `passed` but do not search */

@@ -16,14 +16,14 @@
  * We never rely on a file that we cannot read. An unreadable base does not end
  * a section, and a folder whose headers we cannot read is kept for ever. */
 
-#ifndef SRC_ARCHIVE_OLD_FILES_H
-#define SRC_ARCHIVE_OLD_FILES_H
+#ifndef SRC_ARCHIVE_EXPIRED_FILES_H
+#define SRC_ARCHIVE_EXPIRED_FILES_H
 
 #include "src/depot/depot.h"
 
 /* The files to delete. Go through each list in order and stop at the first
  * error, so that no gap appears in the archive. */
-struct old_files {
+struct expired_files {
     struct depot_listing own; /* from our cluster and its ancestors */
     struct depot_listing leftovers;
 };
@@ -32,9 +32,10 @@ struct old_files {
  * CLUSTER/FOLDER that this process writes to. `keep_s` is its --archive-for, or
  * 0 to keep files for ever. The caller must release *out even after an
  * error. */
-MUST_CHECK int archive_old_files(struct depot *d, const char *folder,
-                                 uint64_t keep_s, int64_t now,
-                                 struct old_files *out, struct errmsg *em);
-void old_files_release(struct old_files *old);
+MUST_CHECK int archive_expired_files(struct depot *d, const char *folder,
+                                     uint64_t keep_s, int64_t now,
+                                     struct expired_files *out,
+                                     struct errmsg *em);
+void expired_files_release(struct expired_files *expired);
 
-#endif /* SRC_ARCHIVE_OLD_FILES_H */
+#endif /* SRC_ARCHIVE_EXPIRED_FILES_H */

@@ -1,7 +1,7 @@
 /* Goal: a file is deleted once its period has passed, and no history needs it.
  * Method: imagined machines write an archive, and are copied or restored. */
 
-#include "src/archive/old_files.h"
+#include "src/archive/expired_files.h"
 
 #include "tests/unit/archive/cold_storage.h"
 
@@ -14,18 +14,20 @@ static size_t delete_listed(struct depot *d, const struct depot_listing *l)
 }
 
 /* Delete what `p` may delete at this time, and return the number of files. */
-static size_t delete_old(const struct process *p, int64_t now)
+static size_t delete_expired(const struct process *p, int64_t now)
 {
-    struct old_files old;
+    struct expired_files expired;
     struct depot *d;
 
     assert_int_equal(depot_open("ar", sim_vfs_base(disk), NULL, &d, &em), 0);
-    assert_int_equal(archive_old_files(d, p->dir + strlen("ar/"),
-                                       p->head.keep_s, BEGIN + now, &old, &em),
+    assert_int_equal(archive_expired_files(d, p->dir + strlen("ar/"),
+                                           p->head.keep_s, BEGIN + now,
+                                           &expired, &em),
                      0);
-    size_t n = delete_listed(d, &old.own) + delete_listed(d, &old.leftovers);
+    size_t n =
+        delete_listed(d, &expired.own) + delete_listed(d, &expired.leftovers);
 
-    old_files_release(&old);
+    expired_files_release(&expired);
     depot_close(d);
     return n;
 }
@@ -48,13 +50,13 @@ TEST(test_files_stay_for_the_period_of_their_writer)
     put(p, 120, "3");
     write_base(p, 130);
     finish(p, 200);
-    assert_int_equal(delete_old(p, 200), 0);
-    assert_int_equal(delete_old(p, 201), 2);
+    assert_int_equal(delete_expired(p, 200), 0);
+    assert_int_equal(delete_expired(p, 201), 2);
     expect(p->dir, 131, "3");
-    assert_int_equal(delete_old(p, 1020), 0);
+    assert_int_equal(delete_expired(p, 1020), 0);
     expect("ar/" SHOP, LAST, "1");
-    assert_int_equal(delete_old(p, 1021), 1);
-    assert_int_equal(delete_old(p, 1000000), 0);
+    assert_int_equal(delete_expired(p, 1021), 1);
+    assert_int_equal(delete_expired(p, 1000000), 0);
     expect(p->dir, LAST, "3");
 }
 
@@ -70,8 +72,8 @@ TEST(test_a_quiet_parent_is_not_taken_for_ended)
 
     write_base(p, 30);
     finish(p, 40);
-    assert_int_equal(delete_old(p, 80), 0);
-    assert_int_equal(delete_old(p, 90), 1);
+    assert_int_equal(delete_expired(p, 80), 0);
+    assert_int_equal(delete_expired(p, 90), 1);
 }
 
 TEST(test_files_stay_while_a_copy_needs_them)
@@ -90,7 +92,7 @@ TEST(test_files_stay_while_a_copy_needs_them)
     finish(p, 200);
     put(copy, 190, "copy");
     finish(copy, 200);
-    (void)delete_old(p, 200);
+    (void)delete_expired(p, 200);
     expect(copy->dir, LAST, "copy");
 }
 
@@ -120,7 +122,7 @@ TEST(test_files_stay_until_no_fork_needs_them)
         finish(p, t);
         finish(copy, t);
     }
-    assert_int_equal(delete_old(p, 300), 1);
+    assert_int_equal(delete_expired(p, 300), 1);
     expect(copy->dir, LAST, "copy");
 }
 
@@ -140,9 +142,9 @@ TEST(test_a_quiet_original_is_not_taken_for_ended)
     write_base(p, 18);
     finish(original, 30);
     finish(p, 100);
-    assert_int_equal(delete_old(p, 90), 0);
+    assert_int_equal(delete_expired(p, 90), 0);
     expect("ar", 14, "1");
-    assert_int_equal(delete_old(p, 100), 3);
+    assert_int_equal(delete_expired(p, 100), 3);
 }
 
 /* Its next file is not due yet, so nothing shows whether the original runs. */
@@ -160,14 +162,14 @@ TEST(test_a_quiet_original_has_time_for_its_next_file)
     put(p, 17, "3");
     write_base(p, 18);
     finish(p, 60);
-    assert_int_equal(delete_old(p, 60), 0);
+    assert_int_equal(delete_expired(p, 60), 0);
     finish(original, 72);
-    assert_int_equal(delete_old(p, 100), 0);
+    assert_int_equal(delete_expired(p, 100), 0);
     expect("ar", 14, "1");
 }
 
 /* Return a process with two files that have expired at the second 1000. */
-static struct process *with_old_file(void)
+static struct process *with_aged_file(void)
 {
     struct process *p = start(SHOP, NULL);
 
@@ -183,25 +185,25 @@ static struct process *with_old_file(void)
 
 TEST(test_a_base_that_cannot_be_read_replaces_no_files)
 {
-    struct process *p = with_old_file();
+    struct process *p = with_aged_file();
 
     freeze_until(23);
-    assert_int_equal(delete_old(p, 1000), 0);
+    assert_int_equal(delete_expired(p, 1000), 0);
     freeze_until(0);
-    assert_int_equal(delete_old(p, 1000), 2);
+    assert_int_equal(delete_expired(p, 1000), 2);
 }
 
 TEST(test_a_parent_stays_while_the_base_of_its_child_cannot_be_read)
 {
-    struct process *parent = with_old_file();
+    struct process *parent = with_aged_file();
     struct process *p = restore(BANK, parent, 1000);
 
     write_base(p, 30);
     finish(p, 2000);
     freeze_until(30);
-    assert_int_equal(delete_old(p, 2000), 0);
+    assert_int_equal(delete_expired(p, 2000), 0);
     freeze_until(0);
-    assert_int_equal(delete_old(p, 2000), 4);
+    assert_int_equal(delete_expired(p, 2000), 4);
 }
 
 TEST(test_a_parent_expires_after_the_restored_point)
@@ -221,24 +223,24 @@ TEST(test_a_parent_expires_after_the_restored_point)
     write_base(p, 210);
     put(p, 220, "in use");
     finish(p, 230);
-    assert_int_equal(delete_old(p, 230), 2);
+    assert_int_equal(delete_expired(p, 230), 2);
     expect("ar", LAST, "in use");
-    assert_int_equal(delete_old(p, 400), 2);
+    assert_int_equal(delete_expired(p, 400), 2);
     expect("ar", LAST, "in use");
 }
 
 TEST(test_an_abandoned_fork_expires)
 {
-    struct process *lost = with_old_file();
+    struct process *lost = with_aged_file();
     struct process *p = start(SHOP, lost);
 
     put(lost, 960, "abandoned");
     finish(lost, 961);
     put(p, 970, "in use");
     finish(p, 1000);
-    assert_int_equal(delete_old(p, 1000), 2);
+    assert_int_equal(delete_expired(p, 1000), 2);
     refuse("ar", LAST, 2);
-    assert_int_equal(delete_old(p, 1100), 1);
+    assert_int_equal(delete_expired(p, 1100), 1);
     expect("ar", LAST, "in use");
 }
 
@@ -246,21 +248,21 @@ TEST(test_an_abandoned_fork_expires)
 
 TEST(test_files_expire_although_nothing_changes)
 {
-    struct process *p = with_old_file();
+    struct process *p = with_aged_file();
 
     write_base(p, 960);
     finish(p, 1000);
-    assert_int_equal(delete_old(p, 1060), 2);
+    assert_int_equal(delete_expired(p, 1060), 2);
     expect("ar", 500, "2");
-    assert_int_equal(delete_old(p, 1061), 2);
+    assert_int_equal(delete_expired(p, 1061), 2);
     expect("ar", 961, "2");
-    assert_int_equal(delete_old(p, 1000000), 0);
+    assert_int_equal(delete_expired(p, 1000000), 0);
 }
 
 /* The time of a base is that of its upload, so a later step can seem older. */
 TEST(test_only_the_steps_before_a_base_expire)
 {
-    struct process *p = with_old_file();
+    struct process *p = with_aged_file();
 
     change_user(p, 951, AUTH_USER_ADD);
     finish(p, 952);
@@ -270,22 +272,22 @@ TEST(test_only_the_steps_before_a_base_expire)
     change_user(p, 955, AUTH_USER_ADD);
     finish(p, 956);
     finish(p, 2000);
-    assert_int_equal(delete_old(p, 2000), 6);
+    assert_int_equal(delete_expired(p, 2000), 6);
     expect("ar", LAST, "2");
     assert_true(has_anna());
 }
 
 TEST(test_a_base_that_ends_its_folder_expires_later)
 {
-    struct process *p = with_old_file();
+    struct process *p = with_aged_file();
 
     write_base(p, 960);
     p = start(SHOP, p);
     finish(p, 2000);
-    assert_int_equal(delete_old(p, 2000), 3);
+    assert_int_equal(delete_expired(p, 2000), 3);
     write_base(p, 2010);
     finish(p, 3000);
-    assert_int_equal(delete_old(p, 3000), 3);
+    assert_int_equal(delete_expired(p, 3000), 3);
     expect("ar", LAST, "2");
 }
 
@@ -319,18 +321,18 @@ static bool has_files(const struct process *p)
 
 static void expire_attempt(const char *cluster, uint64_t revision)
 {
-    struct process *lost = with_old_file();
+    struct process *lost = with_aged_file();
     struct process *first = attempt(cluster, lost, revision, 1000);
 
     put(first, 1006, "abandoned");
     finish(first, 1010);
     struct process *p = attempt(BANK, lost, 5000, 1020);
 
-    (void)delete_old(p, 1110);
+    (void)delete_expired(p, 1110);
     assert_true(has_files(first));
-    (void)delete_old(p, 1111);
+    (void)delete_expired(p, 1111);
     assert_false(has_files(first));
-    (void)delete_old(p, 1112);
+    (void)delete_expired(p, 1112);
     assert_false(has_files(lost));
     expect("ar", LAST, "2");
 }
@@ -352,35 +354,35 @@ TEST(test_an_attempt_with_higher_revisions_expires)
 
 TEST(test_a_running_sibling_keeps_all_its_files)
 {
-    struct process *lost = with_old_file();
+    struct process *lost = with_aged_file();
     struct process *sibling = attempt(OTHER, lost, 1000, 1000);
     struct process *p = attempt(BANK, lost, 5000, 1020);
 
     put(sibling, 1030, "3");
     write_base(sibling, 1040);
     finish(sibling, 2000);
-    (void)delete_old(p, 2000);
+    (void)delete_expired(p, 2000);
     expect(sibling->dir, 1003, "2");
 }
 
 /* Its writes are nowhere else, and its parent may be the one that is stale. */
 TEST(test_a_child_expires_only_without_writes)
 {
-    struct process *p = with_old_file();
+    struct process *p = with_aged_file();
     struct process *trial = attempt(BANK, p, 1000, 1000);
     struct process *used = attempt(OTHER, p, 5000, 1000);
 
     put(used, 1010, "3");
     finish(used, 1011);
     finish(p, 2000);
-    (void)delete_old(p, 2000);
+    (void)delete_expired(p, 2000);
     assert_false(has_files(trial));
     expect(used->dir, LAST, "3");
 }
 
 TEST(test_a_trial_that_outlasts_its_parent_blocks_no_restore)
 {
-    struct process *first = with_old_file();
+    struct process *first = with_aged_file();
     struct process *trial = restore(OTHER, first, 1000);
 
     trial->head.keep_s = 10000;
@@ -390,10 +392,10 @@ TEST(test_a_trial_that_outlasts_its_parent_blocks_no_restore)
 
     put(p, 1030, "in use");
     finish(p, 2000);
-    assert_true(delete_old(p, 2000) > 0);
+    assert_true(delete_expired(p, 2000) > 0);
     expect("ar", LAST, "in use");
-    (void)delete_old(p, 11001);
-    (void)delete_old(p, 11002);
+    (void)delete_expired(p, 11001);
+    (void)delete_expired(p, 11002);
     find_runs("ar");
     assert_int_equal(catalog.n_folders, 1);
 }
@@ -411,13 +413,13 @@ TEST(test_a_grandparent_that_outlasts_the_parent_blocks_no_restore)
     struct process *p = attempt(THIRD, second, 3000, 1020);
 
     finish(p, 2000);
-    assert_true(delete_old(p, 2000) > 0);
+    assert_true(delete_expired(p, 2000) > 0);
     expect("ar", LAST, "3");
 }
 
 TEST(test_an_attempt_that_was_made_from_another_one_expires)
 {
-    struct process *lost = with_old_file();
+    struct process *lost = with_aged_file();
     struct process *first = attempt(OTHER, lost, 1000, 1000);
     struct process *second = attempt(THIRD, first, 2000, 1050);
     struct process *p = attempt(BANK, lost, 3000, 1060);
@@ -425,7 +427,7 @@ TEST(test_an_attempt_that_was_made_from_another_one_expires)
     put(p, 1070, "in use");
     finish(p, 1072);
     for (int64_t now = 1100; now < 1200; now += 10) {
-        (void)delete_old(p, now);
+        (void)delete_expired(p, now);
         expect("ar", LAST, "in use");
     }
     assert_false(has_files(first));

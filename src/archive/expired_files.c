@@ -1,6 +1,6 @@
-/* Finds the files of an archive that may be deleted. See old_files.h. */
+/* Finds the files of an archive that may be deleted. See expired_files.h. */
 
-#include "src/archive/old_files.h"
+#include "src/archive/expired_files.h"
 
 #include <errno.h>
 
@@ -421,23 +421,25 @@ static void add_name(struct depot_listing *l, char *name, int64_t size)
 
 /* List the files that got the given verdict. We put the oldest first, so that
  * an interrupted deletion leaves no gap in the archive. */
-static void list_old_files(const struct ageing *a, enum verdict verdict,
-                           struct depot_listing *out)
+static void list_expired_files(const struct ageing *a, enum verdict verdict,
+                               struct depot_listing *out)
 {
     const struct catalog *c = a->all->catalog;
     bool *is_left = xcalloc(c->n_folders, sizeof(*is_left));
-    struct run_files old = {0};
+    struct run_files expired = {0};
 
     for (size_t i = 0; i < c->n_files; i++) {
         if (a->verdicts[i] == verdict) {
-            run_files_add(&old, (struct run_file){c->files[i].f, &c->files[i]});
+            run_files_add(&expired,
+                          (struct run_file){c->files[i].f, &c->files[i]});
         } else {
             is_left[c->files[i].folder - c->folders] = true;
         }
     }
-    run_files_sort(&old);
-    for (size_t i = 0; i < old.n; i++) {
-        add_name(out, xstrdup(old.items[i].f.name), old.items[i].f.size);
+    run_files_sort(&expired);
+    for (size_t i = 0; i < expired.n; i++) {
+        add_name(out, xstrdup(expired.items[i].f.name),
+                 expired.items[i].f.size);
     }
     for (size_t i = 0; i < c->n_folders; i++) {
         if (c->folders[i].is_old && !is_left[i]) {
@@ -445,7 +447,7 @@ static void list_old_files(const struct ageing *a, enum verdict verdict,
             add_name(out, vfs_join(c->folders[i].name, "about.json"), 0);
         }
     }
-    xfree(old.items);
+    xfree(expired.items);
     xfree(is_left);
 }
 
@@ -489,15 +491,16 @@ static int open_catalog(struct depot *d, const char *folder,
     return catalog_open_in(d, folder, CATALOG_LINEAGE, out, em);
 }
 
-int archive_old_files(struct depot *d, const char *folder, uint64_t keep_s,
-                      int64_t now, struct old_files *out, struct errmsg *em)
+int archive_expired_files(struct depot *d, const char *folder, uint64_t keep_s,
+                          int64_t now, struct expired_files *out,
+                          struct errmsg *em)
 {
     struct catalog catalog;
     struct runs all = {0};
     struct ageing a = {.all = &all, .keep_s = keep_s, .now = now};
     int rc = open_catalog(d, folder, &catalog, em);
 
-    *out = (struct old_files){0};
+    *out = (struct expired_files){0};
     if (rc == 0) {
         runs_find(&catalog, &all);
         a.own = find_own(&all);
@@ -508,8 +511,8 @@ int archive_old_files(struct depot *d, const char *folder, uint64_t keep_s,
     if (a.own != NULL) {
         a.verdicts = xcalloc(catalog.n_files, sizeof(*a.verdicts));
         judge_all(&a);
-        list_old_files(&a, VERDICT_GOES, &out->own);
-        list_old_files(&a, VERDICT_GOES_AS_LEFTOVER, &out->leftovers);
+        list_expired_files(&a, VERDICT_GOES, &out->own);
+        list_expired_files(&a, VERDICT_GOES_AS_LEFTOVER, &out->leftovers);
         xfree(a.verdicts);
     }
     runs_release(&all);
@@ -517,8 +520,8 @@ int archive_old_files(struct depot *d, const char *folder, uint64_t keep_s,
     return rc;
 }
 
-void old_files_release(struct old_files *old)
+void expired_files_release(struct expired_files *expired)
 {
-    depot_listing_release(&old->own);
-    depot_listing_release(&old->leftovers);
+    depot_listing_release(&expired->own);
+    depot_listing_release(&expired->leftovers);
 }
