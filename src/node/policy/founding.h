@@ -16,7 +16,7 @@
  *
  * This policy takes effect once we have created our log. Before that, a server
  * has already checked the running members
- * (src/modules/join/older_cluster.h). */
+ * (src/modules/join/running_cluster.h). */
 
 #ifndef SRC_NODE_POLICY_FOUNDING_H
 #define SRC_NODE_POLICY_FOUNDING_H

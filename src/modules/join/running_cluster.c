@@ -1,9 +1,9 @@
-/* Looks for a cluster that is already running (see older_cluster.h).
+/* Looks for a cluster that is already running (see running_cluster.h).
  *
  * We ignore members that do not respond, because a majority must be able to
  * found a cluster while the others are down. */
 
-#include "src/modules/join/older_cluster.h"
+#include "src/modules/join/running_cluster.h"
 
 #include <inttypes.h>
 
@@ -121,8 +121,8 @@ static int await_member(const struct options *o, const struct raftnode_peer *m,
     }
 }
 
-int older_cluster_check(const struct options *o, const struct logger *lg,
-                        struct errmsg *em)
+int running_cluster_check(const struct options *o, const struct logger *lg,
+                          struct errmsg *em)
 {
     int rc = 0;
 

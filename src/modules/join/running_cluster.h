@@ -9,8 +9,8 @@
  * lets us tell a lost disk from a new node. A hello does not have that list.
  * Members that only respond later are handled by src/node/policy/founding.h. */
 
-#ifndef SRC_MODULES_JOIN_OLDER_CLUSTER_H
-#define SRC_MODULES_JOIN_OLDER_CLUSTER_H
+#ifndef SRC_MODULES_JOIN_RUNNING_CLUSTER_H
+#define SRC_MODULES_JOIN_RUNNING_CLUSTER_H
 
 #include "src/server/options.h"
 
@@ -22,7 +22,8 @@ struct logger;
  *
  * Returns an error if that cluster lists us as a member. We have then either
  * lost our data, or we are new and were started without --join. */
-MUST_CHECK int older_cluster_check(const struct options *o,
-                                   const struct logger *lg, struct errmsg *em);
+MUST_CHECK int running_cluster_check(const struct options *o,
+                                     const struct logger *lg,
+                                     struct errmsg *em);
 
-#endif /* SRC_MODULES_JOIN_OLDER_CLUSTER_H */
+#endif /* SRC_MODULES_JOIN_RUNNING_CLUSTER_H */
