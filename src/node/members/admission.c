@@ -67,14 +67,14 @@ static struct admission *add(struct raftnode *rn, uint64_t id)
 
 void members_report_hello(struct raftnode *rn, const struct hello *h)
 {
-    struct kept_indexes kept = old_image_read_hello(rn, h);
+    struct kept_indexes kept = rollback_read_hello(rn, h);
     struct admission *a = find(rn, h->id);
 
     if (rn->cfg.seat.list == 0 || h->list == 0) {
         if (a != NULL) {
             forget_peer(rn, a); /* the peer was restarted without --members */
         }
-        old_image_check(rn, h->id, kept);
+        rollback_check(rn, h->id, kept);
         return;
     }
     if (a == NULL && (a = add(rn, h->id)) == NULL) {
@@ -86,13 +86,13 @@ void members_report_hello(struct raftnode *rn, const struct hello *h)
      * So we must be sure that the peer shares our history. Our last comparison
      * may be out of date, so we ask for a new one first. */
     bool has_new_claim =
-        a->state == ADMISSION_ADMITTED && old_image_is_short(rn, kept);
+        a->state == ADMISSION_ADMITTED && rollback_has_happened(rn, kept);
 
     if (a->process != h->process || has_new_claim) {
         a->process = h->process;
         ask_for_comparison(rn, a);
     } else if (a->state == ADMISSION_ADMITTED) {
-        old_image_check(rn, a->id, kept);
+        rollback_check(rn, a->id, kept);
     }
 }
 
@@ -107,7 +107,7 @@ void admission_decide(struct raftnode *rn, uint64_t id, bool is_on_one_line)
     }
     ASSERT(a->state == ADMISSION_UNCOMPARED);
     a->state = ADMISSION_ADMITTED;
-    old_image_check(rn, id, a->kept);
+    rollback_check(rn, id, a->kept);
 }
 
 /* --- messages and ticks --- */

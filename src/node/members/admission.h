@@ -8,7 +8,7 @@
  *
  *   from        to          when
  *   any         UNCOMPARED  a hello comes from a new process, or claims that
- *                           our log used to be longer (old_image.c)
+ *                           our log used to be longer (rollback.c)
  *   UNCOMPARED  ADMITTED    Raft can reconcile the histories (admission_decide)
  *   any         PARTED      Raft cannot reconcile them (admission_decide)
  *   any         ABSENT      the peer is disconnected and silent, so it may
@@ -33,7 +33,7 @@ enum admission_state {
     ADMISSION_ABSENT,
 };
 
-/* Two commit indexes from a peer's last hello. old_image.c uses them to detect
+/* Two commit indexes from a peer's last hello. rollback.c uses them to detect
  * that a disk was rolled back. */
 struct kept_indexes {
     uint64_t its;  /* highest committed index on the peer's disk */

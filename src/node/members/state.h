@@ -86,7 +86,7 @@ struct announced_levels {
 struct members {
     struct admission *admissions; /* see admission.h; owned */
     size_t n_admissions;
-    /* The commit indexes that our peers have reported (old_image.c). */
+    /* The commit indexes that our peers have reported (rollback.c). */
     struct hello_peers peers;
     bool was_set_back; /* we have warned that our disk was rolled back */
     struct hello_upload upload;
@@ -348,19 +348,18 @@ MUST_CHECK int directory_check(const struct raftnode_config *cfg,
 /* Notice peers that have fallen silent. */
 void admission_tick(struct raftnode *rn);
 
-/* --- old_image.c --- */
+/* --- rollback.c --- */
 
-struct kept_indexes old_image_read_hello(const struct raftnode *rn,
-                                         const struct hello *h);
+struct kept_indexes rollback_read_hello(const struct raftnode *rn,
+                                        const struct hello *h);
 
 /* Return whether a peer remembers a commit index from us that is beyond the end
  * of our log. */
-bool old_image_is_short(const struct raftnode *rn, struct kept_indexes kept);
+bool rollback_has_happened(const struct raftnode *rn, struct kept_indexes kept);
 
 /* Remember the commit index that the peer `id` has reported, and check whether
  * our disk was rolled back. If it was, a node with --members fails, and any
  * other node logs a warning. */
-void old_image_check(struct raftnode *rn, uint64_t id,
-                     struct kept_indexes kept);
+void rollback_check(struct raftnode *rn, uint64_t id, struct kept_indexes kept);
 
 #endif /* SRC_NODE_MEMBERS_STATE_H */

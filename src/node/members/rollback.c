@@ -32,8 +32,8 @@ static void remember_kept(struct raftnode *rn, uint64_t id, uint64_t kept)
     }
 }
 
-struct kept_indexes old_image_read_hello(const struct raftnode *rn,
-                                         const struct hello *h)
+struct kept_indexes rollback_read_hello(const struct raftnode *rn,
+                                        const struct hello *h)
 {
     struct kept_indexes kept = {0};
 
@@ -48,12 +48,12 @@ struct kept_indexes old_image_read_hello(const struct raftnode *rn,
     return kept;
 }
 
-bool old_image_is_short(const struct raftnode *rn, struct kept_indexes kept)
+bool rollback_has_happened(const struct raftnode *rn, struct kept_indexes kept)
 {
     return kept.ours > memory_storage_last_index(&rn->log);
 }
 
-void old_image_check(struct raftnode *rn, uint64_t id, struct kept_indexes kept)
+void rollback_check(struct raftnode *rn, uint64_t id, struct kept_indexes kept)
 {
     static const char text[] = "this disk was set back, or has lost data: "
                                "another member has seen a longer log here";
@@ -61,7 +61,7 @@ void old_image_check(struct raftnode *rn, uint64_t id, struct kept_indexes kept)
     if (kept.its > 0 && roster_has(&rn->roster, id)) {
         remember_kept(rn, id, kept.its);
     }
-    if (!old_image_is_short(rn, kept)) {
+    if (!rollback_has_happened(rn, kept)) {
         return;
     }
     if (rn->cfg.seat.list != 0) {

@@ -59,7 +59,7 @@ TEST(test_other_node_only_warns)
     assert_contains(c->nodes[3].last_error, "set back");
 }
 
-TEST(test_crash_is_no_old_image)
+TEST(test_crash_is_no_rollback)
 {
     sim_expect(restart_3(77, false), 3, "/a", "1");
 }
