@@ -191,7 +191,7 @@ static inline bool seat_is_parent(const struct cluster_identity *parent,
 /* --- --if-empty --- */
 
 /* Fill the empty directory with a state that was read from an archive
- * (old_cluster.h). The result is a new cluster with member 1 at `url`. */
+ * (archive_search.h). The result is a new cluster with member 1 at `url`. */
 MUST_CHECK int seat_dir_restore(struct seat_dir *d, const char *url,
                                 const struct archive_state *s,
                                 struct errmsg *em);

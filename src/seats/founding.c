@@ -38,25 +38,25 @@ static void object(struct waiting *w, const char *why, bool restores)
 /* Copy the result of our latest search of the archive into our report. */
 static void report_look(struct waiting *w)
 {
-    const struct old_cluster *o = &w->founding.old;
+    const struct archive_search *s = &w->founding.search;
 
-    switch (o->result) {
-    case OLD_CLUSTER_NONE:
+    switch (s->result) {
+    case ARCHIVE_SEARCH_NONE:
         object(w, NULL, false);
         w->self->archived = (struct archived_state){0};
         return;
-    case OLD_CLUSTER_UNKNOWN:
-    case OLD_CLUSTER_UNUSABLE:
-        object(w, o->why, false);
+    case ARCHIVE_SEARCH_UNKNOWN:
+    case ARCHIVE_SEARCH_UNUSABLE:
+        object(w, s->why, false);
         w->self->archived = (struct archived_state){.is_unknown = true};
         return;
-    case OLD_CLUSTER_FOUND:
-        object(w, o->why, o->may_restore);
-        /* A search that loads the data does not fill in o->plan, so we keep
+    case ARCHIVE_SEARCH_FOUND:
+        object(w, s->why, s->may_restore);
+        /* A search that loads the data does not fill in s->plan, so we keep
          * reporting the previous values. */
-        if (!o->needs_state) {
-            w->self->archived = (struct archived_state){.point = o->plan.last,
-                                                        .until = o->plan.until};
+        if (!s->needs_state) {
+            w->self->archived = (struct archived_state){.point = s->plan.last,
+                                                        .until = s->plan.until};
         }
         return;
     }
@@ -66,7 +66,7 @@ static void report_look(struct waiting *w)
 static void end_look(struct waiting *w)
 {
     struct founding *f = &w->founding;
-    uint64_t pause = f->old.has_replayed ? RESTORE_TIMEOUTS : FOUND_TIMEOUTS;
+    uint64_t pause = f->search.has_replayed ? RESTORE_TIMEOUTS : FOUND_TIMEOUTS;
 
     ASSERT(f->is_looking);
     f->is_looking = false;
@@ -80,13 +80,14 @@ void founding_poll_archive(struct waiting *w)
 {
     struct founding *f = &w->founding;
 
-    if (f->is_looking && __atomic_load_n(&f->old.is_done, __ATOMIC_ACQUIRE)) {
+    if (f->is_looking &&
+        __atomic_load_n(&f->search.is_done, __ATOMIC_ACQUIRE)) {
         end_look(w);
     }
     /* Once the node has data, free the state that we loaded from the archive,
      * because it may be large. */
     if (!f->is_looking && w->phase != PHASE_EMPTY) {
-        archive_state_release(&f->old.state);
+        archive_state_release(&f->search.state);
     }
 }
 
@@ -99,8 +100,8 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
         w->cfg.if_empty == IF_EMPTY_WAIT) {
         return;
     }
-    old_cluster_release(&f->old);
-    f->old = (struct old_cluster){
+    archive_search_release(&f->search);
+    f->search = (struct archive_search){
         .fs = d->archive_fs != NULL ? d->archive_fs : d->fs,
         .archive = w->cfg.archive,
         .keys = w->cfg.archive_keys,
@@ -111,10 +112,10 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
     };
     f->is_looking = true;
     if (w->cfg.run_aside != NULL) {
-        w->cfg.run_aside(old_cluster_find, &f->old);
+        w->cfg.run_aside(archive_search_run, &f->search);
         return;
     }
-    old_cluster_find(&f->old);
+    archive_search_run(&f->search);
     founding_poll_archive(w);
 }
 
@@ -135,7 +136,7 @@ void founding_begin(struct waiting *w)
  * not encrypted. */
 static void log_archive_notes(const struct waiting *w)
 {
-    for (struct bytes rest = buf_bytes(&w->founding.old.state.notes);
+    for (struct bytes rest = buf_bytes(&w->founding.search.state.notes);
          rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');
 
@@ -169,7 +170,7 @@ static void found_empty_cluster(struct waiting *w)
 
 static bool has_read_state(const struct founding *f)
 {
-    return !f->is_looking && f->old.state.store != NULL;
+    return !f->is_looking && f->search.state.store != NULL;
 }
 
 /* Restore our archive. Reading it can take minutes, so the first call only
@@ -187,7 +188,8 @@ static void restore_archive(struct waiting *w)
         return;
     }
     start_member(
-        w, seat_dir_restore(w->cfg.dir, w->cfg.url, &f->old.state, &em), &em);
+        w, seat_dir_restore(w->cfg.dir, w->cfg.url, &f->search.state, &em),
+        &em);
 }
 
 static void explain_founder(struct waiting *w, const struct contact *founder)
@@ -253,9 +255,9 @@ static void explain_rival(struct waiting *w, const struct restorer *r)
 {
     struct buf commands = {0};
 
-    old_cluster_put_command(&commands, r->newest->url, w->cfg.archive_keys);
+    archive_search_put_command(&commands, r->newest->url, w->cfg.archive_keys);
     (void)buf_append_str(&commands, ", or ");
-    old_cluster_put_command(&commands, r->rival->url, w->cfg.archive_keys);
+    archive_search_put_command(&commands, r->rival->url, w->cfg.archive_keys);
     waiting_say(w, "archive",
                 "all members are empty, and the archives of %s and %s have "
                 "different histories. Compare them with raftexample archive, "
@@ -269,7 +271,7 @@ static void explain_unable(struct waiting *w, const struct contact *newest,
 {
     struct buf command = {0};
 
-    old_cluster_put_command(&command, founder->url, w->cfg.archive_keys);
+    archive_search_put_command(&command, founder->url, w->cfg.archive_keys);
     waiting_say(w, "archive",
                 "all members are empty, and %s has the newest archive, but has "
                 "--copy or lacks --if-empty restore. Copy its archive to %s, "

@@ -633,7 +633,7 @@ void waiting_free(struct waiting *w)
     if (w == NULL) {
         return;
     }
-    old_cluster_release(&w->founding.old);
+    archive_search_release(&w->founding.search);
     contacts_release(&w->all);
     seat_leader_free(w->leader);
     seat_report_release(&w->reply);

@@ -16,7 +16,7 @@
 #include "src/node/storage/persist.h"
 #include "src/seats/compare.h"
 #include "src/seats/list.h"
-#include "src/seats/old_cluster.h"
+#include "src/seats/archive_search.h"
 #include "tests/lib/archive_rig.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/lib/test.h"
@@ -40,7 +40,7 @@ static struct errmsg em;
 static uint64_t now;
 static const char *wal_dir;
 static struct vfs *archive_fs;
-static struct old_cluster old; /* result of find_old */
+static struct archive_search search; /* result of search_archive */
 
 static uint64_t read_clock(void *ctx)
 {
@@ -75,7 +75,7 @@ static void set_up(void **state)
 
 static void tear_down(void **state)
 {
-    old_cluster_release(&old);
+    archive_search_release(&search);
     seat_dir_close(&d);
     sim_vfs_free(disk);
     archive_rig_end();
@@ -690,8 +690,8 @@ static void make_archive(void)
 
 /* Look for an archived cluster of this node and, if `id` is 1, of the archived
  * member. */
-static enum old_cluster_result find_old(const char *archive, uint64_t id,
-                                        bool needs_state)
+static enum archive_search_result search_archive(const char *archive,
+                                                 uint64_t id, bool needs_state)
 {
     char url[64];
     char text[200];
@@ -699,20 +699,21 @@ static enum old_cluster_result find_old(const char *archive, uint64_t id,
     sim_node_url(id, url);
     (void)snprintf(text, sizeof(text), "a=%s,b=%s", OWN_URL, url);
     assert_ok(seat_list_parse(text, &members, &em));
-    old_cluster_release(&old);
-    old = (struct old_cluster){archive_fs, archive, NULL,
-                               &members,   OWN_URL, .needs_state = needs_state};
-    old_cluster_find(&old);
+    archive_search_release(&search);
+    search = (struct archive_search){archive_fs, archive,
+                                     NULL,       &members,
+                                     OWN_URL,    .needs_state = needs_state};
+    archive_search_run(&search);
     seat_list_release(&members);
-    return old.result;
+    return search.result;
 }
 
 static int restore(void)
 {
-    assert_int_equal(find_old("archive", 1, true), OLD_CLUSTER_FOUND);
-    int rc = seat_dir_restore(&d, OWN_URL, &old.state, &em);
+    assert_int_equal(search_archive("archive", 1, true), ARCHIVE_SEARCH_FOUND);
+    int rc = seat_dir_restore(&d, OWN_URL, &search.state, &em);
 
-    archive_state_release(&old.state);
+    archive_state_release(&search.state);
     return rc;
 }
 
@@ -737,24 +738,27 @@ static void check_restored(void)
 TEST(test_archive_is_restored_across_crashes)
 {
     make_archive();
-    assert_int_equal(find_old("archive", 1, false), OLD_CLUSTER_FOUND);
+    assert_int_equal(search_archive("archive", 1, false), ARCHIVE_SEARCH_FOUND);
     crash_everywhere(restore, check_restored);
 }
 
 TEST(test_archive_of_other_members_is_ignored)
 {
     make_archive();
-    assert_int_equal(find_old("archive", 7, false), OLD_CLUSTER_NONE);
-    assert_int_equal(find_old("missing", 1, false), OLD_CLUSTER_NONE);
-    assert_int_equal(find_old("archive", 7, true), OLD_CLUSTER_UNUSABLE);
+    assert_int_equal(search_archive("archive", 7, false), ARCHIVE_SEARCH_NONE);
+    assert_int_equal(search_archive("missing", 1, false), ARCHIVE_SEARCH_NONE);
+    assert_int_equal(search_archive("archive", 7, true),
+                     ARCHIVE_SEARCH_UNUSABLE);
 }
 
 TEST(test_unreadable_archive_prevents_a_founding)
 {
     make_archive();
     sim_vfs_fail_from(rig->disk, 1, -EIO);
-    assert_int_equal(find_old("archive", 7, false), OLD_CLUSTER_UNKNOWN);
-    assert_int_equal(find_old("archive", 1, true), OLD_CLUSTER_UNUSABLE);
+    assert_int_equal(search_archive("archive", 7, false),
+                     ARCHIVE_SEARCH_UNKNOWN);
+    assert_int_equal(search_archive("archive", 1, true),
+                     ARCHIVE_SEARCH_UNUSABLE);
     sim_vfs_heal(rig->disk);
 }
 
@@ -777,10 +781,11 @@ static void make_damaged_archive(void)
 TEST(test_damaged_archive_is_not_restored)
 {
     make_damaged_archive();
-    assert_int_equal(find_old("archive", 1, false), OLD_CLUSTER_FOUND);
-    assert_int_equal(find_old("archive", 1, true), OLD_CLUSTER_UNUSABLE);
-    assert_non_null(strstr(old.why, "raftexample restore"));
-    assert_null(old.state.store);
+    assert_int_equal(search_archive("archive", 1, false), ARCHIVE_SEARCH_FOUND);
+    assert_int_equal(search_archive("archive", 1, true),
+                     ARCHIVE_SEARCH_UNUSABLE);
+    assert_non_null(strstr(search.why, "raftexample restore"));
+    assert_null(search.state.store);
 }
 
 TEST(test_long_path_of_an_archive_does_not_cut_the_advice)
@@ -794,10 +799,10 @@ TEST(test_long_path_of_an_archive_does_not_cut_the_advice)
     const char *path = buf_cstr(&dots);
 
     make_damaged_archive();
-    assert_int_equal(find_old(path, 1, false), OLD_CLUSTER_FOUND);
-    assert_contains(old.why, "--archive for an empty cluster");
-    assert_int_equal(find_old(path, 1, true), OLD_CLUSTER_UNUSABLE);
-    assert_contains(old.why, path);
-    assert_contains(old.why, OWN_URL " --data-dir DIR");
+    assert_int_equal(search_archive(path, 1, false), ARCHIVE_SEARCH_FOUND);
+    assert_contains(search.why, "--archive for an empty cluster");
+    assert_int_equal(search_archive(path, 1, true), ARCHIVE_SEARCH_UNUSABLE);
+    assert_contains(search.why, path);
+    assert_contains(search.why, OWN_URL " --data-dir DIR");
     buf_release(&dots);
 }

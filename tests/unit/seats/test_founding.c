@@ -1,7 +1,7 @@
 /* Goal: a process with --members founds or restores a cluster only if no node
  * can have data. Method: the tests write the reports of the others. */
 
-#include "src/seats/old_cluster.h"
+#include "src/seats/archive_search.h"
 #include "tests/unit/seats/waiting_rig.h"
 
 FIXTURE(set_up, tear_down);
@@ -209,24 +209,24 @@ TEST(test_passing_error_of_a_restore_is_named)
     }
     use_list(URL(1));
     for (uint64_t k = 0; k == 0 || sim_vfs_has_failed(rig->disk); k++) {
-        struct old_cluster o = {.fs = sim_vfs_base(rig->disk),
-                                .archive = "archive",
-                                .list = cfg.list,
-                                .url = URL(1),
-                                .needs_state = true};
+        struct archive_search search = {.fs = sim_vfs_base(rig->disk),
+                                        .archive = "archive",
+                                        .list = cfg.list,
+                                        .url = URL(1),
+                                        .needs_state = true};
 
         sim_vfs_fail(rig->disk, (struct sim_fault){.ops = SIM_CALL_READ,
                                                    .after = k,
                                                    .rc = -ETIMEDOUT});
-        old_cluster_find(&o);
-        test_row("read %d: %s", (int)k, o.why);
-        assert_int_equal(o.result == OLD_CLUSTER_FOUND,
+        archive_search_run(&search);
+        test_row("read %d: %s", (int)k, search.why);
+        assert_int_equal(search.result == ARCHIVE_SEARCH_FOUND,
                          !sim_vfs_has_failed(rig->disk));
-        if (o.result != OLD_CLUSTER_FOUND) {
-            assert_non_null(strstr(o.why, err_str(-ETIMEDOUT)));
-            assert_null(strstr(o.why, "Choose"));
+        if (search.result != ARCHIVE_SEARCH_FOUND) {
+            assert_non_null(strstr(search.why, err_str(-ETIMEDOUT)));
+            assert_null(strstr(search.why, "Choose"));
         }
-        old_cluster_release(&o);
+        archive_search_release(&search);
     }
     sim_vfs_heal(rig->disk);
 }

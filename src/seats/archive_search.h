@@ -3,23 +3,23 @@
  * cluster's last state. S3 can take minutes to respond, so the search is
  * designed to run on another thread. */
 
-#ifndef SRC_SEATS_OLD_CLUSTER_H
-#define SRC_SEATS_OLD_CLUSTER_H
+#ifndef SRC_SEATS_ARCHIVE_SEARCH_H
+#define SRC_SEATS_ARCHIVE_SEARCH_H
 
 #include "src/archive/query.h"
 
 struct seat_list;
 
-enum old_cluster_result {
-    OLD_CLUSTER_NONE,    /* the archive has no such cluster */
-    OLD_CLUSTER_FOUND,   /* it has a cluster with one of our URLs */
-    OLD_CLUSTER_UNKNOWN, /* the archive cannot be read */
+enum archive_search_result {
+    ARCHIVE_SEARCH_NONE,    /* the archive has no such cluster */
+    ARCHIVE_SEARCH_FOUND,   /* it has a cluster with one of our URLs */
+    ARCHIVE_SEARCH_UNKNOWN, /* the archive cannot be read */
     /* There is a cluster, but its last state is ambiguous, damaged or
      * unreadable. */
-    OLD_CLUSTER_UNUSABLE,
+    ARCHIVE_SEARCH_UNUSABLE,
 };
 
-struct old_cluster {
+struct archive_search {
     /* The caller fills in these fields. The pointers are borrowed. */
     struct vfs *fs;
     const char *archive;         /* path or URL */
@@ -33,30 +33,30 @@ struct old_cluster {
     /* Set when the search has finished. Read it atomically, and do not touch
      * the fields below until it is true. */
     bool is_done;
-    enum old_cluster_result result;
+    enum archive_search_result result;
     /* We replayed the archive, which is too expensive to repeat soon. */
     bool has_replayed;
-    /* A message for the operator, unless the result is OLD_CLUSTER_NONE. It is
-     * allocated, because it may end with a long command. Owned. */
+    /* A message for the operator, unless the result is ARCHIVE_SEARCH_NONE. It
+     * is allocated, because it may end with a long command. Owned. */
     char *why;
-    /* What a restore would bring back. Only set for OLD_CLUSTER_FOUND without
-     * needs_state. */
+    /* What a restore would bring back. Only set for ARCHIVE_SEARCH_FOUND
+     * without needs_state. */
     struct archive_plan plan;
-    /* The loaded data. Only set for OLD_CLUSTER_FOUND with needs_state.
+    /* The loaded data. Only set for ARCHIVE_SEARCH_FOUND with needs_state.
      * Owned. */
     struct archive_state state;
 };
 
-/* Run the search. The argument is a struct old_cluster. This function
+/* Run the search. The argument is a struct archive_search. This function
  * blocks. */
-void old_cluster_find(void *old_cluster);
+void archive_search_run(void *archive_search);
 
 /* Free the results. Do not call this while a search is running. */
-void old_cluster_release(struct old_cluster *o);
+void archive_search_release(struct archive_search *s);
 
 /* Append the shell command that restores an archive on the node at `url`.
  * `keys` may be NULL. */
-void old_cluster_put_command(struct buf *out, const char *url,
-                             const struct age_keys *keys);
+void archive_search_put_command(struct buf *out, const char *url,
+                                const struct age_keys *keys);
 
-#endif /* SRC_SEATS_OLD_CLUSTER_H */
+#endif /* SRC_SEATS_ARCHIVE_SEARCH_H */

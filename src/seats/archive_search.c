@@ -1,11 +1,11 @@
 /* Searches the archive for an earlier cluster with our members (see
- * old_cluster.h).
+ * archive_search.h).
  *
  * If we overlooked such a cluster, the nodes would start empty although their
  * data still exists. So if we cannot read something, or cannot tell whose it
  * is, we assume that it may be ours. */
 
-#include "src/seats/old_cluster.h"
+#include "src/seats/archive_search.h"
 
 #include <errno.h>
 
@@ -15,10 +15,10 @@
 #include "src/base/text.h"
 #include "src/seats/list.h"
 
-/* Set the message in o->why. As in other messages, flags are spelled the way
+/* Set the message in s->why. As in other messages, flags are spelled the way
  * the operator has given them. */
 PRINTF_LIKE(2, 3)
-static void explain(struct old_cluster *o, const char *fmt, ...)
+static void explain(struct archive_search *s, const char *fmt, ...)
 {
     va_list ap;
 
@@ -26,10 +26,10 @@ static void explain(struct old_cluster *o, const char *fmt, ...)
     size_t size = (size_t)flag_names_format(NULL, 0, fmt, ap) + 1;
     va_end(ap);
 
-    xfree(o->why);
-    o->why = xmalloc(size);
+    xfree(s->why);
+    s->why = xmalloc(size);
     va_start(ap, fmt);
-    (void)flag_names_format(o->why, size, fmt, ap);
+    (void)flag_names_format(s->why, size, fmt, ap);
     va_end(ap);
 }
 
@@ -37,7 +37,7 @@ static void explain(struct old_cluster *o, const char *fmt, ...)
 
 /* Return whether any folder in the archive was written by one of our URLs. If a
  * folder records no URL, we assume that it is ours. */
-static bool has_our_folder(const struct old_cluster *o,
+static bool has_our_folder(const struct archive_search *s,
                            const struct catalog *all)
 {
     for (size_t i = 0; i < all->n_folders; i++) {
@@ -47,7 +47,7 @@ static bool has_our_folder(const struct old_cluster *o,
             continue;
         }
         if (f->head.urls == NULL ||
-            seat_list_find(o->list, f->head.urls) != NULL) {
+            seat_list_find(s->list, f->head.urls) != NULL) {
             return true;
         }
     }
@@ -56,13 +56,13 @@ static bool has_our_folder(const struct old_cluster *o,
 
 /* Return 1 if the archive has data from our members, 0 if it certainly does
  * not, or an error if we cannot tell. */
-static int search_catalog(const struct old_cluster *o, struct catalog *all,
+static int search_catalog(const struct archive_search *s, struct catalog *all,
                           struct errmsg *em)
 {
     if (all->unread != NULL) {
         return errmsg_text(em, ERR_DAMAGED, "%s", all->unread);
     }
-    if (has_our_folder(o, all)) {
+    if (has_our_folder(s, all)) {
         return 1;
     }
     int rc = catalog_check_keys(all, em);
@@ -80,29 +80,29 @@ static int search_catalog(const struct old_cluster *o, struct catalog *all,
 
 /* Search the archive for our members. We only need the files' headers for
  * that. */
-static enum old_cluster_result look(struct old_cluster *o)
+static enum archive_search_result look(struct archive_search *s)
 {
     struct catalog all;
     struct errmsg em;
-    int rc = catalog_open(o->fs, NULL, o->keys, o->archive, &all, &em);
+    int rc = catalog_open(s->fs, NULL, s->keys, s->archive, &all, &em);
 
     /* A missing directory is normal before the first start, because the node
      * creates it. Buckets are not created automatically, so a missing bucket
      * may be a typo. */
-    if (rc == -ENOENT && !depot_is_url(o->archive)) {
+    if (rc == -ENOENT && !depot_is_url(s->archive)) {
         rc = 0;
     } else if (rc == 0) {
-        rc = search_catalog(o, &all, &em);
+        rc = search_catalog(s, &all, &em);
     }
     catalog_release(&all);
     if (rc < 0) {
-        explain(o,
+        explain(s,
                 "the archive may have the data of these members, and "
                 "cannot be read: %s",
                 em.text);
-        return OLD_CLUSTER_UNKNOWN;
+        return ARCHIVE_SEARCH_UNKNOWN;
     }
-    return rc > 0 ? OLD_CLUSTER_FOUND : OLD_CLUSTER_NONE;
+    return rc > 0 ? ARCHIVE_SEARCH_FOUND : ARCHIVE_SEARCH_NONE;
 }
 
 /* --- explaining why we cannot restore --- */
@@ -118,8 +118,8 @@ static void put_command(struct buf *out, const char *archive, const char *url,
     (void)buf_append_str(out, " --data-dir DIR");
 }
 
-void old_cluster_put_command(struct buf *out, const char *url,
-                             const struct age_keys *keys)
+void archive_search_put_command(struct buf *out, const char *url,
+                                const struct age_keys *keys)
 {
     put_command(out, "ARCHIVE", url, keys);
 }
@@ -131,32 +131,32 @@ static bool may_pass(int rc)
     return err_is_of_system(rc) || rc == ERR_CHANGED || rc == ERR_ARCHIVE_KEY;
 }
 
-static void refuse_restore(struct old_cluster *o, int rc, const char *why)
+static void refuse_restore(struct archive_search *s, int rc, const char *why)
 {
     struct buf command = {0};
 
     ASSERT(rc < 0);
     if (may_pass(rc)) {
-        explain(o, "the restore has failed, and will be tried again: %s", why);
+        explain(s, "the restore has failed, and will be tried again: %s", why);
         return;
     }
-    old_cluster_put_command(&command, o->url, o->keys);
-    explain(o,
+    archive_search_put_command(&command, s->url, s->keys);
+    explain(s,
             "the archive %s is not restored: %s. Choose a state with "
             "raftexample archive, stop this node, and run %s",
-            o->archive, why, buf_cstr(&command));
+            s->archive, why, buf_cstr(&command));
     buf_release(&command);
 }
 
 /* Refuse to restore the files in the folder `path`, because they are not
  * encrypted although we have a key. Anybody with write access to the archive
  * could have forged them, so the operator has to decide. */
-static void refuse_plain(struct old_cluster *o, const char *path)
+static void refuse_plain(struct archive_search *s, const char *path)
 {
     struct buf command = {0};
 
-    put_command(&command, path, o->url, o->keys);
-    explain(o,
+    put_command(&command, path, s->url, s->keys);
+    explain(s,
             "the last files of the archive are not encrypted, so they "
             "may be forged. Unless a member wrote them, move them "
             "away. To restore them, stop this node, and run %s",
@@ -171,102 +171,102 @@ static bool is_listed(const void *list, const char *urls)
     return seat_list_find(list, urls) != NULL;
 }
 
-static struct archive_query query_of(const struct old_cluster *o)
+static struct archive_query query_of(const struct archive_search *s)
 {
-    return (struct archive_query){.fs = o->fs,
-                                  .keys = o->keys,
-                                  .dir = o->archive,
+    return (struct archive_query){.fs = s->fs,
+                                  .keys = s->keys,
+                                  .dir = s->archive,
                                   .is_member = is_listed,
-                                  .members = o->list};
+                                  .members = s->list};
 }
 
-/* Replay the archive into o->state. */
-static enum old_cluster_result read_state(struct old_cluster *o)
+/* Replay the archive into s->state. */
+static enum archive_search_result read_state(struct archive_search *s)
 {
-    const struct archive_query q = query_of(o);
+    const struct archive_query q = query_of(s);
     struct errmsg em;
-    int rc = archive_read(&q, &o->state, &em);
+    int rc = archive_read(&q, &s->state, &em);
 
-    o->has_replayed = true;
-    if (rc == 0 && o->state.is_damaged) {
+    s->has_replayed = true;
+    if (rc == 0 && s->state.is_damaged) {
         rc = errmsg_text(&em, ERR_DAMAGED, "its last changes are damaged");
     }
     if (rc == 0) {
-        return OLD_CLUSTER_FOUND;
+        return ARCHIVE_SEARCH_FOUND;
     }
-    if (o->state.is_plain) {
-        refuse_plain(o, o->state.choices[0].dir);
+    if (s->state.is_plain) {
+        refuse_plain(s, s->state.choices[0].dir);
     } else {
-        refuse_restore(o, rc, em.text);
+        refuse_restore(s, rc, em.text);
     }
-    archive_state_release(&o->state);
-    return OLD_CLUSTER_UNUSABLE;
+    archive_state_release(&s->state);
+    return ARCHIVE_SEARCH_UNUSABLE;
 }
 
 /* Find out which state a restore would bring back, and store that in
- * o->plan. */
-static enum old_cluster_result plan_state(struct old_cluster *o)
+ * s->plan. */
+static enum archive_search_result plan_state(struct archive_search *s)
 {
-    const struct archive_query q = query_of(o);
+    const struct archive_query q = query_of(s);
     struct errmsg em;
-    int rc = archive_plan(&q, &o->plan, &em);
+    int rc = archive_plan(&q, &s->plan, &em);
 
     if (rc == 0) {
-        return OLD_CLUSTER_FOUND;
+        return ARCHIVE_SEARCH_FOUND;
     }
-    if (!o->may_restore) {
-        return OLD_CLUSTER_UNUSABLE;
+    if (!s->may_restore) {
+        return ARCHIVE_SEARCH_UNUSABLE;
     }
     if (rc != ERR_NOT_FOUND) {
-        refuse_restore(o, rc, em.text);
-        return OLD_CLUSTER_UNUSABLE;
+        refuse_restore(s, rc, em.text);
+        return ARCHIVE_SEARCH_UNUSABLE;
     }
     /* The newest series of files has no full backup yet, so a restore would use
      * the previous series. We have to replay that one to find out where it
      * ends. */
-    enum old_cluster_result result = read_state(o);
+    enum archive_search_result result = read_state(s);
 
-    o->plan = (struct archive_plan){.last = {o->state.revision, o->state.sum},
-                                    .until = o->state.until};
-    archive_state_release(&o->state);
+    s->plan = (struct archive_plan){.last = {s->state.revision, s->state.sum},
+                                    .until = s->state.until};
+    archive_state_release(&s->state);
     return result;
 }
 
-static enum old_cluster_result find(struct old_cluster *o)
+static enum archive_search_result find(struct archive_search *s)
 {
-    if (o->needs_state) {
-        return read_state(o);
+    if (s->needs_state) {
+        return read_state(s);
     }
-    enum old_cluster_result result = look(o);
+    enum archive_search_result result = look(s);
 
-    if (result != OLD_CLUSTER_FOUND) {
+    if (result != ARCHIVE_SEARCH_FOUND) {
         return result;
     }
-    return plan_state(o);
+    return plan_state(s);
 }
 
-void old_cluster_find(void *old_cluster)
+void archive_search_run(void *archive_search)
 {
-    struct old_cluster *o = old_cluster;
+    struct archive_search *s = archive_search;
 
-    ASSERT(!o->is_done);
-    ASSERT(o->state.store == NULL);
+    ASSERT(!s->is_done);
+    ASSERT(s->state.store == NULL);
     /* Start with the message for a successful search. Any failure below
      * replaces it. */
-    explain(o,
+    explain(s,
             "the archive %s may have the data of these members: "
             "start them with --if-empty restore, or with another "
             "--archive for an empty cluster",
-            o->archive);
-    o->result = find(o);
+            s->archive);
+    s->result = find(s);
     /* Hide the checksums, because /readyz shows this text to everybody. */
-    archive_hide_sums(o->why);
-    __atomic_store_n(&o->is_done, true, __ATOMIC_RELEASE);
+    archive_hide_sums(s->why);
+    __atomic_store_n(&s->is_done, true, __ATOMIC_RELEASE);
 }
 
-void old_cluster_release(struct old_cluster *o)
+void archive_search_release(struct archive_search *s)
 {
-    archive_state_release(&o->state);
-    xfree(o->why);
-    o->why = NULL;
+    archive_state_release(&s->state);
+    xfree(s->why);
+    s->why = NULL;
 }
