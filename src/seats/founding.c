@@ -197,17 +197,17 @@ static void explain_founder(struct waiting *w, const struct contact *founder)
     size_t n = w->cfg.list->n;
 
     if (founder->r.restores) {
-        waiting_say(w, "founder",
+        waiting_say(w, CAUSE_FOUNDER,
                     "all %zu members are empty: %s is restoring a cluster", n,
                     founder->name);
     } else if (w->cfg.if_empty == IF_EMPTY_RESTORE) {
         /* The operator expects a restore, and may have mistyped the path. */
-        waiting_say(w, "founder",
+        waiting_say(w, CAUSE_FOUNDER,
                     "all %zu members are empty: %s is creating a cluster, "
                     "because no data of these peer URLs is in %s",
                     n, founder->name, w->cfg.archive);
     } else {
-        waiting_say(w, "founder",
+        waiting_say(w, CAUSE_FOUNDER,
                     "all %zu members are empty: %s is creating a cluster", n,
                     founder->name);
     }
@@ -237,8 +237,9 @@ static void await_founder(struct waiting *w, const struct census *s,
 
 static void explain_objection(struct waiting *w, const struct contact *c)
 {
-    waiting_say(w, w->cfg.if_empty == IF_EMPTY_WAIT ? "permission" : "archive",
-                "all members are empty; %s: %s", c->name, c->r.refusal);
+    waiting_say(
+        w, w->cfg.if_empty == IF_EMPTY_WAIT ? CAUSE_PERMISSION : CAUSE_ARCHIVE,
+        "all members are empty; %s: %s", c->name, c->r.refusal);
 }
 
 static void explain_other_list(struct waiting *w, const struct contact *c)
@@ -246,8 +247,9 @@ static void explain_other_list(struct waiting *w, const struct contact *c)
     struct buf list = {0};
 
     seat_list_print(&c->r.list, &list);
-    waiting_say(w, "lists", "%s has another --members or --cluster-name: %s",
-                c->name, buf_cstr(&list));
+    waiting_say(w, CAUSE_LISTS,
+                "%s has another --members or --cluster-name: %s", c->name,
+                buf_cstr(&list));
     buf_release(&list);
 }
 
@@ -258,7 +260,7 @@ static void explain_rival(struct waiting *w, const struct restorer *r)
     archive_search_put_command(&commands, r->newest->url, w->cfg.archive_keys);
     (void)buf_append_str(&commands, ", or ");
     archive_search_put_command(&commands, r->rival->url, w->cfg.archive_keys);
-    waiting_say(w, "archive",
+    waiting_say(w, CAUSE_ARCHIVE,
                 "all members are empty, and the archives of %s and %s have "
                 "different histories. Compare them with raftexample archive, "
                 "stop one of these nodes, and run there %s",
@@ -272,7 +274,7 @@ static void explain_unable(struct waiting *w, const struct contact *newest,
     struct buf command = {0};
 
     archive_search_put_command(&command, founder->url, w->cfg.archive_keys);
-    waiting_say(w, "archive",
+    waiting_say(w, CAUSE_ARCHIVE,
                 "all members are empty, and %s has the newest archive, but has "
                 "--copy or lacks --if-empty restore. Copy its archive to %s, "
                 "stop that node, and run there %s",
@@ -329,7 +331,7 @@ void founding_decide(struct waiting *w, const struct census *s)
     if (s->differs != NULL) {
         explain_other_list(w, s->differs);
     } else if (s->founder == NULL) {
-        waiting_say(w, "lists",
+        waiting_say(w, CAUSE_LISTS,
                     "all members have --copy, so none can create a cluster");
     } else if (goes_by_archives(&s->founder->r, &r)) {
         decide_restore(w, s, &r);

@@ -319,7 +319,7 @@ void in_place_decide(struct waiting *w, enum seat_recover request)
     } else if (!is_looking(w) || waited_ms > ARCHIVE_MS) {
         mark_others(w);
         announce_losses(w, &s);
-        waiting_say(w, "data", "recovering the cluster from this member");
+        waiting_say(w, CAUSE_DATA, "recovering the cluster from this member");
         waiting_enter(w, PHASE_RECOVERING);
     }
     buf_release(&why);

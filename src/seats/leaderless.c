@@ -36,13 +36,13 @@ static void say_asking(struct waiting *w, const struct contact *leader)
     const struct seat_report *reply = &w->reply;
 
     if (reply->refusal == NULL) {
-        waiting_say(w, "seat", "%s; asking %s for a member id", w->problem.text,
-                    leader->name);
+        waiting_say(w, CAUSE_SEAT, "%s; asking %s for a member id",
+                    w->problem.text, leader->name);
     } else if (!reply->is_held) {
-        waiting_say(w, "seat", "%s; asking %s for a member id: %s",
+        waiting_say(w, CAUSE_SEAT, "%s; asking %s for a member id: %s",
                     w->problem.text, leader->name, reply->refusal);
     } else {
-        waiting_say(w, "holder",
+        waiting_say(w, CAUSE_HOLDER,
                     "%s; asking %s for a member id: %s. If two processes have "
                     "it, stop one",
                     w->problem.text, leader->name, reply->refusal);
@@ -81,7 +81,7 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
                       seat_list_find_id(&r->members, w->self->id) == NULL;
 
     if (is_unknown && !has_nothing_to_lose(w->self, r)) {
-        waiting_say(w, "cluster",
+        waiting_say(w, CAUSE_CONFLICT,
                     "the others do not know member %s: were they set back?",
                     w->all.self->name);
     } else if (w->rn == NULL && !report_may_yield(w->self, r)) {
@@ -100,7 +100,7 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
          * detect this conflict. */
         waiting_give_up(w, "the cluster was recovered on ", leader->name);
     } else {
-        waiting_say(w, "leader", "%s leads, but does not reach this node",
+        waiting_say(w, CAUSE_LEADER, "%s leads, but does not reach this node",
                     leader->name);
     }
 }
@@ -166,7 +166,7 @@ static void advise_recovery(struct waiting *w, const struct census *s)
     if (survivor != s->best) {
         (void)buf_append_str(&text, " --choose");
     }
-    waiting_say(w, "recover", "%s", buf_cstr(&text));
+    waiting_say(w, CAUSE_RECOVER, "%s", buf_cstr(&text));
     buf_release(&text);
 }
 
@@ -202,20 +202,20 @@ static void explain_no_data(struct waiting *w, const struct census *s,
                             const char *own)
 {
     if (s->unseated != NULL) {
-        waiting_say(w, "recover",
+        waiting_say(w, CAUSE_RECOVER,
                     "no node can run with the files that it has. Attach each "
                     "volume to its own machine, or run on %s: raftexample "
                     "recover DIR --in-place --choose%s",
                     s->unseated->name, own);
     } else if (s->used != NULL) {
-        waiting_say(w, "disk",
+        waiting_say(w, CAUSE_DISK,
                     "%s has unusable files, and no member has data: repair "
                     "them, restore a backup or an archive, try raftexample "
                     "recover DIR to see what can be saved, or delete them for "
                     "an empty cluster, and restart it%s",
                     s->used->name, own);
     } else {
-        waiting_say(w, "leader", "waiting for a leader%s", own);
+        waiting_say(w, CAUSE_LEADER, "waiting for a leader%s", own);
     }
 }
 
@@ -238,28 +238,28 @@ static void explain_no_leader(struct waiting *w, const struct census *s)
     if (s->is_led_from_here && w->all.now < waiting_timeouts(w, 3)) {
         /* We have only just started, and the others may not have noticed yet
          * that our previous process is gone. */
-        waiting_say(w, "leader", "waiting for a new leader%s", own);
+        waiting_say(w, CAUSE_LEADER, "waiting for a new leader%s", own);
     } else if (s->is_led_from_here) {
         waiting_say(
-            w, "holder",
+            w, CAUSE_HOLDER,
             "the others follow a leader at this URL. If another process runs "
             "as %s, stop one of the two",
             w->all.self->name);
     } else if (needs_recovery(s)) {
         advise_recovery(w, s);
     } else if (s->silent != NULL) {
-        waiting_say(w, s->best != NULL ? "leader" : "members",
+        waiting_say(w, s->best != NULL ? CAUSE_LEADER : CAUSE_MEMBERS,
                     "waiting for %s, which may have data: %s%s",
                     s->silent->name, s->silent->failure, own);
     } else if (w->phase == PHASE_AWAY && s->n_voters == 0) {
         waiting_say(
-            w, "leader",
+            w, CAUSE_LEADER,
             "%s. A move needs the data of most members, and none at the URL of "
             "another. If the others are lost, run raftexample recover DIR "
             "--in-place --choose",
             w->problem.text);
     } else if (has_data(s)) {
-        waiting_say(w, "leader", "waiting for a leader: %s has data%s",
+        waiting_say(w, CAUSE_LEADER, "waiting for a leader: %s has data%s",
                     s->best->name, own);
     } else {
         explain_no_data(w, s, own);

@@ -158,7 +158,7 @@ bool moving_try(struct waiting *w, const struct contact *leader)
         return false;
     }
     if (waiting_check(w, seat_dir_set_url(w->cfg.dir, w->cfg.url, &em), &em)) {
-        waiting_say(w, "data", "the members have moved");
+        waiting_say(w, CAUSE_DATA, "the members have moved");
         waiting_enter(w, PHASE_REOPENING);
     }
     return true;

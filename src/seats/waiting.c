@@ -90,23 +90,57 @@ void waiting_enter(struct waiting *w, enum phase phase)
 
 /* --- what the process waits for --- */
 
-static void set_reason(struct waiting *w, const char *word, const char *text)
+static const struct {
+    const char *word;
+    /* This wait is a normal part of a start, an election or a membership
+     * change. It only becomes a warning if it lasts. */
+    bool is_normal;
+    /* All members are empty, and need different settings before they can
+     * start. */
+    bool needs_settings;
+} causes[] = {
+    [CAUSE_NONE] = {.word = ""},
+    [CAUSE_MEMBERS] = {.word = "members", .is_normal = true},
+    [CAUSE_FOUNDER] = {.word = "founder", .is_normal = true},
+    [CAUSE_LEADER] = {.word = "leader", .is_normal = true},
+    [CAUSE_SEAT] = {.word = "seat", .is_normal = true},
+    [CAUSE_DATA] = {.word = "data", .is_normal = true},
+    [CAUSE_VOTE] = {.word = "vote", .is_normal = true},
+    [CAUSE_LEFT] = {.word = "left", .is_normal = true},
+    [CAUSE_LISTS] = {.word = "lists"},
+    [CAUSE_ARCHIVE] = {.word = "archive", .needs_settings = true},
+    [CAUSE_PERMISSION] = {.word = "permission", .needs_settings = true},
+    [CAUSE_HOLDER] = {.word = "holder"},
+    [CAUSE_RECOVER] = {.word = "recover"},
+    [CAUSE_CONFLICT] = {.word = "cluster"},
+    [CAUSE_DISK] = {.word = "disk"},
+};
+
+const char *waiting_cause_word(enum waiting_cause cause)
+{
+    ASSERT((size_t)cause < ARRAY_LEN(causes));
+    return causes[cause].word;
+}
+
+static void set_reason(struct waiting *w, enum waiting_cause cause,
+                       const char *text)
 {
     buf_reset(&w->reason);
     (void)buf_append_str(&w->reason, text);
-    if (word[0] == '\0') {
+    if (cause == CAUSE_NONE) {
         w->waits_since = w->all.now;
     }
-    w->st.word = word;
+    w->st.cause = cause;
     w->st.reason = buf_cstr(&w->reason);
 }
 
 /* Set a new reason for waiting, and clear the flags that we derived from other
  * nodes' reports. */
-static void reset_status(struct waiting *w, const char *word, const char *text)
+static void reset_status(struct waiting *w, enum waiting_cause cause,
+                         const char *text)
 {
     w->st = (struct waiting_status){.order = phases[w->phase].order};
-    set_reason(w, word, text);
+    set_reason(w, cause, text);
 }
 
 /* Return whether two messages differ in anything but their numbers. A message
@@ -125,49 +159,38 @@ static bool differ_in_words(const char *a, const char *b)
     }
 }
 
-static bool is_news(const struct waiting *w, const char *word, const char *text)
+static bool is_news(const struct waiting *w, enum waiting_cause cause,
+                    const char *text)
 {
-    if (strcmp(word, "cluster") == 0) {
+    if (cause == CAUSE_CONFLICT) {
         return differ_in_words(w->st.reason, text);
     }
     return strcmp(w->st.reason, text) != 0;
 }
 
-/* Log --restart-hint if all members are empty, and need different settings
- * before they can start. A rolling update would get stuck here, because it
- * waits for the first member to become ready. */
+/* Log --restart-hint if the members need different settings. A rolling update
+ * would get stuck here, because it waits for the first member to become
+ * ready. */
 static void maybe_log_restart_hint(const struct waiting *w)
 {
-    bool needs_settings = strcmp(w->st.word, "archive") == 0 ||
-                          strcmp(w->st.word, "permission") == 0;
-
-    if (needs_settings && w->cfg.restart_hint != NULL) {
+    if (causes[w->st.cause].needs_settings && w->cfg.restart_hint != NULL) {
         log_warn(w->cfg.lg,
                  "if you change a setting, restart all members together: %s",
                  w->cfg.restart_hint);
     }
 }
 
-/* Choose the log level for a message about what we are waiting for. Some waits
- * are a normal part of every start, election or membership change. They only
- * become a warning if they last. */
-static enum log_level level_of_wait(const struct waiting *w, const char *word)
+static enum log_level level_of_wait(const struct waiting *w,
+                                    enum waiting_cause cause)
 {
-    static const char *const passing[] = {
-        "members", "founder", "leader", "seat", "data", "vote", "left"};
-
     if (w->all.now - w->waits_since >= waiting_timeouts(w, LASTING_TIMEOUTS)) {
         return LOG_WARN;
     }
-    for (size_t i = 0; i < ARRAY_LEN(passing); i++) {
-        if (strcmp(word, passing[i]) == 0) {
-            return LOG_INFO;
-        }
-    }
-    return LOG_WARN;
+    return causes[cause].is_normal ? LOG_INFO : LOG_WARN;
 }
 
-void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
+void waiting_say(struct waiting *w, enum waiting_cause cause, const char *fmt,
+                 ...)
 {
     va_list ap;
 
@@ -179,11 +202,11 @@ void waiting_say(struct waiting *w, const char *word, const char *fmt, ...)
     va_start(ap, fmt);
     (void)flag_names_format(text, size, fmt, ap);
     va_end(ap);
-    enum log_level level = level_of_wait(w, word);
+    enum log_level level = level_of_wait(w, cause);
     bool must_log = w->all.now >= w->log_at || level > w->logged_level ||
-                    is_news(w, word, text);
+                    is_news(w, cause, text);
 
-    set_reason(w, word, text);
+    set_reason(w, cause, text);
     xfree(text);
     if (must_log) {
         log_at(w->cfg.lg, level, "%s", w->st.reason);
@@ -199,7 +222,7 @@ bool waiting_check(struct waiting *w, int rc, const struct errmsg *em)
 {
     if (rc < 0) {
         waiting_enter(w, PHASE_FAILED);
-        reset_status(w, "disk", em->text);
+        reset_status(w, CAUSE_DISK, em->text);
     }
     return rc >= 0;
 }
@@ -254,7 +277,7 @@ static void use_own_files(struct waiting *w)
         return;
     }
     waiting_enter(w, PHASE_OPENING);
-    reset_status(w, "data", "loading the data");
+    reset_status(w, CAUSE_DATA, "loading the data");
     w->replaced = 0;
     log_info(w->cfg.lg, "%s has the member id %" PRI_MEMBER, w->all.self->name,
              d->id);
@@ -516,12 +539,12 @@ static void tick_running(struct waiting *w, enum seat_recover request)
     w->st.awaits_later = w->st.is_leaderless = false;
     if (raftnode_is_forming(w->rn) ||
         (raftnode_is_learner(w->rn, id) && !raftnode_is_copy(w->rn, id))) {
-        waiting_say(w, "vote", "waiting until %s",
+        waiting_say(w, CAUSE_VOTE, "waiting until %s",
                     id_list_contains(raftnode_voters(w->rn), id)
                         ? "the new members have caught up and vote"
                         : "this node has caught up and votes");
     } else {
-        set_reason(w, "", "");
+        set_reason(w, CAUSE_NONE, "");
     }
     bool is_guest =
         raftnode_is_guest(w->rn, id) && raftnode_is_up_to_date(w->rn, &why);
@@ -541,7 +564,7 @@ static void tick_closed(struct waiting *w, enum seat_recover request)
     struct errmsg em;
 
     if (d->state == SEAT_DIR_EMPTY && vfs_is_locked(d->files[SEAT_RESTORE])) {
-        waiting_say(w, "data", "waiting for the restore into %s",
+        waiting_say(w, CAUSE_DATA, "waiting for the restore into %s",
                     d->cfg.data_dir);
         return;
     }
@@ -565,11 +588,11 @@ static void tick_closed(struct waiting *w, enum seat_recover request)
         return;
     }
     if (w->all.self->seat == NULL && !w->self->is_disputed) {
-        waiting_say(w, "left",
+        waiting_say(w, CAUSE_LEFT,
                     "%s has left the cluster, and can be switched off: %s",
                     w->cfg.url, w->problem.text);
     } else if (d->state == SEAT_DIR_WORN) {
-        waiting_say(w, "disk",
+        waiting_say(w, CAUSE_DISK,
                     "replace this disk, or delete %s/aside to try again: %s",
                     d->cfg.data_dir, w->problem.text);
     } else {
@@ -620,7 +643,7 @@ struct waiting *waiting_new(const struct waiting_config *cfg)
 
     w->self->path = xstrdup(has_path ? cfg->path : "");
     (void)errmsg_text(&w->problem, 0, "%s has no data", w->all.self->name);
-    reset_status(w, "members", w->problem.text);
+    reset_status(w, CAUSE_MEMBERS, w->problem.text);
     waiting_use_directory(w);
     if (w->phase == PHASE_EMPTY) {
         founding_begin(w);
@@ -748,7 +771,7 @@ void waiting_started(struct waiting *w, struct raftnode *rn)
     w->n_io_errors = 0;
     seat_report_release(&w->reply);
     waiting_enter(w, PHASE_LOADING);
-    reset_status(w, "", "");
+    reset_status(w, CAUSE_NONE, "");
     guard_begin(w);
 }
 
@@ -788,7 +811,7 @@ static void fail_node(struct waiting *w, enum situation failure,
                             &em);
     } else if (failure == SITUATION_ENTRIES_DIFFER) {
         w->self->is_disputed = true;
-        waiting_say(w, "cluster", "%s; the files stay in place", why);
+        waiting_say(w, CAUSE_CONFLICT, "%s; the files stay in place", why);
     } else {
         (void)waiting_check(w, ERR_STOPPED, &w->problem);
     }

@@ -59,12 +59,37 @@ enum waiting_order {
     WAITING_EXIT,  /* print `reason`, and exit with status 1 */
 };
 
+/* Why the process is waiting. */
+enum waiting_cause {
+    CAUSE_NONE, /* it is not waiting */
+
+    /* These usually pass by themselves. */
+    CAUSE_MEMBERS, /* no data was found, but not all nodes have answered */
+    CAUSE_FOUNDER, /* all nodes are empty, and one is creating the cluster */
+    CAUSE_LEADER,  /* there is no leader, or it does not reach us */
+    CAUSE_SEAT,    /* we are asking the leader for a member id */
+    CAUSE_DATA,    /* our data is being loaded, restored or recovered */
+    CAUSE_VOTE,    /* new members are catching up */
+
+    CAUSE_LEFT, /* we have left the cluster, and can be switched off */
+
+    /* These need the operator. */
+    CAUSE_LISTS,      /* the nodes' settings do not allow a new cluster */
+    CAUSE_ARCHIVE,    /* a node objects to a new cluster, or cannot restore */
+    CAUSE_PERMISSION, /* our --if-empty wait forbids a new cluster */
+    CAUSE_HOLDER,     /* another process runs at our URL */
+    CAUSE_RECOVER,    /* no leader can be elected without a recovery */
+    CAUSE_CONFLICT,   /* two nodes have different histories */
+    CAUSE_DISK,       /* the files are unusable, or the disk fails */
+};
+
+/* Return the label of `cause` in the metric raftexample_waiting. It is "" for
+ * CAUSE_NONE. */
+const char *waiting_cause_word(enum waiting_cause cause);
+
 struct waiting_status {
     enum waiting_order order;
-    /* A keyword for what the process is waiting for, or "" if it is not
-     * waiting. It is one of: left, holder, members, lists, founder, archive,
-     * permission, leader, recover, seat, vote, cluster, disk, data. */
-    const char *word;
+    enum waiting_cause cause;
     /* A message that tells the operator what we are waiting for, or "". It can
      * contain commands, so it may be long. Valid until the next call on the
      * object. */

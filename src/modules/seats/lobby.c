@@ -39,7 +39,8 @@ void seating_put_metrics(void *own, struct buf *body)
     metric_head(body, "raftexample_waiting", "gauge",
                 "Whether this node waits, and for what.");
     (void)buf_printf(body, "raftexample_waiting{for=\"%s\"} %d\n",
-                     g->status->word, g->status->word[0] != '\0');
+                     waiting_cause_word(g->status->cause),
+                     g->status->cause != CAUSE_NONE);
     metric_put(body, "raftexample_lists_differ", "gauge",
                "Whether another node has a different --members.",
                g->status->lists_differ);
@@ -88,12 +89,12 @@ int seating_readyz(void *own, enum module_port port, struct bytes path,
 
     (void)port;
     if (body != NULL && text_is(path, "/health") &&
-        strcmp(g->status->word, "cluster") == 0) {
+        g->status->cause == CAUSE_CONFLICT) {
         put_unhealthy(own, body);
         *type = "application/json";
         return 503;
     }
-    if (body == NULL || g->status->word[0] == '\0' ||
+    if (body == NULL || g->status->cause == CAUSE_NONE ||
         !text_is(text_cut(&path, '?'), "/readyz")) {
         return 0;
     }
@@ -141,7 +142,7 @@ static void on_request(void *ctx, struct http_exchange *x,
          health_has(query, "serializable", "true"))) {
         (void)buf_append_str(&b, "ok\n");
         code = 200;
-    } else if (text_is(path, "/readyz") && g->status->word[0] != '\0') {
+    } else if (text_is(path, "/readyz") && g->status->cause != CAUSE_NONE) {
         code = seating_readyz(g, MODULE_CLIENTS, h->target, &b, &type);
     } else if (text_is(path, "/metrics")) {
         seating_put_metrics(g, &b);

@@ -446,7 +446,9 @@ void process_after_input(struct computer *c)
 
 const char *process_waits_for(const struct computer *c)
 {
-    return c->waiting == NULL ? "" : waiting_status(c->waiting)->word;
+    return c->waiting == NULL
+               ? ""
+               : waiting_cause_word(waiting_status(c->waiting)->cause);
 }
 
 bool process_is_ready(const struct computer *c, bool is_ordered)

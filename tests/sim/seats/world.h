@@ -361,7 +361,7 @@ void process_hello(const struct computer *c, struct hello *out);
 /* Pass the accepted hello of a peer to the node. */
 void process_hear(struct computer *c, const struct hello *its);
 
-/* Return what the process waits for (waiting_status.word), or "". */
+/* Return what the process waits for (waiting_cause_word), or "". */
 const char *process_waits_for(const struct computer *c);
 
 /* Return the result of /readyz, or of /readyz?ordered. */

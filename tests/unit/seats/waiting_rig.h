@@ -196,9 +196,11 @@ static inline void start_running(bool is_led)
 static inline void expect(enum waiting_order order, const char *word,
                           const char *text)
 {
-    if (st->order != order || strcmp(st->word, word) != 0 ||
+    const char *found = waiting_cause_word(st->cause);
+
+    if (st->order != order || strcmp(found, word) != 0 ||
         strstr(st->reason, text) == NULL) {
-        fail_msg("order %d, %s: %s", st->order, st->word, st->reason);
+        fail_msg("order %d, %s: %s", st->order, found, st->reason);
     }
 }
 
