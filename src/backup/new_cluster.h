@@ -1,6 +1,6 @@
 /* Starts a new cluster from existing data, by writing the directories for one
  * of its members. The data comes from a backup (raftexample restore), or from a
- * member of the old cluster (raftexample recover, --force-new-cluster). */
+ * member of the old cluster (raftexample recover, and rewrite.h). */
 
 #ifndef SRC_BACKUP_NEW_CLUSTER_H
 #define SRC_BACKUP_NEW_CLUSTER_H

@@ -25,26 +25,23 @@ struct newcomer {
     const struct new_cluster *state; /* initial data, or NULL for none */
 };
 
-int seat_dir_write_cluster(struct seat_dir *d, struct new_cluster c,
-                           struct raftnode_peer self, char *log_dir,
-                           char *snap_dir, struct errmsg *em)
+struct options seat_dir_sole_member(struct raftnode_peer *self, char *log_dir,
+                                    char *snap_dir)
 {
-    struct options o = {.id = self.id,
-                        .cluster = &self,
-                        .n_cluster = 1,
-                        .wal_dir = log_dir,
-                        .snap_dir = snap_dir};
-    char origin[48];
+    ASSERT(self->id != 0);
+    return (struct options){.id = self->id,
+                            .cluster = self,
+                            .n_cluster = 1,
+                            .wal_dir = log_dir,
+                            .snap_dir = snap_dir};
+}
 
-    ASSERT(self.id != 0);
-    c.fs = d->cfg.fs;
-    c.segment_bytes = d->cfg.segment_bytes;
-    c.now_us = d->cfg.now_us(d->cfg.ctx);
-    c.chance = d->cfg.seed++;
-    (void)snprintf(origin, sizeof(origin), "%" PRIu64 " %" PRIu64, c.chance,
-                   c.now_us);
-    c.origin = origin;
-    return new_cluster_replace(&c, &o, d->cfg.lg, em);
+void seat_dir_set_system(struct seat_dir *d, struct new_cluster *c)
+{
+    c->fs = d->cfg.fs;
+    c->segment_bytes = d->cfg.segment_bytes;
+    c->now_us = d->cfg.now_us(d->cfg.ctx);
+    c->chance = d->cfg.seed++;
 }
 
 /* --- the steps --- */
@@ -99,8 +96,11 @@ static int write_draft(struct seat_dir *d, const struct newcomer *m,
         rc = vfs_make_dirs(d->cfg.fs, snap.text, em);
     }
     if (rc == 0 && m->state != NULL) {
-        rc =
-            seat_dir_write_cluster(d, *m->state, self, log.text, snap.text, em);
+        struct options o = seat_dir_sole_member(&self, log.text, snap.text);
+        struct new_cluster c = *m->state;
+
+        seat_dir_set_system(d, &c);
+        rc = new_cluster_replace(&c, &o, d->cfg.lg, em);
     }
     if (rc == 0) {
         rc = seat_note_write(d->cfg.fs, snap.text, m->seat, em);

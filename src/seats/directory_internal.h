@@ -9,9 +9,8 @@
 #ifndef SRC_SEATS_DIRECTORY_INTERNAL_H
 #define SRC_SEATS_DIRECTORY_INTERNAL_H
 
+#include "src/backup/new_cluster.h"
 #include "src/seats/directory.h"
-
-struct new_cluster;
 
 /* Temporary names for a new member's log and snapshot directories, until both
  * are complete. */
@@ -101,11 +100,14 @@ size_t seat_dir_count_damages(const struct seat_dir *d);
 
 /* --- functions in directory_begin.c --- */
 
-/* Write the state in `c` to `log_dir` and `snap_dir`, as a new cluster whose
- * only member is `self`. */
-MUST_CHECK int seat_dir_write_cluster(struct seat_dir *d, struct new_cluster c,
-                                      struct raftnode_peer self, char *log_dir,
-                                      char *snap_dir, struct errmsg *em);
+/* Return the options that src/backup needs to write a cluster whose only member
+ * is `self`. The result borrows all three arguments. */
+struct options seat_dir_sole_member(struct raftnode_peer *self, char *log_dir,
+                                    char *snap_dir);
+
+/* Make `c` use our file system, clock and random numbers. The last two
+ * determine the id of the new cluster. */
+void seat_dir_set_system(struct seat_dir *d, struct new_cluster *c);
 
 /* --- functions in directory_recover.c --- */
 

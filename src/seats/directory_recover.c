@@ -2,12 +2,11 @@
  * command's request, and turn our data into a new cluster with one member.
  * in_place.c decides whether that is allowed.
  *
- * We rewrite the directories in place, and keep a file `recovering` while we
- * do. If we find that file at startup, we repeat the recovery. */
+ * src/backup/rewrite.h rewrites the directories. If we find at startup that
+ * this was interrupted, we repeat it. */
 
 #include "proto/attributes.h"
-#include "src/backup/new_cluster.h"
-#include "src/backup/offline_read.h"
+#include "src/backup/rewrite.h"
 #include "src/base/alloc.h"
 #include "src/base/endian.h"
 #include "src/base/log.h"
@@ -80,39 +79,31 @@ static struct mark own_mark(const struct offline_state *s)
     return report_mark(&own);
 }
 
-/* Write the state `s` as a new cluster, with one member at `url`. We record
- * d->cluster as the cluster that it was recovered from. */
-static int write_recovered(struct seat_dir *d, const char *url,
-                           const struct offline_state *s,
+/* Write the new cluster. We record d->cluster as the cluster that it was
+ * recovered from. */
+static int write_recovered(struct seat_dir *d, struct rewrite *r,
                            const struct mark *seen, size_t n_seen,
                            struct errmsg *em)
 {
     struct mark *marks = xcalloc(n_seen + 1, sizeof(*marks));
     struct new_cluster c = {
-        .store = s->store,
-        .index = s->index + 1,
-        .term = s->term + 1,
         .stage = CLUSTER_FORMED,
         .id_end = get_be(d->cluster.id, 8),
-        /* An interrupted attempt may have written the new cluster already. */
-        .parent.is_recorded =
-            !cluster_identity_same_id(&s->identity, &d->cluster),
-        .lineage = &s->lineage,
-        .is_recovery = true,
         .marks = marks,
         .n_marks = n_seen + 1,
     };
+    /* An interrupted attempt may have written the new cluster already. */
+    bool is_new = !cluster_identity_same_id(&r->found.identity, &d->cluster);
     struct buf removed = {0};
 
     for (size_t i = 0; i < n_seen; i++) {
         marks[i] = seen[i];
     }
-    marks[n_seen] = own_mark(s);
-    put_old_members(&s->roster, &removed);
+    marks[n_seen] = own_mark(&r->found);
+    put_old_members(&r->found.roster, &removed);
     c.attributes = buf_bytes(&removed);
-    new_cluster_set_parent(&c, &d->cluster);
-    int rc = seat_dir_write_cluster(d, c, (struct raftnode_peer){d->id, url},
-                                    d->log_dir, d->snap_dir, em);
+    seat_dir_set_system(d, &c);
+    int rc = rewrite_finish(r, c, is_new ? NULL : &d->cluster, em);
 
     buf_release(&removed);
     xfree(marks);
@@ -121,14 +112,10 @@ static int write_recovered(struct seat_dir *d, const char *url,
 
 /* --- the steps --- */
 
-/* Load the data, and apply the whole log. We include entries that we do not
- * know to be committed, because a leader may already have confirmed them to
- * clients. */
-static int read_whole_log(const struct seat_dir *d, struct offline_state *out,
-                          struct errmsg *em)
+static int open_rewrite(const struct seat_dir *d, const struct options *o,
+                        struct rewrite *r, struct errmsg *em)
 {
-    int rc = offline_read(d->cfg.fs, d->cfg.lg, d->log_dir, d->snap_dir, true,
-                          out, em);
+    int rc = rewrite_open(r, d->cfg.fs, o, d->cfg.lg, em);
 
     if (rc == ERR_INVALID) {
         return errmsg_text(
@@ -139,22 +126,17 @@ static int read_whole_log(const struct seat_dir *d, struct offline_state *out,
     return rc;
 }
 
-/* Record that a recovery has begun. We first save the old cluster's id in the
- * file `seat`, because after a crash the data may already have the new id. */
-static int begin_recovery(struct seat_dir *d, const char *url,
-                          const struct offline_state *s, struct errmsg *em)
+/* Save the old cluster's id in the file `seat`. We need it to repeat the
+ * recovery after a crash, when the data may already have the new id. */
+static int note_old_cluster(struct seat_dir *d, const char *url,
+                            const struct offline_state *s, struct errmsg *em)
 {
     struct seat_note note = {.url = url, .cluster = &s->identity};
 
     d->cluster = s->identity;
     d->recovered =
         (struct last_write){kvstore_revision(s->store), s->written_at};
-    int rc = seat_note_write(d->cfg.fs, d->snap_dir, note, em);
-
-    if (rc < 0) {
-        return rc;
-    }
-    return note_write(d->cfg.fs, d->snap_dir, NOTE_RECOVERING, 1, em);
+    return seat_note_write(d->cfg.fs, d->snap_dir, note, em);
 }
 
 /* Data that has lost entries must not rejoin its old cluster, but it is fine
@@ -171,19 +153,24 @@ int seat_dir_recover(struct seat_dir *d, const char *url,
                      const struct mark *marks, size_t n_marks,
                      struct errmsg *em)
 {
-    struct offline_state s;
-    int rc = read_whole_log(d, &s, em);
+    struct raftnode_peer self = {d->id, url};
+    struct options o = seat_dir_sole_member(&self, d->log_dir, d->snap_dir);
+    struct rewrite r;
+    int rc = open_rewrite(d, &o, &r, em);
 
     if (rc == 0) {
-        rc = begin_recovery(d, url, &s, em);
+        rc = note_old_cluster(d, url, &r.found, em);
+    }
+    if (rc == 0) {
+        rc = rewrite_begin(&r, em);
     }
     if (rc == 0) {
         rc = unmark_set_back(d, em);
     }
     if (rc == 0) {
-        rc = write_recovered(d, url, &s, marks, n_marks, em);
+        rc = write_recovered(d, &r, marks, n_marks, em);
     }
-    offline_state_release(&s);
+    rewrite_close(&r);
     if (rc < 0) {
         return rc;
     }
@@ -195,14 +182,19 @@ int seat_dir_recover(struct seat_dir *d, const char *url,
  * again. */
 int seat_dir_repeat_recovery(struct seat_dir *d, struct errmsg *em)
 {
-    struct offline_state s;
+    struct raftnode_peer self = {d->id, d->url};
+    struct options o = seat_dir_sole_member(&self, d->log_dir, d->snap_dir);
+    struct rewrite r;
 
     ASSERT(d->url[0] != '\0');
-    int rc = read_whole_log(d, &s, em);
+    int rc = open_rewrite(d, &o, &r, em);
 
     if (rc == 0) {
-        rc = write_recovered(d, d->url, &s, NULL, 0, em);
+        rc = rewrite_begin(&r, em);
     }
-    offline_state_release(&s);
+    if (rc == 0) {
+        rc = write_recovered(d, &r, NULL, 0, em);
+    }
+    rewrite_close(&r);
     return rc;
 }
