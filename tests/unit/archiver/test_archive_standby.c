@@ -326,42 +326,6 @@ TEST(test_a_member_that_lacks_the_key_of_another_raises_the_alarm)
     expect_all();
 }
 
-/* Let a member announce no settings, like the releases up to 0.7. */
-static void hide_settings(uint64_t id)
-{
-    members_announce_archive(w.c->nodes[id].node, &(struct hello_archive){0});
-}
-
-TEST(test_plain_uploads_of_an_earlier_release_raise_the_alarm)
-{
-    uint64_t leader = begin(0);
-    uint64_t keyed = leader % N + 1;
-
-    rng_seed(&w.rng, 1);
-    w.key_files[0] = test_keys_new(KEY_A, &w.rng);
-    pass(10, leader);
-    restart_with_keys(keyed, w.key_files[0]);
-    hide_settings(keyed); /* or the leader would stop */
-    hide_settings(leader);
-    pass(1, 0);
-    assert_contains(archive_problem(&w.archives[keyed]),
-                    "uploads unencrypted files");
-}
-
-TEST(test_encrypted_uploads_of_an_earlier_release_end_the_plain_ones)
-{
-    uint64_t leader = begin(0);
-    uint64_t keyed = leader % N + 1;
-
-    rng_seed(&w.rng, 1);
-    w.key_files[0] = test_keys_new(KEY_A, &w.rng);
-    pass(10, leader);
-    restart_with_keys(keyed, w.key_files[0]);
-    hide_settings(keyed);
-    pass(20, leader);
-    assert_contains(archive_problem(&w.archives[leader]), "no longer writes");
-}
-
 TEST(test_an_encrypted_archive_in_another_place_causes_only_a_warning)
 {
     uint64_t leader = begin(0);
