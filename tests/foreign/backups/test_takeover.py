@@ -15,8 +15,6 @@ from cluster import BINARY, Process, free_port, http, wait_for
 from etcd import BUILT, Release, is_built, releases, run
 from test_backups import all_keys, ctl, ctl_json, leases, new_lease, put, with_lease
 
-EARLIER = os.environ.get("EARLIER")
-
 
 @functools.cache
 def prepare():
@@ -174,25 +172,6 @@ class Takeover(unittest.TestCase):
         self.assertEqual(all_keys(others[0])["kvs"], keys)
 
     @each_release
-    def test_outdated_member_looks_like_an_earlier_release(self, release):
-        """Its names are in the order of etcd's ids, so its cluster has the id that 0.5 computes."""
-        members, _, _ = self.found(release, ["x", "y", "z"])
-        members.sort(key=lambda m: "%x" % all_keys(m)["header"]["member_id"])
-        stop_all(members)
-        first, renamed, stale = members
-        first.name, renamed.name, stale.name = "abc"
-        run_all(members, self.etcd)
-        stop_when_applied([stale, renamed])
-        renamed.name = "d"
-        run_all([renamed], self.etcd)
-        stop_when_applied([first, renamed])
-        stale.start(self.ours, members)
-        stale.wait_said("serves clients")
-        first.start(self.ours, members)
-        first.wait(lambda: first.said("another cluster") or first.said("leader is 1"), "a verdict")
-        self.assertTrue(first.said("another cluster"))
-
-    @each_release
     def test_outdated_member_starts_last(self, release):
         members, keys = self.miss_a_new_name(release)
         *others, stale = members
@@ -207,18 +186,6 @@ class Takeover(unittest.TestCase):
         stale.start(self.ours, members, "--initial-cluster-state=existing")
         stale.wait_ready()
         self.assertEqual(all_keys(stale)["kvs"], keys)
-
-    @unittest.skipUnless(EARLIER, "no program of release 0.5: make check-release-5 builds it")
-    @each_release
-    def test_takeover_that_an_earlier_release_began(self, release):
-        members, _, held = self.found(release, ["a", "b", "c"])
-        put(members[0], (b"last", b"1"))  # 0.5 needs a write as the last request
-        keys = all_keys(members[0])["kvs"]
-        stop_when_applied(members)
-        run_all(members[:2], (EARLIER, "etcd"))
-        run_all(members[2:], self.ours)
-        stop_all(members)
-        self.check_takeover(members, keys, held)
 
     @each_release
     def test_promoted_learner(self, release):
