@@ -24,6 +24,7 @@
 
 #include <errno.h>
 
+#include "proto/hello.h"
 #include "src/base/alloc.h"
 #include "src/base/flag_names.h"
 #include "src/base/log.h"
@@ -44,6 +45,12 @@
 /* Any wait is logged as a warning once it has lasted this many election
  * timeouts. */
 #define LASTING_TIMEOUTS 30
+
+/* Why we ignore the report of a node, and why we give it no member id. */
+#define TOO_OLD "releases before 0.8 are refused: " HELLO_TOO_OLD_ADVICE
+
+static_assert(sizeof(TOO_OLD) <= sizeof((struct contact){0}.failure),
+              "advice is never cut");
 
 /* --- phases --- */
 
@@ -438,6 +445,16 @@ static void take_report(struct waiting *w, struct contact *c,
     c->known_at = c->asked_at;
 }
 
+/* Warn when we first notice that `c` runs a release before 0.8. We may not be
+ * waiting for that node, so no other message has to name it. */
+static void note_release(struct waiting *w, struct contact *c, bool is_too_old)
+{
+    if (is_too_old && !c->is_too_old) {
+        log_warn(w->cfg.lg, "%s runs an old release; " TOO_OLD, c->name);
+    }
+    c->is_too_old = is_too_old;
+}
+
 void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
                     const char *failure)
 {
@@ -447,12 +464,22 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
     if (failure == NULL && (seat_report_decode(body, &r) < 0 || r.state == 0)) {
         failure = "its response is malformed";
     }
+    /* Releases before 0.8 leave out fields that we decide by, so their data
+     * could look like none. We treat such a node as if it had not answered. It
+     * then counts as one that may have data. */
+    bool is_too_old = failure == NULL && !r.counts_writes;
+
+    if (is_too_old) {
+        seat_report_release(&r);
+        failure = TOO_OLD;
+    }
     if (call == w->post) {
         take_reply(w, &r, failure);
         return;
     }
     for_each_contact (c, &w->all) {
         if (c->call == call) {
+            note_release(w, c, is_too_old);
             take_report(w, c, &r, failure);
             return;
         }
@@ -705,7 +732,9 @@ int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
     if (seat_report_decode(body, &r) < 0) {
         return ERR_MALFORMED;
     }
-    if (w->phase == PHASE_LOADING || w->phase == PHASE_COMPARING) {
+    if (!r.counts_writes) {
+        (void)errmsg_text(&v.why, 0, TOO_OLD);
+    } else if (w->phase == PHASE_LOADING || w->phase == PHASE_COMPARING) {
         (void)errmsg_text(&v.why, 0, "the leader has just started");
     } else if (w->phase == PHASE_SERVING && sides_is_stranger(&w->all, &r)) {
         (void)errmsg_text(&v.why, 0, "the leader lists other machines");

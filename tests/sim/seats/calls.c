@@ -84,16 +84,14 @@ static bool is_bad_post(struct world *w)
     return !w->is_calm && chance(w, w->weather.bad_post_percent);
 }
 
-/* Remove from a report what release 0.7 does not send. */
-static void make_old(struct buf *body)
+/* Make a report look as if its sender had never recorded an epoch. */
+static void drop_epochs(struct buf *body)
 {
     struct seat_report r;
     int rc = seat_report_decode(buf_bytes(body), &r);
 
     ASSERT(rc == 0);
-    r.counts_writes = r.is_loaded = r.lineage.has_earlier_writes = false;
-    r.lineage.n_epochs = r.lineage.n_marks = 0;
-    r.n_present = r.n_unsure = r.sum = 0;
+    lineage_forget_epochs(&r.lineage);
     buf_reset(body);
     seat_report_encode(&r, body);
     seat_report_release(&r);
@@ -127,8 +125,8 @@ static void serve(struct computer *c, const struct letter *l)
     } else {
         note_grant(c, l, buf_bytes(&body));
     }
-    if (c->given.has_old_reports) {
-        make_old(&body);
+    if (c->given.reports_no_epochs) {
+        drop_epochs(&body);
     }
     if (l->len > 0 && is_bad_post(c->world)) {
         accident(c->world, c, FACT_CALL_LOST);

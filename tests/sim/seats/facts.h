@@ -96,7 +96,6 @@
     X(ROLL_EMPTY, "rolling: without disks")                                    \
     X(ROLL_ORDERED, "rolling: by /readyz?ordered, after a full stop")          \
     X(ROLL_FROM_CLUSTER, "rolling: from --cluster")                            \
-    X(ROLL_FROM_RELEASE, "rolling: from release 0.5")                          \
     X(ROLL_BACK, "rolling: back to --cluster")                                 \
     X(RECOVER_DONE, "recover: makes a new cluster")                            \
     X(RECOVER_HEALTHY, "recover: refused while a majority has data")           \
@@ -158,7 +157,7 @@
     X(RETURNS_RECOVERED, "returns: old volumes stop for a recovery")           \
     X(RETURNS_FOUNDED, "returns: an empty cluster stops for an old volume")    \
     X(TAKEOVER, "takeover: the main site stops for the standby")               \
-    X(OLD_REPORTS, "old_reports: a mixed cluster heals")                       \
+    X(NO_EPOCHS, "no_epochs: a mixed cluster heals")                           \
     X(TANGLE_HEALED, "tangle: the cluster heals by itself")                    \
     X(TANGLE_ADVISED, "tangle: the advice leads to a cluster")
 

@@ -232,15 +232,12 @@ void scene_rolling(struct world *w)
 {
     unsigned all = FIRST(chance(w, 75) ? 3 : 5);
     enum fact kind = (enum fact)draw(w, FACT_ROLL_DISKS, FACT_ROLL_BACK);
-    bool is_old =
-        kind == FACT_ROLL_FROM_CLUSTER || kind == FACT_ROLL_FROM_RELEASE;
+    bool is_from_cluster = kind == FACT_ROLL_FROM_CLUSTER;
     unsigned wiped;
 
     set_lists(w, all, all);
-    if (is_old) {
-        set_program(w, all,
-                    kind == FACT_ROLL_FROM_CLUSTER ? PROGRAM_CLUSTER
-                                                   : PROGRAM_RELEASE);
+    if (is_from_cluster) {
+        set_program(w, all, PROGRAM_CLUSTER);
     }
     if (kind == FACT_ROLL_ORDERED) {
         start_in_order(w, all);
@@ -253,13 +250,13 @@ void scene_rolling(struct world *w)
                 kind == FACT_ROLL_BACK ? PROGRAM_CLUSTER : PROGRAM_MEMBERS);
     /* Only a leader with --members grants seats, so in a mix only the last
      * machine can do without its disk. */
-    wiped = kind == FACT_ROLL_EMPTY   ? all
-            : is_old && chance(w, 50) ? SEAT(1)
-                                      : 0;
+    wiped = kind == FACT_ROLL_EMPTY            ? all
+            : is_from_cluster && chance(w, 50) ? SEAT(1)
+                                               : 0;
     roll(w, all, wiped,
          kind == FACT_ROLL_ORDERED ||
              (kind != FACT_ROLL_BACK && chance(w, 30)));
-    if (is_old) { /* from now on, the cluster heals itself */
+    if (is_from_cluster) { /* from now on, the cluster heals itself */
         struct computer *c = pick(w, all);
 
         lose_data(c);

@@ -320,12 +320,12 @@ static void meet_nobody(struct world *w, struct computer *c,
     w->counts->facts[FACT_IMAGE_LIMIT] += w->n_writes < n_writes;
     holder->drive->is_diverged = true;
     w->confirming->term = w->confirming->applied = 0;
-    /* Reports of release 0.7 have no lineage. Then only the terms in the log or
-     * in a snapshot can show that the holder has another history. */
+    /* Data from before release 0.8 has no epochs. Then only the terms in the
+     * log or in a snapshot can show that the holder has another history. */
     if (chance(w, 50)) {
-        c->flags.has_old_reports = true;
-        lagging->flags.has_old_reports = true;
-        holder->flags.has_old_reports = true;
+        c->flags.reports_no_epochs = true;
+        lagging->flags.reports_no_epochs = true;
+        holder->flags.reports_no_epochs = true;
     }
     start_all(w, two);
     /* After many writes, the holder needs a snapshot. */

@@ -187,7 +187,7 @@ static bool admits(struct computer *c, const struct hello *its, bool is_request)
          p->in.end->process != its->process)) {
         return false;
     }
-    process_hear(c, its);
+    members_report_hello(c->node, its);
     if (p != NULL) {
         p->hello = *its;
     }

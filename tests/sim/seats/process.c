@@ -126,17 +126,6 @@ void process_hello(const struct computer *c, struct hello *out)
 {
     members_hello(c->node, out);
     out->process = c->process;
-    if (c->given.program == PROGRAM_RELEASE) {
-        out->kept = 0;
-        out->peers = (struct hello_peers){0};
-    }
-}
-
-void process_hear(struct computer *c, const struct hello *its)
-{
-    if (c->given.program != PROGRAM_RELEASE) {
-        members_report_hello(c->node, its);
-    }
 }
 
 /* Fill in --id and --cluster, in ascending order of ids. */

@@ -229,7 +229,7 @@ unsigned follow_advice(struct world *w, unsigned machines);
     X(clones)                                                                  \
     X(returns)                                                                 \
     X(takeover)                                                                \
-    X(old_reports)                                                             \
+    X(no_epochs)                                                               \
     X(tangle)
 
 #define X(name) void scene_##name(struct world *w);

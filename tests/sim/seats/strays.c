@@ -402,17 +402,17 @@ void scene_takeover(struct world *w)
     count(w, FACT_TAKEOVER);
 }
 
-/* --- release 0.7 --- */
+/* --- data without epochs --- */
 
 /* Some nodes report no epochs. The cluster still heals a wiped disk, and a
  * stray still does not stop it. */
-void scene_old_reports(struct world *w)
+void scene_no_epochs(struct world *w)
 {
     unsigned all = FIRST(3);
     struct computer *c = pick(w, all);
 
     for_each_of (other, w, all) {
-        other->flags.has_old_reports = chance(w, 50);
+        other->flags.reports_no_epochs = chance(w, 50);
     }
     (void)found_production(w, all);
     drive_wipe(pick(w, all));
@@ -428,5 +428,5 @@ void scene_old_reports(struct world *w)
     drive_wipe(c);
     process_start(c);
     await_service(w, all);
-    count(w, FACT_OLD_REPORTS);
+    count(w, FACT_NO_EPOCHS);
 }

@@ -126,7 +126,6 @@ struct client {
 enum program {
     PROGRAM_MEMBERS,
     PROGRAM_CLUSTER, /* --id and --cluster */
-    PROGRAM_RELEASE, /* likewise, with the hello of release 0.5 */
 };
 
 /* What a machine is meant for. Only the judge knows this. */
@@ -144,7 +143,7 @@ struct flags {
     enum if_empty if_empty;
     bool has_archive;
     bool is_copy;
-    bool has_old_reports; /* they only have the fields of release 0.7 */
+    bool reports_no_epochs; /* as with data from before release 0.8 */
     enum owner owner;
     uint64_t ids[SEATS + 1]; /* the ids in --cluster, by seat */
 };
@@ -357,9 +356,6 @@ bool process_is_dying(const struct computer *c);
 void process_after_input(struct computer *c);
 
 void process_hello(const struct computer *c, struct hello *out);
-
-/* Pass the accepted hello of a peer to the node. */
-void process_hear(struct computer *c, const struct hello *its);
 
 /* Return what the process waits for (waiting_cause_word), or "". */
 const char *process_waits_for(const struct computer *c);

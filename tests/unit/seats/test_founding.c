@@ -1,6 +1,7 @@
 /* Goal: a process with --members founds or restores a cluster only if no node
  * can have data. Method: the tests write the reports of the others. */
 
+#include "proto/hello.h"
 #include "src/seats/archive_search.h"
 #include "tests/unit/seats/waiting_rig.h"
 
@@ -94,6 +95,16 @@ TEST(test_caller_with_data_prevents_a_founding)
     expect_waiting("members", URL(5));
     set_running(5, 0);
     expect_waiting("recover", "");
+}
+
+TEST(test_empty_seat_of_an_old_release_prevents_a_founding)
+{
+    start_first();
+    others[4].counts_writes = false;
+    expect_waiting("members", HELLO_TOO_OLD_ADVICE);
+    set_empty(4);
+    run(6 * TIMEOUT);
+    assert_int_equal(st->order, WAITING_OPEN);
 }
 
 TEST(test_different_lists_prevent_a_founding)

@@ -1,6 +1,7 @@
 /* Goal: a process with --members does the right thing for each state of its
  * directory and of the others. Method: the tests write the others' reports. */
 
+#include "proto/hello.h"
 #include "src/machine/epochs.h"
 #include "tests/unit/seats/waiting_rig.h"
 
@@ -188,7 +189,7 @@ TEST(test_lost_entries_count_as_damage)
     waiting_ended(w, 0, NULL);
     assert_int_equal(dir.state, SEAT_DIR_DAMAGED);
     assert_int_equal(state_after_restart(), SEAT_DIR_DAMAGED);
-    set_running(1, 1)->last_index = 100;
+    set_committed(set_running(1, 1), 100);
     expect_waiting("seat", "old image");
 }
 
@@ -213,7 +214,8 @@ TEST(test_replaced_member_takes_a_new_seat)
     members[1].id = 9;
     set_running(1, 1)->removed = (uint64_t[]){2};
     others[1].n_removed = 1;
-    others[1].last_term = others[1].last_index = 100;
+    others[1].last_term = 100;
+    set_committed(&others[1], 100);
     run(TIMEOUT);
     assert_int_equal(st->order, WAITING_CLOSE);
     assert_int_equal(n_posts, 0);
@@ -309,7 +311,8 @@ static void start_as_minority(void)
     start_running(true);
     set_empty(5);
     set_empty(6);
-    set_running(1, 1)->last_index = set_running(3, 1)->last_index = 100;
+    set_committed(set_running(1, 1), 100);
+    set_committed(set_running(3, 1), 100);
     set_rival(4, 4);
 }
 
@@ -372,7 +375,7 @@ TEST(test_files_with_entries_that_the_leader_lacks_stay)
     start_running(true);
     raftnode_fail(cluster->nodes[2].node, RAFTNODE_REMOVED, "removed");
     waiting_ended(w, 0, NULL);
-    set_running(1, 1)->last_index = 1;
+    set_committed(set_running(1, 1), 1);
     expect_waiting("cluster", "db1 has another history");
     assert_int_equal(n_posts, 0);
 }
@@ -489,7 +492,7 @@ TEST(test_recover_needs_a_lost_majority)
     set_empty(1);
     set_empty(3);
     run(1); /* these responses are too old to count */
-    set_running(3, 0)->last_index = 1;
+    set_committed(set_running(3, 0), 1);
     expect_recover(SEAT_RECOVER_FORCED, "enough voters");
     set_empty(3);
     expect_recover(SEAT_RECOVER_ASKED, NULL);
@@ -541,7 +544,7 @@ TEST(test_cluster_is_not_recovered_twice)
     start_running(false);
     set_empty(3);
     memcpy(set_running(1, 0)->cluster.id + 8, ours.id, 8);
-    others[1].last_index = 100;
+    set_committed(&others[1], 100);
     run(TIMEOUT);
     waiting_ended(w, 0, NULL);
     expect_recover(SEAT_RECOVER_FORCED, "db1");
@@ -633,4 +636,81 @@ TEST(test_node_follows_a_moved_leader_unless_its_original_runs)
     expect(WAITING_CLOSE, "data", "the members have moved");
     waiting_ended(w, 0, NULL);
     expect_move(URL(4));
+}
+
+/* --- nodes of releases before 0.8 --- */
+
+TEST(test_old_leader_is_not_joined)
+{
+    set_running(1, 1)->counts_writes = false;
+    set_running(3, 1)->counts_writes = false;
+    start();
+    expect_waiting("members", "waiting for db1, which may have data");
+    expect_waiting("members", HELLO_TOO_OLD_ADVICE);
+    assert_int_equal(n_posts, 0);
+    set_running(1, 1);
+    run(TIMEOUT);
+    expect_return();
+}
+
+/* The leader's process may have been replaced since it sent its report. */
+TEST(test_id_from_an_old_leader_is_not_taken)
+{
+    set_running(1, 1);
+    start();
+    run(TIMEOUT);
+    while (n_calls == 0 || !calls[n_calls - 1].is_post) {
+        waiting_tick(w);
+    }
+    members[1].id = grant = 4;
+    others[1].counts_writes = false;
+    answer(calls[--n_calls]);
+    waiting_tick(w);
+    expect(WAITING_CLOSE, "seat", HELLO_TOO_OLD_ADVICE);
+}
+
+TEST(test_old_nodes_are_no_lost_majority)
+{
+    start_running(false);
+    set_running(1, 0)->counts_writes = false;
+    set_running(3, 0)->counts_writes = false;
+    run(10 * TIMEOUT);
+    expect(WAITING_OPEN, "leader", HELLO_TOO_OLD_ADVICE);
+}
+
+TEST(test_old_node_is_refused_an_id)
+{
+    struct buf request = {0};
+    struct buf response = {0};
+    struct seat_report r;
+
+    start_running(true);
+    run(2 * TIMEOUT);
+    set_empty(3)->counts_writes = false;
+    seat_report_encode(&others[3], &request);
+    assert_int_equal(waiting_post(w, buf_bytes(&request), true, &response), 0);
+    assert_int_equal(seat_report_decode(buf_bytes(&response), &r), 0);
+    assert_int_equal(r.granted, 0);
+    assert_contains(r.refusal, HELLO_TOO_OLD_ADVICE);
+    seat_report_release(&r);
+    buf_release(&request);
+    buf_release(&response);
+}
+
+static void count_advice(void *ctx, enum log_level level, const char *line)
+{
+    *(size_t *)ctx +=
+        level == LOG_WARN && strstr(line, HELLO_TOO_OLD_ADVICE) != NULL;
+}
+
+TEST(test_old_node_is_logged_once_although_we_wait_for_another)
+{
+    static size_t n_warnings;
+    static const struct logger lg = {.sink = count_advice, .ctx = &n_warnings};
+
+    cfg.lg = &lg;
+    set_empty(3)->counts_writes = false;
+    start();
+    expect_waiting("members", "waiting for db1");
+    assert_int_equal(n_warnings, 1);
 }

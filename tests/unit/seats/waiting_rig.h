@@ -134,8 +134,11 @@ static inline void start(void)
 
 static inline struct seat_report *set_empty(size_t i)
 {
-    others[i] = (struct seat_report){
-        .state = SEAT_EMPTY, .process = 100 + i, .url = urls[i], .list = list};
+    others[i] = (struct seat_report){.state = SEAT_EMPTY,
+                                     .process = 100 + i,
+                                     .url = urls[i],
+                                     .list = list,
+                                     .counts_writes = true};
     return &others[i];
 }
 
@@ -148,7 +151,15 @@ static inline struct seat_report *set_running(size_t i, uint64_t leader)
     r->cluster = ours;
     r->leader = leader;
     r->members = (struct seat_list){members, ARRAY_LEN(members)};
+    r->last_index = 1;
+    r->is_loaded = true;
     return r;
+}
+
+/* Let the log of `r` end at `index`, and be committed up to there. */
+static inline void set_committed(struct seat_report *r, uint64_t index)
+{
+    r->commit = r->last_index = index;
 }
 
 /* Let db`i` run another cluster, which has had five writes. */
@@ -162,7 +173,6 @@ static inline struct seat_report *set_rival(size_t i, uint64_t leader)
     r->lineage = (struct lineage){.epochs = &rival_epoch, .n_epochs = 1};
     r->term = r->last_term = 1;
     r->commit = r->last_index = r->revision = 6;
-    r->counts_writes = r->is_loaded = true;
     r->n_present = leader == 0 ? 0 : 2;
     return r;
 }
