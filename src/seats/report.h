@@ -25,7 +25,7 @@ enum seat_state {
 };
 
 /* An empty node uses this to describe the last state of our cluster in its
- * archive. Release 0.6 does not send it. */
+ * archive. */
 struct archived_state {
     struct point point; /* its revision is 0 if there is none */
     int64_t until;      /* time until which it was current, or 0 */
@@ -54,7 +54,7 @@ struct seat_report {
     uint64_t *removed;              /* ids of former members */
     size_t n_removed;
     /* Index of the last applied entry. This field and the next four are 0 until
-     * the data is loaded. Release 0.6 always leaves them 0. */
+     * the data is loaded. */
     uint64_t commit;
     uint64_t revision; /* of the last change */
     uint64_t sum;      /* checksum of all changes up to there, or 0 */
@@ -65,8 +65,8 @@ struct seat_report {
      * have confirmed them without this node knowing. We only count them while
      * there is no leader. */
     uint64_t n_unsure;
-    /* False if the sender runs release 0.7 or older. Such a node sends only the
-     * parents in `lineage`, and does not send `is_loaded` or `n_present`. */
+    /* Set by release 0.8 and later. We refuse a node whose report lacks it
+     * (waiting.c), but still read such reports from files. */
     bool counts_writes;
     struct lineage lineage;
     bool is_loaded; /* `commit` is known, even if it is 0 */
@@ -113,7 +113,8 @@ void seat_report_copy(struct seat_report *to, const struct seat_report *from);
 void seat_report_store(const struct seat_report *r, struct buf *out);
 
 /* Read the next report that seat_report_store has written, and advance *in.
- * Returns false at the end of the input, or if the report is damaged. */
+ * Reports from before release 0.8 are converted to the present form. Returns
+ * false at the end of the input, or if the report is damaged. */
 bool seat_report_load(struct bytes *in, struct seat_report *out);
 
 /* Sends our requests to other nodes. The server and the simulator each

@@ -190,25 +190,31 @@ restore_archive_on(char machine, const struct seat_report *r,
     return restored;
 }
 
-/* --- earlier releases --- */
+/* --- data of earlier releases --- */
 
-/* Remove what release 0.7 does not report. */
-static inline void run_release_0_7(struct seat_report *r)
+/* Remove what the data of release 0.7 does not record. */
+static inline void use_data_of_0_7(struct seat_report *r)
 {
     lineage_forget_epochs(&r->lineage);
     for (size_t i = 0; i < r->lineage.n_parents; i++) {
         r->lineage.parents[i].is_recovered = false;
     }
-    r->counts_writes = false;
-    r->is_loaded = false;
 }
 
-static inline void run_release_0_6(struct seat_report *r)
+/* Replace `r` by what we load if release 0.7 has stored it in `histories`. */
+static inline void store_by_0_7(struct seat_report *r)
 {
-    run_release_0_7(r);
-    lineage_release(&r->lineage);
-    r->commit = 0;
-    r->revision = 0;
+    struct buf file = {0};
+
+    use_data_of_0_7(r);
+    r->counts_writes = r->is_loaded = false;
+    r->n_present = 0;
+    seat_report_store(r, &file);
+    seat_report_release(r);
+    struct bytes rest = buf_bytes(&file);
+
+    assert_true(seat_report_load(&rest, r));
+    buf_release(&file);
 }
 
 #endif /* TESTS_UNIT_SEATS_HISTORIES_H */

@@ -298,11 +298,11 @@ TEST(test_damaged_files_yield_only_to_their_cluster_or_its_children)
     assert_true(report_may_yield(&damaged, b));
 }
 
-/* --- earlier releases --- */
+/* --- data of earlier releases --- */
 
-TEST(test_release_0_7_is_left_to_raft_until_it_reports_a_dispute)
+TEST(test_data_of_0_7_is_left_to_raft_until_it_reports_a_dispute)
 {
-    run_release_0_7(b);
+    use_data_of_0_7(b);
     expect_one_line(0, 0);
     put_keys(b, 1);
     expect_one_line(0, UNCOUNTED);
@@ -310,9 +310,9 @@ TEST(test_release_0_7_is_left_to_raft_until_it_reports_a_dispute)
     expect_parted(10, UNCOUNTED);
 }
 
-TEST(test_recovery_names_release_0_7_by_its_revision)
+TEST(test_recovery_names_data_of_0_7_by_its_revision)
 {
-    run_release_0_7(a);
+    use_data_of_0_7(a);
     put_keys(a, 2);
     recover(b, "abc", a);
     assert_true(report_was_recovered(b, a));
@@ -324,7 +324,7 @@ TEST(test_recovery_names_release_0_7_by_its_revision)
 TEST(test_recovery_by_release_0_7_has_seen_its_parent)
 {
     recover(b, "abc", NULL);
-    run_release_0_7(b);
+    use_data_of_0_7(b);
     assert_true(report_was_recovered(b, a));
     assert_true(report_has_seen(b, a));
     expect_parted(0, UNCOUNTED);
@@ -337,35 +337,60 @@ TEST(test_recovery_by_release_0_7_has_seen_its_parent)
 TEST(test_restore_by_release_0_7_has_seen_nothing)
 {
     b = restore_on('b', a, "abc");
-    run_release_0_7(b);
+    use_data_of_0_7(b);
     assert_true(report_was_restored(b, a));
     assert_false(report_has_seen(b, a));
 }
 
-TEST(test_release_0_6_has_a_history_only_while_it_runs)
+TEST(test_stored_report_of_0_7_has_a_majority_if_it_has_a_leader)
 {
-    run_release_0_6(b);
+    uint64_t commit = b->commit;
+
+    b->last_index += 2;
+    b->leader = a->id;
+    store_by_0_7(b);
+    assert_int_equal(b->commit, commit);
+    assert_true(b->is_loaded);
+    assert_int_equal(b->n_present, 2);
+    b->leader = 0;
+    store_by_0_7(b);
+    assert_int_equal(b->n_present, 0);
+}
+
+/* Release 0.7 also stored the reports of nodes that still ran 0.6. */
+static void store_report_of_0_6(struct seat_report *r)
+{
+    lineage_release(&r->lineage);
+    r->commit = r->revision = 0;
+    store_by_0_7(r);
+}
+
+TEST(test_stored_report_of_0_6_has_a_history_only_if_its_node_ran)
+{
+    store_report_of_0_6(b);
     assert_true(report_has_history(b));
+    assert_false(report_is_loading(b));
     assert_true(report_was_written(b));
     assert_true(reports_on_one_line(a, b));
     b->state = SEAT_CLOSED;
+    store_report_of_0_6(b);
     assert_false(report_has_history(b));
+    assert_true(report_is_loading(b));
 }
 
-TEST(test_other_cluster_of_release_0_6_may_have_writes)
+TEST(test_stored_report_of_another_cluster_of_0_6_may_have_writes)
 {
     b = found_on('b', "abc");
-    run_release_0_6(b);
+    store_report_of_0_6(b);
     expect_parted(10, UNCOUNTED);
     assert_false(report_may_yield(b, a));
 }
 
-TEST(test_recovery_by_release_0_6_has_seen_shorter_logs)
+/* Only the id of the cluster shows such a recovery. */
+TEST(test_recovery_by_release_0_6_has_seen_nothing)
 {
     recover(b, "abc", NULL);
-    run_release_0_6(b);
+    lineage_release(&b->lineage);
     assert_true(report_was_recovered(b, a));
-    assert_true(report_has_seen(b, a));
-    put_keys(a, 2);
     assert_false(report_has_seen(b, a));
 }
