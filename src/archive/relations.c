@@ -63,8 +63,8 @@ static uint64_t founding_at(const struct runs *all, const char *id,
 }
 
 /* Find out which state the cluster `id` was restored from. Returns NULL if no
- * header says so. We search all of its folders, because in release 0.6 only one
- * member recorded this. */
+ * header says so. We search all of its folders, because in an archive of
+ * release 0.6, only one member's folder has this record. */
 static const struct head_parent *origin_of(const struct catalog *c,
                                            const char *id)
 {

@@ -28,8 +28,8 @@ bool backup_read_head(const uint8_t block[BACKUP_BLOCK], uint64_t *len);
 void backup_put_time(int64_t second, uint8_t block[BACKUP_BLOCK]);
 
 /* Return when the backup was made, or 0 if the header does not say. The block
- * must have passed backup_read_head. Releases up to 0.7 neither write nor read
- * this time. */
+ * must have passed backup_read_head. Backups from before release 0.8 do not
+ * have this time. */
 int64_t backup_read_time(const uint8_t block[BACKUP_BLOCK]);
 
 /* Compute a SHA-256 hash piece by piece. backup_hash_end stores the result in

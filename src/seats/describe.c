@@ -76,8 +76,8 @@ static void describe_lineage(struct seat_report *r, const struct raftnode *rn)
     const struct cluster_parent *parent = machine_parent(rn);
 
     lineage_copy(&r->lineage, machine_lineage(rn));
-    /* Release 0.7 did not record in the lineage which cluster this one was made
-     * from. Only the state machine knows, so we add it here. */
+    /* If release 0.7 has restored or recovered this data, the lineage does not
+     * name the old cluster. The state machine does, so we add it here. */
     if (parent != NULL) {
         lineage_add_parent(&r->lineage,
                            (struct lineage_parent){

@@ -311,8 +311,8 @@ static void decide_restore(struct waiting *w, const struct census *s,
 /* Return whether we should compare the archives to choose the node that creates
  * the cluster. `first` is the node that would create it by default. We do not
  * compare if there is nothing to restore, or if `first` forbids a restore. Nor
- * do we if `first` runs release 0.6, because it will restore its own archive
- * regardless. */
+ * can we if `first` wants to restore, but does not say how far its archive
+ * goes. */
 static bool goes_by_archives(const struct seat_report *first,
                              const struct restorer *r)
 {

@@ -70,7 +70,7 @@ static void put_unhealthy(struct seating *g, struct buf *b)
 }
 
 /* Append the JSON for `raftexample status`. We repeat our reason for waiting in
- * `message`, because release 0.7 of that command prints no other field. */
+ * `message`, because the commands take the text of an error from that field. */
 static void put_cluster_page(struct seating *g, struct buf *b)
 {
     (void)buf_append_str(b, "{\"message\":");

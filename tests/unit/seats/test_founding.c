@@ -325,7 +325,7 @@ TEST(test_archive_that_may_be_newer_prevents_a_restore)
     expect_waiting("archive", "db1 and db3 have different histories");
 }
 
-TEST(test_first_seat_of_release_0_6_restores_alone)
+TEST(test_first_seat_that_reports_no_point_restores_alone)
 {
     set_archived(1, 0, 0);
     set_archived(3, 100, RIG_BEGIN);
