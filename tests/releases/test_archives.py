@@ -14,7 +14,7 @@ import unittest
 import clock
 from clock import TimedCluster
 from cluster import BINARY, PATIENCE, SEED
-from released import Releases, since
+from released import OLD, Releases
 
 prepare = clock.prepare
 
@@ -29,10 +29,9 @@ def export(*argv):
     return (r.stdout if r.returncode == 0 else None), commands
 
 
-class Oracle(Releases):
-    def serve(self, c, program):
+class Archives(Releases):
+    def serve(self, c):
         """Run the node for some writes, each of which gets a file of its own."""
-        c[1].binary = program
         c.start()
         for _ in range(4):
             answer = c[1].put("/k", b"%d" % len(self.revisions))
@@ -41,19 +40,20 @@ class Oracle(Releases):
                           "the archive")
         self.assertEqual(c[1].stop(), 0)
 
-    def write_archive(self, c, program):
+    def write_archive(self, c):
+        c[1].binary = OLD
         archive = c.flags["archive"] = os.path.join(c.dir, "archive")
         self.revisions = []
-        self.serve(c, program)
-        self.serve(c, program)
+        self.serve(c)
+        self.serve(c)
         image = shutil.copytree(c.data, c.data + "-image")
-        self.serve(c, program)
+        self.serve(c)
         c.data = image
-        self.serve(c, program)
+        self.serve(c)
         c.data += "-restored"
-        subprocess.run([program, "restore", archive, "--at", "4", "--id", "1", "--cluster", c[1].url,
+        subprocess.run([OLD, "restore", archive, "--at", "4", "--id", "1", "--cluster", c[1].url,
                         "--data-dir", c.data], check=True, capture_output=True)
-        self.serve(c, program)
+        self.serve(c)
         return archive
 
     def states(self, *args):
@@ -63,13 +63,13 @@ class Oracle(Releases):
         self.assertNotIn(None, states, commands)
         return states
 
-    def compare(self, program, archive):
+    def compare(self, archive):
         """Return the number of states that were compared."""
         n = 0
         for path in [archive, *glob.glob(archive + "/*/*")]:
             for revision in sorted(set(self.revisions)):
                 at = ("--at", str(revision))
-                old, _ = export(program, "export", path, *at)
+                old, _ = export(OLD, "export", path, *at)
                 if old is not None:
                     self.assertIn(old, self.states(archive, *at), (path, revision))
                     n += 1
@@ -77,15 +77,14 @@ class Oracle(Releases):
 
     def test_states_of_the_last_release(self):
         rng = random.Random(SEED)
-        for program in since("0.6").values():
-            with TimedCluster(1, start=False, back_s=3600) as c:
-                archive = self.write_archive(c, program)
-                self.assertGreater(self.compare(program, archive), len(self.revisions))
-                for i in range(ROUNDS):
-                    copy = shutil.copytree(archive, "%s-%d" % (archive, i))
-                    for path in rng.sample(sorted(glob.glob(copy + "/*/*/*.gz")), rng.randint(1, 6)):
-                        os.remove(path)
-                    self.compare(program, copy)
+        with TimedCluster(1, start=False, back_s=3600) as c:
+            archive = self.write_archive(c)
+            self.assertGreater(self.compare(archive), len(self.revisions))
+            for i in range(ROUNDS):
+                copy = shutil.copytree(archive, "%s-%d" % (archive, i))
+                for path in rng.sample(sorted(glob.glob(copy + "/*/*/*.gz")), rng.randint(1, 6)):
+                    os.remove(path)
+                self.compare(copy)
 
 
 if __name__ == "__main__":

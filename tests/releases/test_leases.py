@@ -1,11 +1,11 @@
-"""Leaders of this release and of an earlier one take turns, and no lease expires early."""
+"""Leaders of this release and of the last one take turns, and no lease expires early."""
 
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import clock
-from cluster import BINARY, KeepAlive
-from released import Releases, cluster_of, since
+from cluster import KeepAlive
+from released import OLD, Releases, cluster_of
 
 prepare = clock.prepare
 
@@ -31,9 +31,7 @@ class Leases(Releases):
     def use_up_half(self, c):
         """Upgrade two nodes, and let node 1 log that half of both leases is left."""
         c.start()
-        c.wait_level(3)
-        for node in (c[1], c[2]):
-            self.go_on_as(c, node, BINARY)
+        self.upgrade(c, c[1], c[2])
         self.hand_over(c, c[1])
         for lease in (RENEWED, FORGOTTEN):
             c[1].call("lease/grant", ID=lease, TTL=TTL)
@@ -43,42 +41,44 @@ class Leases(Releases):
         c.wait_ready()
         self.assertLess(self.left(c[1], FORGOTTEN), TTL * 0.6)
 
-    def test_leaders_of_both(self):
-        for release, old in since("0.6").items():
-            with self.subTest(release), cluster_of(old, {"level": 3}) as c:
-                self.use_up_half(c)
-                c[1].call("lease/keepalive", ID=RENEWED)
-                for node in (c[2], c[3], c[1]):
-                    self.hand_over(c, node)
-                    self.assertGreater(self.left(node, RENEWED), TTL * 0.9)
-                    self.assertAlmostEqual(self.left(node, FORGOTTEN), TTL / 2, delta=300)
+    def catch_up_by_snapshot(self, c, node):
+        """Keep a follower down until the leader has dropped the entries that it needs."""
+        leader = c.wait_leader()
+        node.kill()
+        behind = leader.applied()
+        with KeepAlive(leader) as k:
+            while leader.status()["first_index"] < behind + 10:
+                k.put_many([("/a", b"1")] * 100)
+        node.start()
+        c.wait_caught_up()
+        node.wait_said("restored from a snapshot")
 
-    def test_renewal_after_a_downgrade(self):
-        """Release 0.6 ignores the times in a snapshot, and so logs no renewal. Later releases
-        read these times. With both, the next leader must not lose the renewal."""
-        for release, old in since("0.6").items():
-            with self.subTest(release), cluster_of(old, {"level": 3, "snapshot_count": 20}) as c:
-                self.use_up_half(c)
-                for i in range(60):
-                    self.assertEqual(c[1].put("/a", "%d" % i).status, 204)
-                c[2].wait_snapshots()
-                self.go_on_as(c, c[2], old)
-                self.hand_over(c, c[2])
-                if release == "0.6":
-                    self.assertGreater(self.left(c[2], FORGOTTEN), TTL * 0.9)
-                else:
-                    self.assertAlmostEqual(self.left(c[2], FORGOTTEN), TTL / 2, delta=300)
-                c[2].call("lease/keepalive", ID=RENEWED)
-                self.hand_over(c, c[1])
-                self.assertGreater(self.left(c[1], RENEWED), TTL * 0.9)
+    def test_leaders_of_both(self):
+        with cluster_of(OLD) as c:
+            self.use_up_half(c)
+            c[1].call("lease/keepalive", ID=RENEWED)
+            for node in (c[2], c[3], c[1]):
+                self.hand_over(c, node)
+                self.assertGreater(self.left(node, RENEWED), TTL * 0.9)
+                self.assertAlmostEqual(self.left(node, FORGOTTEN), TTL / 2, delta=300)
+
+    def test_renewal_after_a_snapshot(self):
+        """The last release reads the remaining times from a snapshot of this one. When it then renews a
+        lease, the next leader must not lose the renewal."""
+        with cluster_of(OLD, {"snapshot_count": 20, "snapshot_catchup_entries": 1}) as c:
+            self.use_up_half(c)
+            self.catch_up_by_snapshot(c, c[3])
+            self.hand_over(c, c[3])
+            self.assertAlmostEqual(self.left(c[3], FORGOTTEN), TTL / 2, delta=300)
+            c[3].call("lease/keepalive", ID=RENEWED)
+            self.hand_over(c, c[1])
+            self.assertGreater(self.left(c[1], RENEWED), TTL * 0.9)
 
     def test_a_snapshot_with_many_leases(self):
-        """Its preface has more remaining times than its metadata. Release 0.7 skips the preface,
-        when it starts and when it receives the snapshot."""
-        flags = {"level": 3, "snapshot_count": 2000, "snapshot_catchup_entries": 1}
-        with cluster_of(BINARY, flags) as c:
+        """Both releases read all remaining times from the snapshot's preface."""
+        with cluster_of(OLD, {"snapshot_count": 2000, "snapshot_catchup_entries": 1}) as c:
             c.start()
-            c.wait_level(3)
+            self.upgrade(c, c[1], c[3])
             self.hand_over(c, c[1])
             c[3].kill()
             self.put_with_ttl(c[1], CROWD)
@@ -93,18 +93,10 @@ class Leases(Releases):
             self.hand_over(c, c[3])
             self.assertAlmostEqual(self.left(c[3], last), TTL / 2, delta=300)
 
-            for old in since("0.7").values():
-                self.go_on_as(c, c[2], old)
-                self.assertEqual(c[2].status()["leases"], CROWD)
-                c[2].kill()
-                behind = c[3].applied()
-                with KeepAlive(c[3]) as k:
-                    while c[3].status()["first_index"] < behind + 10:
-                        k.put_many([("/a", b"1")] * 500)
-                c[2].start()
-                c.wait_caught_up()
-                c[2].wait_said("restored from a snapshot")
-                self.assertEqual(c[2].status()["leases"], CROWD)
+            self.catch_up_by_snapshot(c, c[2])
+            self.assertEqual(c[2].status()["leases"], CROWD)
+            self.hand_over(c, c[2])
+            self.assertAlmostEqual(self.left(c[2], last), TTL / 2, delta=300)
 
 
 if __name__ == "__main__":

@@ -17,9 +17,9 @@ import booted
 import machines
 import printed
 from cluster import BINARY, ROOT, wait_for
-from released import RELEASED, Releases
+from released import OLD, OLD_COMMIT, Releases
 
-COMMIT_0_7 = "dc0ff849"
+LAST, PRESENT = "1", "2"  # the versions of our packages of both releases
 TIMER = "raftexample-backup.timer"
 SERVICE = "raftexample-backup.service"
 BACKUPS = "/var/lib/raftexample-backups"
@@ -45,11 +45,11 @@ class Package(Releases):
         cls.dir = cls.enterClassContext(tempfile.TemporaryDirectory())
         old, new = cls.dir + "/old", cls.dir + "/new"
         os.mkdir(old)
-        subprocess.run("git archive %s debian | tar -x -C %s" % (COMMIT_0_7, old), shell=True, check=True, cwd=ROOT)
+        subprocess.run("git archive %s debian | tar -x -C %s" % (OLD_COMMIT, old), shell=True, check=True, cwd=ROOT)
         shutil.copytree(ROOT + "/debian", new + "/debian")
         shutil.copy(ROOT + "/scripts/certificates", cls.dir)
-        machines.output(["env", "-C", old, "sh", "-c", PACK, "0.7", RELEASED["0.7"]], check=True)
-        machines.output(["env", "-C", new, "sh", "-c", PACK, "1", BINARY], check=True)
+        machines.output(["env", "-C", old, "sh", "-c", PACK, LAST, OLD], check=True)
+        machines.output(["env", "-C", new, "sh", "-c", PACK, PRESENT, BINARY], check=True)
 
     def setUp(self):
         network = machines.Namespace()
@@ -69,36 +69,28 @@ class Package(Releases):
         return self.type("find %s -type f || true" % BACKUPS).split()
 
     def test_enabled_timer_keeps_running(self):
-        self.install("0.7")
+        self.install(LAST)
         self.type("systemctl enable --now " + TIMER)
-        for _ in ("from release 0.7", "from this release"):
-            self.install("1")
+        for _ in ("from the last release", "from this release"):
+            self.install(PRESENT)
             self.assertEqual(self.state(TIMER), "active")
         self.type("dpkg --remove raftexample")
         self.assertEqual(self.state(TIMER), "inactive")
-        self.install("1")
+        self.install(PRESENT)
         self.assertEqual(self.state(TIMER), "active")
         self.assertEqual((self.state(SERVICE), self.backups()), ("inactive", []))
 
-    def test_timer_that_0_7_has_stopped_runs_again(self):
-        self.install("0.7")
-        self.type("systemctl enable --now " + TIMER)
-        self.install("0.7")
-        self.assertEqual(self.state(TIMER), "inactive")
-        self.install("1")
-        self.assertEqual(self.state(TIMER), "active")
-
     def test_timer_stays_off_unless_enabled(self):
-        self.install("0.7")
-        self.install("1")
+        self.install(LAST)
+        self.install(PRESENT)
         self.assertEqual(self.state(TIMER), "inactive")
         self.type("systemctl enable --now %s && systemctl disable --now %s" % (TIMER, TIMER))
-        self.install("1")
+        self.install(PRESENT)
         self.assertEqual(self.state(TIMER), "inactive")
         self.type("systemctl is-enabled %s || true" % TIMER, "disabled")
 
     def test_upgrade_lets_a_backup_finish(self):
-        self.install("0.7")
+        self.install(LAST)
         self.type("mkdir /etc/systemd/system/%s.d" % SERVICE)
         self.type("""printf '[Service]\\nExecStartPre=sh -c "until [ -e /run/go ]; do sleep 0.1; done"\\n' """
                   ">/etc/systemd/system/%s.d/slow.conf" % SERVICE)
@@ -106,7 +98,7 @@ class Package(Releases):
         wait_for(lambda: self.state(SERVICE) == "activating", "the start of the backup")
         node = self.type("systemctl show -p MainPID raftexample")
 
-        self.type("dpkg -i 1.deb >/run/dpkg.log &")
+        self.type("dpkg -i %s.deb >/run/dpkg.log &" % PRESENT)
         wait_for(lambda: self.terminal.run("grep 'running backup' /run/dpkg.log")[0] == 0, "dpkg to wait")
         self.type("systemctl show -p MainPID raftexample", node)
         self.type("touch /run/go && wait $!")
@@ -123,7 +115,7 @@ class Package(Releases):
         return self.type("head -c 18 %s/* | tr -cd a-z." % BACKUPS)
 
     def test_backups_follow_the_settings_of_the_node(self):
-        self.install("1")
+        self.install(PRESENT)
         self.type("cd /etc/raftexample && ~/certificates . && age-keygen -o key && chown -R raftexample .")
         self.set_node("RAFTEXAMPLE_PORT='12380'")
         self.assertNotEqual(self.back_up(), ENCRYPTED)
@@ -141,7 +133,7 @@ class Package(Releases):
 
     def test_failure_names_the_file_for_the_login(self):
         """The node's own login, with which it has once joined, must not get in the way."""
-        self.install("1")
+        self.install(PRESENT)
         self.type("echo $(printf secret | sha256sum | cut -c 1-64) admin >/etc/raftexample/tokens")
         self.set_node("RAFTEXAMPLE_TOKENS=/etc/raftexample/tokens", "RAFTEXAMPLE_USER=joiner:word")
         self.type("! systemctl start " + SERVICE)
@@ -151,13 +143,13 @@ class Package(Releases):
         self.back_up()
 
     def test_purge_deletes_the_settings_but_no_backup(self):
-        self.install("1")
+        self.install(PRESENT)
         self.type("stat -c %a /etc/default/raftexample-backup", "600")
         self.type("systemctl start %s && systemctl enable --now %s" % (SERVICE, TIMER))
         self.assertIn(BACKUPS, self.type("dpkg --purge raftexample"))
         self.type("find /etc/default /etc/systemd -name 'raftexample*'", "")
         self.assertEqual(len(self.backups()), 1)
-        self.install("1")
+        self.install(PRESENT)
         self.assertEqual(self.state(TIMER), "inactive")
 
 

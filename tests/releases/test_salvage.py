@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 from cluster import BINARY, Cluster
-from test_data import HERE, unpack
+from test_data import SAMPLES, unpack
 
 
 def recover(log_dir, new_dir, *flags):
@@ -46,9 +46,7 @@ class Salvage(unittest.TestCase):
         self.assertEqual(saved + (int(lost[1]) if lost else 0), index, said)
 
     def test_released_directories(self):
-        for name in sorted(os.listdir(HERE)):
-            if ".tar." not in name or name.startswith("archive"):
-                continue
+        for name in SAMPLES:
             with Cluster(1, start=False) as scratch:
                 unpack(name, scratch.dir)
                 for case in ("plain", "snap"):

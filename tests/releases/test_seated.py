@@ -1,5 +1,5 @@
-"""Clusters with --members, which exists since release 0.6, are upgraded, founded, healed and recovered
-while their nodes run different releases. No acknowledged write may be lost."""
+"""Clusters with --members are upgraded, founded, healed and recovered while some of their nodes run the
+last release. No acknowledged write may be lost."""
 
 import contextlib
 import itertools
@@ -9,7 +9,7 @@ import unittest
 
 import clock
 from cluster import BINARY, PATIENCE, Writer
-from released import Releases, since
+from released import OLD, Releases
 from seated import SeatedCluster
 
 prepare = clock.prepare
@@ -56,21 +56,19 @@ def recovers(node):
 
 
 class Seated(Releases):
-    def test_upgrade_and_back(self):
-        """Leaders of the old release begin no epochs. The second upgrade must not take the
-        resulting gap in the lineages for another history."""
-        for release, old in since("0.6").items():
-            with self.subTest(release), cluster_under_load(old, old, old) as (c, writer):
-                ids = [node.id for node in c.nodes]
-                for program in (BINARY, old, BINARY):
-                    for node in c.nodes:
-                        self.go_on_as(c, node, program)
-                        wait_for_writes(c, writer)
-                self.assertEqual([node.status()["id"] for node in c.nodes], ids)
+    def test_upgrade_under_load(self):
+        """A node that could not read its directory would heal, so we check that the ids stay."""
+        with cluster_under_load(OLD, OLD, OLD) as (c, writer):
+            ids = [node.id for node in c.nodes]
+            for node in c.nodes:
+                self.upgrade(c, node)
+                for leader in c.nodes[-1], c.nodes[0]:
+                    make_leader(c, leader)
+                    wait_for_writes(c, writer)
+            self.assertEqual([node.status()["id"] for node in c.nodes], ids)
 
     def test_wiped_node_is_replaced_by_a_leader_of_another_release(self):
-        pairs = [pair for old in since("0.6").values() for pair in ((BINARY, old), (old, BINARY))]
-        for one, others in pairs:
+        for one, others in (BINARY, OLD), (OLD, BINARY):
             with self.subTest(one), cluster_under_load(one, others, others) as (c, writer):
                 self.heal(c, writer, c.nodes[0], one)
 
@@ -84,30 +82,23 @@ class Seated(Releases):
         self.assertGreater(node.id, highest_id)
 
     def test_disks_are_lost_in_the_middle_of_an_upgrade(self):
-        for release, old in since("0.6").items():
-            with self.subTest(release), cluster_under_load(old, old, old) as (c, writer):
-                upgraded, outdated, wiped = c.nodes
-                self.go_on_as(c, upgraded, BINARY)
-                for leader, program in itertools.product((outdated, upgraded), (old, BINARY)):
-                    make_leader(c, leader)
-                    self.heal(c, writer, wiped, program)
+        with cluster_under_load(OLD, OLD, OLD) as (c, writer):
+            upgraded, outdated, wiped = c.nodes
+            self.upgrade(c, upgraded)
+            for leader, program in itertools.product((outdated, upgraded), (OLD, BINARY)):
+                make_leader(c, leader)
+                self.heal(c, writer, wiped, program)
 
-                # Writes now need the vote of the healed node.
-                self.assertEqual(outdated.stop(), 0)
-                wait_for_writes(c, writer)
-                outdated.binary = BINARY
-                outdated.start()
-                wait_for_writes(c, writer)
-
-                # The old release also accepts the files of a member that the new one has created.
-                for node in c.nodes:
-                    self.go_on_as(c, node, old)
-                    wait_for_writes(c, writer)
+            # Writes now need the vote of the healed node.
+            self.assertEqual(outdated.stop(), 0)
+            wait_for_writes(c, writer)
+            outdated.binary = BINARY
+            outdated.start()
+            wait_for_writes(c, writer)
 
     def test_recovery_among_nodes_of_another_release(self):
         """One node has lost its disk. Another is away, and returns with the old cluster's data."""
-        pairs = [pair for old in since("0.7").values() for pair in ((BINARY, old), (old, BINARY))]
-        for one, others in pairs:
+        for one, others in (BINARY, OLD), (OLD, BINARY):
             with self.subTest(one), cluster_under_load(one, others, others) as (c, writer):
                 survivor, wiped, absent = c.nodes
                 make_leader(c, survivor)

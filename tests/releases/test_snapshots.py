@@ -1,11 +1,10 @@
-"""Large snapshots pass between this release and earlier ones. Release 0.4 neither
-compresses nor resumes them."""
+"""Large snapshots pass between this release and the last one."""
 
 import unittest
 
 import clock
 from cluster import BINARY, KeepAlive, wait_for
-from released import Releases, cluster_of, since
+from released import OLD, Releases, cluster_of
 
 prepare = clock.prepare
 
@@ -14,13 +13,13 @@ class Snapshots(Releases):
     def test_both_directions(self):
         flags = {"snapshot_count": 20, "snapshot_catchup_entries": 1}
         value = b"0123456789" * 5000
-        pairs = [pair for old in since("0.4").values() for pair in ((BINARY, old), (old, BINARY))]
-        for sender, receiver in pairs:
-            with self.subTest(sender), cluster_of(sender, flags) as c:
+        for sender, receiver in (BINARY, OLD), (OLD, BINARY):
+            with self.subTest(sender), cluster_of(OLD, flags) as c:
                 c.start()
-                c.wait_level(3)
-                lead = c.wait_leader()
-                away = c.others(lead)[0]
+                if sender == BINARY:
+                    self.upgrade(c, c[1], c[2])
+                lead, away = c[1], c[3]
+                self.hand_over(c, lead)
                 away.kill()
                 with KeepAlive(lead) as k:
                     k.put_many(("/k%d" % i, value) for i in range(100))

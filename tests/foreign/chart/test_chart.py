@@ -3,7 +3,9 @@
 import json
 import os
 import pathlib
+import shutil
 import subprocess
+import tempfile
 import unittest
 
 from cluster import PATIENCE, ROOT
@@ -11,6 +13,7 @@ from cluster import PATIENCE, ROOT
 NAME = "raftexample"
 CHART, MANIFEST = (os.path.join(ROOT, "deploy", name) for name in ("chart", "raftexample.yaml"))
 ALL_VALUES = "--values=" + os.path.join(ROOT, "tests/foreign/chart/all_values.yaml")
+OLDEST_DEFAULTS = os.path.join(ROOT, "tests/foreign/chart/oldest_defaults.yaml")
 
 
 def run(*words, status=0, stdin=""):
@@ -43,6 +46,13 @@ class Chart(unittest.TestCase):
     def test_manifest_is_what_the_chart_renders(self):
         self.assertEqual(pathlib.Path(MANIFEST).read_text(), run("helm", "template", NAME, CHART),
                          "run: helm template raftexample deploy/chart >deploy/raftexample.yaml")
+
+    def test_defaults_of_an_old_installation(self):
+        """helm upgrade --reuse-values keeps the defaults of the chart that was installed first."""
+        chart = shutil.copytree(CHART, self.enterContext(tempfile.TemporaryDirectory()) + "/chart")
+        shutil.copy(OLDEST_DEFAULTS, chart + "/values.yaml")
+        self.assertEqual(run("helm", "template", NAME, chart),
+                         run("helm", "template", NAME, CHART, "--values=" + OLDEST_DEFAULTS))
 
     def test_variables(self):
         env = self.full.env

@@ -12,12 +12,11 @@ from cluster import ROOT, wait_for
 from installation import Installation
 from names import BUCKET_HOST
 from node import Node
-from released import RELEASED
+from released import OLD, OLD_COMMIT
 from writer import MARK
 
 IMAGE = "registry.example/raftexample:1"
-OLD_IMAGE = "registry.example/raftexample:0.6"
-OLD_COMMIT = "6fde726e"  # of release 0.6
+OLD_IMAGE = "registry.example/raftexample:old"
 
 
 def command_in(text, verb):
@@ -82,24 +81,25 @@ class FirstDay(unittest.TestCase):
         Installation(self.node).check("a mistyped name was corrected")
         self.wait_for_archived_writes()
 
-    def test_upgrade_of_release_0_6(self):
-        """The old image has the program of release 0.6, but linked dynamically."""
-        self.assertIn("0.6", RELEASED, "make check-kubelet builds release 0.6 from the history of the repository")
-        images.push_program(self.box, OLD_IMAGE, RELEASED["0.6"], "/raftexample")
+    def test_upgrade_of_the_last_release(self):
+        """The old image has the program of that release, but linked dynamically."""
+        self.assertTrue(OLD, "make check-kubelet builds the last release from the history of the repository")
+        images.push_program(self.box, OLD_IMAGE, OLD, "/raftexample")
         os.mkdir(self.box.home / "old")
         self.terminal.type(f"git -C '{ROOT}' archive {OLD_COMMIT} deploy/chart | tar -x -C old")
         self.terminal.type(f"helm install raftexample old/deploy/chart --set image={OLD_IMAGE}")
         store = Installation(self.node)
-        store.check("the chart and the program of 0.6")
+        store.check("the chart and the program of the last release")
         volumes, cluster = store.volumes(), store.status(store.pods()[0])["cluster"]
 
-        for what, values in (("this chart, with the program of 0.6", ""), ("this image", "--set image=" + IMAGE)):
+        # The new chart alone replaces the pods only if it has changed their template.
+        for what, values in (("this chart, with the old program", ""), ("this image", "--set image=" + IMAGE)):
             pods = store.pod_ids()
             self.terminal.type("helm upgrade raftexample deploy/chart --reuse-values " + values)
             store.check(what)
-            self.assertEqual(store.pod_ids() & pods, set())
             self.assertEqual(store.volumes(), volumes)
             self.assertEqual({store.status(pod)["cluster"] for pod in store.pods()}, {cluster})
+        self.assertEqual(store.pod_ids() & pods, set())
 
     def test_manifest_without_helm(self):
         self.terminal.type(f"sed 's|image: .*|image: {IMAGE}|' deploy/raftexample.yaml | kubectl apply -f -")

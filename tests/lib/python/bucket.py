@@ -126,7 +126,6 @@ class Bucket(ThreadingHTTPServer):
         self.uses_kms = False  # ETags are then no MD5, and differ with each upload
         self.page_size = 1000
         self.ignores_delimiter = False  # as some stores do
-        self.accepts_unsigned_fields = False  # releases up to 0.7 need this
         self.before = lambda handler: None  # may delay a request, or raise a Refusal
         self.loses_response = lambda request: False  # called after the execution
         self.proxy_login = None  # required value of Proxy-Authorization

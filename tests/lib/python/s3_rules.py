@@ -112,8 +112,7 @@ class Request:
         require(abs(calendar.timegm(time.strptime(date, "%Y%m%dT%H%M%SZ")) - time.time()) <= SKEW_MAX_S,
                 403, "RequestTimeTooSkewed")
         unsigned = [name for name in map(str.lower, self.headers) if ALWAYS_SIGNED.fullmatch(name) and name not in names]
-        require(not unsigned or self.bucket.accepts_unsigned_fields,
-                403, "AccessDenied", "These fields are not signed: " + " ".join(unsigned))
+        require(not unsigned, 403, "AccessDenied", "These fields are not signed: " + " ".join(unsigned))
         text = "\n".join(["AWS4-HMAC-SHA256", date, scope, hashlib.sha256(self.canonical_form(names).encode()).hexdigest()])
         key = ("AWS4" + SECRET).encode()
         for step in [*scope.split("/"), text]:

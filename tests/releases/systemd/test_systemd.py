@@ -4,7 +4,7 @@ The other tests of the guides play systemd themselves (tests/process/computers.p
 computer is a container that has booted, so the services run as their own user and in their
 sandbox, and apt runs the maintainer scripts. The test plays only ssh, scp and the bucket.
 
-OLD_PACKAGE is the package of release 0.7, and NEW_PACKAGE that of the present commit.
+OLD_PACKAGE is the package of the last release, and NEW_PACKAGE that of the present commit.
 """
 
 import os
@@ -69,14 +69,9 @@ class Systemd(Guide):
     def install_package(self, computer):
         computer.install("old")
 
-    def start_bucket(self):
-        """Release 0.7 leaves a header field unsigned, which only some stores accept."""
-        super().start_bucket()
-        self.bucket.accepts_unsigned_fields = True
-
-    def test_from_release_0_7_to_the_worst_day(self):
+    def test_from_the_last_release_to_the_worst_day(self):
         self.set_up_three_with_archive()
-        self.turn_on_daily_backups_of_0_7()
+        self.first.type(*blocks("backup.md", "Daily backups"))
         self.turn_on_tokens()
         self.turn_on_encryption()
         self.upgrade()
@@ -98,17 +93,7 @@ class Systemd(Guide):
         self.write_greeting("after-the-restore")
         self.check_next_backup(self.first, "after-the-restore")
 
-    # --- with release 0.7 ---
-
-    def turn_on_daily_backups_of_0_7(self):
-        """These steps have changed since, so we take them from the installed manual. They
-        leave a file of settings that has to keep working."""
-        manual = self.you.type("cat /usr/share/doc/raftexample/docs/backup.md")
-        copy, install, settings, start = printed.blocks(manual.split("\n## Daily backups\n")[1].split("\n## ")[0], None)
-        self.you.type(copy)
-        self.first.type(install)
-        self.first.add_settings(settings, "raftexample-backup")
-        self.first.type(start)
+    # --- with the last release ---
 
     def turn_on_encryption(self):
         create, install, setting, verify, _ = blocks("backup.md", "Turn on encryption")
@@ -128,7 +113,6 @@ class Systemd(Guide):
             computer.install("new")
             self.you.type(wait)
             computer.type("cmp /usr/bin/raftexample /proc/$(systemctl show --value -p MainPID raftexample)/exe")
-        self.bucket.accepts_unsigned_fields = False
         self.assertEqual([computer.timer_state() for computer in self.three], ["active", "inactive", "inactive"])
         self.assertEqual(self.first.backups(), backups)
         self.you.type("$ raftexample get /greeting\nbefore-the-upgrade")
