@@ -252,6 +252,12 @@ class Ci(unittest.TestCase):
             self.assertRegex(line, r"^$|^#|^[\w-]+ +\| (gate|nightly|release) +"
                                    r"\| (build|nodes|compute|idle|alone) +\|[^|]*\| [^ |]")
 
+    def test_each_real_stage_says_what_it_checks(self):
+        """The table is the only list of all checks."""
+        lines = pathlib.Path(ROOT, ".ci/stages").read_text().splitlines()
+        self.assertEqual([row for above, row in zip(lines, lines[1:])
+                          if re.match(r"\w", row) and not above.startswith("# ")], [])
+
     def test_continued_run_repeats_only_what_failed(self):
         totals = self.ci("nightly").stdout.splitlines()[-1]
         self.assertIn(".ci/run --continue nightly", self.ci("nightly", status=1, SEED="7").stdout)
