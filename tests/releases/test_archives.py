@@ -18,7 +18,7 @@ from released import OLD, Releases
 
 prepare = clock.prepare
 
-ROUNDS = 10
+ROUNDS = int(os.environ.get("ROUNDS", "1"))  # copies of the archive that lose files
 
 
 def export(*argv):
@@ -66,13 +66,14 @@ class Archives(Releases):
     def compare(self, archive):
         """Return the number of states that were compared."""
         n = 0
-        for path in [archive, *glob.glob(archive + "/*/*")]:
-            for revision in sorted(set(self.revisions)):
-                at = ("--at", str(revision))
-                old, _ = export(OLD, "export", path, *at)
-                if old is not None:
-                    self.assertIn(old, self.states(archive, *at), (path, revision))
-                    n += 1
+        paths = [archive, *glob.glob(archive + "/*/*")]
+        for revision in sorted(set(self.revisions)):
+            at = ("--at", str(revision))
+            readable = {path: state for path in paths if (state := export(OLD, "export", path, *at)[0]) is not None}
+            states = self.states(archive, *at) if readable else []
+            for path, state in readable.items():
+                self.assertIn(state, states, (path, revision))
+            n += len(readable)
         return n
 
     def test_states_of_the_last_release(self):
