@@ -324,19 +324,6 @@ class Members(unittest.TestCase):
             new.wait_listening()
             wait_for(lambda: new.get_local("/a").body == b"1", "the data")
 
-    def test_check_downgrade(self):
-        with Cluster(1) as c:
-            url = client_url(c[1])
-            put_all(c[1], {"/a/b-c_d.e~1": b"1"})
-            for release in ("0.3", "0.4"):
-                self.assertIn("finds all keys", command("check-downgrade", url, release))
-            put_all(c[1], {"/stra%C3%9Fe": b'"', "/my%20keys/a": b"2"})
-            self.assertIn("finds all keys", command("check-downgrade", url, "0.4"))
-            self.assertIn("above (2)", command("check-downgrade", url, "0.3", status=1))
-            put_all(c[1], {"/my%20keys/50%2525": b"3"})
-            self.assertIn("above (1)", command("check-downgrade", url, "0.4", status=1))
-            self.assertIn("0.3 or 0.4", command("check-downgrade", url, "0.2", status=2))
-
     def test_list_add_remove_and_lead(self):
         with Cluster(3) as c:
             url = client_url(c[1])

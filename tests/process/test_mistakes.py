@@ -195,7 +195,6 @@ class Mistakes(unittest.TestCase):
                     n = 2 if words[0] == "member" else 1
                     said = command(*words[:n], c[1].url, *words[n:], status=1)
                     self.assertIn("use the client URL, not the peer URL", said)
-                    self.assertNotIn("earlier release", said)
 
     def test_browser_at_the_peer_port_gets_http_1(self):
         """TLS at the peer port does not offer HTTP/2 to browsers, because it would be
@@ -288,7 +287,7 @@ class AnotherProgram(unittest.TestCase):
         for server.body in (b"", b"<html>Please sign in</html>\n", b"{}\n"):
             for line in ("put /a 1", "put a 1", "get /a", "del /a", "del /a --prefix --yes", "ls",
                          "ls /a", "changes", "blame /a", "export", "export /a", "backup -",
-                         "undo / --to 5 --yes", "check-downgrade 0.4", "status", "rights",
+                         "undo / --to 5 --yes", "status", "rights",
                          "member list", "member remove 2", "member demote 2",
                          "member add 2 http://127.0.0.1:1", "move-leader 1"):
                 with self.subTest(line, body=server.body):

@@ -30,7 +30,6 @@ REFUSED = {
     "member promote": ["n1", "4"],
     "member replace": ["n1 " + PEER, "n1 4 " + PEER],
     "rights": [""],
-    "check-downgrade": ["0.4"],
 }
 
 # The commands that work on etcd, with the test that shows it.
