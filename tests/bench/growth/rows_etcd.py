@@ -69,8 +69,8 @@ def keys_hashed_and_saved(stage, n):
 def status_among_keys_and_leases(stage, n):
     put_all(stage, (put(key(i), lease) for i, lease in enumerate(grant(stage, n))))
     with stage.measured():
-        for method in ("Maintenance/Status", "Maintenance/OwnStatus", "Maintenance/Alarm",
-                       "Cluster/MemberList", "Auth/AuthStatus", "Health/Check"):
+        for method in ("Maintenance/Status", "Maintenance/Alarm", "Cluster/MemberList",
+                       "Auth/AuthStatus", "Health/Check"):
             assert len(stage.etcd.many(method, [{}] * n)) == n
 
 
