@@ -49,11 +49,7 @@ static int take_version(void *ctx, struct bytes line, struct errmsg *em)
 
     if (!change_line_parse(l, line, NULL, NULL) || l->has_key ||
         l->revision == 0) {
-        return errmsg_text(em, ERR_REFUSED,
-                           "%s runs an earlier release, which cannot list the "
-                           "versions of a key: use another member, or upgrade "
-                           "this one",
-                           b->c->to.url);
+        return errmsg_text(em, ERR_REFUSED, CLUSTER_NOT_A_MEMBER, b->c->to.url);
     }
     b->versions = xgrow(b->versions, &b->cap, b->n + 1, sizeof(*b->versions));
     v = &b->versions[b->n++];

@@ -308,7 +308,7 @@ enum role {
 };
 
 /* Return the role of member `id` as an enum role, or a negative error.
- * ERR_MALFORMED means that the node is too old to report roles. We use
+ * ERR_MALFORMED means that the server does not report roles. We use
  * survey_take, because etcd's API lists a new member as a voter before it can
  * really vote. */
 static int get_role(const struct endpoint *to, uint64_t id, struct errmsg *em)
@@ -604,8 +604,8 @@ static int free_url(const struct replacement *r,
 }
 
 /* Set *is_copy to whether `m` is a permanent non-voter, as opposed to a learner
- * that is still catching up. `m` may be NULL. Returns false if the server is
- * too old to tell us. */
+ * that is still catching up. `m` may be NULL. Returns false if the server does
+ * not tell us. */
 static bool get_copy(const struct replacement *r, const Etcd__Member *m,
                      bool *is_copy)
 {
@@ -626,8 +626,8 @@ static int choose_role(struct replacement *r,
     const char *url = r->c->to.url;
     bool is_copy;
 
-    /* If the server cannot report the role, the new member is going to be a
-     * voter, because such old releases cannot add permanent non-voters. */
+    /* If the server does not report the new member's role, we assume that it is
+     * going to vote. */
     (void)get_copy(r, cluster_find(list, r->new_id), &is_copy);
     if (old == NULL) {
         r->is_copy = is_copy;

@@ -164,9 +164,6 @@ void status_put_use(struct buf *b, const struct survey *s,
     struct http_answer a;
     struct errmsg why;
 
-    if (json_field(buf_bytes(&s->own->json), "leases").len == 0) {
-        return;
-    }
     if (s->leader == NULL) {
         asked.login = NULL; /* a login would fail without a leader */
     }

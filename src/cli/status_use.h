@@ -10,8 +10,7 @@
  * a comma.
  *
  * `to` is the member that ran the survey. We ask it separately for the prefixes
- * and clients, because seeing those needs permission. We append nothing if it
- * runs release 0.5 or earlier. */
+ * and clients, because seeing those needs permission. */
 void status_put_use(struct buf *b, const struct survey *s,
                     const struct endpoint *to, bool is_json);
 

@@ -68,9 +68,7 @@ static int check_within(const struct endpoint *to, bool alive,
                  ? errmsg_text(em, ERR_REFUSED, "%s: %s", to->url, why.text)
                  : errmsg_text(em, ERR_REFUSED, "%s answers %d%s", to->url,
                                status,
-                               status == 404 ? ": it is not a member, or its "
-                                               "release has no health checks"
-                                             : "");
+                               status == 404 ? ": it is not a member" : "");
     }
     http_answer_release(&a);
     return rc;

@@ -244,7 +244,7 @@ void survey_release(struct survey *s)
 
 /* Return whether a request with this result has a body worth parsing. A waiting
  * node sends its page with status 503. We also accept 404, so that we can tell
- * the operator that the member may run an earlier release. */
+ * the operator that this is not a member's client URL. */
 static bool has_page(int rc)
 {
     return rc == 0 || rc == ERR_NO_LEADER || rc == ERR_NOT_FOUND;
@@ -283,9 +283,7 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
         if (!has_own && !is_waiting) {
             rc = errmsg_text(em, ERR_MALFORMED,
                              "%s does not report the state of its "
-                             "cluster: " CLUSTER_OTHER_URL
-                             ", or upgrade this member if it "
-                             "runs an earlier release",
+                             "cluster: " CLUSTER_OTHER_URL,
                              to->url);
             break;
         }

@@ -16,7 +16,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
 from test_commands import client_url
-from test_history import EarlierRelease, answer
+from test_history import FakeMember, answer
 
 
 def run(*args, **kw):
@@ -354,9 +354,9 @@ class Output(WithArchive):
                          [(1, "x", "anna", first, True), (2, '"z"', "ben", second, True)])
 
 
-class Script(EarlierRelease):
+class Script(FakeMember):
     """A member that sends prepared responses: a revision, the revisions of its changes, and
-    whether the response breaks off. It ignores X-Until, like release 0.4."""
+    whether the response breaks off."""
 
     responses = []
 
@@ -391,9 +391,6 @@ class Follow(unittest.TestCase):
                                     (4, changes, False), (5, [(5, "e")], False)], "--follow")
         self.assertEqual((keys, r.returncode), ("/a/b/c/d/e", 1))
         self.assertIn("does not go back", r.stderr)
-
-    def test_member_ignores_until(self):
-        self.assertEqual(self.with_script([(3, [(2, "a"), (3, "b")], False)], "--until", 2)[1], "/a")
 
     def test_cluster_is_replaced(self):
         self.check_replaced_cluster(sees_outage=True)

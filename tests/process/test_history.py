@@ -128,8 +128,8 @@ class Undo(unittest.TestCase):
                     self.assertEqual(c[1].get("/a/1").body, after)
 
 
-class EarlierRelease(BaseHTTPRequestHandler):
-    """A server with the responses of release 0.3."""
+class FakeMember(BaseHTTPRequestHandler):
+    """The base of servers that imitate a member."""
 
     def log_message(self, *_):
         pass
@@ -141,17 +141,8 @@ class EarlierRelease(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(text.encode())
 
-    def do_GET(self):
-        self.answer(200, '{"key":"/a","value":"1","revision":2,"created":2,"version":1}\n')
 
-    def do_POST(self):
-        self.answer(400, "the body is not a peer URL of the form http://host:port\n"
-                    if self.path == "/3" else
-                    "POST adds a member, and the path is not /ID with an id in 1..2^64-1; "
-                    "keys are written with PUT\n")
-
-
-class OtherClock(EarlierRelease):
+class OtherClock(FakeMember):
     """A member whose clock shows a time in 2001. Stores the fields of requests."""
 
     times = {"now": 1000000000}
@@ -242,23 +233,6 @@ class Step(unittest.TestCase):
 
 def time_text(second):
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
-
-
-class Releases(unittest.TestCase):
-    def test_earlier_one(self):
-        """An earlier release has no history. The commands report this, and do not
-        misinterpret its responses."""
-        server = HTTPServer(("127.0.0.1", free_port()), EarlierRelease)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            url = "http://127.0.0.1:%d" % server.server_port
-            for args in (("changes", url), ("undo", url + "/a", "--to", "10m", "--yes"),
-                         ("undo", url + "/3", "--to", "10m", "--dry-run")):
-                with self.subTest(args):
-                    self.assertIn("runs an earlier release", command(*args, status=1))
-        finally:
-            server.shutdown()
-            server.server_close()
 
 
 class Access(unittest.TestCase):

@@ -10,7 +10,6 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from cluster import Cluster, wait_for
 from test_key_commands import run, url_of
-from test_status_command import status
 
 
 def details_of(node):
@@ -111,18 +110,6 @@ class OtherNodes(unittest.TestCase):
         """A new node has none until it has applied the entries that add them."""
         url = self.serve([])
         self.assertIn("waiting: %s is starting" % url, run("status", url, "--wait", "--timeout", "2s", status=1))
-
-    def test_member_without_warning_details(self):
-        """Up to release 0.7, some troubles are only in other fields of /status."""
-        old = {"id": 1, "name": "old", "version": "0.7.0", "role": "leader", "leader": 1, "term": 2,
-               "healthy": True, "full": True, "warning": "no room: enlarge the disk",
-               "warnings": ["memory is short"], "archive": {"ok": False, "reason": "it is behind"},
-               "members": [{"id": 1, "url": "http://127.0.0.1:1", "role": "voter"}]}
-        code, report, _ = status(self.serve([{"id": "1", "status": json.dumps(old)}]))
-        self.assertEqual(code, 1)
-        self.assertEqual(report["warnings"][:3], ["member 1 refuses writes: no room: enlarge the disk",
-                                                  "member 1 has an incomplete archive: it is behind",
-                                                  "member 1: memory is short"])
 
 
 if __name__ == "__main__":

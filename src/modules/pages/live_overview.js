@@ -52,8 +52,7 @@ function showProtection(statuses, nMembers) {
 
     setText($('archive'), archives.length > 0 ? archiveText(archives, statuses) : 'No archive');
     $('archive').classList.toggle('warn', archives.some(({ok}) => !ok));
-    setText($('backup'), backup !== null ? `The last backup was made ${backup}`
-        : statuses.some(({protection}) => protection) ? 'No backup' : 'This release does not record backups');
+    setText($('backup'), backup !== null ? `The last backup was made ${backup}` : 'No backup');
     $('unsure').hidden = archives.length > 0 || statuses.length === nMembers;
 }
 

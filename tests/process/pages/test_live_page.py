@@ -224,12 +224,6 @@ class Sentences(unittest.TestCase):
                     wait_for(lambda: (b.run("document.querySelector('#verdict')?.textContent"),
                                       b.run("document.querySelector('#detail')?.textContent"))
                              == (verdict, "Member 1 leads. " + detail), detail)
-            for status, text in (({"warnings": ["the disk is full"]}, "Member 1: the disk is full."),
-                                 ({"archive": {"reason": "no space"}}, "is incomplete: no space."),
-                                 ({"clocks": {"2": -5}}, "the clock differs")):
-                b.run("Object.assign(window.own, %s)" % json.dumps(status))
-                wait_for(lambda t=text: t in b.run("document.querySelector('#warnings').innerText"), text)
-            # A node that explains its warnings gets no additions from us.
             b.run("Object.assign(window.own, {warning: '', warning_details: "
                   "[{code: 'disk_full', cause: 'the disk is full', remedy: 'enlarge it'}]})")
             wait_for(lambda: b.run("document.querySelector('#warnings').textContent")

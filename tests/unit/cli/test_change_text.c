@@ -157,7 +157,6 @@ TEST(test_lines_that_are_none)
     assert_true(change_line_read(
         &l, text_bytes("{\"key\":\"a\",\"value\":\"v\",\"created\":2,"
                        "\"ttl\":30,\"keys\":\"other\",\"more\":[1]}")));
-    assert_true(l.is_pair);
     assert_int_equal(l.ttl, 30);
     change_line_release(&l);
 }

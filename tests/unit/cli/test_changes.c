@@ -57,14 +57,6 @@ TEST(test_lines_that_are_not_printed)
 
     history_printer_init(&p, false, 0);
     assert_int_equal(history_print(&p, text_bytes("{}"), &em), ERR_MALFORMED);
-    assert_int_equal(
-        history_print(
-            &p,
-            text_bytes("{\"key\":\"/a\",\"value\":\"\",\"revision\":2,"
-                       "\"created\":2,\"version\":1}"),
-            &em),
-        ERR_REFUSED);
-    assert_contains(em.text, "earlier release");
     assert_int_equal(p.n, 0);
     assert_int_equal(
         history_print(&p, text_bytes("{\"key\":\"/a\",\"revision\":2}"), &em),

@@ -1,4 +1,4 @@
-/* Goal: clients recognize the errors of etcd and of all releases. Method:
+/* Goal: clients recognize the errors of etcd and of our members. Method:
  * bodies of error responses, and the texts of this program's error codes. */
 
 #include "src/client/refusal.h"
@@ -23,12 +23,6 @@ TEST(test_bodies_of_refusals)
          REFUSAL_LEVEL_PENDING},
         {"404 page not found\n", REFUSAL_PEER_PORT},
         {"this port speaks HTTPS: write https://\n", REFUSAL_NEEDS_TLS},
-        {"the path is not a slash and an id\n", REFUSAL_UNKNOWN_PATH},
-        {"POST adds a member, and the path is not /ID with an id\n",
-         REFUSAL_BAD_MEMBER_ID},
-        {"POST to a number adds a member\n", REFUSAL_BAD_NEW_MEMBER},
-        {"the body is not a peer URL of the form http://host:port\n",
-         REFUSAL_BAD_NEW_MEMBER},
         {"", REFUSAL_OTHER},
         {ETCD("no right to read /compacted"), REFUSAL_OTHER},
         {"{\"message\":\"no\",\"key\":\"page not found\"}", REFUSAL_OTHER},
