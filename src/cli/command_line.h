@@ -169,6 +169,9 @@ struct cli_command {
     /* Print the URL to stderr first, because the command deletes or restores
      * data. */
     bool names_cluster;
+    /* Refuse a member of an old release first, because it might misread the
+     * command's requests without reporting an error. */
+    bool checks_release;
     bool prints_times;       /* prints local times, except with --json */
     bool tries_all;          /* with_url picks one of the URLs itself */
     bool takes_member_flags; /* without_url accepts the flags of a server */

@@ -15,6 +15,7 @@
 #include "src/client/cluster_calls.h"
 #include "src/client/health.h"
 #include "src/client/real_etcd.h"
+#include "src/client/survey.h"
 #include "src/os/memory_guard.h"
 #include "src/server/environment.h"
 #include "src/server/secrets.h"
@@ -139,6 +140,29 @@ static int read_keys(struct command_line *line, struct errmsg *em)
     return age_keys_read(path, &line->keys, em);
 }
 
+/* Refuse a member whose release is too old. It would ignore the header fields
+ * that it does not know, so we might list, export or undo the wrong keys.
+ *
+ * If the server does not tell us its release, we carry on, because the
+ * command's own request will show what is wrong. We only give up if it does not
+ * respond, so that the user does not wait for two timeouts. */
+static int check_release(const struct endpoint *to, struct errmsg *em)
+{
+    struct survey s;
+    struct errmsg why;
+    int rc = survey_take(to, 0, &s, &why);
+
+    if (rc == 0) {
+        rc = node_status_check_release(s.own, to->url, em);
+    } else if (rc == ERR_TIMED_OUT || rc == UV_ETIMEDOUT) {
+        *em = why;
+    } else {
+        rc = 0;
+    }
+    survey_release(&s);
+    return rc;
+}
+
 /* Run a command against a URL. Some commands need our own HTTP API. Against a
  * real etcd they fail with confusing errors about the URL or the key, so we
  * replace those with a clear message. */
@@ -149,6 +173,9 @@ static int run_with_url(struct command_line *line, struct errmsg *em)
                  ? member_find_id(&line->to, line->words[1], &line->ids[1], em)
                  : 0;
 
+    if (rc == 0 && c->checks_release) {
+        rc = check_release(&line->to, em);
+    }
     rc = rc < 0 ? rc : c->with_url(line, em);
     if (c->on_etcd != NULL && real_etcd_has_refused(&line->to, rc)) {
         return errmsg_text(em, ERR_REFUSED,

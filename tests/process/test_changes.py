@@ -361,6 +361,9 @@ class Script(FakeMember):
     responses = []
 
     def do_GET(self):
+        if "cluster+json" in self.headers.get("Accept", ""):
+            self.answer(404, "there is no page with the release\n")
+            return
         if not self.responses:
             self.answer(410, "the history does not go back to this moment\n")
             return

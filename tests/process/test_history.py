@@ -156,6 +156,8 @@ class OtherClock(FakeMember):
                 self.answer(status, "try later\n")
         elif self.path == "/times":
             self.answer(200, json.dumps(dict(self.times, revision=1, oldest=0, rows=[[1, 2]])))
+        elif "cluster+json" in self.headers.get("Accept", ""):
+            self.answer(404, "there is no page with the release\n")
         elif self.headers["X-Revision"] == "10m":
             self.answer(409, "a clock was wrong\n")
         elif self.path == "/debug/vars":  # a command that has failed checks whether this is etcd
