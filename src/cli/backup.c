@@ -278,7 +278,7 @@ static int receive_any(struct backup *b, const struct command_line *c,
 
 /* Tell the cluster that we have stored a backup, so that it can warn if backups
  * stop. We ignore errors, because the backup is good anyway. The request always
- * fails with etcd and with releases up to 0.7. */
+ * fails with etcd. */
 static void report_stored(const struct endpoint *from)
 {
     const struct http_call c = {.method = "POST",

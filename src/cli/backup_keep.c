@@ -17,8 +17,8 @@
 #include "src/depot/depot.h"
 
 /* A backup is named like raftexample-3f09c1d2-20261221T170500Z-1734.backup. The
- * three parts are the start of the cluster id, the time and the revision. Up to
- * release 0.3, the name had only the time. */
+ * three parts are the start of the cluster id, the time and the revision.
+ * Backups made by release 0.3 or earlier have only the time in their name. */
 #define NAME_BEGIN "raftexample-"
 #define NAME_END   ".backup"
 #define DIGITS     "0123456789"

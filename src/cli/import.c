@@ -283,8 +283,7 @@ static void print_result(const struct import *im)
 /* --- the command "import" --- */
 
 /* List the keys that were written after the export. Without a terminal, we only
- * warn and then overwrite them, because scripts have relied on that since
- * release 0.4. */
+ * warn and then overwrite them, because scripts rely on that. */
 static int review_newer(struct import *im, struct errmsg *em)
 {
     int rc = run_pass(im, COMPARING, em);

@@ -10,8 +10,7 @@
 #include "src/seats/list.h"
 
 /* Return the --members list from a node's status. The caller must release it.
- * The list is empty if `st` is NULL, or if the node uses fixed ids or runs
- * release 0.6. */
+ * The list is empty if `st` is NULL, or if the node uses fixed ids. */
 struct seat_list member_lists_read(const struct node_status *st);
 
 /* Return the member with this peer URL, or NULL. */

@@ -26,9 +26,8 @@ bool undo_covers(const struct undo *u, struct bytes key)
                           : key_prefix_covers(&u->prefix, key);
 }
 
-/* Return the name of the HTTP header that carries --to. Each kind of undo uses
- * a different header, so that an older release refuses a kind that it does not
- * know. Otherwise it would undo too much. */
+/* Return the name of the HTTP header that carries --to. The member learns from
+ * this name which kind of undo we want (docs/http-api.md). */
 static const char *header_of_moment(const struct undo *u)
 {
     if (u->c->is_exact) {

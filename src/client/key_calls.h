@@ -79,7 +79,7 @@ MUST_CHECK int key_count(const struct endpoint *to, struct bytes prefix,
  * `unless_changed` is set and a key with this prefix was written since the
  * count, we return ERR_CHANGED instead.
  *
- * Unlike a DELETE with X-Recursive, this also works with releases up to 0.5. */
+ * Unlike a DELETE with X-Recursive, this also works with a real etcd. */
 MUST_CHECK int key_delete_counted(const struct endpoint *to,
                                   struct bytes prefix,
                                   const struct key_count *count,

@@ -87,7 +87,7 @@ TEST(test_restart_of_the_asked_member)
          0,
          "catching-up",
          false},
-        /* The leader's release does not report restarts. */
+        /* The leader does not report restarts. */
         {{FOLLOWS, FOLLOWS, FOLLOWS}, 0, "up", false},
         {{FOLLOWS, FOLLOWS, NULL}, 0, "down", false},
     };
