@@ -21,6 +21,7 @@
 #include "src/cli/backup_target.h"
 #include "src/cli/size_text.h"
 #include "src/client/cluster_calls.h"
+#include "src/client/error_text.h"
 #include "src/client/health.h"
 #include "src/client/real_etcd.h"
 
@@ -114,7 +115,7 @@ static int process_result(void *ctx, struct bytes line, struct errmsg *em)
     if (!text_starts_with(line, begin)) {
         b->refusal = refusal_of(line);
         return errmsg_text(em, ERR_REFUSED, "%s: %s", b->from.url,
-                           cluster_quote(&b->from, line).text);
+                           error_text_quote(b->from.long_text, line).text);
     }
     line = (struct bytes){line.data + n, line.len - n};
     rc = cluster_read_answer(&b->from, line,

@@ -13,6 +13,7 @@
 #include "src/cli/job.h"
 #include "src/cli/key_text.h"
 #include "src/client/cluster_lock.h"
+#include "src/client/error_text.h"
 #include "src/os/platform.h"
 
 #define DEFAULT_TTL_S 15
@@ -38,7 +39,7 @@ static void say(struct locking *l, const char *what, const char *detail)
 {
     char *text = xasprintf("%s %s%s", buf_cstr(&l->shown), what, detail);
 
-    cluster_print_error(&l->c->to, "raftexample lock", text);
+    error_text_print(l->c->to.long_text, "raftexample lock", text);
     xfree(text);
 }
 

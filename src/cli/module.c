@@ -13,6 +13,7 @@
 #include "src/cli/local_time.h"
 #include "src/cli/service_dirs.h"
 #include "src/client/cluster_calls.h"
+#include "src/client/error_text.h"
 #include "src/client/health.h"
 #include "src/client/real_etcd.h"
 #include "src/client/survey.h"
@@ -245,9 +246,8 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     rc = rc < 0 ? ERR_USAGE : env_file_export(&line.credentials.env_file, &em);
     rc = rc < 0 ? rc : run_parsed(&line, &em);
     if (rc < 0 && em.text[0] != '\0') {
-        cluster_print_error(&line.to, title,
-                            rc == ERR_USAGE ? secrets_hide_logins(&em)
-                                            : em.text);
+        error_text_print(line.to.long_text, title,
+                         rc == ERR_USAGE ? secrets_hide_logins(&em) : em.text);
     }
     if (rc == -ECONNREFUSED && line.url_source == URL_DEFAULT) {
         (void)fputs("no URL was given: " COMMAND_URL_ADVICE "\n", stderr);

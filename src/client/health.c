@@ -6,6 +6,7 @@
 
 #include "src/base/text.h"
 #include "src/client/cluster_calls.h"
+#include "src/client/error_text.h"
 #include "src/client/json_field.h"
 #include "src/client/real_etcd.h"
 
@@ -27,7 +28,7 @@ static bool find_reason(const struct endpoint *to, struct buf *body,
     if (reason.len == 0 && at != NULL) {
         (void)buf_append_str(&reason, at + strlen(failed));
     }
-    *why = cluster_quote(to, text_bytes(buf_cstr(&reason)));
+    *why = error_text_quote(to->long_text, text_bytes(buf_cstr(&reason)));
     buf_release(&reason);
     return why->text[0] != '\0';
 }
@@ -160,7 +161,7 @@ int health_print_own(const struct options *o, bool alive, struct errmsg *em)
     int rc = health_print(&to, alive, em);
 
     if (rc < 0 && long_text.len > 0) {
-        cluster_print_error(&to, "raftexample health", em->text);
+        error_text_print(to.long_text, "raftexample health", em->text);
         em->text[0] = '\0';
     }
     buf_release(&long_text);

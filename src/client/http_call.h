@@ -46,7 +46,7 @@ struct endpoint {
     /* A cache for slow DNS lookups (src/net/lookups.h). If this is NULL, every
      * call looks up the host again. */
     struct known_names *names;
-    struct buf *long_text;          /* see cluster_quote; may be NULL */
+    struct buf *long_text;          /* see error_text.h; may be NULL */
     const struct call_limit *limit; /* applies to each call; may be NULL */
     /* If the connection is refused, http_call tries the spare URLs. It does so
      * only while `url` equals `chosen`, so you can copy the endpoint and change

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "src/base/text.h"
+#include "src/client/error_text.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/kv/kvstore.h"
@@ -66,7 +67,8 @@ static int judge_renewal(const struct endpoint *to, struct bytes response,
 
     if (result.len == 0) {
         return errmsg_text(em, ERR_NO_LEADER, "%s cannot renew the lease: %s",
-                           to->url, cluster_quote(to, response).text);
+                           to->url,
+                           error_text_quote(to->long_text, response).text);
     }
     if (json_field_u64(result, "TTL") == 0) {
         return errmsg_text(em, ERR_LEASE_NOT_FOUND, "its lease has ended");

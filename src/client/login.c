@@ -5,6 +5,7 @@
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/client/cluster_calls.h"
+#include "src/client/error_text.h"
 
 int login_init(struct login *l, const char *user, const char *password,
                struct errmsg *em)
@@ -57,11 +58,11 @@ static int process_refusal(struct login *l, const struct endpoint *to,
         l->is_off = true;
         return 0;
     }
-    return errmsg_text(em, a->status == 503 ? ERR_NO_LEADER : ERR_REFUSED,
-                       "%s refuses to log in the user %.*s: %s", to->url,
-                       (int)min_size(l->user.len, 64),
-                       (const char *)l->user.data,
-                       cluster_quote(to, buf_bytes(&a->body)).text);
+    return errmsg_text(
+        em, a->status == 503 ? ERR_NO_LEADER : ERR_REFUSED,
+        "%s refuses to log in the user %.*s: %s", to->url,
+        (int)min_size(l->user.len, 64), (const char *)l->user.data,
+        error_text_quote(to->long_text, buf_bytes(&a->body)).text);
 }
 
 int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)
