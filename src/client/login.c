@@ -4,8 +4,9 @@
 
 #include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
+#include "src/client/http_exchange.h"
+#include "src/client/json_field.h"
 
 int login_init(struct login *l, const char *user, const char *password,
                struct errmsg *em)
@@ -36,15 +37,11 @@ void login_release(struct login *l)
 static int take_token(struct login *l, const struct endpoint *to,
                       struct bytes json, struct errmsg *em)
 {
-    Etcd__AuthenticateResponse *m;
-    int rc = cluster_read_answer(
-        to, json, &etcd__authenticate_response__descriptor, &m, em);
-
-    if (rc == 0) {
-        (void)buf_append_str(&l->token, m->token);
-        cluster_free(m);
+    if (!json_field_string(json, "token", &l->token)) {
+        buf_reset(&l->token);
+        return errmsg_text(em, ERR_MALFORMED, CLUSTER_NOT_A_MEMBER, to->url);
     }
-    return rc;
+    return 0;
 }
 
 /* Handle a refused login. If the server has authentication turned off, or does
@@ -67,7 +64,6 @@ static int process_refusal(struct login *l, const struct endpoint *to,
 
 int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)
 {
-    struct endpoint anonymous = *to;
     struct http_call c = {.method = "POST", .target = "/v3/auth/authenticate"};
     struct http_answer a;
     struct buf body = {0};
@@ -76,14 +72,13 @@ int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)
     if (l->token.len > 0 || l->is_off) {
         return 0;
     }
-    anonymous.login = NULL;
     (void)buf_append_str(&body, "{\"name\":");
     (void)json_put_bytes(&body, l->user);
     (void)buf_append_str(&body, ",\"password\":");
     (void)json_put_bytes(&body, l->password);
     (void)buf_append_str(&body, "}");
     c.body = buf_cstr(&body);
-    rc = http_call(&anonymous, &c, &a, em);
+    rc = http_exchange(to, &c, &a, em);
     if (rc == 0) {
         rc = a.status == 200 ? take_token(l, to, buf_bytes(&a.body), em)
                              : process_refusal(l, to, &a, em);
