@@ -1,9 +1,10 @@
 /* `raftexample undo` puts keys back to an earlier state. It shows what would
  * change, asks for confirmation, and then writes.
  *
- * The old values come from the members' own history, from an archive
- * (archive_undo.c), or from a backup (backup_undo.c). Each source provides its
- * own `request` function, and undo.c runs the steps that they share. */
+ * The old values come from the members' own history (cluster_undo.c), from an
+ * archive (archive_undo.c), or from a backup (backup_undo.c). undo_command.c
+ * chooses one of them. Each provides its own `request` function, and undo.c
+ * runs the steps that they share. */
 
 #ifndef SRC_CLI_UNDO_H
 #define SRC_CLI_UNDO_H
@@ -11,8 +12,6 @@
 #include "src/cli/changes.h"
 #include "src/cli/import_batch.h"
 #include "src/cli/key_prefix.h"
-
-struct source;
 
 struct undo {
     const struct command_line *c;
@@ -58,9 +57,5 @@ typedef int undo_keys_cb(struct undo *u, struct history_printer *p,
  * archives and backups, where the command works out the old values itself. */
 MUST_CHECK int undo_write(struct undo *u, undo_keys_cb *each_key,
                           struct history_printer *p, struct errmsg *em);
-
-/* Run the undo with the old values from the backup `s`. The caller must have
- * opened `s`, but not read it. */
-MUST_CHECK int undo_from_backup(struct source *s, struct errmsg *em);
 
 #endif /* SRC_CLI_UNDO_H */
