@@ -9,6 +9,7 @@
 #include "src/cli/commands.h"
 #include "src/cli/key_prefix.h"
 #include "src/cli/source.h"
+#include "src/cli/terminal.h"
 #include "src/kv/kvstore.h"
 
 /* Flush the output, and print to stderr which revision was read. */

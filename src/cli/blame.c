@@ -16,6 +16,7 @@
 #include "src/cli/key_prefix.h"
 #include "src/cli/key_text.h"
 #include "src/cli/line_blame.h"
+#include "src/cli/terminal.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/os/time_text.h"

@@ -27,6 +27,7 @@
 #include "src/cli/import_file.h"
 #include "src/cli/import_prune.h"
 #include "src/cli/key_prefix.h"
+#include "src/cli/terminal.h"
 
 #define SHOWN_MAX 50 /* maximum number of changes that are printed */
 

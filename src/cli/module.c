@@ -1,6 +1,5 @@
 /* This is the entry point for all commands. It looks up the command in the
- * table, parses its arguments, runs it, and reports any error. It also has a
- * few helpers for the terminal. */
+ * table, parses its arguments, runs it, and reports any error. */
 
 #include "src/server/module.h"
 
@@ -11,75 +10,17 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/local_time.h"
-#include "src/cli/service_dirs.h"
+#include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
 #include "src/client/health.h"
 #include "src/client/real_etcd.h"
 #include "src/client/survey.h"
 #include "src/os/memory_guard.h"
-#include "src/server/environment.h"
 #include "src/server/secrets.h"
 #include "src/server/typo.h"
 
-static void print_line(void *ctx, enum log_level level, const char *line)
-{
-    (void)ctx;
-    (void)fprintf(stderr, "%s: %s\n", log_level_name(level), line);
-}
-
-const struct logger command_logger = {.level = LOG_WARN, .sink = print_line};
-
-bool terminal_confirm(const char *question)
-{
-    bool is_typed = uv_guess_handle(0) == UV_TTY;
-    FILE *f = is_typed ? stdin : fopen("/dev/tty", "re");
-    int answer;
-
-    (void)fflush(stdout);
-    (void)fprintf(stderr, "%s? [y/N] ", question);
-    answer = f == NULL ? EOF : fgetc(f);
-    if (f != NULL && !is_typed) {
-        (void)fclose(f);
-    }
-    return answer == 'y' || answer == 'Y';
-}
-
-bool terminal_has_color(void)
-{
-    const char *no_color = getenv("NO_COLOR");
-    const char *term = getenv("TERM");
-
-    return uv_guess_handle(1) == UV_TTY &&
-           (no_color == NULL || *no_color == '\0') &&
-           (term == NULL || strcmp(term, "dumb") != 0);
-}
-
-int terminal_allow_closed_pipe(int rc)
-{
-    /* EPIPE can also come from a connection to a member, so we check that
-     * stdout itself has failed. */
-    return rc == -EPIPE && ferror(stdout) ? 0 : rc;
-}
-
 /* --- running a command --- */
-
-int command_create_member(const struct command_line *c,
-                          int (*create)(const struct command_line *c,
-                                        const struct options *o,
-                                        struct errmsg *em),
-                          struct errmsg *em)
-{
-    struct options o;
-    int rc;
-
-    environment_check(environ, &command_logger);
-    rc = command_line_member(c, options_environment, NULL, &o, em);
-    rc = rc < 0 ? rc : service_dirs_check(c, &o, em);
-    rc = rc < 0 ? rc : create(c, &o, em);
-    options_release(&o);
-    return rc;
-}
 
 /* Choose the first healthy member in the list of URLs or, if there is none, the
  * first one that responds. */

@@ -16,8 +16,10 @@
 #include "src/backup/new_cluster.h"
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
+#include "src/cli/new_member.h"
 #include "src/cli/salvage_report.h"
 #include "src/cli/service_dirs.h"
+#include "src/cli/terminal.h"
 #include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"
@@ -425,7 +427,7 @@ int recover_run(const struct command_line *c, struct errmsg *em)
     /* A node with damaged files tells the operator to run this command without
      * any flags. So if the flags are missing, we check for damage before we
      * report a usage error. */
-    rc = command_create_member(c, recover, em);
+    rc = new_member_create(c, recover, em);
     return rc == ERR_USAGE && !has_member_flags &&
                    maybe_offer_salvage(c, NULL, em)
                ? ERR_DAMAGED

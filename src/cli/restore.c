@@ -11,8 +11,10 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/local_time.h"
+#include "src/cli/new_member.h"
 #include "src/cli/service_dirs.h"
 #include "src/cli/source.h"
+#include "src/cli/terminal.h"
 #include "src/kv/users.h"
 #include "src/os/vfs.h"
 
@@ -248,7 +250,6 @@ static int restore_snapshot(const struct command_line *c, struct errmsg *em)
 
 int restore_run(const struct command_line *c, struct errmsg *em)
 {
-    return c->etcd_snapshot != NULL
-               ? restore_snapshot(c, em)
-               : command_create_member(c, restore_member, em);
+    return c->etcd_snapshot != NULL ? restore_snapshot(c, em)
+                                    : new_member_create(c, restore_member, em);
 }

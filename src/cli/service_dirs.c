@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "src/base/alloc.h"
-#include "src/cli/commands.h"
+#include "src/cli/terminal.h"
 #include "src/os/vfs.h"
 #include "src/server/empty_start.h"
 

@@ -9,7 +9,8 @@
 
 #include "src/archive/survivor.h"
 #include "src/base/alloc.h"
-#include "src/cli/commands.h"
+#include "src/cli/command_line.h"
+#include "src/cli/terminal.h"
 #include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
 

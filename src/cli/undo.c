@@ -8,9 +8,10 @@
 #include <uv.h>
 
 #include "src/base/text.h"
-#include "src/cli/commands.h"
+#include "src/cli/command_line.h"
 #include "src/cli/key_text.h"
 #include "src/cli/local_time.h"
+#include "src/cli/terminal.h"
 #include "src/cli/undo_overlap.h"
 #include "src/client/key_calls.h"
 

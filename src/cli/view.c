@@ -14,6 +14,7 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/source.h"
+#include "src/cli/terminal.h"
 #include "src/kv/point.h"
 #include "src/kv/users.h"
 #include "src/os/memory.h"
