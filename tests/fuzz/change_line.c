@@ -2,10 +2,10 @@
  * JSON contains. Method: parse the input as a line of JSON, and check the
  * printed text. */
 
-#include "src/cli/change_line.h"
+#include "src/cli/common/change_line.h"
 
 #include "src/base/text.h"
-#include "src/cli/change_text.h"
+#include "src/cli/common/change_text.h"
 #include "tests/fuzz/lib/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)

@@ -1,7 +1,7 @@
 /* Goal: `get` accepts every key in the form that `ls` prints, and this form has
  * no control characters. Method: the input is a key, and also an argument. */
 
-#include "src/cli/key_text.h"
+#include "src/cli/common/key_text.h"
 
 #include "tests/fuzz/lib/fuzz.h"
 

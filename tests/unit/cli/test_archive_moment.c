@@ -2,7 +2,7 @@
  * last state. A suggested command can be copied into a shell, and differs from
  * the typed one only in the archive, the moment and the member. */
 
-#include "src/cli/archive_moment.h"
+#include "src/cli/common/archive_moment.h"
 
 #include "src/cli/command_line.h"
 #include "tests/lib/test.h"

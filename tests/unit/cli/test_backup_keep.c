@@ -2,7 +2,7 @@
  * Method: files without a valid checksum, because backup_keep_last does not
  * check it. */
 
-#include "src/cli/backup_keep.h"
+#include "src/cli/copies/backup_keep.h"
 
 #include <inttypes.h>
 

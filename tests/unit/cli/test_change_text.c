@@ -2,13 +2,13 @@
  * terminal as a control sequence. Method: lines as nodes send them, in pieces
  * of any size, and the text made from them. */
 
-#include "src/cli/change_text.h"
+#include "src/cli/common/change_text.h"
 
 #include <stdlib.h>
 #include <time.h>
 
 #include "src/base/text.h"
-#include "src/cli/change_line.h"
+#include "src/cli/common/change_line.h"
 #include "src/client/line_splitter.h"
 #include "src/os/time_text.h"
 #include "tests/lib/property.h"

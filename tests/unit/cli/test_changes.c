@@ -1,7 +1,7 @@
 /* Goal: times are converted to UTC before they are sent to a node, and only
  * lines of a history are printed. Method: texts, and lines of other kinds. */
 
-#include "src/cli/changes.h"
+#include "src/cli/history/changes.h"
 
 #include <stdlib.h>
 #include <time.h>

@@ -2,7 +2,7 @@
  * the page of the keys. Method: the cases in tests/lib/samples/blame, which the
  * page passes, too. */
 
-#include "src/cli/line_blame.h"
+#include "src/cli/history/line_blame.h"
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"

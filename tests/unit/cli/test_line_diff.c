@@ -2,7 +2,7 @@
  * shows the lines around each change. Method: a table, and random texts whose
  * diffs are applied. */
 
-#include "src/cli/line_diff.h"
+#include "src/cli/common/line_diff.h"
 
 #include "src/base/buf.h"
 #include "src/base/text.h"

@@ -1,0 +1,182 @@
+/* Builds an archive_query from the command line (see archive_moment.h). To
+ * suggest another command, we repeat what the user typed and replace some of
+ * the arguments. */
+
+#include "src/cli/common/archive_moment.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+#include "src/base/text.h"
+#include "src/cli/command_line.h"
+#include "src/os/vfs.h"
+
+struct archive_moment archive_moment_of(const char *text)
+{
+    struct archive_moment m = {0};
+
+    if (text != NULL &&
+        !text_get_u64(text_bytes(text), INT64_MAX, &m.revision) &&
+        time_text_parse(text_bytes(text), (int64_t)time(NULL), &m.second)) {
+        m.second += m.second == 0; /* 0 would mean the last state */
+    }
+    return m;
+}
+
+struct time_zone archive_moment_zone(const struct command_line *c)
+{
+    const char *typed = c->at != NULL       ? c->at
+                        : c->target != NULL ? c->target
+                        : c->since != NULL  ? c->since
+                                            : c->until;
+
+    return time_text_zone(text_bytes(typed == NULL ? "" : typed));
+}
+
+struct archive_query archive_moment_query(const struct command_line *c)
+{
+    return (struct archive_query){
+        .fs = vfs_posix(),
+        .keys = c->keys,
+        .dir = c->from != NULL ? c->from : c->words[0],
+        .at = archive_moment_of(c->at),
+        .now = (int64_t)time(NULL),
+        .zone = archive_moment_zone(c),
+    };
+}
+
+static void ignore_change(void *arg, const struct kv_change *c, int64_t second,
+                          struct bytes by)
+{
+    (void)arg;
+    (void)c;
+    (void)second;
+    (void)by;
+}
+
+int archive_moment_check(struct archive_query q, struct archive_moment at,
+                         struct errmsg *em)
+{
+    struct archive_state state = {0};
+    int rc;
+
+    /* We pass the moment in q.since, because q.at must not be later than the
+     * end of the archive. */
+    q.since = at;
+    q.cb = ignore_change;
+    rc = at.second == 0 ? 0 : archive_read(&q, &state, em);
+    rc = state.is_uncertain ? rc : 0;
+    archive_state_release(&state);
+    return rc;
+}
+
+/* --- reading a state, and suggesting others --- */
+
+void archive_moment_suggest(const struct command_line *c, const char *dir,
+                            struct archive_moment at, uint64_t id,
+                            struct buf *b)
+{
+    const char *flag = c->target != NULL                          ? "to"
+                       : strcmp(c->command->name, "changes") == 0 ? "since"
+                                                                  : "at";
+    char time[TIME_TEXT_ZONE_SIZE];
+
+    (void)buf_append_byte(b, ' ');
+    for (int i = 0; i < c->argc; i++) {
+        struct bytes name;
+        const char *value;
+        bool is_flag = options_split(c->argv[i], &name, &value);
+
+        if (is_flag && text_is(name, flag)) {
+            i += value == NULL;
+        } else if (is_flag && text_is(name, "archive-key")) {
+            i += value == NULL;
+            age_keys_put_flag(b, c->keys);
+        } else if (is_flag && text_is(name, "id") && id != 0) {
+            i += value == NULL;
+            (void)buf_printf(b, " --id %" PRIu64, id);
+        } else if (c->from != NULL ? is_flag && text_is(name, "from")
+                                   : c->argv[i] == c->words[0]) {
+            i += is_flag && value == NULL;
+            (void)buf_append_str(b, is_flag ? " --from" : "");
+            text_put_shell_word(b, dir);
+            if (at.second != 0) {
+                time_text_print_in(at.second, archive_moment_zone(c), time);
+                (void)buf_printf(b, " --%s %s", flag, time);
+            } else if (at.revision != 0) {
+                (void)buf_printf(b, " --%s %" PRIu64, flag, at.revision);
+            }
+        } else {
+            text_put_shell_word(b, c->argv[i]);
+        }
+    }
+    (void)buf_append_byte(b, '\n');
+}
+
+int archive_moment_report(const struct command_line *c,
+                          const struct archive_state *s, int rc,
+                          struct errmsg *em)
+{
+    struct buf b = {0};
+
+    archive_moment_print_notes(c->command->name, &s->notes);
+    if (rc == 0 || s->n_choices == 0) {
+        return rc;
+    }
+    for (size_t i = 0; i < s->n_choices; i++) {
+        const struct archive_choice *choice = &s->choices[i];
+
+        (void)buf_printf(&b, "%s:\n", choice->text);
+        if (choice->refusal != NULL) {
+            (void)buf_printf(&b, "  not possible: %s\n", choice->refusal);
+        } else {
+            archive_moment_suggest(c, choice->dir, choice->at, 0, &b);
+        }
+    }
+    (void)fprintf(stderr, "raftexample %s: %s\n%s", c->command->name, em->text,
+                  buf_cstr(&b));
+    buf_release(&b);
+    em->text[0] = '\0';
+    return rc;
+}
+
+int archive_moment_read(const struct command_line *c,
+                        const struct archive_query *q,
+                        struct archive_state *out, struct errmsg *em)
+{
+    int rc = archive_read(q, out, em);
+
+    if (rc < 0 && q->cb == NULL) {
+        archive_try_choices(q, out);
+    }
+    return archive_moment_report(c, out, rc, em);
+}
+
+void archive_moment_describe(const struct command_line *c,
+                             const struct archive_state *s, struct buf *b)
+{
+    char time[TIME_TEXT_ZONE_SIZE];
+
+    (void)buf_printf(b, "revision %" PRIu64, s->revision);
+    if (s->second != 0) {
+        (void)buf_printf(
+            b, ", written at %s",
+            time_text_print_in(s->second, archive_moment_zone(c), time));
+    }
+    if (s->folder != NULL) {
+        (void)buf_printf(b, ", from %s", s->folder);
+    }
+    if (s->name != NULL) {
+        (void)buf_printf(b, " of the cluster %s", s->name);
+    }
+}
+
+void archive_moment_print_notes(const char *command, const struct buf *notes)
+{
+    for (struct bytes rest = buf_bytes(notes); rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
+
+        (void)fprintf(stderr, "raftexample %s: note: %.*s\n", command,
+                      (int)line.len, (const char *)line.data);
+    }
+}

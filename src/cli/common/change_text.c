@@ -1,0 +1,278 @@
+/* Formats changes as text (see change_text.h).
+ *
+ * put_values chooses how to show a change. For binary values we print only the
+ * sizes, and for multi-line values we print a diff. Otherwise we print both
+ * values, or just the changed part if they are long. */
+
+#include "src/cli/common/change_text.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+#include "src/base/text.h"
+#include "src/cli/common/change_line.h"
+#include "src/cli/common/line_diff.h"
+#include "src/os/time_text.h"
+
+#define SHORT_VALUE 60 /* longest value that is shown in one line */
+#define LONG_LINE   200
+#define DIFF_LINES  60 /* maximum number of lines per change */
+#define CONTEXT     ((size_t)2)
+
+#define RED   "\033[31m"
+#define GREEN "\033[32m"
+#define PLAIN "\033[m"
+
+/* --- time and author of a change --- */
+
+void change_text_put_time(struct buf *b, int64_t second)
+{
+    time_t t = (time_t)second;
+    bool is_repeated = time_text_twin(second) != second;
+    char text[40];
+    struct tm tm;
+
+    if (localtime_r(&t, &tm) != NULL &&
+        strftime(text, sizeof(text), is_repeated ? "%F %T%z" : "%F %T", &tm) >
+            0) {
+        (void)buf_append_str(b, text);
+    }
+}
+
+static void put_time(struct buf *b, const struct change_line *l)
+{
+    int64_t second;
+
+    if (time_text_parse(buf_bytes(&l->time), 0, &second)) {
+        change_text_put_time(b, second);
+    } else {
+        (void)buf_printf(b, "revision %-10" PRIu64, l->revision);
+    }
+}
+
+static void put_author(struct buf *b, const struct change_line *l)
+{
+    size_t from = b->len;
+
+    if (l->by.len == 0) {
+        (void)buf_append_byte(b, '-');
+    }
+    text_put_shown(b, buf_bytes(&l->by));
+    while (b->len < from + 6) {
+        (void)buf_append_byte(b, ' ');
+    }
+}
+
+void change_text_add_name(char *list, size_t size, struct bytes name)
+{
+    size_t len = strlen(list);
+    struct buf b = {0};
+
+    text_put_quoted(&b, name);
+    if (len + 2 + b.len < size && strstr(list, buf_cstr(&b)) == NULL) {
+        (void)snprintf(list + len, size - len, "%s%s", len > 0 ? ", " : "",
+                       buf_cstr(&b));
+    }
+    buf_release(&b);
+}
+
+/* --- values before and after a change --- */
+
+static bool is_one_line(struct bytes v)
+{
+    return text_find(v, '\n') == NULL;
+}
+
+static void put_cut(struct buf *b, struct bytes line)
+{
+    size_t len = line.len;
+
+    if (len > LONG_LINE) {
+        for (len = LONG_LINE; (line.data[len] & 0xc0) == 0x80; len--) {
+        }
+    }
+    text_put_shown(b, (struct bytes){line.data, len});
+    if (len < line.len) {
+        (void)buf_printf(b, "... (%zu bytes)", line.len);
+    }
+}
+
+struct diff {
+    struct buf *out;
+    size_t n;
+};
+
+static void put_line(void *arg, enum line_diff_kind kind, struct bytes line)
+{
+    struct diff *d = arg;
+    bool has_end = line.len > 0 && line.data[line.len - 1] == '\n';
+
+    if (d->n++ >= DIFF_LINES) {
+        return;
+    }
+    if (kind == LINE_GAP) {
+        (void)buf_append_str(d->out, "    ...\n");
+        return;
+    }
+    (void)buf_printf(d->out, "    %c ", (char)kind);
+    put_cut(d->out, (struct bytes){line.data, line.len - has_end});
+    (void)buf_append_byte(d->out, '\n');
+}
+
+static void put_diff(struct buf *b, struct bytes before, struct bytes after)
+{
+    struct diff d = {.out = b};
+
+    line_diff(before, after, CONTEXT, put_line, &d);
+    if (d.n > DIFF_LINES) {
+        (void)buf_printf(b, "    ... %zu more lines; --json has all\n",
+                         d.n - DIFF_LINES);
+    }
+}
+
+/* Append the changed part of the long line `v`, with a little context. The
+ * first `first` bytes and the last `last` bytes are unchanged. */
+static void put_difference(struct buf *b, struct bytes v, size_t first,
+                           size_t last)
+{
+    size_t from = first > CONTEXT * 10 ? first - CONTEXT * 10 : 0;
+    size_t to = v.len - last + CONTEXT * 10;
+
+    to = to > v.len ? v.len : to;
+    while (from > 0 && (v.data[from] & 0xc0) == 0x80) {
+        from--;
+    }
+    while (to < v.len && (v.data[to] & 0xc0) == 0x80) {
+        to++;
+    }
+    (void)buf_append_str(b, from > 0 ? "..." : "");
+    put_cut(b, (struct bytes){v.data + from, to - from});
+    (void)buf_append_str(b, to < v.len ? "..." : "");
+}
+
+static void put_long_lines(struct buf *b, struct bytes before,
+                           struct bytes after)
+{
+    size_t least = before.len < after.len ? before.len : after.len;
+    size_t first = 0;
+    size_t last = 0;
+
+    while (first < least && before.data[first] == after.data[first]) {
+        first++;
+    }
+    while (last < least - first && before.data[before.len - 1 - last] ==
+                                       after.data[after.len - 1 - last]) {
+        last++;
+    }
+    (void)buf_append_str(b, "\n    - ");
+    put_difference(b, before, first, last);
+    (void)buf_append_str(b, "\n    + ");
+    put_difference(b, after, first, last);
+    (void)buf_append_byte(b, '\n');
+}
+
+/* Append a value that has no line break. */
+static void put_short(struct buf *b, struct bytes v)
+{
+    if (v.len == 0) {
+        (void)buf_append_str(b, "(empty)");
+    }
+    put_cut(b, v);
+}
+
+static void put_bytes_changed(struct buf *b, const struct change_line *l)
+{
+    if (!l->has_before) {
+        (void)buf_printf(b, "  new: %zu B\n", l->value.len);
+    } else if (!l->has_value) {
+        (void)buf_printf(b, "  %s: %zu B\n",
+                         l->is_expiry ? "expired" : "deleted", l->before.len);
+    } else {
+        (void)buf_printf(b, "  %zu B -> %zu B\n", l->before.len, l->value.len);
+    }
+}
+
+static void put_values(struct buf *b, const struct change_line *l)
+{
+    struct bytes before =
+        l->has_before ? buf_bytes(&l->before) : (struct bytes){0};
+    struct bytes after =
+        l->has_value ? buf_bytes(&l->value) : (struct bytes){0};
+    bool is_line = is_one_line(before) && is_one_line(after);
+    const char *what = !l->has_before  ? "  new:"
+                       : l->is_expiry  ? "  expired:"
+                       : !l->has_value ? "  deleted:"
+                                       : "";
+
+    if (!l->has_before && !l->has_value) { /* the earlier value is unknown */
+        (void)buf_append_str(b, "  deleted\n");
+    } else if (*what == '\0' && bytes_equal(before, after)) {
+        (void)buf_append_str(b, "  the same value\n");
+    } else if (!text_is_utf8(before) || !text_is_utf8(after)) {
+        put_bytes_changed(b, l);
+    } else if (!is_line) {
+        (void)buf_printf(b, "%s\n", what);
+        put_diff(b, before, after);
+    } else if (*what != '\0') {
+        (void)buf_printf(b, "%s ", what);
+        put_short(b, l->has_value ? after : before);
+        (void)buf_append_byte(b, '\n');
+    } else if (before.len > SHORT_VALUE || after.len > SHORT_VALUE) {
+        put_long_lines(b, before, after);
+    } else {
+        (void)buf_append_str(b, "  ");
+        put_short(b, before);
+        (void)buf_append_str(b, " -> ");
+        put_short(b, after);
+        (void)buf_append_byte(b, '\n');
+    }
+}
+
+void change_text_put_key(struct buf *b, const struct change_line *l)
+{
+    text_put_shown(b, buf_bytes(&l->key));
+    put_values(b, l);
+}
+
+void change_text_put_kept(struct buf *b, const struct change_line *l)
+{
+    (void)buf_append_str(b, "kept: ");
+    text_put_shown(b, buf_bytes(&l->key));
+    (void)buf_append_str(b, l->has_value ? " was written by "
+                                         : " was deleted by ");
+    text_put_shown(b, l->by.len == 0 ? text_bytes("-") : buf_bytes(&l->by));
+    (void)buf_append_str(b, " at ");
+    if (l->time.len > 0) {
+        put_time(b, l);
+    } else {
+        (void)buf_printf(b, "revision %" PRIu64, l->revision);
+    }
+    (void)buf_append_byte(b, '\n');
+}
+
+void change_text_put(struct buf *b, const struct change_line *l)
+{
+    put_time(b, l);
+    (void)buf_append_str(b, "  ");
+    put_author(b, l);
+    (void)buf_append_str(b, "  ");
+    change_text_put_key(b, l);
+}
+
+void change_text_put_colored(struct buf *b, const struct change_line *l)
+{
+    const char *color = !l->has_value ? RED : !l->has_before ? GREEN : "";
+    struct buf plain = {0};
+
+    change_text_put(&plain, l);
+    for (struct bytes rest = buf_bytes(&plain); rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
+
+        (void)buf_printf(b, "%s%.*s%s\n", color, (int)line.len,
+                         (const char *)line.data, *color == '\0' ? "" : PLAIN);
+        color = text_starts_with(rest, "    - ")   ? RED
+                : text_starts_with(rest, "    + ") ? GREEN
+                                                   : "";
+    }
+    buf_release(&plain);
+}

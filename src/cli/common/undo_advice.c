@@ -1,0 +1,58 @@
+/* Builds undo commands (see undo_advice.h). We quote every word, so that it is
+ * safe to paste into a shell. */
+
+#include "src/cli/common/undo_advice.h"
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/cli/command_line.h"
+#include "src/cli/common/key_text.h"
+
+void undo_advice_begin(struct buf *b, const struct command_line *c)
+{
+    size_t len = strlen(c->to.url) - strlen(endpoint_path(c->to.url));
+    char *url = xasprintf("%.*s", (int)len, c->to.url);
+
+    text_put_shell_word(b, c->argv[0]);
+    text_put_shell_word(b, "undo");
+    text_put_shell_word(b, url);
+    xfree(url);
+    (void)buf_append(b, c->typed_connection.data, c->typed_connection.len);
+}
+
+static void put_name(struct buf *b, struct bytes name)
+{
+    struct buf shown = {0};
+
+    key_text_put(&shown, name);
+    if (text_starts_with(name, "-")) {
+        text_put_shell_word(b, "--");
+    }
+    if (bytes_equal(name, buf_bytes(&shown))) {
+        text_put_shell_word(b, buf_cstr(&shown));
+    } else {
+        (void)buf_printf(b, " %s", buf_cstr(&shown)); /* already quoted */
+    }
+    buf_release(&shown);
+}
+
+void undo_advice_put_key(struct buf *b, struct bytes key)
+{
+    text_put_shell_word(b, "--exact");
+    put_name(b, key);
+}
+
+void undo_advice_put_prefix(struct buf *b, struct bytes prefix)
+{
+    put_name(b, prefix);
+}
+
+struct bytes undo_advice_prefix_for(struct bytes key)
+{
+    const uint8_t *mark = text_find(key, '?');
+
+    if (mark != NULL) {
+        key.len = (size_t)(mark - key.data) + 1;
+    }
+    return key;
+}

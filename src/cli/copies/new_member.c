@@ -1,0 +1,26 @@
+/* Reads the settings of a new member from the flags and the environment, as a
+ * server would (see new_member.h). */
+
+#include "src/cli/copies/new_member.h"
+
+#include <unistd.h>
+
+#include "src/cli/copies/service_dirs.h"
+#include "src/cli/terminal.h"
+#include "src/server/environment.h"
+
+int new_member_create(const struct command_line *c,
+                      int (*create)(const struct command_line *c,
+                                    const struct options *o, struct errmsg *em),
+                      struct errmsg *em)
+{
+    struct options o;
+    int rc;
+
+    environment_check(environ, &command_logger);
+    rc = command_line_member(c, options_environment, NULL, &o, em);
+    rc = rc < 0 ? rc : service_dirs_check(c, &o, em);
+    rc = rc < 0 ? rc : create(c, &o, em);
+    options_release(&o);
+    return rc;
+}

@@ -1,0 +1,435 @@
+/* `raftexample recover` creates a new cluster from the data that one member of
+ * the old cluster has committed (src/backup/offline_read.h).
+ *
+ * If the member's files are damaged, we can often save their intact part. That
+ * may lose acknowledged writes, so we only do it with --salvage. Without that
+ * flag, the command fails and shows what --salvage would save. */
+
+#include "src/cli/commands.h"
+
+#include <errno.h>
+#include <time.h>
+#include <uv.h>
+
+#include "src/archive/survivor.h"
+#include "src/backup/data_dir.h"
+#include "src/backup/new_cluster.h"
+#include "src/backup/offline_read.h"
+#include "src/base/alloc.h"
+#include "src/cli/copies/new_member.h"
+#include "src/cli/copies/salvage_report.h"
+#include "src/cli/copies/service_dirs.h"
+#include "src/cli/terminal.h"
+#include "src/kv/kvstore.h"
+#include "src/os/vfs.h"
+#include "src/seats/directory.h"
+#include "wal/wal.h"
+
+/* --- finding the member to recover from --- */
+
+/* Find the log directory, which is `dir` itself or a directory in `dir`. The
+ * caller owns *out. */
+static int find_log(const char *dir, char **out, struct errmsg *em)
+{
+    size_t len = strlen(dir);
+    enum vfs_kind kind;
+    uint64_t id = 0;
+    int rc;
+
+    if (vfs_stat(vfs_posix(), dir, &kind) == 0 && kind != VFS_DIR) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s is a file: to create a member from a backup, "
+                           "run raftexample restore",
+                           dir);
+    }
+    while (len > 1 && dir[len - 1] == '/') {
+        len--; /* because we append "-snap" later */
+    }
+    if (vfs_exists(vfs_posix(), dir) && wal_exists(vfs_posix(), dir)) {
+        *out = xasprintf("%.*s", (int)len, dir);
+        return 0;
+    }
+    rc = data_dir_find(vfs_posix(), dir, &id, em);
+    if (rc == ERR_INVALID) {
+        return errmsg_text(em, rc,
+                           "%s has several members: name the one to use, "
+                           "such as %s/raftexample-%" PRIu64,
+                           dir, dir, id);
+    }
+    if (rc == 0 && id == 0) {
+        return errmsg_text(em, ERR_NOT_FOUND,
+                           "%s has no data of a member: use a directory that "
+                           "contains raftexample-N",
+                           dir);
+    }
+    *out = rc < 0 ? NULL : xasprintf("%s/raftexample-%" PRIu64, dir, id);
+    return rc;
+}
+
+/* Find the member in `dir`. After success, call release_member. */
+static int find_member(const char *dir, struct old_member *out,
+                       struct errmsg *em)
+{
+    bool is_snap;
+    int rc = find_log(dir, &out->wal_dir, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    const char *slash = strrchr(out->wal_dir, '/');
+    const char *name = slash != NULL ? slash + 1 : out->wal_dir;
+
+    out->id = max_u64(options_dir_id(name, &is_snap), 1);
+    out->snap_dir = xasprintf("%s-snap", out->wal_dir);
+    out->data_dir = vfs_parent(out->wal_dir);
+    return 0;
+}
+
+static void release_member(struct old_member *old)
+{
+    xfree(old->data_dir);
+    xfree(old->wal_dir);
+    xfree(old->snap_dir);
+}
+
+/* --- reports --- */
+
+static void report_left_out(uint64_t n)
+{
+    (void)printf("the last %" PRIu64
+                 " entries of the old log were left out, because they may not "
+                 "be committed. If the old member crashed, they may include "
+                 "acknowledged writes: to keep them, repeat this command with "
+                 "--uncommitted and another --data-dir\n",
+                 n);
+}
+
+/* Append the time of the last write. If `archive` is not NULL, also say how the
+ * state compares with that archive. */
+static void put_age(const struct offline_state *s, const char *archive,
+                    const struct age_keys *keys, struct buf *out)
+{
+    struct last_write last = {kvstore_revision(s->store), s->written_at};
+    struct archived_end archived = {0};
+
+    if (archive != NULL) {
+        survivor_find_archived(vfs_posix(), archive, keys, &s->identity,
+                               &archived);
+    }
+    survivor_describe(last, time(NULL), archive, keys, &archived, out);
+    (void)buf_append_str(out, "\n");
+}
+
+/* --- damaged files --- */
+
+/* A read error also counts as damage, because it may come from a bad sector. */
+static bool is_damage(int rc)
+{
+    return rc == ERR_DAMAGED || rc == -EIO;
+}
+
+/* Print the error in `em`, and then show what --salvage would save. We clear
+ * `em`, so that the caller does not print the error again. `has_member` is true
+ * if the operator has given the flags for a new member. `archive` may be
+ * NULL. */
+static void offer_salvage(const struct command_line *l, bool has_member,
+                          const char *archive, const struct old_member *old,
+                          struct errmsg *em)
+{
+    struct offline_state s;
+    struct buf text = {0};
+    struct errmsg why;
+
+    (void)buf_printf(&text, "raftexample recover: %s\n", em->text);
+    em->text[0] = '\0';
+    if (offline_read_intact(vfs_posix(), old->wal_dir, old->snap_dir,
+                            l->uncommitted, &s, &why) < 0) {
+        (void)buf_printf(&text, "%s\n", why.text);
+    } else {
+        if (roster_size(&s.roster) > 1) {
+            (void)buf_append_str(
+                &text,
+                "this member was not alone. If the others still have the data, "
+                "you lose nothing: with --members, it fetches the data from "
+                "them, and otherwise you run raftexample member replace\n");
+        }
+        (void)buf_printf(&text,
+                         "the intact part has %zu keys, as of entry %" PRIu64
+                         " of the log\n",
+                         kvstore_len(s.store), s.index);
+        put_age(&s, archive, l->keys, &text);
+        salvage_put_loss(&s, &text);
+        (void)buf_append_str(&text, "to create a new cluster from the intact "
+                                    "part, without changing the old files:\n");
+        salvage_put_command(l, has_member, old, &s, &text);
+    }
+    (void)fputs(buf_cstr(&text), stderr);
+    buf_release(&text);
+    offline_state_release(&s);
+}
+
+/* Call this if the command failed before reading any files. We check whether
+ * the files are damaged, because that matters more to the operator than the
+ * original error. If they are, we suggest --salvage and return true. */
+static bool maybe_offer_salvage(const struct command_line *l,
+                                const char *archive, struct errmsg *em)
+{
+    struct old_member old;
+    struct offline_state s;
+    struct errmsg why;
+
+    if (find_member(l->words[0], &old, NULL) < 0) {
+        return false;
+    }
+    int rc = offline_read(vfs_posix(), NULL, old.wal_dir, old.snap_dir, false,
+                          &s, &why);
+
+    offline_state_release(&s);
+    if (is_damage(rc)) {
+        *em = why;
+        offer_salvage(l, false, archive, &old, em);
+    }
+    release_member(&old);
+    return is_damage(rc);
+}
+
+/* --- creating a new member --- */
+
+/* The caller releases *s, even after an error. */
+static int read_state(const struct command_line *l, const struct options *o,
+                      const struct old_member *old, struct offline_state *s,
+                      struct errmsg *em)
+{
+    if (l->salvage) {
+        return offline_read_intact(vfs_posix(), old->wal_dir, old->snap_dir,
+                                   l->uncommitted, s, em);
+    }
+    int rc = offline_read(vfs_posix(), &command_logger, old->wal_dir,
+                          old->snap_dir, l->uncommitted, s, em);
+
+    if (is_damage(rc) || rc == ERR_WAL_NOT_FOUND || rc == -ENOENT) {
+        offer_salvage(l, true, o->archive, old, em);
+    }
+    return rc;
+}
+
+static int create_member(const struct command_line *l, const struct options *o,
+                         const struct old_member *old, struct offline_state *s,
+                         struct errmsg *em)
+{
+    struct new_cluster c = {.store = s->store,
+                            .index = s->index,
+                            .term = s->term,
+                            .lineage = &s->lineage,
+                            .is_recovery = true};
+    struct buf text = {0};
+    int rc;
+
+    /* Describe the old state first, because writing the new cluster increases
+     * the store's revision. */
+    put_age(s, o->archive, l->keys, &text);
+    if (l->salvage) {
+        salvage_put_loss(s, &text);
+    }
+    new_cluster_set_parent(&c, &s->identity);
+    rc = service_dirs_make(l, o, em);
+    if (rc == 0) {
+        rc = new_cluster_write(&c, o, &command_logger, em);
+    }
+    if (rc == 0) {
+        if (s->n_uncommitted > 0 && !l->uncommitted) {
+            report_left_out(s->n_uncommitted);
+        }
+        new_cluster_report(&c, o);
+        salvage_put_exchange(old, o, &text);
+        (void)fputs(buf_cstr(&text), stdout);
+    }
+    buf_release(&text);
+    return rc;
+}
+
+static int recover(const struct command_line *l, const struct options *o,
+                   struct errmsg *em)
+{
+    struct offline_state s;
+    struct old_member old;
+    int rc = new_cluster_check(o, em);
+
+    /* If the operator passed the node's own settings, the check fails because
+     * the new data directory is the old one. The files may be damaged as well,
+     * so we look for that. */
+    if (rc < 0 && strcmp(l->words[0], o->data_dir) == 0) {
+        (void)maybe_offer_salvage(l, o->archive, em);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    rc = find_member(l->words[0], &old, em);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = read_state(l, o, &old, &s, em);
+    if (rc == 0) {
+        rc = create_member(l, o, &old, &s, em);
+    }
+    offline_state_release(&s);
+    release_member(&old);
+    return rc;
+}
+
+/* --- --in-place --- */
+
+static enum seat_recover request_of(const struct command_line *c)
+{
+    if (c->to.forces_changes) {
+        return c->choose ? SEAT_RECOVER_CHOSEN_FORCED : SEAT_RECOVER_FORCED;
+    }
+    return c->choose ? SEAT_RECOVER_CHOSEN : SEAT_RECOVER_ASKED;
+}
+
+/* For --in-place, write our request into the file that the running node
+ * watches. */
+static int send_request(const struct command_line *c, struct vfs_file **files)
+{
+    char request = (char)request_of(c);
+
+    /* The node only accepts a request while the command holds its lock. A
+     * killed command may have left a request behind, so we clear the file
+     * before we take the lock. */
+    if (vfs_is_locked(files[SEAT_COMMAND])) {
+        return ERR_LOCKED;
+    }
+    int rc = vfs_truncate(files[SEAT_REQUEST], 0);
+
+    if (rc == 0) {
+        rc = vfs_lock(files[SEAT_COMMAND]);
+    }
+    return rc < 0 ? rc : vfs_pwrite(files[SEAT_REQUEST], &request, 1, 0);
+}
+
+static int read_whole(struct vfs_file *file, struct buf *out)
+{
+    char piece[4096];
+    int64_t n;
+
+    buf_reset(out);
+    while ((n = vfs_pread(file, piece, sizeof(piece), out->len)) > 0) {
+        (void)buf_append(out, piece, (size_t)n);
+    }
+    return (int)n;
+}
+
+/* Wait until the node overwrites our request with its answer, or exits. The
+ * first byte of the answer is the outcome, and the rest is a message. */
+static int await_answer(struct vfs_file **files, struct buf *answer)
+{
+    size_t last_len;
+    bool is_running;
+    int rc;
+
+    /* We may read a long answer while the node is still writing it. So we keep
+     * reading until its length stops changing. */
+    do {
+        uv_sleep(50);
+        last_len = answer->len;
+        is_running = vfs_is_locked(files[SEAT_LOCK]);
+        rc = read_whole(files[SEAT_REQUEST], answer);
+    } while (rc == 0 && is_running &&
+             (answer->len <= 1 || answer->len != last_len));
+    return rc;
+}
+
+/* Pass the request to the node, and print its answer. A refusal can be too long
+ * for `em`, so we print it here, and leave `em` empty. */
+static int request_in_place(const struct command_line *c,
+                            struct vfs_file **files, struct errmsg *em)
+{
+    struct buf answer = {0};
+    int rc = send_request(c, files);
+
+    if (rc == 0) {
+        rc = await_answer(files, &answer);
+    }
+    const char *text = buf_cstr(&answer);
+
+    if (rc < 0) {
+        (void)errmsg_set(em, rc, "pass the request to the node in %s",
+                         c->words[0]);
+    } else if (answer.len <= 1) {
+        rc = errmsg_text(em, ERR_INVALID,
+                         "the node has ended without an answer: start it "
+                         "again, and read its log");
+    } else if (text[0] == SEAT_RECOVER_DONE) {
+        (void)puts(text + 1);
+    } else {
+        (void)fprintf(stderr, "raftexample recover: %s\n", text + 1);
+        em->text[0] = '\0';
+        rc = ERR_INVALID;
+    }
+    buf_release(&answer);
+    return rc;
+}
+
+static int recover_in_place(const struct command_line *c, struct errmsg *em)
+{
+    const char *dir = c->words[0];
+    static const char *const names[] = SEAT_FILE_NAMES;
+    struct vfs_file *files[SEAT_FILES] = {NULL};
+    int rc = 0;
+
+    for (size_t i = 0; i <= SEAT_REQUEST && rc == 0; i++) {
+        char *path = vfs_join(dir, names[i]);
+
+        rc = vfs_open(vfs_posix(), path, VFS_READ | VFS_WRITE, &files[i]);
+        rc = rc < 0 ? errmsg_set(em, rc, "open %s", path) : 0;
+        xfree(path);
+    }
+    if (rc == -ENOENT || (rc == 0 && !vfs_is_locked(files[SEAT_LOCK]))) {
+        rc = errmsg_text(em, ERR_NOT_FOUND,
+                         "no node with --members runs in %s: start it with "
+                         "this --data-dir, and repeat the command, because the "
+                         "node must compare its data with the others",
+                         dir);
+    }
+    rc = rc < 0 ? rc : request_in_place(c, files, em);
+    for (size_t i = 0; i < SEAT_FILES; i++) {
+        (void)vfs_close(files[i]);
+    }
+    return rc;
+}
+
+/* --- the command --- */
+
+int recover_run(const struct command_line *c, struct errmsg *em)
+{
+    bool has_member_flags = c->member_argc > 1;
+    int rc;
+
+    if (c->in_place ? has_member_flags : c->to.forces_changes || c->choose) {
+        return errmsg_text(
+            em, ERR_USAGE,
+            "use either --in-place, with or without --force and --choose, or "
+            "the flags of a new member");
+    }
+    /* --in-place overwrites the old files. We must not do that to damaged
+     * files, because they may hold the only copy of the writes that --salvage
+     * drops. */
+    if (c->in_place && c->salvage) {
+        (void)errmsg_text(em, ERR_USAGE,
+                          "--salvage never changes the old files, so it does "
+                          "not work with --in-place");
+        return maybe_offer_salvage(c, NULL, em) ? ERR_DAMAGED : ERR_USAGE;
+    }
+    if (c->in_place) {
+        rc = recover_in_place(c, em);
+        return rc < 0 && maybe_offer_salvage(c, NULL, em) ? ERR_DAMAGED : rc;
+    }
+    /* A node with damaged files tells the operator to run this command without
+     * any flags. So if the flags are missing, we check for damage before we
+     * report a usage error. */
+    rc = new_member_create(c, recover, em);
+    return rc == ERR_USAGE && !has_member_flags &&
+                   maybe_offer_salvage(c, NULL, em)
+               ? ERR_DAMAGED
+               : rc;
+}

@@ -1,0 +1,255 @@
+/* `raftexample restore` creates a member of a new cluster. It takes the data
+ * from a backup, or from an archive at a given time or revision. With
+ * --etcd-snapshot, it writes that data to a snapshot file for etcd instead. */
+
+#include <inttypes.h>
+
+#include "src/backup/etcd_snapshot.h"
+#include "src/backup/new_cluster.h"
+#include "src/backup/restore.h"
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/cli/commands.h"
+#include "src/cli/common/source.h"
+#include "src/cli/copies/new_member.h"
+#include "src/cli/copies/service_dirs.h"
+#include "src/cli/local_time.h"
+#include "src/cli/terminal.h"
+#include "src/kv/users.h"
+#include "src/os/vfs.h"
+
+/* --- reading the state --- */
+
+/* Load the state. With --without-users, drop its users. */
+static int read_state(struct source *s, struct errmsg *em)
+{
+    const char *from = s->query.dir;
+    enum vfs_kind kind;
+
+    local_time_announce("--at", s->c->at, s->query.at.second);
+    int rc = source_read(s, em);
+
+    if (rc == 0 && s->c->without_users) {
+        (void)kvstore_load_users(s->state.store, (struct bytes){0});
+    }
+    if (rc < 0 && vfs_stat(vfs_posix(), from, &kind) == 0 && kind == VFS_DIR &&
+        !archive_exists(vfs_posix(), from)) {
+        const struct errmsg why = *em;
+
+        return errmsg_text(em, rc,
+                           "%s. If the directory has backups, name one. If "
+                           "it has the data of a stopped member, run "
+                           "raftexample recover",
+                           why.text);
+    }
+    return rc;
+}
+
+/* Tell the user which later changes in the archive are not part of the restored
+ * state. */
+static void put_later(const struct source *source, struct buf *out)
+{
+    const struct archive_state *s = &source->state;
+    const struct archive_query *q = &source->query;
+    const struct archive_later *later = &s->later;
+    char time[TIME_TEXT_ZONE_SIZE];
+
+    if (later->n_revisions == 0) {
+        (void)buf_append_str(out, s->is_damaged
+                                      ? "\nall later changes are left out"
+                                      : "\nthe archive has no newer changes: "
+                                        "any writes after this time are lost");
+        return;
+    }
+    (void)buf_printf(out, "\nleft out: %" PRIu64 " later revision%s",
+                     later->n_revisions, later->n_revisions == 1 ? "" : "s");
+    if (later->second != 0) {
+        (void)buf_printf(out, ", the last one at %s",
+                         time_text_print_in(later->second, q->zone, time));
+    }
+    if (!s->is_damaged) {
+        (void)buf_append_str(out, ". To list them: raftexample changes");
+        text_put_shell_word(out, later->dir);
+        if (source->c->credentials.env_path != NULL) {
+            (void)buf_append_str(out, " --env-file");
+            text_put_shell_word(out, source->c->credentials.env_path);
+        }
+        age_keys_put_flag(out, q->keys);
+        (void)buf_printf(out, " --since %" PRIu64, s->revision);
+    }
+}
+
+/* Describe the restored state, its age, and the changes that it lacks. */
+static void describe(const struct source *s, struct buf *out)
+{
+    if (s->is_backup) {
+        (void)buf_printf(out, "as of entry %" PRIu64 " of the old log",
+                         s->backup.origin.index);
+    } else {
+        source_describe(s, out);
+    }
+    (void)buf_append_byte(out, '\n');
+    source_put_age(s, out);
+    if (s->is_backup) {
+        (void)buf_append_str(out, "\nall later changes are left out");
+    } else {
+        put_later(s, out);
+    }
+}
+
+/* --- creating a member --- */
+
+/* Print the commands that create the other members from the same state. If the
+ * user gave a time, we keep it in --at, because a revision alone does not say
+ * which changes to users are included. */
+static void propose(const struct archive_state *s,
+                    const struct archive_moment *at,
+                    const struct command_line *typed, const struct options *o,
+                    struct buf *out)
+{
+    struct archive_moment same = {.second = at->second,
+                                  .revision = s->revision};
+
+    (void)buf_append_str(out, "next: on the machines of the other members:\n");
+    for (size_t i = 0; i < o->n_cluster; i++) {
+        if (o->cluster[i].id != o->id) {
+            archive_moment_suggest(typed, s->dir, same, o->cluster[i].id, out);
+        }
+    }
+    (void)buf_append_str(out, "then start each with the flags that it was made "
+                              "with");
+}
+
+/* Return the log index and term that the new cluster starts from. All members
+ * must get the same values. An archive does not record them, so we derive them
+ * from the revision. */
+static struct entry_id position_of(const struct source *s)
+{
+    if (s->is_backup) {
+        return (struct entry_id){.term = s->backup.origin.term,
+                                 .index = s->backup.origin.index};
+    }
+    return (struct entry_id){.term = 1, .index = max_u64(s->state.revision, 1)};
+}
+
+static int write_member(const struct source *s, const struct options *o,
+                        struct errmsg *em)
+{
+    struct new_cluster c = {
+        .store = s->state.store,
+        .index = position_of(s).index,
+        .term = position_of(s).term,
+        .lineage = &s->backup.lineage,
+        .parent.sum = s->c->without_users ? 0 : s->state.sum,
+    };
+    struct buf moment = {0};
+    struct buf next = {0};
+
+    memcpy(c.parent.cluster, s->state.cluster, sizeof(c.parent.cluster));
+    describe(s, &moment);
+    c.moment = buf_cstr(&moment);
+    if (!s->is_backup) {
+        propose(&s->state, &s->query.at, s->c, o, &next);
+        c.next = buf_cstr(&next);
+    }
+    int rc = new_cluster_write(&c, o, &command_logger, em);
+
+    if (rc == 0) {
+        new_cluster_report(&c, o);
+    }
+    buf_release(&moment);
+    buf_release(&next);
+    return rc;
+}
+
+static int restore_member(const struct command_line *c, const struct options *o,
+                          struct errmsg *em)
+{
+    struct source s;
+    int rc = new_cluster_check(o, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    source_open(&s, c);
+    s.scratch_dir = o->data_dir;
+    rc = read_state(&s, em);
+    if (rc == 0 && s.backup.needs_auth) {
+        rc = restore_enable_users(s.state.store, o, em);
+        rc = rc < 0 ? errmsg_prefix(em, rc, "%s", s.query.dir) : 0;
+    }
+    rc = rc < 0 ? rc : service_dirs_make(c, o, em);
+    rc = rc < 0 ? rc : write_member(&s, o, em);
+    source_close(&s);
+    return rc;
+}
+
+/* --- writing a snapshot for etcd --- */
+
+static int write_snapshot(const struct source *s, struct errmsg *em)
+{
+    const char *path = s->c->etcd_snapshot;
+    const struct etcd_database db = {
+        .index = position_of(s).index,
+        .term = position_of(s).term,
+        .second = source_time(s),
+        .needs_auth = s->backup.needs_auth,
+    };
+    struct buf b = {0};
+    int rc = etcd_snapshot_write(s->state.store, &db, path, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    (void)buf_printf(&b, "%s%s has %zu keys in etcd's format, ", path,
+                     s->c->keys == NULL ? "" : " is not encrypted, and",
+                     kvstore_len(s->state.store));
+    describe(s, &b);
+    (void)buf_append_str(&b, "\nnext: on each of etcd's machines, with its own "
+                             "flags: etcdutl snapshot restore");
+    text_put_shell_word(&b, path);
+    (void)puts(buf_cstr(&b));
+    buf_release(&b);
+    return 0;
+}
+
+static int check_snapshot_flags(const struct command_line *c, struct errmsg *em)
+{
+    const char *path = c->etcd_snapshot;
+
+    if (c->member_argc > 1) {
+        return errmsg_text(
+            em, ERR_USAGE, "--etcd-snapshot creates no member: leave out %.*s",
+            (int)strcspn(c->member_argv[1], "="), c->member_argv[1]);
+    }
+    if (strcmp(path, "-") == 0 || depot_is_url(path)) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--etcd-snapshot: name a new file on this machine");
+    }
+    return etcd_snapshot_check(path, em);
+}
+
+static int restore_snapshot(const struct command_line *c, struct errmsg *em)
+{
+    struct source s;
+    int rc = check_snapshot_flags(c, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    char *dir = vfs_parent(c->etcd_snapshot);
+
+    source_open(&s, c);
+    s.scratch_dir = dir;
+    rc = read_state(&s, em);
+    rc = rc < 0 ? rc : write_snapshot(&s, em);
+    source_close(&s);
+    xfree(dir);
+    return rc;
+}
+
+int restore_run(const struct command_line *c, struct errmsg *em)
+{
+    return c->etcd_snapshot != NULL ? restore_snapshot(c, em)
+                                    : new_member_create(c, restore_member, em);
+}

@@ -1,0 +1,199 @@
+/* `raftexample view ARCHIVE` serves the data in an archive, so that users can
+ * inspect it and its history before a restore. It also works with a backup,
+ * which has only one state.
+ *
+ * We start serving as soon as we have loaded the requested state. We then load
+ * the whole history in the background. That needs a second store, because we
+ * cannot add older revisions to an existing one. For a small archive, we load
+ * the history before we start. */
+
+#include <inttypes.h>
+
+#include "src/archive/timeline.h"
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/cli/commands.h"
+#include "src/cli/common/source.h"
+#include "src/cli/terminal.h"
+#include "src/kv/point.h"
+#include "src/kv/users.h"
+#include "src/os/memory.h"
+#include "src/os/memory_guard.h"
+#include "src/server/module.h"
+#include "src/server/server_fixed.h"
+
+/* If the archive is no larger than this, we read its history before we start
+ * serving. That takes a second or two. */
+#define SMALL_BYTES (16 * MiB)
+
+struct view {
+    struct server_fixed node;
+    struct source source;     /* holds the requested state */
+    uint64_t sum;             /* checksum of the requested state */
+    struct timeline timeline; /* the whole history */
+};
+
+/* --- loading the history of an archive --- */
+
+static bool add_pair(void *sum, const struct kv_pair *pair)
+{
+    *(uint64_t *)sum += change_sum(pair->numbers.mod, false, pair);
+    return true;
+}
+
+/* Return a checksum of all keys and values at a revision. */
+static uint64_t sum_of(const struct kvstore *s, uint64_t revision)
+{
+    struct bytes all = {0};
+    uint64_t sum = 0;
+
+    (void)kvstore_list(s, all, &all, revision, SIZE_MAX, add_pair, &sum);
+    return sum;
+}
+
+/* Return whether the history that we have loaded contains the requested
+ * state. */
+static bool has_state(const struct view *v)
+{
+    const struct kvstore *s = v->timeline.store;
+    uint64_t revision = v->source.state.revision;
+
+    return s != NULL && kvstore_revision(s) >= revision &&
+           kvstore_compacted(s) <= revision && sum_of(s, revision) == v->sum;
+}
+
+/* Fill in `out` so that the node serves `store`. We remove the users, because a
+ * view has no login. */
+static void set_data(const struct view *v, struct kvstore *store,
+                     struct fixed_data *out)
+{
+    int64_t at = v->source.is_backup ? source_time(&v->source)
+                                     : v->source.query.at.second;
+
+    (void)kvstore_load_users(store, (struct bytes){0});
+    out->store = store;
+    out->shown = (struct shown_moment){
+        v->source.state.revision, at != 0 ? at : v->source.state.second + 1};
+    out->second = out->shown.second;
+}
+
+/* Implements server_fixed.read_more. */
+static bool read_timeline(struct server_fixed *node, struct fixed_data *out)
+{
+    struct view *v = container_of(node, struct view, node);
+    struct timeline_query q = {
+        .fs = v->source.query.fs,
+        .keys = v->source.query.keys,
+        .dir = v->source.query.dir,
+        .history = v->source.state.dir,
+        .now = v->source.query.now,
+        .revision = v->source.state.revision,
+        .sum = v->source.state.sum,
+        .bytes_max = min_u64(memory_available(""), memory_guard_left()) / 2,
+    };
+
+    timeline_read(&q, &v->timeline);
+    if (!has_state(v)) {
+        (void)buf_append_str(&v->timeline.notes,
+                             "no other moment can be read\n");
+        return false;
+    }
+    set_data(v, v->timeline.store, out);
+    out->second =
+        v->timeline.second > out->second ? v->timeline.second : out->second;
+    out->origins = v->timeline.origins;
+    v->timeline.store = NULL;
+    revision_times_init(&v->timeline.origins);
+    return true;
+}
+
+static void print_notes(struct server_fixed *node)
+{
+    const struct view *v = container_of(node, struct view, node);
+
+    archive_moment_print_notes("view", &v->timeline.notes);
+}
+
+/* --- serving the data of an archive --- */
+
+/* Print the URL, the moment, and the command that restores this state. */
+static void on_open(struct server_fixed *node, const char *url)
+{
+    const struct view *v = container_of(node, struct view, node);
+    char at[TIME_TEXT_ZONE_SIZE];
+    struct buf b = {0};
+
+    (void)buf_printf(&b, "%s/ shows ", url);
+    if (v->source.query.at.second != 0) {
+        (void)buf_printf(&b, "%s, ",
+                         time_text_print_in(v->source.query.at.second,
+                                            v->source.query.zone, at));
+    } else {
+        (void)snprintf(at, sizeof(at), "%" PRIu64, v->source.state.revision);
+    }
+    source_describe(&v->source, &b);
+    (void)buf_append_str(&b, ". To restore this state: raftexample restore");
+    text_put_shell_word(&b, v->source.state.dir);
+    age_keys_put_flag(&b, v->source.query.keys);
+    if (!v->source.is_backup) {
+        (void)buf_printf(&b, " --at %s", at);
+    }
+    (void)buf_append_str(&b, " --members URL,...");
+    (void)puts(buf_cstr(&b));
+    (void)fflush(stdout);
+    buf_release(&b);
+}
+
+/* Read the requested state, and also the history if the archive is small. */
+static int read_data(struct view *v, struct errmsg *em)
+{
+    int rc = source_read(&v->source, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    v->sum = sum_of(v->source.state.store, v->source.state.revision);
+    if (v->source.is_backup) {
+        kvstore_reset_settings(
+            v->source.state.store); /* clear alarms, which could block reads */
+    } else if (v->source.state.bytes > SMALL_BYTES) {
+        v->node.read_more = read_timeline;
+        v->node.on_more = print_notes;
+    } else {
+        bool is_read = read_timeline(&v->node, &v->node.data);
+
+        print_notes(&v->node);
+        if (is_read) {
+            return 0;
+        }
+    }
+    revision_times_init(&v->node.data.origins);
+    set_data(v, v->source.state.store, &v->node.data);
+    v->source.state.store = NULL;
+    return 0;
+}
+
+int view_run(const struct command_line *c, struct errmsg *em)
+{
+    /* We never free this, because a worker thread may still be reading the
+     * history when the process exits. */
+    static struct view v;
+    struct options o;
+    int rc = ERR_USAGE;
+
+    if (server_fixed_options(c->host == NULL ? "127.0.0.1" : c->host,
+                             c->port == NULL ? "12390" : c->port, &o,
+                             em) == 0) {
+        server_begin_start();
+        source_open(&v.source, c);
+        v.source.query.keys = age_keys_copy(c->keys);
+        v.node.on_open = on_open;
+        rc = read_data(&v, em);
+    }
+    if (rc == 0) {
+        o.cluster_name = v.source.state.name;
+        rc = server_fixed_run(&v.node, &o, &command_logger);
+    }
+    options_release(&o);
+    return rc;
+}

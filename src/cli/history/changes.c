@@ -1,0 +1,546 @@
+/* This file implements `raftexample changes`, and the helpers that it shares
+ * with other commands (see changes.h).
+ *
+ * We read and print times in this machine's time zone. An age such as 10m
+ * counts back from the cluster's clock, not from ours. */
+
+#include "src/cli/history/changes.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <time.h>
+
+#include <uv.h>
+
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/cli/commands.h"
+#include "src/cli/common/archive_moment.h"
+#include "src/cli/common/change_line.h"
+#include "src/cli/common/change_text.h"
+#include "src/cli/common/key_prefix.h"
+#include "src/cli/common/key_text.h"
+#include "src/cli/terminal.h"
+#include "src/client/cluster_calls.h"
+#include "src/client/health.h"
+#include "src/client/json_field.h"
+#include "src/client/key_calls.h"
+
+#define DAY       86400 /* seconds */
+#define FOLLOW_MS 250   /* pause between the requests of --follow */
+
+/* --- parsing times and revisions --- */
+
+/* The response to GET /times. If the members' clocks disagree, the current time
+ * is somewhere between `now` and `latest`. */
+struct times {
+    uint64_t now;
+    uint64_t latest;
+    uint64_t oldest; /* first revision that can be read */
+    /* True if we are talking to `raftexample view` rather than to a member. */
+    bool is_view;
+};
+
+/* Ask the member for its current time. *out is all zeros if the server has no
+ * /times, or if we are not allowed to read it. The caller then falls back to
+ * our own clock. We don't want that after a temporary failure, so we return an
+ * error for those. */
+static int get_times(const struct endpoint *to, struct times *out,
+                     struct errmsg *em)
+{
+    const struct http_call call = {.method = "GET", .target = "/times"};
+    struct http_answer a;
+    int rc = cluster_call(to, &call, &a, em);
+
+    *out = (struct times){0};
+    if (rc == 0) {
+        out->now = json_field_u64(buf_bytes(&a.body), "now");
+        out->latest = json_field_u64(buf_bytes(&a.body), "latest");
+        out->oldest = json_field_u64(buf_bytes(&a.body), "oldest");
+        out->is_view = json_field(buf_bytes(&a.body), "shown").len > 0;
+    } else if (a.status / 100 == 4 && a.status != 408 && a.status != 429) {
+        rc = 0;
+    }
+    http_answer_release(&a);
+    return rc;
+}
+
+/* Return whether the member accepts an age such as 10m. If it is unsure of the
+ * current time, it accepts the age only if the data was the same at every time
+ * that the age could mean. */
+static bool accepts_age(const struct endpoint *to, const char *age)
+{
+    char *fields = xasprintf("X-Revision: %s\r\n", age);
+    const struct http_call call = {
+        .method = "GET", .target = "/-", .fields = fields};
+    struct http_answer a;
+    bool ok = http_call(to, &call, &a, NULL) == 0 &&
+              (a.status == 200 || a.status == 404);
+
+    http_answer_release(&a);
+    xfree(fields);
+    return ok;
+}
+
+/* Parse a relative time such as 10m or 14:02, using the member's clock. We
+ * leave *second unchanged if the member does not report a time. We also leave
+ * it unchanged for `raftexample view`, whose clock stands still, so that a time
+ * means the same there as in the archive itself. */
+static int relative_moment(const struct endpoint *to, const char *flag,
+                           const char *text, int64_t *second, struct errmsg *em)
+{
+    bool is_since = strcmp(flag, "--since") == 0;
+    struct times t;
+    int64_t last;
+    int rc = get_times(to, &t, em);
+
+    if (rc < 0 || t.is_view || max_u64(t.now, t.latest) > INT64_MAX ||
+        (t.now == 0 && (t.latest == 0 || is_since))) {
+        return rc;
+    }
+    (void)time_text_parse(text_bytes(text), (int64_t)t.now, second);
+    (void)time_text_parse(text_bytes(text),
+                          (int64_t)(t.latest == 0 ? t.now : t.latest), &last);
+    bool is_age = (uint64_t)(last - *second) == t.latest - t.now;
+    return last == *second || is_since || (is_age && accepts_age(to, text))
+               ? 0
+               : errmsg_text(em, ERR_INVALID,
+                             "%s %s: the clocks of the members differ, so this "
+                             "moment is uncertain: give a time with its date, "
+                             "or a revision",
+                             flag, text);
+}
+
+int history_moment(const struct endpoint *to, const char *flag,
+                   const char *text, char out[HISTORY_MOMENT_SIZE],
+                   struct errmsg *em)
+{
+    text = text == NULL ? "" : text;
+    struct bytes v = text_bytes(text);
+    int64_t now = (int64_t)time(NULL);
+    uint64_t revision;
+    int64_t second;
+    int64_t later;
+    int rc = 0;
+
+    out[0] = '\0';
+    if (text_get_u64(v, UINT64_MAX, &revision)) {
+        (void)snprintf(out, HISTORY_MOMENT_SIZE, "%" PRIu64, revision);
+    } else if (time_text_parse(v, now, &second)) {
+        if (to->url != NULL && time_text_parse(v, now + DAY, &later) &&
+            later != second) {
+            rc = relative_moment(to, flag, text, &second, em);
+        }
+        time_text_print_in(second, time_text_zone(v), out);
+    }
+    return rc;
+}
+
+int history_period(const struct command_line *c, struct history_period *out,
+                   struct errmsg *em)
+{
+    const char *flag = c->target != NULL ? "--to" : "--since";
+    const char *text = c->target != NULL  ? c->target
+                       : c->since != NULL ? c->since
+                                          : "10m";
+    struct archive_moment since;
+    struct archive_moment until;
+    int rc = history_moment(&c->to, flag, text, out->since, em);
+
+    rc = rc < 0 ? rc
+                : history_moment(&c->to, "--until", c->until, out->until, em);
+    if (rc < 0) {
+        return rc;
+    }
+    since = archive_moment_of(out->since);
+    until = archive_moment_of(out->until);
+    /* In an archive_moment, revision 0 means the last state. Here the user
+     * means "from the very beginning", so we use revision 1 instead. */
+    out->start = since;
+    out->start.revision += moment_is_last(&since);
+    out->filter = (struct change_filter){.by = c->by, .until = until};
+    if (c->until != NULL &&
+        (until.second != 0 ? until.second < since.second
+                           : until.revision < max_u64(since.revision, 1))) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--until %s is before %s %s: set %s to an earlier "
+                           "moment than --until",
+                           c->until, flag, text, flag);
+    }
+    return 0;
+}
+
+int history_is_future(const struct endpoint *to, int64_t second,
+                      struct errmsg *em)
+{
+    struct times t = {0};
+    int rc = second > 0 ? get_times(to, &t, em) : 0;
+
+    return rc < 0 ? rc
+                  : t.now != 0 && (uint64_t)second > max_u64(t.now, t.latest);
+}
+
+/* --- printing the history of changes --- */
+
+void history_printer_init(struct history_printer *p, bool is_json,
+                          uint64_t shown_max)
+{
+    *p = (struct history_printer){.is_json = is_json,
+                                  .shown_max = shown_max,
+                                  .has_color = terminal_has_color()};
+    change_line_init(&p->line);
+}
+
+void history_printer_release(struct history_printer *p)
+{
+    change_line_release(&p->line);
+    buf_release(&p->out);
+    buf_release(&p->kept);
+}
+
+/* Save the line for a key that the undo leaves alone, so that we can print it
+ * at the end. */
+static void collect_kept(struct history_printer *p)
+{
+    if (p->line.revision > p->kept_after && p->n_kept++ < HISTORY_SHOWN_MAX) {
+        change_text_put_kept(&p->kept, &p->line);
+    }
+}
+
+static bool is_selected(const struct history_printer *p)
+{
+    int64_t second = 0;
+
+    if (p->only_key.len > 0 &&
+        !bytes_equal(p->only_key, buf_bytes(&p->line.key))) {
+        return false;
+    }
+    (void)time_text_parse(buf_bytes(&p->line.time), 0, &second);
+    return change_filter_take(p->filter, p->line.revision, second,
+                              buf_bytes(&p->line.by));
+}
+
+static int check_source(struct history_printer *p, struct errmsg *em)
+{
+    return p->source == NULL ? 0
+                             : cluster_check_same(p->source, &p->cluster, em);
+}
+
+int history_print(void *printer, struct bytes line, struct errmsg *em)
+{
+    struct history_printer *p = printer;
+    int rc = p->n_received == 0 ? check_source(p, em) : 0;
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (!change_line_read(&p->line, line)) {
+        return errmsg_text(em, ERR_MALFORMED,
+                           "the response has a line that is not a change of a "
+                           "key: " CLUSTER_OTHER_URL);
+    }
+    if (p->line.is_kept && !p->is_json) {
+        collect_kept(p);
+        return 0;
+    }
+    if (++p->n_received <= p->n_repeated ||
+        (p->filter != NULL && !is_selected(p))) {
+        return 0;
+    }
+    if (!p->line.is_kept) {
+        p->n++;
+        p->n_created += p->line.has_value && !p->line.has_before;
+        p->n_deleted += !p->line.has_value;
+        if (p->on_key != NULL) {
+            p->on_key(p->ctx, buf_bytes(&p->line.key));
+        }
+    }
+    if (p->n > p->shown_max || p->shown_max == 0) {
+        return 0;
+    }
+    buf_reset(&p->out);
+    if (p->n == 1 && p->heading != NULL && !p->is_json) {
+        (void)buf_printf(&p->out, "%s\n", p->heading);
+    }
+    if (p->is_json) {
+        (void)buf_append(&p->out, line.data, line.len);
+        (void)buf_append_byte(&p->out, '\n');
+    } else {
+        (p->has_color ? change_text_put_colored : change_text_put)(&p->out,
+                                                                   &p->line);
+    }
+    return fwrite(p->out.data, 1, p->out.len, stdout) == p->out.len
+               ? 0
+               : errmsg_set(em, -errno, "stdout");
+}
+
+int history_print_change(struct history_printer *p, const struct kv_change *c,
+                         struct revision_origin origin, enum change_view view,
+                         struct errmsg *em)
+{
+    struct buf line = {0};
+    int rc;
+
+    change_json_put(&line, NULL, c, origin, view);
+    rc = history_print(p, (struct bytes){line.data, line.len - 1}, em);
+    buf_release(&line);
+    return rc;
+}
+
+void history_print_rest(const struct history_printer *p)
+{
+    if (p->n > p->shown_max && p->shown_max > 0) {
+        (void)printf("and %" PRIu64 " more keys; --json lists all\n",
+                     p->n - p->shown_max);
+    }
+    (void)fwrite(p->kept.data, 1, p->kept.len, stdout);
+    if (p->n_kept > HISTORY_SHOWN_MAX) {
+        (void)printf("and %" PRIu64 " more keys are kept; --json lists all\n",
+                     p->n_kept - HISTORY_SHOWN_MAX);
+    }
+    (void)fflush(stdout);
+}
+
+/* --- requests for the history of changes --- */
+
+const char *history_prefix(const struct command_line *c)
+{
+    if (c->prefix == NULL) {
+        return "";
+    }
+    return strcmp(c->prefix, "/") == 0 && !c->is_exact ? "" : c->prefix;
+}
+
+/* Return whether we send c->prefix as the path, rather than in X-Prefix. */
+static bool is_sent_as_path(const struct command_line *c)
+{
+    return history_prefix(c)[0] == '/' && !c->is_exact;
+}
+
+static void put_prefix_field(struct buf *b, const struct command_line *c)
+{
+    struct buf name = {0};
+
+    if (c->is_exact) {
+        key_text_get(&name, history_prefix(c));
+    } else {
+        (void)buf_append_str(&name, history_prefix(c));
+    }
+    key_put_prefix_field(b, buf_bytes(&name));
+    buf_release(&name);
+}
+
+int history_call(const struct command_line *c, const struct http_call *call,
+                 struct http_answer *a, struct errmsg *em)
+{
+    struct http_call with = *call;
+    const char *prefix = history_prefix(c);
+    struct buf fields = {0};
+    int rc;
+
+    with.success = SUCCESS_LIST;
+    with.target = "/";
+    if (is_sent_as_path(c)) {
+        with.target = key_put_path(&fields, text_bytes(prefix));
+        rc = cluster_call(&c->to, &with, a, em);
+        buf_release(&fields);
+        return rc;
+    }
+    (void)buf_append_str(&fields, call->fields);
+    put_prefix_field(&fields, c);
+    with.fields = buf_cstr(&fields);
+    rc = cluster_call(&c->to, &with, a, em);
+    if (a->status == 403 && prefix[0] == '\0') {
+        /* We may not read all keys. Try again without X-Prefix, which asks only
+         * for the keys that begin with a slash. */
+        http_answer_release(a);
+        with.fields = call->fields;
+        rc = cluster_call(&c->to, &with, a, em);
+    }
+    buf_release(&fields);
+    return rc;
+}
+
+bool history_has_keys(const struct command_line *c)
+{
+    const struct http_call call = {
+        .method = "GET",
+        .fields = "Accept: application/x-ndjson\r\nX-Limit: 1\r\n",
+    };
+    struct http_answer a = {0};
+    struct errmsg em;
+    bool has_none = history_prefix(c)[0] != '\0' &&
+                    history_call(c, &call, &a, &em) == 0 && !a.has_body;
+
+    http_answer_release(&a);
+    return !has_none;
+}
+
+void history_explain_empty(const struct change_filter *f, const char *prefix,
+                           bool has_keys)
+{
+    const struct change_filter all = {0};
+    struct errmsg em;
+
+    if (change_filter_check(f == NULL ? &all : f, prefix, has_keys, &em) < 0) {
+        (void)fprintf(stderr, "%s\n", em.text);
+    } else if (f != NULL) {
+        (void)fputs("no changes in this period\n", stderr);
+    }
+}
+
+int history_call_and_print(const struct command_line *c, const char *method,
+                           const char *fields, struct history_printer *p,
+                           uint64_t *revision, struct errmsg *em)
+{
+    const struct http_call call = {
+        .method = method,
+        .fields = fields,
+        .field = "X-Revision",
+        .on_line = history_print,
+        .ctx = p,
+    };
+    struct http_answer a;
+    int rc = history_call(c, &call, &a, em);
+
+    if (rc == 0) {
+        (void)text_get_u64(buf_bytes(&a.field), UINT64_MAX, revision);
+    }
+    http_answer_release(&a);
+    return rc;
+}
+
+int history_list(const struct command_line *c, struct history_period *period,
+                 struct history_printer *p, uint64_t *revision,
+                 struct errmsg *em)
+{
+    char fields[200];
+    int rc;
+
+    (void)snprintf(fields, sizeof(fields),
+                   "Accept: application/x-ndjson\r\nX-Since: %s\r\n%s%s%s",
+                   period->since,
+                   c->until == NULL ? "" : "X-Until: ", period->until,
+                   c->until == NULL ? "" : "\r\n");
+    p->filter = &period->filter;
+    p->n_received = 0;
+    rc = history_call_and_print(c, "GET", fields, p, revision, em);
+    return fflush(stdout) != 0 && rc == 0 ? errmsg_set(em, -errno, "stdout")
+                                          : rc;
+}
+
+/* --- the command "changes" --- */
+
+/* Return whether a failed request might succeed later, or on another member. */
+static bool is_temporary(int rc)
+{
+    return !ferror(stdout) && rc != ERR_REFUSED && rc != ERR_NOT_FOUND &&
+           rc != ERR_PERMISSION_DENIED;
+}
+
+/* Return the cluster id, or NO_CLUSTER_ID if we cannot get it from `to`. */
+static uint64_t ask_cluster(const struct endpoint *to)
+{
+    uint64_t id = NO_CLUSTER_ID;
+
+    return cluster_check_same(to, &id, NULL) < 0 ? NO_CLUSTER_ID : id;
+}
+
+/* Keep printing the changes after `revision`, each exactly once, until we get a
+ * permanent error. We poll instead of using a watch, because watch events have
+ * no authors and no old values. */
+static int follow(const struct command_line *c, struct history_period *period,
+                  struct history_printer *p, uint64_t revision,
+                  struct errmsg *em)
+{
+    struct command_line at = *c;
+    size_t n_failed = 0;
+    int rc = 0;
+
+    p->source = p->cluster == NO_CLUSTER_ID ? NULL : &at.to;
+    while (rc == 0 || is_temporary(rc)) {
+        if (rc == 0) {
+            n_failed = 0;
+            p->n_repeated = 0;
+        } else {
+            if (n_failed == 0) {
+                (void)fprintf(stderr,
+                              "%s; continuing as soon as a member answers\n",
+                              em->text);
+            }
+            do {
+                at.to.url = c->urls[n_failed++ % c->n_urls];
+            } while (n_failed < c->n_urls && health_is_silent(&at.to));
+            p->n_repeated = max_u64(p->n_repeated, p->n_received);
+        }
+        uv_sleep(FOLLOW_MS);
+        (void)snprintf(period->since, sizeof(period->since), "%" PRIu64,
+                       revision);
+        /* After a failure, check that we are still talking to the same cluster.
+         * history_print only checks when a line arrives, and a different
+         * cluster might refuse the request before that. */
+        rc = rc < 0 ? check_source(p, em) : 0;
+        rc = rc < 0 ? rc : history_list(&at, period, p, &revision, em);
+    }
+    p->source = NULL;
+    return rc;
+}
+
+/* The user gave no --since, and our default of ten minutes has failed with
+ * `rc`. That happens if the cluster was just restored, or with a view of an old
+ * archive. For a view, we try its own last ten minutes. If the history is
+ * shorter than that, we list all of it. */
+static int list_from_oldest(const struct command_line *c, int rc,
+                            struct history_period *period,
+                            struct history_printer *p, uint64_t *revision,
+                            struct errmsg *em)
+{
+    struct times t;
+
+    if (get_times(&c->to, &t, NULL) == 0 && t.is_view &&
+        t.now < (uint64_t)archive_moment_of(period->since).second) {
+        time_text_print((int64_t)t.now - 600, period->since);
+        rc = history_list(c, period, p, revision, em);
+    }
+    if (t.oldest == 0 || rc != ERR_NOT_FOUND) {
+        return rc;
+    }
+    (void)fprintf(stderr,
+                  "the history of this member begins after revision %" PRIu64
+                  ", less than 10 minutes ago; an archive may have earlier "
+                  "changes\n",
+                  t.oldest);
+    (void)snprintf(period->since, sizeof(period->since), "%" PRIu64, t.oldest);
+    return history_list(c, period, p, revision, em);
+}
+
+int changes_run(const struct command_line *c, struct errmsg *em)
+{
+    struct history_period period;
+    struct history_printer p;
+    uint64_t revision = 0;
+    int rc =
+        c->follow && c->until != NULL
+            ? errmsg_text(em, ERR_USAGE,
+                          "--follow has no end: leave out --follow or --until")
+            : history_period(c, &period, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    history_printer_init(&p, c->json, UINT64_MAX);
+    p.cluster = c->follow ? ask_cluster(&c->to) : NO_CLUSTER_ID;
+    rc = history_list(c, &period, &p, &revision, em);
+    if (rc < 0 && c->since == NULL && p.n_received == 0) {
+        rc = list_from_oldest(c, rc, &period, &p, &revision, em);
+    }
+    if (rc == 0 && p.n == 0) {
+        history_explain_empty(&period.filter, history_prefix(c),
+                              history_has_keys(c));
+    }
+    if (rc == 0 && c->follow) {
+        rc = follow(c, &period, &p, revision, em);
+    }
+    history_printer_release(&p);
+    return terminal_allow_closed_pipe(rc);
+}

@@ -1,0 +1,61 @@
+/* `raftexample undo` puts keys back to an earlier state. It shows what would
+ * change, asks for confirmation, and then writes.
+ *
+ * The old values come from the members' own history (cluster_undo.c), from an
+ * archive (archive_undo.c), or from a backup (backup_undo.c). undo_command.c
+ * chooses one of them. Each provides its own `request` function, and undo.c
+ * runs the steps that they share. */
+
+#ifndef SRC_CLI_HISTORY_UNDO_H
+#define SRC_CLI_HISTORY_UNDO_H
+
+#include "src/cli/common/import_batch.h"
+#include "src/cli/common/key_prefix.h"
+#include "src/cli/history/changes.h"
+
+struct undo {
+    const struct command_line *c;
+    bool is_from_backup; /* if set, `period` is not used */
+
+    /* What the user asked to undo. We use `key` with --exact, and `prefix`
+     * otherwise. undo_execute sets and releases both. */
+    struct buf key;
+    struct key_prefix prefix;
+
+    /* The period to undo. If `request` finds nothing to undo, it must have
+     * passed every change in the period through period.filter. We use those
+     * counts to detect typos. */
+    struct history_period period;
+
+    /* After a dry run, this is the revision at which we listed the keys. After
+     * a real run, it is the revision of the first write. */
+    uint64_t revision;
+
+    /* Restore the keys, and print each of them with `p`. If `is_dry` is set,
+     * only print them. If p->kept_after is not 0, fail if a key has changed
+     * after that revision. */
+    int (*request)(struct undo *u, bool is_dry, struct history_printer *p,
+                   struct errmsg *em);
+};
+
+/* Return whether --by or --until limits the undo to some of the changes since
+ * --to. */
+bool undo_is_partial(const struct undo *u);
+
+/* Return whether `key` is one of the keys that the user has named. */
+bool undo_covers(const struct undo *u, struct bytes key);
+
+/* Run the command. The caller has set u->c and u->request. */
+MUST_CHECK int undo_execute(struct undo *u, struct errmsg *em);
+
+/* Goes through the keys to undo, and prints each of them with `p`. If `b` is
+ * not NULL, it also adds their writes to `b`. */
+typedef int undo_keys_cb(struct undo *u, struct history_printer *p,
+                         struct import_batch *b, struct errmsg *em);
+
+/* Write the keys that `each_key` produces, and set u->revision. We use this for
+ * archives and backups, where the command works out the old values itself. */
+MUST_CHECK int undo_write(struct undo *u, undo_keys_cb *each_key,
+                          struct history_printer *p, struct errmsg *em);
+
+#endif /* SRC_CLI_HISTORY_UNDO_H */

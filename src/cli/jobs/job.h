@@ -1,0 +1,88 @@
+/* Runs the user's COMMAND for `lock` and `watch`, and can end all of it.
+ *
+ * A job is the command together with every process that it starts. Under a
+ * lock, the job must end by a deadline, whatever happens to us: we may hang in
+ * a request, be stopped with Ctrl-Z, or be killed. So we leave that duty to a
+ * second process, the guard (job_guard.h), which does nothing else.
+ *
+ *   raftexample --orders--> guard --signals--> COMMAND --> its children
+ *               <-outcome--
+ *
+ * Between job_init and job_release we catch the signals that people send to
+ * programs, and pass them on to the job. Only one job can exist at a time.
+ *
+ * All times are those of platform_uptime_ms. */
+
+#ifndef SRC_CLI_JOBS_JOB_H
+#define SRC_CLI_JOBS_JOB_H
+
+#include <signal.h>
+
+#include "src/base/err.h"
+
+#define JOB_NO_DEADLINE UINT64_MAX
+#define JOB_N_SIGNALS   6 /* how many kinds of signals we pass on */
+
+struct job_options {
+    char *const *argv; /* the command and its arguments; borrowed */
+    /* No process of the job may live after this time. */
+    uint64_t deadline_ms;
+    /* When we end the job, we send SIGTERM this long before SIGKILL. */
+    uint64_t grace_ms;
+    /* The same, for a SIGTERM that somebody has sent to us. */
+    uint64_t shutdown_ms;
+    /* If the command exits and leaves processes behind, end those too. */
+    bool ends_leftovers;
+};
+
+struct job_outcome {
+    int wait_status;    /* of the command, as waitpid reports it */
+    bool was_cut_short; /* the command ran into its deadline, or job_abort */
+    bool had_leftovers; /* we have ended processes that it left behind */
+    int start_error;    /* -errno if there were no resources to start it */
+};
+
+/* All fields are private to job.c. */
+struct job {
+    int orders[2];  /* a pipe to the guard */
+    int outcome[2]; /* a pipe from the guard */
+    pid_t guard;    /* 0 before the start */
+    bool adopts_orphans;
+    struct sigaction earlier[JOB_N_SIGNALS];
+};
+
+/* Begin to catch signals. Release *j only after a success. */
+MUST_CHECK int job_init(struct job *j, struct errmsg *em);
+void job_release(struct job *j);
+
+/* Return a file that becomes readable when the caller should stop waiting for
+ * other things. Before job_start, that is when a signal arrives. Afterwards it
+ * is another file, which becomes readable when the job has ended. */
+int job_wake_fd(const struct job *j);
+
+/* Start the job. If the command cannot be executed, the job prints the reason
+ * and ends with the status 126 or 127, as in a shell. */
+MUST_CHECK int job_start(struct job *j, const struct job_options *o,
+                         struct errmsg *em);
+
+void job_move_deadline(struct job *j, uint64_t deadline_ms);
+
+/* Begin to end the job, first gently and then by force. */
+void job_abort(struct job *j);
+
+/* Wait until the job has ended. ERR_STOPPED means that somebody has killed the
+ * guard, so we cannot be sure that all of the job is gone. */
+MUST_CHECK int job_wait(struct job *j, struct job_outcome *out,
+                        struct errmsg *em);
+
+/* Return the status that a shell would report for the command. */
+int job_exit_status(const struct job_outcome *outcome);
+
+/* Return the last signal that we have caught, or 0. */
+int job_caught_signal(void);
+
+/* End this process by that signal, so that a shell or a service manager sees
+ * why it has ended. Call job_release first. */
+_Noreturn void job_die_by_signal(void);
+
+#endif /* SRC_CLI_JOBS_JOB_H */
