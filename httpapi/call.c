@@ -387,7 +387,7 @@ void call_keep_body(struct httpapi_call *call, struct bytes body)
 {
     if (body.data != call->body.data) {
         buf_reset(&call->body);
-        (void)buf_append(&call->body, body.data, body.len);
+        buf_append(&call->body, body.data, body.len);
         call_count(call);
     }
 }

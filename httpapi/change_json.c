@@ -14,7 +14,7 @@ void change_json_put_time(struct buf *b, const struct revision_origin *o)
 
     if (o->second != 0) {
         time_text_print(o->second, time);
-        (void)buf_printf(b, "\"time\":\"%s\",", time);
+        buf_printf(b, "\"time\":\"%s\",", time);
     }
 }
 
@@ -33,9 +33,9 @@ void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
     const struct kv_pair *before = view == CHANGE_UNDONE ? newer : older;
     const struct kv_pair *after = view == CHANGE_UNDONE ? older : newer;
 
-    (void)buf_append_byte(b, '{');
+    buf_append_byte(b, '{');
     change_json_put_time(b, &origin);
-    (void)buf_printf(b, "\"revision\":%" PRIu64, c->revision);
+    buf_printf(b, "\"revision\":%" PRIu64, c->revision);
     pair_json_put_member(b, ',', "key", c->pair.key);
     if (before != NULL && view != CHANGE_KEPT) {
         pair_json_put_value(b, r, "before", before);
@@ -43,11 +43,11 @@ void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
     if (after != NULL) {
         pair_json_put_value(b, r, "value", after);
         if (after->ttl > 0) {
-            (void)buf_printf(b, ",\"ttl\":%" PRIu64, after->ttl);
+            buf_printf(b, ",\"ttl\":%" PRIu64, after->ttl);
         }
     } else if (origin.ends_lease) {
-        (void)buf_append_str(b, ",\"expired\":true");
+        buf_append_str(b, ",\"expired\":true");
     }
     change_json_put_author(b, &origin);
-    (void)buf_append_str(b, view == CHANGE_KEPT ? ",\"kept\":true}\n" : "}\n");
+    buf_append_str(b, view == CHANGE_KEPT ? ",\"kept\":true}\n" : "}\n");
 }

@@ -62,7 +62,7 @@ static const struct header {
 void api_headers_put_names(struct buf *b)
 {
     for (size_t i = 0; i < ARRAY_LEN(headers); i++) {
-        (void)buf_printf(b, "%s, ", headers[i].name);
+        buf_printf(b, "%s, ", headers[i].name);
     }
 }
 

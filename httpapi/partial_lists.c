@@ -144,8 +144,8 @@ static void read_names(struct ways *w, struct bytes path, struct bytes from,
 static struct bytes move_key(struct buf *b, struct bytes key, struct bytes path,
                              struct bytes other)
 {
-    (void)buf_append(b, other.data, other.len);
-    (void)buf_append(b, key.data + path.len, key.len - path.len);
+    buf_append(b, other.data, other.len);
+    buf_append(b, key.data + path.len, key.len - path.len);
     return buf_bytes(b);
 }
 
@@ -225,7 +225,7 @@ static void print_ways(struct ways *w)
         }
         pair_json_put_member(out, '{', way->is_key ? "key" : "folder",
                              way->name);
-        (void)buf_append_str(out, "}\n");
+        buf_append_str(out, "}\n");
         w->last = way->name;
         n++;
         if (call->route.limit > 0 && --call->route.limit == 0) {
@@ -249,9 +249,9 @@ int partial_list_add(struct httpapi_call *call)
         qsort(w.items, w.n, sizeof(*w.items), compare_ways);
     }
     print_ways(&w);
-    (void)buf_append(&last, w.last.data, w.last.len);
+    buf_append(&last, w.last.data, w.last.len);
     buf_reset(&call->after);
-    (void)buf_append(&call->after, last.data, last.len);
+    buf_append(&call->after, last.data, last.len);
     buf_release(&last);
     xfree(w.items);
     return w.rc < 0 ? w.rc : w.has_more;

@@ -95,24 +95,23 @@ static void put_routes(struct shop *s, const char *who)
 {
     struct buf b = {0};
 
-    (void)buf_append_str(&b, "{\n");
+    buf_append_str(&b, "{\n");
     for (int i = 0; i < RULES; i++) {
-        (void)buf_printf(&b,
-                         "  \"rule-%03d\": {\n"
-                         "    \"match\": {\n"
-                         "      \"path\": \"/api/v%d/%s\",\n"
-                         "      \"method\": \"GET\"\n"
-                         "    },\n"
-                         "    \"to\": \"backend-%d\",\n"
-                         "    \"weight\": %d,\n"
-                         "    \"timeout\": \"%ds\"\n"
-                         "  }%s\n",
-                         i, 1 + i / 25, i % 2 == 0 ? "items" : "orders", i % 4,
-                         i == 15 ? s->routes.weight : 42,
-                         i == 16 ? s->routes.timeout : 30,
-                         i + 1 == RULES ? "" : ",");
+        buf_printf(&b,
+                   "  \"rule-%03d\": {\n"
+                   "    \"match\": {\n"
+                   "      \"path\": \"/api/v%d/%s\",\n"
+                   "      \"method\": \"GET\"\n"
+                   "    },\n"
+                   "    \"to\": \"backend-%d\",\n"
+                   "    \"weight\": %d,\n"
+                   "    \"timeout\": \"%ds\"\n"
+                   "  }%s\n",
+                   i, 1 + i / 25, i % 2 == 0 ? "items" : "orders", i % 4,
+                   i == 15 ? s->routes.weight : 42,
+                   i == 16 ? s->routes.timeout : 30, i + 1 == RULES ? "" : ",");
     }
-    (void)buf_append_str(&b, "}\n");
+    buf_append_str(&b, "}\n");
     put(s, who, "/config/gateway/routes.json", buf_cstr(&b));
     buf_release(&b);
 }

@@ -301,8 +301,8 @@ static void note_forbidden(struct catalog *c, const struct depot_entry *e,
 {
     char *path = catalog_path(c, e->name);
 
-    (void)buf_printf(&c->notes, "%s cannot be read: %s\n", path,
-                     err_str((int)e->size));
+    buf_printf(&c->notes, "%s cannot be read: %s\n", path,
+               err_str((int)e->size));
     if (c->unread == NULL && archive_count_folders(e->name) == 0 &&
         (archive_is_below(e->name, named) ||
          archive_is_below(named, e->name))) {
@@ -387,11 +387,11 @@ static void note_plain(struct catalog *c)
         }
     }
     if (example != NULL) {
-        (void)buf_printf(&c->notes,
-                         "%zu of %zu files are not encrypted by a member, so "
-                         "the key does not protect them, for example those in "
-                         "%s/%s\n",
-                         n, c->n_files, c->depot->location, example);
+        buf_printf(&c->notes,
+                   "%zu of %zu files are not encrypted by a member, so "
+                   "the key does not protect them, for example those in "
+                   "%s/%s\n",
+                   n, c->n_files, c->depot->location, example);
     }
 }
 

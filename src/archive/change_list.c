@@ -124,10 +124,10 @@ static void note_gap(const struct change_list *list, uint64_t revision)
 
     out->missing = list->walk.replay.point.revision;
     if (after < revision) {
-        (void)buf_printf(&out->notes,
-                         "the changes after revision %" PRIu64
-                         " and up to %" PRIu64 " are missing\n",
-                         after, revision);
+        buf_printf(&out->notes,
+                   "the changes after revision %" PRIu64 " and up to %" PRIu64
+                   " are missing\n",
+                   after, revision);
     }
 }
 
@@ -155,10 +155,10 @@ static void note_late_beginning(const struct change_list *list)
     struct archive_state *out = list->r->out;
 
     out->missing = list->walk.replay.point.revision;
-    (void)buf_printf(&out->notes,
-                     "the archive begins after revision %" PRIu64
-                     ": earlier changes are missing\n",
-                     out->missing);
+    buf_printf(&out->notes,
+               "the archive begins after revision %" PRIu64
+               ": earlier changes are missing\n",
+               out->missing);
 }
 
 static void note_restore(const struct change_list *list)
@@ -176,9 +176,8 @@ static void note_restore(const struct change_list *list)
         (must_meet && !legacy_same_point(w->left_at, origin))) {
         note_gap(list, origin.revision);
     }
-    (void)buf_printf(&r->out->notes, "from %s on: %s, which was made from %s\n",
-                     time_text_print_in(run->began, r->q->zone, began), path,
-                     parent);
+    buf_printf(&r->out->notes, "from %s on: %s, which was made from %s\n",
+               time_text_print_in(run->began, r->q->zone, began), path, parent);
     if (run_follows_gap(run) && !w->has_kept_store) {
         note_late_beginning(list);
     }

@@ -19,7 +19,7 @@
 static void head_put_text(struct buf *b, const char *name, const char *v)
 {
     if (v != NULL && v[0] != '\0') {
-        (void)buf_printf(b, ",\"%s\":", name);
+        buf_printf(b, ",\"%s\":", name);
         (void)json_put_text(b, v);
     }
 }
@@ -27,7 +27,7 @@ static void head_put_text(struct buf *b, const char *name, const char *v)
 static void head_put_number(struct buf *b, const char *name, uint64_t v)
 {
     if (v != 0) {
-        (void)buf_printf(b, ",\"%s\":%" PRIu64, name, v);
+        buf_printf(b, ",\"%s\":%" PRIu64, name, v);
     }
 }
 
@@ -36,15 +36,15 @@ static void head_put_correction(struct buf *b, const struct time_correction *t)
     char time[TIME_TEXT_SIZE];
 
     time_text_print(t->after, time);
-    (void)buf_printf(b, "{\"after\":\"%s\"", time);
+    buf_printf(b, "{\"after\":\"%s\"", time);
     time_text_print(t->until, time);
     head_put_text(b, "until", t->until == UINT32_MAX ? NULL : time);
     if (t->revision != CORRECTION_OPEN) {
-        (void)buf_printf(b, ",\"revision\":%" PRIu64, t->revision);
+        buf_printf(b, ",\"revision\":%" PRIu64, t->revision);
     }
     head_put_number(b, "seconds", t->width);
     head_put_number(b, "back", t->back);
-    (void)buf_append_byte(b, '}');
+    buf_append_byte(b, '}');
 }
 
 void file_head_print(struct buf *b, const struct file_head *h)
@@ -52,29 +52,29 @@ void file_head_print(struct buf *b, const struct file_head *h)
     struct bytes urls = text_bytes(h->urls == NULL ? "" : h->urls);
     struct bytes url;
 
-    (void)buf_printf(b, HEAD_START "%d", FORMAT);
+    buf_printf(b, HEAD_START "%d", FORMAT);
     head_put_text(b, "cluster", h->cluster);
     head_put_text(b, "name", h->name);
     head_put_number(b, "member", h->member);
-    (void)buf_append_str(b, ",\"urls\":[");
+    buf_append_str(b, ",\"urls\":[");
     for (const char *comma = ""; text_take_element(&urls, &url); comma = ",") {
-        (void)buf_append_str(b, comma);
+        buf_append_str(b, comma);
         (void)json_put_bytes(b, url);
     }
-    (void)buf_append_byte(b, ']');
+    buf_append_byte(b, ']');
     head_put_number(b, "keep", h->keep_s);
     if (h->parent.cluster[0] != '\0') {
-        (void)buf_printf(b,
-                         ",\"parent\":{\"cluster\":\"%s\",\"revision\":%" PRIu64
-                         ",\"sum\":\"%016" PRIx64 "\"}",
-                         h->parent.cluster, h->parent.point.revision,
-                         h->parent.point.sum);
+        buf_printf(b,
+                   ",\"parent\":{\"cluster\":\"%s\",\"revision\":%" PRIu64
+                   ",\"sum\":\"%016" PRIx64 "\"}",
+                   h->parent.cluster, h->parent.point.revision,
+                   h->parent.point.sum);
     }
     for (size_t i = 0; i < h->corrections.n; i++) {
-        (void)buf_append_str(b, i == 0 ? ",\"corrections\":[" : ",");
+        buf_append_str(b, i == 0 ? ",\"corrections\":[" : ",");
         head_put_correction(b, &h->corrections.items[i]);
     }
-    (void)buf_append_str(b, h->corrections.n > 0 ? "]}\n" : "}\n");
+    buf_append_str(b, h->corrections.n > 0 ? "]}\n" : "}\n");
 }
 
 /* --- parsing a head ---

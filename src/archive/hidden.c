@@ -43,7 +43,7 @@ void catalog_find_hidden(struct catalog *c)
         }
     }
     if (catalog_check_keys(c, &why) < 0) {
-        (void)buf_printf(&c->notes, "some files are not read: %s\n", why.text);
+        buf_printf(&c->notes, "some files are not read: %s\n", why.text);
     }
 }
 

@@ -51,7 +51,7 @@ void legacy_read_head(struct catalog *c, struct catalog_folder *f)
     if (!f->has_head && !f->is_locked && rc != -ENOENT) {
         char *path = catalog_path(c, f->name);
 
-        (void)buf_printf(&c->notes, "%s/about.json is damaged\n", path);
+        buf_printf(&c->notes, "%s/about.json is damaged\n", path);
         xfree(path);
     }
     rc = get_old_file(c, f, "times.json", &text);

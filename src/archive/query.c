@@ -65,7 +65,7 @@ static void note_run(const struct reading *r, const struct run *run,
 {
     char *path = run_path(r->all, run);
 
-    (void)buf_printf(&r->out->notes, "%s %s\n", path, text);
+    buf_printf(&r->out->notes, "%s %s\n", path, text);
     xfree(path);
 }
 
@@ -77,16 +77,15 @@ static void note_damage(const struct reading *r)
 
     run_print_problems(r->replay.run, notes);
     if (r->out->revision < end->tip.revision) {
-        (void)buf_printf(notes,
-                         "the changes after revision %" PRIu64
-                         " and up to %" PRIu64
-                         " cannot be read, because something is missing\n",
-                         r->out->revision, end->tip.revision);
+        buf_printf(notes,
+                   "the changes after revision %" PRIu64 " and up to %" PRIu64
+                   " cannot be read, because something is missing\n",
+                   r->out->revision, end->tip.revision);
     } else {
-        (void)buf_printf(notes,
-                         "the end of the archive, after revision %" PRIu64
-                         ", is incomplete or damaged\n",
-                         r->out->revision);
+        buf_printf(notes,
+                   "the end of the archive, after revision %" PRIu64
+                   ", is incomplete or damaged\n",
+                   r->out->revision);
     }
 }
 
@@ -124,18 +123,17 @@ static void add_notes(const struct reading *r)
     char until[TIME_TEXT_ZONE_SIZE];
 
     if (p->lacks_ttl && r->q->cb == NULL) {
-        (void)buf_printf(&r->out->notes,
-                         "keys with a TTL of %d seconds may have had another "
-                         "one, which the archive lacks\n",
-                         LOST_TTL);
+        buf_printf(&r->out->notes,
+                   "keys with a TTL of %d seconds may have had another "
+                   "one, which the archive lacks\n",
+                   LOST_TTL);
     }
     if (!p->is_reached && p->at.second > p->until) {
-        (void)buf_printf(
-            &r->out->notes,
-            "nothing was archived from %s to %s: this is the last "
-            "state, which is right if the archive was working then\n",
-            time_text_print_in(p->until, r->q->zone, known),
-            time_text_print_in(p->at.second, r->q->zone, until));
+        buf_printf(&r->out->notes,
+                   "nothing was archived from %s to %s: this is the last "
+                   "state, which is right if the archive was working then\n",
+                   time_text_print_in(p->until, r->q->zone, known),
+                   time_text_print_in(p->at.second, r->q->zone, until));
     }
     if (p->at.second != 0 && p->run->trial == RUN_TRIAL) {
         note_run(r, p->run,
@@ -482,7 +480,7 @@ static int answer(struct reading *r, struct errmsg *em)
     const struct catalog *c = r->all->catalog;
     size_t n_skipped = c->n_skipped;
 
-    (void)buf_append(&r->out->notes, c->notes.data, c->notes.len);
+    buf_append(&r->out->notes, c->notes.data, c->notes.len);
     r->out->is_behind = r->q->own.point.sum != 0 && !r->choice.has_own_point;
     int rc = check_runs(r->all, em);
 

@@ -31,12 +31,12 @@ static void put_numbers(struct buf *b, const struct line *l)
     const struct kv_numbers *n = &l->pair.numbers;
 
     if (n->version != 1 || n->created != l->revision) {
-        (void)buf_printf(b, ",\"created\":%" PRIu64 ",\"version\":%" PRIu64,
-                         n->created, n->version);
+        buf_printf(b, ",\"created\":%" PRIu64 ",\"version\":%" PRIu64,
+                   n->created, n->version);
     }
     if (n->lease != 0) {
-        (void)buf_printf(b, ",\"lease\":\"%" PRIx64 "\",\"ttl\":%" PRIu64,
-                         (uint64_t)n->lease, l->pair.ttl);
+        buf_printf(b, ",\"lease\":\"%" PRIx64 "\",\"ttl\":%" PRIu64,
+                   (uint64_t)n->lease, l->pair.ttl);
     }
 }
 
@@ -47,7 +47,7 @@ static void put_latest(struct buf *b, const struct line *l)
 
     if (l->latest > l->second || (l->kind == LINE_MARK && l->latest != 0)) {
         time_text_print(l->latest, time);
-        (void)buf_printf(b, ",\"latest\":\"%s\"", time);
+        buf_printf(b, ",\"latest\":\"%s\"", time);
     }
 }
 
@@ -70,9 +70,9 @@ static bool swells_as_text(struct bytes v)
 static void put_line_member(struct buf *b, const char *name, struct bytes v)
 {
     if (swells_as_text(v)) {
-        (void)buf_printf(b, ",\"%s_base64\":\"", name);
+        buf_printf(b, ",\"%s_base64\":\"", name);
         text_put_base64(b, v);
-        (void)buf_append_byte(b, '"');
+        buf_append_byte(b, '"');
     } else {
         pair_json_put_member(b, ',', name, v);
     }
@@ -82,12 +82,12 @@ void line_print(struct buf *b, const struct line *l)
 {
     char time[TIME_TEXT_SIZE];
 
-    (void)buf_append_byte(b, '{');
+    buf_append_byte(b, '{');
     if (l->second != 0) {
         time_text_print(l->second, time);
-        (void)buf_printf(b, "\"time\":\"%s\",", time);
+        buf_printf(b, "\"time\":\"%s\",", time);
     }
-    (void)buf_printf(b, "\"revision\":%" PRIu64, l->revision);
+    buf_printf(b, "\"revision\":%" PRIu64, l->revision);
     if (line_is_change(l)) {
         put_line_member(b, "key", l->pair.key);
     }
@@ -101,23 +101,23 @@ void line_print(struct buf *b, const struct line *l)
         put_numbers(b, l);
     }
     if (l->kind == LINE_USERS) {
-        (void)buf_append_str(b, ",\"users_base64\":\"");
+        buf_append_str(b, ",\"users_base64\":\"");
         text_put_base64(b, l->users);
-        (void)buf_append_byte(b, '"');
+        buf_append_byte(b, '"');
     }
     if (l->sum != 0) {
-        (void)buf_printf(b, ",\"sum\":\"%016" PRIx64 "\"", l->sum);
+        buf_printf(b, ",\"sum\":\"%016" PRIx64 "\"", l->sum);
     }
     put_latest(b, l);
     if (l->is_expired) {
-        (void)buf_append_str(b, ",\"expired\":true");
+        buf_append_str(b, ",\"expired\":true");
     }
     if (l->kind == LINE_BEGIN) {
-        (void)buf_append_str(b, ",\"begins\":true");
+        buf_append_str(b, ",\"begins\":true");
     } else if (l->is_followed) {
-        (void)buf_append_str(b, ",\"more\":true");
+        buf_append_str(b, ",\"more\":true");
     }
-    (void)buf_append_str(b, "}\n");
+    buf_append_str(b, "}\n");
 }
 
 /* --- parsing archive lines ---
@@ -364,11 +364,11 @@ bool line_parse(struct bytes text, struct line_memory *m, struct line *out)
 
 void line_pack(struct buf *b, const struct line *l)
 {
-    (void)buf_append(b, l, sizeof(*l));
-    (void)buf_append(b, l->pair.key.data, l->pair.key.len);
-    (void)buf_append(b, l->pair.value.data, l->pair.value.len);
-    (void)buf_append(b, l->by.data, l->by.len);
-    (void)buf_append(b, l->users.data, l->users.len);
+    buf_append(b, l, sizeof(*l));
+    buf_append(b, l->pair.key.data, l->pair.key.len);
+    buf_append(b, l->pair.value.data, l->pair.value.len);
+    buf_append(b, l->by.data, l->by.len);
+    buf_append(b, l->users.data, l->users.len);
 }
 
 static void point_to(struct bytes *in, struct bytes *part)

@@ -37,9 +37,9 @@ static void offer_run(const struct reading *r, const struct run *run, char *dir)
     run_print(r->all, run, q->zone, &text);
     if (q->cb == NULL && choice_is_claimed(&r->choice, run) &&
         replayer_restore(&replay) == REPLAY_DONE) {
-        (void)buf_printf(&text, ", %zu keys", kvstore_len(replay.store));
+        buf_printf(&text, ", %zu keys", kvstore_len(replay.store));
     } else if (q->cb == NULL) {
-        (void)buf_append_str(&text, ", without this moment");
+        buf_append_str(&text, ", without this moment");
     }
     add_choice(r, dir, q->cb == NULL ? q->at : q->since,
                xstrdup(buf_cstr(&text)));

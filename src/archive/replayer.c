@@ -46,7 +46,7 @@ void doubt_add(struct doubt *d, const struct line *l)
 static void warn(const struct replayer *r, const struct errmsg *em)
 {
     if (r->notes != NULL && em->text[0] != '\0') {
-        (void)buf_printf(r->notes, "%s\n", em->text);
+        buf_printf(r->notes, "%s\n", em->text);
     }
 }
 
@@ -239,7 +239,7 @@ static void apply_other(struct replayer *r, const struct line *l)
         buf_reset(&r->users);
     }
     if (l->kind == LINE_USERS && is_late) {
-        (void)buf_append(&r->users, l->users.data, l->users.len);
+        buf_append(&r->users, l->users.data, l->users.len);
     } else if (!playback_line(&r->playback, l)) {
         chain_reject(&r->chain);
     } else if (ends_doubt) {

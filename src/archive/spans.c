@@ -84,9 +84,9 @@ void runs_print_spans(const struct runs *all, const struct run_set *runs,
         struct archive_span s;
 
         if (run_span(all, runs->items[i], &s) && s.from != 0) {
-            (void)buf_printf(b, "%s%s to %s", b->len == 0 ? "" : ", ",
-                             time_text_print_in(s.from, zone, from),
-                             time_text_print_in(s.to, zone, to));
+            buf_printf(b, "%s%s to %s", b->len == 0 ? "" : ", ",
+                       time_text_print_in(s.from, zone, from),
+                       time_text_print_in(s.to, zone, to));
         }
     }
 }
@@ -114,7 +114,7 @@ void run_print_members(const struct run *run, struct buf *b)
     const struct file_head *m = run_next_member(run, 0);
 
     for (const char *before = " "; m != NULL; before = ",") {
-        (void)buf_printf(b, "%s%" PRIu64 "=%s", before, m->member, m->urls);
+        buf_printf(b, "%s%" PRIu64 "=%s", before, m->member, m->urls);
         m = run_next_member(run, m->member);
     }
 }
@@ -137,9 +137,9 @@ static void print_last_change(struct catalog *c, const struct run *run,
         while (file_lines_next(&lines, &l)) {
             if (line_is_change(&l) && l.revision == f->to.revision) {
                 b->len = start;
-                (void)buf_append_str(b, ", last change: ");
+                buf_append_str(b, ", last change: ");
                 text_put_quoted(b, l.pair.key);
-                (void)buf_append_byte(b, ' ');
+                buf_append_byte(b, ' ');
                 l.pair.value.len = min_size(l.pair.value.len, SHOWN_BYTES);
                 text_put_quoted(b, l.pair.value);
             }
@@ -155,11 +155,11 @@ void run_print(const struct runs *all, const struct run *run,
     char from[TIME_TEXT_ZONE_SIZE];
     char to[TIME_TEXT_ZONE_SIZE];
 
-    (void)buf_append_str(b, run->name == NULL ? "cluster" : run->name);
+    buf_append_str(b, run->name == NULL ? "cluster" : run->name);
     run_print_members(run, b);
-    (void)buf_printf(b, " from %s to %s, revision %" PRIu64,
-                     time_text_print_in(run->began, zone, from),
-                     time_text_print_in(end, zone, to), run->tip.revision);
+    buf_printf(b, " from %s to %s, revision %" PRIu64,
+               time_text_print_in(run->began, zone, from),
+               time_text_print_in(end, zone, to), run->tip.revision);
     /* Forks of a cluster have the same name and members. So if the cluster has
      * other runs, we print the last change to tell them apart. */
     for (const struct run *r = all->items; r < all->items + all->n; r++) {

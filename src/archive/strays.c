@@ -34,7 +34,7 @@ static void note_inner_archive(struct catalog *c, const char *name)
     char *note = xasprintf("there is an archive in %s\n", path);
 
     if (!text_ends_in(buf_cstr(&c->notes), note)) {
-        (void)buf_append_str(&c->notes, note);
+        buf_append_str(&c->notes, note);
     }
     xfree(note);
     xfree(path);
@@ -62,9 +62,9 @@ void catalog_find_strays(struct catalog *c, const char *named)
     if (found->n > 0) {
         char *path = catalog_path(c, found->items[0].name);
 
-        (void)buf_printf(&c->notes,
-                         "%s was unpacked, and is not read: run gzip on it%s\n",
-                         path, found->n > 1 ? " and on all such files" : "");
+        buf_printf(&c->notes,
+                   "%s was unpacked, and is not read: run gzip on it%s\n", path,
+                   found->n > 1 ? " and on all such files" : "");
         xfree(path);
     }
 }

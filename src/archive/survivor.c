@@ -14,27 +14,26 @@ void last_write_print(struct last_write last, struct buf *out)
     char time[TIME_TEXT_SIZE];
 
     if (last.revision <= 1) {
-        (void)buf_append_str(out, last.revision == 0 ? "unknown" : "none");
+        buf_append_str(out, last.revision == 0 ? "unknown" : "none");
         return;
     }
-    (void)buf_printf(out, "revision %" PRIu64, last.revision);
+    buf_printf(out, "revision %" PRIu64, last.revision);
     if (last.second != 0) {
         time_text_print(last.second, time);
-        (void)buf_printf(out, " at %s", time);
+        buf_printf(out, " at %s", time);
     }
 }
 
 void survivor_put_age(struct buf *b, int64_t s)
 {
     if (s < 120) {
-        (void)buf_printf(b, "%d second%s", s < 0 ? 0 : (int)s,
-                         s == 1 ? "" : "s");
+        buf_printf(b, "%d second%s", s < 0 ? 0 : (int)s, s == 1 ? "" : "s");
     } else if (s / 60 < 120) {
-        (void)buf_printf(b, "%d minutes", (int)(s / 60));
+        buf_printf(b, "%d minutes", (int)(s / 60));
     } else if (s / 3600 < 48) {
-        (void)buf_printf(b, "%.1f hours", (double)s / 3600);
+        buf_printf(b, "%.1f hours", (double)s / 3600);
     } else {
-        (void)buf_printf(b, "%.1f days", (double)s / 86400);
+        buf_printf(b, "%.1f days", (double)s / 86400);
     }
 }
 
@@ -91,29 +90,28 @@ void survivor_describe(struct last_write last, int64_t now, const char *archive,
                        const struct age_keys *keys,
                        const struct archived_end *archived, struct buf *out)
 {
-    (void)buf_append_str(out, "last write of this survivor: ");
+    buf_append_str(out, "last write of this survivor: ");
     last_write_print(last, out);
     if (last.second != 0) {
-        (void)buf_append_str(out, ", ");
+        buf_append_str(out, ", ");
         survivor_put_age(out, now - last.second);
-        (void)buf_append_str(out, " ago");
+        buf_append_str(out, " ago");
     }
     if (archive == NULL) {
         return;
     }
     if (archived->revision > last.revision) {
-        (void)buf_printf(out, "\nthe archive has more, up to revision %" PRIu64,
-                         archived->revision);
+        buf_printf(out, "\nthe archive has more, up to revision %" PRIu64,
+                   archived->revision);
     } else if (archived->why.text[0] != '\0') {
-        (void)buf_printf(
-            out, "\nthe archive could not be compared, and may have more: %s",
-            archived->why.text);
+        buf_printf(out,
+                   "\nthe archive could not be compared, and may have more: %s",
+                   archived->why.text);
     } else {
-        (void)buf_append_str(out, "\nthe archive has no newer changes");
+        buf_append_str(out, "\nthe archive has no newer changes");
         return;
     }
-    (void)buf_append_str(out,
-                         ". To see how to restore it: raftexample archive");
+    buf_append_str(out, ". To see how to restore it: raftexample archive");
     text_put_shell_word(out, archive);
     age_keys_put_flag(out, keys);
 }

@@ -40,10 +40,9 @@ struct loading {
 static void note_left_out(struct loading *l, const char *side,
                           uint64_t revision, const char *why)
 {
-    (void)buf_printf(&l->out->notes,
-                     "the changes %s revision %" PRIu64
-                     " are left out, because %s\n",
-                     side, revision, why);
+    buf_printf(&l->out->notes,
+               "the changes %s revision %" PRIu64 " are left out, because %s\n",
+               side, revision, why);
 }
 
 /* --- loading archived changes --- */
@@ -177,10 +176,10 @@ static void note_lost(struct loading *l, const struct run *parent,
     char *from = run_history_path(l->all, parent);
     char *to = run_history_path(l->all, child);
 
-    (void)buf_printf(&l->out->notes,
-                     "the changes in %s after revision %" PRIu64
-                     " are left out, because %s continues from this revision\n",
-                     from, restored, to);
+    buf_printf(&l->out->notes,
+               "the changes in %s after revision %" PRIu64
+               " are left out, because %s continues from this revision\n",
+               from, restored, to);
     xfree(from);
     xfree(to);
 }
@@ -357,7 +356,7 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
         rc = catalog_error(&catalog, &em);
     }
     if (rc < 0 && strstr(buf_cstr(&out->notes), em.text) == NULL) {
-        (void)buf_printf(&out->notes, "%s\n", em.text);
+        buf_printf(&out->notes, "%s\n", em.text);
     }
     catalog_release(&catalog);
 }

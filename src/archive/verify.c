@@ -146,7 +146,7 @@ void run_print_problems(const struct run *run, struct buf *b)
         const char *problem = run->files.items[i].source->problem;
 
         if (problem != NULL && strstr(buf_cstr(b), problem) == NULL) {
-            (void)buf_printf(b, "%s\n", problem);
+            buf_printf(b, "%s\n", problem);
         }
     }
 }

@@ -203,7 +203,7 @@ static bool is_after_last(struct bolt_reader *r, struct bytes key)
 
     r->has_key = true;
     buf_reset(&r->last_key);
-    (void)buf_append(&r->last_key, key.data, key.len);
+    buf_append(&r->last_key, key.data, key.len);
     return is_after;
 }
 
@@ -290,7 +290,7 @@ static int look_at_bucket(void *arg, struct bytes key, struct bytes value)
     struct search *s = arg;
 
     if (text_is(key, s->name)) {
-        (void)buf_append(&s->bucket, value.data, value.len);
+        buf_append(&s->bucket, value.data, value.len);
     }
     return 0;
 }

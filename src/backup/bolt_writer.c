@@ -103,9 +103,9 @@ static void add_leaf_element(struct bolt_writer *w, unsigned flags,
     put_le(e + 4, w->data.len, 4);
     put_le(e + 8, key.len, 4);
     put_le(e + 12, value.len, 4);
-    (void)buf_append(&w->elements, e, sizeof(e));
-    (void)buf_append(&w->data, key.data, key.len);
-    (void)buf_append(&w->data, value.data, value.len);
+    buf_append(&w->elements, e, sizeof(e));
+    buf_append(&w->data, key.data, key.len);
+    buf_append(&w->data, value.data, value.len);
     w->n_elements++;
 }
 
@@ -162,8 +162,8 @@ static void add_branch_element(struct bolt_writer *w,
     put_le(e, w->data.len, 4);
     put_le(e + 4, c->key_len, 4);
     put_le(e + 8, c->page, 8);
-    (void)buf_append(&w->elements, e, sizeof(e));
-    (void)buf_append(&w->data, c->key, c->key_len);
+    buf_append(&w->elements, e, sizeof(e));
+    buf_append(&w->data, c->key, c->key_len);
     w->n_elements++;
 }
 
@@ -205,9 +205,9 @@ int bolt_writer_end_bucket(struct bolt_writer *w, const char *name)
     put_le(bucket, w->children[0].page, 8);
     w->n_children = 0;
     w->has_one_leaf = false;
-    (void)buf_append_byte(&w->buckets, len);
-    (void)buf_append(&w->buckets, name, len);
-    (void)buf_append(&w->buckets, bucket, sizeof(bucket));
+    buf_append_byte(&w->buckets, len);
+    buf_append(&w->buckets, name, len);
+    buf_append(&w->buckets, bucket, sizeof(bucket));
     return rc;
 }
 

@@ -192,7 +192,7 @@ const struct warning *warning_find(const struct warning_list *list,
 
 const char *warning_put(const struct warning *w, struct buf *line)
 {
-    (void)buf_printf(line, "%s: %s", w->cause, w->remedy);
+    buf_printf(line, "%s: %s", w->cause, w->remedy);
     return buf_cstr(line);
 }
 

@@ -166,7 +166,7 @@ static void record_connection(struct command_line *c)
 
         memcpy(&value, (const char *)c + f->field, sizeof(value));
         if (value != NULL) {
-            (void)buf_printf(&c->typed_connection, " --%s", f->name);
+            buf_printf(&c->typed_connection, " --%s", f->name);
             text_put_shell_word(&c->typed_connection,
                                 value == c->to.token ? "TOKEN" : value);
         }

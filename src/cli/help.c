@@ -16,15 +16,15 @@ void help_put_names(struct buf *out)
         size_t width = out->len - line + strlen(" ,") + strlen(c->name);
 
         if (c->heading != NULL) {
-            (void)buf_printf(out, "%s:", c->heading);
+            buf_printf(out, "%s:", c->heading);
         }
         if (c->heading != NULL || width > SCREEN_WIDTH) {
             line = out->len + 1;
-            (void)buf_append_str(out, "\n ");
+            buf_append_str(out, "\n ");
         }
-        (void)buf_printf(out, " %s%s", c->name, is_last ? "\n" : ",");
+        buf_printf(out, " %s%s", c->name, is_last ? "\n" : ",");
     }
-    (void)buf_append_str(
+    buf_append_str(
         out, "\nraftexample help commands    says what each command does\n"
              "raftexample COMMAND --help   shows an example and the flags of a "
              "command\n");
@@ -36,17 +36,16 @@ void help_put_list(struct buf *out, const char *group)
 
     for (const struct cli_command *c = cli_commands; c->name != NULL; c++) {
         if (group == NULL && c->heading != NULL) {
-            (void)buf_printf(out, "%s%s:\n", c == cli_commands ? "" : "\n",
-                             c->heading);
+            buf_printf(out, "%s%s:\n", c == cli_commands ? "" : "\n",
+                       c->heading);
         }
         if (group == NULL ||
             (strncmp(c->name, group, len) == 0 && c->name[len] == ' ')) {
-            (void)buf_printf(out, "  %-*s%s\n", HELP_COLUMN - 2, c->name,
-                             c->summary);
+            buf_printf(out, "  %-*s%s\n", HELP_COLUMN - 2, c->name, c->summary);
         }
     }
-    (void)buf_append_str(out, "\nraftexample COMMAND --help shows an example "
-                              "and the flags of a command.\n");
+    buf_append_str(out, "\nraftexample COMMAND --help shows an example "
+                        "and the flags of a command.\n");
 }
 
 /* Append the help for each of `flags`. Returns true if any of them takes a
@@ -67,39 +66,38 @@ void help_put_command(struct buf *out, const struct cli_command *c,
 {
     bool has_moment = false;
 
-    (void)buf_printf(
-        out, "example: raftexample %s %s\nusage:   raftexample %s %s%s\n",
-        c->name, c->example, c->name, c->arguments,
-        is_whole ? "" : " (see --help)");
+    buf_printf(out,
+               "example: raftexample %s %s\nusage:   raftexample %s %s%s\n",
+               c->name, c->example, c->name, c->arguments,
+               is_whole ? "" : " (see --help)");
     if (!is_whole) {
         return;
     }
     if (c->short_arguments != NULL) {
-        (void)buf_printf(out, "or:      raftexample %s %s\n", c->name,
-                         c->short_arguments);
+        buf_printf(out, "or:      raftexample %s %s\n", c->name,
+                   c->short_arguments);
     }
-    (void)buf_printf(out, "         %s\n", c->summary);
+    buf_printf(out, "         %s\n", c->summary);
     if (c->flags != NULL) {
-        (void)buf_append_byte(out, '\n');
+        buf_append_byte(out, '\n');
         has_moment = put_flags(out, c->flags);
     }
     if (c->details != NULL) {
-        (void)buf_printf(out, "\n%s\n", c->details);
+        buf_printf(out, "\n%s\n", c->details);
     }
     if (has_moment) {
-        (void)buf_append_str(out,
-                             "\nMOMENT is a time such as 14:02 or \"2026-12-21 "
-                             "14:02\", a revision, or 10m for\n"
-                             "10 minutes ago.\n");
+        buf_append_str(out, "\nMOMENT is a time such as 14:02 or \"2026-12-21 "
+                            "14:02\", a revision, or 10m for\n"
+                            "10 minutes ago.\n");
     }
     if (c->with_url != NULL) {
-        (void)buf_append_str(
-            out, "\nURL is the client URL of any member, such as "
-                 "localhost:12380 or https://db1:443.\n"
-                 "Of a list URL,URL the first healthy member is "
-                 "used. If you leave it out, it is\n"
-                 "RAFTEXAMPLE_URL, or else " COMMAND_DEFAULT_URL ".\n"
-                 "RAFTEXAMPLE_USER=NAME:PASSWORD logs in.\n\n");
+        buf_append_str(out,
+                       "\nURL is the client URL of any member, such as "
+                       "localhost:12380 or https://db1:443.\n"
+                       "Of a list URL,URL the first healthy member is "
+                       "used. If you leave it out, it is\n"
+                       "RAFTEXAMPLE_URL, or else " COMMAND_DEFAULT_URL ".\n"
+                       "RAFTEXAMPLE_USER=NAME:PASSWORD logs in.\n\n");
         (void)put_flags(out, connection_flags);
     }
 }

@@ -244,9 +244,9 @@ static int refuse_ambiguous(const struct command_line *c, const char *word,
     char *url = xasprintf("http://%s", word);
     struct buf b = {0};
 
-    (void)buf_append_str(&b, "for keys of that URL:\n ");
+    buf_append_str(&b, "for keys of that URL:\n ");
     put_choice(&b, c, word, c->credentials.url, word);
-    (void)buf_printf(&b, "\nfor the %s:\n ", is_path ? "archive" : "member");
+    buf_printf(&b, "\nfor the %s:\n ", is_path ? "archive" : "member");
     put_choice(&b, c, word, is_path ? word : url, is_path ? "/" : NULL);
     (void)errmsg_text(em, ERR_USAGE,
                       "\"%s\" has two meanings, because RAFTEXAMPLE_URL is "

@@ -34,8 +34,8 @@ void cluster_lock_init(struct cluster_lock *l, struct roaming *cluster,
     *l = (struct cluster_lock){.cluster = cluster, .o = *o};
     l->keys.owner = o->owner;
     key_put_name_for_curl(&l->keys.name, o->name);
-    (void)buf_append(&l->keys.queue, o->name.data, o->name.len);
-    (void)buf_append_byte(&l->keys.queue, '/');
+    buf_append(&l->keys.queue, o->name.data, o->name.len);
+    buf_append_byte(&l->keys.queue, '/');
     /* With a short TTL, a member that hangs must not use up all our time. */
     cluster->patience_ms = min_u64(cluster->patience_ms, o->ttl_s * 1000 / 8);
 }

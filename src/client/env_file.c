@@ -181,8 +181,8 @@ static int read_line(struct env_file *f, char *line, const char *path,
     if (i < CLIENT_N_VARIABLES) {
         f->values[i] = value;
     } else if (value != NULL) {
-        (void)buf_append(&f->others, name, strlen(name) + 1);
-        (void)buf_append(&f->others, value, strlen(value) + 1);
+        buf_append(&f->others, name, strlen(name) + 1);
+        buf_append(&f->others, value, strlen(value) + 1);
     }
     return 0;
 }
@@ -276,16 +276,16 @@ static void take_settings(struct env_file *f, const struct systemd_env *e)
         const char *name = take_text(&rest);
         const char *value = take_text(&rest);
 
-        (void)buf_append(&f->others, name, strlen(name) + 1);
+        buf_append(&f->others, name, strlen(name) + 1);
         if (is_relative_path(name, value)) {
-            (void)buf_append_str(&f->others, ENV_FILE_SERVICE_DIR "/");
+            buf_append_str(&f->others, ENV_FILE_SERVICE_DIR "/");
         }
-        (void)buf_append(&f->others, value, strlen(value) + 1);
+        buf_append(&f->others, value, strlen(value) + 1);
     }
     for (size_t i = 0; i < CLIENT_N_VARIABLES; i++) {
         f->values[i] = env_file_get(f, client_variables[i]);
     }
-    (void)buf_append(&f->warnings, e->warnings.data, e->warnings.len);
+    buf_append(&f->warnings, e->warnings.data, e->warnings.len);
 }
 
 /* Decide whether f->text holds a node's settings, and record that in

@@ -50,7 +50,7 @@ struct errmsg error_text_quote(struct buf *long_text, struct bytes body)
 
     if (is_long && long_text != NULL) {
         buf_reset(long_text);
-        (void)buf_append_str(long_text, text);
+        buf_append_str(long_text, text);
     }
     (void)errmsg_text(&quote, 0, "%s", is_long ? LONG_TEXT : text);
     xfree(text);

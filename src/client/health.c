@@ -26,7 +26,7 @@ static bool find_reason(const struct endpoint *to, struct buf *body,
 
     (void)json_field_string(buf_bytes(body), "reason", &reason);
     if (reason.len == 0 && at != NULL) {
-        (void)buf_append_str(&reason, at + strlen(failed));
+        buf_append_str(&reason, at + strlen(failed));
     }
     *why = error_text_quote(to->long_text, text_bytes(buf_cstr(&reason)));
     buf_release(&reason);

@@ -104,7 +104,7 @@ static void on_response(void *ctx, const struct http_head *head)
     if (r->c->field != NULL) {
         struct bytes value = http_head_field(head, r->c->field);
 
-        (void)buf_append(&r->answer->field, value.data, value.len);
+        buf_append(&r->answer->field, value.data, value.len);
     }
 }
 
@@ -207,8 +207,8 @@ static void put_authorization(struct buf *fields, const struct endpoint *to,
     bool is_etcd_api = text_starts_with(text_bytes(target), "/v3/");
 
     if (to->token != NULL) {
-        (void)buf_printf(fields, "Authorization: %s%s\r\n",
-                         is_etcd_api ? "" : "Bearer ", to->token);
+        buf_printf(fields, "Authorization: %s%s\r\n",
+                   is_etcd_api ? "" : "Bearer ", to->token);
     }
 }
 
@@ -232,7 +232,7 @@ static void send_request(struct running_call *r, const struct addr *addr,
                     .ctx = r});
     put_authorization(&fields, r->to, r->c->target);
     if (r->c->fields != NULL) {
-        (void)buf_append_str(&fields, r->c->fields);
+        buf_append_str(&fields, r->c->fields);
     }
     http_client_request(r->client, &(struct http_request){
                                        .method = r->c->method,

@@ -110,7 +110,7 @@ bool json_field_take_item(struct bytes *array, struct bytes *out)
 void json_field_put_base64(struct buf *b, const char *before, const char *name,
                            struct bytes v)
 {
-    (void)buf_printf(b, "%s\"%s\":\"", before, name);
+    buf_printf(b, "%s\"%s\":\"", before, name);
     text_put_base64(b, v);
-    (void)buf_append_byte(b, '"');
+    buf_append_byte(b, '"');
 }

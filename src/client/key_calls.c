@@ -36,10 +36,10 @@ static void names_init(struct names *s, struct bytes typed)
     for (size_t i = 0; i < typed.len; i++) {
         uint8_t c = typed.data[i];
 
-        (void)buf_printf(
-            &s->path, c <= ' ' || c >= 0x7f || c == '#' ? "%%%02X" : "%c", c);
+        buf_printf(&s->path,
+                   c <= ' ' || c >= 0x7f || c == '#' ? "%%%02X" : "%c", c);
     }
-    (void)buf_cstr(&s->path); /* may move the text, so call it first */
+    buf_cstr(&s->path); /* may move the text, so call it first */
     if (!spellings_init(&s->all, buf_bytes(&s->path))) {
         s->all = (struct spellings){.items = {buf_bytes(&s->path)}, .n = 1};
     }
@@ -77,7 +77,7 @@ void key_put_name_for_curl(struct buf *b, struct bytes typed)
     names_init(&s, typed);
     struct bytes name = s.all.n > 0 ? s.all.items[s.all.plain] : typed;
 
-    (void)buf_append(b, name.data, name.len);
+    buf_append(b, name.data, name.len);
     names_release(&s);
 }
 
@@ -112,7 +112,7 @@ static int read_spelling(const struct endpoint *to, const struct names *s,
 
     put_selection(&b, is_prefix ? "{\"count_only\":true," : "{", s->items[i],
                   is_prefix);
-    (void)buf_append_byte(&b, '}');
+    buf_append_byte(&b, '}');
     rc = cluster_post(to, "/v3/kv/range", buf_cstr(&b),
                       &etcd__range_response__descriptor, out, em);
     buf_release(&b);
@@ -142,7 +142,7 @@ int key_get(const struct endpoint *to, struct bytes key,
 void key_put_prefix_field(struct buf *b, struct bytes prefix)
 {
     json_field_put_base64(b, "X-Prefix: {", "key_base64", prefix);
-    (void)buf_append_str(b, "}\r\n");
+    buf_append_str(b, "}\r\n");
 }
 
 int key_call_prefix(const struct endpoint *to, struct bytes prefix,
@@ -154,7 +154,7 @@ int key_call_prefix(const struct endpoint *to, struct bytes prefix,
     int rc;
 
     names_init(&s, prefix);
-    (void)buf_append_str(&fields, call.fields);
+    buf_append_str(&fields, call.fields);
     if (!s.has_path) {
         key_put_prefix_field(&fields, prefix);
     }
@@ -262,15 +262,14 @@ int key_write_to_path(const struct endpoint *to, const struct key_write *w,
     struct buf fields = {0};
     int rc;
 
-    (void)buf_append(&path, w->key.data, w->key.len);
+    buf_append(&path, w->key.data, w->key.len);
     if (w->ttl_s > 0) {
-        (void)buf_printf(&fields, "X-TTL: %" PRIu64 "s\r\n", w->ttl_s);
+        buf_printf(&fields, "X-TTL: %" PRIu64 "s\r\n", w->ttl_s);
     }
     if (w->if_revision > 0) {
-        (void)buf_printf(&fields, "If-Match: \"%" PRIu64 "\"\r\n",
-                         w->if_revision);
+        buf_printf(&fields, "If-Match: \"%" PRIu64 "\"\r\n", w->if_revision);
     } else if (w->has_condition) {
-        (void)buf_append_str(&fields, "If-None-Match: *\r\n");
+        buf_append_str(&fields, "If-None-Match: *\r\n");
     }
     call.target = buf_cstr(&path);
     call.fields = buf_cstr(&fields);
@@ -359,12 +358,11 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
     if (rc < 0) {
         return rc;
     }
-    (void)buf_append_str(&b, "{\"compare\":[");
+    buf_append_str(&b, "{\"compare\":[");
     if (w->has_condition) {
         json_field_put_base64(&b, "{", "key", key);
-        (void)buf_printf(
-            &b, ",\"target\":\"MOD\",\"mod_revision\":\"%" PRIu64 "\"}",
-            w->if_revision);
+        buf_printf(&b, ",\"target\":\"MOD\",\"mod_revision\":\"%" PRIu64 "\"}",
+                   w->if_revision);
     }
     if (w->is_deletion) {
         json_field_put_base64(&b, "],\"success\":[{\"requestDeleteRange\":{",
@@ -373,9 +371,9 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
         json_field_put_base64(&b, "],\"success\":[{\"requestPut\":{", "key",
                               key);
         json_field_put_base64(&b, ",", "value", w->value);
-        (void)buf_printf(&b, ",\"lease\":\"%" PRId64 "\"", lease.id);
+        buf_printf(&b, ",\"lease\":\"%" PRId64 "\"", lease.id);
     }
-    (void)buf_append_str(&b, "}}]}");
+    buf_append_str(&b, "}}]}");
     rc = send_change(to, &b, out, em);
     buf_release(&b);
     return rc;
@@ -472,23 +470,23 @@ int key_delete_counted(const struct endpoint *to, struct bytes prefix,
 
     *out = (struct key_change){0};
     names_init(&s, prefix);
-    (void)buf_append_str(&txn, "{\"compare\":[");
+    buf_append_str(&txn, "{\"compare\":[");
     for (size_t i = 0; i < s.n; i++) {
         if ((count->spellings >> i & 1) == 0) {
             continue;
         }
         if (unless_changed) {
             put_selection(&txn, ops.len == 0 ? "{" : ",{", s.items[i], true);
-            (void)buf_printf(&txn,
-                             ",\"target\":\"MOD\",\"result\":\"LESS\","
-                             "\"mod_revision\":\"%" PRIu64 "\"}",
-                             count->revision + 1);
+            buf_printf(&txn,
+                       ",\"target\":\"MOD\",\"result\":\"LESS\","
+                       "\"mod_revision\":\"%" PRIu64 "\"}",
+                       count->revision + 1);
         }
-        (void)buf_append_str(&ops, ops.len == 0 ? "" : ",");
+        buf_append_str(&ops, ops.len == 0 ? "" : ",");
         put_selection(&ops, "{\"requestDeleteRange\":{", s.items[i], true);
-        (void)buf_append_str(&ops, "}}");
+        buf_append_str(&ops, "}}");
     }
-    (void)buf_printf(&txn, "],\"success\":[%s]}", buf_cstr(&ops));
+    buf_printf(&txn, "],\"success\":[%s]}", buf_cstr(&ops));
     rc = send_change(to, &txn, out, em);
     buf_release(&txn);
     buf_release(&ops);

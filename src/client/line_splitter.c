@@ -34,12 +34,12 @@ int line_splitter_add(void *lines, struct bytes piece, struct errmsg *em)
         struct bytes line = text_cut(&piece, '\n');
 
         if (l->rest.len > 0) {
-            (void)buf_append(&l->rest, line.data, line.len);
+            buf_append(&l->rest, line.data, line.len);
             line = buf_bytes(&l->rest);
         }
         rc = l->take(l->ctx, line, em);
         buf_reset(&l->rest);
     }
-    (void)buf_append(&l->rest, piece.data, piece.len);
+    buf_append(&l->rest, piece.data, piece.len);
     return rc;
 }

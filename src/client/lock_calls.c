@@ -44,8 +44,8 @@ int lock_call_grant(const struct endpoint *to, struct lock_keys *k,
     k->lease = lease.id;
     *ttl_s = lease.ttl_s;
     buf_reset(&k->ticket);
-    (void)buf_append(&k->ticket, k->queue.data, k->queue.len);
-    (void)buf_printf(&k->ticket, "%" PRIx64, (uint64_t)k->lease);
+    buf_append(&k->ticket, k->queue.data, k->queue.len);
+    buf_printf(&k->ticket, "%" PRIx64, (uint64_t)k->lease);
     return 0;
 }
 
@@ -120,7 +120,7 @@ static void put_reads(struct buf *b, const struct lock_keys *k)
                           buf_bytes(&k->queue));
     json_field_put_base64(b, ",", "range_end",
                           key_end_of_prefix(&end, buf_bytes(&k->queue)));
-    (void)buf_printf(b, ",\"limit\":\"%d\"}}", QUEUE_MAX);
+    buf_printf(b, ",\"limit\":\"%d\"}}", QUEUE_MAX);
     buf_release(&end);
 }
 
@@ -128,10 +128,10 @@ static void put_reads(struct buf *b, const struct lock_keys *k)
 static void put_condition(struct buf *b, const struct buf *key, bool exists)
 {
     json_field_put_base64(b, "{", "key", buf_bytes(key));
-    (void)buf_printf(b,
-                     ",\"target\":\"CREATE\",\"result\":\"%s\","
-                     "\"create_revision\":\"0\"}",
-                     exists ? "GREATER" : "EQUAL");
+    buf_printf(b,
+               ",\"target\":\"CREATE\",\"result\":\"%s\","
+               "\"create_revision\":\"0\"}",
+               exists ? "GREATER" : "EQUAL");
 }
 
 static void put_transaction(struct buf *b, const struct lock_keys *k,
@@ -140,25 +140,25 @@ static void put_transaction(struct buf *b, const struct lock_keys *k,
     const struct buf *key = write == LOCK_WRITE_NAME ? &k->name : &k->ticket;
 
     if (write == LOCK_WRITE_NOTHING) {
-        (void)buf_append_str(b, "{\"success\":[");
+        buf_append_str(b, "{\"success\":[");
         put_reads(b, k);
-        (void)buf_append_str(b, "]}");
+        buf_append_str(b, "]}");
         return;
     }
-    (void)buf_append_str(b, "{\"compare\":[");
+    buf_append_str(b, "{\"compare\":[");
     put_condition(b, key, false);
     if (write == LOCK_WRITE_NAME) {
-        (void)buf_append_byte(b, ',');
+        buf_append_byte(b, ',');
         put_condition(b, &k->ticket, true);
     }
     json_field_put_base64(b, "],\"success\":[{\"requestPut\":{", "key",
                           buf_bytes(key));
     json_field_put_base64(b, ",", "value", k->owner);
-    (void)buf_printf(b, ",\"lease\":\"%" PRId64 "\"}},", k->lease);
+    buf_printf(b, ",\"lease\":\"%" PRId64 "\"}},", k->lease);
     put_reads(b, k);
-    (void)buf_append_str(b, "],\"failure\":[");
+    buf_append_str(b, "],\"failure\":[");
     put_reads(b, k);
-    (void)buf_append_str(b, "]}");
+    buf_append_str(b, "]}");
 }
 
 /* --- understanding what we have read --- */
@@ -186,7 +186,7 @@ static bool is_ticket(const struct lock_keys *k, const Etcd__KeyValue *kv)
 static void set_obstacle(struct lock_view *view, const Etcd__KeyValue *kv)
 {
     buf_reset(&view->obstacle);
-    (void)buf_append(&view->obstacle, kv->key.data, kv->key.len);
+    buf_append(&view->obstacle, kv->key.data, kv->key.len);
 }
 
 /* We and curl write who we are into the value, but etcdctl leaves it empty. */
@@ -198,10 +198,10 @@ static void set_holder(struct lock_view *view, const Etcd__KeyValue *kv)
     if (value.len > 0) {
         text_put_shown(&view->holder, value);
     } else if (kv->lease != 0) {
-        (void)buf_printf(&view->holder, "the client with the lease %" PRIx64,
-                         (uint64_t)kv->lease);
+        buf_printf(&view->holder, "the client with the lease %" PRIx64,
+                   (uint64_t)kv->lease);
     } else {
-        (void)buf_append_str(&view->holder, "a client without a name");
+        buf_append_str(&view->holder, "a client without a name");
     }
 }
 
@@ -308,7 +308,7 @@ int lock_call_look(const struct endpoint *to, const struct lock_keys *k,
 static void put_watch(struct buf *b, const struct buf *key, uint64_t after)
 {
     json_field_put_base64(b, "{\"create_request\":{", "key", buf_bytes(key));
-    (void)buf_printf(b, ",\"start_revision\":\"%" PRIu64 "\"}}\n", after + 1);
+    buf_printf(b, ",\"start_revision\":\"%" PRIu64 "\"}}\n", after + 1);
 }
 
 /* End the watch at its first event. We also end it if the member cancels it or

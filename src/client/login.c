@@ -72,11 +72,11 @@ int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)
     if (l->token.len > 0 || l->is_off) {
         return 0;
     }
-    (void)buf_append_str(&body, "{\"name\":");
+    buf_append_str(&body, "{\"name\":");
     (void)json_put_bytes(&body, l->user);
-    (void)buf_append_str(&body, ",\"password\":");
+    buf_append_str(&body, ",\"password\":");
     (void)json_put_bytes(&body, l->password);
-    (void)buf_append_str(&body, "}");
+    buf_append_str(&body, "}");
     c.body = buf_cstr(&body);
     rc = http_exchange(to, &c, &a, em);
     if (rc == 0) {

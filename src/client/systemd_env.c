@@ -82,13 +82,13 @@ static void read_quoted(struct reader *r, uint8_t quote, struct buf *value)
             return;
         }
         if (c != '\\' || quote == '\'') {
-            (void)buf_append_byte(value, c);
+            buf_append_byte(value, c);
         } else if (is_at(r, "\"\\`$")) {
-            (void)buf_append_byte(value, take(r));
+            buf_append_byte(value, take(r));
         } else if (is_at(r, "\n")) {
             (void)take(r);
         } else if (r->rest.len > 0) {
-            (void)buf_append_byte(value, '\\');
+            buf_append_byte(value, '\\');
         }
     }
 }
@@ -103,11 +103,11 @@ static void read_unquoted(struct reader *r, struct buf *value)
         uint8_t c = take(r);
 
         if (c != '\\') {
-            (void)buf_append_byte(value, c);
+            buf_append_byte(value, c);
         } else if (is_at(r, LINE_ENDS)) {
             (void)take(r);
         } else if (r->rest.len > 0) {
-            (void)buf_append_byte(value, take(r));
+            buf_append_byte(value, take(r));
         }
         if (!is_one_of(c, BLANKS)) {
             kept = value->len;
@@ -179,11 +179,11 @@ static void warn_of_bad_name(struct reader *r, size_t line, const char *name)
         return;
     }
     if (strstr(name, "RAFTEXAMPLE_") != NULL || strstr(name, "AWS_") != NULL) {
-        (void)buf_printf(&r->out->warnings,
-                         "%s: line %zu is ignored, as it is by systemd: %s\n",
-                         r->path, line,
-                         has_mark ? "save the file without a byte order mark"
-                                  : "write NAME=VALUE, without \"export\"");
+        buf_printf(&r->out->warnings,
+                   "%s: line %zu is ignored, as it is by systemd: %s\n",
+                   r->path, line,
+                   has_mark ? "save the file without a byte order mark"
+                            : "write NAME=VALUE, without \"export\"");
     }
 }
 
@@ -197,8 +197,8 @@ static void add_pair(struct reader *r, size_t line, struct buf *name,
     } else if (!is_name(buf_cstr(name))) {
         warn_of_bad_name(r, line, buf_cstr(name));
     } else {
-        (void)buf_append(&r->out->pairs, buf_cstr(name), name->len + 1);
-        (void)buf_append(&r->out->pairs, buf_cstr(value), value->len + 1);
+        buf_append(&r->out->pairs, buf_cstr(name), name->len + 1);
+        buf_append(&r->out->pairs, buf_cstr(value), value->len + 1);
     }
 }
 
@@ -210,7 +210,7 @@ static void read_assignment(struct reader *r)
     struct buf value = {0};
 
     do {
-        (void)buf_append_byte(&name, take(r));
+        buf_append_byte(&name, take(r));
     } while (!is_at_line_end(r) && !is_at(r, "="));
     if (is_at(r, "=")) {
         (void)take(r);

@@ -77,7 +77,7 @@ struct age_writer *age_writer_new(const struct age_keys *keys,
     keys->fill_random(keys->ctx, salt, sizeof(salt));
     derive_payload_key(file_key, salt, w->key);
     age_header_put(&start, keys, file_key);
-    (void)buf_append(&start, salt, sizeof(salt));
+    buf_append(&start, salt, sizeof(salt));
     w->file = file;
     write_out(w, start.data, start.len);
     buf_release(&start);

@@ -87,8 +87,8 @@ void age_hkdf(struct bytes secret, struct bytes salt, const char *info,
 
     age_hmac(salt.len > 0 ? salt : (struct bytes){zeros, sizeof(zeros)}, secret,
              extracted);
-    (void)buf_append_str(&block, info);
-    (void)buf_append_byte(&block, 1);
+    buf_append_str(&block, info);
+    buf_append_byte(&block, 1);
     age_hmac((struct bytes){extracted, sizeof(extracted)}, buf_bytes(&block),
              out);
     buf_release(&block);

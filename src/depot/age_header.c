@@ -72,11 +72,11 @@ static void put_stanza(struct buf *out, const struct age_keys *keys,
     memcpy(s.body, file_key, AGE_FILE_KEY_BYTES);
     age_encrypt(wrap_key, zero_nonce, s.body, AGE_FILE_KEY_BYTES);
 
-    (void)buf_append_str(out, "-> X25519 ");
+    buf_append_str(out, "-> X25519 ");
     put_unpadded(out, s.share, sizeof(s.share));
-    (void)buf_append_byte(out, '\n');
+    buf_append_byte(out, '\n');
     put_unpadded(out, s.body, sizeof(s.body));
-    (void)buf_append_byte(out, '\n');
+    buf_append_byte(out, '\n');
 }
 
 void age_header_put(struct buf *out, const struct age_keys *keys,
@@ -85,17 +85,17 @@ void age_header_put(struct buf *out, const struct age_keys *keys,
     size_t start = out->len;
     uint8_t mac[AGE_KEY_BYTES];
 
-    (void)buf_append_str(out, AGE_VERSION_LINE);
+    buf_append_str(out, AGE_VERSION_LINE);
     for (size_t i = 0; i < keys->n_public; i++) {
         put_stanza(out, keys, keys->public_keys[i], file_key);
     }
     put_stanza(out, keys, keys->items[0].recipient, file_key);
-    (void)buf_append_str(out, "---");
+    buf_append_str(out, "---");
     compute_mac(file_key, (struct bytes){out->data + start, out->len - start},
                 mac);
-    (void)buf_append_byte(out, ' ');
+    buf_append_byte(out, ' ');
     put_unpadded(out, mac, sizeof(mac));
-    (void)buf_append_byte(out, '\n');
+    buf_append_byte(out, '\n');
     if (keys->n_public == 0) {
         ASSERT(out->len - start == AGE_HEADER_BYTES);
     }

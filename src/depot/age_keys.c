@@ -392,7 +392,7 @@ void age_keys_free(struct age_keys *keys)
 void age_keys_put_flag(struct buf *command, const struct age_keys *keys)
 {
     if (keys != NULL) {
-        (void)buf_append_str(command, " --archive-key");
+        buf_append_str(command, " --archive-key");
         text_put_shell_word(command,
                             keys->is_from_pipe ? "KEY-FILE" : keys->path);
     }

@@ -114,16 +114,16 @@ static int request_page(const struct pages *p, struct errmsg *em)
 
     if (p->token[0] != '\0' && p->entered == NULL) {
         s3_escape(&query, "continuation-token=", p->token, "");
-        (void)buf_append_byte(&query, '&');
+        buf_append_byte(&query, '&');
     }
     if (p->scan->is_shallow) {
-        (void)buf_append_str(&query, "delimiter=%2F&");
+        buf_append_str(&query, "delimiter=%2F&");
     }
     s3_escape(&query, "encoding-type=url&list-type=2&prefix=", p->prefix, "");
     /* Skip the remaining files in the subfolder that the server has entered. */
     if (p->entered != NULL) {
         s3_escape(&query, "&start-after=", p->entered, "");
-        (void)buf_append_byte(&query, '/' + 1);
+        buf_append_byte(&query, '/' + 1);
     }
     struct s3_request r = {"GET", .query = buf_cstr(&query),
                            .end = "</ListBucketResult>"};

@@ -56,8 +56,8 @@ static void on_s3_head(void *ctx, const struct http_head *head)
     x->status = head->status;
     for (const struct http_field *f = head->fields;
          f < head->fields + head->n_fields; f++) {
-        (void)buf_printf(&x->head, "%.*s: %.*s\n", (int)f->name.len,
-                         f->name.data, (int)f->value.len, f->value.data);
+        buf_printf(&x->head, "%.*s: %.*s\n", (int)f->name.len, f->name.data,
+                   (int)f->value.len, f->value.data);
     }
 }
 

@@ -141,7 +141,7 @@ static void put_quoted(const struct s3 *s, const char *before, const char *tag,
          before = " ") {
         struct bytes word = text_cut(&rest, ' ');
 
-        (void)buf_append_str(out, before);
+        buf_append_str(out, before);
         text_put_shown(out, word.len > WORD_MAX ? text_bytes("...") : word);
     }
     xfree(text);
@@ -177,18 +177,17 @@ int s3_explain_refusal(const struct s3 *s, struct errmsg *em)
     struct bytes region = find_other_region(s);
     struct buf text = {0};
 
-    (void)buf_printf(&text, "%s responds %d", s->x.to.host, status);
+    buf_printf(&text, "%s responds %d", s->x.to.host, status);
     put_quoted(s, " ", "Code", &text);
     if (advice == NULL || strcmp(code, "AccessDenied") == 0) {
         /* The message may name the policy. */
         put_quoted(s, ", ", "Message", &text);
     }
     if (region.len > 0) {
-        (void)buf_append_str(&text,
-                             ": the region is wrong: set AWS_REGION to ");
+        buf_append_str(&text, ": the region is wrong: set AWS_REGION to ");
         text_put_shown(&text, region);
     } else if (advice != NULL) {
-        (void)buf_printf(&text, ": %s", advice);
+        buf_printf(&text, ": %s", advice);
     }
     errmsg_text(em, rc, "%s", buf_cstr(&text));
     buf_release(&text);

@@ -88,7 +88,7 @@ static int read_profile(const struct s3 *s, const char *path_variable,
     enum vfs_kind kind;
     int rc = vfs_read_file(s->fs, path, MiB, &data, &len, em);
 
-    (void)buf_append(&text, data, len);
+    buf_append(&text, data, len);
     /* A service often may not enter its home directory, so we treat that like a
      * missing file. */
     if (rc == 0 || rc == -ENOENT ||
@@ -106,10 +106,10 @@ static int read_profile(const struct s3 *s, const char *path_variable,
         } else if (is_inside) {
             struct bytes key = text_trim(text_cut(&line, '='));
 
-            (void)buf_append(out, key.data, key.len);
-            (void)buf_append_byte(out, ':');
-            (void)buf_append(out, line.data, line.len);
-            (void)buf_append_byte(out, '\n');
+            buf_append(out, key.data, key.len);
+            buf_append_byte(out, ':');
+            buf_append(out, line.data, line.len);
+            buf_append_byte(out, '\n');
         }
     }
     xfree(data);
@@ -351,7 +351,7 @@ int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
     int rc = read_profiles(s, &profile, em);
 
     rc = rc < 0 ? rc : check_endpoint_quotes(s, &profile, em);
-    (void)buf_append_str(&profile, "region: us-east-1\n"); /* the default */
+    buf_append_str(&profile, "region: us-east-1\n"); /* the default */
     s->region = setting(
         either(variable(s, "AWS_REGION"), variable(s, "AWS_DEFAULT_REGION")),
         &profile, "region");
@@ -431,8 +431,8 @@ static int assume_role(struct s3 *s, struct errmsg *em)
     }
     char *target = xasprintf("%s/", s->sts.path);
 
-    (void)buf_append_str(&body,
-                         "Action=AssumeRoleWithWebIdentity&Version=2011-06-15");
+    buf_append_str(&body,
+                   "Action=AssumeRoleWithWebIdentity&Version=2011-06-15");
     if (variable(s, "AWS_ROLE_ARN") != NULL) { /* MinIO needs no role */
         s3_escape(&body, "&RoleArn=", variable(s, "AWS_ROLE_ARN"), "");
     }

@@ -69,22 +69,22 @@ static void put_authorization(const struct s3 *s, struct bytes canonical,
         xasprintf("AWS4-HMAC-SHA256\n%s\n%s\n%s", timestamp, scope, hash);
 
     print_signature(s, scope, text, signature);
-    (void)buf_printf(out,
-                     "Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, "
-                     "SignedHeaders=%s, Signature=%s\r\n",
-                     s->keys.id, scope, names, signature);
+    buf_printf(out,
+               "Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, "
+               "SignedHeaders=%s, Signature=%s\r\n",
+               s->keys.id, scope, names, signature);
     xfree(scope);
     xfree(text);
 }
 
 static void put_path(const struct s3 *s, const char *name, struct buf *out)
 {
-    (void)buf_append_str(out, s->bucket.path);
+    buf_append_str(out, s->bucket.path);
     if (name != NULL) {
         s3_escape(out, "/", s->prefix, "/");
         s3_escape(out, "", name, "/");
     } else if (out->len == 0) {
-        (void)buf_append_byte(out, '/');
+        buf_append_byte(out, '/');
     }
 }
 
@@ -114,10 +114,10 @@ void s3_compose(const struct s3 *s, const struct s3_request *r,
     };
 
     put_path(s, r->name, target);
-    (void)buf_printf(&canonical, "%s\n%s\n%s\n", r->method, buf_cstr(target),
-                     r->query == NULL ? "" : r->query);
+    buf_printf(&canonical, "%s\n%s\n%s\n", r->method, buf_cstr(target),
+               r->query == NULL ? "" : r->query);
     if (r->query != NULL) {
-        (void)buf_printf(target, "?%s", r->query);
+        buf_printf(target, "?%s", r->query);
     }
     for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
         const struct field *f = &fields[i];
@@ -127,13 +127,13 @@ void s3_compose(const struct s3 *s, const struct s3_request *r,
         if (f->value == NULL || f->value[0] == '\0') {
             continue;
         }
-        (void)buf_printf(&canonical, "%s:%s\n", f->name, f->value);
-        (void)buf_printf(&names, "%s%s", names.len > 0 ? ";" : "", f->name);
+        buf_printf(&canonical, "%s:%s\n", f->name, f->value);
+        buf_printf(&names, "%s%s", names.len > 0 ? ";" : "", f->name);
         if (f->value != host) { /* the HTTP client sends Host by itself */
-            (void)buf_printf(header, "%s: %s\r\n", f->name, f->value);
+            buf_printf(header, "%s: %s\r\n", f->name, f->value);
         }
     }
-    (void)buf_printf(&canonical, "\n%s\n%s", buf_cstr(&names), body_hash);
+    buf_printf(&canonical, "\n%s\n%s", buf_cstr(&names), body_hash);
     put_authorization(s, buf_bytes(&canonical), buf_cstr(&names), timestamp,
                       header);
     buf_release(&canonical);

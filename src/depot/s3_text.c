@@ -11,13 +11,13 @@
 void s3_escape(struct buf *out, const char *before, const char *text,
                const char *kept)
 {
-    (void)buf_append_str(out, before);
+    buf_append_str(out, before);
     for (const uint8_t *c = (const uint8_t *)text; *c != '\0'; c++) {
         if ((*c < 128 && isalnum(*c)) || strchr("-._~", *c) != NULL ||
             strchr(kept, *c) != NULL) {
-            (void)buf_append_byte(out, *c);
+            buf_append_byte(out, *c);
         } else {
-            (void)buf_printf(out, "%%%02X", *c);
+            buf_printf(out, "%%%02X", *c);
         }
     }
 }
@@ -99,7 +99,7 @@ char *s3_xml_text(struct bytes xml, const char *tag)
         struct bytes entity = text_cut(&rest, ';');
         uint64_t c = 0;
 
-        (void)buf_append(&out, plain.data, plain.len);
+        buf_append(&out, plain.data, plain.len);
         for (size_t i = 0; i < ARRAY_LEN(names); i++) {
             c = text_is(entity, names[i]) ? (uint64_t) "&<>\"'"[i] : c;
         }
@@ -111,7 +111,7 @@ char *s3_xml_text(struct bytes xml, const char *tag)
             text_put_utf8(&out, (uint32_t)c);
         }
     }
-    (void)buf_append_byte(&out, '\0');
+    buf_append_byte(&out, '\0');
     return (char *)buf_detach(&out, &(size_t){0});
 }
 

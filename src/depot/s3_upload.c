@@ -230,7 +230,7 @@ struct depot_upload *s3_upload_create(struct depot *d, const char *name)
     u->s = s3_of(d);
     u->name = xstrdup(name);
     buf_init(&u->part, u->s->system.part_bytes);
-    (void)buf_append_str(&u->completion, COMPLETION_BEGIN);
+    buf_append_str(&u->completion, COMPLETION_BEGIN);
     return &u->upload;
 }
 
@@ -279,16 +279,15 @@ static int send_part(struct s3_upload *u)
     if (rc < 0) {
         return rc;
     }
-    (void)buf_printf(&query, "partNumber=%u", ++u->n_parts);
+    buf_printf(&query, "partNumber=%u", ++u->n_parts);
     s3_escape(&query, "&uploadId=", u->id, "");
     rc = put_body(
         u, (struct s3_request){"PUT", u->name, .query = buf_cstr(&query)});
     struct bytes etag = s3_field(buf_bytes(&u->s->x.head), "etag");
 
-    (void)buf_printf(
-        &u->completion,
-        "<Part><PartNumber>%u</PartNumber><ETag>%.*s</ETag></Part>", u->n_parts,
-        (int)etag.len, etag.data);
+    buf_printf(&u->completion,
+               "<Part><PartNumber>%u</PartNumber><ETag>%.*s</ETag></Part>",
+               u->n_parts, (int)etag.len, etag.data);
     buf_reset(&u->part);
     buf_release(&query);
     return rc;
@@ -311,7 +310,7 @@ static int complete_parts(struct s3_upload *u)
     struct buf query = {0};
 
     s3_escape(&query, "uploadId=", u->id, "");
-    (void)buf_append_str(&u->completion, "</CompleteMultipartUpload>");
+    buf_append_str(&u->completion, "</CompleteMultipartUpload>");
     struct s3_request r = {"POST",
                            u->name,
                            buf_cstr(&query),
@@ -388,7 +387,7 @@ int s3_sweep(struct depot *d, const char *folder, struct errmsg *em)
     struct bytes item;
 
     s3_escape(&query, "prefix=", prefix, "");
-    (void)buf_append_str(&query, "&uploads=");
+    buf_append_str(&query, "&uploads=");
     int rc =
         s3_call(s, (struct s3_request){"GET", .query = buf_cstr(&query)}, em);
     uint8_t *listing = buf_detach(&s->x.answer, &xml.len);

@@ -18,7 +18,7 @@ void out_words(struct out *o, const char *fmt, ...)
 
     if (!o->to->json) {
         va_start(ap, fmt);
-        (void)buf_vprintf(&o->line, fmt, ap);
+        buf_vprintf(&o->line, fmt, ap);
         va_end(ap);
     }
 }
@@ -32,17 +32,17 @@ static bool out_field(struct out *o, const char *name, const char *suffix,
     struct buf *b = &o->line;
 
     if (!o->to->json) {
-        (void)buf_append_str(b, words != NULL ? words : "");
+        buf_append_str(b, words != NULL ? words : "");
         return words != NULL;
     }
     if (name == NULL) {
         return false;
     }
     if (b->data[b->len - 1] != '{' && b->data[b->len - 1] != '[') {
-        (void)buf_append_byte(b, ',');
+        buf_append_byte(b, ',');
     }
     if (name[0] != '\0') {
-        (void)buf_printf(b, "\"%s%s\":", name, suffix);
+        buf_printf(b, "\"%s%s\":", name, suffix);
     }
     return true;
 }
@@ -50,14 +50,14 @@ static bool out_field(struct out *o, const char *name, const char *suffix,
 void out_begin(struct out *o, const char *kind)
 {
     if (o->to->json) {
-        (void)buf_append_byte(&o->line, '{');
+        buf_append_byte(&o->line, '{');
         out_string(o, "kind", NULL, kind);
     }
 }
 
 void out_end(struct out *o)
 {
-    (void)buf_append_str(&o->line, o->to->json ? "}\n" : "\n");
+    buf_append_str(&o->line, o->to->json ? "}\n" : "\n");
     o->to->write(o->to->ctx, buf_bytes(&o->line));
     buf_reset(&o->line);
 }
@@ -66,43 +66,43 @@ void out_open(struct out *o, const char *name, const char *words,
               const char *bracket)
 {
     if (out_field(o, name, "", words) && o->to->json) {
-        (void)buf_append_str(&o->line, bracket);
+        buf_append_str(&o->line, bracket);
     }
 }
 
 void out_close(struct out *o, const char *bracket)
 {
     if (o->to->json) {
-        (void)buf_append_str(&o->line, bracket);
+        buf_append_str(&o->line, bracket);
     }
 }
 
 void out_number(struct out *o, const char *name, const char *words, uint64_t v)
 {
     if (out_field(o, name, "", words)) {
-        (void)buf_printf(&o->line, "%" PRIu64, v);
+        buf_printf(&o->line, "%" PRIu64, v);
     }
 }
 
 void out_signed(struct out *o, const char *name, const char *words, int64_t v)
 {
     if (out_field(o, name, "", words)) {
-        (void)buf_printf(&o->line, "%" PRId64, v);
+        buf_printf(&o->line, "%" PRId64, v);
     }
 }
 
 void out_id(struct out *o, const char *name, const char *words, uint64_t id)
 {
     if (out_field(o, name, "", words)) {
-        (void)buf_printf(
-            &o->line, o->to->json ? "\"%016" PRIx64 "\"" : "%016" PRIx64, id);
+        buf_printf(&o->line, o->to->json ? "\"%016" PRIx64 "\"" : "%016" PRIx64,
+                   id);
     }
 }
 
 void out_flag(struct out *o, const char *name, const char *words, bool v)
 {
     if (out_field(o, name, "", v ? words : NULL) && o->to->json) {
-        (void)buf_append_str(&o->line, v ? "true" : "false");
+        buf_append_str(&o->line, v ? "true" : "false");
     }
 }
 
@@ -113,9 +113,9 @@ void out_string(struct out *o, const char *name, const char *words,
         return;
     }
     if (!o->to->json) {
-        (void)buf_append_str(&o->line, s != NULL ? s : "none");
+        buf_append_str(&o->line, s != NULL ? s : "none");
     } else if (s == NULL) {
-        (void)buf_append_str(&o->line, "null");
+        buf_append_str(&o->line, "null");
     } else {
         (void)json_put_as_go(&o->line, text_bytes(s));
     }
@@ -126,7 +126,7 @@ void out_string(struct out *o, const char *name, const char *words,
 static void put_hex(struct buf *b, struct bytes v)
 {
     for (size_t i = 0; i < v.len; i++) {
-        (void)buf_printf(b, "%02x", v.data[i]);
+        buf_printf(b, "%02x", v.data[i]);
     }
 }
 
@@ -136,7 +136,7 @@ static void put_quoted(struct buf *b, struct bytes v)
 
     text_put_quoted(b, shown);
     if (shown.len < v.len) {
-        (void)buf_printf(b, "... (%zu bytes)", v.len);
+        buf_printf(b, "... (%zu bytes)", v.len);
     }
 }
 
@@ -156,9 +156,9 @@ static void out_encoded(struct out *o, const char *name, const char *words,
     } else if (is_text) {
         (void)json_put_as_go(&o->line, v);
     } else {
-        (void)buf_append_byte(&o->line, '"');
+        buf_append_byte(&o->line, '"');
         encode(&o->line, v);
-        (void)buf_append_byte(&o->line, '"');
+        buf_append_byte(&o->line, '"');
     }
 }
 
@@ -177,9 +177,9 @@ void out_base64(struct out *o, const char *name, const char *words,
 void out_hex(struct out *o, const char *name, struct bytes v)
 {
     if (out_field(o, name, "", NULL)) {
-        (void)buf_append_byte(&o->line, '"');
+        buf_append_byte(&o->line, '"');
         put_hex(&o->line, v);
-        (void)buf_append_byte(&o->line, '"');
+        buf_append_byte(&o->line, '"');
     }
 }
 

@@ -76,8 +76,8 @@ static void put_result_id(struct buf *b, const struct users *u,
         t->kind,
     };
 
-    (void)buf_append(b, numbers, sizeof(numbers));
-    (void)buf_append(b, t->name.data, t->name.len);
+    buf_append(b, numbers, sizeof(numbers));
+    buf_append(b, t->name.data, t->name.len);
 }
 
 /* Find the cached result of a test for a lease. If there is none, add an empty

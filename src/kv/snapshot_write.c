@@ -48,9 +48,9 @@ static int write_json(struct kv_view *v, kv_view_sink *sink, void *arg)
     v->bytes = 0;
     tree_seek(&c, v->keys, (struct bytes){0});
     while (rc == 0 && (item = tree_next(&c)) != NULL) {
-        (void)buf_append_str(&piece, before);
+        buf_append_str(&piece, before);
         (void)json_put_as_go(&piece, item_key(item));
-        (void)buf_append_byte(&piece, ':');
+        buf_append_byte(&piece, ':');
         (void)json_put_as_go(&piece, item_value(item));
         before = ",";
         if (piece.len >= PIECE_BYTES) {
@@ -58,7 +58,7 @@ static int write_json(struct kv_view *v, kv_view_sink *sink, void *arg)
         }
     }
     if (rc == 0) {
-        (void)buf_append_str(&piece, *before == '{' ? "{}" : "}");
+        buf_append_str(&piece, *before == '{' ? "{}" : "}");
         rc = pass_piece(v, &piece, sink, arg);
     }
     buf_release(&piece);
@@ -154,7 +154,7 @@ static bool write_lease_table(struct kv_encoder *e)
     struct buf piece = {0};
 
     if (e->table_len == 0) {
-        (void)buf_append(&piece, LEASE_TABLE_HEAD, LEASE_TABLE_HEAD_SIZE);
+        buf_append(&piece, LEASE_TABLE_HEAD, LEASE_TABLE_HEAD_SIZE);
     }
     while (piece.len < PIECE_BYTES &&
            (item = next_item_of_section(e)) != NULL) {

@@ -221,9 +221,9 @@ void permission_put_keys(struct buf *b, const struct permission *p)
 {
     text_put_quoted(b, p->key);
     if (key_is_open_end(p->end)) {
-        (void)buf_append_str(b, " and all keys after it");
+        buf_append_str(b, " and all keys after it");
     } else if (p->end.len > 0) {
-        (void)buf_append_str(b, " to ");
+        buf_append_str(b, " to ");
         text_put_quoted(b, p->end);
     }
 }
@@ -236,7 +236,6 @@ void permission_put(struct buf *b, const struct permission *p)
         [PERMISSION_BOTH] = "read and write ",
     };
 
-    (void)buf_append_str(b, p->right < ARRAY_LEN(rights) ? rights[p->right]
-                                                         : "use ");
+    buf_append_str(b, p->right < ARRAY_LEN(rights) ? rights[p->right] : "use ");
     permission_put_keys(b, p);
 }

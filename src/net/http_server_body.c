@@ -217,7 +217,7 @@ void server_body_add(struct server_conn *sc, struct bytes piece)
     if (sc->body.data == NULL) {
         http_net_take_buf(sc->c.net, &sc->body);
     }
-    (void)buf_append(&sc->body, piece.data, piece.len);
+    buf_append(&sc->body, piece.data, piece.len);
     server_body_count(sc);
     pass_part(sc);
 }

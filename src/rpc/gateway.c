@@ -77,7 +77,7 @@ static void end_message(struct gateway_call *gc)
 {
     json_end(&gc->writer);
     if (gc->call.method->sends_many) {
-        (void)buf_append_str(&gc->out, LINE_END);
+        buf_append_str(&gc->out, LINE_END);
         send_out(gc);
     }
 }
@@ -89,7 +89,7 @@ static void gateway_begin_message(struct rpc_call *call, size_t len)
     gc->left = len;
     gc->may_send_part = !call->method->sends_many;
     if (call->method->sends_many) {
-        (void)buf_append_str(&gc->out, LINE_BEGIN);
+        buf_append_str(&gc->out, LINE_BEGIN);
     }
     json_begin(&gc->writer, call->method->answer, &gc->out);
     if (len == 0) {
@@ -157,11 +157,11 @@ static int http_status(enum rpc_status status)
 
 static void put_error(struct buf *b, enum rpc_status status, const char *text)
 {
-    (void)buf_append_str(b, "{\"error\":");
+    buf_append_str(b, "{\"error\":");
     (void)json_put_text(b, text);
-    (void)buf_append_str(b, ",\"message\":");
+    buf_append_str(b, ",\"message\":");
     (void)json_put_text(b, text);
-    (void)buf_printf(b, ",\"code\":%d}", (int)status);
+    buf_printf(b, ",\"code\":%d}", (int)status);
 }
 
 static void respond(struct http_exchange *x, int status, struct bytes body)
@@ -184,12 +184,12 @@ void gateway_reset_buf(struct buf *b)
 void gateway_put_stream_error(struct buf *b, enum rpc_status status,
                               const char *text)
 {
-    (void)buf_printf(b,
-                     "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,"
-                     "\"message\":",
-                     (int)status, http_status(status));
+    buf_printf(b,
+               "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,"
+               "\"message\":",
+               (int)status, http_status(status));
     (void)json_put_text(b, text);
-    (void)buf_append_str(b, "}}");
+    buf_append_str(b, "}}");
 }
 
 static void end_stream(struct gateway_call *gc, enum rpc_status status,
@@ -197,7 +197,7 @@ static void end_stream(struct gateway_call *gc, enum rpc_status status,
 {
     if (status != RPC_OK) {
         gateway_put_stream_error(&gc->out, status, text);
-        (void)buf_append_byte(&gc->out, '\n');
+        buf_append_byte(&gc->out, '\n');
     }
     send_out(gc);
     http_stream_end(gc->x, HTTP_NO_LIMIT);
@@ -332,7 +332,7 @@ static void gateway_on_complete(void *ctx, struct http_exchange *x,
 
     (void)ctx;
     if (rpc_holds_input(&gc->call)) {
-        (void)buf_append(&gc->held, body.data, body.len);
+        buf_append(&gc->held, body.data, body.len);
         count_call(gc);
     } else {
         run_call(gc, body);

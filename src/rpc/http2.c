@@ -265,7 +265,7 @@ static int write_frame(nghttp2_session *ng, nghttp2_frame *frame,
     if (out->len >= payer_piece(s->c->payer, OUTPUT_BYTES)) {
         return NGHTTP2_ERR_WOULDBLOCK;
     }
-    (void)buf_append(out, head, FRAME_HEAD_LEN);
+    buf_append(out, head, FRAME_HEAD_LEN);
     if (len > 0) {
         http2_stream_move_output(source->ptr, out, len);
     }
@@ -412,7 +412,7 @@ static void http2_on_output(struct http_conn *c)
     }
     while (c->out.len < max &&
            (n = nghttp2_session_mem_send(s->ng, &data)) > 0) {
-        (void)buf_append(http_conn_out(c), data, (size_t)n);
+        buf_append(http_conn_out(c), data, (size_t)n);
     }
     count_session(s);
     if (n < 0) {

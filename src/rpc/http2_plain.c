@@ -197,7 +197,7 @@ static const struct http2_stream_ops page_stream_ops = {
 
 static void page_append(struct buf *b, struct bytes text)
 {
-    (void)buf_append(b, text.data, text.len);
+    buf_append(b, text.data, text.len);
 }
 
 /* Return whether to skip this header when we translate a request to HTTP/1.1.
@@ -217,24 +217,24 @@ static void page_write_head(const struct http2_head *h, struct buf *out)
     struct bytes path = http2_field(h, ":path");
 
     page_append(out, http2_field(h, ":method"));
-    (void)buf_append_str(out, " ");
+    buf_append_str(out, " ");
     page_append(out, path.data != NULL ? path : authority);
-    (void)buf_append_str(out, " HTTP/1.1\r\nHost: ");
+    buf_append_str(out, " HTTP/1.1\r\nHost: ");
     page_append(out,
                 authority.data != NULL ? authority : http2_field(h, "host"));
-    (void)buf_append_str(out, "\r\nConnection: close\r\n"
-                              "Transfer-Encoding: chunked\r\n");
+    buf_append_str(out, "\r\nConnection: close\r\n"
+                        "Transfer-Encoding: chunked\r\n");
     for (size_t i = 0; i < h->n; i++) {
         struct http_field f = http2_field_at(h, i);
 
         if (!page_leaves_out(f.name)) {
             page_append(out, f.name);
-            (void)buf_append_str(out, ": ");
+            buf_append_str(out, ": ");
             page_append(out, f.value);
-            (void)buf_append_str(out, "\r\n");
+            buf_append_str(out, "\r\n");
         }
     }
-    (void)buf_append_str(out, "\r\n");
+    buf_append_str(out, "\r\n");
 }
 
 /* Send an error response directly, without translating the request to
@@ -244,12 +244,11 @@ static void page_refuse(struct page *p, const char *status, const char *text)
     struct bytes method = http2_field(&p->st.s->head, ":method");
     struct buf b = {0};
 
-    (void)buf_printf(&b,
-                     "HTTP/1.1 %s\r\n"
-                     "Content-Type: text/plain; charset=utf-8\r\n"
-                     "Content-Length: %zu\r\n\r\n%s",
-                     status, strlen(text),
-                     text_alike(method, "head") ? "" : text);
+    buf_printf(&b,
+               "HTTP/1.1 %s\r\n"
+               "Content-Type: text/plain; charset=utf-8\r\n"
+               "Content-Length: %zu\r\n\r\n%s",
+               status, strlen(text), text_alike(method, "head") ? "" : text);
     page_on_output(p, buf_bytes(&b));
     buf_release(&b);
 }

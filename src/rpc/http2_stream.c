@@ -227,7 +227,7 @@ void http2_stream_move_output(struct http2_stream *st, struct buf *to, size_t n)
 {
     struct http2_session *s = st->s;
 
-    (void)buf_append(to, st->out.data + st->out_pos, n);
+    buf_append(to, st->out.data + st->out_pos, n);
     st->out_pos += n;
     if (st->out_pos == st->out.len) {
         http_net_give_buf(s->c->net, &st->out);
@@ -311,7 +311,7 @@ void http2_stream_write(struct http2_stream *st, struct bytes data)
         buf_consume(&st->out, st->out_pos);
         st->out_pos = 0;
     }
-    (void)buf_append(&st->out, data.data, data.len);
+    buf_append(&st->out, data.data, data.len);
     st->s->out_bytes += data.len;
     if (st->out.cap != cap) {
         http2_stream_count(st, st->of_owner);

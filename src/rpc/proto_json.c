@@ -182,7 +182,7 @@ static int take_value(struct json_reader *r, const ProtobufCFieldDescriptor *f,
             rc = memchr(buf_cstr(&r->text), '\0', r->text.len) != NULL
                      ? json_fail(r, "a character U+0000 in a text")
                      : rc;
-            (void)buf_append(out, buf_cstr(&r->text), r->text.len);
+            buf_append(out, buf_cstr(&r->text), r->text.len);
         } else if (rc == 0 && !text_get_base64(out, buf_bytes(&r->text))) {
             rc = json_fail(r, "the string is not in base64");
         }
@@ -334,9 +334,9 @@ static void put_enum(struct buf *b, const ProtobufCEnumDescriptor *d,
         protobuf_c_enum_descriptor_get_value(d, (int)v);
 
     if (e != NULL) {
-        (void)buf_printf(b, "\"%s\"", e->name);
+        buf_printf(b, "\"%s\"", e->name);
     } else {
-        (void)buf_printf(b, "%d", (int)v);
+        buf_printf(b, "%d", (int)v);
     }
 }
 
@@ -353,7 +353,7 @@ static void put_value(struct buf *b, const ProtobufCFieldDescriptor *f,
         (void)json_put_bytes(b, v->bytes);
         break;
     case PROTOBUF_C_TYPE_BOOL:
-        (void)buf_append_str(b, v->value != 0 ? "true" : "false");
+        buf_append_str(b, v->value != 0 ? "true" : "false");
         break;
     case PROTOBUF_C_TYPE_ENUM:
         put_enum(b, f->descriptor, v->value);
@@ -362,12 +362,12 @@ static void put_value(struct buf *b, const ProtobufCFieldDescriptor *f,
     case PROTOBUF_C_TYPE_UINT64:
         is_negative = f->type == PROTOBUF_C_TYPE_INT64 && (int64_t)v->value < 0;
         digits = text_digits(is_negative ? 0 - v->value : v->value, out);
-        (void)buf_append_str(b, is_negative ? "\"-" : "\"");
-        (void)buf_append(b, digits.data, digits.len);
-        (void)buf_append_byte(b, '"');
+        buf_append_str(b, is_negative ? "\"-" : "\"");
+        buf_append(b, digits.data, digits.len);
+        buf_append_byte(b, '"');
         break;
     default:
-        (void)buf_printf(b, "%" PRIu64, v->value);
+        buf_printf(b, "%" PRIu64, v->value);
         break;
     }
 }
@@ -377,7 +377,7 @@ void json_begin(struct json_writer *w, const ProtobufCMessageDescriptor *d,
 {
     *w = (struct json_writer){.out = out, .message = {.d = d}};
     w->in = &w->message;
-    (void)buf_append_byte(out, '{');
+    buf_append_byte(out, '{');
 }
 
 /* Write the field name before a value, or just a comma if the value continues
@@ -387,17 +387,17 @@ static void put_name(struct json_writer *w, const ProtobufCFieldDescriptor *f)
     struct json_level *l = w->in;
 
     if (l->array == f->id) {
-        (void)buf_append_byte(w->out, ',');
+        buf_append_byte(w->out, ',');
         return;
     }
     if (l->array != 0) {
-        (void)buf_append_byte(w->out, ']');
+        buf_append_byte(w->out, ']');
     }
-    (void)buf_append_str(w->out, l->has_fields ? ",\"" : "\"");
-    (void)buf_append_str(w->out, f->name);
-    (void)buf_append_str(w->out, "\":");
+    buf_append_str(w->out, l->has_fields ? ",\"" : "\"");
+    buf_append_str(w->out, f->name);
+    buf_append_str(w->out, "\":");
     l->array = f->label == PROTOBUF_C_LABEL_REPEATED ? f->id : 0;
-    (void)buf_append_str(w->out, l->array != 0 ? "[" : "");
+    buf_append_str(w->out, l->array != 0 ? "[" : "");
     l->has_fields = true;
 }
 
@@ -410,12 +410,12 @@ static void open_message(struct json_writer *w,
     l->d = d;
     l->left = len;
     w->in = l;
-    (void)buf_append_byte(w->out, '{');
+    buf_append_byte(w->out, '{');
 }
 
 static void close_level(struct json_writer *w, const struct json_level *l)
 {
-    (void)buf_append_str(w->out, l->array != 0 ? "]}" : "}");
+    buf_append_str(w->out, l->array != 0 ? "]}" : "}");
 }
 
 /* Close any nested messages that are now complete. */
@@ -453,7 +453,7 @@ static void write_bytes(struct json_writer *w, struct pb_reader *r)
     w->bytes_left -= n;
     ASSERT(w->bytes_left == 0 || n % 3 == 0);
     if (w->bytes_left == 0) {
-        (void)buf_append_byte(w->out, '"');
+        buf_append_byte(w->out, '"');
     }
 }
 
@@ -477,7 +477,7 @@ static void write_field(struct json_writer *w, struct pb_reader *r)
         return;
     }
     if (f->type == PROTOBUF_C_TYPE_BYTES) {
-        (void)buf_append_byte(w->out, '"');
+        buf_append_byte(w->out, '"');
         w->bytes_left = len;
         write_bytes(w, r);
         return;

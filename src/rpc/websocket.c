@@ -107,14 +107,14 @@ static void put_frame_head(struct websocket *ws, enum opcode opcode, size_t len)
     ASSERT(ws->unsent == 0);
     head[1] = n == 8 ? 127 : n == 2 ? 126 : (uint8_t)len;
     put_be(head + 2, len, n);
-    (void)buf_append(http_conn_out(ws->c), head, 2 + n);
+    buf_append(http_conn_out(ws->c), head, 2 + n);
     ws->unsent = len;
 }
 
 static void put_payload(struct websocket *ws, struct bytes part)
 {
     ASSERT(part.len <= ws->unsent);
-    (void)buf_append(http_conn_out(ws->c), part.data, part.len);
+    buf_append(http_conn_out(ws->c), part.data, part.len);
     ws->unsent -= part.len;
     http_conn_dirty(ws->c);
 }
@@ -149,7 +149,7 @@ static void answer_ping(struct websocket *ws, struct bytes payload)
     }
     ws->has_ping = true;
     buf_reset(&ws->ping);
-    (void)buf_append(&ws->ping, payload.data, payload.len);
+    buf_append(&ws->ping, payload.data, payload.len);
 }
 
 /* Send a close frame, and close the connection after the client has read it. */
@@ -166,7 +166,7 @@ static void close_with(struct websocket *ws, enum close_code code)
 static void end_message(struct websocket *ws)
 {
     json_end(&ws->writer);
-    (void)buf_append_str(&ws->out, RESULT_END);
+    buf_append_str(&ws->out, RESULT_END);
     send_text(ws);
     ASSERT(ws->unsent == 0);
     if (ws->has_ping) {
@@ -180,7 +180,7 @@ static void ws_begin_message(struct rpc_call *call, size_t len)
     struct websocket *ws = websocket_of(call);
 
     ws->left = len;
-    (void)buf_append_str(&ws->out, RESULT_BEGIN);
+    buf_append_str(&ws->out, RESULT_BEGIN);
     json_begin(&ws->writer, call->method->answer, &ws->out);
     if (len == 0) {
         end_message(ws);
@@ -542,15 +542,15 @@ static bool write_fields(const struct http_head *h, struct buf *out)
 
     ok = text_get_base64(&b, key) && b.len == 16;
     buf_reset(&b);
-    (void)buf_append(&b, key.data, key.len);
-    (void)buf_append_str(&b, guid);
+    buf_append(&b, key.data, key.len);
+    buf_append_str(&b, guid);
     ok = ok && EVP_Digest(b.data, b.len, hash, NULL, EVP_sha1(), NULL) == 1;
-    (void)buf_append_str(out, "Upgrade: websocket\r\nConnection: Upgrade\r\n"
-                              "Sec-WebSocket-Accept: ");
+    buf_append_str(out, "Upgrade: websocket\r\nConnection: Upgrade\r\n"
+                        "Sec-WebSocket-Accept: ");
     text_put_base64(out, (struct bytes){hash, sizeof(hash)});
-    (void)buf_append_str(out, "\r\n");
+    buf_append_str(out, "\r\n");
     if (token_of(h).data != http_head_field(h, "Authorization").data) {
-        (void)buf_append_str(out, "Sec-WebSocket-Protocol: Bearer\r\n");
+        buf_append_str(out, "Sec-WebSocket-Protocol: Bearer\r\n");
     }
     buf_release(&b);
     return ok;

@@ -110,12 +110,12 @@ static enum archive_search_result look(struct archive_search *s)
 static void put_command(struct buf *out, const char *archive, const char *url,
                         const struct age_keys *keys)
 {
-    (void)buf_append_str(out, "raftexample restore");
+    buf_append_str(out, "raftexample restore");
     text_put_shell_word(out, archive);
-    (void)buf_append_str(out, " --id 1 --cluster 1=");
-    (void)buf_append_str(out, url);
+    buf_append_str(out, " --id 1 --cluster 1=");
+    buf_append_str(out, url);
     age_keys_put_flag(out, keys);
-    (void)buf_append_str(out, " --data-dir DIR");
+    buf_append_str(out, " --data-dir DIR");
 }
 
 void archive_search_put_command(struct buf *out, const char *url,

@@ -37,14 +37,13 @@ int seat_note_write(struct vfs *fs, const char *snap_dir, struct seat_note note,
 {
     struct buf b = {0};
 
-    (void)buf_printf(&b, "%s %016" PRIx64 " %016" PRIx64, note.url,
-                     get_be(note.cluster->id, 8),
-                     get_be(note.cluster->id + 8, 8));
+    buf_printf(&b, "%s %016" PRIx64 " %016" PRIx64, note.url,
+               get_be(note.cluster->id, 8), get_be(note.cluster->id + 8, 8));
     for (size_t i = 0; i < note.n_members; i++) {
-        (void)buf_printf(&b, " %" PRIu64 "=%s", note.members[i].id,
-                         note.members[i].url);
+        buf_printf(&b, " %" PRIu64 "=%s", note.members[i].id,
+                   note.members[i].url);
     }
-    (void)buf_printf(&b, "\n%08" PRIx32 "\n", crc32c(0, b.data, b.len));
+    buf_printf(&b, "\n%08" PRIx32 "\n", crc32c(0, b.data, b.len));
     int rc = write_note(fs, snap_dir, "seat", buf_cstr(&b), em);
 
     buf_release(&b);
@@ -254,7 +253,7 @@ void seat_dir_read_histories(const struct seat_dir *d, struct buf *out)
                            &data, &len, &em);
 
     if (rc == 0) {
-        (void)buf_append(out, data, len);
+        buf_append(out, data, len);
     } else if (rc != -ENOENT) {
         log_warn(d->cfg.lg, "%s", em.text);
     }

@@ -258,7 +258,7 @@ static void explain_rival(struct waiting *w, const struct restorer *r)
     struct buf commands = {0};
 
     archive_search_put_command(&commands, r->newest->url, w->cfg.archive_keys);
-    (void)buf_append_str(&commands, ", or ");
+    buf_append_str(&commands, ", or ");
     archive_search_put_command(&commands, r->rival->url, w->cfg.archive_keys);
     waiting_say(w, CAUSE_ARCHIVE,
                 "all members are empty, and the archives of %s and %s have "

@@ -32,9 +32,9 @@ static bool forces(enum seat_recover request)
 
 void in_place_put_command(const struct seat_report *r, struct buf *out)
 {
-    (void)buf_append_str(out, "raftexample recover");
+    buf_append_str(out, "raftexample recover");
     text_put_shell_word(out, r->path[0] != '\0' ? r->path : "DIR");
-    (void)buf_append_str(out, " --in-place");
+    buf_append_str(out, " --in-place");
 }
 
 /* --- checking how far the archive goes --- */
@@ -140,8 +140,7 @@ static bool check_choice(const struct waiting *w, struct buf *why)
             continue;
         }
         if (would_join(w, c)) {
-            (void)buf_printf(why, "%s has recovered the cluster already",
-                             c->name);
+            buf_printf(why, "%s has recovered the cluster already", c->name);
             return false;
         }
         if (sides_would_lose(&w->all, c, w->self)) {
@@ -186,11 +185,11 @@ static bool check_need(const struct waiting *w, const struct census *s,
     bool can_elect = census_can_elect(s) && s->rival == NULL;
 
     if (s->leader != NULL || (can_elect && !overrules)) {
-        (void)buf_append_str(why, "enough voters have data to elect a leader");
+        buf_append_str(why, "enough voters have data to elect a leader");
         return false;
     }
     if (w->rn == NULL && w->phase != PHASE_STOPPED && !overrules) {
-        (void)buf_append_str(why, w->st.reason);
+        buf_append_str(why, w->st.reason);
         return false;
     }
     return true;
@@ -214,18 +213,17 @@ static bool check_log(const struct waiting *w, const struct census *s,
         has_better = is_ahead(w, s->best);
     }
     if (has_better) {
-        (void)buf_printf(
-            why, "the log of %s is at least as new: run the command there",
-            s->best->name);
+        buf_printf(why,
+                   "the log of %s is at least as new: run the command there",
+                   s->best->name);
         return false;
     }
     if (is_ahead(w, s->unseated)) {
-        (void)buf_printf(
-            why,
-            "%s has a newer log, in files that do not belong to its "
-            "peer URL: attach each volume to its own machine, or run "
-            "the command there with --choose",
-            s->unseated->name);
+        buf_printf(why,
+                   "%s has a newer log, in files that do not belong to its "
+                   "peer URL: attach each volume to its own machine, or run "
+                   "the command there with --choose",
+                   s->unseated->name);
         return false;
     }
     return true;
@@ -240,10 +238,10 @@ static bool check_all_known(const struct census *s, enum seat_recover request,
                             struct buf *why)
 {
     if (find_unknown(s) != NULL && !forces(request)) {
-        (void)buf_printf(why,
-                         "%s does not run, and may have newer data: start it, "
-                         "or add --force if it is lost for good",
-                         find_unknown(s)->name);
+        buf_printf(why,
+                   "%s does not run, and may have newer data: start it, "
+                   "or add --force if it is lost for good",
+                   find_unknown(s)->name);
         return false;
     }
     return true;
@@ -289,19 +287,19 @@ static void announce_losses(struct waiting *w, const struct census *s)
         conflict_put_losses(&w->all, &losses);
     }
     if (losses.len > 0) {
-        (void)buf_printf(out,
-                         "giving up %s; the old files stay there, in the "
-                         "folder before-recover of the data directory",
-                         buf_cstr(&losses));
+        buf_printf(out,
+                   "giving up %s; the old files stay there, in the "
+                   "folder before-recover of the data directory",
+                   buf_cstr(&losses));
         log_warn(w->cfg.lg, "%s", buf_cstr(out));
-        (void)buf_append_byte(out, '\n');
+        buf_append_byte(out, '\n');
     }
     buf_release(&losses);
     if (find_unknown(s) != NULL) {
-        (void)buf_printf(out,
-                         "%s was not compared: if it returns with writes that "
-                         "this member lacks, it waits for you\n",
-                         find_unknown(s)->name);
+        buf_printf(out,
+                   "%s was not compared: if it returns with writes that "
+                   "this member lacks, it waits for you\n",
+                   find_unknown(s)->name);
     }
 }
 
@@ -335,17 +333,17 @@ static void answer_done(struct waiting *w)
     int64_t now = (int64_t)(d->cfg.now_us(d->cfg.ctx) / 1000000);
     struct buf text = {0};
 
-    (void)buf_append_str(&text, buf_cstr(&w->recovery.losses));
-    (void)buf_append_str(
-        &text, "this member is a new cluster, and the others join it");
+    buf_append_str(&text, buf_cstr(&w->recovery.losses));
+    buf_append_str(&text,
+                   "this member is a new cluster, and the others join it");
     if (w->cfg.is_copy) {
-        (void)buf_printf(
+        buf_printf(
             &text,
             ". It votes now. To make it a copy again, wait until they vote, "
             "and run: raftexample member demote %" PRI_MEMBER,
             d->id);
     }
-    (void)buf_append_str(&text, "\n");
+    buf_append_str(&text, "\n");
     survivor_describe(d->recovered, now, w->cfg.archive, w->cfg.archive_keys,
                       is_looking(w) ? &unfinished : &w->recovery.look.end,
                       &text);

@@ -143,28 +143,27 @@ static void advise_recovery(struct waiting *w, const struct census *s)
     /* Mention the problem with our own files first, because repairing them may
      * save writes. */
     if (w->phase == PHASE_UNUSABLE) {
-        (void)buf_printf(&text, "%s; ", w->problem.text);
+        buf_printf(&text, "%s; ", w->problem.text);
     }
     if (s->unseated != NULL &&
         reports_order_logs(&s->unseated->r, &survivor->r) > 0) {
         survivor = s->unseated;
     }
     if (2 * s->n_with_data > s->n_voters) {
-        (void)buf_printf(&text,
-                         "all voters lack writes that %s has. Check their "
-                         "volumes. If they were set back",
-                         survivor->name);
+        buf_printf(&text,
+                   "all voters lack writes that %s has. Check their "
+                   "volumes. If they were set back",
+                   survivor->name);
     } else {
-        (void)buf_printf(&text,
-                         "%zu of %zu voters have no data. Check their volumes. "
-                         "If they are lost",
-                         s->n_voters - s->n_with_data - s->n_silent,
-                         s->n_voters);
+        buf_printf(&text,
+                   "%zu of %zu voters have no data. Check their volumes. "
+                   "If they are lost",
+                   s->n_voters - s->n_with_data - s->n_silent, s->n_voters);
     }
-    (void)buf_printf(&text, ", run on %s: ", survivor->name);
+    buf_printf(&text, ", run on %s: ", survivor->name);
     in_place_put_command(&survivor->r, &text);
     if (survivor != s->best) {
-        (void)buf_append_str(&text, " --choose");
+        buf_append_str(&text, " --choose");
     }
     waiting_say(w, CAUSE_RECOVER, "%s", buf_cstr(&text));
     buf_release(&text);

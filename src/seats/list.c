@@ -229,8 +229,8 @@ void seat_list_print(const struct seat_list *l, struct buf *out)
 {
     for (size_t i = 0; i < l->n; i++) {
         if (i > 0) {
-            (void)buf_append_byte(out, ',');
+            buf_append_byte(out, ',');
         }
-        (void)buf_printf(out, "%s=%s", l->items[i].name, l->items[i].url);
+        buf_printf(out, "%s=%s", l->items[i].name, l->items[i].url);
     }
 }

@@ -133,7 +133,7 @@ static void set_reason(struct waiting *w, enum waiting_cause cause,
                        const char *text)
 {
     buf_reset(&w->reason);
-    (void)buf_append_str(&w->reason, text);
+    buf_append_str(&w->reason, text);
     if (cause == CAUSE_NONE) {
         w->waits_since = w->all.now;
     }

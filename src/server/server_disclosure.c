@@ -37,9 +37,9 @@ void disclosure_put_point(const struct server *s,
     if (now.sum == 0) {
         return;
     }
-    (void)buf_printf(b, ",\"point\":{\"revision\":%" PRIu64, now.revision);
+    buf_printf(b, ",\"point\":{\"revision\":%" PRIu64, now.revision);
     if (disclosure_allows(s, client, ACCESS_READ)) {
-        (void)buf_printf(b, ",\"sum\":\"%016" PRIx64 "\"", now.sum);
+        buf_printf(b, ",\"sum\":\"%016" PRIx64 "\"", now.sum);
     }
-    (void)buf_append_byte(b, '}');
+    buf_append_byte(b, '}');
 }

@@ -13,9 +13,9 @@ static void try_as_stanzas(const struct age_keys *keys, struct bytes text)
     struct buf changed = {0};
 
     age_header_put(&valid, keys, file_key);
-    (void)buf_append(&changed, valid.data, first);
-    (void)buf_append(&changed, text.data, text.len);
-    (void)buf_append(&changed, valid.data + first, valid.len - first);
+    buf_append(&changed, valid.data, first);
+    buf_append(&changed, text.data, text.len);
+    buf_append(&changed, valid.data + first, valid.len - first);
     struct bytes in = buf_bytes(&changed);
     int rc = age_header_take(&in, keys, file_key);
 

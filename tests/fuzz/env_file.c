@@ -36,7 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     int rc;
 
     read_as_settings((struct bytes){data, len});
-    (void)buf_append(&f.text, data, len);
+    buf_append(&f.text, data, len);
     rc = text_file_decode("file", &f.text, &em);
     rc = rc < 0 ? rc : env_file_parse(&f, "file", &em);
     ASSERT(rc == 0 || em.text[0] != '\0');

@@ -83,7 +83,7 @@ static void put_records(struct fuzz_input *in, struct buf *out)
             etcd_wal_add(&w, 2, kind / 4, kind % 4 == 2 ? NULL : "x");
         }
     }
-    (void)buf_append(out, w.bytes.data, w.bytes.len);
+    buf_append(out, w.bytes.data, w.bytes.len);
     buf_release(&w.bytes);
 }
 
@@ -100,7 +100,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     if (len > 0 && data[0] % 2 == 1) {
         put_records(&in, &segment);
     } else {
-        (void)buf_append(&segment, data, len);
+        buf_append(&segment, data, len);
     }
     sim_vfs_put(v, "wal/" ETCD_WAL_NAME, buf_bytes(&segment));
     sim_vfs_put(v, "snap/0000000000000002-0000000000000003.snap",

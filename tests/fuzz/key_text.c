@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
     buf_reset(&text);
     buf_reset(&key);
-    (void)buf_append(&text, data, len);
+    buf_append(&text, data, len);
     key_text_get(&key, buf_cstr(&text));
     ASSERT(key.len <= len);
     buf_release(&text);

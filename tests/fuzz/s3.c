@@ -17,7 +17,7 @@ static struct bytes input;
 static void put_lines(struct buf *out, struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++) {
-        (void)buf_append_byte(out, text.data[i] == '\t' ? '\n' : text.data[i]);
+        buf_append_byte(out, text.data[i] == '\t' ? '\n' : text.data[i]);
     }
 }
 

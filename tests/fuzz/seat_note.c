@@ -33,8 +33,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
     len = min_size(len, 65536);
     open_with((struct bytes){data, len});
-    (void)buf_append(&note, data, len);
-    (void)buf_printf(&note, "\n%08" PRIx32 "\n", crc32c(0, data, len));
+    buf_append(&note, data, len);
+    buf_printf(&note, "\n%08" PRIx32 "\n", crc32c(0, data, len));
     open_with(buf_bytes(&note));
     buf_release(&note);
     return 0;

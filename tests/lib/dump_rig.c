@@ -31,7 +31,7 @@ static void capture(void *ctx, struct bytes text)
     struct dump_rig *r = ctx;
 
     assert_true(text.len == 0 || text.data[text.len - 1] == '\n');
-    (void)buf_append(&r->out, text.data, text.len);
+    buf_append(&r->out, text.data, text.len);
 }
 
 int dump_dir(struct dump_rig *r, const char *path, bool json)

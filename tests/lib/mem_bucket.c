@@ -94,7 +94,7 @@ static void set_etag(struct mem_bucket *b, struct mem_object *o,
     mem_put_md5(&md5, b->uses_kms ? text_digits(++b->last_id, digits) : hashed);
     mem_put_hex(&text, buf_bytes(&md5));
     if (n_parts > 0) {
-        (void)buf_printf(&text, "-%" PRIu64, n_parts);
+        buf_printf(&text, "-%" PRIu64, n_parts);
     }
     (void)snprintf(o->etag, sizeof(o->etag), "\"%s\"", buf_cstr(&text));
     buf_release(&md5);
@@ -105,7 +105,7 @@ static void set_content(struct mem_bucket *b, struct mem_object *o,
                         struct bytes content)
 {
     buf_reset(&o->content);
-    (void)buf_append(&o->content, content.data, content.len);
+    buf_append(&o->content, content.data, content.len);
     set_etag(b, o, content, 0);
 }
 
@@ -156,20 +156,20 @@ static uint64_t number(struct bytes query, const char *name)
 
 static void put_element(struct buf *out, const char *tag, const char *text)
 {
-    (void)buf_printf(out, "<%s>", tag);
+    buf_printf(out, "<%s>", tag);
     for (; *text != '\0'; text++) {
         (void)(strchr("&<>\"", *text) != NULL || (uint8_t)*text < ' '
                    ? buf_printf(out, "&#%d;", *text)
                    : buf_append_byte(out, (uint8_t)*text));
     }
-    (void)buf_printf(out, "</%s>", tag);
+    buf_printf(out, "</%s>", tag);
 }
 
 /* Respond with an error. Returns true. */
 static bool refuse(struct s3_exchange *x, int status, const char *code)
 {
     x->status = status;
-    (void)buf_printf(&x->answer, "<Error><Code>%s</Code></Error>", code);
+    buf_printf(&x->answer, "<Error><Code>%s</Code></Error>", code);
     return true;
 }
 
@@ -189,7 +189,7 @@ static bool refuse_signer(struct mem_bucket *b, struct s3_exchange *x)
     }
     (void)text_cut(&scope, '/');
     if (!text_is(text_cut(&scope, '/'), b->region)) {
-        (void)buf_printf(&x->head, "x-amz-bucket-region: %s\n", b->region);
+        buf_printf(&x->head, "x-amz-bucket-region: %s\n", b->region);
         return refuse(x, 301, "PermanentRedirect");
     }
     (void)strptime((const char *)date.data, "%Y%m%dT%H%M%S", &tm);
@@ -237,7 +237,7 @@ static void log_in(struct mem_bucket *b, struct s3_exchange *x)
     if (b->web_token == NULL || strcmp(token, b->web_token) != 0) {
         refuse(x, 400, "InvalidIdentityToken");
     } else {
-        (void)buf_printf(
+        buf_printf(
             &x->answer,
             "<Credentials><AccessKeyId>%s</"
             "AccessKeyId><SecretAccessKey>SECRET</"
@@ -259,10 +259,10 @@ static void serve_keys(struct mem_bucket *b, struct s3_exchange *x)
         return;
     }
     time_text_print(b->now_s + 600, expiry);
-    (void)buf_printf(&x->answer,
-                     "{\"AccessKeyId\":\"%s\",\"SecretAccessKey\":\"SECRET\","
-                     "\"Token\":\"%s\",\"Expiration\":\"%s\"}",
-                     b->key_id, b->token, expiry);
+    buf_printf(&x->answer,
+               "{\"AccessKeyId\":\"%s\",\"SecretAccessKey\":\"SECRET\","
+               "\"Token\":\"%s\",\"Expiration\":\"%s\"}",
+               b->key_id, b->token, expiry);
 }
 
 /* --- listings --- */
@@ -292,9 +292,9 @@ static size_t list_folder(const struct mem_bucket *b, struct s3_exchange *x,
 {
     char *folder = xasprintf("%.*s/", (int)len, key);
 
-    (void)buf_append_str(&x->answer, "<CommonPrefixes>");
+    buf_append_str(&x->answer, "<CommonPrefixes>");
     list_key(x, "Prefix", folder);
-    (void)buf_append_str(&x->answer, "</CommonPrefixes>");
+    buf_append_str(&x->answer, "</CommonPrefixes>");
     folder[len]++;
     size_t next = lower_bound(b, folder);
 
@@ -331,7 +331,7 @@ static void list_page(struct mem_bucket *b, struct s3_exchange *x,
     size_t i = find_page(b, query, prefix);
 
     b->n_lists++;
-    (void)buf_append_str(&x->answer, "<ListBucketResult>");
+    buf_append_str(&x->answer, "<ListBucketResult>");
     if (strstr(x->target, "encoding-type=url") != NULL) {
         put_element(&x->answer, "EncodingType", "url");
     }
@@ -353,13 +353,12 @@ static void list_page(struct mem_bucket *b, struct s3_exchange *x,
             continue;
         }
         i++;
-        (void)buf_append_str(&x->answer, "<Contents>");
+        buf_append_str(&x->answer, "<Contents>");
         list_key(x, "Key", o->key);
         put_element(&x->answer, "ETag", o->etag);
-        (void)buf_printf(&x->answer, "<Size>%zu</Size></Contents>",
-                         o->content.len);
+        buf_printf(&x->answer, "<Size>%zu</Size></Contents>", o->content.len);
     }
-    (void)buf_append_str(&x->answer, "</ListBucketResult>");
+    buf_append_str(&x->answer, "</ListBucketResult>");
     xfree(prefix);
 }
 
@@ -368,11 +367,10 @@ static void list_uploads(struct mem_bucket *b, struct s3_exchange *x)
 {
     b->n_lists++;
     for (size_t i = 0; i < b->uploads.n; i++) {
-        (void)buf_append_str(&x->answer, "<Upload>");
+        buf_append_str(&x->answer, "<Upload>");
         put_element(&x->answer, "Key", b->uploads.items[i].key);
-        (void)buf_printf(&x->answer,
-                         "<UploadId>%" PRIu64 "</UploadId></Upload>",
-                         b->uploads.items[i].id);
+        buf_printf(&x->answer, "<UploadId>%" PRIu64 "</UploadId></Upload>",
+                   b->uploads.items[i].id);
     }
 }
 
@@ -398,10 +396,10 @@ static bool refuse_reading(const struct mem_bucket *b, struct s3_exchange *x,
         return refuse(x, 400, "KMS.DisabledException");
     case MEM_CUSTOMER_KEY:
         x->status = 400;
-        (void)buf_append_str(&x->answer,
-                             "<Error><Code>InvalidRequest</Code><Message>The "
-                             "object was stored using a form of Server Side "
-                             "Encryption.</Message></Error>");
+        buf_append_str(&x->answer,
+                       "<Error><Code>InvalidRequest</Code><Message>The "
+                       "object was stored using a form of Server Side "
+                       "Encryption.</Message></Error>");
         return true;
     }
     UNREACHABLE();
@@ -428,11 +426,9 @@ static void get_range(struct mem_bucket *b, struct s3_exchange *x,
     }
     last = min_u64(last, o->content.len - 1);
     x->status = b->n_gets % 2 == 0 ? 206 : 200; /* rclone responds 200 */
-    (void)buf_printf(&x->head,
-                     "Content-Range: bytes %" PRIu64 "-%" PRIu64 "/%zu\n",
-                     first, last, o->content.len);
-    (void)buf_append(&x->answer, o->content.data + first,
-                     (size_t)(last - first + 1));
+    buf_printf(&x->head, "Content-Range: bytes %" PRIu64 "-%" PRIu64 "/%zu\n",
+               first, last, o->content.len);
+    buf_append(&x->answer, o->content.data + first, (size_t)(last - first + 1));
 }
 
 /* --- writing --- */
@@ -450,7 +446,7 @@ static void put_object(struct mem_bucket *b, struct s3_exchange *x,
 {
     if (!refuse_overwriting(b, x, key)) {
         mem_bucket_put(b, key, x->body);
-        (void)buf_printf(&x->head, "ETag: %s\n", mem_bucket_find(b, key)->etag);
+        buf_printf(&x->head, "ETag: %s\n", mem_bucket_find(b, key)->etag);
     }
 }
 
@@ -481,7 +477,7 @@ static void put_part(struct mem_bucket *b, struct s3_exchange *x, uint64_t id,
         part->part_number = part_number;
     }
     set_content(b, part, x->body);
-    (void)buf_printf(&x->head, "ETag: %s\n", part->etag);
+    buf_printf(&x->head, "ETag: %s\n", part->etag);
 }
 
 static void end_upload(struct mem_bucket *b, struct mem_object *upload)
@@ -527,7 +523,7 @@ static const char *join_parts(struct mem_bucket *b, uint64_t id,
         if (previous != NULL && previous->content.len < b->part_bytes_min) {
             return "EntityTooSmall";
         }
-        (void)buf_append(content, part->content.data, part->content.len);
+        buf_append(content, part->content.data, part->content.len);
         mem_put_md5(digests, buf_bytes(&part->content));
         previous = part;
     }
@@ -551,7 +547,7 @@ static void complete_upload(struct mem_bucket *b, struct s3_exchange *x,
                  digests.len / 16);
         end_upload(b, upload);
         /* Amazon sends spaces for as long as it joins the parts. */
-        (void)buf_append_str(&x->answer, "  ");
+        buf_append_str(&x->answer, "  ");
         put_element(&x->answer, "CompleteMultipartUploadResult", "");
     }
     buf_release(&content);
@@ -599,8 +595,7 @@ static void execute_on_object(struct mem_bucket *b, struct s3_exchange *x,
     }
     if (text_is(query, "uploads=")) {
         insert_at(&b->uploads, b->uploads.n, key)->id = ++b->last_id;
-        (void)buf_printf(&x->answer, "<UploadId>%" PRIu64 "</UploadId>",
-                         b->last_id);
+        buf_printf(&x->answer, "<UploadId>%" PRIu64 "</UploadId>", b->last_id);
     } else if (query.len > 0) {
         continue_upload(b, x, key, query);
     } else if (strcmp(x->method, "PUT") == 0) {
@@ -660,7 +655,7 @@ static int exchange(void *ctx, struct s3_exchange *x, struct errmsg *em)
                    x->target);
     (void)strftime(date, sizeof(date), "%a, %d %b %Y %H:%M:%S GMT",
                    gmtime_r(&now, &tm));
-    (void)buf_printf(&x->head, "Date: %s\n", date);
+    buf_printf(&x->head, "Date: %s\n", date);
     l->n_requests++;
     x->status = 200;
     if (fault == MEM_SLOW_DOWN) {

@@ -20,7 +20,7 @@ void mem_put_md5(struct buf *out, struct bytes v)
     int is_done = EVP_Digest(v.data, v.len, md5, NULL, EVP_md5(), NULL);
 
     ASSERT(is_done);
-    (void)buf_append(out, md5, sizeof(md5));
+    buf_append(out, md5, sizeof(md5));
 }
 
 void mem_put_hex(struct buf *out, struct bytes v)
@@ -28,8 +28,8 @@ void mem_put_hex(struct buf *out, struct bytes v)
     static const uint8_t digits[] = "0123456789abcdef";
 
     for (size_t i = 0; i < v.len; i++) {
-        (void)buf_append_byte(out, digits[v.data[i] / 16]);
-        (void)buf_append_byte(out, digits[v.data[i] % 16]);
+        buf_append_byte(out, digits[v.data[i] / 16]);
+        buf_append_byte(out, digits[v.data[i] % 16]);
     }
 }
 
@@ -65,9 +65,9 @@ void mem_put_escaped(struct buf *out, const char *text, const char *kept)
 
         if ((c < 128 && isalnum(c)) || strchr("-._~", c) != NULL ||
             strchr(kept, c) != NULL) {
-            (void)buf_append_byte(out, c);
+            buf_append_byte(out, c);
         } else {
-            (void)buf_printf(out, "%%%02X", c);
+            buf_printf(out, "%%%02X", c);
         }
     }
 }
@@ -125,9 +125,9 @@ static void put_sorted_query(struct buf *out, struct bytes query)
     for (size_t i = 0; i < n; i++) {
         struct bytes value = text_bytes(parameters[i]);
 
-        (void)buf_append_str(out, i > 0 ? "&" : "");
+        buf_append_str(out, i > 0 ? "&" : "");
         put_normalized(out, text_cut(&value, '='), "");
-        (void)buf_append_byte(out, '=');
+        buf_append_byte(out, '=');
         put_normalized(out, value, "");
         xfree(parameters[i]);
     }
@@ -141,22 +141,22 @@ static void put_canonical_request(struct buf *out, const struct s3_exchange *x)
     char host[ADDR_URL_MAX];
 
     addr_print_host(&x->to, host);
-    (void)buf_printf(out, "%s\n", x->method);
+    buf_printf(out, "%s\n", x->method);
     put_normalized(out, text_cut(&query, '?'), "/");
-    (void)buf_append_byte(out, '\n');
+    buf_append_byte(out, '\n');
     put_sorted_query(out, query);
-    (void)buf_append_byte(out, '\n');
+    buf_append_byte(out, '\n');
     for (struct bytes rest = names; rest.len > 0;) {
         struct bytes one = text_cut(&rest, ';');
         char *name = xasprintf("%.*s", (int)one.len, one.data);
         struct bytes value = text_is(one, "host") ? text_bytes(host)
                                                   : mem_request_field(x, name);
 
-        (void)buf_printf(out, "%s:%.*s\n", name, (int)value.len, value.data);
+        buf_printf(out, "%s:%.*s\n", name, (int)value.len, value.data);
         xfree(name);
     }
-    (void)buf_printf(out, "\n%.*s\n%.*s", (int)names.len, names.data,
-                     (int)hash.len, hash.data);
+    buf_printf(out, "\n%.*s\n%.*s", (int)names.len, names.data, (int)hash.len,
+               hash.data);
 }
 
 /* --- the checks --- */
@@ -197,8 +197,8 @@ static bool has_right_signature(const struct s3_exchange *x,
         derive_key(key, scope);
     }
     put_canonical_request(&request, x);
-    (void)buf_printf(&text, "AWS4-HMAC-SHA256\n%.*s\n%.*s\n", (int)date.len,
-                     date.data, (int)scope.len, scope.data);
+    buf_printf(&text, "AWS4-HMAC-SHA256\n%.*s\n%.*s\n", (int)date.len,
+               date.data, (int)scope.len, scope.data);
     put_sha256(&text, buf_bytes(&request));
     sign((struct bytes){key->bytes, sizeof(key->bytes)}, buf_bytes(&text),
          signature);

@@ -101,5 +101,5 @@ struct bytes memory_file_bytes(const struct memory_file *f)
 void memory_file_set(struct memory_file *f, struct bytes content)
 {
     buf_reset(&f->content);
-    (void)buf_append(&f->content, content.data, content.len);
+    buf_append(&f->content, content.data, content.len);
 }

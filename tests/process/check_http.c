@@ -97,12 +97,12 @@ static void print_answers(struct buf *got, struct buf *out)
 
     buf_reset(out);
     while (left > 0 && (size = answer_size(at, left)) > 0) {
-        (void)buf_printf(out, "%s%d", out->len == 0 ? "" : " ", status_of(at));
+        buf_printf(out, "%s%d", out->len == 0 ? "" : " ", status_of(at));
         at += size;
         left -= size;
     }
     if (left > 0) {
-        (void)buf_append_str(out, " ...");
+        buf_append_str(out, " ...");
     }
 }
 
@@ -173,7 +173,7 @@ static bool receive(int fd, const struct http_case *hc, struct buf *got,
             print_answers(got, answers);
             return true;
         }
-        (void)buf_append(got, chunk, (size_t)n);
+        buf_append(got, chunk, (size_t)n);
     }
 }
 

@@ -100,12 +100,12 @@ bool place_get(struct place *p, const char *name, struct buf *out)
     bool exists = o != NULL || sim_vfs_size(p->v.disk, path) >= 0;
 
     if (o != NULL) {
-        (void)buf_append(out, o->content.data, o->content.len);
+        buf_append(out, o->content.data, o->content.len);
     } else if (exists) {
         size_t len;
         uint8_t *content = sim_vfs_get(p->v.disk, path, &len);
 
-        (void)buf_append(out, content, len);
+        buf_append(out, content, len);
         xfree(content);
     }
     xfree(path);

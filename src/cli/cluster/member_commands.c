@@ -107,19 +107,19 @@ static void put_member(struct buf *b, bool is_json, bool has_seats,
         size_t end = b->len + widths[i];
 
         if (is_json) {
-            (void)buf_printf(b, "%c\"%s\":", at == 0 ? '{' : ',', names[i]);
+            buf_printf(b, "%c\"%s\":", at == 0 ? '{' : ',', names[i]);
             (void)(cells[i] == NULL ? buf_append_str(b, "null")
                                     : json_put_text(b, cells[i]));
         } else {
             text_put_shown(b, text_bytes(cells[i] == NULL ? "?" : cells[i]));
-            (void)buf_printf(b, "%*s",
-                             at == n - 1    ? 0
-                             : b->len < end ? (int)(end - b->len)
-                                            : 1,
-                             "");
+            buf_printf(b, "%*s",
+                       at == n - 1    ? 0
+                       : b->len < end ? (int)(end - b->len)
+                                      : 1,
+                       "");
         }
     }
-    (void)buf_append_str(b, is_json ? "}\n" : "\n");
+    buf_append_str(b, is_json ? "}\n" : "\n");
 }
 
 static int print_list(const struct command_line *c,

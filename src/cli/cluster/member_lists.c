@@ -126,20 +126,20 @@ static void put_group(struct buf *b, const struct survey *s,
 
     for (size_t i = 0; i < s->n_members; i++) {
         if (are_equal(&lists[i], list)) {
-            (void)buf_printf(b, "%s%s", before, s->members[i].listed.label);
+            buf_printf(b, "%s%s", before, s->members[i].listed.label);
             before = ", ";
         }
     }
     if (successor < s->n_members) {
-        (void)buf_printf(
-            b, " lacks member %s. To keep that member, change the list to ",
-            s->members[successor].listed.label);
+        buf_printf(b,
+                   " lacks member %s. To keep that member, change the list to ",
+                   s->members[successor].listed.label);
         seat_list_print(&lists[successor], b);
     } else {
-        (void)buf_append_str(b, " is ");
+        buf_append_str(b, " is ");
         seat_list_print(list, b);
     }
-    (void)buf_append_byte(b, '\n');
+    buf_append_byte(b, '\n');
 }
 
 void member_lists_put_warnings(struct buf *b, const struct survey *s)
@@ -152,8 +152,8 @@ void member_lists_put_warnings(struct buf *b, const struct survey *s)
         n_kinds += is_first_of_its_kind(lists, i);
     }
     if (n_kinds > 1) {
-        (void)buf_append_str(b, "the lists differ: give all machines the same "
-                                "--members, and restart them one at a time\n");
+        buf_append_str(b, "the lists differ: give all machines the same "
+                          "--members, and restart them one at a time\n");
         for (size_t i = 0; i < s->n_members; i++) {
             if (is_first_of_its_kind(lists, i)) {
                 put_group(b, s, lists, &lists[i]);

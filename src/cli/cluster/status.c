@@ -117,7 +117,7 @@ static void check_alarms(struct report *r, const struct endpoint *to)
     int rc = cluster_status(to, &st, &why);
 
     if (rc < 0) {
-        (void)buf_printf(&r->warnings, "alarms are not shown: %s\n", why.text);
+        buf_printf(&r->warnings, "alarms are not shown: %s\n", why.text);
         return;
     }
     for (size_t i = 0; i < st->n_errors; i++) {
@@ -128,7 +128,7 @@ static void check_alarms(struct report *r, const struct endpoint *to)
             continue;
         }
         text_put_shown(&r->warnings, text_trim(text_bytes(st->errors[i])));
-        (void)buf_append_byte(&r->warnings, '\n');
+        buf_append_byte(&r->warnings, '\n');
     }
     cluster_free(st);
 }
@@ -242,55 +242,55 @@ static void put_table(struct buf *b, const struct report *r)
 
         width = n > width ? n : width;
     }
-    (void)buf_append_byte(b, '\n');
-    (void)buf_printf(b, row, width, title, "ROLE", "", "STATE", "", "LAG",
-                     "VERSION", "SAFE TO RESTART", "PEER URL");
+    buf_append_byte(b, '\n');
+    buf_printf(b, row, width, title, "ROLE", "", "STATE", "", "LAG", "VERSION",
+               "SAFE TO RESTART", "PEER URL");
     for (size_t i = 0; i < s->n_members; i++) {
         const struct survey_member *m = &s->members[i];
         const char *color = m->state == SURVEY_UP ? "\033[32m"
                             : m->status != NULL   ? "\033[33m"
                                                   : "\033[31m";
 
-        (void)buf_printf(
-            b, row, width, m->listed.label, survey_role_word(m->role),
-            has_color ? color : "", survey_state_name(m->state),
-            has_color ? "\033[0m" : "", print_lag(s, m, "-", lag),
-            m->status != NULL ? m->status->version : "-",
-            choose_safety(m, "yes", "no", "unknown"), m->listed.url);
+        buf_printf(b, row, width, m->listed.label, survey_role_word(m->role),
+                   has_color ? color : "", survey_state_name(m->state),
+                   has_color ? "\033[0m" : "", print_lag(s, m, "-", lag),
+                   m->status != NULL ? m->status->version : "-",
+                   choose_safety(m, "yes", "no", "unknown"), m->listed.url);
     }
 }
 
 static void put_json(struct buf *b, const struct report *r)
 {
-    (void)buf_printf(
-        b, "{\"ok\":%s,\"summary\":", r->fault == NULL ? "true" : "false");
+    buf_printf(b,
+               "{\"ok\":%s,\"summary\":", r->fault == NULL ? "true" : "false");
     (void)json_put_text(b, r->summary.text);
-    (void)buf_append_str(b, ",\"members\":[");
+    buf_append_str(b, ",\"members\":[");
     for (size_t i = 0; i < r->s.n_members; i++) {
         const struct survey_member *m = &r->s.members[i];
         char lag[24];
 
-        (void)buf_printf(b, "%s{\"id\":\"%" PRI_MEMBER "\",\"role\":",
-                         i == 0 ? "" : ",", m->listed.id);
+        buf_printf(b,
+                   "%s{\"id\":\"%" PRI_MEMBER "\",\"role\":", i == 0 ? "" : ",",
+                   m->listed.id);
         (void)json_put_text(b, m->role);
-        (void)buf_printf(
-            b, ",\"state\":\"%s\",\"lag\":%s,\"safe_to_restart\":%s",
-            survey_state_name(m->state), print_lag(&r->s, m, "null", lag),
-            choose_safety(m, "true", "false", "null"));
+        buf_printf(b, ",\"state\":\"%s\",\"lag\":%s,\"safe_to_restart\":%s",
+                   survey_state_name(m->state),
+                   print_lag(&r->s, m, "null", lag),
+                   choose_safety(m, "true", "false", "null"));
         if (m->status != NULL) {
-            (void)buf_append_str(b, ",\"version\":");
+            buf_append_str(b, ",\"version\":");
             (void)json_put_text(b, m->status->version);
         }
         if (m->status != NULL || m->listed.is_named) {
-            (void)buf_append_str(b, ",\"name\":");
+            buf_append_str(b, ",\"name\":");
             (void)json_put_text(b, m->status != NULL ? m->status->name
                                                      : m->listed.label);
         }
-        (void)buf_append_str(b, ",\"peer_url\":");
+        buf_append_str(b, ",\"peer_url\":");
         (void)json_put_text(b, m->listed.url);
-        (void)buf_append_byte(b, '}');
+        buf_append_byte(b, '}');
     }
-    (void)buf_append_byte(b, ']');
+    buf_append_byte(b, ']');
 }
 
 static int print_report(struct report *r, bool is_json, struct errmsg *em)
@@ -302,7 +302,7 @@ static int print_report(struct report *r, bool is_json, struct errmsg *em)
     if (is_json) {
         put_json(&b, r);
     } else {
-        (void)buf_printf(&b, "%s\n", r->summary.text);
+        buf_printf(&b, "%s\n", r->summary.text);
     }
     if (r->s.own != NULL && !is_json) {
         put_table(&b, r);
@@ -311,19 +311,19 @@ static int print_report(struct report *r, bool is_json, struct errmsg *em)
         status_put_protection(&b, &r->s, is_json);
         status_put_use(&b, &r->s, &r->asked, is_json);
     }
-    (void)buf_append_str(&b, is_json ? ",\"warnings\":[" : "");
+    buf_append_str(&b, is_json ? ",\"warnings\":[" : "");
     for (const char *at = all; *at != '\0'; at = strchr(at, '\n') + 1) {
         size_t len = strcspn(at, "\n");
 
         if (is_json) {
-            (void)buf_append_str(&b, at == all ? "" : ",");
+            buf_append_str(&b, at == all ? "" : ",");
             (void)json_put_bytes(&b, (struct bytes){(const uint8_t *)at, len});
         } else {
-            (void)buf_printf(&b, "%swarning: %.*s\n", at == all ? "\n" : "",
-                             (int)len, at);
+            buf_printf(&b, "%swarning: %.*s\n", at == all ? "\n" : "", (int)len,
+                       at);
         }
     }
-    (void)buf_append_str(&b, is_json ? "]}\n" : "");
+    buf_append_str(&b, is_json ? "]}\n" : "");
     rc = key_text_print(&b, em);
     buf_release(&b);
     return rc;

@@ -69,11 +69,11 @@ static void put_age(struct buf *b, const struct reported_time *t)
     /* We tolerate up to a minute in the future, because the members' clocks may
      * differ a little. */
     if (t->age_s < -60) {
-        (void)buf_append_str(b, "at a future time, by a wrong clock");
+        buf_append_str(b, "at a future time, by a wrong clock");
         return;
     }
     survivor_put_age(b, t->age_s);
-    (void)buf_append_str(b, " ago");
+    buf_append_str(b, " ago");
 }
 
 static const char *name_archive(const struct protection_report *r)
@@ -95,38 +95,38 @@ static void put_archive(struct buf *b, const struct protection_report *r)
     char time[TIME_TEXT_SIZE];
 
     if (r->n_archives == 0) {
-        (void)buf_append_str(b, "no archive");
+        buf_append_str(b, "no archive");
         return;
     }
-    (void)buf_append_str(b, name_archive(r));
+    buf_append_str(b, name_archive(r));
     /* One member may see a problem that the others cannot, such as a failed
      * test restore. So we only say that the archive is complete if all of them
      * agree. */
     if (r->n_failing > 0) {
-        (void)buf_append_str(b, " that has a problem (see below)");
+        buf_append_str(b, " that has a problem (see below)");
     } else if (r->archived.second != 0) {
         time_text_print(r->archived.second, time);
-        (void)buf_printf(b, ", complete until %s (", time);
+        buf_printf(b, ", complete until %s (", time);
         put_age(b, &r->archived);
-        (void)buf_append_byte(b, ')');
+        buf_append_byte(b, ')');
     }
 }
 
 static void put_line(struct buf *b, const struct survey *s,
                      const struct protection_report *r)
 {
-    (void)buf_append_str(b, "\nProtection: ");
+    buf_append_str(b, "\nProtection: ");
     put_archive(b, r);
     if (r->backup.second != 0) {
-        (void)buf_append_str(b, "; the last backup was made ");
+        buf_append_str(b, "; the last backup was made ");
         put_age(b, &r->backup);
     } else {
-        (void)buf_append_str(b, ", and no backup");
+        buf_append_str(b, ", and no backup");
     }
     if (r->n_archives == 0 && s->n_statuses < s->n_members) {
-        (void)buf_append_str(b, ", as far as the responding members know");
+        buf_append_str(b, ", as far as the responding members know");
     }
-    (void)buf_append_str(b, ".\n");
+    buf_append_str(b, ".\n");
 }
 
 /* --- the field of --json --- */
@@ -137,11 +137,11 @@ static void put_time_field(struct buf *b, const char *name,
     char time[TIME_TEXT_SIZE];
 
     if (t->second == 0) {
-        (void)buf_printf(b, ",\"%s\":null", name);
+        buf_printf(b, ",\"%s\":null", name);
         return;
     }
     time_text_print(t->second, time);
-    (void)buf_printf(b, ",\"%s\":\"%s\"", name, time);
+    buf_printf(b, ",\"%s\":\"%s\"", name, time);
 }
 
 static const char *archive_state_word(const struct protection_report *r)
@@ -156,11 +156,11 @@ static void put_field(struct buf *b, const struct protection_report *r)
 {
     bool is_encrypted = r->n_archives > 0 && r->n_encrypted == r->n_archives;
 
-    (void)buf_printf(b, ",\"protection\":{\"archive\":\"%s\",\"encrypted\":%s",
-                     archive_state_word(r), is_encrypted ? "true" : "false");
+    buf_printf(b, ",\"protection\":{\"archive\":\"%s\",\"encrypted\":%s",
+               archive_state_word(r), is_encrypted ? "true" : "false");
     put_time_field(b, "archived_until", &r->archived);
     put_time_field(b, "last_backup", &r->backup);
-    (void)buf_append_byte(b, '}');
+    buf_append_byte(b, '}');
 }
 
 void status_put_protection(struct buf *b, const struct survey *s, bool is_json)

@@ -33,10 +33,10 @@ static void put_prefixes(struct buf *b, struct bytes names, uint64_t total)
         uint64_t bytes = json_field_u64(item, "bytes");
 
         if (is_first) {
-            (void)buf_printf(b, "\nSHARE  SIZE          KEYS       PREFIX%s\n",
-                             json_field_is_true(names, "prefixes_estimated")
-                                 ? " (estimated from a sample)"
-                                 : "");
+            buf_printf(b, "\nSHARE  SIZE          KEYS       PREFIX%s\n",
+                       json_field_is_true(names, "prefixes_estimated")
+                           ? " (estimated from a sample)"
+                           : "");
         }
         buf_reset(&name);
         buf_reset(&base64);
@@ -44,12 +44,11 @@ static void put_prefixes(struct buf *b, struct bytes names, uint64_t total)
             json_field_string(item, "prefix_base64", &base64)) {
             (void)text_get_base64(&name, buf_bytes(&base64));
         }
-        (void)buf_printf(
-            b, "%3.0f %%  %-12s  %-9" PRIu64 "  ",
-            100 * (double)bytes / (double)max_u64(total, bytes + 1),
-            size_text_of(bytes).text, json_field_u64(item, "keys"));
+        buf_printf(b, "%3.0f %%  %-12s  %-9" PRIu64 "  ",
+                   100 * (double)bytes / (double)max_u64(total, bytes + 1),
+                   size_text_of(bytes).text, json_field_u64(item, "keys"));
         key_text_put(b, buf_bytes(&name));
-        (void)buf_append_byte(b, '\n');
+        buf_append_byte(b, '\n');
     }
     buf_release(&name);
     buf_release(&base64);
@@ -62,17 +61,17 @@ static void put_clients(struct buf *b, const struct node_status *st,
     struct bytes item;
     char address[64];
 
-    (void)buf_printf(b,
-                     "\nMember %s: watches %" PRIu64 ", connections %" PRIu64
-                     " of %" PRIu64 ".\n",
-                     st->label, json_field_u64(json, "watches"),
-                     json_field_u64(json, "connections"),
-                     json_field_u64(json, "connection_limit"));
+    buf_printf(b,
+               "\nMember %s: watches %" PRIu64 ", connections %" PRIu64
+               " of %" PRIu64 ".\n",
+               st->label, json_field_u64(json, "watches"),
+               json_field_u64(json, "connections"),
+               json_field_u64(json, "connection_limit"));
     while (json_field_take_item(&clients, &item)) {
         json_field_shown(item, "address", address, sizeof(address));
-        (void)buf_printf(b, "  client %s: connections %" PRIu64 ", memory %s\n",
-                         address, json_field_u64(item, "connections"),
-                         size_text_of(json_field_u64(item, "bytes")).text);
+        buf_printf(b, "  client %s: connections %" PRIu64 ", memory %s\n",
+                   address, json_field_u64(item, "connections"),
+                   size_text_of(json_field_u64(item, "bytes")).text);
     }
 }
 
@@ -86,12 +85,12 @@ static void put_tables(struct buf *b, const struct survey *s,
     size_t len = b->len;
 
     if (bytes > 0 || json_field_u64(own, "leases") > 0) {
-        (void)buf_printf(
-            b,
-            "\nStore: keys %" PRIu64 ", leases %" PRIu64 ", size %s of %s.\n",
-            json_field_u64(own, "keys"), json_field_u64(own, "leases"),
-            size_text_of(bytes).text,
-            size_text_of(json_field_u64(own, "data_limit")).text);
+        buf_printf(b,
+                   "\nStore: keys %" PRIu64 ", leases %" PRIu64
+                   ", size %s of %s.\n",
+                   json_field_u64(own, "keys"), json_field_u64(own, "leases"),
+                   size_text_of(bytes).text,
+                   size_text_of(json_field_u64(own, "data_limit")).text);
         put_prefixes(b, names, bytes);
     }
     for (size_t i = 0; i < s->n_members; i++) {
@@ -104,15 +103,14 @@ static void put_tables(struct buf *b, const struct survey *s,
         }
     }
     if (b->len > len && why_not != NULL) {
-        (void)buf_printf(b, "\nPrefixes and clients are not shown: %s\n",
-                         why_not);
+        buf_printf(b, "\nPrefixes and clients are not shown: %s\n", why_not);
     }
 }
 
 /* Append a field with a JSON value, or with null if `value` is empty. */
 static void put_field(struct buf *b, const char *name, struct bytes value)
 {
-    (void)buf_printf(b, ",\"%s\":", name);
+    buf_printf(b, ",\"%s\":", name);
     key_text_put_json(b, value.len > 0 ? value : text_bytes("null"));
     b->len--; /* remove the line feed */
 }
@@ -132,23 +130,23 @@ static void put_fields(struct buf *b, const struct survey *s,
     }
     put_field(b, "prefixes", json_field(names, "prefixes"));
     put_field(b, "prefixes_estimated", json_field(names, "prefixes_estimated"));
-    (void)buf_append_str(b, ",\"use\":[");
+    buf_append_str(b, ",\"use\":[");
     for (size_t i = 0; i < s->n_members; i++) {
         const struct node_status *st = s->members[i].status;
 
         if (st == NULL) {
             continue;
         }
-        (void)buf_printf(b, "%s{\"id\":\"%" PRI_MEMBER "\"", comma, st->id);
+        buf_printf(b, "%s{\"id\":\"%" PRI_MEMBER "\"", comma, st->id);
         for (size_t k = 0; k < ARRAY_LEN(of_member); k++) {
             put_field(b, of_member[k],
                       json_field(buf_bytes(&st->json), of_member[k]));
         }
         put_field(b, "clients", clients_of(s, st, names));
-        (void)buf_append_byte(b, '}');
+        buf_append_byte(b, '}');
         comma = ",";
     }
-    (void)buf_append_byte(b, ']');
+    buf_append_byte(b, ']');
 }
 
 void status_put_use(struct buf *b, const struct survey *s,

@@ -60,8 +60,8 @@ void waiting_nodes_put_warnings(const struct waiting_nodes *all,
         bool has_spoken = m != NULL && m->waits_for[0] != '\0';
 
         if (node->waits_for[0] != '\0' && !has_spoken) {
-            (void)buf_printf(lines, "node %s says: %s\n", node->name,
-                             node->waits_for);
+            buf_printf(lines, "node %s says: %s\n", node->name,
+                       node->waits_for);
         }
     }
 }

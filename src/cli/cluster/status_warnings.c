@@ -13,7 +13,7 @@
 static void warn_of(struct buf *lines, const struct survey_member *m,
                     const char *what, const char *why)
 {
-    (void)buf_printf(lines, "member %s %s%s\n", m->listed.label, what, why);
+    buf_printf(lines, "member %s %s%s\n", m->listed.label, what, why);
 }
 
 /* --- the warnings that the members report --- */
@@ -71,15 +71,15 @@ static void relay_warning(struct buf *lines, const struct survey *s,
     for (const struct survey_member *o = m + 1; o < s->members + s->n_members;
          o++) {
         if (reports_warning(o, warning)) {
-            (void)buf_printf(&others, ", %s", o->listed.label);
+            buf_printf(&others, ", %s", o->listed.label);
         }
     }
     json_init(&reader, warning, &ignored);
     if (json_take_string(&reader) == 0) {
-        (void)buf_printf(lines, "member%s %s%s: ", others.len > 0 ? "s" : "",
-                         m->listed.label, buf_cstr(&others));
+        buf_printf(lines, "member%s %s%s: ", others.len > 0 ? "s" : "",
+                   m->listed.label, buf_cstr(&others));
         text_put_shown(lines, buf_bytes(&reader.text));
-        (void)buf_append_byte(lines, '\n');
+        buf_append_byte(lines, '\n');
     }
     json_release(&reader);
     buf_release(&others);
@@ -103,11 +103,11 @@ static void suggest_replacement(struct buf *lines, const struct survey *s,
 {
     struct buf words = {0};
 
-    (void)buf_append_str(&words, "raftexample member replace");
+    buf_append_str(&words, "raftexample member replace");
     text_put_shell_word(&words, url);
     text_put_shell_word(&words, m->listed.label);
-    (void)buf_append_str(&words, s->own->has_seat ? " NEW-PEER-URL"
-                                                  : " NEW-ID NEW-PEER-URL");
+    buf_append_str(&words,
+                   s->own->has_seat ? " NEW-PEER-URL" : " NEW-ID NEW-PEER-URL");
     warn_of(lines, m,
             "has been down for a long time. If its machine is lost, run: ",
             buf_cstr(&words));
@@ -137,7 +137,7 @@ void status_put_warnings(struct buf *lines, const struct survey *s,
     bool has_successor = reports_code(s->leader, WARNING_REPLACEMENT_WAITS);
 
     if (!s->own->is_full && s->own->warning[0] != '\0') {
-        (void)buf_printf(lines, "%s\n", s->own->warning);
+        buf_printf(lines, "%s\n", s->own->warning);
     }
     for (size_t i = 0; i < s->n_members; i++) {
         const struct survey_member *m = &s->members[i];

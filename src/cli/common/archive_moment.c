@@ -81,7 +81,7 @@ void archive_moment_suggest(const struct command_line *c, const char *dir,
                                                                   : "at";
     char time[TIME_TEXT_ZONE_SIZE];
 
-    (void)buf_append_byte(b, ' ');
+    buf_append_byte(b, ' ');
     for (int i = 0; i < c->argc; i++) {
         struct bytes name;
         const char *value;
@@ -94,23 +94,23 @@ void archive_moment_suggest(const struct command_line *c, const char *dir,
             age_keys_put_flag(b, c->keys);
         } else if (is_flag && text_is(name, "id") && id != 0) {
             i += value == NULL;
-            (void)buf_printf(b, " --id %" PRIu64, id);
+            buf_printf(b, " --id %" PRIu64, id);
         } else if (c->from != NULL ? is_flag && text_is(name, "from")
                                    : c->argv[i] == c->words[0]) {
             i += is_flag && value == NULL;
-            (void)buf_append_str(b, is_flag ? " --from" : "");
+            buf_append_str(b, is_flag ? " --from" : "");
             text_put_shell_word(b, dir);
             if (at.second != 0) {
                 time_text_print_in(at.second, archive_moment_zone(c), time);
-                (void)buf_printf(b, " --%s %s", flag, time);
+                buf_printf(b, " --%s %s", flag, time);
             } else if (at.revision != 0) {
-                (void)buf_printf(b, " --%s %" PRIu64, flag, at.revision);
+                buf_printf(b, " --%s %" PRIu64, flag, at.revision);
             }
         } else {
             text_put_shell_word(b, c->argv[i]);
         }
     }
-    (void)buf_append_byte(b, '\n');
+    buf_append_byte(b, '\n');
 }
 
 int archive_moment_report(const struct command_line *c,
@@ -126,9 +126,9 @@ int archive_moment_report(const struct command_line *c,
     for (size_t i = 0; i < s->n_choices; i++) {
         const struct archive_choice *choice = &s->choices[i];
 
-        (void)buf_printf(&b, "%s:\n", choice->text);
+        buf_printf(&b, "%s:\n", choice->text);
         if (choice->refusal != NULL) {
-            (void)buf_printf(&b, "  not possible: %s\n", choice->refusal);
+            buf_printf(&b, "  not possible: %s\n", choice->refusal);
         } else {
             archive_moment_suggest(c, choice->dir, choice->at, 0, &b);
         }
@@ -157,17 +157,16 @@ void archive_moment_describe(const struct command_line *c,
 {
     char time[TIME_TEXT_ZONE_SIZE];
 
-    (void)buf_printf(b, "revision %" PRIu64, s->revision);
+    buf_printf(b, "revision %" PRIu64, s->revision);
     if (s->second != 0) {
-        (void)buf_printf(
-            b, ", written at %s",
-            time_text_print_in(s->second, archive_moment_zone(c), time));
+        buf_printf(b, ", written at %s",
+                   time_text_print_in(s->second, archive_moment_zone(c), time));
     }
     if (s->folder != NULL) {
-        (void)buf_printf(b, ", from %s", s->folder);
+        buf_printf(b, ", from %s", s->folder);
     }
     if (s->name != NULL) {
-        (void)buf_printf(b, " of the cluster %s", s->name);
+        buf_printf(b, " of the cluster %s", s->name);
     }
 }
 

@@ -54,7 +54,7 @@ static bool take_bytes(struct change_line *l, const struct json_member *m,
         refuse(l, m,
                *has ? "repeats an earlier field" : "is not a string in quotes");
     } else if (!is_base64) {
-        (void)buf_append(out, m->value.data, m->value.len);
+        buf_append(out, m->value.data, m->value.len);
     } else if (!text_get_base64(out, m->value)) {
         refuse(l, m, "is not base64");
     }

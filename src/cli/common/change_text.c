@@ -35,7 +35,7 @@ void change_text_put_time(struct buf *b, int64_t second)
     if (localtime_r(&t, &tm) != NULL &&
         strftime(text, sizeof(text), is_repeated ? "%F %T%z" : "%F %T", &tm) >
             0) {
-        (void)buf_append_str(b, text);
+        buf_append_str(b, text);
     }
 }
 
@@ -46,7 +46,7 @@ static void put_time(struct buf *b, const struct change_line *l)
     if (time_text_parse(buf_bytes(&l->time), 0, &second)) {
         change_text_put_time(b, second);
     } else {
-        (void)buf_printf(b, "revision %-10" PRIu64, l->revision);
+        buf_printf(b, "revision %-10" PRIu64, l->revision);
     }
 }
 
@@ -55,11 +55,11 @@ static void put_author(struct buf *b, const struct change_line *l)
     size_t from = b->len;
 
     if (l->by.len == 0) {
-        (void)buf_append_byte(b, '-');
+        buf_append_byte(b, '-');
     }
     text_put_shown(b, buf_bytes(&l->by));
     while (b->len < from + 6) {
-        (void)buf_append_byte(b, ' ');
+        buf_append_byte(b, ' ');
     }
 }
 
@@ -93,7 +93,7 @@ static void put_cut(struct buf *b, struct bytes line)
     }
     text_put_shown(b, (struct bytes){line.data, len});
     if (len < line.len) {
-        (void)buf_printf(b, "... (%zu bytes)", line.len);
+        buf_printf(b, "... (%zu bytes)", line.len);
     }
 }
 
@@ -111,12 +111,12 @@ static void put_line(void *arg, enum line_diff_kind kind, struct bytes line)
         return;
     }
     if (kind == LINE_GAP) {
-        (void)buf_append_str(d->out, "    ...\n");
+        buf_append_str(d->out, "    ...\n");
         return;
     }
-    (void)buf_printf(d->out, "    %c ", (char)kind);
+    buf_printf(d->out, "    %c ", (char)kind);
     put_cut(d->out, (struct bytes){line.data, line.len - has_end});
-    (void)buf_append_byte(d->out, '\n');
+    buf_append_byte(d->out, '\n');
 }
 
 static void put_diff(struct buf *b, struct bytes before, struct bytes after)
@@ -125,8 +125,8 @@ static void put_diff(struct buf *b, struct bytes before, struct bytes after)
 
     line_diff(before, after, CONTEXT, put_line, &d);
     if (d.n > DIFF_LINES) {
-        (void)buf_printf(b, "    ... %zu more lines; --json has all\n",
-                         d.n - DIFF_LINES);
+        buf_printf(b, "    ... %zu more lines; --json has all\n",
+                   d.n - DIFF_LINES);
     }
 }
 
@@ -145,9 +145,9 @@ static void put_difference(struct buf *b, struct bytes v, size_t first,
     while (to < v.len && (v.data[to] & 0xc0) == 0x80) {
         to++;
     }
-    (void)buf_append_str(b, from > 0 ? "..." : "");
+    buf_append_str(b, from > 0 ? "..." : "");
     put_cut(b, (struct bytes){v.data + from, to - from});
-    (void)buf_append_str(b, to < v.len ? "..." : "");
+    buf_append_str(b, to < v.len ? "..." : "");
 }
 
 static void put_long_lines(struct buf *b, struct bytes before,
@@ -164,18 +164,18 @@ static void put_long_lines(struct buf *b, struct bytes before,
                                        after.data[after.len - 1 - last]) {
         last++;
     }
-    (void)buf_append_str(b, "\n    - ");
+    buf_append_str(b, "\n    - ");
     put_difference(b, before, first, last);
-    (void)buf_append_str(b, "\n    + ");
+    buf_append_str(b, "\n    + ");
     put_difference(b, after, first, last);
-    (void)buf_append_byte(b, '\n');
+    buf_append_byte(b, '\n');
 }
 
 /* Append a value that has no line break. */
 static void put_short(struct buf *b, struct bytes v)
 {
     if (v.len == 0) {
-        (void)buf_append_str(b, "(empty)");
+        buf_append_str(b, "(empty)");
     }
     put_cut(b, v);
 }
@@ -183,12 +183,12 @@ static void put_short(struct buf *b, struct bytes v)
 static void put_bytes_changed(struct buf *b, const struct change_line *l)
 {
     if (!l->has_before) {
-        (void)buf_printf(b, "  new: %zu B\n", l->value.len);
+        buf_printf(b, "  new: %zu B\n", l->value.len);
     } else if (!l->has_value) {
-        (void)buf_printf(b, "  %s: %zu B\n",
-                         l->is_expiry ? "expired" : "deleted", l->before.len);
+        buf_printf(b, "  %s: %zu B\n", l->is_expiry ? "expired" : "deleted",
+                   l->before.len);
     } else {
-        (void)buf_printf(b, "  %zu B -> %zu B\n", l->before.len, l->value.len);
+        buf_printf(b, "  %zu B -> %zu B\n", l->before.len, l->value.len);
     }
 }
 
@@ -205,26 +205,26 @@ static void put_values(struct buf *b, const struct change_line *l)
                                        : "";
 
     if (!l->has_before && !l->has_value) { /* the earlier value is unknown */
-        (void)buf_append_str(b, "  deleted\n");
+        buf_append_str(b, "  deleted\n");
     } else if (*what == '\0' && bytes_equal(before, after)) {
-        (void)buf_append_str(b, "  the same value\n");
+        buf_append_str(b, "  the same value\n");
     } else if (!text_is_utf8(before) || !text_is_utf8(after)) {
         put_bytes_changed(b, l);
     } else if (!is_line) {
-        (void)buf_printf(b, "%s\n", what);
+        buf_printf(b, "%s\n", what);
         put_diff(b, before, after);
     } else if (*what != '\0') {
-        (void)buf_printf(b, "%s ", what);
+        buf_printf(b, "%s ", what);
         put_short(b, l->has_value ? after : before);
-        (void)buf_append_byte(b, '\n');
+        buf_append_byte(b, '\n');
     } else if (before.len > SHORT_VALUE || after.len > SHORT_VALUE) {
         put_long_lines(b, before, after);
     } else {
-        (void)buf_append_str(b, "  ");
+        buf_append_str(b, "  ");
         put_short(b, before);
-        (void)buf_append_str(b, " -> ");
+        buf_append_str(b, " -> ");
         put_short(b, after);
-        (void)buf_append_byte(b, '\n');
+        buf_append_byte(b, '\n');
     }
 }
 
@@ -236,26 +236,25 @@ void change_text_put_key(struct buf *b, const struct change_line *l)
 
 void change_text_put_kept(struct buf *b, const struct change_line *l)
 {
-    (void)buf_append_str(b, "kept: ");
+    buf_append_str(b, "kept: ");
     text_put_shown(b, buf_bytes(&l->key));
-    (void)buf_append_str(b, l->has_value ? " was written by "
-                                         : " was deleted by ");
+    buf_append_str(b, l->has_value ? " was written by " : " was deleted by ");
     text_put_shown(b, l->by.len == 0 ? text_bytes("-") : buf_bytes(&l->by));
-    (void)buf_append_str(b, " at ");
+    buf_append_str(b, " at ");
     if (l->time.len > 0) {
         put_time(b, l);
     } else {
-        (void)buf_printf(b, "revision %" PRIu64, l->revision);
+        buf_printf(b, "revision %" PRIu64, l->revision);
     }
-    (void)buf_append_byte(b, '\n');
+    buf_append_byte(b, '\n');
 }
 
 void change_text_put(struct buf *b, const struct change_line *l)
 {
     put_time(b, l);
-    (void)buf_append_str(b, "  ");
+    buf_append_str(b, "  ");
     put_author(b, l);
-    (void)buf_append_str(b, "  ");
+    buf_append_str(b, "  ");
     change_text_put_key(b, l);
 }
 
@@ -268,8 +267,8 @@ void change_text_put_colored(struct buf *b, const struct change_line *l)
     for (struct bytes rest = buf_bytes(&plain); rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');
 
-        (void)buf_printf(b, "%s%.*s%s\n", color, (int)line.len,
-                         (const char *)line.data, *color == '\0' ? "" : PLAIN);
+        buf_printf(b, "%s%.*s%s\n", color, (int)line.len,
+                   (const char *)line.data, *color == '\0' ? "" : PLAIN);
         color = text_starts_with(rest, "    - ")   ? RED
                 : text_starts_with(rest, "    + ") ? GREEN
                                                    : "";

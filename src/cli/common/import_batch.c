@@ -92,7 +92,7 @@ void import_batch_release(struct import_batch *b)
 static void put_key(struct buf *b, const char *before,
                     const struct import_op *op)
 {
-    (void)buf_append_str(b, before);
+    buf_append_str(b, before);
     json_field_put_base64(b, "{", "key", buf_bytes(&op->line.key));
 }
 
@@ -106,11 +106,11 @@ static void put_write(struct buf *b, const char *before,
         json_field_put_base64(b, ",", "value", buf_bytes(&op->line.value));
     }
     if (op->lease.id != 0 && op->lease.is_attached) {
-        (void)buf_append_str(b, ",\"ignore_lease\":true");
+        buf_append_str(b, ",\"ignore_lease\":true");
     } else if (op->lease.id != 0) {
-        (void)buf_printf(b, ",\"lease\":\"%" PRId64 "\"", op->lease.id);
+        buf_printf(b, ",\"lease\":\"%" PRId64 "\"", op->lease.id);
     }
-    (void)buf_append_byte(b, '}');
+    buf_append_byte(b, '}');
 }
 
 static void put_operation(struct buf *b, const struct import_op *op)
@@ -118,7 +118,7 @@ static void put_operation(struct buf *b, const struct import_op *op)
     put_write(
         b, op->line.has_value ? "{\"requestPut\":" : "{\"requestDeleteRange\":",
         op);
-    (void)buf_append_byte(b, '}');
+    buf_append_byte(b, '}');
 }
 
 /* Append the string `before`, followed by a transaction that writes the key
@@ -128,15 +128,15 @@ static void put_conditional(struct buf *b, const char *before,
 {
     bool is_equal = op->when.kind == IMPORT_IF_EQUAL;
 
-    (void)buf_append_str(b, before);
+    buf_append_str(b, before);
     put_key(b, "{\"compare\":[", op);
-    (void)buf_printf(
+    buf_printf(
         b,
         ",\"target\":\"MOD\",\"result\":\"%s\",\"mod_revision\":\"%" PRIu64
         "\"}],\"success\":[",
         is_equal ? "EQUAL" : "LESS", op->when.revision + !is_equal);
     put_operation(b, op);
-    (void)buf_append_str(b, "]}");
+    buf_append_str(b, "]}");
 }
 
 /* Append a transaction for `n` keys. We don't nest a single conditional write,
@@ -149,18 +149,18 @@ static void put_txn(struct buf *b, bool is_read, const struct import_op *ops,
         return;
     }
     for (size_t i = 0; i < n; i++) {
-        (void)buf_append_str(b, i == 0 ? "{\"success\":[" : ",");
+        buf_append_str(b, i == 0 ? "{\"success\":[" : ",");
         if (is_read) {
             put_key(b, "{\"requestRange\":", &ops[i]);
-            (void)buf_append_str(b, "}}");
+            buf_append_str(b, "}}");
         } else if (ops[i].when.kind == IMPORT_ALWAYS) {
             put_operation(b, &ops[i]);
         } else {
             put_conditional(b, "{\"requestTxn\":", &ops[i]);
-            (void)buf_append_byte(b, '}');
+            buf_append_byte(b, '}');
         }
     }
-    (void)buf_append_str(b, "]}");
+    buf_append_str(b, "]}");
 }
 
 /* Call a method of etcd's API, and release `body`. Returns ERR_TOO_LARGE if
@@ -198,8 +198,7 @@ static void take_comparison(struct import_batch *b, struct import_op *op,
     buf_reset(&l->before);
     l->has_before = r->n_kvs > 0;
     if (l->has_before) {
-        (void)buf_append(&l->before, r->kvs[0]->value.data,
-                         r->kvs[0]->value.len);
+        buf_append(&l->before, r->kvs[0]->value.data, r->kvs[0]->value.len);
         current.has_lease = r->kvs[0]->lease != 0;
         current.is_unchanged =
             l->has_value && l->ttl == 0 && op->lease.id == 0 &&
@@ -294,7 +293,7 @@ static int read_alone(const struct import_batch *b, const struct import_op *op,
     struct buf body = {0};
 
     put_key(&body, "", op);
-    (void)buf_append_byte(&body, '}');
+    buf_append_byte(&body, '}');
     return post(b, "/v3/kv/range", &body, &etcd__range_response__descriptor,
                 out, em);
 }
@@ -519,8 +518,8 @@ int import_batch_add(struct import_batch *b, const struct change_line *l,
     b->bytes += bytes;
     buf_reset(&op->line.key);
     buf_reset(&op->line.value);
-    (void)buf_append(&op->line.key, l->key.data, l->key.len);
-    (void)buf_append(&op->line.value, l->value.data, l->value.len);
+    buf_append(&op->line.key, l->key.data, l->key.len);
+    buf_append(&op->line.value, l->value.data, l->value.len);
     op->line.has_value = l->has_value;
     op->line.revision = l->revision;
     op->line.ttl = lease.id == 0 ? l->ttl : 0;

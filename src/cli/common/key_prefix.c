@@ -13,7 +13,7 @@ const char *key_put_path(struct buf *b, struct bytes key)
     for (size_t i = 0; i < key.len; i++) {
         uint8_t c = key.data[i];
 
-        (void)buf_printf(b, c <= ' ' || c == 0x7f ? "%%%02X" : "%c", c);
+        buf_printf(b, c <= ' ' || c == 0x7f ? "%%%02X" : "%c", c);
     }
     return buf_cstr(b);
 }

@@ -26,14 +26,14 @@ void key_text_put(struct buf *b, struct bytes key)
         return;
     }
     b->len = from;
-    (void)buf_append_str(b, "$'");
+    buf_append_str(b, "$'");
     for (size_t i = 0; i < key.len; i++) {
         uint8_t c = key.data[i];
         bool is_plain = c >= ' ' && c < 0x7f && strchr("\\':", c) == NULL;
 
-        (void)buf_printf(b, is_plain ? "%c" : "\\x%02x", c);
+        buf_printf(b, is_plain ? "%c" : "\\x%02x", c);
     }
-    (void)buf_append_byte(b, '\'');
+    buf_append_byte(b, '\'');
 }
 
 void key_text_get(struct buf *b, const char *word)
@@ -50,7 +50,7 @@ void key_text_get(struct buf *b, const char *word)
             text_get_hex((struct bytes){at + 2, 2}, &c)) {
             i += 3;
         }
-        (void)buf_append_byte(b, (uint8_t)c);
+        buf_append_byte(b, (uint8_t)c);
     }
 }
 
@@ -64,7 +64,7 @@ void key_text_put_value(struct buf *b, struct bytes value)
         if (is_kept || i + 1 == value.len) {
             text_put_shown(
                 b, (struct bytes){value.data + from, i + !is_kept - from});
-            (void)buf_append(b, value.data + i, is_kept);
+            buf_append(b, value.data + i, is_kept);
             from = i + 1;
         }
     }
@@ -77,13 +77,13 @@ void key_text_put_json(struct buf *b, struct bytes json)
         bool is_c1 = at[0] == 0xc2 && i + 1 < json.len && at[1] < 0xa0;
 
         if (is_c1 || at[0] == 0x7f) {
-            (void)buf_printf(b, "\\u%04x", at[is_c1]);
+            buf_printf(b, "\\u%04x", at[is_c1]);
             i += is_c1;
         } else {
-            (void)buf_append_byte(b, at[0]);
+            buf_append_byte(b, at[0]);
         }
     }
-    (void)buf_append_byte(b, '\n');
+    buf_append_byte(b, '\n');
 }
 
 int key_text_print(struct buf *b, struct errmsg *em)

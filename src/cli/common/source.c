@@ -196,11 +196,11 @@ void source_describe(const struct source *s, struct buf *b)
         archive_moment_describe(s->c, &s->state, b);
         return;
     }
-    (void)buf_printf(
-        b, "revision %" PRIu64 ", from a backup of %s", s->state.revision,
-        s->state.until == 0
-            ? "an unknown time"
-            : time_text_print_in(s->state.until, s->query.zone, time));
+    buf_printf(b, "revision %" PRIu64 ", from a backup of %s",
+               s->state.revision,
+               s->state.until == 0
+                   ? "an unknown time"
+                   : time_text_print_in(s->state.until, s->query.zone, time));
 }
 
 int64_t source_time(const struct source *s)
@@ -217,11 +217,11 @@ void source_put_age(const struct source *s, struct buf *b)
     char time[TIME_TEXT_ZONE_SIZE];
 
     if (second == 0) {
-        (void)buf_append_str(b, "the age of this state is unknown");
+        buf_append_str(b, "the age of this state is unknown");
         return;
     }
-    (void)buf_printf(b, "this is the state as of %s, ",
-                     time_text_print_in(second, s->query.zone, time));
+    buf_printf(b, "this is the state as of %s, ",
+               time_text_print_in(second, s->query.zone, time));
     survivor_put_age(b, s->query.now - second);
-    (void)buf_append_str(b, " ago");
+    buf_append_str(b, " ago");
 }

@@ -17,7 +17,7 @@ void undo_advice_begin(struct buf *b, const struct command_line *c)
     text_put_shell_word(b, "undo");
     text_put_shell_word(b, url);
     xfree(url);
-    (void)buf_append(b, c->typed_connection.data, c->typed_connection.len);
+    buf_append(b, c->typed_connection.data, c->typed_connection.len);
 }
 
 static void put_name(struct buf *b, struct bytes name)
@@ -31,7 +31,7 @@ static void put_name(struct buf *b, struct bytes name)
     if (bytes_equal(name, buf_bytes(&shown))) {
         text_put_shell_word(b, buf_cstr(&shown));
     } else {
-        (void)buf_printf(b, " %s", buf_cstr(&shown)); /* already quoted */
+        buf_printf(b, " %s", buf_cstr(&shown)); /* already quoted */
     }
     buf_release(&shown);
 }

@@ -48,40 +48,40 @@ static void put_text(struct buf *b, const struct entry *e)
     char time[TIME_TEXT_ZONE_SIZE];
     struct buf times = {0};
 
-    (void)buf_printf(b, "%s%s%s", run->name == NULL ? "cluster" : run->name,
-                     run->cluster[0] == '\0' ? "" : " ", run->cluster);
+    buf_printf(b, "%s%s%s", run->name == NULL ? "cluster" : run->name,
+               run->cluster[0] == '\0' ? "" : " ", run->cluster);
     run_print_members(run, b);
-    (void)buf_append_byte(b, '\n');
+    buf_append_byte(b, '\n');
     if (e->parent != NULL) {
-        (void)buf_printf(b, "  made from %s, began at %s%s\n", e->parent,
-                         print_time(e->runs.items[0]->began, time),
-                         run->trial == RUN_TRIAL ? ", without writes since then"
-                                                 : "");
+        buf_printf(b, "  made from %s, began at %s%s\n", e->parent,
+                   print_time(e->runs.items[0]->began, time),
+                   run->trial == RUN_TRIAL ? ", without writes since then"
+                                           : "");
     }
     runs_print_spans(e->all, &e->runs, LOCAL, &times);
     if (times.len > 0) {
-        (void)buf_printf(b, "  any second from %s\n", buf_cstr(&times));
+        buf_printf(b, "  any second from %s\n", buf_cstr(&times));
     }
     buf_release(&times);
     if (e->has_last) {
-        (void)buf_printf(
+        buf_printf(
             b, "  last state: revision %" PRIu64 ", written at %s, %zu keys\n",
             e->last.revision, print_time(e->last.second, time),
             kvstore_len(e->last.store));
     }
-    (void)buf_printf(b, "  %s%s\n", size_text_of(e->bytes).text,
-                     e->is_sound ? ", and no file is damaged" : "");
+    buf_printf(b, "  %s%s\n", size_text_of(e->bytes).text,
+               e->is_sound ? ", and no file is damaged" : "");
     for (struct bytes rest = buf_bytes(&e->problems); rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');
 
-        (void)buf_printf(b, "  problem: %.*s\n", (int)line.len,
-                         (const char *)line.data);
+        buf_printf(b, "  problem: %.*s\n", (int)line.len,
+                   (const char *)line.data);
     }
     if (e->has_last) {
-        (void)buf_append_str(b, "  raftexample restore");
+        buf_append_str(b, "  raftexample restore");
         text_put_shell_word(b, e->dir);
         age_keys_put_flag(b, e->keys);
-        (void)buf_append_str(b, " --members URL,...\n");
+        buf_append_str(b, " --members URL,...\n");
     }
 }
 
@@ -90,7 +90,7 @@ static void put_text(struct buf *b, const struct entry *e)
 static void put_member(struct buf *b, const char *name, const char *v)
 {
     if (v != NULL && v[0] != '\0') {
-        (void)buf_printf(b, ",\"%s\":", name);
+        buf_printf(b, ",\"%s\":", name);
         (void)json_put_text(b, v);
     }
 }
@@ -109,35 +109,35 @@ static void put_spans(struct buf *b, const struct entry *e)
 {
     size_t n = 0;
 
-    (void)buf_append_str(b, ",\"spans\":[");
+    buf_append_str(b, ",\"spans\":[");
     for (size_t i = 0; i < e->runs.n; i++) {
         struct archive_span s;
 
         if (!run_span(e->all, e->runs.items[i], &s)) {
             continue;
         }
-        (void)buf_printf(
+        buf_printf(
             b, "%s{\"first_revision\":%" PRIu64 ",\"last_revision\":%" PRIu64,
             n++ == 0 ? "" : ",", s.first, s.last);
         if (s.from != 0) {
             put_time(b, "from", s.from);
             put_time(b, "to", s.to);
         }
-        (void)buf_append_byte(b, '}');
+        buf_append_byte(b, '}');
     }
-    (void)buf_append_byte(b, ']');
+    buf_append_byte(b, ']');
 }
 
 static void put_problems(struct buf *b, const struct buf *problems)
 {
     struct bytes rest = buf_bytes(problems);
 
-    (void)buf_append_str(b, ",\"problems\":[");
+    buf_append_str(b, ",\"problems\":[");
     for (const char *comma = ""; rest.len > 0; comma = ",") {
-        (void)buf_append_str(b, comma);
+        buf_append_str(b, comma);
         (void)json_put_bytes(b, text_cut(&rest, '\n'));
     }
-    (void)buf_append_byte(b, ']');
+    buf_append_byte(b, ']');
 }
 
 static void put_json(struct buf *b, const struct entry *e)
@@ -145,30 +145,30 @@ static void put_json(struct buf *b, const struct entry *e)
     const struct run *run = e->end;
     const struct file_head *f = run_next_member(run, 0);
 
-    (void)buf_append_str(b, "{\"dir\":");
+    buf_append_str(b, "{\"dir\":");
     (void)json_put_text(b, e->dir);
     put_member(b, "cluster", run->cluster);
     put_member(b, "name", run->name);
-    (void)buf_append_str(b, ",\"urls\":[");
+    buf_append_str(b, ",\"urls\":[");
     for (const char *comma = ""; f != NULL; comma = ",") {
-        (void)buf_append_str(b, comma);
+        buf_append_str(b, comma);
         (void)json_put_text(b, f->urls);
         f = run_next_member(run, f->member);
     }
-    (void)buf_append_byte(b, ']');
+    buf_append_byte(b, ']');
     if (e->parent != NULL) {
         put_member(b, "parent", e->parent);
     }
     put_time(b, "began", e->runs.items[0]->began);
     put_spans(b, e);
     if (e->has_last) {
-        (void)buf_printf(b, ",\"revision\":%" PRIu64 ",\"keys\":%zu",
-                         e->last.revision, kvstore_len(e->last.store));
+        buf_printf(b, ",\"revision\":%" PRIu64 ",\"keys\":%zu",
+                   e->last.revision, kvstore_len(e->last.store));
         put_time(b, "time", e->last.second);
     }
-    (void)buf_printf(b, ",\"bytes\":%" PRIu64, e->bytes);
+    buf_printf(b, ",\"bytes\":%" PRIu64, e->bytes);
     put_problems(b, &e->problems);
-    (void)buf_append_str(b, "}\n");
+    buf_append_str(b, "}\n");
 }
 
 /* --- the command that lists an archive --- */
@@ -192,17 +192,17 @@ static void examine(struct entry *e, bool is_verified)
     e->has_last =
         archive_read_history(&q, e->all, &e->runs, &e->last, &em) == 0;
     if (!e->has_last) {
-        (void)buf_printf(&e->problems, "%s\n", em.text);
+        buf_printf(&e->problems, "%s\n", em.text);
     }
     /* With --verify, we normally leave out these notes, because the
      * verification reports damaged files itself. But it cannot report a missing
      * file, so we still add them if we could not read the newest changes. */
     if (!is_verified || e->last.is_damaged) {
-        (void)buf_append(&e->problems, e->last.notes.data, e->last.notes.len);
+        buf_append(&e->problems, e->last.notes.data, e->last.notes.len);
     }
     if (run_plain_end(e->all, e->end) != NULL) {
-        (void)buf_append_str(&e->problems, "the last file is not encrypted, so "
-                                           "this history may be forged\n");
+        buf_append_str(&e->problems, "the last file is not encrypted, so "
+                                     "this history may be forged\n");
     }
     for (size_t i = 0; i < e->runs.n; i++) {
         run_print_problems(e->runs.items[i], &e->problems);

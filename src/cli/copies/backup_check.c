@@ -15,40 +15,40 @@ static void put_text(struct buf *b, const struct source *s)
     const struct backup_state *backup = &s->backup;
     size_t n_keys = kvstore_len(s->state.store);
 
-    (void)buf_printf(b, "%s%s", backup->is_encrypted ? "encrypted " : "",
-                     backup->file.is_database ? "snapshot in etcd's format"
-                                              : "backup");
+    buf_printf(b, "%s%s", backup->is_encrypted ? "encrypted " : "",
+               backup->file.is_database ? "snapshot in etcd's format"
+                                        : "backup");
     if (s->state.cluster[0] != '\0') {
-        (void)buf_printf(b, " of the cluster %s", s->state.cluster);
+        buf_printf(b, " of the cluster %s", s->state.cluster);
     }
-    (void)buf_printf(b, "\n  revision %" PRIu64 ", %zu key%s\n  ",
-                     s->state.revision, n_keys, n_keys == 1 ? "" : "s");
+    buf_printf(b, "\n  revision %" PRIu64 ", %zu key%s\n  ", s->state.revision,
+               n_keys, n_keys == 1 ? "" : "s");
     source_put_age(s, b);
-    (void)buf_printf(b, "\n  %s\n",
-                     backup->file.is_unhashed
-                         ? "the file can be read, but has no checksum"
-                         : "checksum verified, and the file can be restored");
+    buf_printf(b, "\n  %s\n",
+               backup->file.is_unhashed
+                   ? "the file can be read, but has no checksum"
+                   : "checksum verified, and the file can be restored");
 }
 
 static void put_json(struct buf *b, const struct source *s)
 {
     char time[TIME_TEXT_SIZE];
 
-    (void)buf_append_str(b, "{\"path\":");
+    buf_append_str(b, "{\"path\":");
     (void)json_put_text(b, s->query.dir);
     if (s->state.cluster[0] != '\0') {
-        (void)buf_printf(b, ",\"cluster\":\"%s\"", s->state.cluster);
+        buf_printf(b, ",\"cluster\":\"%s\"", s->state.cluster);
     }
     if (source_time(s) != 0) {
         time_text_print(source_time(s), time);
-        (void)buf_printf(b, ",\"time\":\"%s\"", time);
+        buf_printf(b, ",\"time\":\"%s\"", time);
     }
-    (void)buf_printf(b,
-                     ",\"revision\":%" PRIu64 ",\"keys\":%zu,\"format\":\"%s\","
-                     "\"encrypted\":%s}\n",
-                     s->state.revision, kvstore_len(s->state.store),
-                     s->backup.file.is_database ? "etcd" : "raftexample",
-                     s->backup.is_encrypted ? "true" : "false");
+    buf_printf(b,
+               ",\"revision\":%" PRIu64 ",\"keys\":%zu,\"format\":\"%s\","
+               "\"encrypted\":%s}\n",
+               s->state.revision, kvstore_len(s->state.store),
+               s->backup.file.is_database ? "etcd" : "raftexample",
+               s->backup.is_encrypted ? "true" : "false");
 }
 
 static int check_backup(struct source *s, struct errmsg *em)

@@ -29,7 +29,7 @@ static int print_line(void *ctx, struct bytes line, struct errmsg *em)
         return errmsg_set(em, -errno, "stdout");
     }
     buf_reset(&e->last);
-    (void)buf_append(&e->last, line.data, line.len);
+    buf_append(&e->last, line.data, line.len);
     e->n_lines++;
     return 0;
 }
@@ -44,9 +44,9 @@ static bool put_after_field(struct buf *fields, struct bytes line)
     change_line_init(&l);
     has_key = change_line_read(&l, line);
     if (has_key) {
-        (void)buf_append_str(fields, "X-After: {\"key_base64\":\"");
+        buf_append_str(fields, "X-After: {\"key_base64\":\"");
         text_put_base64(fields, buf_bytes(&l.key));
-        (void)buf_append_str(fields, "\"}\r\n");
+        buf_append_str(fields, "\"}\r\n");
     }
     change_line_release(&l);
     return has_key;
@@ -72,9 +72,9 @@ static int print_remaining(const struct command_line *c, struct exporter *e,
     if (n_before > 0 && !put_after_field(&fields, buf_bytes(&e->last))) {
         return errmsg_text(em, ERR_DAMAGED, CLUSTER_NOT_A_MEMBER, c->to.url);
     }
-    (void)buf_append_str(&fields, "Accept: application/x-ndjson\r\n");
+    buf_append_str(&fields, "Accept: application/x-ndjson\r\n");
     if (c->at != NULL || n_before > 0) {
-        (void)buf_printf(&fields, "X-Revision: %s\r\n", e->at);
+        buf_printf(&fields, "X-Revision: %s\r\n", e->at);
     }
     call.fields = buf_cstr(&fields);
     rc = history_call(c, &call, &a, em);

@@ -70,11 +70,11 @@ static void show(struct import *im, const struct change_line *l, bool is_newer)
     if (!im->asks && !im->c->dry_run) {
         /* A script's output may end up in a log. We print every key name there
          * but no values, because they may be secret. */
-        (void)buf_append_str(&im->shown, "newer: ");
+        buf_append_str(&im->shown, "newer: ");
         text_put_shown(&im->shown, buf_bytes(&l->key));
-        (void)buf_append_byte(&im->shown, '\n');
+        buf_append_byte(&im->shown, '\n');
     } else if (im->n_shown++ < SHOWN_MAX) {
-        (void)buf_append_str(&im->shown, is_newer ? "newer: " : "");
+        buf_append_str(&im->shown, is_newer ? "newer: " : "");
         change_text_put_key(&im->shown, l);
     }
 }
@@ -117,8 +117,8 @@ static bool rename_key(const struct import *im, struct buf *key)
     if (from.data == NULL) {
         return false;
     }
-    (void)buf_append_str(&name, im->c->target);
-    (void)buf_append(&name, key->data + from.len, key->len - from.len);
+    buf_append_str(&name, im->c->target);
+    buf_append(&name, key->data + from.len, key->len - from.len);
     buf_release(key);
     *key = name;
     return true;
@@ -328,14 +328,14 @@ static int confirm(const struct import *im, struct errmsg *em)
     bool is_confirmed;
 
     if (im->n_newer > 0) {
-        (void)buf_printf(&question,
-                         "overwrite %" PRIu64
-                         " keys that were written after the export",
-                         im->n_newer);
+        buf_printf(&question,
+                   "overwrite %" PRIu64
+                   " keys that were written after the export",
+                   im->n_newer);
     }
     if (count_deletions(im) > 0) {
         import_prune_list(im->prune, SHOWN_MAX);
-        (void)buf_append_str(&question, im->n_newer > 0 ? ", and " : "");
+        buf_append_str(&question, im->n_newer > 0 ? ", and " : "");
         import_prune_put_question(&question, im->prune);
     }
     is_confirmed = question.len == 0 || terminal_confirm(buf_cstr(&question));

@@ -66,7 +66,7 @@ static void add_entry(struct entries *list, struct bytes key, uint64_t revision)
 {
     struct entry e = {.revision = revision};
 
-    (void)buf_append(&e.key, key.data, key.len);
+    buf_append(&e.key, key.data, key.len);
     list->items = xgrow(list->items, &list->cap, list->n + 1, sizeof(e));
     list->items[list->n++] = e;
 }
@@ -260,7 +260,7 @@ static int add_to_batch(struct import_batch *b, struct bytes key,
     int rc;
 
     change_line_init(&l);
-    (void)buf_append(&l.key, key.data, key.len);
+    buf_append(&l.key, key.data, key.len);
     rc = import_batch_add(b, &l, when, (struct import_lease){0}, em);
     change_line_release(&l);
     return rc;
@@ -279,7 +279,7 @@ static int read_page(const struct endpoint *to, struct bytes prefix,
     json_field_put_base64(&body, "{", "key", start);
     json_field_put_base64(&body, ",", "range_end",
                           key_end_of_prefix(&end, prefix));
-    (void)buf_printf(&body, ",\"keys_only\":true,\"limit\":\"%d\"}", PAGE_KEYS);
+    buf_printf(&body, ",\"keys_only\":true,\"limit\":\"%d\"}", PAGE_KEYS);
     rc = cluster_post(to, "/v3/kv/range", buf_cstr(&body),
                       &etcd__range_response__descriptor, out, em);
     buf_release(&body);
@@ -304,8 +304,8 @@ static int take_page(struct import_prune *p, const struct bytes *spelling,
                               (struct import_condition){IMPORT_ALWAYS, 0}, em);
         }
         buf_reset(start);
-        (void)buf_append(start, key.data, key.len);
-        (void)buf_append_byte(start, 0);
+        buf_append(start, key.data, key.len);
+        buf_append_byte(start, 0);
     }
     return rc < 0 ? rc : import_batch_send(b, em);
 }
@@ -317,7 +317,7 @@ static int survey_spelling(struct import_prune *p, const struct bytes *spelling,
     bool has_more = true;
     int rc = 0;
 
-    (void)buf_append(&start, spelling->data, spelling->len);
+    buf_append(&start, spelling->data, spelling->len);
     while (rc == 0 && has_more) {
         Etcd__RangeResponse *page = NULL;
 
@@ -402,9 +402,8 @@ void import_prune_print_plan(const struct import_prune *p)
 
 void import_prune_put_question(struct buf *b, const struct import_prune *p)
 {
-    (void)buf_printf(b, "delete %zu %s below %s that the file lacks",
-                     p->doomed.n, p->doomed.n == 1 ? "key" : "keys",
-                     p->c->prune);
+    buf_printf(b, "delete %zu %s below %s that the file lacks", p->doomed.n,
+               p->doomed.n == 1 ? "key" : "keys", p->c->prune);
 }
 
 /* Print the commands that undo the import. Other clients may have written
@@ -425,9 +424,8 @@ static void print_undo(const struct import_prune *p)
 
         buf_reset(&command);
         undo_advice_begin(&command, p->c);
-        (void)buf_printf(&command,
-                         " --to %" PRIu64 " --until %" PRIu64 " --yes",
-                         period->first - 1, period->last);
+        buf_printf(&command, " --to %" PRIu64 " --until %" PRIu64 " --yes",
+                   period->first - 1, period->last);
         undo_advice_put_prefix(&command,
                                undo_advice_prefix_for(p->prefix.text));
         (void)fprintf(stderr, "  %s\n", buf_cstr(&command));

@@ -117,7 +117,7 @@ static void put_age(const struct offline_state *s, const char *archive,
                                &archived);
     }
     survivor_describe(last, time(NULL), archive, keys, &archived, out);
-    (void)buf_append_str(out, "\n");
+    buf_append_str(out, "\n");
 }
 
 /* --- damaged files --- */
@@ -140,27 +140,27 @@ static void offer_salvage(const struct command_line *l, bool has_member,
     struct buf text = {0};
     struct errmsg why;
 
-    (void)buf_printf(&text, "raftexample recover: %s\n", em->text);
+    buf_printf(&text, "raftexample recover: %s\n", em->text);
     em->text[0] = '\0';
     if (offline_read_intact(vfs_posix(), old->wal_dir, old->snap_dir,
                             l->uncommitted, &s, &why) < 0) {
-        (void)buf_printf(&text, "%s\n", why.text);
+        buf_printf(&text, "%s\n", why.text);
     } else {
         if (roster_size(&s.roster) > 1) {
-            (void)buf_append_str(
+            buf_append_str(
                 &text,
                 "this member was not alone. If the others still have the data, "
                 "you lose nothing: with --members, it fetches the data from "
                 "them, and otherwise you run raftexample member replace\n");
         }
-        (void)buf_printf(&text,
-                         "the intact part has %zu keys, as of entry %" PRIu64
-                         " of the log\n",
-                         kvstore_len(s.store), s.index);
+        buf_printf(&text,
+                   "the intact part has %zu keys, as of entry %" PRIu64
+                   " of the log\n",
+                   kvstore_len(s.store), s.index);
         put_age(&s, archive, l->keys, &text);
         salvage_put_loss(&s, &text);
-        (void)buf_append_str(&text, "to create a new cluster from the intact "
-                                    "part, without changing the old files:\n");
+        buf_append_str(&text, "to create a new cluster from the intact "
+                              "part, without changing the old files:\n");
         salvage_put_command(l, has_member, old, &s, &text);
     }
     (void)fputs(buf_cstr(&text), stderr);
@@ -314,7 +314,7 @@ static int read_whole(struct vfs_file *file, struct buf *out)
 
     buf_reset(out);
     while ((n = vfs_pread(file, piece, sizeof(piece), out->len)) > 0) {
-        (void)buf_append(out, piece, (size_t)n);
+        buf_append(out, piece, (size_t)n);
     }
     return (int)n;
 }

@@ -55,27 +55,27 @@ static void put_later(const struct source *source, struct buf *out)
     char time[TIME_TEXT_ZONE_SIZE];
 
     if (later->n_revisions == 0) {
-        (void)buf_append_str(out, s->is_damaged
-                                      ? "\nall later changes are left out"
-                                      : "\nthe archive has no newer changes: "
-                                        "any writes after this time are lost");
+        buf_append_str(out, s->is_damaged
+                                ? "\nall later changes are left out"
+                                : "\nthe archive has no newer changes: "
+                                  "any writes after this time are lost");
         return;
     }
-    (void)buf_printf(out, "\nleft out: %" PRIu64 " later revision%s",
-                     later->n_revisions, later->n_revisions == 1 ? "" : "s");
+    buf_printf(out, "\nleft out: %" PRIu64 " later revision%s",
+               later->n_revisions, later->n_revisions == 1 ? "" : "s");
     if (later->second != 0) {
-        (void)buf_printf(out, ", the last one at %s",
-                         time_text_print_in(later->second, q->zone, time));
+        buf_printf(out, ", the last one at %s",
+                   time_text_print_in(later->second, q->zone, time));
     }
     if (!s->is_damaged) {
-        (void)buf_append_str(out, ". To list them: raftexample changes");
+        buf_append_str(out, ". To list them: raftexample changes");
         text_put_shell_word(out, later->dir);
         if (source->c->credentials.env_path != NULL) {
-            (void)buf_append_str(out, " --env-file");
+            buf_append_str(out, " --env-file");
             text_put_shell_word(out, source->c->credentials.env_path);
         }
         age_keys_put_flag(out, q->keys);
-        (void)buf_printf(out, " --since %" PRIu64, s->revision);
+        buf_printf(out, " --since %" PRIu64, s->revision);
     }
 }
 
@@ -83,15 +83,15 @@ static void put_later(const struct source *source, struct buf *out)
 static void describe(const struct source *s, struct buf *out)
 {
     if (s->is_backup) {
-        (void)buf_printf(out, "as of entry %" PRIu64 " of the old log",
-                         s->backup.origin.index);
+        buf_printf(out, "as of entry %" PRIu64 " of the old log",
+                   s->backup.origin.index);
     } else {
         source_describe(s, out);
     }
-    (void)buf_append_byte(out, '\n');
+    buf_append_byte(out, '\n');
     source_put_age(s, out);
     if (s->is_backup) {
-        (void)buf_append_str(out, "\nall later changes are left out");
+        buf_append_str(out, "\nall later changes are left out");
     } else {
         put_later(s, out);
     }
@@ -110,14 +110,14 @@ static void propose(const struct archive_state *s,
     struct archive_moment same = {.second = at->second,
                                   .revision = s->revision};
 
-    (void)buf_append_str(out, "next: on the machines of the other members:\n");
+    buf_append_str(out, "next: on the machines of the other members:\n");
     for (size_t i = 0; i < o->n_cluster; i++) {
         if (o->cluster[i].id != o->id) {
             archive_moment_suggest(typed, s->dir, same, o->cluster[i].id, out);
         }
     }
-    (void)buf_append_str(out, "then start each with the flags that it was made "
-                              "with");
+    buf_append_str(out, "then start each with the flags that it was made "
+                        "with");
 }
 
 /* Return the log index and term that the new cluster starts from. All members
@@ -201,12 +201,12 @@ static int write_snapshot(const struct source *s, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    (void)buf_printf(&b, "%s%s has %zu keys in etcd's format, ", path,
-                     s->c->keys == NULL ? "" : " is not encrypted, and",
-                     kvstore_len(s->state.store));
+    buf_printf(&b, "%s%s has %zu keys in etcd's format, ", path,
+               s->c->keys == NULL ? "" : " is not encrypted, and",
+               kvstore_len(s->state.store));
     describe(s, &b);
-    (void)buf_append_str(&b, "\nnext: on each of etcd's machines, with its own "
-                             "flags: etcdutl snapshot restore");
+    buf_append_str(&b, "\nnext: on each of etcd's machines, with its own "
+                       "flags: etcdutl snapshot restore");
     text_put_shell_word(&b, path);
     (void)puts(buf_cstr(&b));
     buf_release(&b);

@@ -20,25 +20,25 @@ void salvage_put_loss(const struct offline_state *saved, struct buf *out)
     uint64_t n = saved->loss.n_entries;
 
     if (n == 0 && saved->loss.is_exact) {
-        (void)buf_append_str(out, "lost: nothing, because all entries that are "
-                                  "still needed are intact\n");
+        buf_append_str(out, "lost: nothing, because all entries that are "
+                            "still needed are intact\n");
         return;
     }
     if (n == 0) {
-        (void)buf_append_str(out, "lost: all later writes, if there were any");
+        buf_append_str(out, "lost: all later writes, if there were any");
     } else {
-        (void)buf_printf(out,
-                         "lost: all later writes, which are in %s%" PRIu64
-                         " %s of the log",
-                         saved->loss.is_exact ? "" : "at least ", n,
-                         n == 1 ? "entry" : "entries");
+        buf_printf(out,
+                   "lost: all later writes, which are in %s%" PRIu64
+                   " %s of the log",
+                   saved->loss.is_exact ? "" : "at least ", n,
+                   n == 1 ? "entry" : "entries");
     }
     if (!saved->loss.is_exact) {
-        (void)buf_append_str(out, ". It is not known where the log ended");
+        buf_append_str(out, ". It is not known where the log ended");
     }
-    (void)buf_append_str(out, "\na backup or an archive may have more: if it "
-                              "is newer than the last write above, use "
-                              "raftexample restore instead\n");
+    buf_append_str(out, "\na backup or an archive may have more: if it "
+                        "is newer than the last write above, use "
+                        "raftexample restore instead\n");
 }
 
 static void put_proposed_flags(const struct old_member *old,
@@ -50,9 +50,9 @@ static void put_proposed_flags(const struct old_member *old,
         xasprintf("%" PRIu64 "=%s", old->id, url != NULL ? url : "PEER-URL");
     char *dir = vfs_join(old->data_dir, SAVED_FOLDER);
 
-    (void)buf_printf(out, " --id %" PRIu64 " --cluster", old->id);
+    buf_printf(out, " --id %" PRIu64 " --cluster", old->id);
     text_put_shell_word(out, cluster);
-    (void)buf_append_str(out, " --data-dir");
+    buf_append_str(out, " --data-dir");
     text_put_shell_word(out, dir);
     xfree(dir);
     xfree(cluster);
@@ -62,7 +62,7 @@ void salvage_put_command(const struct command_line *typed, bool has_member,
                          const struct old_member *old,
                          const struct offline_state *saved, struct buf *out)
 {
-    (void)buf_append_str(out, "  raftexample recover --salvage");
+    buf_append_str(out, "  raftexample recover --salvage");
     if (has_member) {
         for (int i = 2; i < typed->argc; i++) {
             text_put_shell_word(out, typed->argv[i]);
@@ -71,7 +71,7 @@ void salvage_put_command(const struct command_line *typed, bool has_member,
         text_put_shell_word(out, typed->words[0]);
         put_proposed_flags(old, saved, out);
     }
-    (void)buf_append_str(out, "\n");
+    buf_append_str(out, "\n");
 }
 
 void salvage_put_exchange(const struct old_member *old, const struct options *o,
@@ -82,23 +82,23 @@ void salvage_put_exchange(const struct old_member *old, const struct options *o,
     char *damaged = vfs_join(old->data_dir, DAMAGED_FOLDER);
 
     if (o->id == old->id && strcmp(o->data_dir, saved) == 0) {
-        (void)buf_append_str(
+        buf_append_str(
             out,
             "to keep the settings of the old node, stop it, exchange the files "
             "with this command, and start it again:\n  mkdir");
         text_put_shell_word(out, damaged);
-        (void)buf_append_str(out, " && mv");
+        buf_append_str(out, " && mv");
         for (size_t i = 0; i < ARRAY_LEN(old_dirs); i++) {
             if (vfs_exists(vfs_posix(), old_dirs[i])) {
                 text_put_shell_word(out, old_dirs[i]);
             }
         }
         text_put_shell_word(out, damaged);
-        (void)buf_append_str(out, " && mv");
+        buf_append_str(out, " && mv");
         text_put_shell_word(out, o->wal_dir);
         text_put_shell_word(out, o->snap_dir);
         text_put_shell_word(out, old->data_dir);
-        (void)buf_append_str(out, "\n");
+        buf_append_str(out, "\n");
     }
     xfree(damaged);
     xfree(saved);

@@ -94,8 +94,7 @@ static bool read_timeline(struct server_fixed *node, struct fixed_data *out)
 
     timeline_read(&q, &v->timeline);
     if (!has_state(v)) {
-        (void)buf_append_str(&v->timeline.notes,
-                             "no other moment can be read\n");
+        buf_append_str(&v->timeline.notes, "no other moment can be read\n");
         return false;
     }
     set_data(v, v->timeline.store, out);
@@ -123,22 +122,22 @@ static void on_open(struct server_fixed *node, const char *url)
     char at[TIME_TEXT_ZONE_SIZE];
     struct buf b = {0};
 
-    (void)buf_printf(&b, "%s/ shows ", url);
+    buf_printf(&b, "%s/ shows ", url);
     if (v->source.query.at.second != 0) {
-        (void)buf_printf(&b, "%s, ",
-                         time_text_print_in(v->source.query.at.second,
-                                            v->source.query.zone, at));
+        buf_printf(&b, "%s, ",
+                   time_text_print_in(v->source.query.at.second,
+                                      v->source.query.zone, at));
     } else {
         (void)snprintf(at, sizeof(at), "%" PRIu64, v->source.state.revision);
     }
     source_describe(&v->source, &b);
-    (void)buf_append_str(&b, ". To restore this state: raftexample restore");
+    buf_append_str(&b, ". To restore this state: raftexample restore");
     text_put_shell_word(&b, v->source.state.dir);
     age_keys_put_flag(&b, v->source.query.keys);
     if (!v->source.is_backup) {
-        (void)buf_printf(&b, " --at %s", at);
+        buf_printf(&b, " --at %s", at);
     }
-    (void)buf_append_str(&b, " --members URL,...");
+    buf_append_str(&b, " --members URL,...");
     (void)puts(buf_cstr(&b));
     (void)fflush(stdout);
     buf_release(&b);

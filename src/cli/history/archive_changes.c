@@ -126,7 +126,7 @@ static bool print_pair(void *arg, const struct kv_pair *pair)
         p->has_keys = true;
         buf_reset(line);
         pair_json_put(line, pair, true);
-        (void)buf_append_byte(line, '\n');
+        buf_append_byte(line, '\n');
         if (fwrite(line->data, 1, line->len, stdout) < line->len) {
             p->rc = errmsg_set(p->em, -errno, "stdout");
         }

@@ -71,7 +71,7 @@ static struct listed_key *find_or_add(struct backup_undo *u, struct bytes key)
 
     if (k == NULL) {
         k = xcalloc(1, sizeof(*k));
-        (void)buf_append(&k->key, key.data, key.len);
+        buf_append(&k->key, key.data, key.len);
         (void)map_put(&u->map, k);
         u->keys =
             xgrow(u->keys, &u->cap, u->n + 1, sizeof(struct listed_key *));
@@ -98,7 +98,7 @@ static int take_line(void *ctx, struct bytes text, struct errmsg *em)
     k->has_lease = l->ttl > 0 || l->has_expired;
     k->revision = l->revision;
     buf_reset(&k->value);
-    (void)buf_append(&k->value, l->value.data, l->value.len);
+    buf_append(&k->value, l->value.data, l->value.len);
     return 0;
 }
 
@@ -223,11 +223,11 @@ static int announce(const struct source *s, struct errmsg *em)
     source_describe(s, &b);
     if (s->state.cluster[0] != '\0' &&
         !text_starts_with(text_bytes(s->state.cluster), id)) {
-        (void)buf_printf(&b, ", of another cluster (%s)", s->state.cluster);
+        buf_printf(&b, ", of another cluster (%s)", s->state.cluster);
     }
     if (kvstore_n_leases(s->state.store) > 0) {
-        (void)buf_append_str(&b, "; keys that had a TTL or a lease then are "
-                                 "left as they are");
+        buf_append_str(&b, "; keys that had a TTL or a lease then are "
+                           "left as they are");
     }
     (void)fprintf(stderr, "raftexample undo: %s\n", buf_cstr(&b));
     buf_release(&b);

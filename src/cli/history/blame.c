@@ -57,7 +57,7 @@ static int take_version(void *ctx, struct bytes line, struct errmsg *em)
     *v = (struct version){.revision = l->revision, .version = l->version};
     (void)time_text_parse(buf_bytes(&l->time), 0, &v->second);
     if (b->c->json) {
-        (void)buf_append(&v->by, l->by.data, l->by.len);
+        buf_append(&v->by, l->by.data, l->by.len);
     } else {
         text_put_shown(&v->by, buf_bytes(&l->by));
     }
@@ -76,10 +76,10 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
     struct http_answer a;
     int rc;
 
-    (void)buf_append_str(&fields, "Accept: application/x-ndjson\r\n"
-                                  "X-Versions: " VERSIONS "\r\n");
+    buf_append_str(&fields, "Accept: application/x-ndjson\r\n"
+                            "X-Versions: " VERSIONS "\r\n");
     if (at != NULL) {
-        (void)buf_printf(&fields, "X-Revision: %s\r\n", at);
+        buf_printf(&fields, "X-Revision: %s\r\n", at);
     }
     key_put_prefix_field(&fields, b->key);
     call.fields = buf_cstr(&fields);
@@ -139,7 +139,7 @@ static int read_value(const struct blame *b, size_t i, struct buf *out,
     int rc;
 
     json_field_put_base64(&body, "{", "key", b->key);
-    (void)buf_printf(&body, ",\"revision\":\"%" PRIu64 "\"}", revision);
+    buf_printf(&body, ",\"revision\":\"%" PRIu64 "\"}", revision);
     rc = cluster_post(&b->c->to, "/v3/kv/range", buf_cstr(&body),
                       &etcd__range_response__descriptor, &r, em);
     if (rc == 0 && r->n_kvs != 1) {
@@ -181,7 +181,7 @@ static int find_writers(const struct blame *b, struct line_blame *lines,
 static void put_time(struct buf *b, const struct version *v, bool is_limit)
 {
     if (v->second == 0) {
-        (void)buf_printf(b, "revision %" PRIu64, v->revision + is_limit);
+        buf_printf(b, "revision %" PRIu64, v->revision + is_limit);
     } else {
         change_text_put_time(b, v->second + is_limit);
     }
@@ -205,11 +205,11 @@ static void put_writer(struct buf *b, const struct version *writer,
 
     if (writer == NULL) {
         ASSERT(oldest != NULL);
-        (void)buf_append_str(&time, "before ");
+        buf_append_str(&time, "before ");
     }
     put_time(&time, writer == NULL ? oldest : writer, writer == NULL);
-    (void)buf_printf(b, "%-*s  %-*.*s  ", w->time, buf_cstr(&time), w->by,
-                     (int)by.len, (const char *)by.data);
+    buf_printf(b, "%-*s  %-*.*s  ", w->time, buf_cstr(&time), w->by,
+               (int)by.len, (const char *)by.data);
     buf_release(&time);
 }
 
@@ -218,19 +218,19 @@ static void put_writer(struct buf *b, const struct version *writer,
 static void put_json(struct buf *b, const struct version *writer, size_t number,
                      struct bytes text)
 {
-    (void)buf_append_byte(b, '{');
+    buf_append_byte(b, '{');
     if (writer != NULL) {
         const struct revision_origin o = {.second = writer->second,
                                           .author = buf_bytes(&writer->by)};
 
         change_json_put_time(b, &o);
-        (void)buf_printf(b, "\"revision\":%" PRIu64, writer->revision);
+        buf_printf(b, "\"revision\":%" PRIu64, writer->revision);
         change_json_put_author(b, &o);
-        (void)buf_append_byte(b, ',');
+        buf_append_byte(b, ',');
     }
-    (void)buf_printf(b, "\"line\":%zu", number);
+    buf_printf(b, "\"line\":%zu", number);
     pair_json_put_member(b, ',', "text", text);
-    (void)buf_append_byte(b, '}');
+    buf_append_byte(b, '}');
 }
 
 static struct widths measure(const struct blame *b,
@@ -269,10 +269,10 @@ static int print_lines(const struct blame *b, const struct line_blame *lines,
             put_json(&out, writer, i + 1, line);
         } else {
             put_writer(&out, writer, oldest, &w);
-            (void)buf_printf(&out, "%*zu  ", w.number, i + 1);
+            buf_printf(&out, "%*zu  ", w.number, i + 1);
             text_put_shown(&out, line);
         }
-        (void)buf_append_byte(&out, '\n');
+        buf_append_byte(&out, '\n');
     }
     rc = key_text_print(&out, em);
     buf_release(&out);

@@ -260,11 +260,11 @@ int history_print(void *printer, struct bytes line, struct errmsg *em)
     }
     buf_reset(&p->out);
     if (p->n == 1 && p->heading != NULL && !p->is_json) {
-        (void)buf_printf(&p->out, "%s\n", p->heading);
+        buf_printf(&p->out, "%s\n", p->heading);
     }
     if (p->is_json) {
-        (void)buf_append(&p->out, line.data, line.len);
-        (void)buf_append_byte(&p->out, '\n');
+        buf_append(&p->out, line.data, line.len);
+        buf_append_byte(&p->out, '\n');
     } else {
         (p->has_color ? change_text_put_colored : change_text_put)(&p->out,
                                                                    &p->line);
@@ -324,7 +324,7 @@ static void put_prefix_field(struct buf *b, const struct command_line *c)
     if (c->is_exact) {
         key_text_get(&name, history_prefix(c));
     } else {
-        (void)buf_append_str(&name, history_prefix(c));
+        buf_append_str(&name, history_prefix(c));
     }
     key_put_prefix_field(b, buf_bytes(&name));
     buf_release(&name);
@@ -346,7 +346,7 @@ int history_call(const struct command_line *c, const struct http_call *call,
         buf_release(&fields);
         return rc;
     }
-    (void)buf_append_str(&fields, call->fields);
+    buf_append_str(&fields, call->fields);
     put_prefix_field(&fields, c);
     with.fields = buf_cstr(&fields);
     rc = cluster_call(&c->to, &with, a, em);

@@ -23,14 +23,14 @@ static void put_scope(struct buf *b, const struct undo *u)
 {
     const char *by = u->c->by;
 
-    (void)buf_printf(b, "%s: %s\r\n", header_of_moment(u), u->period.since);
+    buf_printf(b, "%s: %s\r\n", header_of_moment(u), u->period.since);
     if (u->c->until != NULL) {
-        (void)buf_printf(b, "X-Until: %s\r\n", u->period.until);
+        buf_printf(b, "X-Until: %s\r\n", u->period.until);
     }
     if (by != NULL) {
-        (void)buf_append_str(b, "X-Undo-By: {\"by_base64\":\"");
+        buf_append_str(b, "X-Undo-By: {\"by_base64\":\"");
         text_put_base64(b, text_bytes(strcmp(by, "-") == 0 ? "" : by));
-        (void)buf_append_str(b, "\"}\r\n");
+        buf_append_str(b, "\"}\r\n");
     }
 }
 
@@ -58,9 +58,9 @@ static int request(struct undo *u, bool is_dry, struct history_printer *p,
     int rc;
 
     put_scope(&fields, u);
-    (void)buf_append_str(&fields, is_dry ? "X-Dry-Run: true\r\n" : "");
+    buf_append_str(&fields, is_dry ? "X-Dry-Run: true\r\n" : "");
     if (p->kept_after > 0) {
-        (void)buf_printf(&fields, "X-Revision: %" PRIu64 "\r\n", p->kept_after);
+        buf_printf(&fields, "X-Revision: %" PRIu64 "\r\n", p->kept_after);
     }
     rc = history_call_and_print(c, "POST", buf_cstr(&fields), p, &u->revision,
                                 em);

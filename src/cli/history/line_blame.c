@@ -13,9 +13,9 @@
 static void copy_text(struct buf *b, struct bytes text)
 {
     *b = (struct buf){0};
-    (void)buf_append(b, text.data, text.len);
+    buf_append(b, text.data, text.len);
     if (text.len > 0 && text.data[text.len - 1] != '\n') {
-        (void)buf_append_byte(b, '\n');
+        buf_append_byte(b, '\n');
     }
 }
 
@@ -122,7 +122,7 @@ static bool is_space(uint8_t c)
 
 static void put_line(struct buf *b, size_t depth)
 {
-    (void)buf_printf(b, "\n%*s", (int)(2 * depth), "");
+    buf_printf(b, "\n%*s", (int)(2 * depth), "");
 }
 
 /* If `rest` starts with a string or with an empty object or array, return the
@@ -155,7 +155,7 @@ void line_blame_spread_json(struct buf *b, struct bytes text)
         line.len--;
     }
     if (!is_json_line(line)) {
-        (void)buf_append(b, text.data, text.len);
+        buf_append(b, text.data, text.len);
         return;
     }
     for (size_t i = 0; i < line.len; i++) {
@@ -163,18 +163,18 @@ void line_blame_spread_json(struct buf *b, struct bytes text)
         size_t len = whole_len((struct bytes){line.data + i, line.len - i});
 
         if (len > 0) {
-            (void)buf_append(b, line.data + i, len);
+            buf_append(b, line.data + i, len);
             i += len - 1;
         } else if (c == '}' || c == ']') {
             put_line(b, --depth);
-            (void)buf_append_byte(b, c);
+            buf_append_byte(b, c);
         } else if (!is_space(c)) {
-            (void)buf_append_byte(b, c);
+            buf_append_byte(b, c);
             depth += c == '{' || c == '[';
             if (c == '{' || c == '[' || c == ',') {
                 put_line(b, depth);
             } else if (c == ':') {
-                (void)buf_append_byte(b, ' ');
+                buf_append_byte(b, ' ');
             }
         }
     }

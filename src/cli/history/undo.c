@@ -57,11 +57,11 @@ static void put_counts(struct buf *b, const struct history_printer *p,
 {
     uint64_t n = p->n - p->n_created - p->n_deleted;
 
-    (void)buf_printf(b,
-                     "%" PRIu64 " %s %s changed, %" PRIu64
-                     " created and %" PRIu64 " deleted",
-                     n, keys_word(n), n == 1 ? one : many, p->n_created,
-                     p->n_deleted);
+    buf_printf(b,
+               "%" PRIu64 " %s %s changed, %" PRIu64 " created and %" PRIu64
+               " deleted",
+               n, keys_word(n), n == 1 ? one : many, p->n_created,
+               p->n_deleted);
 }
 
 /* Append a phrase such as "as they were at revision 8". If the user gave a
@@ -70,21 +70,20 @@ static void put_state(struct buf *b, const struct undo *u, uint64_t n)
 {
     bool is_time = u->period.start.second != 0;
 
-    (void)buf_append_str(b, n == 1 ? "as it was" : "as they were");
+    buf_append_str(b, n == 1 ? "as it was" : "as they were");
     if (u->is_from_backup) {
-        (void)buf_append_str(b, " in the backup");
+        buf_append_str(b, " in the backup");
     } else {
-        (void)buf_printf(b, " at %s%s", is_time ? "" : "revision ",
-                         u->period.since);
+        buf_printf(b, " at %s%s", is_time ? "" : "revision ", u->period.since);
     }
 }
 
 /* Append a text such as "the changes of anna in 3 keys". */
 static void put_selection(struct buf *b, const struct undo *u, uint64_t n)
 {
-    (void)buf_append_str(b, "the changes of ");
+    buf_append_str(b, "the changes of ");
     text_put_shown(b, text_bytes(u->c->by != NULL ? u->c->by : "this period"));
-    (void)buf_printf(b, " in %" PRIu64 " %s", n, keys_word(n));
+    buf_printf(b, " in %" PRIu64 " %s", n, keys_word(n));
 }
 
 static void put_question(struct buf *b, const struct undo *u,
@@ -92,10 +91,10 @@ static void put_question(struct buf *b, const struct undo *u,
 {
     put_counts(b, p, "will be", "will be");
     if (undo_is_partial(u)) {
-        (void)buf_append_str(b, ": undo ");
+        buf_append_str(b, ": undo ");
         put_selection(b, u, p->n);
     } else {
-        (void)buf_printf(b, ": restore %" PRIu64 " %s ", p->n, keys_word(p->n));
+        buf_printf(b, ": restore %" PRIu64 " %s ", p->n, keys_word(p->n));
         put_state(b, u, p->n);
     }
 }
@@ -104,18 +103,17 @@ static void put_result(struct buf *b, const struct undo *u,
                        const struct history_printer *p)
 {
     put_counts(b, p, "was", "were");
-    (void)buf_append_byte(b, '\n');
+    buf_append_byte(b, '\n');
     if (undo_is_partial(u)) {
         put_selection(b, u, p->n);
-        (void)buf_append_str(b, " are undone");
+        buf_append_str(b, " are undone");
     } else {
-        (void)buf_printf(b, "%" PRIu64 " %s ", p->n,
-                         p->n == 1 ? "key is" : "keys are");
+        buf_printf(b, "%" PRIu64 " %s ", p->n,
+                   p->n == 1 ? "key is" : "keys are");
         put_state(b, u, p->n);
     }
-    (void)buf_printf(
-        b, "; to revert this, run raftexample undo with %s--to %" PRIu64,
-        u->c->is_exact ? "--exact " : "", u->revision - 1);
+    buf_printf(b, "; to revert this, run raftexample undo with %s--to %" PRIu64,
+               u->c->is_exact ? "--exact " : "", u->revision - 1);
 }
 
 /* Return whether the key named with --exact exists. If we cannot find out, we
@@ -188,7 +186,7 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
     undo_overlap_release(&overlap);
     if (rc == 0 && p.n == 0) {
         rc = check_for_typo(u, em);
-        (void)buf_append_str(&text, "there is nothing to undo");
+        buf_append_str(&text, "there is nothing to undo");
     } else if (rc == 0 && step == ASK) {
         put_question(&text, u, &p);
         rc = terminal_confirm(buf_cstr(&text))

@@ -27,9 +27,9 @@ static void take_key(void *ctx, struct bytes key)
 
     if (key_prefix_of(&o->undo->prefix, key).len == key.len) {
         buf_reset(&o->key);
-        (void)buf_append(&o->key, key.data, key.len);
+        buf_append(&o->key, key.data, key.len);
     } else if (o->n_longer++ == 0) {
-        (void)buf_append(&o->longer, key.data, key.len);
+        buf_append(&o->longer, key.data, key.len);
     }
 }
 
@@ -61,7 +61,7 @@ static bool find_present_key(struct undo_overlap *o)
     if (key_get(&u->c->to, u->prefix.text, &r, &em) < 0 || r == NULL) {
         return false;
     }
-    (void)buf_append(&o->key, r->kvs[0]->key.data, r->kvs[0]->key.len);
+    buf_append(&o->key, r->kvs[0]->key.data, r->kvs[0]->key.len);
     cluster_free(r);
     return true;
 }
@@ -89,9 +89,9 @@ static void put_command(struct buf *b, const struct undo *u)
     put_flag(b, "--by", c->by);
     put_flag(b, "--from", c->from);
     put_flag(b, "--archive-key", c->from != NULL ? c->archive_key : NULL);
-    (void)buf_append_str(b, c->dry_run ? " --dry-run" : "");
-    (void)buf_append_str(b, c->yes ? " --yes" : "");
-    (void)buf_append_str(b, c->json ? " --json" : "");
+    buf_append_str(b, c->dry_run ? " --dry-run" : "");
+    buf_append_str(b, c->yes ? " --yes" : "");
+    buf_append_str(b, c->json ? " --json" : "");
 }
 
 static void print_note(const struct undo_overlap *o)
@@ -101,11 +101,11 @@ static void print_note(const struct undo_overlap *o)
     struct buf for_prefix = {0};
 
     key_text_put(&text, buf_bytes(&o->key));
-    (void)buf_append_str(&text, " is a key, but also a prefix, so this undo "
-                                "includes ");
+    buf_append_str(&text, " is a key, but also a prefix, so this undo "
+                          "includes ");
     key_text_put(&text, buf_bytes(&o->longer));
     if (o->n_longer > 1) {
-        (void)buf_printf(&text, " and %" PRIu64 " more", o->n_longer - 1);
+        buf_printf(&text, " and %" PRIu64 " more", o->n_longer - 1);
     }
     put_command(&for_key, o->undo);
     undo_advice_put_key(&for_key, buf_bytes(&o->key));

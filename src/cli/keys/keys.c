@@ -45,8 +45,8 @@ static void print_loss(const struct key_command *cmd)
         return;
     }
     undo_advice_begin(&b, cmd->c);
-    (void)buf_printf(&b, " --to %" PRIu64 " --until %" PRIu64 " --yes",
-                     cmd->revision - 1, cmd->revision);
+    buf_printf(&b, " --to %" PRIu64 " --until %" PRIu64 " --yes",
+               cmd->revision - 1, cmd->revision);
     if (cmd->c->is_prefix) {
         undo_advice_put_prefix(&b, undo_advice_prefix_for(cmd->key));
     } else {
@@ -130,11 +130,11 @@ static void put_found(struct key_command *cmd, const Etcd__KeyValue *kv)
         key_text_put_json(&cmd->out, buf_bytes(&json));
         buf_release(&json);
     } else if (uv_guess_handle(1) != UV_TTY) {
-        (void)buf_append(&cmd->out, value.data, value.len);
+        buf_append(&cmd->out, value.data, value.len);
     } else {
         key_text_put_value(&cmd->out, value);
         if (value.len > 0 && value.data[value.len - 1] != '\n') {
-            (void)buf_append_byte(&cmd->out, '\n');
+            buf_append_byte(&cmd->out, '\n');
         }
     }
 }
@@ -198,20 +198,20 @@ static void end_row(struct listing *l)
     if (l->n_keys > 0 && c->json) {
         pair_json_put_member(&json, '{', l->is_folder ? "folder" : "key",
                              buf_bytes(&l->name));
-        (void)buf_printf(&json, ",\"keys\":%" PRIu64 ",\"bytes\":%" PRIu64 "}",
-                         l->n_keys, l->bytes);
+        buf_printf(&json, ",\"keys\":%" PRIu64 ",\"bytes\":%" PRIu64 "}",
+                   l->n_keys, l->bytes);
         key_text_put_json(l->table, buf_bytes(&json));
         buf_release(&json);
     } else if (l->n_keys > 0 && (l->is_folder || c->folders)) {
         if (!l->has_rows) {
-            (void)buf_printf(l->table, "%sSIZE          KEYS       NAME\n",
-                             c->folders ? "" : "\n");
+            buf_printf(l->table, "%sSIZE          KEYS       NAME\n",
+                       c->folders ? "" : "\n");
         }
         l->has_rows = true;
-        (void)buf_printf(l->table, "%-12s  %-9" PRIu64 "  ",
-                         size_text_of(l->bytes).text, l->n_keys);
+        buf_printf(l->table, "%-12s  %-9" PRIu64 "  ",
+                   size_text_of(l->bytes).text, l->n_keys);
         key_text_put(l->table, buf_bytes(&l->name));
-        (void)buf_append_byte(l->table, '\n');
+        buf_append_byte(l->table, '\n');
     }
     l->n_keys = l->bytes = 0;
 }
@@ -230,7 +230,7 @@ static void add_to_row(struct listing *l, struct bytes key)
     if (key_compare(name, buf_bytes(&l->name)) != 0) {
         end_row(l);
         buf_reset(&l->name);
-        (void)buf_append(&l->name, name.data, name.len);
+        buf_append(&l->name, name.data, name.len);
         l->is_folder = depth > l->depth;
     }
     l->n_keys++;
@@ -256,7 +256,7 @@ static int list_key(void *ctx, struct bytes text, struct errmsg *em)
         key_text_put_json(out, text);
     } else if (!c->folders) {
         key_text_put(out, buf_bytes(&l->line.key));
-        (void)buf_append_byte(out, '\n');
+        buf_append_byte(out, '\n');
     }
     return out->len < 16 * KiB ? 0 : key_text_print(out, em);
 }
@@ -307,7 +307,7 @@ static int list_keys(struct key_command *cmd, struct errmsg *em)
         rc = report_empty_list(cmd, em);
     }
     end_row(&l);
-    (void)buf_append(&cmd->out, after.data, after.len);
+    buf_append(&cmd->out, after.data, after.len);
     http_answer_release(&a);
     change_line_release(&l.line);
     buf_release(&l.name);
@@ -361,12 +361,12 @@ static int finish_write(struct key_command *cmd, const struct key_write *w,
     if (rc == 0 && change.n_keys == 0) {
         return report_missing(cmd, "", em);
     }
-    (void)buf_printf(&cmd->out, "%s is %s", cmd->shown,
-                     w->is_deletion ? "deleted" : "written");
+    buf_printf(&cmd->out, "%s is %s", cmd->shown,
+               w->is_deletion ? "deleted" : "written");
     if (change.revision > 0) {
-        (void)buf_printf(&cmd->out, " at revision %" PRIu64, change.revision);
+        buf_printf(&cmd->out, " at revision %" PRIu64, change.revision);
     }
-    (void)buf_append_byte(&cmd->out, '\n');
+    buf_append_byte(&cmd->out, '\n');
     return rc;
 }
 
@@ -376,7 +376,7 @@ static int read_stdin(struct buf *b, struct errmsg *em)
     size_t n;
 
     while (!b->failed && (n = fread(piece, 1, sizeof(piece), stdin)) > 0) {
-        (void)buf_append(b, piece, n);
+        buf_append(b, piece, n);
     }
     return b->failed       ? errmsg_set(em, ERR_TOO_LARGE, "the value")
            : ferror(stdin) ? errmsg_set(em, -errno, "read stdin")
@@ -400,7 +400,7 @@ static const char *loss_by_empty_value(struct key_command *cmd)
         return NULL;
     }
     has_value = r->kvs[0]->value.len > 0;
-    (void)buf_append(&cmd->stored, r->kvs[0]->key.data, r->kvs[0]->key.len);
+    buf_append(&cmd->stored, r->kvs[0]->key.data, r->kvs[0]->key.len);
     cluster_free(r);
     return has_value ? "the input was empty, so the old value is erased" : NULL;
 }
@@ -501,10 +501,10 @@ static int delete_keys(struct key_command *cmd, struct errmsg *em)
         cmd->revision = change.revision;
     }
     if (rc == 0) {
-        (void)buf_printf(
-            &cmd->out, "%" PRIu64 " %s deleted at revision %" PRIu64 "\n",
-            change.n_keys, change.n_keys == 1 ? "key is" : "keys are",
-            change.revision);
+        buf_printf(&cmd->out,
+                   "%" PRIu64 " %s deleted at revision %" PRIu64 "\n",
+                   change.n_keys, change.n_keys == 1 ? "key is" : "keys are",
+                   change.revision);
     }
     return rc != ERR_CHANGED
                ? rc

@@ -36,17 +36,17 @@ static void hold_change(struct watch *w, struct bytes json)
     struct buf *b = &w->held;
 
     if (w->c->json) {
-        (void)buf_printf(b, "{\"event\":\"%s\",", w->event);
+        buf_printf(b, "{\"event\":\"%s\",", w->event);
         key_text_put_json(b, (struct bytes){json.data + 1, json.len - 1});
         return;
     }
-    (void)buf_printf(b, "%" PRIu64 "  %-6s  ", w->change.revision, w->event);
+    buf_printf(b, "%" PRIu64 "  %-6s  ", w->change.revision, w->event);
     key_text_put(b, buf_bytes(&w->change.key));
     if (w->change.has_value) {
-        (void)buf_append_str(b, "  ");
+        buf_append_str(b, "  ");
         text_put_shown(b, buf_bytes(&w->change.value));
     }
-    (void)buf_append_byte(b, '\n');
+    buf_append_byte(b, '\n');
 }
 
 /* Remove `name` from the front of *line, if it is there. */

@@ -99,7 +99,7 @@ enum once_verdict once_record(struct once_table *t, const struct once_tag *tag,
     uint8_t bit = (uint8_t)(1u << tag->number % 8);
 
     while (s->bits.len <= at) {
-        (void)buf_append_byte(&s->bits, 0);
+        buf_append_byte(&s->bits, 0);
     }
     bool was_set = (s->bits.data[at] & bit) != 0;
 
@@ -114,7 +114,7 @@ static void once_put(struct buf *out, uint64_t number)
     uint8_t bytes[8];
 
     put_be(bytes, number, sizeof(bytes));
-    (void)buf_append(out, bytes, sizeof(bytes));
+    buf_append(out, bytes, sizeof(bytes));
 }
 
 static bool once_take(struct bytes *in, uint64_t *out)
@@ -138,7 +138,7 @@ void once_encode(const struct once_table *t, struct buf *out)
         once_put(out, s->whole_at);
         once_put(out, s->floor);
         once_put(out, s->bits.len);
-        (void)buf_append(out, s->bits.data, s->bits.len);
+        buf_append(out, s->bits.data, s->bits.len);
     }
 }
 
@@ -154,7 +154,7 @@ bool once_decode(struct bytes in, struct once_table *out)
              once_take(&in, &s->whole_at) && once_take(&in, &s->floor) &&
              once_take(&in, &len) && len <= in.len;
         if (ok) {
-            (void)buf_append(&s->bits, in.data, (size_t)len);
+            buf_append(&s->bits, in.data, (size_t)len);
             in = (struct bytes){in.data + len, in.len - (size_t)len};
         }
     }

@@ -59,8 +59,8 @@ static int write_piece(void *arg, struct bytes piece)
 
     w->crc = crc32c(w->crc, piece.data, piece.len);
     for (size_t at = 0; at < piece.len && rc == 0; at += PIECE_SIZE) {
-        (void)buf_append(&w->waiting, piece.data + at,
-                         min_size(piece.len - at, PIECE_SIZE));
+        buf_append(&w->waiting, piece.data + at,
+                   min_size(piece.len - at, PIECE_SIZE));
         rc = w->waiting.len < PIECE_SIZE ? 0 : flush(w);
     }
     return rc;
@@ -77,7 +77,7 @@ static int write_content(const struct rescue_state *s, struct vfs_file *file)
     (void)write_piece(&w, (struct bytes){number, sizeof(number)});
     rc = raftnode_machine(s->node)->write(s->image, write_piece, &w);
     put_be(number, w.crc, CRC_SIZE);
-    (void)buf_append(&w.waiting, number, CRC_SIZE);
+    buf_append(&w.waiting, number, CRC_SIZE);
     rc = rc < 0 ? rc : flush(&w);
     buf_release(&w.waiting);
     return rc < 0 ? rc : vfs_datasync(file);

@@ -124,9 +124,9 @@ static void put_head(const struct program *p, uint64_t last, struct buf *out)
     uint8_t head[ENTRY_HEAD + 8];
 
     entry_put_head(head, p->once.n == 0 ? ENTRY_PLAIN : ENTRY_ONCE, last);
-    (void)buf_append(out, head, ENTRY_HEAD);
+    buf_append(out, head, ENTRY_HEAD);
     if (p->once.n > 0) {
-        (void)buf_append(out, head, 8); /* room for the length */
+        buf_append(out, head, 8); /* room for the length */
         once_encode(&p->once, out);
         put_be(out->data + ENTRY_HEAD, out->len - sizeof(head), 8);
     }

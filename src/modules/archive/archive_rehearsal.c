@@ -165,12 +165,12 @@ static void begin_rehearsal(struct archive *a)
 
     use_next_keys(r);
     buf_reset(&r->urls);
-    (void)buf_append_str(&r->urls, a->head.urls == NULL ? "" : a->head.urls);
+    buf_append_str(&r->urls, a->head.urls == NULL ? "" : a->head.urls);
     for (size_t i = 0; i < roster_size(roster); i++) {
         const char *url = addresses_dialed(a->o.node, roster_at(roster, i).id);
 
         if (url != NULL) {
-            (void)buf_printf(&r->urls, ",%s", url);
+            buf_printf(&r->urls, ",%s", url);
         }
     }
     r->durable = a->durable;
@@ -225,7 +225,7 @@ static int check_plan(const struct archive *a, struct errmsg *why)
 /* Append a shell command with which the operator can list this archive. */
 static void put_list_command(const struct archive *a, struct buf *out)
 {
-    (void)buf_append_str(out, "raftexample archive");
+    buf_append_str(out, "raftexample archive");
     text_put_shell_word(out, a->o.dir);
     age_keys_put_flag(out, a->o.keys);
 }

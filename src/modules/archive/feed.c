@@ -207,7 +207,7 @@ bool feed_take(struct feed *f, struct buf *out)
     struct buf rest = *out;
 
     if (len < f->lines.len) {
-        (void)buf_append(&rest, f->lines.data + len, f->lines.len - len);
+        buf_append(&rest, f->lines.data + len, f->lines.len - len);
     }
     *out = f->lines;
     out->len = len;

@@ -86,7 +86,7 @@ static void warn_of_login(struct logins *l, const struct password_job *job)
     struct buf name = {0};
 
     if (user != NULL) {
-        (void)buf_append_str(&name, " of ");
+        buf_append_str(&name, " of ");
         text_put_quoted(&name, user->base.name);
     }
     log_warn_limited(l->o.lg, &l->failures[job->named % N_FAILURES],

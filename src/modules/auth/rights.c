@@ -13,15 +13,15 @@ static void put_role(struct buf *b, const struct users *u, struct bytes name)
     const struct role *role = users_find_role(u, name);
     bool is_root = text_is(name, ROOT_NAME);
 
-    (void)buf_append_str(b, "  role ");
+    buf_append_str(b, "  role ");
     text_put_quoted(b, name);
-    (void)buf_append_str(b, is_root                        ? ": everything\n"
-                            : role == NULL || role->n == 0 ? ": nothing\n"
-                                                           : ":\n");
+    buf_append_str(b, is_root                        ? ": everything\n"
+                      : role == NULL || role->n == 0 ? ": nothing\n"
+                                                     : ":\n");
     for (size_t i = 0; !is_root && role != NULL && i < role->n; i++) {
-        (void)buf_append_str(b, "    ");
+        buf_append_str(b, "    ");
         permission_put(b, &role->permissions[i]);
-        (void)buf_append_byte(b, '\n');
+        buf_append_byte(b, '\n');
     }
 }
 
@@ -31,9 +31,9 @@ static void put_users(struct buf *b, const struct users *u)
         const struct user *user =
             container_of(u->users.items[i], struct user, base);
 
-        (void)buf_append_str(b, "user ");
+        buf_append_str(b, "user ");
         text_put_quoted(b, user->base.name);
-        (void)buf_append_str(b, user->roles.n == 0 ? ": nothing\n" : "\n");
+        buf_append_str(b, user->roles.n == 0 ? ": nothing\n" : "\n");
         for (size_t k = 0; k < user->roles.n; k++) {
             put_role(b, u, user->roles.items[k]->name);
         }
@@ -46,21 +46,21 @@ void rights_put(const struct access *a, const struct kvstore *store,
     const struct users *u = kvstore_users(store);
 
     if (kvstore_has_users_on(store)) {
-        (void)buf_append_str(out, "clients must log in as users:\n");
+        buf_append_str(out, "clients must log in as users:\n");
         put_users(out, u);
         return;
     }
     if (access_has_tokens(a)) {
-        (void)buf_append_str(out, "clients need a token of --tokens:\n");
+        buf_append_str(out, "clients need a token of --tokens:\n");
         access_put_rules(a, out);
     } else {
-        (void)buf_append_str(out, "clients need neither a user nor a token: "
-                                  "everybody who can connect to the client "
-                                  "port may do everything\n");
+        buf_append_str(out, "clients need neither a user nor a token: "
+                            "everybody who can connect to the client "
+                            "port may do everything\n");
     }
     if (u != NULL && u->users.n > 0) {
-        (void)buf_append_str(out, "users and roles are disabled, and have no "
-                                  "effect yet:\n");
+        buf_append_str(out, "users and roles are disabled, and have no "
+                            "effect yet:\n");
         put_users(out, u);
     }
 }

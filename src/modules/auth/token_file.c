@@ -296,7 +296,7 @@ static void put_rights(struct buf *b, unsigned rights, const char *separator)
 
     for (size_t i = 0; i < ARRAY_LEN(right_names); i++) {
         if ((rights & 1u << i) != 0) {
-            (void)buf_printf(b, "%s%s", before, right_names[i]);
+            buf_printf(b, "%s%s", before, right_names[i]);
             before = separator;
         }
     }
@@ -305,15 +305,15 @@ static void put_rights(struct buf *b, unsigned rights, const char *separator)
 void rule_explain_ignored(struct buf *b, const struct rule *r)
 {
     put_rights(b, r->ignored_rights, ",");
-    (void)buf_append_str(
+    buf_append_str(
         b, " is ignored, because it gives access to all keys, and the line has "
            "a prefix: remove it, or move it to a line of its own");
-    (void)buf_append_str(b, r->is_for_all ? ": " : " with the same HASH: ");
+    buf_append_str(b, r->is_for_all ? ": " : " with the same HASH: ");
     if (r->name.len > 0) {
-        (void)buf_append(b, r->name.data, r->name.len);
-        (void)buf_append_byte(b, ':');
+        buf_append(b, r->name.data, r->name.len);
+        buf_append_byte(b, ':');
     }
-    (void)buf_append_str(b, r->is_for_all ? "- " : "HASH ");
+    buf_append_str(b, r->is_for_all ? "- " : "HASH ");
     put_rights(b, r->ignored_rights, ",");
 }
 
@@ -321,10 +321,10 @@ void rule_explain_pattern(struct buf *b, const struct rule *r)
 {
     bool has_star = memchr(r->pattern.data, '*', r->pattern.len) != NULL;
 
-    (void)buf_append_str(b, "the prefix ");
+    buf_append_str(b, "the prefix ");
     text_put_quoted(b, r->pattern);
-    (void)buf_append_str(b, " is taken literally");
-    (void)buf_append_str(
+    buf_append_str(b, " is taken literally");
+    buf_append_str(
         b, has_star ? ", because * is no wildcard here: write only the "
                       "beginning of the keys, such as /web/"
                     : ": write the beginning of the keys as plain text, with "
@@ -334,15 +334,15 @@ void rule_explain_pattern(struct buf *b, const struct rule *r)
 
 void rule_describe(struct buf *b, const struct rule *r)
 {
-    (void)buf_append_str(b, r->is_for_all ? "everybody" : "token");
+    buf_append_str(b, r->is_for_all ? "everybody" : "token");
     if (r->name.len > 0) {
-        (void)buf_append_byte(b, ' ');
+        buf_append_byte(b, ' ');
         text_put_quoted(b, r->name);
     }
-    (void)buf_append_str(b, r->rights == 0 ? " nothing" : " ");
+    buf_append_str(b, r->rights == 0 ? " nothing" : " ");
     put_rights(b, r->rights, " ");
     for (size_t i = 0; i < r->n_prefixes; i++) {
-        (void)buf_append_byte(b, ' ');
+        buf_append_byte(b, ' ');
         text_put_quoted(b, r->prefixes[i]);
     }
 }

@@ -70,18 +70,18 @@ static void put_version(const struct versions *v, const struct kv_change *c,
 {
     struct revision_origin origin = machine_origin_of(v->rn, c->revision);
 
-    (void)buf_append_byte(out, '{');
+    buf_append_byte(out, '{');
     change_json_put_time(out, &origin);
-    (void)buf_printf(out, "\"revision\":%" PRIu64, c->revision);
+    buf_printf(out, "\"revision\":%" PRIu64, c->revision);
     change_json_put_author(out, &origin);
     if (c->is_deletion) {
-        (void)buf_append_str(out, ",\"deleted\":true");
-        (void)buf_append_str(out, origin.ends_lease ? ",\"expired\":true" : "");
+        buf_append_str(out, ",\"deleted\":true");
+        buf_append_str(out, origin.ends_lease ? ",\"expired\":true" : "");
     } else {
-        (void)buf_printf(out, ",\"version\":%" PRIu64 ",\"size\":%zu",
-                         c->pair.numbers.version, c->pair.value.len);
+        buf_printf(out, ",\"version\":%" PRIu64 ",\"size\":%zu",
+                   c->pair.numbers.version, c->pair.value.len);
     }
-    (void)buf_append_str(out, "}\n");
+    buf_append_str(out, "}\n");
 }
 
 static int versions_next(struct httpapi_lines *l, size_t *n, struct buf *out)

@@ -28,8 +28,8 @@ struct lock_queue *lock_queue_get(struct map *all, struct bytes name)
     struct buf prefix = {0};
     struct lock_queue *q;
 
-    (void)buf_append(&prefix, name.data, name.len);
-    (void)buf_append_byte(&prefix, '/');
+    buf_append(&prefix, name.data, name.len);
+    buf_append_byte(&prefix, '/');
     q = map_find(all, buf_bytes(&prefix));
     if (q == NULL) {
         q = xmalloc(sizeof(*q));
@@ -169,8 +169,8 @@ static bool try_note(struct lock_queue *q, const struct kvstore *store,
         record_take_varint(&in, &created) && record_take_bytes(&in, &rest);
 
     ASSERT(ok);
-    (void)buf_append(&key, q->prefix.data, q->prefix.len);
-    (void)buf_append(&key, rest.data, rest.len);
+    buf_append(&key, q->prefix.data, q->prefix.len);
+    buf_append(&key, rest.data, rest.len);
     ok = kvstore_get_pair(store, buf_bytes(&key), out) &&
          out->numbers.created == created;
     buf_release(&key);

@@ -249,7 +249,7 @@ bool long_response_send(struct long_response *l, struct outbox *out,
         long_response_free(l);
         return false;
     }
-    (void)buf_append(&l->head, head.data, head.len);
+    buf_append(&l->head, head.data, head.len);
     outbox_add(out, &l->m);
     return true;
 }

@@ -38,8 +38,8 @@ void shared_events_keep(struct shared_events *e, const struct watcher *w,
     }
     buf_reset(&e->range);
     buf_reset(&e->response);
-    (void)buf_append(&e->range, w->keys.data, w->keys.len);
-    (void)buf_append(&e->response, response.data, response.len);
+    buf_append(&e->range, w->keys.data, w->keys.len);
+    buf_append(&e->response, response.data, response.len);
     e->len = response.len;
     e->from_len = w->from.len;
     e->next = next;

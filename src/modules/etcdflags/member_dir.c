@@ -49,10 +49,10 @@ static int rename_to_free(struct vfs *fs, const char *data_dir,
     char *old = vfs_join(data_dir, from);
     int rc;
 
-    (void)buf_printf(where, "%s/" ASIDE_DIR, data_dir);
+    buf_printf(where, "%s/" ASIDE_DIR, data_dir);
     for (int n = 2; (rc = vfs_probe(fs, buf_cstr(where))) > 0; n++) {
         buf_reset(where);
-        (void)buf_printf(where, "%s/" ASIDE_DIR "-%d", data_dir, n);
+        buf_printf(where, "%s/" ASIDE_DIR "-%d", data_dir, n);
     }
     rc = rc < 0 ? rc : vfs_rename(fs, old, buf_cstr(where));
     xfree(old);

@@ -27,19 +27,18 @@ void last_events_put(const struct last_events *all, uint64_t now_ms,
 {
     uint64_t first = all->n_added - min_u64(all->n_added, LAST_EVENTS);
 
-    (void)buf_append_byte(b, '[');
+    buf_append_byte(b, '[');
     for (uint64_t i = first; i < all->n_added; i++) {
         const struct last_event *e = &all->ring[i % LAST_EVENTS];
         double age_ms = (double)(now_ms - e->at_ms);
 
-        (void)buf_printf(b,
-                         "%s{\"time\":%.3f,\"age_seconds\":%.3f,"
-                         "\"kind\":\"%s\",\"text\":",
-                         i == first ? "" : ",",
-                         ((double)wall_ms - age_ms) / 1000, age_ms / 1000,
-                         kind_names[e->kind]);
+        buf_printf(b,
+                   "%s{\"time\":%.3f,\"age_seconds\":%.3f,"
+                   "\"kind\":\"%s\",\"text\":",
+                   i == first ? "" : ",", ((double)wall_ms - age_ms) / 1000,
+                   age_ms / 1000, kind_names[e->kind]);
         (void)json_put_text(b, e->text);
-        (void)buf_append_byte(b, '}');
+        buf_append_byte(b, '}');
     }
-    (void)buf_append_byte(b, ']');
+    buf_append_byte(b, ']');
 }

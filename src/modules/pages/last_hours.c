@@ -39,16 +39,16 @@ void last_hours_tick(struct last_hours *h, struct metrics *m, uint64_t behind,
 
 void last_hours_put(const struct last_hours *h, struct buf *b)
 {
-    (void)buf_append_byte(b, '[');
+    buf_append_byte(b, '[');
     for (size_t i = 0; i < h->n; i++) {
         size_t at = (h->next + LAST_MINUTES - h->n + i) % LAST_MINUTES;
         const struct last_minute *m = &h->minutes[at];
 
-        (void)buf_printf(b,
-                         "%s[%" PRIu32 ",%" PRIu32 ",%" PRIu32 ",%" PRIu32
-                         ",%" PRIu32 "]",
-                         i == 0 ? "" : ",", m->requests, m->median_us,
-                         m->slow_us, m->behind, m->elections);
+        buf_printf(b,
+                   "%s[%" PRIu32 ",%" PRIu32 ",%" PRIu32 ",%" PRIu32 ",%" PRIu32
+                   "]",
+                   i == 0 ? "" : ",", m->requests, m->median_us, m->slow_us,
+                   m->behind, m->elections);
     }
-    (void)buf_append_byte(b, ']');
+    buf_append_byte(b, ']');
 }

@@ -67,10 +67,10 @@ static void warn_of_unlisted(const struct raftnode *rn,
                     raftnode_name(rn, copy.id).text);
         return;
     }
-    (void)buf_printf(&remedy,
-                     "start %s or, if its machine is lost, run raftexample "
-                     "member replace",
-                     raftnode_name(rn, absent).text);
+    buf_printf(&remedy,
+               "start %s or, if its machine is lost, run raftexample "
+               "member replace",
+               raftnode_name(rn, absent).text);
     text_put_shell_word(&remedy, raftnode_name(rn, absent).text);
     text_put_shell_word(&remedy, copy.url);
     warning_add_with_remedy(list, WARNING_REPLACEMENT_WAITS, buf_cstr(&remedy),

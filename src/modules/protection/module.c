@@ -76,11 +76,10 @@ static void put_status(void *arg, struct buf *body)
 {
     const struct protection *p = current(arg);
 
-    (void)buf_printf(body,
-                     ",\"protection\":{\"now\":%" PRIu64
-                     ",\"last_backup\":%" PRIu64 ",\"archived_until\":%" PRIu64
-                     "}",
-                     server_wall_s(), p->known.backup, p->known.archive);
+    buf_printf(body,
+               ",\"protection\":{\"now\":%" PRIu64 ",\"last_backup\":%" PRIu64
+               ",\"archived_until\":%" PRIu64 "}",
+               server_wall_s(), p->known.backup, p->known.archive);
 }
 
 static void add_warnings(void *arg, struct warning_list *list)

@@ -178,15 +178,14 @@ int calls_init(struct seating *g, struct errmsg *em)
 
     list_init(&g->calls);
     if (rc == 0 && to.token != NULL) {
-        (void)buf_printf(&g->credentials, "Authorization: Bearer %s\r\n",
-                         to.token);
+        buf_printf(&g->credentials, "Authorization: Bearer %s\r\n", to.token);
     } else if (rc == 0 && to.login != NULL) {
         char *both = xasprintf("%.*s:%s", (int)c.login.user.len,
                                c.login.user.data, c.login.password.data);
 
-        (void)buf_append_str(&g->credentials, "Authorization: Basic ");
+        buf_append_str(&g->credentials, "Authorization: Basic ");
         text_put_base64(&g->credentials, text_bytes(both));
-        (void)buf_append_str(&g->credentials, "\r\n");
+        buf_append_str(&g->credentials, "\r\n");
         xfree(both);
     }
     credentials_release(&c);

@@ -22,13 +22,13 @@ void seating_put_status(void *own, struct buf *body)
     struct buf list = {0};
 
     seat_list_print(&g->list, &list);
-    (void)buf_append_str(body, ",\"list\":");
+    buf_append_str(body, ",\"list\":");
     (void)json_put_text(body, buf_cstr(&list));
     buf_release(&list);
-    (void)buf_append_str(body, ",\"seat\":");
+    buf_append_str(body, ",\"seat\":");
     (void)json_put_text(body, g->url);
-    (void)buf_printf(
-        body, ",\"vacant\":%zu,\"waits_for\":", waiting_vacant(g->waiting));
+    buf_printf(body,
+               ",\"vacant\":%zu,\"waits_for\":", waiting_vacant(g->waiting));
     (void)json_put_text(body, g->status->reason);
 }
 
@@ -38,9 +38,9 @@ void seating_put_metrics(void *own, struct buf *body)
 
     metric_head(body, "raftexample_waiting", "gauge",
                 "Whether this node waits, and for what.");
-    (void)buf_printf(body, "raftexample_waiting{for=\"%s\"} %d\n",
-                     waiting_cause_word(g->status->cause),
-                     g->status->cause != CAUSE_NONE);
+    buf_printf(body, "raftexample_waiting{for=\"%s\"} %d\n",
+               waiting_cause_word(g->status->cause),
+               g->status->cause != CAUSE_NONE);
     metric_put(body, "raftexample_lists_differ", "gauge",
                "Whether another node has a different --members.",
                g->status->lists_differ);
@@ -48,11 +48,10 @@ void seating_put_metrics(void *own, struct buf *body)
         body, "raftexample_replacements_total", "counter",
         "How often this leader has replaced the member with this name.");
     for (size_t i = 0; g->net != NULL && i < g->list.n; i++) {
-        (void)buf_append_str(body, "raftexample_replacements_total{");
+        buf_append_str(body, "raftexample_replacements_total{");
         metric_put_label(body, "name", g->list.items[i].name);
-        (void)buf_printf(
-            body, "} %" PRIu64 "\n",
-            waiting_replacements(g->waiting, g->list.items[i].url));
+        buf_printf(body, "} %" PRIu64 "\n",
+                   waiting_replacements(g->waiting, g->list.items[i].url));
     }
 }
 
@@ -60,23 +59,22 @@ void seating_put_metrics(void *own, struct buf *body)
  * of /status, /health and an etcd error, so it can answer any of them. */
 static void put_unhealthy(struct seating *g, struct buf *b)
 {
-    (void)buf_append_str(b,
-                         "{\"health\":\"false\",\"healthy\":false,\"reason\":");
+    buf_append_str(b, "{\"health\":\"false\",\"healthy\":false,\"reason\":");
     (void)json_put_text(b, g->status->reason);
-    (void)buf_printf(b, ",\"code\":%d,\"message\":", RPC_UNAVAILABLE);
+    buf_printf(b, ",\"code\":%d,\"message\":", RPC_UNAVAILABLE);
     (void)json_put_text(b, g->status->reason);
     seating_put_status(g, b);
-    (void)buf_append_str(b, "}\n");
+    buf_append_str(b, "}\n");
 }
 
 /* Append the JSON for `raftexample status`. We repeat our reason for waiting in
  * `message`, because the commands take the text of an error from that field. */
 static void put_cluster_page(struct seating *g, struct buf *b)
 {
-    (void)buf_append_str(b, "{\"message\":");
+    buf_append_str(b, "{\"message\":");
     (void)json_put_text(b, g->status->reason);
     roll_call_put(g, b);
-    (void)buf_append_str(b, "}\n");
+    buf_append_str(b, "}\n");
 }
 
 /* Answer /readyz while we are waiting for something, and /health while our data
@@ -102,8 +100,8 @@ int seating_readyz(void *own, enum module_port port, struct bytes path,
         g->status->awaits_later && health_has(path, "ordered", NULL);
 
     *type = "text/plain; charset=utf-8";
-    (void)buf_printf(body, is_ready ? "ok\n" : "[-]seat failed: %s\n",
-                     g->status->reason);
+    buf_printf(body, is_ready ? "ok\n" : "[-]seat failed: %s\n",
+               g->status->reason);
     return is_ready ? 200 : 503;
 }
 
@@ -140,7 +138,7 @@ static void on_request(void *ctx, struct http_exchange *x,
     if (text_is(path, "/livez") || text_starts_with(path, "/livez/") ||
         (text_is(path, "/health") &&
          health_has(query, "serializable", "true"))) {
-        (void)buf_append_str(&b, "ok\n");
+        buf_append_str(&b, "ok\n");
         code = 200;
     } else if (text_is(path, "/readyz") && g->status->cause != CAUSE_NONE) {
         code = seating_readyz(g, MODULE_CLIENTS, h->target, &b, &type);
@@ -157,7 +155,7 @@ static void on_request(void *ctx, struct http_exchange *x,
         put_unhealthy(g, &b);
         type = "application/json";
     } else {
-        (void)buf_printf(&b, "%s\n", reason_for(g, path));
+        buf_printf(&b, "%s\n", reason_for(g, path));
     }
     http_respond(x, &(struct http_response){code, type, .body = buf_bytes(&b)});
     buf_release(&b);

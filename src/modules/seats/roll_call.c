@@ -103,13 +103,13 @@ static void maybe_begin_round(struct seating *g)
 static void put_node(struct buf *b, const char *name, const char *url,
                      struct bytes reason)
 {
-    (void)buf_append_str(b, "{\"name\":");
+    buf_append_str(b, "{\"name\":");
     (void)json_put_text(b, name);
-    (void)buf_append_str(b, ",\"url\":");
+    buf_append_str(b, ",\"url\":");
     (void)json_put_text(b, url);
-    (void)buf_append_str(b, ",\"waits_for\":");
+    buf_append_str(b, ",\"waits_for\":");
     (void)json_put_bytes(b, reason);
-    (void)buf_append_byte(b, '}');
+    buf_append_byte(b, '}');
 }
 
 void roll_call_init(struct seating *g)
@@ -132,7 +132,7 @@ void roll_call_put(void *ctx, struct buf *b)
     if (may_call) {
         maybe_begin_round(g);
     }
-    (void)buf_append_str(b, ",\"listed\":[");
+    buf_append_str(b, ",\"listed\":[");
     put_node(b, seat_list_name(&g->list, g->url), g->url,
              text_bytes(g->status->reason));
     for (size_t i = 0; i < g->list.n && may_call; i++) {
@@ -140,10 +140,10 @@ void roll_call_put(void *ctx, struct buf *b)
         const struct seat *seat = &g->list.items[i];
 
         if (e->has_answered && !is_in_touch(g, seat->url)) {
-            (void)buf_append_byte(b, ',');
+            buf_append_byte(b, ',');
             put_node(b, seat->name, seat->url, buf_bytes(&e->reason));
         }
     }
-    (void)buf_printf(b, "],\"asking_listed\":%s",
-                     may_call && g->roll_call.n_awaited > 0 ? "true" : "false");
+    buf_printf(b, "],\"asking_listed\":%s",
+               may_call && g->roll_call.n_awaited > 0 ? "true" : "false");
 }

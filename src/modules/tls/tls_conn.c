@@ -296,7 +296,7 @@ static int write_output(BIO *bio, const char *data, int len)
 {
     struct tls_conn *c = BIO_get_data(bio);
 
-    (void)buf_append(&c->out, data, (size_t)len);
+    buf_append(&c->out, data, (size_t)len);
     return len;
 }
 
@@ -392,7 +392,7 @@ void tls_conn_feed(struct tls_conn *c, struct bytes in)
 void tls_conn_keep(struct tls_conn *c)
 {
     if (c->fed.len > 0) {
-        (void)buf_append(&c->kept, c->fed.data, c->fed.len);
+        buf_append(&c->kept, c->fed.data, c->fed.len);
         c->fed.len = 0;
     }
 }
@@ -463,7 +463,7 @@ bool tls_conn_has_input(const struct tls_conn *c)
 void tls_conn_write(struct tls_conn *c, struct bytes data)
 {
     if (!c->is_open) {
-        (void)buf_append(&c->held, data.data, data.len);
+        buf_append(&c->held, data.data, data.len);
         return;
     }
     while (data.len > 0) {

@@ -22,7 +22,7 @@ void tls_sessions_add(struct tls_sessions *s, struct bytes key,
     (void)SSL_SESSION_up_ref(session);
     kept->session = session;
     kept->end_s = end_s;
-    (void)buf_append(&kept->key, key.data, key.len);
+    buf_append(&kept->key, key.data, key.len);
     s->next = (s->next + 1) % TLS_SESSIONS_MAX;
 }
 

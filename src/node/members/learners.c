@@ -107,7 +107,7 @@ struct raft_entry *learners_keep(const struct raftnode *rn,
         conf_change_is_forced(raft_entry_data(e))) {
         return e;
     }
-    (void)buf_append(&b, raft_entry_data(e).data, raft_entry_data(e).len);
+    buf_append(&b, raft_entry_data(e).data, raft_entry_data(e).len);
     rc = conf_change_add_stays_learner(&b);
     ASSERT(rc == 0);
     raft_entry_unref(e);

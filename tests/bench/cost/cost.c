@@ -59,8 +59,8 @@ static void put_frame(struct buf *b, uint8_t type, uint8_t flags, uint32_t id,
                             (uint8_t)(id >> 8),
                             (uint8_t)id};
 
-    (void)buf_append(b, head, sizeof(head));
-    (void)buf_append(b, payload, len);
+    buf_append(b, head, sizeof(head));
+    buf_append(b, payload, len);
 }
 
 static void put_head(struct buf *b, const char *path, uint32_t id)
@@ -77,14 +77,14 @@ static void put_head(struct buf *b, const char *path, uint32_t id)
 
     for (unsigned i = 0; i < N_FIELDS; i++) {
         if (id > 1) {
-            (void)buf_append_byte(
-                &head, (uint8_t)(0x80 | (FIRST_INDEX + N_FIELDS - 1 - i)));
+            buf_append_byte(&head,
+                            (uint8_t)(0x80 | (FIRST_INDEX + N_FIELDS - 1 - i)));
             continue;
         }
-        (void)buf_append_byte(&head, 0x40); /* literal, added to header table */
+        buf_append_byte(&head, 0x40); /* literal, added to header table */
         for (unsigned k = 0; k < 2; k++) {
-            (void)buf_append_byte(&head, (uint8_t)strlen(fields[i][k]));
-            (void)buf_append_str(&head, fields[i][k]);
+            buf_append_byte(&head, (uint8_t)strlen(fields[i][k]));
+            buf_append_str(&head, fields[i][k]);
         }
     }
     put_frame(b, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, id, head.data,
@@ -96,17 +96,17 @@ static void put_head(struct buf *b, const char *path, uint32_t id)
  * updates them. */
 static void put_preface(struct buf *b)
 {
-    (void)buf_append_str(b, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+    buf_append_str(b, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
     put_frame(b, NGHTTP2_SETTINGS, 0, 0, "\0\4\x3f\0\0\0", 6);
     put_frame(b, NGHTTP2_WINDOW_UPDATE, 0, 0, "\x3f\0\0\0", 4);
 }
 
 static void put_message(struct buf *b, struct bytes message)
 {
-    (void)buf_append(b, "\0\0\0", 3);
-    (void)buf_append_byte(b, (uint8_t)(message.len >> 8));
-    (void)buf_append_byte(b, (uint8_t)message.len);
-    (void)buf_append(b, message.data, message.len);
+    buf_append(b, "\0\0\0", 3);
+    buf_append_byte(b, (uint8_t)(message.len >> 8));
+    buf_append_byte(b, (uint8_t)message.len);
+    buf_append(b, message.data, message.len);
 }
 
 static bool awaits_ping; /* a ping was sent and is not answered yet */

@@ -476,7 +476,7 @@ static void parse_list(struct computer *c)
 
     for (unsigned seat = 1; seat <= SEATS; seat++) {
         if ((c->given.seats & SEAT(seat)) != 0) {
-            (void)buf_printf(&text, ",%s", seat_url(seat));
+            buf_printf(&text, ",%s", seat_url(seat));
         }
     }
     rc = seat_list_parse(buf_cstr(&text) + 1, &c->list, &(struct errmsg){{0}});

@@ -299,8 +299,8 @@ static inline void expect_spans(const char *dir, const char *want)
 
         if (all.items[i].last->is_named && run_span(&all, &all.items[i], &s) &&
             s.from != 0) {
-            (void)buf_printf(&text, "%s%d-%d", text.len == 0 ? "" : " ",
-                             (int)(s.from - BEGIN), (int)(s.to - BEGIN));
+            buf_printf(&text, "%s%d-%d", text.len == 0 ? "" : " ",
+                       (int)(s.from - BEGIN), (int)(s.to - BEGIN));
         }
     }
     assert_string_equal(buf_cstr(&text), want);

@@ -387,7 +387,7 @@ SLOW_PROPERTY(test_a_view_has_the_revision_of_each_second, COST)
 static void list_value(void *values, const struct kv_change *c, int64_t second,
                        struct bytes by)
 {
-    (void)buf_append(values, c->pair.value.data, c->pair.value.len);
+    buf_append(values, c->pair.value.data, c->pair.value.len);
 }
 
 SLOW_PROPERTY(test_an_undo_gets_the_changes_of_its_own_side, COST)

@@ -513,10 +513,10 @@ TEST(test_a_replaced_member)
 static void take_before(void *arg, const struct kv_change *c, int64_t second,
                         struct bytes by)
 {
-    (void)buf_printf(arg, "%.*s -> %.*s\n",
-                     c->has_before ? (int)c->before.value.len : 0,
-                     (const char *)c->before.value.data, (int)c->pair.value.len,
-                     (const char *)c->pair.value.data);
+    buf_printf(arg, "%.*s -> %.*s\n",
+               c->has_before ? (int)c->before.value.len : 0,
+               (const char *)c->before.value.data, (int)c->pair.value.len,
+               (const char *)c->pair.value.data);
 }
 
 /* Check the changes of the restored cluster, with the value before each. */

@@ -238,8 +238,8 @@ PROPERTY(test_space_changes_nothing)
         damage(p, &text[0]);
     }
     property_note(p, "%s", buf_cstr(&text[0]));
-    (void)buf_append_str(&text[1], "{ ");
-    (void)buf_append(&text[1], text[0].data + 1, text[0].len - 1);
+    buf_append_str(&text[1], "{ ");
+    buf_append(&text[1], text[0].data + 1, text[0].len - 1);
     for (int i = 0; i < 2; i++) {
         ok[i] = line_parse(buf_bytes(&text[i]), &m[i], &got[i]);
     }

@@ -77,14 +77,14 @@ static struct kvstore *load(struct memory_file *f, struct etcd_database *db)
  * number of the change if it is a deletion. */
 static int print_version(void *arg, struct bytes key, struct bytes value)
 {
-    (void)buf_printf(arg, "%u.%u%s ", key.data[7], key.data[16],
-                     key.len == 18 ? "t" : "");
+    buf_printf(arg, "%u.%u%s ", key.data[7], key.data[16],
+               key.len == 18 ? "t" : "");
     for (size_t i = 0; i < value.len; i++) {
-        (void)buf_printf(
-            arg, value.data[i] > ' ' && value.data[i] < 127 ? "%c" : "<%u>",
-            value.data[i]);
+        buf_printf(arg,
+                   value.data[i] > ' ' && value.data[i] < 127 ? "%c" : "<%u>",
+                   value.data[i]);
     }
-    (void)buf_append_str(arg, "\n");
+    buf_append_str(arg, "\n");
     return 0;
 }
 

@@ -72,10 +72,10 @@ static void save(struct raftnode_storage s, uint64_t index, uint64_t n_voters)
     struct buf json = {0};
 
     for (uint64_t i = 1; i <= index; i++) {
-        (void)buf_printf(&json, "%c\"%s\":\"%s\"", i == 1 ? '{' : ',',
-                         key_of(i).text, key_of(i).text);
+        buf_printf(&json, "%c\"%s\":\"%s\"", i == 1 ? '{' : ',', key_of(i).text,
+                   key_of(i).text);
     }
-    (void)buf_append_str(&json, "}");
+    buf_append_str(&json, "}");
     snap->index = index;
     snap->term = 1;
     for (uint64_t id = 1; id <= n_voters; id++) {

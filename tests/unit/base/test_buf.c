@@ -93,7 +93,7 @@ static void commit_too_much(void *ctx)
 
     (void)ctx;
     buf_init(&b, 100);
-    (void)buf_reserve(&b, 1);
+    buf_reserve(&b, 1);
     buf_commit(&b, b.cap + 1);
 }
 

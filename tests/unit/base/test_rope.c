@@ -25,15 +25,15 @@ TEST(test_pieces)
     for (size_t max = 3; max < 12; max++) {
         rope_lend(&r, v, NULL);
         rope_lend(&r, v, json_put_part);
-        (void)buf_append_str(&r.text, " and ");
+        buf_append_str(&r.text, " and ");
         rope_lend(&r, v, text_put_base64);
-        (void)buf_append_str(&r.text, ".");
+        buf_append_str(&r.text, ".");
         assert_int_equal(rope_len(&r), 36);
         while (!rope_is_done(&r)) {
             struct bytes piece = rope_take(&r, max, &scratch);
 
             assert_true(piece.len > 0 && piece.len <= 2 * max);
-            (void)buf_append(&got, piece.data, piece.len);
+            buf_append(&got, piece.data, piece.len);
         }
         assert_string_equal(
             buf_cstr(&got),

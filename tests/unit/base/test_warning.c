@@ -68,7 +68,7 @@ static const char *read_document(const char *path, struct buf *out)
 
     assert_non_null(f);
     for (size_t n; (n = fread(part, 1, sizeof(part), f)) > 0;) {
-        (void)buf_append(out, part, n);
+        buf_append(out, part, n);
     }
     (void)fclose(f);
     return buf_cstr(out);

@@ -51,9 +51,9 @@ static void save(const char *path, const struct backup_origin *o, size_t cut)
     uint8_t *encoded = raft_snapshot_marshal(snap, &len);
     backup_put_head(len, buf_reserve(&file, BACKUP_BLOCK));
     buf_commit(&file, BACKUP_BLOCK);
-    (void)buf_append(&file, encoded, len);
+    buf_append(&file, encoded, len);
     while (file.len < backup_size(len)) {
-        (void)buf_append_byte(&file, 0);
+        buf_append_byte(&file, 0);
     }
     write_file(path, (struct bytes){file.data, file.len - cut});
     raft_memory_free(encoded);

@@ -128,7 +128,7 @@ TEST(test_long_diffs_are_cut)
     assert_true(change_line_read(&l, text_bytes(J "\"key\":\"/a\"}")));
     l.has_value = true;
     for (int i = 0; i < 100; i++) {
-        (void)buf_printf(&l.value, "%d\n", i);
+        buf_printf(&l.value, "%d\n", i);
     }
     change_text_put(&b, &l);
     assert_contains(buf_cstr(&b), "+ 59\n    ... 40 more lines");
@@ -165,8 +165,8 @@ TEST(test_lines_that_are_none)
 
 static int collect(void *ctx, struct bytes line, struct errmsg *em)
 {
-    (void)buf_append_byte(ctx, '<');
-    (void)buf_append(ctx, line.data, line.len);
+    buf_append_byte(ctx, '<');
+    buf_append(ctx, line.data, line.len);
     return text_is(line, "stop") ? ERR_STOPPED : 0;
 }
 

@@ -101,12 +101,12 @@ static void assert_meaning(const char *line, const char *meaning)
     struct buf b = {0};
 
     parse_good(line, &t);
-    (void)buf_append_str(&b, t.c.n_urls == 0 ? " path" : "");
+    buf_append_str(&b, t.c.n_urls == 0 ? " path" : "");
     for (size_t k = 0; k < t.c.n_urls; k++) {
-        (void)buf_printf(&b, " %s", t.c.urls[k]);
+        buf_printf(&b, " %s", t.c.urls[k]);
     }
     for (size_t k = 1; k < COMMAND_WORDS_MAX && t.c.words[k] != NULL; k++) {
-        (void)buf_printf(&b, " %s", t.c.words[k]);
+        buf_printf(&b, " %s", t.c.words[k]);
     }
     assert_string_equal(buf_cstr(&b) + 1, meaning);
     buf_release(&b);

@@ -55,8 +55,8 @@ static void check_writers(char *versions, const char *want)
         line_blame_compare(&b, texts[i - 1], i + 1);
     }
     for (size_t i = 0; i < b.n; i++) {
-        (void)buf_printf(&got, "%s%zu", i == 0 ? "" : " ",
-                         b.writers[i] == 0 ? 1 : b.writers[i]);
+        buf_printf(&got, "%s%zu", i == 0 ? "" : " ",
+                   b.writers[i] == 0 ? 1 : b.writers[i]);
     }
     assert_string_equal(buf_cstr(&got), want);
     buf_release(&got);

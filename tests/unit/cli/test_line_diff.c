@@ -12,8 +12,8 @@ static void print(void *arg, enum line_diff_kind kind, struct bytes line)
 {
     struct buf *b = arg;
 
-    (void)buf_append_byte(b, (uint8_t)kind);
-    (void)buf_append(b, line.data, line.len);
+    buf_append_byte(b, (uint8_t)kind);
+    buf_append(b, line.data, line.len);
 }
 
 TEST(test_diffs)
@@ -57,10 +57,10 @@ static void apply(void *arg, enum line_diff_kind kind, struct bytes line)
 
     assert_true(kind != LINE_GAP);
     if (kind != LINE_NEW) {
-        (void)buf_append(&r->before, line.data, line.len);
+        buf_append(&r->before, line.data, line.len);
     }
     if (kind != LINE_OLD) {
-        (void)buf_append(&r->after, line.data, line.len);
+        buf_append(&r->after, line.data, line.len);
     }
     r->n_same += kind == LINE_SAME;
 }
@@ -70,7 +70,7 @@ static struct buf random_text(struct property *p, size_t n)
     struct buf b = {0};
 
     while (n-- > 0) {
-        (void)buf_printf(&b, "%d\n", (int)property_below(p, 4));
+        buf_printf(&b, "%d\n", (int)property_below(p, 4));
     }
     return b;
 }
@@ -122,7 +122,7 @@ TEST(test_many_lines_are_inserted)
     buf_init(&r.before, BUF_UNLIMITED);
     buf_init(&r.after, BUF_UNLIMITED);
     for (int i = 0; i < 50; i++) {
-        (void)buf_append_str(&b, "2\n1\n");
+        buf_append_str(&b, "2\n1\n");
     }
     line_diff(text_bytes("1\n2\n"), buf_bytes(&b), SIZE_MAX, apply, &r);
     assert_int_equal(r.n_same, 2);
@@ -143,8 +143,8 @@ TEST(test_long_texts)
     buf_init(&r.before, BUF_UNLIMITED);
     buf_init(&r.after, BUF_UNLIMITED);
     for (int i = 0; i < 100000; i++) {
-        (void)buf_printf(&a, "%d\n", i);
-        (void)buf_printf(&b, "%d\n", i + 1);
+        buf_printf(&a, "%d\n", i);
+        buf_printf(&b, "%d\n", i + 1);
     }
     line_diff(buf_bytes(&a), buf_bytes(&b), SIZE_MAX, apply, &r);
     assert_int_equal(r.before.len, a.len);

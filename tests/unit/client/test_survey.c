@@ -24,20 +24,19 @@
  * NULL for a member that has not responded. */
 static void put_page(struct buf *b, const char *const own[3], const int up[3])
 {
-    (void)buf_append_str(b, "{\"id\":\"2\",\"members\":[");
+    buf_append_str(b, "{\"id\":\"2\",\"members\":[");
     for (int i = 0; i < 3; i++) {
         char status[1000];
 
-        (void)buf_printf(b, "%s{\"id\":\"%d\",\"status\":", i == 0 ? "" : ",",
-                         i + 1);
+        buf_printf(b, "%s{\"id\":\"%d\",\"status\":", i == 0 ? "" : ",", i + 1);
         (void)snprintf(status, sizeof(status),
                        "{\"id\":%d,\"uptime_seconds\":%d," MEMBERS ",%s}",
                        i + 1, up[i], own[i] == NULL ? "" : own[i]);
         (void)(own[i] == NULL ? buf_append_str(b, "null")
                               : json_put_text(b, status));
-        (void)buf_append_byte(b, '}');
+        buf_append_byte(b, '}');
     }
-    (void)buf_append_str(b, "]}\n");
+    buf_append_str(b, "]}\n");
 }
 
 /* The status of member `stale` is the same as in the first page. */
@@ -144,12 +143,12 @@ TEST(test_member_without_a_status)
                        "{\"id\":1,\"members\":[{\"id\":1},{\"id\":3}]," FOLLOWS
                        ",\"restart\":{\"3\":{\"waits_for\":\"%s\"}}}",
                        cases[i].lacks);
-        (void)buf_printf(&page,
-                         "{\"id\":1,\"asking\":%s,\"members\":["
-                         "{\"id\":3,\"waits_for\":%s},{\"id\":1,\"status\":",
-                         cases[i].asking, cases[i].says);
+        buf_printf(&page,
+                   "{\"id\":1,\"asking\":%s,\"members\":["
+                   "{\"id\":3,\"waits_for\":%s},{\"id\":1,\"status\":",
+                   cases[i].asking, cases[i].says);
         (void)json_put_text(&page, status);
-        (void)buf_append_str(&page, "}]}");
+        buf_append_str(&page, "}]}");
         assert_true(survey_read(text_bytes(""), buf_bytes(&page), &s));
         const struct survey_member *m = survey_find(&s, 3);
 

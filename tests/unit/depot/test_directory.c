@@ -41,8 +41,7 @@ static void expect_listing(const char *folder, const char *expected)
 
     assert_int_equal(depot_list(depot, folder, &l, &em), 0);
     for (size_t i = 0; i < l.n; i++) {
-        (void)buf_printf(&text, "%s:%d ", l.items[i].name,
-                         (int)l.items[i].size);
+        buf_printf(&text, "%s:%d ", l.items[i].name, (int)l.items[i].size);
     }
     assert_string_equal(buf_cstr(&text), expected);
     depot_listing_release(&l);

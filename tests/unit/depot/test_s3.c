@@ -90,7 +90,7 @@ TEST(test_listing_returns_any_name_as_it_is)
 static int print_name(void *ctx, const char *name, int64_t size,
                       struct errmsg *why)
 {
-    (void)buf_printf(ctx, "%s ", name);
+    buf_printf(ctx, "%s ", name);
     return 0;
 }
 

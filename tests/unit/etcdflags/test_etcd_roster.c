@@ -69,9 +69,9 @@ static void expect(bool is_corrected, const char *members)
         struct bytes url;
 
         assert_true(etcd_roster_take_url(&urls, &url));
-        (void)buf_printf(&b, " %d:%s=%.*s%s", (int)r.peers[i].id,
-                         r.peers[i].name, (int)url.len, (const char *)url.data,
-                         r.peers[i].is_learner ? "?" : "");
+        buf_printf(&b, " %d:%s=%.*s%s", (int)r.peers[i].id, r.peers[i].name,
+                   (int)url.len, (const char *)url.data,
+                   r.peers[i].is_learner ? "?" : "");
     }
     assert_string_equal(buf_cstr(&b), members);
     buf_release(&b);

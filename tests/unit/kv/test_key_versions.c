@@ -58,8 +58,8 @@ static void expect(struct key_versions *c, size_t n, const char *want)
 
         rc = key_versions_next(c, &left, &got);
         if (rc == 1) {
-            (void)buf_printf(&b, "%s%" PRIu64 " ", got.is_deletion ? "-" : "",
-                             got.revision);
+            buf_printf(&b, "%s%" PRIu64 " ", got.is_deletion ? "-" : "",
+                       got.revision);
         }
     } while (rc != 0);
     assert_string_equal(buf_cstr(&b), want);

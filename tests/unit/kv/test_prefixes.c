@@ -35,8 +35,8 @@ static void expect_names(const struct kv_prefixes *p, const char *names)
     struct buf b = {0};
 
     for (size_t i = 0; i < p->n; i++) {
-        (void)buf_append_str(&b, i == 0 ? "" : " ");
-        (void)buf_append(&b, p->items[i].name.data, p->items[i].name.len);
+        buf_append_str(&b, i == 0 ? "" : " ");
+        buf_append(&b, p->items[i].name.data, p->items[i].name.len);
     }
     assert_string_equal(buf_cstr(&b), names);
     buf_release(&b);

@@ -93,8 +93,8 @@ TEST(test_a_preface_is_skipped)
     begin_with(3);
     uint8_t *rest = raft_snapshot_marshal(m.snapshot, &len);
 
-    (void)buf_append(&all, preface, sizeof(preface));
-    (void)buf_append(&all, rest, len);
+    buf_append(&all, preface, sizeof(preface));
+    buf_append(&all, rest, len);
     struct raft_file *file = persist_new_file(member->storage, all.len);
 
     raftnode_tap_snapshot(member->node, file, all.len);

@@ -402,7 +402,7 @@ TEST(test_depth)
 
         buf_reset(&text);
         for (int i = 0; i < 100000; i++) {
-            (void)buf_append_str(&text, begins[k]);
+            buf_append_str(&text, begins[k]);
         }
         assert_int_equal(read_json(&etcd__txn_request__descriptor,
                                    buf_cstr(&text), &out, &em),

@@ -188,16 +188,16 @@ static void append_frame(struct buf *b, uint8_t first, struct bytes payload)
     static const uint8_t mask[4] = {1, 2, 0xfe, 4};
     uint8_t len[2];
 
-    (void)buf_append_byte(b, first);
-    (void)buf_append_byte(
-        b, (uint8_t)(0x80 | (payload.len > 125 ? 126 : payload.len)));
+    buf_append_byte(b, first);
+    buf_append_byte(b,
+                    (uint8_t)(0x80 | (payload.len > 125 ? 126 : payload.len)));
     if (payload.len > 125) {
         put_be(len, payload.len, 2);
-        (void)buf_append(b, len, 2);
+        buf_append(b, len, 2);
     }
-    (void)buf_append(b, mask, 4);
+    buf_append(b, mask, 4);
     for (size_t i = 0; i < payload.len; i++) {
-        (void)buf_append_byte(b, payload.data[i] ^ mask[i % 4]);
+        buf_append_byte(b, payload.data[i] ^ mask[i % 4]);
     }
 }
 

@@ -793,9 +793,9 @@ TEST(test_long_path_of_an_archive_does_not_cut_the_advice)
     struct buf dots = {0};
 
     for (int i = 0; i < 300; i++) {
-        (void)buf_append_str(&dots, "./");
+        buf_append_str(&dots, "./");
     }
-    (void)buf_append_str(&dots, "archive");
+    buf_append_str(&dots, "archive");
     const char *path = buf_cstr(&dots);
 
     make_damaged_archive();
