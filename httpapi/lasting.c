@@ -33,16 +33,11 @@ bool call_is_lasting(const struct httpapi_call *call)
     return !list_is_empty(&call->lasting.link);
 }
 
-static char *copy_name(const char *name)
-{
-    return name == NULL ? NULL : xstrdup(name);
-}
-
 void lasting_detach(struct httpapi_call *call)
 {
     call_record_outcome(call, -ECANCELED);
-    call->lasting.peer = copy_name(http_exchange_peer(call->x));
-    call->lasting.certified = copy_name(call->client.certified);
+    call->lasting.peer = xstrdup(http_exchange_peer(call->x));
+    call->lasting.certified = certified_copy(call->client.certified);
     call->client.peer = call->lasting.peer;
     call->client.certified = call->lasting.certified;
 

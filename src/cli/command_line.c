@@ -16,6 +16,8 @@
 #include "src/server/typo.h"
 
 const struct flag connection_flags[] = {
+    WORD("secret", "FILE", to.tls.secret,
+         "log in as root with this secret (RAFTEXAMPLE_SECRET)"),
     WORD("cacert", "FILE", to.tls.ca,
          "CA of the member's certificate (RAFTEXAMPLE_CACERT)"),
     WORD("cert", "FILE", to.tls.cert,

@@ -63,6 +63,9 @@ static int take_variables(struct credentials *c, struct endpoint *to,
         c->has_empty_url =
             c->url == NULL && env(ctx, client_variables[CLIENT_URL]) != NULL;
     }
+    if (to->tls.secret == NULL) {
+        to->tls.secret = values[CLIENT_SECRET];
+    }
     if (to->tls.ca == NULL) {
         to->tls.ca = values[CLIENT_CACERT];
     }

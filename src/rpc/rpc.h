@@ -100,12 +100,12 @@ struct rpc_services {
      *
      * `authorization` is the client's Authorization header or token, and its
      * data is NULL if there is none. `peer` is the client's address.
-     * `certified` is the name in its certificate, or NULL.
+     * `certified` describes its certificate, or is NULL.
      *
      * If a password has to be checked, set call->is_logging_in, and call
      * rpc_end_login when the check is done. */
     void (*identify)(struct rpc_call *call, struct bytes authorization,
-                     const char *peer, const char *certified);
+                     const char *peer, const struct certified *certified);
     /* Cancel a password check that `identify` has started. */
     void (*cancel_login)(struct rpc_call *call);
     /* Called before on_message, to decide whether the request may go ahead. If
@@ -177,7 +177,8 @@ struct rpc_call {
 /* Carriers call this to start a call, after setting call->services. The
  * arguments are passed on to rpc_services.identify. */
 static inline void rpc_begin(struct rpc_call *call, struct bytes authorization,
-                             const char *peer, const char *certified)
+                             const char *peer,
+                             const struct certified *certified)
 {
     const struct rpc_services *s = call->services;
 

@@ -568,16 +568,18 @@ bool tls_conn_check(struct tls_conn *c)
 
 /* We ignore a name that contains a NUL byte, because C string functions would
  * cut it short there. */
-char *tls_conn_name(const struct tls_conn *c)
+struct certified *tls_conn_certified(const struct tls_conn *c)
 {
     X509 *cert = SSL_get0_peer_certificate(c->ssl);
     const X509_NAME *subject =
-        cert == NULL || c->t->o.ca == NULL ? NULL : X509_get_subject_name(cert);
+        cert == NULL || SSL_get_verify_mode(c->ssl) == SSL_VERIFY_NONE
+            ? NULL
+            : X509_get_subject_name(cert);
     int at = subject == NULL
                  ? -1
                  : X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
     unsigned char *utf8 = NULL;
-    char *name = NULL;
+    struct certified *found = NULL;
     int len;
 
     if (at < 0) {
@@ -586,10 +588,12 @@ char *tls_conn_name(const struct tls_conn *c)
     len = ASN1_STRING_to_UTF8(
         &utf8, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
     if (len > 0 && memchr(utf8, '\0', (size_t)len) == NULL) {
-        name = xasprintf("%.*s", len, (const char *)utf8);
+        found = certified_new(secret_kind_of(c->t->secret, cert),
+                              (struct bytes){utf8, (size_t)len});
+        (void)X509_digest(cert, EVP_sha256(), found->fingerprint, NULL);
     }
     OPENSSL_free(utf8);
-    return name;
+    return found;
 }
 
 const char *tls_conn_why(const struct tls_conn *c)

@@ -6,6 +6,7 @@
 
 #include <openssl/ssl.h>
 
+#include "src/modules/tls/secret.h"
 #include "src/modules/tls/tls.h"
 #include "src/modules/tls/tls_sessions.h"
 #include "src/net/filter.h"
@@ -16,6 +17,7 @@ struct tls {
     struct tls_options o;
     /* Options for outgoing connections, which may use another certificate. */
     struct tls_options dials;
+    struct secret *secret; /* loaded from o.secret, or NULL; owned */
     SSL_CTX *server;
     SSL_CTX *client;
     /* Sessions that can be resumed. We clear them on every reload, because

@@ -2,6 +2,7 @@
  * connections and its sessions, and no others. Method: both ends in one
  * process, files that change, and a clock that goes forward. */
 
+#include "src/net/certified.h"
 #include "src/base/alloc.h"
 #include "src/modules/tls/cert_watch.h"
 #include "src/modules/tls/tls.h"
@@ -252,9 +253,9 @@ TEST(test_resumed_connection_has_the_name_of_its_client)
     open_end(&client, "app.pem", "app.key", "ca.pem", NULL);
     for (int i = 0; i < 2 * TLS_SESSIONS_MAX; i++) {
         assert_int_equal(reconnect(&server, &client), i > 0);
-        char *name = tls_conn_name(server.conn);
-        assert_string_equal(name, "app");
-        xfree(name);
+        struct certified *certified = tls_conn_certified(server.conn);
+        assert_string_equal(certified->name, "app");
+        xfree(certified);
     }
     close_end(&server);
     close_end(&client);

@@ -1,0 +1,192 @@
+/* See certificate.h. */
+
+/* Include OpenSSL first: it uses names that src/base/banned.h forbids. */
+#include <openssl/bio.h>
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+#include <openssl/x509v3.h>
+
+#include "src/modules/tls/certificate.h"
+
+#include <arpa/inet.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+#define DAY_S (24 * 60 * 60)
+
+static void must(int result)
+{
+    ASSERT(result > 0);
+}
+
+/* --- fields of a certificate --- */
+
+static void set_serial(X509 *x)
+{
+    uint8_t bytes[16];
+    BIGNUM *n;
+
+    must(RAND_bytes(bytes, sizeof(bytes)));
+    bytes[0] = (bytes[0] & 0x7f) | 0x40; /* positive, and of constant length */
+    n = BN_bin2bn(bytes, sizeof(bytes), NULL);
+    must(BN_to_ASN1_INTEGER(n, X509_get_serialNumber(x)) != NULL);
+    BN_free(n);
+}
+
+/* We count in days, because a time_t of 32 bits ends in 2038. */
+static void set_time(ASN1_TIME *t, uint64_t s)
+{
+    must(ASN1_TIME_adj(t, 0, (int)(s / DAY_S), (long)(s % DAY_S)) != NULL);
+}
+
+static void add_to_name(X509_NAME *name, int nid, const char *text)
+{
+    must(X509_NAME_add_entry_by_NID(name, nid, MBSTRING_UTF8,
+                                    (const unsigned char *)text, -1, -1, 0));
+}
+
+static void set_subject(X509 *x, const struct certificate_spec *spec)
+{
+    X509_NAME *name = X509_NAME_new();
+
+    ASSERT(name != NULL);
+    if (spec->unit != NULL) {
+        add_to_name(name, NID_organizationalUnitName, spec->unit);
+    }
+    add_to_name(name, NID_commonName, spec->name);
+    must(X509_set_subject_name(x, name));
+    X509_NAME_free(name);
+}
+
+static void add_extension(X509 *x, X509 *issuer, int nid, const char *value)
+{
+    X509V3_CTX ctx;
+    X509_EXTENSION *e;
+
+    X509V3_set_ctx(&ctx, issuer, x, NULL, NULL, 0);
+    e = X509V3_EXT_conf_nid(NULL, &ctx, nid, value);
+    ASSERT(e != NULL);
+    must(X509_add_ext(x, e, -1));
+    X509_EXTENSION_free(e);
+}
+
+static bool is_repeated(const struct certificate_spec *spec, size_t i)
+{
+    for (size_t k = 0; k < i; k++) {
+        if (strcmp(spec->hosts[k], spec->hosts[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_hosts(X509 *x, const struct certificate_spec *spec)
+{
+    GENERAL_NAMES *names = GENERAL_NAMES_new();
+
+    ASSERT(names != NULL);
+    for (size_t i = 0; i < spec->n_hosts; i++) {
+        const char *host = spec->hosts[i];
+        struct in6_addr number;
+        bool is_number = inet_pton(AF_INET, host, &number) == 1 ||
+                         inet_pton(AF_INET6, host, &number) == 1;
+
+        if (!is_repeated(spec, i)) {
+            GENERAL_NAME *name = a2i_GENERAL_NAME(
+                NULL, NULL, NULL, is_number ? GEN_IPADD : GEN_DNS, host, 0);
+
+            ASSERT(name != NULL);
+            must(sk_GENERAL_NAME_push(names, name));
+        }
+    }
+    if (spec->n_hosts > 0) {
+        must(X509_add1_ext_i2d(x, NID_subject_alt_name, names, 0, 0));
+    }
+    GENERAL_NAMES_free(names);
+}
+
+/* Strict clients require all of these extensions [RFC 5280 4.2.1]. */
+static void add_extensions(X509 *x, X509 *issuer, enum certificate_use use)
+{
+    add_extension(x, issuer, NID_subject_key_identifier, "hash");
+    if (issuer != x) {
+        add_extension(x, issuer, NID_authority_key_identifier, "keyid");
+    }
+    if (use == CERTIFICATE_OF_CA) {
+        add_extension(x, issuer, NID_basic_constraints,
+                      "critical,CA:TRUE,pathlen:0");
+        add_extension(x, issuer, NID_key_usage, "critical,keyCertSign");
+        return;
+    }
+    add_extension(x, issuer, NID_basic_constraints, "critical,CA:FALSE");
+    add_extension(x, issuer, NID_key_usage, "critical,digitalSignature");
+    add_extension(x, issuer, NID_ext_key_usage,
+                  use == CERTIFICATE_OF_NODE ? "serverAuth,clientAuth"
+                                             : "clientAuth");
+}
+
+/* --- keys and certificates --- */
+
+EVP_PKEY *certificate_new_key(void)
+{
+    EVP_PKEY *key = EVP_EC_gen("P-256");
+
+    ASSERT(key != NULL);
+    return key;
+}
+
+X509 *certificate_new(const struct certificate_spec *spec, EVP_PKEY *key,
+                      X509 *issuer, EVP_PKEY *issuer_key)
+{
+    X509 *x = X509_new();
+
+    ASSERT(x != NULL);
+    issuer = issuer == NULL ? x : issuer;
+    must(X509_set_version(x, X509_VERSION_3));
+    set_serial(x);
+    set_time(X509_getm_notBefore(x), spec->begin_s);
+    set_time(X509_getm_notAfter(x), spec->end_s);
+    set_subject(x, spec);
+    must(X509_set_issuer_name(x, X509_get_subject_name(issuer)));
+    must(X509_set_pubkey(x, key));
+    add_extensions(x, issuer, spec->use);
+    add_hosts(x, spec);
+    must(X509_sign(x, issuer_key, EVP_sha256()));
+    return x;
+}
+
+/* --- PEM form --- */
+
+static BIO *new_output(void)
+{
+    BIO *bio = BIO_new(BIO_s_mem());
+
+    ASSERT(bio != NULL);
+    return bio;
+}
+
+static void move_output(BIO *from, struct buf *to)
+{
+    char *data = NULL;
+    long n = BIO_get_mem_data(from, &data);
+
+    ASSERT(n > 0);
+    buf_append(to, data, (size_t)n);
+    BIO_free(from);
+}
+
+void certificate_put(struct buf *out, const X509 *cert)
+{
+    BIO *bio = new_output();
+
+    must(PEM_write_bio_X509(bio, cert));
+    move_output(bio, out);
+}
+
+void certificate_put_key(struct buf *out, const EVP_PKEY *key)
+{
+    BIO *bio = new_output();
+
+    must(PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL));
+    move_output(bio, out);
+}

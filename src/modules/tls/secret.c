@@ -1,0 +1,295 @@
+/* See secret.h. */
+
+/* Include OpenSSL first: it uses names that src/base/banned.h forbids. */
+#include <openssl/err.h>
+#include <openssl/hmac.h>
+#include <openssl/rand.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include "src/modules/tls/secret.h"
+
+#include <ctype.h>
+
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/modules/tls/certificate.h"
+#include "src/server/text_file.h"
+
+#define FILE_MAX   (4 * KiB)
+#define DIGITS_MIN (2 * SECRET_BYTES)
+#define DIGITS_MAX (8 * SECRET_BYTES)
+
+/* The CA is valid from 1970 to the end of 9999, so no clock can be too wrong
+ * for it [RFC 5280 4.1.2.5]. */
+#define CA_END_S UINT64_C(253402300799)
+
+static_assert(SECRET_NAME_MAX == CERTIFICATE_NAME_MAX, "a name must fit");
+
+static const char *const units[] = {
+    [CERTIFIED_NODE] = "raftexample node",
+    [CERTIFIED_USER] = "raftexample user",
+    [CERTIFIED_ROOT] = "raftexample root",
+};
+
+struct authority {
+    EVP_PKEY *key;
+    X509 *cert;
+};
+
+struct secret {
+    struct authority lines[SECRET_LINES_MAX];
+    size_t n;
+};
+
+/* --- deriving the CA --- */
+
+/* The secret is random, so one HMAC is enough to derive a key. We pass the
+ * result to OpenSSL as an ECPrivateKey [RFC 5915] without its public half,
+ * which OpenSSL then computes.
+ *
+ * Changing anything here would make all existing logins invalid. */
+static EVP_PKEY *derive_key(struct bytes digits)
+{
+    enum {
+        KEY_AT = 7,
+        CURVE_AT = KEY_AT + 32
+    };
+    static const char purpose[] = "raftexample ca 1";
+    static const uint8_t version[] = {0x30, 0x31, 2, 1, 1, 0x04, 32};
+    static const uint8_t p256[] = {0xa0, 0x0a, 0x06, 0x08, 0x2a, 0x86,
+                                   0x48, 0xce, 0x3d, 0x03, 0x01, 0x07};
+    uint8_t der[CURVE_AT + sizeof(p256)];
+    uint8_t lower[DIGITS_MAX];
+    const uint8_t *p = der;
+
+    ASSERT(digits.len <= sizeof(lower));
+    for (size_t i = 0; i < digits.len; i++) {
+        lower[i] = (uint8_t)tolower(digits.data[i]);
+    }
+    memcpy(der, version, sizeof(version));
+    memcpy(der + CURVE_AT, p256, sizeof(p256));
+    const uint8_t *mac =
+        HMAC(EVP_sha256(), lower, (int)digits.len, (const uint8_t *)purpose,
+             strlen(purpose), der + KEY_AT, NULL);
+    ASSERT(mac != NULL);
+    der[KEY_AT] &= 0x7f; /* stay below the order of the curve */
+
+    EVP_PKEY *key = d2i_PrivateKey(EVP_PKEY_EC, NULL, &p, sizeof(der));
+    ASSERT(key != NULL);
+    OPENSSL_cleanse(der, sizeof(der));
+    OPENSSL_cleanse(lower, sizeof(lower));
+    return key;
+}
+
+/* The CA is named after the start of its public key. Verifiers look up a CA by
+ * its name, so two secrets must not share one. */
+static struct authority derive_authority(struct bytes digits)
+{
+    struct authority a = {.key = derive_key(digits)};
+    uint8_t point[65];
+    char name[32];
+    int ok = EVP_PKEY_get_octet_string_param(a.key, "pub", point, sizeof(point),
+                                             &(size_t){0});
+
+    ASSERT(ok == 1);
+    (void)snprintf(name, sizeof(name), "raftexample %02x%02x%02x%02x", point[1],
+                   point[2], point[3], point[4]);
+    a.cert = certificate_new(
+        &(struct certificate_spec){
+            .use = CERTIFICATE_OF_CA, .name = name, .end_s = CA_END_S},
+        a.key, NULL, a.key);
+    return a;
+}
+
+/* --- the file --- */
+
+void secret_generate(struct buf *out)
+{
+    uint8_t bytes[SECRET_BYTES];
+    int ok = RAND_priv_bytes(bytes, sizeof(bytes));
+
+    ASSERT(ok == 1);
+    for (size_t i = 0; i < sizeof(bytes); i++) {
+        buf_printf(out, "%02x", bytes[i]);
+    }
+    buf_append_byte(out, '\n');
+    OPENSSL_cleanse(bytes, sizeof(bytes));
+}
+
+static bool is_secret(struct bytes line)
+{
+    for (size_t i = 0; i < line.len; i++) {
+        if (!isxdigit(line.data[i])) {
+            return false;
+        }
+    }
+    return line.len >= DIGITS_MIN && line.len <= DIGITS_MAX;
+}
+
+static int add_lines(struct secret *s, const char *path, struct bytes text,
+                     struct errmsg *em)
+{
+    for (size_t number = 1; text.len > 0; number++) {
+        struct bytes line = text_cut(&text, '\n');
+
+        if (line.len == 0 || line.data[0] == '#') {
+            continue;
+        }
+        if (!is_secret(line)) {
+            return errmsg_text(em, ERR_INVALID,
+                               "%s, line %zu: a secret has %d random hex "
+                               "digits: make one with raftexample secret FILE",
+                               path, number, DIGITS_MIN);
+        }
+        if (s->n == SECRET_LINES_MAX) {
+            return errmsg_text(em, ERR_INVALID,
+                               "%s, line %zu: the file can only hold the old "
+                               "and the new secret: delete the others",
+                               path, number);
+        }
+        s->lines[s->n++] = derive_authority(line);
+    }
+    if (s->n == 0) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s has no secret: copy the file that raftexample "
+                           "secret FILE has made",
+                           path);
+    }
+    return 0;
+}
+
+int secret_parse(const char *path, struct bytes text, struct secret **out,
+                 struct errmsg *em)
+{
+    struct secret *s = xcalloc(1, sizeof(*s));
+    int rc = add_lines(s, path, text, em);
+
+    if (rc < 0) {
+        secret_free(s);
+        return rc;
+    }
+    *out = s;
+    return 0;
+}
+
+int secret_load(const char *path, struct secret **out, struct errmsg *em)
+{
+    struct buf text = {0};
+    int rc = text_file_read(path, FILE_MAX, &text, em);
+
+    if (rc >= 0) {
+        rc = secret_parse(path, buf_bytes(&text), out, em);
+        OPENSSL_cleanse(text.data, text.len);
+    }
+    buf_release(&text);
+    return rc;
+}
+
+void secret_free(struct secret *s)
+{
+    for (size_t i = 0; s != NULL && i < s->n; i++) {
+        X509_free(s->lines[i].cert);
+        EVP_PKEY_free(s->lines[i].key);
+    }
+    xfree(s);
+}
+
+/* --- issuing certificates --- */
+
+static X509 *sign(const struct secret *s, const struct secret_holder *h,
+                  EVP_PKEY *key)
+{
+    ASSERT(h->kind != CERTIFIED_BY_OWN_CA);
+    struct certificate_spec spec = {
+        .use = h->kind == CERTIFIED_NODE ? CERTIFICATE_OF_NODE
+                                         : CERTIFICATE_OF_CLIENT,
+        .name = h->name,
+        .unit = units[h->kind],
+        .hosts = h->hosts,
+        .n_hosts = h->n_hosts,
+        .begin_s = h->begin_s,
+        .end_s = h->end_s,
+    };
+
+    return certificate_new(&spec, key, s->lines[0].cert, s->lines[0].key);
+}
+
+void secret_issue(const struct secret *s, const struct secret_holder *h,
+                  struct buf *out, uint8_t fingerprint[CERTIFIED_FINGERPRINT])
+{
+    EVP_PKEY *key = certificate_new_key();
+    X509 *cert = sign(s, h, key);
+    int ok = X509_digest(cert, EVP_sha256(), fingerprint, NULL);
+
+    ASSERT(ok == 1);
+    certificate_put_key(out, key);
+    certificate_put(out, cert);
+    X509_free(cert);
+    EVP_PKEY_free(key);
+}
+
+void secret_issue_to(const struct secret *s, const struct secret_holder *h,
+                     SSL_CTX *ctx)
+{
+    EVP_PKEY *key = certificate_new_key();
+    X509 *cert = sign(s, h, key);
+    int ok = SSL_CTX_use_cert_and_key(ctx, cert, key, NULL, 1);
+
+    ASSERT(ok == 1);
+    X509_free(cert);
+    EVP_PKEY_free(key);
+}
+
+/* --- verifying certificates --- */
+
+void secret_put_cas(const struct secret *s, struct buf *out)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        certificate_put(out, s->lines[i].cert);
+    }
+}
+
+void secret_trust(const struct secret *s, SSL_CTX *ctx)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        int ok =
+            X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), s->lines[i].cert);
+
+        ASSERT(ok == 1);
+    }
+}
+
+/* We check the signature, because another CA that the port trusts could sign a
+ * certificate with the same issuer and unit. */
+static bool has_signed(const struct secret *s, X509 *cert)
+{
+    bool is_signed = false;
+
+    for (size_t i = 0; i < s->n && !is_signed; i++) {
+        is_signed =
+            X509_NAME_cmp(X509_get_issuer_name(cert),
+                          X509_get_subject_name(s->lines[i].cert)) == 0 &&
+            X509_verify(cert, s->lines[i].key) == 1;
+    }
+    ERR_clear_error();
+    return is_signed;
+}
+
+enum certified_kind secret_kind_of(const struct secret *s, X509 *cert)
+{
+    char unit[32] = "";
+
+    if (s == NULL || !has_signed(s, cert)) {
+        return CERTIFIED_BY_OWN_CA;
+    }
+    (void)X509_NAME_get_text_by_NID(X509_get_subject_name(cert),
+                                    NID_organizationalUnitName, unit,
+                                    sizeof(unit));
+    /* Without a known unit, a certificate counts as a user's. Such a
+     * certificate opens nothing unless the cluster has recorded it. */
+    return strcmp(unit, units[CERTIFIED_NODE]) == 0   ? CERTIFIED_NODE
+           : strcmp(unit, units[CERTIFIED_ROOT]) == 0 ? CERTIFIED_ROOT
+                                                      : CERTIFIED_USER;
+}

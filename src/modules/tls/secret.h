@@ -1,0 +1,84 @@
+/* The cluster's secret (--secret), from which all certificates are derived.
+ *
+ * A secret is a line of random hex digits. Its HMAC is the private key of a CA,
+ * so every process that has the secret can build that CA in memory. The copies
+ * have the same name and key, which is all that a verifier compares. A node
+ * issues its own certificate with it, and so does a command. There is no
+ * enrolment and nothing on disk, so a node with an empty disk can still join.
+ *
+ * While the secret is being replaced, its file has two lines. The first one
+ * signs, and both are trusted.
+ *
+ * A certificate says in its organizational unit whether it is a node's, a
+ * user's or root's (src/net/certified.h). Its name never decides that, because
+ * people choose names. */
+
+#ifndef SRC_MODULES_TLS_SECRET_H
+#define SRC_MODULES_TLS_SECRET_H
+
+#include "src/base/buf.h"
+#include "src/base/err.h"
+#include "src/net/certified.h"
+
+struct secret;     /* opaque */
+struct ssl_ctx_st; /* SSL_CTX */
+struct x509_st;    /* X509 */
+
+/* A secret has at least this many random bytes. Anybody who sees a certificate
+ * can test guesses against it, so we refuse shorter ones. */
+#define SECRET_BYTES 32
+
+#define SECRET_LINES_MAX 2
+
+/* Append a new random secret to `out`, as one line. */
+void secret_generate(struct buf *out);
+
+/* Read the file at `path`, which may be a pipe. Free *out with secret_free.
+ * Returns -errno, or ERR_INVALID if the file does not hold a secret. The
+ * message never quotes the file's content. */
+MUST_CHECK int secret_load(const char *path, struct secret **out,
+                           struct errmsg *em);
+
+/* Like secret_load, for the lines that text_file_read has returned. `path` is
+ * only used in error messages. */
+MUST_CHECK int secret_parse(const char *path, struct bytes text,
+                            struct secret **out, struct errmsg *em);
+
+void secret_free(struct secret *s); /* does nothing if `s` is NULL */
+
+/* Append the CA certificate of each line to `out`, in PEM form. */
+void secret_put_cas(const struct secret *s, struct buf *out);
+
+/* What a new certificate is for. */
+struct secret_holder {
+    enum certified_kind kind; /* any but CERTIFIED_BY_OWN_CA */
+    const char *name;         /* UTF-8, of 1 to SECRET_NAME_MAX bytes */
+    const char *const *hosts; /* names and addresses of a node */
+    size_t n_hosts;
+    /* When the certificate is valid, in seconds since 1970. */
+    uint64_t begin_s;
+    uint64_t end_s;
+};
+
+#define SECRET_NAME_MAX 64
+
+/* Generate a key, and a certificate for it that the first line signs. Append
+ * both to `out` in PEM form, and set `fingerprint` as in struct certified. */
+void secret_issue(const struct secret *s, const struct secret_holder *h,
+                  struct buf *out, uint8_t fingerprint[CERTIFIED_FINGERPRINT]);
+
+/* --- functions for the other files of src/modules/tls --- */
+
+/* Like secret_issue, but make the result the certificate of `ctx`. */
+void secret_issue_to(const struct secret *s, const struct secret_holder *h,
+                     struct ssl_ctx_st *ctx);
+
+/* Make `ctx` trust the CA of each line. */
+void secret_trust(const struct secret *s, struct ssl_ctx_st *ctx);
+
+/* Return what `cert` was issued for. Returns CERTIFIED_BY_OWN_CA if no line has
+ * signed it, or if `s` is NULL. */
+enum certified_kind secret_kind_of(const struct secret *s,
+                                   struct x509_st *cert);
+
+#endif /* SRC_MODULES_TLS_SECRET_H */
