@@ -106,7 +106,7 @@ class Dump(unittest.TestCase):
             # itself.
             self.assertEqual([c["result"] for c in txns[1]["compare"]], ["EQUAL"] * 3)
             snaps = [l for l in lines if l["kind"] == "snapshot"]
-            self.assertEqual([l["state"] for l in snaps[-2:]], ["notice", "ok"])
+            self.assertEqual({l["state"] for l in snaps}, {"ok"})
             after = lines[lines.index(snaps[-1]):]
             leases = [l for l in after if l["kind"] == "lease"]
             self.assertEqual([l["ttl"] for l in leases], [1000])

@@ -68,11 +68,17 @@ class Relay:
 
 
 class FullDisk(http.server.ThreadingHTTPServer):
-    """A peer port that refuses all requests, and counts the snapshots among them."""
+    """A peer port that lets each transfer begin, but refuses all data. It counts the snapshots."""
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
             body = self.rfile.read(int(self.headers["Content-Length"]))
+            if self.path.startswith("/raft/transfer/") and not body:
+                self.send_response(200)
+                self.send_header("Content-Length", 4)
+                self.end_headers()
+                self.wfile.write(b"0 0\n")
+                return
             self.server.refused += len(body) > 2000000
             self.send_error(500)
 
