@@ -10,16 +10,21 @@
 #include "src/modules/tls/secret.h"
 
 #include <ctype.h>
+#include <errno.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/modules/tls/certificate.h"
+#include "src/server/secrets.h"
 #include "src/server/text_file.h"
 
-#define FILE_MAX   (4 * KiB)
-#define DIGITS_MIN (2 * SECRET_BYTES)
-#define DIGITS_MAX (8 * SECRET_BYTES)
+#define FILE_MAX (4 * KiB)
+#define DIGITS   (2 * SECRET_BYTES)
+
+#define CA_NAME_PREFIX "raftexample "
 
 /* The CA is valid from 1970 to the end of 9999, so no clock can be too wrong
  * for it [RFC 5280 4.1.2.5]. */
@@ -36,6 +41,7 @@ static const char *const units[] = {
 struct authority {
     EVP_PKEY *key;
     X509 *cert;
+    char name[SECRET_CA_NAME_SIZE];
 };
 
 struct secret {
@@ -61,10 +67,10 @@ static EVP_PKEY *derive_key(struct bytes digits)
     static const uint8_t p256[] = {0xa0, 0x0a, 0x06, 0x08, 0x2a, 0x86,
                                    0x48, 0xce, 0x3d, 0x03, 0x01, 0x07};
     uint8_t der[CURVE_AT + sizeof(p256)];
-    uint8_t lower[DIGITS_MAX];
+    uint8_t lower[DIGITS];
     const uint8_t *p = der;
 
-    ASSERT(digits.len <= sizeof(lower));
+    ASSERT(digits.len == sizeof(lower));
     for (size_t i = 0; i < digits.len; i++) {
         lower[i] = (uint8_t)tolower(digits.data[i]);
     }
@@ -89,16 +95,15 @@ static struct authority derive_authority(struct bytes digits)
 {
     struct authority a = {.key = derive_key(digits)};
     uint8_t point[65];
-    char name[32];
     int ok = EVP_PKEY_get_octet_string_param(a.key, "pub", point, sizeof(point),
                                              &(size_t){0});
 
     ASSERT(ok == 1);
-    (void)snprintf(name, sizeof(name), "raftexample %02x%02x%02x%02x", point[1],
-                   point[2], point[3], point[4]);
+    (void)snprintf(a.name, sizeof(a.name), CA_NAME_PREFIX "%02x%02x%02x%02x",
+                   point[1], point[2], point[3], point[4]);
     a.cert = certificate_new(
         &(struct certificate_spec){
-            .use = CERTIFICATE_OF_CA, .name = name, .end_s = CA_END_S},
+            .use = CERTIFICATE_OF_CA, .name = a.name, .end_s = CA_END_S},
         a.key, NULL, a.key);
     return a;
 }
@@ -118,14 +123,32 @@ void secret_generate(struct buf *out)
     OPENSSL_cleanse(bytes, sizeof(bytes));
 }
 
-static bool is_secret(struct bytes line)
+static bool is_hex(struct bytes text)
 {
-    for (size_t i = 0; i < line.len; i++) {
-        if (!isxdigit(line.data[i])) {
+    for (size_t i = 0; i < text.len; i++) {
+        if (!isxdigit(text.data[i])) {
             return false;
         }
     }
-    return line.len >= DIGITS_MIN && line.len <= DIGITS_MAX;
+    return true;
+}
+
+/* Return why `line` is not a secret, or NULL if it is one. */
+static const char *find_flaw(struct bytes line)
+{
+    if (!is_hex(line)) {
+        return "this is not a secret, which has only hex digits: copy the file "
+               "that raftexample secret FILE has made";
+    }
+    if (line.len < DIGITS) {
+        return "the secret is too short: copy the whole file that raftexample "
+               "secret FILE has made";
+    }
+    if (line.len > DIGITS) {
+        return "the secret is too long: each secret has 64 hex digits, on a "
+               "line of its own";
+    }
+    return NULL;
 }
 
 static int add_lines(struct secret *s, const char *path, struct bytes text,
@@ -137,11 +160,11 @@ static int add_lines(struct secret *s, const char *path, struct bytes text,
         if (line.len == 0 || line.data[0] == '#') {
             continue;
         }
-        if (!is_secret(line)) {
-            return errmsg_text(em, ERR_INVALID,
-                               "%s, line %zu: a secret has %d random hex "
-                               "digits: make one with raftexample secret FILE",
-                               path, number, DIGITS_MIN);
+        const char *flaw = find_flaw(line);
+
+        if (flaw != NULL) {
+            return errmsg_text(em, ERR_INVALID, "%s, line %zu: %s", path,
+                               number, flaw);
         }
         if (s->n == SECRET_LINES_MAX) {
             return errmsg_text(em, ERR_INVALID,
@@ -174,10 +197,62 @@ int secret_parse(const char *path, struct bytes text, struct secret **out,
     return 0;
 }
 
+/* Return whether a file with this mode is open to all users by mistake.
+ * Kubernetes and Docker make secrets readable for everybody in the container on
+ * purpose, either with mode 444 or on a read-only file system. */
+static bool is_exposed(const char *path, mode_t mode)
+{
+    struct statvfs fs;
+
+    return S_ISREG(mode) && (mode & (S_IROTH | S_IWOTH)) != 0 &&
+           (mode & (S_IWUSR | S_IWGRP | S_IWOTH)) != 0 &&
+           (statvfs(path, &fs) < 0 || (fs.f_flag & ST_RDONLY) == 0);
+}
+
+/* Return whether `path`, which names no file, could be the secret itself, in
+ * hex or in base64. We must not repeat it in a message then. */
+static bool may_be_content(const char *path)
+{
+    for (struct bytes rest = text_bytes(path); rest.len > 0;) {
+        if (text_cut(&rest, '/').len >= DIGITS / 2) {
+            return path[0] != '/';
+        }
+    }
+    return false;
+}
+
+static int read_file(const char *path, struct buf *text, struct errmsg *em)
+{
+    struct stat st;
+    int rc = stat(path, &st) < 0 ? -errno : 0;
+
+    if (rc < 0 && (may_be_content(path) || secrets_has_key(path))) {
+        return errmsg_text(em, rc, "the secret: %s: " SECRETS_KEY_ADVICE,
+                           strerror(-rc));
+    }
+    if (rc < 0) {
+        return errmsg_text(em, rc, "%s: %s", path, strerror(-rc));
+    }
+    if (is_exposed(path, st.st_mode)) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s holds the secret, but all users may open it: "
+                           "run chmod o= %s",
+                           path, path);
+    }
+    rc = text_file_read(path, FILE_MAX, text, em);
+    /* text_file_read adds a line break to an empty text. */
+    if (rc >= 0 && S_ISFIFO(st.st_mode) && text_is(buf_bytes(text), "\n")) {
+        return errmsg_text(
+            em, ERR_INVALID,
+            "%s: the pipe is empty, or was already read: use a file", path);
+    }
+    return rc;
+}
+
 int secret_load(const char *path, struct secret **out, struct errmsg *em)
 {
     struct buf text = {0};
-    int rc = text_file_read(path, FILE_MAX, &text, em);
+    int rc = read_file(path, &text, em);
 
     if (rc >= 0) {
         rc = secret_parse(path, buf_bytes(&text), out, em);
@@ -194,6 +269,11 @@ void secret_free(struct secret *s)
         EVP_PKEY_free(s->lines[i].key);
     }
     xfree(s);
+}
+
+const char *secret_ca_name(const struct secret *s, size_t line)
+{
+    return line < s->n ? s->lines[line].name : NULL;
 }
 
 /* --- issuing certificates --- */
@@ -277,19 +357,55 @@ static bool has_signed(const struct secret *s, X509 *cert)
     return is_signed;
 }
 
-enum certified_kind secret_kind_of(const struct secret *s, X509 *cert)
+bool secret_issuer_of(const X509 *cert, char out[SECRET_CA_NAME_SIZE])
 {
+    const X509_NAME *issuer = X509_get_issuer_name(cert);
+
+    return X509_NAME_entry_count(issuer) == 1 &&
+           X509_NAME_get_text_by_NID(issuer, NID_commonName, NULL, 0) ==
+               SECRET_CA_NAME_SIZE - 1 &&
+           X509_NAME_get_text_by_NID(issuer, NID_commonName, out,
+                                     SECRET_CA_NAME_SIZE) > 0 &&
+           text_starts_with(text_bytes(out), CA_NAME_PREFIX) &&
+           strspn(out + strlen(CA_NAME_PREFIX), "0123456789abcdef") == 8;
+}
+
+/* Return the kind that `cert` claims to be. Without a known unit, it counts as
+ * a user's. Such a certificate opens nothing unless the cluster has recorded
+ * it. */
+static enum certified_kind claimed_kind(const X509 *cert)
+{
+    char issuer[SECRET_CA_NAME_SIZE];
     char unit[32] = "";
 
-    if (s == NULL || !has_signed(s, cert)) {
+    if (!secret_issuer_of(cert, issuer)) {
         return CERTIFIED_BY_OWN_CA;
     }
     (void)X509_NAME_get_text_by_NID(X509_get_subject_name(cert),
                                     NID_organizationalUnitName, unit,
                                     sizeof(unit));
-    /* Without a known unit, a certificate counts as a user's. Such a
-     * certificate opens nothing unless the cluster has recorded it. */
     return strcmp(unit, units[CERTIFIED_NODE]) == 0   ? CERTIFIED_NODE
            : strcmp(unit, units[CERTIFIED_ROOT]) == 0 ? CERTIFIED_ROOT
                                                       : CERTIFIED_USER;
+}
+
+bool secret_is_self_issued(const X509 *cert)
+{
+    enum certified_kind kind = claimed_kind(cert);
+
+    return kind == CERTIFIED_NODE || kind == CERTIFIED_ROOT;
+}
+
+/* A secret can be dropped between a handshake and this call. Its certificates
+ * must not pass for those of the operator's CA then, which need no record. So
+ * we give them the kind with the fewest rights. */
+enum certified_kind secret_kind_of(const struct secret *s, X509 *cert)
+{
+    enum certified_kind kind =
+        s == NULL ? CERTIFIED_BY_OWN_CA : claimed_kind(cert);
+
+    if (kind == CERTIFIED_BY_OWN_CA || kind == CERTIFIED_USER) {
+        return kind;
+    }
+    return has_signed(s, cert) ? kind : CERTIFIED_USER;
 }

@@ -24,8 +24,9 @@ struct secret;     /* opaque */
 struct ssl_ctx_st; /* SSL_CTX */
 struct x509_st;    /* X509 */
 
-/* A secret has at least this many random bytes. Anybody who sees a certificate
- * can test guesses against it, so we refuse shorter ones. */
+/* A secret has this many random bytes. Anybody who sees a certificate can test
+ * guesses against it, so we refuse shorter ones. We also refuse longer ones,
+ * which are probably two secrets that have lost their line break. */
 #define SECRET_BYTES 32
 
 #define SECRET_LINES_MAX 2
@@ -34,8 +35,8 @@ struct x509_st;    /* X509 */
 void secret_generate(struct buf *out);
 
 /* Read the file at `path`, which may be a pipe. Free *out with secret_free.
- * Returns -errno, or ERR_INVALID if the file does not hold a secret. The
- * message never quotes the file's content. */
+ * Returns -errno, or ERR_INVALID if the file does not hold a secret or is open
+ * to all users. The message never quotes the file's content. */
 MUST_CHECK int secret_load(const char *path, struct secret **out,
                            struct errmsg *em);
 
@@ -45,6 +46,12 @@ MUST_CHECK int secret_parse(const char *path, struct bytes text,
                             struct secret **out, struct errmsg *em);
 
 void secret_free(struct secret *s); /* does nothing if `s` is NULL */
+
+/* Return the name of the CA of a line, such as "raftexample 1f0c52ab", or NULL
+ * if there is no such line. Line 0 signs. A name reveals nothing about the
+ * secret, and every certificate has it as its issuer. */
+#define SECRET_CA_NAME_SIZE sizeof("raftexample 1f0c52ab")
+const char *secret_ca_name(const struct secret *s, size_t line);
 
 /* Append the CA certificate of each line to `out`, in PEM form. */
 void secret_put_cas(const struct secret *s, struct buf *out);
@@ -76,8 +83,17 @@ void secret_issue_to(const struct secret *s, const struct secret_holder *h,
 /* Make `ctx` trust the CA of each line. */
 void secret_trust(const struct secret *s, struct ssl_ctx_st *ctx);
 
-/* Return what `cert` was issued for. Returns CERTIFIED_BY_OWN_CA if no line has
- * signed it, or if `s` is NULL. */
+/* Copy the name of the issuer of `cert` to `out`. Returns false unless it has
+ * the form of secret_ca_name. We do not check the signature. */
+bool secret_issuer_of(const struct x509_st *cert,
+                      char out[SECRET_CA_NAME_SIZE]);
+
+/* Return whether a node or a command has issued `cert` to itself. The caller
+ * must verify the chain of `cert`. */
+bool secret_is_self_issued(const struct x509_st *cert);
+
+/* Return what `cert` was issued for. Returns CERTIFIED_BY_OWN_CA if it does not
+ * come from a secret, or if `s` is NULL. */
 enum certified_kind secret_kind_of(const struct secret *s,
                                    struct x509_st *cert);
 
