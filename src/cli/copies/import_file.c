@@ -76,6 +76,8 @@ static void take_foreign(void *ctx, const struct json_member *m)
         f->is_response = true;
     } else if (text_is(m->name, "more")) {
         notes->is_partial |= text_is(m->value, "true");
+    } else if (text_is(m->name, "created")) {
+        /* Our exports have this field, but a write cannot choose it. */
     } else if (!f->is_response || !text_is(m->name, "count")) {
         change_text_add_name(notes->unknown, sizeof(notes->unknown), m->name);
     }
