@@ -257,7 +257,7 @@ bool call_answer_with_page(struct httpapi_call *call)
     struct buf body = {0};
 
     if (o->page == NULL || call->route.op != ROUTE_GET ||
-        route_is_of_past(&call->route)) {
+        route_is_of_past(&call->route) || !call_may_see_page(call)) {
         return false;
     }
     r.status = o->page(o->ctx, buf_bytes(&call->key), &body, &r.content_type);

@@ -311,11 +311,12 @@ struct route_answer route_refused(const struct route *r, enum access_verdict v)
     return (struct route_answer){
         .status = 401,
         .text =
-            v == ACCESS_NO_TOKEN  ? "a token is needed: send the header "
-                                    "Authorization: Bearer TOKEN"
-            : v == ACCESS_NO_USER ? "a user and a password are needed: send "
-                                    "them with curl -u USER:PASSWORD, or send "
-                                    "the header Authorization: Bearer TOKEN"
+            v == ACCESS_NO_LOGINS  ? ACCESS_NO_LOGINS_TEXT
+            : v == ACCESS_NO_TOKEN ? "a token is needed: send the header "
+                                     "Authorization: Bearer TOKEN"
+            : v == ACCESS_NO_USER  ? "a user and a password are needed: send "
+                                     "them with curl -u USER:PASSWORD, or send "
+                                     "the header Authorization: Bearer TOKEN"
             : v == ACCESS_NO_SUCH_USER
                 ? "there is no user with the name in this certificate"
             : v == ACCESS_OUTDATED ? "users or roles have changed since this "

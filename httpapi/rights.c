@@ -3,6 +3,7 @@
  * access control (src/net/gate.h). */
 
 #include "httpapi/call.h"
+#include "src/base/text.h"
 #include "src/kv/lease_rights.h"
 #include "src/machine/machine.h"
 
@@ -163,6 +164,24 @@ enum access_verdict call_check_rights(struct httpapi_call *call)
     }
     call->is_partial = v == ACCESS_DENIED && partial_list_is_possible(call);
     return call->is_partial ? ACCESS_GRANTED : v;
+}
+
+/* Return whether `target` is a page for health checks or monitoring, which
+ * usually cannot log in. */
+static bool is_public_page(struct bytes target)
+{
+    struct bytes path = text_cut(&target, '?');
+
+    return text_is(path, "/health") || text_is(path, "/metrics") ||
+           text_is(path, "/version") || text_starts_with(path, "/livez") ||
+           text_starts_with(path, "/readyz");
+}
+
+bool call_may_see_page(const struct httpapi_call *call)
+{
+    return is_public_page(buf_bytes(&call->key)) ||
+           http_gate_check_login(call->api->o.listener.gate, &call->client) ==
+               ACCESS_GRANTED;
 }
 
 bool call_is_allowed(struct httpapi_call *call)

@@ -39,6 +39,9 @@ struct endpoint {
     /* If `token` is NULL, http_call uses this to obtain one. May be NULL. */
     struct login *login;
     const char *ca_flag; /* flag that sets tls.ca, for error messages */
+    /* What to do if the server wants a login. If this is NULL, we tell the user
+     * how to give a command one. */
+    const char *login_advice;
     bool forces_changes; /* allow member changes that stop all writes */
     bool has_path;       /* `url` may have a path, which the caller uses */
     /* A cache for the loaded TLS files, which the first call fills. If this is

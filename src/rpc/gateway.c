@@ -458,7 +458,7 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
     };
     rpc_begin(&gc->call, authorization, http_exchange_peer(x),
               http_exchange_certified(x));
-    gate_note_head(&gc->call.client, head);
+    gc->call.client.is_at_loopback = http_exchange_is_at_loopback(x);
     gc->x = x;
     rpc_report_begin(&gc->call);
     http_exchange_set_ops(x, &exchange_ops, NULL);

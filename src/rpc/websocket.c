@@ -602,7 +602,7 @@ static void open_websocket(struct rpc_call *call, struct http_exchange *x,
     c->session = ws;
     http_session_set_idle(c, true);
     rpc_begin(&ws->call, token, http_conn_peer(c), http_conn_certified(c));
-    gate_note_head(&ws->call.client, h);
+    ws->call.client.is_at_loopback = c->is_at_loopback;
     rpc_report_begin(&ws->call);
 }
 

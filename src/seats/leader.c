@@ -58,6 +58,7 @@ struct claim {
 
     /* These fields describe the members that we have removed from this URL. */
     uint64_t n_replaced;
+    bool is_vacated;     /* we have not handed out the last one's place yet */
     uint64_t n_unproven; /* new members in a row that never caught up */
     /* We last removed a permanent learner, so its replacement will be one
      * too. */
@@ -297,6 +298,7 @@ static void remove_holder(struct raftnode *rn, struct claim *c,
             raftnode_now(rn) + ticks_of(rn, SILENCE_TO_REMOVE);
     }
     c->n_replaced++;
+    c->is_vacated = true;
     propose_change(rn, CONF_CHANGE_REMOVE_NODE, m->id, NULL);
 }
 
@@ -386,6 +388,7 @@ static uint64_t take_id(struct claim *c)
     ASSERT(id != RAFT_NONE);
     c->id = RAFT_NONE;
     c->seen = 0;
+    c->is_vacated = false;
     c->was_copy = false;
     c->keeps_vote_until = 0;
     c->n_unproven++;
@@ -487,6 +490,17 @@ static bool lists_most_voters(const struct raftnode *rn,
     return 2 * n_listed > voters->n;
 }
 
+/* Return whether `url` belongs to a member, for example after `member add`. We
+ * remove that member before we add the node that asks for its place, and the
+ * URL still counts in between. */
+static bool is_of_member(const struct seat_leader *l, const char *url)
+{
+    size_t i = find_claim(l, url);
+
+    return holder_of(l->rn, url) != RAFT_NONE ||
+           (i < l->n_claims && l->claims[i].is_vacated);
+}
+
 /* Return the reason why the asker may not join, or NULL if it may. */
 static const char *refusal_of(const struct seat_leader *l,
                               const struct seat_report *asker,
@@ -505,8 +519,9 @@ static const char *refusal_of(const struct seat_leader *l,
     if (asker->cluster_name != l->cluster_name) {
         return "the leader has another --cluster-name";
     }
-    if (!is_listed && !may_be_guest) {
-        return "this node is not listed, and may not add a member";
+    if (!is_listed && !may_be_guest && !is_of_member(l, asker->url)) {
+        return "this node is not listed, and may not add a member: add it to "
+               "the leader's --members, or run raftexample member add";
     }
     if (!is_listed && is_new && !lists_most_voters(rn, asker)) {
         return "this node is not listed, and lists too few voters";

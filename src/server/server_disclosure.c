@@ -12,7 +12,8 @@ const struct access_client *disclosure_anybody(const struct server *s)
 {
     static const struct access_client anybody = {.peer = "?"};
 
-    return s->o->client_tls.ca == NULL ? &anybody : NULL;
+    return s->o->client_tls.ca != NULL || s->o->exposes_metrics ? NULL
+                                                                : &anybody;
 }
 
 bool disclosure_allows(const struct server *s,

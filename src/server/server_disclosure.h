@@ -12,7 +12,8 @@
 
 /* Return an anonymous client, with neither a login nor a certificate. Pages
  * that need no login must only show what this client may see. Returns NULL if
- * the client port requires a certificate. */
+ * the client port requires a certificate, or if other machines can reach
+ * --listen-metrics without --insecure. */
 const struct access_client *disclosure_anybody(const struct server *s);
 
 /* Return whether `client`, which may be NULL, has `right` for all keys. */

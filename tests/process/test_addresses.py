@@ -132,7 +132,7 @@ class AllMove(unittest.TestCase):
 
 class OtherNames(unittest.TestCase):
     def test_other_names_of_the_same_place_are_no_move(self):
-        with Cluster(3, SNAPSHOTS) as c:
+        with Cluster(3, {**SNAPSHOTS, "insecure": True}) as c:
             fill(c)
             stop_all(c)
             for node in c.nodes:
@@ -232,7 +232,7 @@ class Listening(unittest.TestCase):
         address. Addresses of TEST-NET-1 are never assigned."""
         with Cluster(1, start=False) as c:
             c[1].urls = ["http://192.0.2.1:%d" % c[1].peer_port]
-            c[1].start(wait=False)
+            c[1].start(insecure=True, wait=False)
             self.assertEqual(c[1].wait_exit(), 1)
             c[1].wait_said("--listen-peers")
             c[1].start(listen_peers="127.0.0.1")
@@ -314,7 +314,7 @@ class Names(unittest.TestCase):
             c[1].start(wait=False)
             c[1].wait_said("cannot reach 127.0.1.1:%d: set the address to listen on with --listen-peers" % c[1].peer_port)
             c[1].stop()
-            c[1].start(listen_peers="0.0.0.0", wait=False)
+            c[1].start(listen_peers="0.0.0.0", insecure=True, wait=False)
             c[2].start(host="127.0.0.1")
             wait_for(lambda: c[2].put("/k", "v").status == 204, "a write")
 

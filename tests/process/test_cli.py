@@ -65,45 +65,6 @@ class Usage(unittest.TestCase):
             self.assertIn("RAFTEXAMPLE_SNAPSHOT_COUNT", p.stderr)
             self.assertEqual(os.listdir(d), [])
 
-    def test_misspelt_variable_beside_a_mistake(self):
-        """If a flag is missing, a misspelt variable is often the reason, so it is
-        reported. Commands for a running cluster read no flags from the environment, so
-        they do not mention it."""
-        env = {"RAFTEXAMPLE_CLUSTR": "http://127.0.0.1:1,http://127.0.0.1:2"}
-        for args, says in ((("--id", "2"), "similar name is RAFTEXAMPLE_CLUSTER"),
-                           (("restore", "x", "--id", "2"), "similar name is RAFTEXAMPLE_CLUSTER"),
-                           (("member", "list", "x"), "")):
-            with self.subTest(args):
-                p = run(*args, env=env)
-                self.assertNotEqual(p.returncode, 0)
-                self.assertEqual(p.stdout, "")
-                self.assertIn(says, p.stderr)
-                self.assertEqual("CLUSTR" in p.stderr, says != "")
-
-
-class Start(unittest.TestCase):
-    def test_environment(self):
-        with Cluster(1, start=False) as c:
-            node = c[1]
-            node.command = lambda **_: [BINARY]
-            node.start(env={
-                "RAFTEXAMPLE_ID": "1", "RAFTEXAMPLE_CLUSTER": node.url,
-                "RAFTEXAMPLE_PORT": str(node.port), "RAFTEXAMPLE_DATA_DIR": c.data,
-                "RAFTEXAMPLE_TICK_MS": "20", "RAFTEXAMPLE_MAX_VALUE_SIZE": "1KiB"})
-            self.assertEqual(node.put("/k", "v").status, 204)
-            self.assertEqual(node.put("/k", "v" * 1025).status, 413)
-            self.assertTrue(os.path.isdir(node.wal_dir))
-            self.assertEqual(node.said("is ignored"), [])
-
-    def test_misspelt_variable(self):
-        with Cluster(1, start=False) as c:
-            c[1].start(env={"RAFTEXAMPLE_SNAPSHOTCOUNT": "5", "RAFTEXAMPLE_COLOR": "red"})
-            c[1].wait_said("RAFTEXAMPLE_COLOR")
-            self.assertEqual([line.split(" warn  ")[1] for line in c[1].said(" warn ")], [
-                "RAFTEXAMPLE_SNAPSHOTCOUNT is ignored, because no flag has this name: "
-                "the most similar name is RAFTEXAMPLE_SNAPSHOT_COUNT",
-                "RAFTEXAMPLE_COLOR is ignored, because no flag has this name"])
-
     def test_log_levels_and_formats(self):
         import json
         with Cluster(1, {"log_level": "error"}) as c:
@@ -117,7 +78,7 @@ class Start(unittest.TestCase):
                 self.assertIn("level", json.loads(line))
 
     def test_host(self):
-        with Cluster(1, {"host": "0.0.0.0"}) as c:
+        with Cluster(1, {"host": "0.0.0.0", "insecure": True}) as c:
             self.assertEqual(c[1].put("/k", "v").status, 204)
 
     def test_modes_of_files(self):

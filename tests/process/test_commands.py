@@ -547,12 +547,10 @@ class Security(unittest.TestCase):
                 with self.subTest(args):
                     self.assertIn(says, command(*args, status=1))
             for asked in (url, c[1].urls[0][2:]):
-                node = c.add_node(len(c.nodes) + 1)
-                node.urls = ["%d=https://127.0.0.1:%d" % (node.id, node.peer_port)]
-                node.join = False
-                node.start(join=asked, token="secret")
-                node.wait_said("has added this node")
-                self.wait_listed(url, allowed, node)
+                said = command("--id", 9, "--cluster", "9=https://127.0.0.1:%d" % free_port(),
+                               "--peer-cert", cert, "--peer-key", key, "--peer-ca", cert,
+                               "--data-dir", new, "--join", asked, status=1)
+                self.assertIn("add this node with raftexample member add", said)
             node = c.add_node(len(c.nodes) + 1)
             said = command("member", "add", url, node.id, "https://127.0.0.1:%d" %
                            node.peer_port, *allowed)

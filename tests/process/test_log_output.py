@@ -160,7 +160,7 @@ class JsonLines(unittest.TestCase):
                     ([BINARY, "--log-format", "json", "--nonsense"], {}, 2, "no such flag"),
                     ([BINARY, "--nonsense", "-log-format=json"], {}, 2, "no such flag"),
                     ([BINARY, "--port", b'"\xff\n\xc3\xa4\xc3'], as_json, 2, '"??\u00e4?" is not a port'),
-                    ([BINARY], {**as_json, "RAFTEXAMPLE_ID": "x", "RAFTEXAMPLE_PROT": "1"}, 2, "RAFTEXAMPLE_ID"),
+                    ([BINARY], {**as_json, "RAFTEXAMPLE_ID": "x", "RAFTEXAMPLE_PROT": "1"}, 2, "RAFTEXAMPLE_PROT"),
                     ([BINARY, "--if-empty", "wait"], as_json, 2, "needs --members"),
                     (c[1].command(tokens="/none"), as_json, 1, "/none: ")):
                 with self.subTest(command):
@@ -179,7 +179,8 @@ class JsonLines(unittest.TestCase):
             with self.subTest(flags), tempfile.TemporaryDirectory() as directory:
                 node = Process(directory + "/log")
                 node.spawn(network.command(BINARY, "--log-format", "json", "--data-dir", directory + "/data",
-                                           "--members", "a=http://192.0.2.1:1,b=http://192.0.2.2:1", *flags))
+                                           "--members", "a=http://192.0.2.1:1,b=http://192.0.2.2:1",
+                                           "--insecure", *flags))
                 try:
                     node.wait_said("waiting: ")
                 finally:

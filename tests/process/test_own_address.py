@@ -28,7 +28,7 @@ def start(m, listed, *flags, hosts=""):
         f.write("127.0.0.1 localhost\n%s\n" % hosts)
     with_name = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', "db%d" % m.id]
     members = ",".join("http://%s:%d" % (host, PEERS) for host in listed)
-    m.spawn(m.command(*with_name, *with_hosts(path), BINARY, "--members", members,
+    m.spawn(m.command(*with_name, *with_hosts(path), BINARY, "--members", members, "--insecure",
                       "--port", str(CLIENTS), "--data-dir", "%s/data%d" % (m.dir, m.id), *flags))
 
 

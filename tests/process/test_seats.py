@@ -4,7 +4,6 @@ with real processes."""
 
 import base64
 import glob
-import hashlib
 import json
 import os
 import shutil
@@ -12,6 +11,7 @@ import socket
 import subprocess
 import tempfile
 import unittest
+import unittest.mock
 
 import clock
 from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Closed, Process, free_port, http, \
@@ -55,7 +55,7 @@ class Flags(unittest.TestCase):
                 (["--members=db1"], {}, "--members: "),
                 ([two], {}, "several members could be"),
                 ([two], {"RAFTEXAMPLE_NAME": "c"}, "no member is c: set --name"),
-                (["--members=https://127.0.0.1:1"], {}, "https:// needs --peer-cert")):
+                (["--members=https://127.0.0.1:1"], {}, "https:// needs --secret, or --peer-cert")):
             with self.subTest(args), tempfile.TemporaryDirectory() as d:
                 done = subprocess.run([BINARY, *args], cwd=d, env={**os.environ, **env},
                                       capture_output=True, text=True, timeout=30 * PATIENCE)
@@ -94,7 +94,7 @@ class Flags(unittest.TestCase):
 
     def test_own_name_that_does_not_resolve(self):
         for args, text in (([], "some hosts do not resolve"),
-                           (["--name=silent"], "listen on silent.test:1")):
+                           (["--name=silent", "--insecure"], "listen on silent.test:1")):
             p = self.spawned("http://silent.test:1", *args)
             p.wait(lambda: p.said("waiting: "), "a reason")
             self.assertIn(text, p.log())
@@ -272,22 +272,21 @@ class Wipes(unittest.TestCase):
 
 
 class Guests(unittest.TestCase):
-    def refused_until(self, c, *attempts):
-        """Start an unlisted node with each of these variables. Only the last one helps."""
+    def start_unlisted(self, c):
         guest = c.add_seat()
         guest.listing = c.listed + [guest]
-        for env in attempts[:-1]:
-            guest.start(env=env)
-            c.wait_reason(guest, "may not add a member")
-            c.pass_time(10)
-            self.assertEqual(len(c.nodes[0].status()["members"]), 1)
-            self.assertEqual(guest.stop(), 0)
-        guest.start(env=attempts[-1])
+        return guest.start()
+
+    def start_refused(self, c):
+        guest = self.start_unlisted(c)
+        c.wait_reason(guest, "may not add a member")
+        c.pass_time(10)
+        self.assertEqual(len(c.nodes[0].status()["members"]), 1)
         return guest
 
     def test_former_guest_does_not_call_itself_one(self):
         with SeatedCluster(1) as c:
-            guest = self.refused_until(c, {})
+            guest = self.start_unlisted(c)
             guest.wait_said("is a copy: ")
             c.nodes[0].listing = guest.listing
             self.assertEqual(c.nodes[0].stop(), 0)
@@ -301,22 +300,15 @@ class Guests(unittest.TestCase):
             self.assertEqual((guest.stop(), guest.said("is a copy: ")), (0, []))
 
     def test_users(self):
-        with SeatedCluster(1, {"bcrypt_cost": 4}) as c:
+        """A login of the node does not help, but one of the administrator who adds it does."""
+        root = {"RAFTEXAMPLE_USER": "root:secret"}
+        with SeatedCluster(1, {"bcrypt_cost": 4}) as c, unittest.mock.patch.dict(os.environ, root):
             enable_users(c.nodes[0])
-            guest = self.refused_until(c, {}, {"RAFTEXAMPLE_USER": "root:wrong"},
-                                       {"RAFTEXAMPLE_USER": "root:secret"})
+            guest = self.start_refused(c)
+            subprocess.run([BINARY, "member", "add", "http://127.0.0.1:%d" % c.nodes[0].port, "9", guest.url],
+                           check=True, capture_output=True, timeout=60 * PATIENCE)
             c.wait_ready()
-            self.assertTrue(guest.status()["members"][1]["guest"])
-
-    def test_tokens(self):
-        with SeatedCluster(1, start=False) as c:
-            with open(c.dir + "/tokens", "w") as f:
-                for token, rights in ((b"app", "read,write"), (b"boss", "members")):
-                    print(hashlib.sha256(token).hexdigest(), rights, file=f)
-            c.flags["tokens"] = c.dir + "/tokens"
-            c.start()
-            self.refused_until(c, {"RAFTEXAMPLE_TOKEN": "app"}, {"RAFTEXAMPLE_TOKEN": "boss"})
-            c.wait_ready()
+            self.assertEqual(len(guest.status()["members"]), 2)
 
     def test_certificates(self):
         """A certificate of --peer-ca replaces the login. One of another CA does not."""
@@ -336,10 +328,10 @@ class Guests(unittest.TestCase):
             c.wait_ready()
             self.assertTrue(guest.status()["members"][1]["guest"])
 
-    def test_members_from_loopback(self):
+    def test_insecure(self):
         """Only the leader's own list admits a node."""
-        with SeatedCluster(1, {"members_from": "loopback"}) as c:
-            guest = self.refused_until(c, {}, {})
+        with SeatedCluster(1, {"insecure": True}) as c:
+            guest = self.start_refused(c)
             c.nodes[0].listing = guest.listing
             self.assertEqual(c.nodes[0].stop(), 0)
             c.nodes[0].start()

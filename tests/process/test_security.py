@@ -9,12 +9,10 @@ import re
 import socket
 import ssl
 import subprocess
-import tempfile
 import threading
 import unittest
 
 import clock
-import test_hostile_http2 as h2
 from clock import TimedCluster
 from cluster import (BINARY, PATIENCE, ROOT, Cluster, Conn, http, make_certificates,
                      request_bytes, tls_context, wait_for)
@@ -341,29 +339,6 @@ class Tls(Serving):
                 self.assertIn(why, p.stderr)
 
 
-class OpenPorts(unittest.TestCase):
-    def lines(self, **options):
-        with Cluster(1, **options) as c:
-            c[1].stop()  # after this, the log is complete
-            port, peer_port = str(c[1].port), str(c[1].peer_port)
-            return [line.split(" ", 1)[1].replace(port, "CLIENT").replace(peer_port, "PEER")
-                    for line in c[1].said("open to ") + c[1].said("tokens without encryption")]
-
-    def test_the_log_says_what_is_open(self):
-        self.assertEqual(self.lines(flags={"log_level": "debug"}), [
-            "debug open to all programs on this machine: client port 127.0.0.1:CLIENT, "
-            "peer port 127.0.0.1:PEER"])
-        with tempfile.NamedTemporaryFile("w") as f:
-            f.write("- read\n")
-            f.flush()
-            self.assertEqual(self.lines(flags={"tokens": f.name}), [
-                "warn  open to all programs on this machine: peer port 127.0.0.1:PEER "
-                "(takes writes from anybody: protect it with --peer-ca)",
-                "warn  clients send their tokens without encryption: set --cert and --key, "
-                "so that the client port uses TLS"])
-            self.assertEqual(self.lines(flags={"tokens": f.name}, certs="certs"), [])
-
-
 def sha(token):
     return hashlib.sha256(token.encode()).hexdigest()
 
@@ -383,67 +358,6 @@ class PeerClientCertificate(unittest.TestCase):
             node.stop()
             node.start(**flags, peer_names="out,127.0.0.1")
             self.assertNotIn("--peer-names", str(node.status()))
-
-
-class MembersFromLoopback(unittest.TestCase):
-    def changes(self, node, fields):
-        """Return whether each API permits a change of the members. There is no member 9."""
-        def over_http2(method, path, fields, body, refusal):
-            with Conn(node.port) as c:
-                head = {":method": method, ":scheme": "http", ":path": path, ":authority": "localhost"}
-                block = b"".join(h2.field(n.lower(), v) for n, v in {**head, **fields}.items())
-                c.send(h2.PREFACE + h2.frame(h2.SETTINGS) +
-                       h2.frame(h2.HEADERS, block, h2.END_HEADERS, 1) +
-                       h2.frame(h2.DATA, body, h2.END_STREAM, 1))
-                answer = b""
-                with c.sock.makefile("rb") as f:
-                    while True:
-                        head = f.read(9)
-                        answer += f.read(int.from_bytes(head[:3], "big"))
-                        if head[3] in (h2.DATA, h2.HEADERS) and head[4] & h2.END_STREAM:
-                            return refusal not in answer
-        return {
-            "http": node.http("DELETE", "/9", None, fields).status != 403,
-            "gateway": node.http("POST", "/v3/cluster/member/remove", '{"ID":9}', fields).status != 403,
-            "users": node.http("POST", "/v3/auth/role/delete", '{"role":"a"}', fields).status != 403,
-            "http2": over_http2("DELETE", "/9", fields, b"", b"permission denied"),
-            # The value of grpc-status is too short to be compressed.
-            "grpc": over_http2("POST", "/etcdserverpb.Cluster/MemberRemove",
-                               {"content-type": "application/grpc", **fields},
-                               b"\0\0\0\0\2\x08\x09", b"\x017"),
-        }
-
-    def test_forwarded_requests_are_not_local(self):
-        with Cluster(1, {"members_from": "loopback"}) as c:
-            for fields in ({}, {"User-Agent": "a", "X-Zip": "1"}):
-                self.assertEqual(set(self.changes(c[1], fields).values()), {True}, fields)
-            for name in ("Forwarded", "x-forwarded-for", "X-Forwarded-Proto", "X-Real-IP", "Via",
-                         "X-Original-Forwarded-For", "CF-Connecting-IP", "True-Client-IP",
-                         "X-Envoy-External-Address", "CDN-Loop"):
-                # A client can make a proxy pass on any address, so the value does not matter.
-                permitted = self.changes(c[1], {name: "127.0.0.1"})
-                self.assertEqual(permitted, dict.fromkeys(permitted, False), name)
-            self.assertEqual(c[1].put("/a", "1", headers={"Via": "1.1 a"}).status, 204)
-
-    def test_request_that_waits_for_the_start(self):
-        """A node holds requests until it has applied the users in its log. It then identifies
-        their clients again, when it no longer has the headers."""
-        with Cluster(2, {"members_from": "loopback"}) as c:
-            node = c.wait_leader()
-            other, = c.others(node)
-            other.pause()
-            last = node.status()["last_index"]
-            with node.conn() as conn:
-                conn.send(request_bytes("POST", "/v3/auth/role/add", b'{"name":"a"}'))
-                wait_for(lambda: node.status()["last_index"] > last, "the role to be in the log")
-                node.kill()
-            node.start()
-            with node.conn() as local, node.conn() as forwarded:
-                local.send(request_bytes("DELETE", "/9"))
-                forwarded.send(request_bytes("DELETE", "/9", None, {"Via": "1.1 a"}))
-                node.http("GET", "/livez")  # by now, the node has read both requests
-                other.resume()
-                self.assertEqual([local.response().status, forwarded.response().status], [404, 403])
 
 
 class Tokens(unittest.TestCase):

@@ -231,32 +231,15 @@ class Users(unittest.TestCase):
             self.assertIn(b"ann", r.body)
 
     def test_join(self):
-        """A new node logs in with a user and a password from variables, or from a file
-        that only its user can open."""
+        """A new node does not log in, so an administrator has to add it."""
         with Cluster(1) as c:
             self.set_up(c)
-            path = os.path.join(c.dir, "env")
-            with open(path, "w") as f:
-                f.write("RAFTEXAMPLE_USER=root:secret\n")
             node = c.add_node(2)
             node.urls = ["2=" + node.url]
             node.join = False
-            url = "http://127.0.0.1:%d" % c[1].port
-            node.start(join=url, wait=False)
+            node.start(join="http://127.0.0.1:%d" % c[1].port, env={"RAFTEXAMPLE_USER": "root:secret"}, wait=False)
             self.assertEqual(node.wait_exit(), 1)
-            node.wait_said("RAFTEXAMPLE_USER=NAME:PASSWORD")
-            os.chmod(path, 0o644)
-            node.start(join=url, env_file=path, wait=False)
-            self.assertEqual(node.wait_exit(), 1)
-            node.wait_said("chmod 600")
-            os.chmod(path, 0o600)
-            node.start(join=url, env_file=path)
-            node.wait_said("has added this node")
-            node = c.add_node(3)
-            node.urls = ["3=" + node.url]
-            node.join = False
-            node.start(join=url, env={"RAFTEXAMPLE_USER": "root", "RAFTEXAMPLE_PASSWORD": "secret"})
-            node.wait_said("has added this node")
+            node.wait_said("add this node with raftexample member add")
 
     def test_log(self):
         """Each member logs every change of users and roles. The member that a client has

@@ -201,6 +201,31 @@ static void print_members(const Etcd__MemberListResponse *list, uint64_t but,
     }
 }
 
+/* Print the flags with which a new member at `peer_url` is protected like the
+ * member `to`. */
+static void print_protection(const struct endpoint *to, const char *peer_url)
+{
+    struct addr peer;
+
+    if (to->tls.secret != NULL) {
+        (void)printf(" --secret FILE");
+        return;
+    }
+    if (strncmp(peer_url, "https:", 6) == 0) {
+        (void)printf(" --peer-cert FILE --peer-key FILE --peer-ca FILE");
+    } else if (addr_parse_typed_url(text_bytes(peer_url), &peer, NULL) == 0 &&
+               !addr_is_loopback(&peer)) {
+        (void)printf(" --insecure");
+    }
+    if (strncmp(to->url, "https:", 6) == 0) {
+        (void)printf(" --cert FILE --key FILE%s",
+                     to->tls.cert != NULL ? " --client-ca FILE" : "");
+    }
+    if (to->token != NULL) {
+        (void)printf(" --tokens FILE");
+    }
+}
+
 /* Print the command that starts the new member. --join needs no URL here,
  * because we have already added the member to the cluster. */
 static void print_start(const struct command_line *c,
@@ -212,16 +237,7 @@ static void print_start(const struct command_line *c,
                  id, id, peer_url);
     print_members(list, id, ",");
     (void)printf(" --join --port PORT --data-dir DIR");
-    if (strncmp(peer_url, "https:", 6) == 0) {
-        (void)printf(" --peer-cert FILE --peer-key FILE --peer-ca FILE");
-    }
-    if (strncmp(c->to.url, "https:", 6) == 0) {
-        (void)printf(" --cert FILE --key FILE%s",
-                     c->to.tls.cert != NULL ? " --client-ca FILE" : "");
-    }
-    if (c->to.token != NULL) {
-        (void)printf(" --tokens FILE");
-    }
+    print_protection(&c->to, peer_url);
     (void)puts("");
     (void)fflush(stdout);
 }

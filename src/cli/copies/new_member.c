@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "src/cli/copies/service_dirs.h"
-#include "src/cli/terminal.h"
 #include "src/server/environment.h"
 
 int new_member_create(const struct command_line *c,
@@ -15,9 +14,11 @@ int new_member_create(const struct command_line *c,
                       struct errmsg *em)
 {
     struct options o;
-    int rc;
+    int rc = environment_check(environ, em);
 
-    environment_check(environ, &command_logger);
+    if (rc < 0) {
+        return ERR_USAGE;
+    }
     rc = command_line_member(c, options_environment, NULL, &o, em);
     rc = rc < 0 ? rc : service_dirs_check(c, &o, em);
     rc = rc < 0 ? rc : create(c, &o, em);

@@ -13,7 +13,6 @@
 #include "proto/hello.h"
 #include "src/base/log.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/credentials.h"
 #include "src/client/node_status.h"
 #include "src/modules/join/running_cluster.h"
 #include "src/node/peer_list.h"
@@ -160,25 +159,25 @@ static int add_self(struct options *o, struct endpoint to,
     return 0;
 }
 
-/* Set up `to` for requests to the --join URL. The credentials come from the
- * flags, the --env-file or the environment. */
-static int find_credentials(const struct options *o, struct credentials *c,
-                            struct endpoint *to, struct errmsg *em)
+/* Describe how to call the member at the --join URL. We have no login there but
+ * our certificate. */
+static struct endpoint join_endpoint(const struct options *o)
 {
-    int rc;
+    struct endpoint to = {
+        .url = o->join_url,
+        .tls = o->client_tls,
+        .ca_flag = "--client-ca",
+        .login_advice = "add this node with raftexample member add, and start "
+                        "it with the command that is printed",
+    };
 
-    *to = (struct endpoint){.url = o->join_url,
-                            .tls = o->client_tls,
-                            .token = o->token,
-                            .ca_flag = "--client-ca"};
-    rc = credentials_find(c, to, options_environment, NULL, em);
     /* If no client CA is set, fall back to --peer-ca. The same CA has probably
      * issued the other member's client-facing certificate. */
-    if (rc == 0 && to->tls.ca == NULL && o->peer_tls.ca != NULL) {
-        to->tls.ca = o->peer_tls.ca;
-        to->ca_flag = "--peer-ca";
+    if (to.tls.ca == NULL && o->peer_tls.ca != NULL) {
+        to.tls.ca = o->peer_tls.ca;
+        to.ca_flag = "--peer-ca";
     }
-    return rc;
+    return to;
 }
 
 /* Add this node to the cluster at the --join URL, and add that cluster's
@@ -187,16 +186,11 @@ static int join_at_url(struct options *o, const struct logger *lg,
                        struct errmsg *em)
 {
     bool is_logged = false;
-    struct credentials c = {.env_path = o->env_path};
-    struct endpoint to;
-    int rc = find_credentials(o, &c, &to, em);
+    int rc;
 
-    if (rc == 0) {
-        do {
-            rc = add_self(o, to, lg, em);
-        } while (cluster_await(rc, em, lg, &is_logged));
-    }
-    credentials_release(&c);
+    do {
+        rc = add_self(o, join_endpoint(o), lg, em);
+    } while (cluster_await(rc, em, lg, &is_logged));
     return rc;
 }
 

@@ -6,7 +6,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/client/credentials.h"
+#include "src/base/text.h"
 #include "src/client/refusal.h"
 
 #define SEAT_PATH "/raft/seat"
@@ -114,11 +114,6 @@ void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
                              .body = post};
 
     (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", g->url);
-    /* We learn the leader's URL from other nodes, which could name any host. So
-     * we only send our credentials to URLs in --members. */
-    if (post.len > 0 && seat_list_find(&g->list, url) != NULL) {
-        r.fields = buf_cstr(&g->credentials);
-    }
     struct call *c = send_request(g, url, &r, ticks);
 
     c->waiting = g->waiting;
@@ -164,65 +159,21 @@ void calls_end_phase(struct seating *g)
         http_client_close(c->client);
         c->client = NULL;
     }
-    if (g->login.cb != NULL) {
-        g->peer_port->gate->forget(g->peer_port->gate->access, &g->login);
-        g->login.cb = NULL;
-    }
-}
-
-int calls_init(struct seating *g, struct errmsg *em)
-{
-    struct credentials c = {.env_path = g->o->env_path};
-    struct endpoint to = {.token = g->o->token};
-    int rc = credentials_find(&c, &to, options_environment, NULL, em);
-
-    list_init(&g->calls);
-    if (rc == 0 && to.token != NULL) {
-        buf_printf(&g->credentials, "Authorization: Bearer %s\r\n", to.token);
-    } else if (rc == 0 && to.login != NULL) {
-        char *both = xasprintf("%.*s:%s", (int)c.login.user.len,
-                               c.login.user.data, c.login.password.data);
-
-        buf_append_str(&g->credentials, "Authorization: Basic ");
-        text_put_base64(&g->credentials, text_bytes(both));
-        buf_append_str(&g->credentials, "\r\n");
-        xfree(both);
-    }
-    credentials_release(&c);
-    return rc;
 }
 
 /* --- incoming requests --- */
 
-static void on_login(struct access_login *l)
+/* Return whether the sender of a request may join at a URL that the cluster
+ * does not know. A member's certificate gives it that right. Without one, it
+ * may only join a cluster that has no logins and whose peer port is on
+ * loopback. */
+static bool may_be_guest(const struct seating *g, const struct http_exchange *x)
 {
-    l->cb = NULL;
-}
-
-/* Return whether the sender of a request is allowed to add a member. With
- * --peer-ca, its certificate is enough. Passwords are checked in the
- * background, so a correct one only takes effect when the sender repeats its
- * request. */
-static bool may_be_guest(struct seating *g, struct http_exchange *x,
-                         struct bytes authorization)
-{
-    const struct http_gate *gate = g->peer_port->gate;
-
-    if (g->o->members_from_loopback || g->o->peer_tls.ca != NULL ||
-        http_gate_limits(gate) == ACCESS_FREE) {
-        return !g->o->members_from_loopback;
+    if (http_exchange_has_tls(x) && tls_files_verify_others(&g->o->peer_tls)) {
+        return true;
     }
-    struct access_client c = gate->identify(gate->access, authorization,
-                                            http_exchange_peer(x), NULL);
-    enum access_verdict v = gate->check(gate->access, &c, ACCESS_MEMBERS,
-                                        (struct bytes){0}, (struct bytes){0});
-
-    if (v == ACCESS_PENDING && g->login.cb == NULL) {
-        g->login =
-            (struct access_login){.cb = on_login, .peer = "of a joining node"};
-        gate->login(gate->access, &g->login, authorization);
-    }
-    return v == ACCESS_GRANTED;
+    return !g->o->insecure && http_exchange_is_at_loopback(x) &&
+           http_gate_limits(g->peer_port->gate) == ACCESS_FREE;
 }
 
 static void respond(struct seating *g, struct http_exchange *x, int status)
@@ -256,8 +207,7 @@ bool calls_take(void *ctx, struct http_exchange *x, const struct http_head *h)
         return false;
     }
     if (text_is(h->method, "POST")) {
-        bool may = g->net != NULL &&
-                   may_be_guest(g, x, http_head_field(h, "Authorization"));
+        bool may = g->net != NULL && may_be_guest(g, x);
 
         http_exchange_set_ops(x, &ops, g);
         http_exchange_set_data(x, may ? g : NULL);

@@ -10,6 +10,7 @@
 #include "src/seats/directory.h"
 #include "src/server/empty_start.h"
 #include "src/server/flag.h"
+#include "src/server/log_output.h"
 #include "src/server/notify.h"
 #include "src/server/peer_urls.h"
 #include "src/server/server.h"
@@ -92,7 +93,13 @@ static int settle(struct options *o, struct errmsg *em)
                        seat_list_name(&g.list, g.url));
     }
     o->given.cluster = g.url;
-    return options_check_together(o, em);
+    if (options_check_together(o, em) < 0) {
+        return ERR_INVALID;
+    }
+    if (o->starts_node) {
+        self_choose_addresses(o, log_output_logger());
+    }
+    return 0;
 }
 
 /* --- the phases --- */
@@ -178,13 +185,13 @@ static int open_process(const struct options *o, const struct logger *lg,
     rc = rc < 0 ? rc : empty_start_check_volume(o->data_dir, "/etc/fstab", em);
     rc = rc < 0 ? rc : empty_start_check_volume(wal, "/etc/fstab", em);
     rc = rc < 0 ? rc : age_keys_read(o->archive_key, &archive_keys, em);
-    rc = rc < 0 ? rc : calls_init(&g, em);
     rc = rc < 0 ? rc : tls_module.open(&lobby.s, &lobby.tls, em);
     rc = rc < 0 ? rc : browser_module.open(&lobby.s, &lobby.browser, em);
     rc = rc < 0 ? rc : seat_dir_open(&dir, &dc, em);
     if (rc < 0) {
         return rc;
     }
+    list_init(&g.calls);
     roll_call_init(&g);
     (void)uv_async_init(&lobby.s.loop, &lobby.loaded, on_loaded);
     (void)uv_prepare_init(&lobby.s.loop, &lobby.flush);
@@ -238,7 +245,6 @@ static int prepare(struct options *o, const struct logger *lg,
     int rc = 0;
 
     if (g.waiting == NULL) {
-        self_choose_addresses(o, lg);
         rc = open_process(o, lg, em);
         o->archive_keys = archive_keys;
     }
@@ -324,8 +330,9 @@ const struct module seats_module = {
     .flags = flags,
     .example =
         "Run a cluster that repairs itself, with this line on each machine:\n"
-        "  raftexample --port 12380 --data-dir /var/lib/raftexample \\\n"
-        "      --members http://db1:12379,http://db2:12379,http://db3:12379\n",
+        "  raftexample --secret FILE --port 12380 --data-dir DIR \\\n"
+        "      --members "
+        "https://db1:12379,https://db2:12379,https://db3:12379\n",
     .settle = settle,
     .prepare = prepare,
     .open = open_seat,

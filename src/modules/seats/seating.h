@@ -43,10 +43,7 @@ struct seating {
     const struct raftnode *node; /* NULL outside the phase "running" */
     struct list calls;
     struct roll_call roll_call;
-    struct buf credentials; /* Authorization line for a POST, or empty */
-    struct buf report;      /* our last response to /raft/seat */
-    /* Used to check the password of a joining node. */
-    struct access_login login;
+    struct buf report;              /* our last response to /raft/seat */
     struct http_listener *ports[3]; /* for members, clients and metrics */
     size_t n_ports;
     struct http2 *http2;
@@ -72,7 +69,6 @@ bool self_await_address(const struct seating *g, int rc,
 
 /* These functions send and answer requests to /raft/seat (calls.c). `ctx` is
  * the struct seating. */
-MUST_CHECK int calls_init(struct seating *g, struct errmsg *em);
 void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
                  uint64_t ticks);
 void calls_tick(struct seating *g);

@@ -193,7 +193,8 @@ class Cluster:
             self.procs[i] = subprocess.Popen(
                 ["nsenter", f"--net=/run/netns/h{i}", TOOLS + "/slowsync", f"/mnt/run/sync{i}",
                  self.binary, "--data-dir", f"/mnt/run/data{i}", *self.flags_of(i), *self.flags],
-                stdout=log, stderr=log, start_new_session=True)
+                stdout=log, stderr=log, start_new_session=True,
+                env={**os.environ, "RAFTEXAMPLE_INSECURE": "true"})
 
     def stop(self, i):
         p = self.procs.pop(i)

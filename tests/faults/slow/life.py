@@ -66,7 +66,7 @@ def live(test):
     """Run the life of a cluster, in a Network that has NAMES."""
     with Bucket(host=HERE) as bucket, Cluster(0, DEFAULT_TIMING, start=False) as c:
         ca = use_tls(c)
-        c.flags.update(listen_peers="0.0.0.0", host="0.0.0.0", archive="s3://b/archive")
+        c.flags.update(listen_peers="0.0.0.0", host="0.0.0.0", insecure=True, archive="s3://b/archive")
         env = bucket_settings(bucket, c.dir)
         c.nodes = c.listed = [DistantSeat(c, number) for number in (1, 2, 3)]
         for node in c.nodes:

@@ -36,7 +36,7 @@ class LateNames(unittest.TestCase):
         with Network(names, is_first_server_down=True), Cluster(1, start=False) as c:
             node = c[1]
             members = ",".join("http://%s:%d" % (name, node.peer_port) for name in names)
-            node.spawn([node.binary, "--members", members, "--port", str(node.port),
+            node.spawn([node.binary, "--members", members, "--port", str(node.port), "--insecure",
                         "--data-dir", os.path.join(c.dir, "seat")])
             page = wait_for(lambda: node.check() or node.page("/status"), "the status", LONG_S)
             self.assertEqual(json.loads(page.body)["seat"], "http://db2.test:%d" % node.peer_port)

@@ -55,14 +55,14 @@ class FromEtcd(Guide):
     def test_in_its_place_and_back(self):
         members = self.start_etcd(9, 8, 7)
         self.export_variables([self.you])
-        turn_off, check, stop, swap, start = blocks(PAGE, "Replace etcd on its own machines")
+        turn_off, check, allow, stop, swap, start = blocks(PAGE, "Replace etcd on its own machines")
         heal, = blocks(PAGE, "Let members repair themselves")
         undo, = blocks(PAGE, "Put etcd back on its machines")
         for member in members:
             self.install_package(member)
         self.type_on_all(turn_off, members)
         self.you.type(check)
-        for block in (stop, swap, start):
+        for block in (allow, stop, swap, start):
             self.type_on_all(block, members)
         self.wait_until_succeeds(check)
         for member in members:

@@ -80,7 +80,7 @@ class Machine(Namespace, Process):
         self.run("ip", "link", "set", "eth0", "up")
 
     def start(self, machines, *flags):
-        words = [self.binary, "--id", str(self.id), "--port", "2379", "--data-dir", self.dir,
+        words = [self.binary, "--id", str(self.id), "--port", "2379", "--data-dir", self.dir, "--insecure",
                  "--cluster", ",".join("http://%s:2380" % m.host for m in machines), *flags]
         if self.hosts:
             words = with_hosts(self.hosts) + words

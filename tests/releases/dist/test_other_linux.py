@@ -125,7 +125,7 @@ class OtherLinux(unittest.TestCase):
     def check_names(self, services):
         """Start a node during an outage of DNS. Then end the outage, and use the node."""
         self.set_services(services)
-        node = self.start_node("--name", "a", "--members", "a=http://in-dns.test:9021")
+        node = self.start_node("--name", "a", "--members", "a=http://in-dns.test:9021", "--insecure")
         node.wait(lambda: "temporary failure" in (self.root / "node.log").read_text(), "a failed lookup")
         self.start("dns", sys.executable, "-c", DNS_SERVER)
         self.await_health(node, "http")

@@ -486,6 +486,21 @@ TEST(test_who_may_ask)
     assert_int_equal(ask(1, TIMEOUT), 4);
 }
 
+/* The URL of a member counts as listed, so `member add` lets a node in. */
+TEST(test_unlisted_member_may_return)
+{
+    begin("123");
+    new_asker(4, "1234");
+    assert_int_equal(ask(1, 4 * TIMEOUT), 4);
+    may_be_guest = false;
+    new_asker(4, "1234");
+    assert_int_equal(ask(1, 30 * TIMEOUT), 5);
+    run(70 * TIMEOUT);
+    expect(1, "1v 2v 3v");
+    new_asker(4, "1234");
+    expect_refusal(1, "may not add a member");
+}
+
 TEST(test_many_past_askers_block_no_seat)
 {
     begin("123");
