@@ -98,10 +98,6 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
         .code = "other_cluster",
         .remedy = "correct its settings, or replace this member",
     },
-    [WARNING_PEER_PORT_OPEN] = {
-        .code = "peer_port_open",
-        .remedy = "list the members in --peer-names",
-    },
     [WARNING_REPLACEMENT_WAITS] = {
         .code = "replacement_waits",
     },

@@ -127,13 +127,15 @@ int health_print(const struct endpoint *to, bool alive, struct errmsg *em)
 }
 
 /* Choose the TLS files for talking to the local member. If it requires a client
- * certificate, we present the member's certificate. We do not verify the
+ * certificate, we present root's or the member's. We do not verify the
  * server, because its certificate may not cover localhost. */
 static struct tls_files client_files(const struct tls_files *own)
 {
     struct tls_files f = {.is_auto = true};
 
-    if (own->ca != NULL) {
+    if (own->ca != NULL && own->secret != NULL) {
+        f.secret = own->secret;
+    } else if (own->ca != NULL) {
         bool has_other = own->dial_cert != NULL;
 
         f.dial_cert = has_other ? own->dial_cert : own->cert;

@@ -180,7 +180,11 @@ static const char *find_remedy(int rc)
 static void on_end(void *ctx, int rc, const char *why)
 {
     struct running_call *r = ctx;
-    const char *remedy = find_remedy(rc);
+    /* With the secret, `why` already has the advice that fits. */
+    bool is_explained = r->to->tls.covers_http ||
+                        (r->to->tls.secret != NULL && r->to->tls.cert == NULL &&
+                         rc == ERR_TLS_ALERT_UNKNOWN_CA);
+    const char *remedy = is_explained ? NULL : find_remedy(rc);
 
     if (remedy != NULL) {
         errmsg_text(r->em, rc, "%s: %s", r->to->url,
@@ -318,6 +322,8 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
         .secret = to->tls.secret,
         .hosts = to->tls.member_host == NULL ? NULL : &to->tls.member_host,
         .n_hosts = to->tls.member_host != NULL,
+        .covers_http = to->tls.covers_http,
+        .allows_plain = to->tls.allows_plain,
         .trusts_all = to->tls.is_auto && to->tls.ca == NULL,
         .what = "server",
     };
@@ -336,11 +342,13 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
     /* A watch can run for longer than a certificate is valid, so pick up
      * renewed files. */
     (void)tls_refresh(*tls);
-    if (addr.is_tls && *tls == NULL) {
+    bool needs_tls = addr.is_tls || to->tls.covers_http;
+
+    if (needs_tls && *tls == NULL) {
         rc = tls_new(&to_tls, tls, em);
     }
     if (rc == 0) {
-        rc = run_request(&r, &addr, addr.is_tls ? *tls : NULL);
+        rc = run_request(&r, &addr, needs_tls ? *tls : NULL);
     }
     if (rc == 0 && out->status >= 400) {
         out->refusal = refusal_of(buf_bytes(&out->body));

@@ -123,11 +123,14 @@ static const char *url_at_position(const struct roaming *r)
     }
     const Etcd__Member *m = r->members->members[r->position - r->n_given];
 
-    if (m->n_clienturls == 0 || is_given(r, m->clienturls[0]) ||
-        strncmp(m->clienturls[0], r->given[0], strlen("https")) != 0) {
-        return NULL;
+    for (size_t i = 0; i < m->n_clienturls; i++) {
+        const char *url = m->clienturls[i];
+
+        if (strncmp(url, r->given[0], strlen("https")) == 0) {
+            return is_given(r, url) ? NULL : url;
+        }
     }
-    return m->clienturls[0];
+    return NULL;
 }
 
 static void move_on(struct roaming *r)

@@ -1,9 +1,13 @@
 """With --secret, one file gives the members their certificates."""
 
+import os
+import subprocess
+import tempfile
 import unittest
 
 import clock
-from secret import SecretCluster
+from cluster import BINARY, Cluster
+from secret import Secret, SecretCluster
 
 prepare = clock.prepare
 
@@ -17,3 +21,72 @@ class OneSecret(unittest.TestCase):
             last.start()
             c.wait_ready()
             self.assertEqual(last.get("/a").body, b"1")
+
+    def test_node_with_another_secret_is_refused(self):
+        with SecretCluster(3) as c:
+            first, _, last = c.listed
+            last.stop()
+            last.start(secret=Secret(os.path.join(c.dir, "other")).path)
+            for node in (first, last):
+                node.wait_said("another secret")
+
+    def test_node_with_fixed_id_joins_with_only_the_secret(self):
+        with Cluster(1, start=False) as c:
+            secret = Secret(os.path.join(c.dir, "secret"))
+            c.flags["secret"] = secret.path
+            first = c[1].start()
+            second = c.add_node(2)
+            second.join, second.urls = False, ["2=" + second.url]
+            second.start(join="http://127.0.0.1:%d" % first.port)
+            c.tls = secret.context(secret.issue("root"))
+            self.assertEqual(second.put("/a", "1").status, 204)
+
+    def test_etcd_flags_take_the_secret_from_the_variable(self):
+        with Cluster(1, start=False) as c:
+            secret, node = Secret(os.path.join(c.dir, "secret")), c[1]
+            env, peers = {"RAFTEXAMPLE_SECRET": secret.path}, "https://127.0.0.1:%d" % node.peer_port
+            clients = "http://127.0.0.1:%d" % node.port
+            flags = ["--data-dir", c.data, "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers,
+                     "--initial-cluster", "default=" + peers, "--listen-client-urls", clients,
+                     "--advertise-client-urls", clients]
+            node.spawn([BINARY, "etcd", *flags], env=env)
+            node.wait(lambda: run("etcd", "health", *flags, env=env).returncode == 0, "the node to be healthy")
+            self.assertEqual(node.get("/a").status, 400)
+            c.tls = secret.context(secret.issue("root"))
+            self.assertEqual(node.put("/a", "1").status, 204)
+
+
+def run(*words, env=None, **more):
+    return subprocess.run([BINARY, *words], capture_output=True, text=True, timeout=60,
+                          env={**os.environ, **(env or {})}, **more)
+
+
+class SecretFile(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.dir, self.path = directory.name, os.path.join(directory.name, "cluster.secret")
+        self.made = run("secret", self.path)
+
+    def test_command_writes_a_private_file_once(self):
+        self.assertIn("--secret FILE", self.made.stdout)
+        self.assertEqual(os.stat(self.path).st_mode & 0o777, 0o600)
+        with open(self.path) as f:
+            line = f.read()
+        self.assertRegex(line, r"\A[0-9a-f]{64}\n\Z")
+        self.assertNotIn(line.strip(), self.made.stdout + self.made.stderr)
+
+        again = run("secret", self.path)
+        self.assertEqual(again.returncode, 1)
+        self.assertIn("already exists", again.stderr)
+        with open(self.path) as f:
+            self.assertEqual(f.read(), line)
+
+    def test_node_refuses_what_contradicts_the_secret(self):
+        for flags, why in ((["--secret", self.path, "--auto-tls"], "leave out --auto-tls"),
+                           (["--secret", self.path, "--peer-auto-tls"], "accepts members without the secret"),
+                           (["--secret", "/dev/stdin"], "cannot come from a pipe")):
+            with self.subTest(flags):
+                refused = run(*flags, cwd=self.dir, input="")
+                self.assertEqual(refused.returncode, 2)
+                self.assertIn(why, refused.stderr)

@@ -344,7 +344,7 @@ def sha(token):
 
 
 class PeerClientCertificate(unittest.TestCase):
-    def test_warning_until_members_are_named(self):
+    def test_node_refuses_to_start_until_members_are_named(self):
         with Cluster(1, certs="certs") as c:
             node = c[1]
             subprocess.run([os.path.join(ROOT, "scripts", "certificates"), c.certs, "--client", "out"],
@@ -352,12 +352,11 @@ class PeerClientCertificate(unittest.TestCase):
             flags = {"peer_client_cert": c.certs + "/out/client.pem",
                      "peer_client_key": c.certs + "/out/client.key"}
             node.stop()
-            node.start(**flags)
-            node.wait_said("list the members in --peer-names")
-            self.assertIn("--peer-names", str(node.status()["warnings"]))
-            node.stop()
+            node.start(wait=False, **flags)
+            self.assertEqual(node.wait_exit(), 1)
+            self.assertTrue(node.said("list the members in --peer-names"))
             node.start(**flags, peer_names="out,127.0.0.1")
-            self.assertNotIn("--peer-names", str(node.status()))
+            self.assertEqual(node.put("/a", "1").status, 204)
 
 
 class Tokens(unittest.TestCase):

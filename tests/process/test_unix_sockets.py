@@ -105,7 +105,8 @@ class Members(unittest.TestCase):
             subprocess.run([os.path.join(scripts, "certificates"), c.certs, "--client", "member"],
                            check=True, stdout=subprocess.DEVNULL)
             c.flags.update(peer_client_cert=os.path.join(c.certs, "member", "client.pem"),
-                           peer_client_key=os.path.join(c.certs, "member", "client.key"))
+                           peer_client_key=os.path.join(c.certs, "member", "client.key"),
+                           peer_names="member,127.0.0.1")
             c.start()
             self.assertEqual(c.wait_leader().put("/a", "1").status, 204)
             for node in c.nodes:

@@ -115,6 +115,7 @@ static void on_tick(uv_timer_t *t)
     if (s == &lobby.s) {
         notify_ready();
         tls_module.tick(lobby.tls);
+        (void)tls_module.turn(lobby.tls);
         g.refuses_http2 = !g.status->is_leaderless;
     }
 }

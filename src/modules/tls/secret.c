@@ -341,6 +341,15 @@ void secret_trust(const struct secret *s, SSL_CTX *ctx)
     }
 }
 
+void secret_request(const struct secret *s, SSL_CTX *ctx)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        int ok = SSL_CTX_add_client_CA(ctx, s->lines[i].cert);
+
+        ASSERT(ok == 1);
+    }
+}
+
 /* We check the signature, because another CA that the port trusts could sign a
  * certificate with the same issuer and unit. */
 static bool has_signed(const struct secret *s, X509 *cert)

@@ -83,6 +83,10 @@ void secret_issue_to(const struct secret *s, const struct secret_holder *h,
 /* Make `ctx` trust the CA of each line. */
 void secret_trust(const struct secret *s, struct ssl_ctx_st *ctx);
 
+/* Make the server context `ctx` name these CAs when it asks for a certificate.
+ * A browser would otherwise offer its user all certificates that it has. */
+void secret_request(const struct secret *s, struct ssl_ctx_st *ctx);
+
 /* Copy the name of the issuer of `cert` to `out`. Returns false unless it has
  * the form of secret_ca_name. We do not check the signature. */
 bool secret_issuer_of(const struct x509_st *cert,

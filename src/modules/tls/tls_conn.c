@@ -89,7 +89,7 @@ static void note_member(const struct tls_conn *c, const X509 *cert)
     const struct tls_options *o = &c->t->o;
     char *subject;
 
-    if (o->ends == NULL || c->url == NULL) {
+    if (o->ends == NULL || c->url == NULL || secret_is_self_issued(cert)) {
         return;
     }
     subject = tls_cert_subject(cert);
@@ -103,6 +103,87 @@ static void note_member(const struct tls_conn *c, const X509 *cert)
     xfree(subject);
 }
 
+/* Return whether `error` is about a date that we do not hold against `cert`.
+ *
+ * The key of a self-issued certificate never leaves a process that has the
+ * secret, and so could issue another one. Its dates protect nothing, and one
+ * wrong clock would lock that process out. A user's certificate does expire.
+ * But if it seems to come from the future, a clock is wrong. */
+static bool is_harmless_date(int error, const X509 *cert)
+{
+    char issuer[SECRET_CA_NAME_SIZE];
+
+    return (error == X509_V_ERR_CERT_NOT_YET_VALID &&
+            secret_issuer_of(cert, issuer)) ||
+           (error == X509_V_ERR_CERT_HAS_EXPIRED &&
+            secret_is_self_issued(cert));
+}
+
+/* Apply our own rules to the other end's certificate, which has a valid chain.
+ * Returns why we refuse it, or NULL. */
+static const char *find_objection(const struct tls_conn *c, X509 *cert)
+{
+    const struct tls *t = c->t;
+    enum certified_kind kind = t->o.is_for_members || t->o.names != NULL
+                                   ? secret_kind_of(t->secret, cert)
+                                   : CERTIFIED_BY_OWN_CA;
+
+    if (kind != CERTIFIED_BY_OWN_CA) {
+        return t->o.is_for_members && kind != CERTIFIED_NODE
+                   ? "it is a client's, and this port is for members"
+                   : NULL;
+    }
+    if (t->needs_host && !tls_rules_has_host(cert)) {
+        return "its subjectAltName names no host, so it is not a member's";
+    }
+    if (!tls_rules_has_name(&t->o, cert)) {
+        return c->url != NULL ? "none of its names is allowed"
+                              : "client certificate authentication failed: "
+                                "none of its names is allowed";
+    }
+    return NULL;
+}
+
+/* Return what to do about a certificate from a secret that we do not trust. */
+static const char *advice_for_other_secret(const struct tls *t)
+{
+    if (t->o.hosts != NULL) {
+        return t->o.is_for_members || t->o.now_s == NULL
+                   ? "give all members the same file for --secret"
+                   : "the client needs a new login";
+    }
+    return "use that secret, or a login that it has signed";
+}
+
+/* Record why we refuse `cert`. `reason` is NULL if OpenSSL's `error` says
+ * why. */
+static void note_refusal(struct tls_conn *c, const X509 *cert, int error,
+                         const char *reason)
+{
+    char *subject = tls_cert_subject(cert);
+    char issuer[SECRET_CA_NAME_SIZE];
+    bool is_of_secret = secret_issuer_of(cert, issuer);
+
+    c->refusal = verify_error_code(error);
+    xfree(c->why);
+    if (is_of_secret && c->refusal == ERR_TLS_UNKNOWN_CA) {
+        c->refusal = ERR_TLS_BAD_CERT; /* no advice about files of CAs */
+        c->why = xasprintf("certificate: it comes from %s secret (%s): %s",
+                           c->t->secret == NULL ? "an unknown" : "another",
+                           issuer, advice_for_other_secret(c->t));
+    } else if (is_of_secret && reason == NULL &&
+               (error == X509_V_ERR_HOSTNAME_MISMATCH ||
+                error == X509_V_ERR_IP_ADDRESS_MISMATCH)) {
+        c->why = xstrdup("certificate: the node does not know this host as its "
+                         "own: use its client URL, or add the host to --hosts");
+    } else {
+        c->why = xasprintf("certificate: %s: %s",
+                           reason != NULL ? reason : tls_verify_error(error),
+                           subject);
+    }
+    xfree(subject);
+}
+
 /* If a certificate is refused, we build the error message right here, because
  * OpenSSL cannot tell us later which certificate it was. */
 int tls_on_verified(int ok, X509_STORE_CTX *v)
@@ -111,39 +192,32 @@ int tls_on_verified(int ok, X509_STORE_CTX *v)
         X509_STORE_CTX_get_ex_data(v, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct tls_conn *c = SSL_get_app_data(ssl);
     X509 *cert = X509_STORE_CTX_get_current_cert(v);
+    bool is_leaf = X509_STORE_CTX_get_error_depth(v) == 0;
     int error = X509_STORE_CTX_get_error(v);
     const char *reason = NULL;
-    char *subject;
 
     if (cert == NULL) {
         return ok;
     }
+    /* OpenSSL calls us again for this certificate, after its other checks. */
+    if (!ok && is_leaf && is_harmless_date(error, cert)) {
+        X509_STORE_CTX_set_error(v, X509_V_OK);
+        return 1;
+    }
     if (ok && tls_rules_is_revoked(v, cert)) {
         error = X509_V_ERR_CERT_REVOKED;
-        X509_STORE_CTX_set_error(v, error);
         ok = 0;
     }
-    if (ok && X509_STORE_CTX_get_error_depth(v) == 0 &&
-        !tls_rules_has_name(&c->t->o, cert)) {
+    if (ok && is_leaf && (reason = find_objection(c, cert)) != NULL) {
         error = X509_V_ERR_HOSTNAME_MISMATCH;
-        X509_STORE_CTX_set_error(v, error);
-        reason = c->url != NULL ? "none of its names is allowed"
-                                : "client certificate authentication failed: "
-                                  "none of its names is allowed";
         ok = 0;
     }
-    if (X509_STORE_CTX_get_error_depth(v) == 0 &&
-        (ok || error == X509_V_ERR_CERT_HAS_EXPIRED)) {
+    if (is_leaf && (ok || error == X509_V_ERR_CERT_HAS_EXPIRED)) {
         note_member(c, cert);
     }
     if (!ok) {
-        subject = tls_cert_subject(cert);
-        c->is_refused = true;
-        xfree(c->why);
-        c->why = xasprintf("certificate: %s: %s",
-                           reason != NULL ? reason : tls_verify_error(error),
-                           subject);
-        xfree(subject);
+        X509_STORE_CTX_set_error(v, error);
+        note_refusal(c, cert, error, reason);
     }
     return ok;
 }
@@ -160,7 +234,11 @@ static void note_end(struct tls_conn *c, const STACK_OF(X509) * chain)
                    ? o->now_s() + CERT_SHOWN_S / 2
                    : UINT64_MAX;
     for (int i = 0; i < sk_X509_num(chain); i++) {
-        c->end_s = min_u64(c->end_s, tls_cert_end_s(sk_X509_value(chain, i)));
+        const X509 *cert = sk_X509_value(chain, i);
+
+        if (!secret_is_self_issued(cert)) {
+            c->end_s = min_u64(c->end_s, tls_cert_end_s(cert));
+        }
     }
     c->t->first_end_s = min_u64(c->t->first_end_s, c->end_s);
 }
@@ -397,19 +475,42 @@ void tls_conn_keep(struct tls_conn *c)
     }
 }
 
+/* Return what the operator can do about the error `rc` from last_error_code, if
+ * we present a certificate from the secret. Otherwise return NULL. */
+static const char *advice_for_failure(const struct tls *t, int rc)
+{
+    if (t->secret == NULL || t->dials.cert != NULL) {
+        return NULL;
+    }
+    if (rc == ERR_TLS_NOT_USED && t->o.covers_http) {
+        return "start it with --secret, too, or add --insecure here until it "
+               "has one";
+    }
+    if (rc != ERR_TLS_ALERT_UNKNOWN_CA) {
+        return NULL;
+    }
+    return t->o.is_for_members
+               ? "the other end has another secret: give all members the same "
+                 "file for --secret"
+               : "the other end has another secret, or lacks the CA of ours";
+}
+
 /* Record why the connection is broken, and return the error code. If the
  * certificate of the other end was refused, tls_on_verified has already stored
  * the reason. */
 static int record_failure(struct tls_conn *c)
 {
-    int rc;
+    int rc = c->refusal;
 
-    if (c->is_refused) {
-        rc = verify_error_code(SSL_get_verify_result(c->ssl));
-    } else {
+    if (rc == 0) {
         rc = last_error_code();
+        char *text = last_error_text(rc);
+        const char *advice = advice_for_failure(c->t, rc);
+
         xfree(c->why);
-        c->why = last_error_text(rc);
+        c->why = xasprintf("%s%s%s", text, advice == NULL ? "" : ": ",
+                           advice == NULL ? "" : advice);
+        xfree(text);
     }
     c->is_ended = true;
     ERR_clear_error();
@@ -532,7 +633,8 @@ bool tls_conn_is_checked(struct tls_conn *c)
     t->first_end_s = min_u64(t->first_end_s, c->end_s);
     return !c->is_open ||
            (c->n_loads == t->n_loads && t->o.now_s() < c->end_s) ||
-           SSL_get_verify_mode(c->ssl) == SSL_VERIFY_NONE;
+           SSL_get_verify_mode(c->ssl) == SSL_VERIFY_NONE ||
+           SSL_get0_peer_certificate(c->ssl) == NULL;
 }
 
 /* Verify the other end's certificate against the CAs and revocation lists that
@@ -601,10 +703,18 @@ const char *tls_conn_why(const struct tls_conn *c)
     return c->why == NULL ? "" : c->why;
 }
 
+const char *tls_conn_advice_for_plain(const struct tls_conn *c)
+{
+    return c->t->o.is_for_members && c->t->o.covers_http
+               ? "this port speaks HTTPS: a member needs --secret"
+               : "this port speaks HTTPS: write https://";
+}
+
 void tls_conn_warn(struct tls_conn *c, const char *other_end, uint64_t now_ms)
 {
     struct tls *t = c->t;
-    struct log_limit *l = c->is_refused ? &t->refused_limit : &t->broken_limit;
+    struct log_limit *l =
+        c->refusal != 0 ? &t->refused_limit : &t->broken_limit;
 
     if (c->url == NULL) {
         log_warn_limited(t->o.lg, l, now_ms,

@@ -18,6 +18,8 @@ struct tls {
     /* Options for outgoing connections, which may use another certificate. */
     struct tls_options dials;
     struct secret *secret; /* loaded from o.secret, or NULL; owned */
+    uint64_t issued_s;     /* when we issued our certificates with `secret` */
+    bool needs_host;       /* other ends must have a certificate for a host */
     SSL_CTX *server;
     SSL_CTX *client;
     /* Sessions that can be resumed. We clear them on every reload, because
@@ -44,7 +46,7 @@ struct tls_conn {
     bool has_http2;
     bool is_open;
     bool is_ended;
-    bool is_refused;  /* we refused the other end's certificate */
+    int refusal; /* ERR_TLS_* if we refused the other's certificate, or 0 */
     uint64_t n_loads; /* t->n_loads when we last verified the other end */
     uint64_t end_s;   /* Unix time of the next certificate check */
     char *url;        /* the URL we connected to; NULL on the server side */
@@ -52,8 +54,8 @@ struct tls_conn {
 };
 
 /* OpenSSL's verify callback. It is called for each certificate in the other
- * end's chain, starting with the CA. We add our checks for revocation and
- * allowed names. */
+ * end's chain, starting with the CA. We add our checks for revocation,
+ * allowed names and kinds of certificates. */
 int tls_on_verified(int ok, X509_STORE_CTX *v);
 
 /* Enable session resumption on `ctx`. The sessions are stored in struct tls,

@@ -43,7 +43,6 @@ static const struct {
     {NULL, WARNING_ARCHIVE_NOT_ENCRYPTED, false},
     {NULL, WARNING_MEMORY_FULL, false},
     {NULL, WARNING_OTHER_CLUSTER, false},
-    {NULL, WARNING_PEER_PORT_OPEN, false},
 };
 
 static const char *const rules_without_warning[] = {

@@ -80,6 +80,8 @@ static inline int open_port(struct port *p, const char *name, const char *ca,
                             .dial_cert = t.rules.dial_cert,
                             .dial_key = t.rules.dial_key,
                             .ca = ca == NULL ? NULL : p->ca,
+                            .secret = t.rules.secret,
+                            .clients = t.rules.clients,
                             .trusts_all = t.rules.trusts_all,
                             .crl = t.rules.crl,
                             .names = t.rules.names,
@@ -156,6 +158,9 @@ static inline struct meeting meet_at(const char *host, struct tls *server,
         at_server = at_server == 0 ? carry(c, s) : at_server;
         at_client = at_client == 0 ? carry(s, c) : at_client;
         m.works = at_server == 1 && at_client == 1;
+    }
+    if (at_server == 0) {
+        (void)carry(c, s); /* the client's alert */
     }
     (void)snprintf(m.server, sizeof(m.server), "%s", tls_conn_why(s));
     (void)snprintf(m.client, sizeof(m.client), "%s", tls_conn_why(c));

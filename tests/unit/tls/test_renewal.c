@@ -134,6 +134,7 @@ TEST(test_renewal_of_the_certificate_for_dialing)
     certs_copy(&t.files, "first.pem", "live.pem", WHOLE);
     certs_link(&t.files, "first.key", "live.key");
     dial_with("live.pem", "live.key");
+    t.rules.names = "node,first,second";
     assert_int_equal(open_port(&p, "node", "ca", "127.0.0.1"), 0);
     assert_int_equal(t.n_errors, 0);
     for_each_row (i, steps) {
@@ -145,48 +146,62 @@ TEST(test_renewal_of_the_certificate_for_dialing)
     tls_free(p.tls);
 }
 
-/* With a certificate for dialing, the peer port either refuses clients, or
- * reports that it cannot. */
+/* A peer port either refuses the certificates of people, or does not open. */
 TEST(test_clients_at_the_peer_port)
 {
     static const struct cert_spec specs[] = {
         {.name = "node", .by = "ca", .usage = "serverAuth,clientAuth"},
         {.name = "out", .by = "ca", .usage = "clientAuth"},
         {.name = "alice", .by = "ca", .usage = "clientAuth"},
+        {.name = "bob", .by = "ca", .host = "email:bob@example.com"},
         {.name = "other", .is_ca = true},
     };
     static const struct {
-        const char *cert;
+        const char *cert; /* for dialing */
         const char *key;
         const char *names;
-        bool is_open;
+        bool opens;
     } cases[] = {
-        {"node.pem", "node.key", NULL, false},
-        {"out.pem", "out.key", NULL, true},
-        {"out.pem", "out.key", "node,out", false},
+        {NULL, NULL, NULL, true},
+        {"node.pem", "node.key", NULL, true},
+        {"out.pem", "out.key", NULL, false},
+        {"bob.pem", "bob.key", NULL, false},
+        {"out.pem", "out.key", "node,out", true},
     };
     struct port alice;
+    struct port bob;
     struct port other_ca;
+    struct port p;
 
     for (size_t i = 0; i < ARRAY_LEN(specs); i++) {
         certs_make(&t.files, &specs[i]);
     }
     assert_int_equal(open_port(&alice, "alice", "ca", NULL), 0);
+    assert_int_equal(open_port(&bob, "bob", "ca", NULL), 0);
     assert_int_equal(open_port(&other_ca, "node", "other", NULL), 0);
+    t.rules.clients = alice.tls;
     for_each_row (i, cases) {
-        struct port p;
-
-        dial_with(cases[i].cert, cases[i].key);
+        if (cases[i].cert != NULL) {
+            dial_with(cases[i].cert, cases[i].key);
+        }
         t.rules.names = cases[i].names;
-        assert_int_equal(open_port(&p, "node", "ca", "127.0.0.1"), 0);
-        assert_true(meet(p.tls, p.tls).works);
-        assert_int_equal(meet(p.tls, alice.tls).works, cases[i].is_open);
-        assert_int_equal(tls_admits_clients(p.tls, alice.tls),
-                         cases[i].is_open);
-        assert_false(tls_admits_clients(p.tls, other_ca.tls));
+        assert_int_equal(open_port(&p, "node", "ca", "127.0.0.1") == 0,
+                         cases[i].opens);
+        if (cases[i].opens) {
+            assert_true(meet(p.tls, p.tls).works);
+            assert_false(meet(p.tls, alice.tls).works);
+            assert_false(meet(p.tls, bob.tls).works);
+        } else {
+            assert_contains(t.error, "list the members in --peer-names");
+        }
         tls_free(p.tls);
     }
+    t.rules.names = NULL;
+    t.rules.clients = other_ca.tls;
+    assert_int_equal(open_port(&p, "node", "ca", "127.0.0.1"), 0);
+    tls_free(p.tls);
     tls_free(alice.tls);
+    tls_free(bob.tls);
     tls_free(other_ca.tls);
 }
 
