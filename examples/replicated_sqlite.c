@@ -8,6 +8,9 @@
  *   ./a.out 2 data2 1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003
  *   ./a.out 3 data3 1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003
  *
+ * On several machines, add the options `tls` and `secret` in main(), and link
+ * with etcdraft-member-tls.
+ *
  * Connect to any member, for example with `nc -U data1/socket`, and send lines:
  *
  *   SELECT ...             read the latest state

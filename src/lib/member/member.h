@@ -244,8 +244,9 @@ struct etcdraft_member_options {
 
     /* To encrypt the connections and require certificates from the other
      * members, set `tls` to etcdraft_member_tls and link with
-     * libetcdraft-member-tls. The other three options are paths to PEM files:
-     * this member's certificate, its key, and the CA for all members. */
+     * libetcdraft-member-tls. Then set either `secret`, or these three paths to
+     * PEM files: this member's certificate, its key, and the CA for all
+     * members. */
     const struct etcdraft_member_tls_ops *(*tls)(void);
     const char *tls_cert;
     const char *tls_key;
@@ -273,15 +274,23 @@ struct etcdraft_member_options {
      * late that it is no longer the leader. */
     void (*leader)(void *ctx, uint64_t id);
 
-    void *reserved_pointer; /* reserved for a later release */
+    /* The path of a file with the group's secret, from which each member issues
+     * its own certificate. Create it with `raftexample secret FILE`, and give
+     * all members a copy. This needs `tls`. */
+    const char *secret;
 
     /* Set this to 1 to let etcdraft_member_restore or etcdraft_member_recover
      * start a new group even though old members are running. Only set it for
      * that one start. */
     uint64_t force;
 
+    /* A member that other machines can reach needs `secret` or `tls_ca`. Set
+     * this to 1 to do without them. Whoever can connect can then read and
+     * change your state, even if you have also set `secret`. */
+    uint64_t insecure;
+
     /* Reserved for later releases. Must be 0. */
-    uint64_t reserved[22 - sizeof(void *) / 2];
+    uint64_t reserved[21 - sizeof(void *) / 2];
 };
 
 /* Return sizeof(struct etcdraft_member_options). A binding for another language

@@ -7,6 +7,7 @@
 #include "src/base/text.h"
 #include "src/host/host.h"
 #include "src/lib/member/state.h"
+#include "src/net/bind_address.h"
 #include "src/node/peer_list.h"
 #include "src/os/vfs.h"
 
@@ -26,11 +27,18 @@ size_t etcdraft_member_options_size(void)
     return sizeof(struct etcdraft_member_options);
 }
 
+/* With a secret, members use TLS whatever their URLs say. We keep http:// in
+ * that case, so that the URLs stay the same while a group is being closed. */
+static const char *scheme_of(const struct etcdraft_member *m)
+{
+    return m->o.tls_cert == NULL ? "http" : "https";
+}
+
 char *member_url(const struct etcdraft_member *m, struct bytes address,
                  const char **why)
 {
-    char *text = xasprintf("%s://%.*s", m->o.tls == NULL ? "http" : "https",
-                           (int)address.len, (const char *)address.data);
+    char *text = xasprintf("%s://%.*s", scheme_of(m), (int)address.len,
+                           (const char *)address.data);
     char *url = NULL;
     struct addr a;
 
@@ -159,9 +167,28 @@ static int read_listen(struct etcdraft_member *m, struct errmsg *em)
 
     if (rc < 0 || m->o.listen == NULL) {
         m->listen = own;
-        return rc;
+    } else {
+        rc = addr_parse_listen(m->o.listen, &own, &m->listen, em);
     }
-    return addr_parse_listen(m->o.listen, &own, &m->listen, em);
+    m->listen.is_tls = m->o.tls != NULL;
+    return rc;
+}
+
+static int check_protection(struct etcdraft_member *m, struct errmsg *em)
+{
+    if (m->o.tls != NULL || m->o.insecure) {
+        return 0;
+    }
+    if (bind_address_is_loopback(&m->listen)) {
+        /* A name may have another address by the time that we listen. */
+        m->listen.must_be_loopback = true;
+        return 0;
+    }
+    return errmsg_text(em, ERR_INVALID,
+                       "other machines can reach this member at %s, and could "
+                       "change its state: set the options secret and tls, or "
+                       "set insecure to 1 if you trust the network",
+                       m->listen.host);
 }
 
 /* --- the other options --- */
@@ -194,7 +221,7 @@ static int check_functions(const struct etcdraft_member_options *o,
 static int check_reserved(const struct etcdraft_member_options *o,
                           struct errmsg *em)
 {
-    bool is_set = o->reserved_pointer != NULL || o->once > 1 || o->force > 1;
+    bool is_set = o->once > 1 || o->force > 1 || o->insecure > 1;
 
     for (size_t i = 0; i < ARRAY_LEN(o->reserved); i++) {
         is_set |= o->reserved[i] != 0;
@@ -224,8 +251,8 @@ static int check_required(const struct etcdraft_member_options *o,
                            "election_ms and request_ms must be at least %d",
                            MILLIS_MIN);
     }
-    if (o->tls == NULL &&
-        (o->tls_cert != NULL || o->tls_key != NULL || o->tls_ca != NULL)) {
+    if (o->tls == NULL && (o->secret != NULL || o->tls_cert != NULL ||
+                           o->tls_key != NULL || o->tls_ca != NULL)) {
         return errmsg_text(em, ERR_INVALID,
                            "tls is missing, but files for TLS are set: set tls "
                            "to etcdraft_member_tls");
@@ -243,6 +270,7 @@ int member_read_options(struct etcdraft_member *m, struct errmsg *em)
     rc = rc < 0 ? rc : read_address(m, em);
     rc = rc < 0 ? rc : check_addresses(m, em);
     rc = rc < 0 ? rc : read_listen(m, em);
+    rc = rc < 0 ? rc : check_protection(m, em);
     if (rc == 0) {
         char *dir = member_absolute(o->dir);
 

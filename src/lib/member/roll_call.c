@@ -145,8 +145,8 @@ static void maybe_send_probe(struct roll_call *c, const char *url)
     o.ctx = p;
     /* Ignore the URL's scheme, because TLS may have been turned on or off since
      * it was written to the log. */
-    o.addr.is_tls = c->m->tls != NULL;
-    if (o.addr.is_tls) {
+    o.addr.is_tls = c->m->o.tls_cert != NULL;
+    if (c->m->tls != NULL) {
         o.filter = c->m->tls->filter(c->m->tls_ctx);
     }
     *p = (struct probe){.url = url, .client = http_client_new(c->net, &o)};

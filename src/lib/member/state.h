@@ -145,8 +145,8 @@ struct etcdraft_member {
 /* The functions that libetcdraft-member-tls provides. Each `ctx` serves one
  * member's port. */
 struct etcdraft_member_tls_ops {
-    /* Load the certificate, key and CA files. On failure, returns NULL and sets
-     * `em`. */
+    /* Load the secret, or the certificate, key and CA files. On failure,
+     * returns NULL and sets `em`. */
     void *(*open)(const struct etcdraft_member *m, struct errmsg *em);
     const struct http_filter *(*filter)(void *ctx);
     /* Reload the files if they have changed, and close any connection whose

@@ -19,7 +19,9 @@ struct member_tls {
     char *cert;
     char *key;
     char *ca;
+    char *secret;
     struct addr own;
+    const char *host; /* points into `own` */
 };
 
 static void close_tls(void *ctx)
@@ -31,6 +33,7 @@ static void close_tls(void *ctx)
     xfree(t->cert);
     xfree(t->key);
     xfree(t->ca);
+    xfree(t->secret);
     xfree(t);
 }
 
@@ -39,12 +42,17 @@ static uint64_t now_s(void)
     return (uint64_t)time(NULL);
 }
 
-static int load_files(struct member_tls *t, struct errmsg *em)
+static int load_files(struct member_tls *t, bool insecure, struct errmsg *em)
 {
     const struct tls_options to = {
         .cert = t->cert,
         .key = t->key,
         .ca = t->ca,
+        .secret = t->secret,
+        .hosts = &t->host,
+        .n_hosts = 1,
+        .covers_http = t->secret != NULL,
+        .allows_plain = t->secret != NULL && insecure && t->ca == NULL,
         .what = "peer",
         .lg = t->lg,
         .now_s = now_s,
@@ -53,9 +61,13 @@ static int load_files(struct member_tls *t, struct errmsg *em)
         .is_for_members = true,
     };
 
-    if (t->cert == NULL || t->key == NULL || t->ca == NULL) {
+    bool has_files = t->cert != NULL && t->key != NULL && t->ca != NULL;
+    bool has_secret = t->secret != NULL && t->cert == NULL && t->key == NULL;
+
+    if (!has_files && !has_secret) {
         return errmsg_text(em, ERR_INVALID,
-                           "tls needs the files tls_cert, tls_key and tls_ca");
+                           "tls needs the files tls_cert, tls_key and tls_ca, "
+                           "or the file secret");
     }
     return tls_new(&to, &t->tls, em);
 }
@@ -68,8 +80,10 @@ static void *open_tls(const struct etcdraft_member *m, struct errmsg *em)
     t->cert = member_absolute(m->o.tls_cert);
     t->key = member_absolute(m->o.tls_key);
     t->ca = member_absolute(m->o.tls_ca);
+    t->secret = member_absolute(m->o.secret);
+    t->host = t->own.host;
     if (addr_parse_url(text_bytes(m->url), &t->own, em) < 0 ||
-        load_files(t, em) < 0) {
+        load_files(t, m->o.insecure != 0, em) < 0) {
         close_tls(t);
         return NULL;
     }
@@ -86,6 +100,7 @@ static void refresh(void *ctx, struct http_net *net)
     struct member_tls *t = ctx;
 
     (void)tls_refresh(t->tls);
+    tls_renew(t->tls);
     cert_watch_log(&t->ends, now_s(), t->lg);
     while (http_tls_check(net, t->tls)) {
     }
