@@ -270,8 +270,8 @@ static bool has_member_flag(const struct command_line *c, const char *flag)
 }
 
 /* Decide whether --env-file should hold a client's variables or a node's
- * settings. Commands that can read an archive offline accept both, because a
- * node's settings say where its archive is.
+ * settings. Most commands accept both, because a node's settings say how to
+ * reach the node, and where its archive is.
  *
  * The packaged single node needs no settings, so we cannot always recognize a
  * node's file by its content. But if we are creating a member and nothing else
@@ -345,35 +345,34 @@ static int find_archive_key(struct command_line *c, options_getenv *env,
     return 0;
 }
 
-/* Take the URL and the archive key from --node-settings, unless we already have
- * them. If the key's environment variable is set but empty, the user wants an
- * unencrypted backup even though the node has a key. */
-static int complete_from_node(struct command_line *c, options_getenv *env,
-                              void *ctx, struct errmsg *em)
+/* Take the archive key from --node-settings, unless we already have one. If the
+ * key's environment variable is set but empty, the user wants an unencrypted
+ * backup even though the node has a key. */
+static void take_key_of_node(struct command_line *c, options_getenv *env,
+                             void *ctx)
 {
     bool has_key_variable =
         c->credentials.env_file.values[CLIENT_ARCHIVE_KEY] != NULL ||
         env(ctx, client_variables[CLIENT_ARCHIVE_KEY]) != NULL;
-    int rc = local_node_read(&c->node, em);
 
-    if (rc < 0) {
-        return rc;
-    }
     if (c->archive_key == NULL && !has_key_variable) {
         c->archive_key = local_node_archive_key(&c->node);
     }
-    if (c->url_source != URL_DEFAULT) {
-        return 0;
+}
+
+/* Look for the settings of a node on this machine. They can be in
+ * --node-settings, in --env-file, or in the environment of its container. */
+static int find_local_node(struct command_line *c, options_getenv *env,
+                           void *ctx, struct errmsg *em)
+{
+    if (c->node.path != NULL) {
+        return local_node_read(&c->node, &c->to.tls, em);
     }
-    rc = local_node_locate(&c->node, &c->to.tls, em);
-    if (rc < 0) {
-        return rc;
+    if (c->credentials.env_file.is_of_node) {
+        local_node_use_file(&c->node, &c->credentials.env_file);
+    } else if (c->credentials.env_path == NULL) {
+        local_node_use_environment(&c->node, env, ctx);
     }
-    ASSERT(c->n_urls == 1);
-    xfree(c->urls[0]);
-    c->urls[0] = xstrdup(c->node.url);
-    c->words[0] = c->to.url = c->urls[0];
-    c->url_source = URL_FROM_NODE;
     return 0;
 }
 
@@ -399,13 +398,16 @@ int command_line_parse(const struct cli_command *command, int argc,
         rc = read_variables(&p, env, env_ctx);
     }
     if (rc == 0) {
+        rc = find_local_node(out, env, env_ctx, em);
+    }
+    if (rc == 0) {
         rc = words_assign(out, p.words, p.n_words, em);
     }
     if (rc == 0) {
         rc = find_archive_key(out, env, env_ctx, em);
     }
     if (rc == 0 && out->node.path != NULL) {
-        rc = complete_from_node(out, env, env_ctx, em);
+        take_key_of_node(out, env, env_ctx);
     }
     if (rc == 0 && out->n_urls > 0 && p.member_flag != NULL) {
         rc = errmsg_text(

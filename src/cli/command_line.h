@@ -14,9 +14,6 @@
 #define COMMAND_WORDS_MAX 4
 #define COMMAND_URLS_MAX  8
 
-/* The address of a node on this machine that was started without --port. */
-#define COMMAND_DEFAULT_URL "127.0.0.1:9121"
-
 #define COMMAND_URL_ADVICE                                                     \
     "begin with the client URL of a member, such as localhost:12380, or set "  \
     "RAFTEXAMPLE_URL"
@@ -33,8 +30,7 @@
 enum url_source {
     URL_TYPED,
     URL_FROM_VARIABLE, /* from the environment or --env-file */
-    URL_FROM_NODE,     /* from --node-settings */
-    URL_DEFAULT,
+    URL_FROM_NODE,     /* from the settings of the node on this machine */
 };
 
 /* A timeout for which 0 is a valid value, and means "do not wait". */
@@ -68,7 +64,7 @@ struct command_line {
     struct endpoint to;           /* the member to call, one of `urls` */
     enum url_source url_source;
     struct credentials credentials;
-    struct local_node node; /* --node-settings */
+    struct local_node node; /* the node on this machine */
     /* The connection flags that the user typed. We repeat them when we suggest
      * another command. */
     struct buf typed_connection;

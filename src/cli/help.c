@@ -91,13 +91,15 @@ void help_put_command(struct buf *out, const struct cli_command *c,
                             "10 minutes ago.\n");
     }
     if (c->with_url != NULL) {
-        buf_append_str(out,
-                       "\nURL is the client URL of any member, such as "
-                       "localhost:12380 or https://db1:443.\n"
-                       "Of a list URL,URL the first healthy member is "
-                       "used. If you leave it out, it is\n"
-                       "RAFTEXAMPLE_URL, or else " COMMAND_DEFAULT_URL ".\n"
-                       "RAFTEXAMPLE_USER=NAME:PASSWORD logs in.\n\n");
+        buf_append_str(out, "\nURL is the client URL of any member, such as "
+                            "localhost:12380 or https://db1:443.\n"
+                            "Of a list URL,URL the first healthy member is "
+                            "used. If you leave it out, it is\n"
+                            "RAFTEXAMPLE_URL, or that of the node whose "
+                            "settings are in --env-file.\n"
+                            "HOST:PORT means https, unless HOST is localhost "
+                            "and you have no TLS files.\n"
+                            "RAFTEXAMPLE_USER=NAME:PASSWORD logs in.\n\n");
         (void)put_flags(out, connection_flags);
     }
 }

@@ -5,22 +5,53 @@
 
 #include "src/server/modules.h"
 
-int local_node_read(struct local_node *n, struct errmsg *em)
+static const char *read_setting(void *ctx, const char *name)
 {
-    return env_file_read(n->path, ENV_FILE_OF_RUNNING_NODE, &n->settings, em);
+    return env_file_get(ctx, name);
+}
+
+/* Return the path that the file n->path has in a variable, or NULL. */
+static const char *find_path(const struct local_node *n, enum client_variable v)
+{
+    const char *path = n->settings.values[v];
+
+    return path != NULL && *path != '\0' ? path : NULL;
+}
+
+int local_node_read(struct local_node *n, struct tls_files *tls,
+                    struct errmsg *em)
+{
+    int rc = env_file_read(n->path, ENV_FILE_OF_RUNNING_NODE, &n->settings, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    local_node_use_file(n, &n->settings);
+    if (tls->secret == NULL && tls->ca == NULL && tls->cert == NULL) {
+        tls->secret = find_path(n, CLIENT_SECRET);
+    }
+    return 0;
+}
+
+void local_node_use_file(struct local_node *n, struct env_file *file)
+{
+    n->env = read_setting;
+    n->env_ctx = file;
+}
+
+void local_node_use_environment(struct local_node *n, options_getenv *env,
+                                void *ctx)
+{
+    if (env(ctx, "RAFTEXAMPLE_MEMBERS") != NULL ||
+        env(ctx, "RAFTEXAMPLE_CLUSTER") != NULL) {
+        n->env = env;
+        n->env_ctx = ctx;
+    }
 }
 
 const char *local_node_archive_key(const struct local_node *n)
 {
-    const char *file =
-        env_file_get(&n->settings, client_variables[CLIENT_ARCHIVE_KEY]);
-
-    return file != NULL && *file != '\0' ? file : NULL;
-}
-
-static const char *read_setting(void *ctx, const char *name)
-{
-    return env_file_get(ctx, name);
+    return find_path(n, CLIENT_ARCHIVE_KEY);
 }
 
 static int parse_settings(struct local_node *n, struct options *out,
@@ -29,8 +60,7 @@ static int parse_settings(struct local_node *n, struct options *out,
     static char program[] = "raftexample";
     char *const argv[] = {program, NULL};
 
-    if (options_parse(1, argv, read_setting, &n->settings, out, em) !=
-        OPTIONS_RUN) {
+    if (options_parse(1, argv, n->env, n->env_ctx, out, em) != OPTIONS_RUN) {
         return ERR_INVALID;
     }
     /* With --members, this finds the machine's own entry in the list. */

@@ -3,7 +3,6 @@
 
 #include "src/server/module.h"
 
-#include <errno.h>
 #include <time.h>
 #include <uv.h>
 
@@ -55,7 +54,9 @@ static void name_cluster(const struct command_line *line)
                                    : client_variables[CLIENT_URL]);
     } else {
         (void)fprintf(stderr, "cluster: %s%s\n", url,
-                      line->url_source == URL_DEFAULT ? " (the default)" : "");
+                      line->url_source == URL_FROM_NODE
+                          ? " (the node on this machine)"
+                          : "");
     }
 }
 
@@ -189,9 +190,6 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     if (rc < 0 && em.text[0] != '\0') {
         error_text_print(line.to.long_text, title,
                          rc == ERR_USAGE ? secrets_hide_logins(&em) : em.text);
-    }
-    if (rc == -ECONNREFUSED && line.url_source == URL_DEFAULT) {
-        (void)fputs("no URL was given: " COMMAND_URL_ADVICE "\n", stderr);
     }
     command_line_release(&line);
     if (rc == ERR_USAGE) {

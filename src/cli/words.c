@@ -148,16 +148,29 @@ static size_t first_url_len(const char *list)
     return comma == NULL ? strlen(list) : (size_t)(comma - list);
 }
 
-/* Split a list of URLs, and validate each. If a URL has no scheme and the
- * client has TLS files, we assume https, so that its token is not sent in the
- * clear. */
+/* Return the scheme for a URL that begins with HOST:PORT. We only assume plain
+ * HTTP for this machine, so that no login crosses a network in the clear. */
+static const char *implied_scheme(const struct command_line *c,
+                                  const char *address)
+{
+    const struct tls_files *tls = &c->to.tls;
+    char *url = xasprintf("http://%.*s", (int)strcspn(address, "/,"), address);
+    struct addr a;
+    bool is_local = addr_parse_typed_url(text_bytes(url), &a, NULL) == 0 &&
+                    addr_is_loopback(&a);
+    bool has_tls = tls->secret != NULL || tls->ca != NULL || tls->cert != NULL;
+
+    xfree(url);
+    return is_local && !has_tls ? "http://" : "https://";
+}
+
+/* Split a list of URLs, and validate each. */
 static int take_urls(struct command_line *c, const char *list,
                      struct errmsg *em)
 {
-    const char *scheme =
-        c->to.tls.ca != NULL || c->to.tls.cert != NULL ? "https://" : "http://";
-
+    c->to.hides_login = true;
     do {
+        const char *scheme = is_address(list) ? implied_scheme(c, list) : "";
         size_t len = first_url_len(list);
         struct addr addr;
 
@@ -167,10 +180,13 @@ static int take_urls(struct command_line *c, const char *list,
                                COMMAND_URLS_MAX);
         }
         c->to.url = c->urls[c->n_urls++] =
-            xasprintf("%s%.*s", is_address(list) ? scheme : "", (int)len, list);
+            xasprintf("%s%.*s", scheme, (int)len, list);
         list += len + (list[len] == ',');
         if (endpoint_addr(&c->to, &addr, em) < 0) {
             return ERR_USAGE;
+        }
+        if (*scheme == '\0' && !addr.is_tls) {
+            c->to.hides_login = false;
         }
         if ((c->n_urls > 1 || *list != '\0') &&
             strlen(endpoint_path(c->to.url)) > 1) {
@@ -241,7 +257,7 @@ static void put_choice(struct buf *b, const struct command_line *c,
 static int refuse_ambiguous(const struct command_line *c, const char *word,
                             bool is_path, struct errmsg *em)
 {
-    char *url = xasprintf("http://%s", word);
+    char *url = xasprintf("%s%s", implied_scheme(c, word), word);
     struct buf b = {0};
 
     buf_append_str(&b, "for keys of that URL:\n ");
@@ -340,7 +356,7 @@ static int refuse_missing_archive(const struct command_line *c,
 {
     struct buf b = {0};
 
-    put_choice(&b, c, word, COMMAND_DEFAULT_URL, word);
+    put_choice(&b, c, word, c->node.url, word);
     (void)errmsg_text(
         em, ERR_USAGE,
         "\"%s\" is neither a URL nor a directory with an "
@@ -350,32 +366,62 @@ static int refuse_missing_archive(const struct command_line *c,
     return ERR_USAGE;
 }
 
-/* The user typed no URL, so take it from RAFTEXAMPLE_URL or use the default.
+static int take_url_of_node(struct command_line *c, const struct form *f,
+                            const char *const *typed, size_t n,
+                            struct errmsg *em)
+{
+    if (local_node_locate(&c->node, &c->to.tls, em) < 0) {
+        return ERR_USAGE;
+    }
+    if (n > 0 && takes_archive(f) && may_be_missing_archive(typed[0])) {
+        return refuse_missing_archive(c, typed[0], em);
+    }
+    c->url_source = URL_FROM_NODE;
+    c->words[0] = c->node.url;
+    return take_urls(c, c->words[0], em) < 0 ? ERR_USAGE : 1;
+}
+
+/* The user typed no URL, so take it from RAFTEXAMPLE_URL or from the settings
+ * of this machine's node. There is no default, because whatever answers at a
+ * default port may not be the cluster that the user means.
+ *
  * Returns 1 if we have set the URL, 0 if the command can run without one, or
  * ERR_USAGE. */
 static int take_omitted_url(struct command_line *c, const struct form *f,
                             const char *const *typed, size_t n,
                             struct errmsg *em)
 {
-    if (c->credentials.url != NULL) {
+    const struct env_file *file = &c->credentials.env_file;
+    /* --env-file takes priority over the environment, whose URL may be that of
+     * another cluster. */
+    bool prefers_node = file->is_of_node && file->values[CLIENT_URL] == NULL;
+
+    if (c->credentials.url != NULL && !prefers_node) {
         c->url_source = URL_FROM_VARIABLE;
         c->words[0] = c->credentials.url;
-    } else if (n == 0 && f->n_required == 0) {
+        return take_urls(c, c->words[0], em) < 0
+                   ? errmsg_prefix(em, ERR_USAGE, "RAFTEXAMPLE_URL")
+                   : 1;
+    }
+    if (n == 0 && f->n_required == 0 && !prefers_node) {
         return 0;
-    } else if (stands_for_url(f, typed, n)) {
+    }
+    if (stands_for_url(f, typed, n)) {
         return refuse_wrong_url(f, typed[0], em);
-    } else if (c->credentials.has_empty_url) {
+    }
+    if (c->credentials.has_empty_url && !prefers_node) {
         return errmsg_text(em, ERR_USAGE,
                            "RAFTEXAMPLE_URL is empty: " COMMAND_URL_ADVICE);
-    } else if (n > 0 && takes_archive(f) && may_be_missing_archive(typed[0])) {
-        return refuse_missing_archive(c, typed[0], em);
-    } else {
-        c->url_source = URL_DEFAULT;
-        c->words[0] = COMMAND_DEFAULT_URL;
     }
-    return take_urls(c, c->words[0], em) < 0
-               ? errmsg_prefix(em, ERR_USAGE, "RAFTEXAMPLE_URL")
-               : 1;
+    if (c->node.env != NULL) {
+        return take_url_of_node(c, f, typed, n, em);
+    }
+    if (n > 0 && takes_archive(f)) {
+        return refuse_wrong_url(f, typed[0], em);
+    }
+    return errmsg_text(em, ERR_USAGE,
+                       "URL is missing: " COMMAND_URL_ADVICE ". On a member, "
+                       "--env-file /etc/default/raftexample is enough");
 }
 
 /* Work out the command's URL, and store it in c->words[0]. If the URL has a key

@@ -8,7 +8,7 @@
 #include "src/cli/command_line.h"
 
 /* Fill in c->words, c->prefix and the URLs from the `n` words in `typed`. If
- * the user left out the URL, we take it from c->credentials or use the default.
+ * the user left out the URL, we take it from c->credentials or from c->node.
  * Returns 0 or ERR_USAGE. */
 MUST_CHECK int words_assign(struct command_line *c, const char *const *typed,
                             size_t n, struct errmsg *em);

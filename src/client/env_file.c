@@ -248,21 +248,41 @@ static bool is_only_of_nodes(const char *name)
     return false;
 }
 
-static bool has_variable_of_node(struct bytes pairs)
+static bool locates_node(const char *name)
+{
+    return strcmp(name, PREFIX "MEMBERS") == 0 ||
+           strcmp(name, PREFIX "CLUSTER") == 0 ||
+           strcmp(name, PREFIX "HOST") == 0 ||
+           strcmp(name, PREFIX "PORT") == 0 ||
+           strcmp(name, ENV_FILE_DATA_DIR) == 0;
+}
+
+static bool has_variable(struct bytes pairs, bool (*matches)(const char *name))
 {
     bool found = false;
 
     while (pairs.len > 0 && !found) {
-        found = is_only_of_nodes(take_text(&pairs));
+        found = matches(take_text(&pairs));
         (void)take_text(&pairs);
     }
     return found;
+}
+
+static bool are_settings(struct bytes pairs, enum env_file_kind kind)
+{
+    if (kind == ENV_FILE_OF_CLIENT) {
+        return has_variable(pairs, locates_node);
+    }
+    return kind != ENV_FILE_OF_EITHER || has_variable(pairs, is_only_of_nodes);
 }
 
 static bool is_relative_path(const char *name, const char *value)
 {
     bool is_path = strcmp(name, ENV_FILE_DATA_DIR) == 0 ||
                    strcmp(name, ENV_FILE_WAL_DIR) == 0 ||
+                   strcmp(name, PREFIX "CERT") == 0 ||
+                   strcmp(name, PREFIX "KEY") == 0 ||
+                   find_variable(name) == CLIENT_SECRET ||
                    find_variable(name) == CLIENT_ARCHIVE_KEY;
 
     return is_path && value[0] != '\0' && value[0] != '/';
@@ -297,8 +317,7 @@ static int maybe_read_settings(struct env_file *f, const char *path,
     struct systemd_env e;
     int rc = systemd_env_parse(path, buf_bytes(&f->text), &e, em);
 
-    f->is_of_node =
-        kind != ENV_FILE_OF_EITHER || has_variable_of_node(buf_bytes(&e.pairs));
+    f->is_of_node = are_settings(buf_bytes(&e.pairs), kind);
     if (f->is_of_node) {
         take_settings(f, &e);
     }
@@ -382,7 +401,7 @@ int env_file_read(const char *path, enum env_file_kind kind,
         has_no_words(buf_bytes(&out->text))) {
         return refuse_empty(path, em);
     }
-    if (rc == 0 && kind != ENV_FILE_OF_CLIENT) {
+    if (rc == 0) {
         rc = maybe_read_settings(out, path, kind, em);
     }
     if (rc < 0 || out->is_of_node) {

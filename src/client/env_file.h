@@ -47,6 +47,9 @@ extern const char *const client_variables[CLIENT_N_VARIABLES];
 #define ENV_FILE_WAL_DIR  "RAFTEXAMPLE_WAL_DIR"
 
 enum env_file_kind {
+    /* We treat the file as a client's, unless it says where a node runs, as
+     * RAFTEXAMPLE_MEMBERS does. So we refuse a file that has only a mistaken
+     * variable of nodes, such as RAFTEXAMPLE_CERT. */
     ENV_FILE_OF_CLIENT,
     ENV_FILE_OF_NODE,
     /* Like ENV_FILE_OF_NODE, but the file may be empty. */

@@ -307,6 +307,13 @@ int endpoint_addr(const struct endpoint *to, struct addr *out,
                   : 0;
 }
 
+static bool would_reveal_login(const struct endpoint *to, const struct addr *a)
+{
+    bool has_login = to->token != NULL || to->login != NULL;
+
+    return to->hides_login && has_login && !a->is_tls && !addr_is_loopback(a);
+}
+
 int http_exchange(const struct endpoint *to, const struct http_call *c,
                   struct http_answer *out, struct errmsg *em)
 {
@@ -338,6 +345,12 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
     rc = endpoint_addr(to, &addr, em);
     if (rc < 0) {
         return rc;
+    }
+    if (would_reveal_login(to, &addr)) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "%s would get your login without encryption: to "
+                           "allow that, give the command a URL with http://",
+                           to->url);
     }
     /* A watch can run for longer than a certificate is valid, so pick up
      * renewed files. */

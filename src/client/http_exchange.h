@@ -44,6 +44,9 @@ struct endpoint {
     const char *login_advice;
     bool forces_changes; /* allow member changes that stop all writes */
     bool has_path;       /* `url` may have a path, which the caller uses */
+    /* Never send a token or a password to another machine without TLS. Members
+     * can announce URLs with http://, which the user has not agreed to. */
+    bool hides_login;
     /* A cache for the loaded TLS files, which the first call fills. If this is
      * NULL, every call loads them again. */
     struct tls **loaded;

@@ -181,7 +181,7 @@ class Examples(unittest.TestCase):
         self.env = {"RAFTEXAMPLE_URL": "%s,%s" % (DOWN, client_url(self.c[1]))}
         self.test_examples()
 
-    def test_default_url(self):
+    def test_url_in_the_variable(self):
         env = {"RAFTEXAMPLE_URL": "%s,localhost:%d" % (DOWN, self.c[2].port)}
         self.assertEqual(json.loads(command("export", "/config/", env=env))["value"], "blue")
         self.assertIn(str(self.c[2].port), command("health", env=env))

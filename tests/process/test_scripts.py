@@ -122,17 +122,16 @@ class Scripts(unittest.TestCase):
 class DefaultPort(unittest.TestCase):
     """Runs in a network namespace, because a real node may have the default port."""
 
-    def test_node_and_commands_without_flags(self):
+    def test_commands_do_not_fall_back_to_a_local_node(self):
         box = machines.Namespace()
         self.addCleanup(box.close)
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
-        with self.assertRaisesRegex(AssertionError, "no URL was given"):
-            box.run(BINARY, "get", "/a")
         node = Process(os.path.join(folder.name, "log"))
         node.spawn(box.command(BINARY, "--data-dir", os.path.join(folder.name, "data")))
         self.addCleanup(node.kill)
-        box.run(BINARY, "status", "--wait", "--timeout", "60s")
-        box.run(BINARY, "put", "/a", "1")
-        self.assertEqual(box.run(BINARY, "get", "/a"), "1")
-        self.assertIn("cluster: http://127.0.0.1:9121 (the default)", box.run(BINARY, "del", "/a"))
+        box.run(BINARY, "status", "localhost:9121", "--wait", "--timeout", "60s")
+        self.assertIn("127.0.0.1:9121 is healthy", box.run(BINARY, "health", "--port", "9121"))
+        for words in (["get", "/a"], ["put", "/a", "1"], ["status"], ["lock", "/a", "--", "true"]):
+            with self.assertRaisesRegex(AssertionError, "URL is missing"):
+                box.run(BINARY, *words)

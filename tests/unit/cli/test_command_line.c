@@ -129,31 +129,33 @@ TEST(test_meaning_of_the_words)
         /* URLs without a scheme */
         {"export localhost:12380/a", "http://localhost:12380/a /a"},
         {"export [::1]:2,db-2.x:3,http://c:4",
-         "http://[::1]:2 http://db-2.x:3 http://c:4"},
-        {"export a:1 --cacert ca", "https://a:1"},
+         "http://[::1]:2 https://db-2.x:3 http://c:4"},
+        {"export a:1", "https://a:1"},
+        {"export localhost:1 --cacert ca", "https://localhost:1"},
+        {"export 127.0.0.1:1 --secret s", "https://127.0.0.1:1"},
         {"RAFTEXAMPLE_CACERT=ca export a:1,http://b:2",
          "https://a:1 http://b:2"},
-        /* a default URL */
-        {URL "export", "http://db:1"},
+        /* the URL of the variable */
+        {URL "export", "https://db:1"},
         {URL "export .", "path"},
-        {URL "export /web/http://a", "http://db:1 /web/http://a"},
+        {URL "export /web/http://a", "https://db:1 /web/http://a"},
         {URL "export http://a:1", "http://a:1"},
         {URL "export localhost:2", "http://localhost:2"},
-        {URL "export 10.0.0.1:2", "http://10.0.0.1:2"},
-        {URL "export a:1 /b", "http://a:1 /b"},
-        {URL "blame user:7", "http://db:1 user:7"},
-        {URL "backup a:1 f", "http://a:1 f"},
-        {URL "backup s3://b/f", "http://db:1 s3://b/f"},
+        {URL "export 10.0.0.1:2", "https://10.0.0.1:2"},
+        {URL "export a:1 /b", "https://a:1 /b"},
+        {URL "blame user:7", "https://db:1 user:7"},
+        {URL "backup a:1 f", "https://a:1 f"},
+        {URL "backup s3://b/f", "https://db:1 s3://b/f"},
         {URL "export s3://b/p", "path"},
-        {URL "member add 4 http://p:1", "http://db:1 4 http://p:1"},
-        {URL "health", "http://db:1"},
+        {URL "member add 4 http://p:1", "https://db:1 4 http://p:1"},
+        {URL "health", "https://db:1"},
         {URL "health --port 1", "path"},
         {"health", "path"},
         /* words that look like flags */
-        {"backup a:1 -", "http://a:1 -"},
-        {"backup a:1 -5", "http://a:1 -5"},
-        {"backup a:1 -- --keep", "http://a:1 --keep"},
-        {"backup a:1 -- \u201cf\u201d", "http://a:1 \u201cf\u201d"},
+        {"backup a:1 -", "https://a:1 -"},
+        {"backup a:1 -5", "https://a:1 -5"},
+        {"backup a:1 -- --keep", "https://a:1 --keep"},
+        {"backup a:1 -- \u201cf\u201d", "https://a:1 \u201cf\u201d"},
     };
 
     for_each_row (i, cases) {
@@ -194,25 +196,48 @@ TEST(test_every_command_with_and_without_the_variable)
             check_example(c, URL, " s3://b/p", "s3://b/p");
             continue;
         }
-        check_example(c, "", " a:1", "http://a:1");
-        check_example(c, URL, " a:1", "http://a:1");
-        check_example(c, URL, "", "http://db:1");
+        check_example(c, "", " a:1", "https://a:1");
+        check_example(c, URL, " a:1", "https://a:1");
+        check_example(c, URL, "", "https://db:1");
         if (!c->takes_member_flags) {
-            check_example(c, "", "", "http://127.0.0.1:9121");
+            check_example(c, "RAFTEXAMPLE_CLUSTER=http://127.0.0.2:1 ", "",
+                          "http://127.0.0.2:9121");
         }
     }
+}
+
+/* Members can announce URLs without TLS, and some commands go there. */
+TEST(test_login_stays_hidden_unless_the_user_wrote_http)
+{
+    struct http_call call = {.method = "GET", .target = "/"};
+    struct http_answer a;
+    struct typed t;
+
+    parse_good("status localhost:1,https://a:1 --token t", &t);
+    t.c.to.url = "http://member.invalid:1";
+    assert_int_equal(http_exchange(&t.c.to, &call, &a, &t.em), ERR_REFUSED);
+    assert_contains(t.em.text, "without encryption");
+    http_answer_release(&a);
+    command_line_release(&t.c);
+
+    parse_good("status http://a:1 --token t", &t);
+    assert_false(t.c.to.hides_login);
+    command_line_release(&t.c);
 }
 
 TEST(test_errors)
 {
     static const char *const cases[][2] = {
-        {"backup", "FILE|DIR|- is missing"},
+        {"backup f", "URL is missing"},
+        {"lock /a -- true", "such as localhost:12380, or set RAFTEXAMPLE_URL"},
+        {"RAFTEXAMPLE_PORT=1 RAFTEXAMPLE_DATA_DIR=/d status", "URL is missing"},
         {"backup db1 f", "\"db1\" is not a URL"},
         {"put db1 /a", "\"db1\" is not a URL"},
-        {"put /a two words", "words: one argument too many"},
+        {URL "put /a two words", "words: one argument too many"},
         {"RAFTEXAMPLE_URL= del /a", "RAFTEXAMPLE_URL is empty"},
         {"export /nowhere", "neither a URL nor a directory"},
-        {"export /dev/nowhere/", "export 127.0.0.1:9121 /dev/nowhere/"},
+        {"RAFTEXAMPLE_CLUSTER=http://127.0.0.1:1 export /dev/nowhere/",
+         "export http://127.0.0.1:9121 /dev/nowhere/"},
         {"export ./nowhere", "neither a URL nor a directory"},
         {"export /nowhere /a", "neither a URL nor a directory"},
         {"backup a:1", "FILE|DIR|- is missing"},
@@ -226,9 +251,10 @@ TEST(test_errors)
         {"export a:1,http://b:2/c/",
          "http://b:2/c/: in a list, URLs have no path"},
         {"RAFTEXAMPLE_URL=a:1/b export",
-         "RAFTEXAMPLE_URL: \"http://a:1/b\" is not"},
+         "RAFTEXAMPLE_URL: \"https://a:1/b\" is not"},
         {URL "export user:7 --at 5", "raftexample export db:1 user:7 --at 5\n"},
-        {URL "export user:7 --at 5", "raftexample export http://user:7 --at 5"},
+        {URL "export user:7 --at 5",
+         "raftexample export https://user:7 --at 5"},
         {"backup a:1 f --cacert", "--cacert: a value is missing"},
         {"backup a:1 f --key=", "--key: \"\" is not a value"},
         {"backup a:1 f --nonsense", "--nonsense: no such flag"},
@@ -360,11 +386,11 @@ TEST(test_meaning_of_an_empty_directory)
     assert_meaning(line, "path /a/");
 
     /* Only the first word can be an archive. */
-    (void)snprintf(meaning, sizeof(meaning), "http://db:1 %s", dir);
+    (void)snprintf(meaning, sizeof(meaning), "https://db:1 %s", dir);
     (void)snprintf(line, sizeof(line), "export db:1 %s", dir);
     assert_meaning(line, meaning);
 
-    /* With a default URL, a directory without an archive is a prefix. */
+    /* With RAFTEXAMPLE_URL, a directory without an archive is a prefix. */
     (void)snprintf(line, sizeof(line), URL "export %s", dir);
     assert_meaning(line, meaning);
     xfree(dir);
