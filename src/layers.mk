@@ -52,8 +52,9 @@ USES_etcdflags := base proto os wal snap node kv machine net server backup clien
                   src/modules/etcdapi/version.h
 USES_archiver  := base proto os node kv machine host server archive backup depot
 USES_protection := base proto os node host server
-USES_seating   := base os node net transport host server browser client pages rpc seats tls \
+USES_seating   := base os node net transport host server browser client init pages rpc seats tls \
                   src/depot/age_keys.h
+USES_init      := base proto node net transport server auth
 USES_compress  := base server
 USES_join      := base proto os wal node server client
 
@@ -73,5 +74,5 @@ DIR_library  := src/lib/core
 DIR_member   := src/lib/member
 
 # What `make MODULES=` leaves out. The server calls its modules in this order.
-OPTIONAL := tls auth browser etcdapi changes seating pages etcdflags archiver protection \
+OPTIONAL := tls auth browser etcdapi changes init seating pages etcdflags archiver protection \
             join compress cli rpc backup archive depot seats client dump library member

@@ -38,6 +38,10 @@ static bool awaits_registration(const struct raftnode *rn)
 
 bool raftnode_has_cluster_state(const struct raftnode *rn, const char **why)
 {
+    if (raftnode_awaits_founding(rn)) {
+        *why = raftnode_explain_no_leader(rn);
+        return false;
+    }
     if (!rn->membership.is_joining && !awaits_registration(rn)) {
         if (!raftnode_is_forming(rn)) {
             return true;
@@ -71,7 +75,9 @@ const char *raftnode_explain_no_leader(const struct raftnode *rn)
     }
     /* The first leader is elected in term 2. In term 1, we can give a better
      * reason if we know why the cluster has not been founded yet. */
-    return rn->founding.reason.text[0] != '\0' && core_state(rn).hard.term == 1
+    bool is_new = core_state(rn).hard.term == 1 || raftnode_awaits_founding(rn);
+
+    return is_new && rn->founding.reason.text[0] != '\0'
                ? rn->founding.reason.text
                : "no leader is known";
 }

@@ -162,6 +162,8 @@ static void add_listed(struct census *s, const struct seat_report *own,
         c->r.refusal != NULL && c->r.refusal[0] != '\0') {
         s->objector = c;
     }
+    s->awaits_init |= c->r.awaits_init;
+    s->is_permitted |= c->r.has_permission;
 }
 
 /* Return whether the files of `r` forbid creating a new cluster. We make an

@@ -50,6 +50,8 @@ struct census {
     bool is_led_from_here; /* some node's leader has our URL */
     /* A node that comes after us in --members does not answer. */
     bool is_later_silent;
+    bool awaits_init;  /* a listed node wants a permission for a new cluster */
+    bool is_permitted; /* a listed node has that permission */
 };
 
 /* Sum up the latest reports. This also polls every node that is due to be asked

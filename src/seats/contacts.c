@@ -51,6 +51,7 @@ void contacts_init(struct contacts *all, const struct waiting_config *cfg)
                                         .url = xstrdup(cfg->url),
                                         .cluster_name = cfg->cluster_name,
                                         .is_copy = cfg->is_copy,
+                                        .awaits_init = cfg->awaits_init,
                                         .counts_writes = true};
     for (size_t i = 0; i < cfg->list->n; i++) {
         const struct seat *s = &cfg->list->items[i];

@@ -1,15 +1,17 @@
 /* Creates ("founds") a cluster when all nodes are empty.
  *
  * Each node first checks whether its archive has data from an earlier cluster
- * of these members. If so, or if the node has --if-empty wait, it objects to a
- * new cluster in its report. If nobody objects, the first node in --members
- * creates an empty cluster. With --if-empty restore, the node with the newest
- * archive restores it instead (restorer.h).
+ * of these members. If so, it objects to a new cluster in its report. If nobody
+ * objects, the first node in --members creates an empty cluster. Usually it
+ * waits for `raftexample init` first (permission.c), because nodes whose
+ * volumes are missing look just like new ones. With --if-empty restore, the
+ * node with the newest archive restores it instead (restorer.h).
  *
  * Reports arrive at different times, so one round of them does not prove that
  * all nodes were empty at the same moment. The founder therefore waits for a
  * second round. */
 
+#include "proto/init.h"
 #include "src/base/alloc.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
@@ -96,8 +98,7 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
     const struct seat_dir_config *d = &w->cfg.dir->cfg;
     struct founding *f = &w->founding;
 
-    if (f->is_looking || w->cfg.archive == NULL ||
-        w->cfg.if_empty == IF_EMPTY_WAIT) {
+    if (f->is_looking || w->cfg.archive == NULL) {
         return;
     }
     archive_search_release(&f->search);
@@ -107,7 +108,7 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
         .keys = w->cfg.archive_keys,
         .list = w->cfg.list,
         .url = w->cfg.url,
-        .may_restore = w->cfg.if_empty == IF_EMPTY_RESTORE,
+        .may_restore = w->cfg.may_restore,
         .needs_state = needs_state,
     };
     f->is_looking = true;
@@ -121,9 +122,7 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
 
 void founding_begin(struct waiting *w)
 {
-    if (w->cfg.if_empty == IF_EMPTY_WAIT) {
-        object(w, "--if-empty wait forbids a new cluster", false);
-    } else if (w->cfg.archive != NULL) {
+    if (w->cfg.archive != NULL) {
         object(w, "waiting for a response from its archive", false);
         w->self->archived.is_unknown = true;
         founding_look_at_archive(w, false);
@@ -200,7 +199,7 @@ static void explain_founder(struct waiting *w, const struct contact *founder)
         waiting_say(w, CAUSE_FOUNDER,
                     "all %zu members are empty: %s is restoring a cluster", n,
                     founder->name);
-    } else if (w->cfg.if_empty == IF_EMPTY_RESTORE) {
+    } else if (w->cfg.may_restore) {
         /* The operator expects a restore, and may have mistyped the path. */
         waiting_say(w, CAUSE_FOUNDER,
                     "all %zu members are empty: %s is creating a cluster, "
@@ -213,17 +212,33 @@ static void explain_founder(struct waiting *w, const struct contact *founder)
     }
 }
 
+/* Return whether all nodes have confirmed that they are empty. We normally
+ * leave a pause before that second round, in which a node with data that is
+ * missing from our --members can call us. After `raftexample init`, we only
+ * pause if one has called, or if we have just started: such a node calls twice
+ * per election timeout. */
+static bool had_second_round(const struct waiting *w, const struct census *s,
+                             const struct contact *founder)
+{
+    uint64_t pause = waiting_timeouts(w, FOUND_TIMEOUTS);
+
+    if (!s->is_permitted || founder->r.restores) {
+        return s->known_at > w->doubted_at + pause;
+    }
+    if (w->called_at != 0 && s->known_at <= w->called_at + pause) {
+        return false;
+    }
+    return s->known_at > max_u64(w->doubted_at, w->cfg.election_ticks / 2 + 1);
+}
+
 /* Wait for `founder` to create the cluster. If we are the founder, we go ahead
  * once all nodes have confirmed for a second time that they are empty. */
 static void await_founder(struct waiting *w, const struct census *s,
                           const struct contact *founder)
 {
-    bool had_second_round =
-        s->known_at > w->doubted_at + waiting_timeouts(w, FOUND_TIMEOUTS);
-
     ASSERT(!founder->r.is_copy);
     explain_founder(w, founder);
-    if (founder != w->all.self || !had_second_round) {
+    if (founder != w->all.self || !had_second_round(w, s, founder)) {
         return;
     }
     if (founder->r.restores) {
@@ -237,9 +252,19 @@ static void await_founder(struct waiting *w, const struct census *s,
 
 static void explain_objection(struct waiting *w, const struct contact *c)
 {
-    waiting_say(
-        w, w->cfg.if_empty == IF_EMPTY_WAIT ? CAUSE_PERMISSION : CAUSE_ARCHIVE,
-        "all members are empty; %s: %s", c->name, c->r.refusal);
+    waiting_say(w, CAUSE_ARCHIVE, "all members are empty; %s: %s", c->name,
+                c->r.refusal);
+}
+
+static void explain_no_permission(struct waiting *w)
+{
+    if (w->cfg.may_restore) {
+        waiting_say(w, CAUSE_PERMISSION,
+                    INIT_ALL_EMPTY "; no data of these peer URLs is in %s",
+                    w->cfg.archive);
+    } else {
+        waiting_say(w, CAUSE_PERMISSION, INIT_ALL_EMPTY);
+    }
 }
 
 static void explain_other_list(struct waiting *w, const struct contact *c)
@@ -337,6 +362,8 @@ void founding_decide(struct waiting *w, const struct census *s)
         decide_restore(w, s, &r);
     } else if (s->objector != NULL && !s->founder->r.restores) {
         explain_objection(w, s->objector);
+    } else if (s->awaits_init && !s->is_permitted && !s->founder->r.restores) {
+        explain_no_permission(w);
     } else {
         await_founder(w, s, s->founder);
     }

@@ -218,6 +218,24 @@ static void explain_no_data(struct waiting *w, const struct census *s,
     }
 }
 
+/* Name the nodes that do not answer. `own` is as for explain_no_data. */
+static void explain_silent(struct waiting *w, const struct census *s,
+                           const char *own)
+{
+    struct buf others = {0};
+
+    for_each_contact (c, &w->all) {
+        if (c != s->silent && c->seat != NULL && c->r.state == 0) {
+            buf_printf(&others, "%s%s", others.len == 0 ? "; also for " : ", ",
+                       c->name);
+        }
+    }
+    waiting_say(w, s->best != NULL ? CAUSE_LEADER : CAUSE_MEMBERS,
+                "waiting for %s, which may have data: %s%s%s", s->silent->name,
+                s->silent->failure, buf_cstr(&others), own);
+    buf_release(&others);
+}
+
 static bool has_data(const struct census *s)
 {
     return s->best != NULL &&
@@ -247,9 +265,7 @@ static void explain_no_leader(struct waiting *w, const struct census *s)
     } else if (needs_recovery(s)) {
         advise_recovery(w, s);
     } else if (s->silent != NULL) {
-        waiting_say(w, s->best != NULL ? CAUSE_LEADER : CAUSE_MEMBERS,
-                    "waiting for %s, which may have data: %s%s",
-                    s->silent->name, s->silent->failure, own);
+        explain_silent(w, s, own);
     } else if (w->phase == PHASE_AWAY && s->n_voters == 0) {
         waiting_say(
             w, CAUSE_LEADER,
@@ -312,6 +328,13 @@ void leaderless_decide(struct waiting *w, enum seat_recover request)
     w->st.lists_differ = s.differs != NULL;
     if (!may_found(&s)) {
         w->doubted_at = w->all.now;
+    }
+    /* An operator is waiting for `raftexample init`, so we ask on every tick.
+     */
+    if (s.is_permitted && s.silent == NULL) {
+        for_each_contact (c, &w->all) {
+            contacts_ask(&w->all, c);
+        }
     }
     if (request != SEAT_RECOVER_NONE &&
         s.known_at >= w->recovery.requested_at) {

@@ -87,6 +87,10 @@ struct seat_report {
     /* The sender would restore its archive rather than create an empty
      * cluster. */
     bool restores;
+    /* No empty cluster may be created while a node has `awaits_init`, unless
+     * some node has the permission from `raftexample init`. */
+    bool awaits_init;
+    bool has_permission;
     /* In a leader's response: it has granted no id, because another process is
      * still running at the URL of the node that asked. */
     bool is_held;

@@ -116,7 +116,7 @@ static const struct {
     [CAUSE_LEFT] = {.word = "left", .is_normal = true},
     [CAUSE_LISTS] = {.word = "lists"},
     [CAUSE_ARCHIVE] = {.word = "archive", .needs_settings = true},
-    [CAUSE_PERMISSION] = {.word = "permission", .needs_settings = true},
+    [CAUSE_PERMISSION] = {.word = "permission"},
     [CAUSE_HOLDER] = {.word = "holder"},
     [CAUSE_RECOVER] = {.word = "recover"},
     [CAUSE_CONFLICT] = {.word = "cluster"},
@@ -605,7 +605,9 @@ static void tick_closed(struct waiting *w, enum seat_recover request)
     /* Look at the directory again, because a volume may have been mounted, or
      * the operator may have deleted aside/. */
     if ((d->state == SEAT_DIR_EMPTY || d->state == SEAT_DIR_WORN) &&
-        waiting_check(w, seat_dir_inspect(d, &em), &em)) {
+        waiting_check(w, seat_dir_inspect(d, &em), &em) &&
+        d->state != SEAT_DIR_EMPTY) {
+        w->permitted_until = 0;
         waiting_use_directory(w);
     }
     if (w->phase == PHASE_EMPTY && w->all.now >= w->founding.look_at) {
@@ -641,6 +643,7 @@ void waiting_tick(struct waiting *w)
 {
     contacts_tick(&w->all);
     founding_poll_archive(w);
+    permission_update(w);
     if (!is_order_done(w)) {
         return;
     }
@@ -713,7 +716,7 @@ void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
     /* A node that sends raft messages has data, which may belong to our
      * cluster. So we put off creating a new one. */
     if (is_raft && !is_harmless) {
-        w->doubted_at = w->all.now;
+        w->doubted_at = w->called_at = w->all.now;
     }
 }
 

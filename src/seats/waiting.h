@@ -25,12 +25,6 @@ struct raftnode_config;
 struct seat_dir;
 struct waiting; /* opaque */
 
-enum if_empty {
-    IF_EMPTY_FOUND,
-    IF_EMPTY_RESTORE,
-    IF_EMPTY_WAIT
-};
-
 /* All pointers are borrowed, and must outlive the object. */
 struct waiting_config {
     const struct seat_list *list; /* --members */
@@ -38,7 +32,8 @@ struct waiting_config {
     uint64_t process;             /* random id of this process; not 0 */
     uint64_t cluster_name;        /* hash of --cluster-name */
     bool is_copy;
-    enum if_empty if_empty;
+    bool may_restore;         /* --if-empty restore */
+    bool awaits_init;         /* an empty cluster needs `raftexample init` */
     const char *restart_hint; /* --restart-hint, or NULL */
     uint64_t election_ticks;
     uint64_t tick_ms;
@@ -76,7 +71,7 @@ enum waiting_cause {
     /* These need the operator. */
     CAUSE_LISTS,      /* the nodes' settings do not allow a new cluster */
     CAUSE_ARCHIVE,    /* a node objects to a new cluster, or cannot restore */
-    CAUSE_PERMISSION, /* our --if-empty wait forbids a new cluster */
+    CAUSE_PERMISSION, /* a new cluster needs `raftexample init` */
     CAUSE_HOLDER,     /* another process runs at our URL */
     CAUSE_RECOVER,    /* no leader can be elected without a recovery */
     CAUSE_CONFLICT,   /* two nodes have different histories */
@@ -142,6 +137,14 @@ void waiting_get(struct waiting *w, struct buf *out);
  * the body is invalid. */
 int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
                  struct buf *out);
+
+/* Return whether `raftexample init` applies to this process. That is so if we
+ * know of no node with data, or if the command has just created our cluster. */
+bool waiting_may_be_new(const struct waiting *w);
+
+/* Permit a new cluster for the next few seconds (proto/init.h).
+ * waiting_may_be_new must be true. */
+void waiting_permit(struct waiting *w);
 
 /* Prepare *cfg for opening the node: set its id, its members, and whether it
  * joins a cluster. The members are borrowed until the next call on `w`. */

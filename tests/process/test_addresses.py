@@ -311,6 +311,7 @@ class Names(unittest.TestCase):
     def test_own_name_is_127_0_1_1(self):
         with self.cluster(["127.0.1.1 n1\n127.0.0.12 n2\n",
                            "127.0.0.12 n2\n127.0.0.11 n1\n"]) as c:
+            c.flags["if_empty"] = "found"
             c[1].start(wait=False)
             c[1].wait_said("cannot reach 127.0.1.1:%d: set the address to listen on with --listen-peers" % c[1].peer_port)
             c[1].stop()

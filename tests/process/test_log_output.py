@@ -161,7 +161,7 @@ class JsonLines(unittest.TestCase):
                     ([BINARY, "--nonsense", "-log-format=json"], {}, 2, "no such flag"),
                     ([BINARY, "--port", b'"\xff\n\xc3\xa4\xc3'], as_json, 2, '"??\u00e4?" is not a port'),
                     ([BINARY], {**as_json, "RAFTEXAMPLE_ID": "x", "RAFTEXAMPLE_PROT": "1"}, 2, "RAFTEXAMPLE_PROT"),
-                    ([BINARY, "--if-empty", "wait"], as_json, 2, "needs --members"),
+                    ([BINARY, "--if-empty", "restore"], as_json, 2, "needs --members"),
                     (c[1].command(tokens="/none"), as_json, 1, "/none: ")):
                 with self.subTest(command):
                     p = subprocess.run(command, capture_output=True, text=True, timeout=60 * PATIENCE,

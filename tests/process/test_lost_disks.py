@@ -161,7 +161,7 @@ class LostDisks(unittest.TestCase):
             self.assertEqual(run("backup", "127.0.0.1:%d" % c[1].port, backup)[0], 0)
             wipe(c.nodes)
             start(c.nodes, if_empty="wait")
-            c[1].wait_said("--if-empty wait")
+            c[1].wait_said("raftexample init")
             args = ("restore", backup, "--id", "1", "--cluster", c[1].url, "--data-dir", data_of(c[1]))
             restore = subprocess.Popen([BINARY, *args], stdout=subprocess.DEVNULL,
                                        env=preloading(preloaded_library(STOP_AT_RENAME), os.environ))

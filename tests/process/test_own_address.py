@@ -29,7 +29,8 @@ def start(m, listed, *flags, hosts=""):
     with_name = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', "db%d" % m.id]
     members = ",".join("http://%s:%d" % (host, PEERS) for host in listed)
     m.spawn(m.command(*with_name, *with_hosts(path), BINARY, "--members", members, "--insecure",
-                      "--port", str(CLIENTS), "--data-dir", "%s/data%d" % (m.dir, m.id), *flags))
+                      "--port", str(CLIENTS), "--data-dir", "%s/data%d" % (m.dir, m.id),
+                      "--if-empty", "found", *flags))
 
 
 def responds(client, host, port, path="/livez"):

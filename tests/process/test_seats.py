@@ -49,7 +49,7 @@ class Flags(unittest.TestCase):
                 ([two, "--join"], {}, "--members excludes"),
                 ([two, "--moved"], {}, "--members excludes"),
                 ([two, "--level=2"], {}, "--level below 3"),
-                (["--if-empty=wait"], {}, "--if-empty needs --members"),
+                (["--if-empty=restore"], {}, "--if-empty restore needs --members"),
                 ([two, "--if-empty=never"], {}, "is not found, restore or wait"),
                 ([two, "--if-empty=restore"], {}, "needs --archive"),
                 (["--members=db1"], {}, "--members: "),

@@ -140,6 +140,7 @@ class FixedIds(Guide):
         self.export_variables([self.you, *self.computers.values()])
         for n, computer in enumerate(self.three, 1):
             computer.type(blocks("fixed-ids.md", "Starting a new cluster")[0], {"--id 1": "--id %d" % n})
+        self.you.type(blocks("fixed-ids.md", "Starting a new cluster")[1])
         self.wait_for_voters(1, 2, 3)
         self.you.type("raftexample put http://10.0.0.1:12380 /greeting hello")
 
@@ -171,9 +172,10 @@ class FixedIds(Guide):
     def test_single_voter_with_a_copy(self):
         """A voter that has lost its disk finds the copy in its list, and refuses to start."""
         voter, copy = self.three[0], self.add_machine(4)
-        start, = blocks("fixed-ids.md", "Starting a new cluster")
+        start, init = blocks("fixed-ids.md", "Starting a new cluster")
         others = ",2=http://10.0.0.2:12379,3=http://10.0.0.3:12379"
         voter.type(start, {others: ""})
+        self.you.type(init)
         copy.type(*blocks("fixed-ids.md", "Adding a member"), {"--join": "--copy --join"})
         self.wait_until_succeeds("raftexample put http://10.0.0.4:12380 /a 1")
         self.assertRegex(self.you.type("raftexample member list http://10.0.0.1:12380"), r"(?m)^4 +copy ")

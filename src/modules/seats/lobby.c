@@ -1,6 +1,6 @@
 /* The lobby is a small server that keeps our ports open while the process has
- * no raft node (see seating.h). It answers health checks and /raft/seat, and
- * tells everybody else what we are waiting for.
+ * no raft node (see seating.h). It answers health checks, /raft/seat and
+ * `raftexample init`, and tells everybody else what we are waiting for.
  *
  * This file also adds that reason to /status, /metrics and /readyz once the
  * real server is running. */
@@ -9,6 +9,7 @@
 
 #include "src/base/bounds.h"
 #include "src/base/json.h"
+#include "src/modules/init/request.h"
 #include "src/modules/pages/health.h"
 #include "src/modules/pages/metrics_page.h"
 #include "src/modules/pages/pages.h"
@@ -161,6 +162,29 @@ static void on_request(void *ctx, struct http_exchange *x,
     buf_release(&b);
 }
 
+bool seating_take_init(void *own, struct http_exchange *x,
+                       const struct http_head *h)
+{
+    struct seating *g = own;
+
+    if (g->net == NULL || !init_is_request(h)) {
+        return false;
+    }
+    if (init_answer(g->o, x, h, waiting_may_be_new(g->waiting),
+                    g->status->reason)) {
+        waiting_permit(g->waiting);
+    }
+    return true;
+}
+
+static void on_client_request(void *ctx, struct http_exchange *x,
+                              const struct http_head *h)
+{
+    if (!seating_take_init(ctx, x, h)) {
+        on_request(ctx, x, h);
+    }
+}
+
 static void on_member_request(void *ctx, struct http_exchange *x,
                               const struct http_head *h)
 {
@@ -174,7 +198,12 @@ static void on_member_request(void *ctx, struct http_exchange *x,
     if (g->net != NULL && http_head_count(h, "X-Etcd-Cluster-ID") > 0) {
         waiting_called(g->waiting, http_head_field(h, "X-PeerURLs"), true);
     }
-    if (!calls_take(g, x, h)) {
+    if (init_is_request(h)) {
+        /* As a running node does. The command then asks for the client URL. */
+        http_respond(x, &(struct http_response){
+                            405, "text/plain; charset=utf-8",
+                            .body = text_bytes("this is the peer port\n")});
+    } else if (!calls_take(g, x, h)) {
         on_request(g, x, h);
     }
 }
@@ -183,7 +212,9 @@ int lobby_open(struct seating *g, struct http_net *net,
                struct http_listener_options ports[3], struct errmsg *em)
 {
     static const struct http_server_ops ops[] = {
-        {.on_request = on_member_request}, {.on_request = on_request}};
+        {.on_request = on_member_request},
+        {.on_request = on_client_request},
+        {.on_request = on_request}};
     int rc = 0;
 
     g->refuses_http2 = true;
@@ -197,7 +228,7 @@ int lobby_open(struct seating *g, struct http_net *net,
         o->evicts = true;
         o->conns_max = PEER_CONNS_MAX;
         o->header_timeout_ms = o->body_timeout_ms = HTTP_HEADER_TIMEOUT_MS;
-        o->ops = &ops[i > 0];
+        o->ops = &ops[i];
         o->ctx = g;
         o->http2 = i == 1 ? http2_accept : NULL;
         o->refuses_http2 = &g->refuses_http2;

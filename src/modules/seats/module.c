@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "src/base/crc32c.h"
+#include "src/modules/init/request.h"
 #include "src/modules/seats/seating.h"
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"
@@ -38,26 +39,10 @@ static struct {
 
 /* --- flags --- */
 
-static bool set_if_empty(const struct flag *f, const char *v, void *field)
-{
-    static const char *const words[] = {[IF_EMPTY_FOUND] = "found",
-                                        [IF_EMPTY_RESTORE] = "restore",
-                                        [IF_EMPTY_WAIT] = "wait"};
-    unsigned *i = field;
-
-    (void)f;
-    for (*i = 0; *i < IF_EMPTY_WAIT && strcmp(v, words[*i]) != 0; ++*i) {
-    }
-    return strcmp(v, words[*i]) == 0;
-}
-
 static const struct flag flags[] = {
     {"members", "[NAME=]URL,...", FOR_CLUSTER,
      "peer URLs of all nodes, the same on each machine", "a list of URLs",
      FLAG_OWN(flag_set_lines, given.members)},
-    {"if-empty", "found|restore|wait", FOR_CLUSTER,
-     "if no node has data (found: start empty)", "found, restore or wait",
-     FLAG_OWN(set_if_empty, if_empty)},
     {"restart-hint", "COMMAND", FOR_CLUSTER,
      "how to restart all --members, shown in the log", "a command",
      FLAG_TEXT(restart_hint)},
@@ -67,19 +52,13 @@ static const struct flag flags[] = {
 static int settle(struct options *o, struct errmsg *em)
 {
     if (o->given.members == NULL) {
-        return o->if_empty == IF_EMPTY_FOUND
-                   ? 0
-                   : errmsg_text(em, ERR_INVALID, "--if-empty needs --members");
+        return 0;
     }
     if (o->given.has_ids || o->join || o->moved || o->level < 3) {
         return errmsg_text(
             em, ERR_INVALID,
             "--members excludes --id, --cluster, --join, --moved "
             "and --level below 3: remove them, also as variables");
-    }
-    if (o->if_empty == IF_EMPTY_RESTORE && o->archive == NULL) {
-        return errmsg_text(em, ERR_INVALID,
-                           "--if-empty restore needs --archive");
     }
     if (seat_list_parse(o->given.members, &g.list, em) < 0) {
         return errmsg_prefix(em, ERR_INVALID, "--members");
@@ -203,7 +182,8 @@ static int open_process(const struct options *o, const struct logger *lg,
         .process = lobby.s.host.process,
         .cluster_name = crc32c(0, name, strlen(name)),
         .is_copy = o->copy,
-        .if_empty = (enum if_empty)o->if_empty,
+        .may_restore = o->if_empty == IF_EMPTY_RESTORE,
+        .awaits_init = init_is_required(o),
         .restart_hint = o->restart_hint,
         .election_ticks = o->election_ticks,
         .tick_ms = o->tick_ms,
@@ -337,6 +317,7 @@ const struct module seats_module = {
     .settle = settle,
     .prepare = prepare,
     .open = open_seat,
+    .take = seating_take_init,
     .page = seating_readyz,
     .metrics = seating_put_metrics,
     .status = seating_put_status,

@@ -95,6 +95,11 @@ MUST_CHECK int lobby_open(struct seating *g, struct http_net *net,
                           struct errmsg *em);
 void lobby_close(struct seating *g, uv_loop_t *loop);
 
+/* If the request is that of `raftexample init`, answer it and return true
+ * (lobby.c). `own` is the struct seating. */
+bool seating_take_init(void *own, struct http_exchange *x,
+                       const struct http_head *h);
+
 /* Callbacks for struct module. They add to /status, /metrics and /readyz,
  * whether or not a raft node is running (lobby.c). */
 void seating_put_status(void *own, struct buf *body);

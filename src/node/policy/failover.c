@@ -54,6 +54,7 @@
 #include "src/node/policy/failover.h"
 
 #include "proto/hello.h"
+#include "src/node/policy/founding.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/policy/startup.h"
 #include "src/node/state.h"
@@ -98,7 +99,7 @@ static bool may_campaign(const struct raftnode *rn)
                  !rn->membership.is_joining;
 
     if (now.soft.lead != RAFT_NONE || is_stopping || !votes ||
-        rn->holds_campaign) {
+        rn->holds_campaign || founding_lacks_permission(rn)) {
         return false;
     }
     return !hung_disk_stops_ticks(rn) && !stall_stays_away(rn);

@@ -4,12 +4,14 @@
 #include "src/node/policy/founding.h"
 
 #include "proto/hello.h"
+#include "proto/init.h"
+#include "src/node/services.h"
 #include "src/node/state.h"
 #include "src/raft/quorum.h"
 
 /* If a member does not respond, we wait this many election timeouts before we
  * found the cluster without it. It may be restarting and need time to read its
- * data. */
+ * data. If we need a permission, the wait begins when we get it. */
 #define WAIT_TIMEOUTS 30
 
 /* We first log why we are waiting after FIRST_LOG_TIMEOUTS election timeouts,
@@ -72,6 +74,116 @@ static void forget_corrected_founders(struct raftnode *rn)
     }
 }
 
+/* --- the permission --- */
+
+/* Return whether we have no leader, and only the entries that we wrote as a
+ * founder. Unlike is_founding, this stays true during the first election, whose
+ * votes need the permission, too. */
+static bool is_empty_founder(const struct raftnode *rn)
+{
+    return core_state(rn).soft.lead == RAFT_NONE && !rn->cfg.join &&
+           memory_storage_first_index(&rn->log) == 1 &&
+           raftnode_last_entry(rn).term == FOUNDING_TERM;
+}
+
+bool raftnode_awaits_founding(const struct raftnode *rn)
+{
+    return rn->cfg.awaits_init && is_empty_founder(rn);
+}
+
+bool founding_may_be_new(const struct raftnode *rn)
+{
+    if (is_empty_founder(rn)) {
+        return !has_found_older_cluster(rn);
+    }
+    return rn->now < rn->founding.permitted_until;
+}
+
+bool founding_has_permission(const struct raftnode *rn)
+{
+    return rn->now < rn->founding.permitted_until && is_empty_founder(rn);
+}
+
+void founding_permit(struct raftnode *rn)
+{
+    struct founding *f = &rn->founding;
+
+    ASSERT(founding_may_be_new(rn));
+    if (rn->now >= f->permitted_until) {
+        log_info(rn->lg, "raftexample init permits a new cluster");
+    }
+    f->permitted_until = rn->now + init_permission_ticks(rn->cfg.election_ticks,
+                                                         rn->cfg.tick_ms);
+}
+
+bool founding_lacks_permission(const struct raftnode *rn)
+{
+    const struct id_list *founders = &rn->conf_state.voters;
+
+    if (!raftnode_awaits_founding(rn) || founding_has_permission(rn)) {
+        return false;
+    }
+    for (size_t i = 0; i < founders->n; i++) {
+        struct hello hello;
+
+        if (rn->peers.hello(rn->peers.ctx, founders->ids[i], &hello) &&
+            hello.init != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Return a founder that is not connected, or RAFT_NONE. We go by --cluster,
+ * because we may not have applied the first entries yet. */
+static uint64_t find_silent_founder(const struct raftnode *rn)
+{
+    for (size_t i = 0; i < rn->cfg.n_cluster; i++) {
+        uint64_t id = rn->cfg.cluster[i].id;
+
+        if (id != rn->id && !is_founder_connected(rn, id)) {
+            return id;
+        }
+    }
+    return RAFT_NONE;
+}
+
+/* Record that we are waiting for `raftexample init`. We log that at once if the
+ * reason is new, except during the first election timeout, in which the other
+ * founders usually connect. */
+static void explain_no_permission(struct raftnode *rn)
+{
+    struct founding *f = &rn->founding;
+    uint64_t silent = find_silent_founder(rn);
+    struct errmsg old = f->reason;
+
+    if (silent == RAFT_NONE) {
+        (void)errmsg_text(&f->reason, ERR_INVALID, INIT_ALL_EMPTY);
+    } else {
+        (void)errmsg_text(
+            &f->reason, ERR_INVALID,
+            "this member is empty, and member %" PRI_MEMBER
+            " does not respond: check the volumes, or " INIT_ADVICE,
+            silent);
+    }
+    if (silent != RAFT_NONE && rn->now < rn->cfg.election_ticks) {
+        f->log_at = 0;
+        return;
+    }
+    if (rn->now >= f->log_at || strcmp(old.text, f->reason.text) != 0) {
+        log_warn(rn->lg, "%s", f->reason.text);
+        f->log_at = rn->now + NEXT_LOG_TIMEOUTS * rn->cfg.election_ticks;
+    }
+}
+
+/* --- waiting for other founders --- */
+
+/* Return the tick at which we stop waiting for founders that do not respond. */
+static uint64_t end_of_wait(const struct raftnode *rn)
+{
+    return rn->founding.forbidden_at + WAIT_TIMEOUTS * rn->cfg.election_ticks;
+}
+
 /* Return whether the founder `id` keeps this node from campaigning. */
 static bool must_wait_for(const struct raftnode *rn, uint64_t id)
 {
@@ -83,7 +195,7 @@ static bool must_wait_for(const struct raftnode *rn, uint64_t id)
     if (has_older_cluster(rn, id)) {
         return true;
     }
-    return rn->now < WAIT_TIMEOUTS * rn->cfg.election_ticks;
+    return rn->now < end_of_wait(rn);
 }
 
 /* Record why this node waits for member `id`, for clients and for the log. */
@@ -118,14 +230,14 @@ static void set_reason(struct raftnode *rn, uint64_t id)
  * that the wait will end. */
 static void log_reason(const struct raftnode *rn, uint64_t id)
 {
-    uint64_t timeout_ms = rn->cfg.election_ticks * rn->cfg.tick_ms;
-    uint64_t left_ms = (WAIT_TIMEOUTS - FIRST_LOG_TIMEOUTS) * timeout_ms;
     struct errmsg em = rn->founding.reason;
 
     if (has_older_cluster(rn, id)) {
         (void)advise(&rn->cfg.advisor, SITUATION_OLDER_MEMBER, 0, &em);
         log_warn(rn->lg, "%s", em.text);
     } else if (!has_found_older_cluster(rn)) {
+        uint64_t left_ms = (end_of_wait(rn) - rn->now) * rn->cfg.tick_ms;
+
         log_info(rn->lg,
                  "%s. Without a response, a new cluster is created after "
                  "%" PRIu64 " s",
@@ -179,12 +291,22 @@ static void explain_waiting(struct raftnode *rn)
 
 bool founding_waits(struct raftnode *rn)
 {
-    if (!is_founding(rn)) {
+    bool lacks_permission = founding_lacks_permission(rn);
+
+    if (!lacks_permission && !is_founding(rn)) {
         return false;
     }
     forget_corrected_founders(rn);
+    if (lacks_permission) {
+        rn->founding.forbidden_at = rn->now;
+    }
+    if (lacks_permission && !has_found_older_cluster(rn)) {
+        explain_no_permission(rn);
+        return true;
+    }
     if (!must_wait_for_any(rn)) {
-        return false;
+        rn->founding.reason.text[0] = '\0';
+        return lacks_permission;
     }
     explain_waiting(rn);
     return true;
@@ -192,10 +314,15 @@ bool founding_waits(struct raftnode *rn)
 
 bool founding_refuses(const struct raftnode *rn, const struct raft_message *m)
 {
-    bool is_vote_request =
-        m->type == RAFT_MSG_PRE_VOTE || m->type == RAFT_MSG_VOTE;
-
-    return is_vote_request && has_found_older_cluster(rn) && is_founding(rn);
+    if (m->type != RAFT_MSG_PRE_VOTE && m->type != RAFT_MSG_VOTE) {
+        return false;
+    }
+    if (has_found_older_cluster(rn) && is_founding(rn)) {
+        return true;
+    }
+    /* If the candidate has entries from a leader, the cluster was founded
+     * before we started, and our vote needs no permission. */
+    return m->log_term <= FOUNDING_TERM && founding_lacks_permission(rn);
 }
 
 /* --- stopping a node that should not have founded a cluster --- */

@@ -11,6 +11,11 @@
  *   does not respond         may vote, but campaign only after a long wait
  *   has an older cluster     neither campaign nor vote
  *
+ * A node cannot tell a new machine from one whose volume is missing. So with
+ * raftnode_config.awaits_init, we also neither campaign nor vote until
+ * `raftexample init` permits it (proto/init.h). The command calls one founder,
+ * and the others learn of the permission from that founder's hello.
+ *
  * We stop if so many founders have an older cluster that the rest are not a
  * majority. We also stop if a leader's log contradicts our founding entries.
  *
@@ -28,13 +33,28 @@ struct raft_message;
 struct raftnode;
 
 /* Return whether we must not campaign for a new cluster yet, because another
- * founder already has data or has not responded. Call this once per tick. It
- * also logs why we wait. */
+ * founder already has data or has not responded, or because nobody has
+ * permitted it. Call this once per tick. It also logs why we wait. */
 bool founding_waits(struct raftnode *rn);
 
 /* Return whether we must ignore the vote request `m`, because one of the
- * founders already belongs to a cluster with data. */
+ * founders already belongs to a cluster with data, or because nobody has
+ * permitted a new one. */
 bool founding_refuses(const struct raftnode *rn, const struct raft_message *m);
+
+/* Return whether `raftexample init` applies to this node. That is so if we know
+ * of no member with data, or if the command has just founded our cluster. */
+bool founding_may_be_new(const struct raftnode *rn);
+
+/* Permit a new cluster for the next few seconds. founding_may_be_new must be
+ * true. */
+void founding_permit(struct raftnode *rn);
+
+/* Return whether this node itself has a permission that it has not used yet. */
+bool founding_has_permission(const struct raftnode *rn);
+
+/* Return whether we need a permission, and no connected founder has one. */
+bool founding_lacks_permission(const struct raftnode *rn);
 
 /* Return whether we have founded a new cluster by mistake. Call this only after
  * finding that our log differs from a running cluster's log. */

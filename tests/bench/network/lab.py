@@ -181,7 +181,8 @@ class Cluster:
     def flags_of(self, i):
         peers = [self.url(k, PEER_PORT) for k in MEMBERS]
         if not self.is_etcd:
-            return ["--id", str(i + 1), "--port", str(CLIENT_PORT), "--cluster", ",".join(peers)]
+            return ["--id", str(i + 1), "--port", str(CLIENT_PORT), "--cluster", ",".join(peers),
+                    "--if-empty", "found"]
         return ["--name", "m%d" % i,
                 "--listen-client-urls", "http://0.0.0.0:%d" % CLIENT_PORT,
                 "--listen-peer-urls", "http://0.0.0.0:%d" % PEER_PORT,

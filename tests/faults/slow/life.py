@@ -68,6 +68,7 @@ def live(test):
         ca = use_tls(c)
         c.flags.update(listen_peers="0.0.0.0", host="0.0.0.0", insecure=True, archive="s3://b/archive")
         env = bucket_settings(bucket, c.dir)
+        c.flags["if_empty"] = "found"
         c.nodes = c.listed = [DistantSeat(c, number) for number in (1, 2, 3)]
         for node in c.nodes:
             node.start(env, wait=False)

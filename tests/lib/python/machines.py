@@ -82,6 +82,7 @@ class Machine(Namespace, Process):
     def start(self, machines, *flags):
         words = [self.binary, "--id", str(self.id), "--port", "2379", "--data-dir", self.dir, "--insecure",
                  "--cluster", ",".join("http://%s:2380" % m.host for m in machines), *flags]
+        words += ["--if-empty", "found"]
         if self.hosts:
             words = with_hosts(self.hosts) + words
         self.spawn(self.command(*words))

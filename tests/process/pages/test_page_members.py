@@ -170,7 +170,7 @@ class LostMajority(Page):
         start(self.cluster.nodes, if_empty="wait")
         self.wait_text("#verdict", "This node is waiting")
         for node in self.cluster.nodes:
-            node.wait_said("--if-empty")
+            node.wait_said("raftexample init")
             reason = json.loads(node.page("/status").body)["waits_for"]
             self.wait_text("#warnings", "n%d says: %s" % (node.id, reason))
 

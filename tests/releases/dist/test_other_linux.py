@@ -109,7 +109,8 @@ class OtherLinux(unittest.TestCase):
         return process
 
     def start_node(self, *flags):
-        return self.start("node", *self.inside("/raftexample", "--data-dir", "/data", "--port", "9121", *flags))
+        return self.start("node", *self.inside("/raftexample", "--data-dir", "/data", "--port", "9121",
+                                               "--if-empty", "found", *flags))
 
     def await_health(self, node, scheme):
         """Wait until the node is healthy, and return curl's description of the request."""

@@ -114,6 +114,120 @@ void scene_founding(struct world *w)
     count(w, (enum fact)(FACT_FOUND_1 + size));
 }
 
+/* --- raftexample init --- */
+
+/* Do as `raftexample init` does at `c`, for at most `ms`. Returns whether the
+ * node serves. */
+static bool run_init(struct computer *c, uint64_t ms)
+{
+    struct world *w = c->world;
+    uint64_t end = w->now + ms * MS;
+    bool has_data = false;
+
+    trace(w, c, "** init");
+    while (!process_is_ready(c, false) && w->now < end) {
+        if (c->waiting != NULL && !has_data) {
+            has_data = !waiting_may_be_new(c->waiting);
+        }
+        if (c->waiting != NULL && !has_data) {
+            w->permitted_at = w->now;
+            waiting_permit(c->waiting);
+        }
+        run_ms(w, 50);
+    }
+    return process_is_ready(c, false);
+}
+
+/* Machines crash or lose their disks in the first moments of the cluster. */
+static void init_with_accidents(struct world *w, unsigned all)
+{
+    struct computer *wiped = NULL;
+
+    for (uint32_t n = draw(w, 1, 4); n > 0; n--) {
+        struct computer *c = chance(w, 50) ? &w->computers[1] : pick(w, all);
+
+        if (run_init(pick(w, all), draw(w, 0, 1500))) {
+            return;
+        }
+        if (wiped == NULL && all != FIRST(1) && chance(w, 50)) {
+            wiped = c;
+            drive_wipe(c);
+            process_start(c);
+        } else {
+            process_crash(c);
+        }
+    }
+    count(w, FACT_INIT_ACCIDENTS);
+}
+
+/* The operator gives up, because a machine is off. It comes back later. */
+static void abort_init(struct world *w, unsigned all)
+{
+    struct computer *late = pick(w, all);
+
+    process_stop(late);
+    EXPECT(w, !run_init(pick(w, without(all, late)), draw(w, 100, 10000)));
+    run_ms(w, 6000);
+    process_start(late);
+    expect_waiting(w, all, 15000);
+    count(w, FACT_INIT_ABORTED);
+}
+
+/* All volumes are missing, except perhaps that of `keeper`. Then somebody runs
+ * init by mistake, while the keeper is up or down. */
+static void miss_volumes(struct world *w, unsigned all, struct computer *keeper)
+{
+    unsigned missing = keeper == NULL ? all : without(all, keeper);
+    const struct cluster *first = w->clusters;
+
+    stop_all(w, all);
+    for_each_of (c, w, missing) {
+        drive_hide(c);
+    }
+    start_all(w, chance(w, 50) ? all : missing);
+    if (keeper != NULL) {
+        EXPECT(w, !run_init(pick(w, missing), 10000));
+        EXPECT(w, w->clusters == first);
+        count(w, FACT_INIT_BESIDE_DATA);
+        run_ms(w, 6000);
+        drive_hide(keeper);
+        process_start(keeper);
+    }
+    expect_waiting(w, all, 20000);
+    count(w, FACT_INIT_NO_VOLUMES);
+    for_each_of (c, w, all) {
+        drive_swap(c);
+    }
+    start_all(w, all);
+    settle(w, all);
+    EXPECT(w, w->clusters == first);
+}
+
+/* With --if-empty wait, a cluster begins on request, and never by accident. */
+void scene_init(struct world *w)
+{
+    static const unsigned sizes[] = {1, 3, 3, 5};
+    unsigned all = FIRST(sizes[draw(w, 0, 3)]);
+    bool has_others = all != FIRST(1);
+
+    set_lists(w, all, all);
+    for_each_of (c, w, all) {
+        c->flags.if_empty = IF_EMPTY_WAIT;
+    }
+    start_all(w, all);
+    expect_waiting(w, all, draw(w, 0, 8000));
+    if (has_others && chance(w, 40)) {
+        abort_init(w, all);
+    }
+    if (chance(w, 60)) {
+        init_with_accidents(w, all);
+    }
+    w->is_calm = true;
+    EXPECT(w, run_init(pick(w, all), PATIENCE_MS));
+    settle(w, all);
+    miss_volumes(w, all, has_others && chance(w, 50) ? pick(w, all) : NULL);
+}
+
 /* --- members that only look empty --- */
 
 /* Let B and C take turns: one runs without its volume, while the other one is

@@ -10,6 +10,8 @@
  *   clusters    Only one cluster confirms writes. A second cluster may only be
  *               founded if all listed machines were empty at the same moment,
  *               or if the first cluster never confirmed a write.
+ *   permission  With --if-empty wait, a cluster is only founded while
+ *               `raftexample init` runs, or a few seconds after it.
  *   histories   Only one history of that cluster confirms writes, and it has
  *               all writes that were confirmed before.
  *   forming     A newly founded cluster confirms no write until all listed
@@ -200,10 +202,26 @@ static void note_members(struct cluster *cl, const struct raftnode *rn)
 
 /* --- directories --- */
 
+/* A permission lasts for 3 s, and the report that shows it can be late. */
+#define PERMISSION_LASTS (8 * SECOND)
+
+static void check_permission(struct computer *c)
+{
+    struct world *w = c->world;
+    bool founds = c->is_empty && c->dir.n_members == 1;
+
+    c->is_empty = false;
+    if (founds && c->given.if_empty == IF_EMPTY_WAIT &&
+        (w->permitted_at == 0 || w->now - w->permitted_at > PERMISSION_LASTS)) {
+        fail(w, "permission", "a cluster is founded without init");
+    }
+}
+
 void check_opened(struct computer *c, bool is_new)
 {
     struct drive *d = c->drive;
 
+    check_permission(c);
     if (d->id != c->id || (is_new && d->revision > 0)) {
         *d = (struct drive){.disk = d->disk,
                             .id = c->id,

@@ -97,6 +97,10 @@
     X(ROLL_ORDERED, "rolling: by /readyz?ordered, after a full stop")          \
     X(ROLL_FROM_CLUSTER, "rolling: from --cluster")                            \
     X(ROLL_BACK, "rolling: back to --cluster")                                 \
+    X(INIT_ACCIDENTS, "init: founds a cluster despite accidents")              \
+    X(INIT_ABORTED, "init: founds nothing after it has ended")                 \
+    X(INIT_NO_VOLUMES, "init: is needed while all volumes are missing")        \
+    X(INIT_BESIDE_DATA, "init: changes nothing beside data")                   \
     X(RECOVER_DONE, "recover: makes a new cluster")                            \
     X(RECOVER_HEALTHY, "recover: refused while a majority has data")           \
     X(RECOVER_SILENT, "recover: refused while a member is silent")             \

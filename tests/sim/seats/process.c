@@ -511,12 +511,14 @@ static int begin_waiting(struct computer *c, struct errmsg *em)
     }
     truth_started(c);
     parse_list(c);
+    c->is_empty = c->dir.state == SEAT_DIR_EMPTY;
     c->waiting = waiting_new(&(struct waiting_config){
         .list = &c->list,
         .url = seat_url(c->seat),
         .process = c->process,
         .is_copy = c->given.is_copy,
-        .if_empty = c->given.if_empty,
+        .may_restore = c->given.if_empty == IF_EMPTY_RESTORE,
+        .awaits_init = c->given.if_empty == IF_EMPTY_WAIT,
         .election_ticks = ELECTION_TICKS,
         .tick_ms = TICK / MS,
         .archive = c->given.has_archive ? ARCHIVE_DIR : NULL,

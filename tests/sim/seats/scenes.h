@@ -205,6 +205,7 @@ unsigned follow_advice(struct world *w, unsigned machines);
     X(sectors)                                                                 \
     X(disk)                                                                    \
     X(founding)                                                                \
+    X(init)                                                                    \
     X(empty)                                                                   \
     X(size)                                                                    \
     X(lists)                                                                   \

@@ -28,6 +28,7 @@
 #include "src/modules/archive/archive.h"
 #include "src/seats/directory.h"
 #include "src/seats/waiting.h"
+#include "src/server/options.h"
 #include "tests/lib/sim_age.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/sim/seats/facts.h"
@@ -194,7 +195,8 @@ struct computer {
     struct client writer, reader;
 
     /* Used by check.c. */
-    size_t n_checked;    /* confirmed writes that were found in the store */
+    bool is_empty;    /* the process began without data, and has run no node */
+    size_t n_checked; /* confirmed writes that were found in the store */
     uint64_t n_removals; /* calls of the disk that can remove a name */
 
     struct witness witness;
@@ -289,7 +291,8 @@ struct world {
     struct cluster *confirming; /* the cluster of `writes`, or NULL */
     struct write *writes;       /* confirmed ones */
     size_t n_writes, writes_cap;
-    unsigned n_heirs; /* clusters that may still begin from old data */
+    unsigned n_heirs;      /* clusters that may still begin from old data */
+    uint64_t permitted_at; /* last request of `raftexample init`, or 0 */
 
     struct truth truth;
     struct drive *backup; /* the last one that a scene has taken, or NULL */

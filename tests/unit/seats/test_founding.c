@@ -2,6 +2,7 @@
  * can have data. Method: the tests write the reports of the others. */
 
 #include "proto/hello.h"
+#include "proto/init.h"
 #include "src/seats/archive_search.h"
 #include "tests/unit/seats/waiting_rig.h"
 
@@ -124,17 +125,79 @@ TEST(test_two_urls_of_one_process_prevent_a_founding)
     expect_waiting("members", "its process runs as " URL(3));
 }
 
-TEST(test_if_empty_wait_of_any_seat_prevents_a_founding)
+TEST(test_objection_of_any_seat_prevents_a_founding)
 {
     char text[] = "it objects";
 
     start_first();
     others[4].refusal = text;
     expect_waiting("archive", "db4: it objects");
-    cfg.if_empty = IF_EMPTY_WAIT;
-    start_first();
-    expect_waiting("permission", "--if-empty wait");
 }
+
+/* --- raftexample init --- */
+
+static void start_awaiting_init(void)
+{
+    cfg.awaits_init = true;
+    start_first();
+    expect_waiting("permission", INIT_ALL_EMPTY);
+}
+
+TEST(test_any_seat_can_demand_a_permission)
+{
+    start_first();
+    others[4].awaits_init = true;
+    expect_waiting("permission", INIT_ALL_EMPTY);
+}
+
+TEST(test_permission_of_any_seat_founds_without_a_pause)
+{
+    start_awaiting_init();
+    others[4].has_permission = true;
+    run(TIMEOUT / 2 + 1);
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
+TEST(test_permission_does_not_replace_the_second_round)
+{
+    start_awaiting_init();
+    others[3].process++;
+    run(TIMEOUT / 2);
+    for (int i = 0; i < 2 * TIMEOUT; i++) {
+        waiting_permit(w);
+        waiting_called(w, text_bytes(""), true);
+        run(1);
+    }
+    assert_int_equal(st->order, WAITING_CLOSE);
+}
+
+TEST(test_permission_ends_after_the_last_request)
+{
+    start_awaiting_init();
+    others[3].state = others[4].state = 0;
+    run(TIMEOUT);
+    waiting_permit(w);
+    expect_waiting("members",
+                   "db3, which may have data: it is off; also for db4");
+    set_empty(3);
+    set_empty(4);
+    expect_waiting("permission", INIT_ALL_EMPTY);
+}
+
+TEST(test_permission_ends_beside_data)
+{
+    start_awaiting_init();
+    others[4].state = 0;
+    run(TIMEOUT);
+    waiting_permit(w);
+    others[4].state = SEAT_UNUSABLE;
+    run(TIMEOUT);
+    assert_false(waiting_may_be_new(w));
+    set_empty(4);
+    expect_waiting("permission", INIT_ALL_EMPTY);
+}
+
+/* --- archives --- */
 
 TEST(test_archive_is_restored_only_on_request)
 {
@@ -147,10 +210,12 @@ TEST(test_archive_is_restored_only_on_request)
     cfg.archive = "archive";
     cfg.url = URL(1);
     use_list(URL(1));
+    cfg.awaits_init = true;
     start();
     expect_waiting("archive", "--if-empty restore");
+    assert_false(waiting_may_be_new(w));
 
-    cfg.if_empty = IF_EMPTY_RESTORE;
+    cfg.may_restore = true;
     sim_vfs_fail_from(rig->disk, 1, -EIO);
     start();
     expect_waiting("archive", "cannot be read");
@@ -163,7 +228,7 @@ TEST(test_archive_is_restored_only_on_request)
 TEST(test_founder_says_that_it_has_nothing_to_restore)
 {
     cfg.archive = "typo";
-    cfg.if_empty = IF_EMPTY_RESTORE;
+    cfg.may_restore = true;
     start_first();
     run(3 * TIMEOUT);
     expect(WAITING_CLOSE, "founder", "no data of these peer URLs is in typo");
@@ -196,7 +261,7 @@ TEST(test_slow_archive_is_not_taken_for_none)
     dir.cfg.archive_fs = sim_vfs_base(rig->disk);
     cfg.archive = "archive";
     cfg.url = URL(1);
-    cfg.if_empty = IF_EMPTY_RESTORE;
+    cfg.may_restore = true;
     cfg.run_aside = run_later;
     use_list(URL(1));
     start();
@@ -279,7 +344,7 @@ static void start_with_archive(void)
     dir.cfg.archive_fs = sim_vfs_base(rig->disk);
     cfg.archive = "archive";
     cfg.url = URL(1);
-    cfg.if_empty = IF_EMPTY_RESTORE;
+    cfg.may_restore = true;
     start();
 }
 

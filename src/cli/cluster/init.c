@@ -1,0 +1,117 @@
+/* `raftexample init` permits empty nodes to create a cluster, and waits until
+ * the cluster serves. The permission ends soon after our last request
+ * (proto/init.h), so we keep repeating that.
+ *
+ * If a cluster already exists, we only wait until it serves. So the command
+ * succeeds each time that a script runs it. */
+
+#include <uv.h>
+
+#include "proto/init.h"
+#include "src/base/text.h"
+#include "src/cli/commands.h"
+#include "src/client/cluster_calls.h"
+#include "src/client/error_text.h"
+#include "src/client/health.h"
+#include "src/os/platform.h"
+
+#define POLL_MS    50
+#define TIMEOUT_MS 60000 /* default of --timeout */
+
+/* A new cluster goes through several steps in quick succession. We only print a
+ * reason for waiting once it has lasted this long. */
+#define QUIET_MS 1000
+
+struct progress {
+    struct endpoint to;
+    bool is_permitted; /* a node has accepted our request */
+    bool has_data;     /* the cluster existed before */
+    struct errmsg why; /* what we are waiting for */
+    uint64_t since_ms; /* when `why` last changed */
+    bool is_printed;
+};
+
+static bool is_transient(int rc)
+{
+    return cluster_may_answer_later(rc) || cluster_was_interrupted(rc);
+}
+
+/* Send the request. Returns 0 if we should keep waiting, and may then replace
+ * the reason in `em`. */
+static int permit(struct progress *p, struct errmsg *em)
+{
+    const struct http_call call = {.method = "POST",
+                                   .target = "/",
+                                   .body = "",
+                                   .fields = "Content-Type: " INIT_TYPE "\r\n",
+                                   .field = "Content-Type"};
+    struct http_answer a;
+    struct errmsg why;
+    int rc = cluster_call(&p->to, &call, &a, &why);
+    bool is_understood = text_is(buf_bytes(&a.field), INIT_TYPE);
+
+    /* Only a node that has a cluster asks for a login. */
+    if (a.status == 401 || (is_understood && a.status == INIT_HAS_DATA)) {
+        p->has_data = true;
+        rc = 0;
+    } else if (is_understood && a.status == INIT_PERMITTED) {
+        p->is_permitted = true;
+        *em = error_text_quote(p->to.long_text, buf_bytes(&a.body));
+    } else if (rc == 0) {
+        rc = errmsg_text(em, ERR_REFUSED, CLUSTER_NOT_A_MEMBER, p->to.url);
+    } else {
+        *em = why;
+        rc = !is_understood && is_transient(rc) ? 0 : rc;
+    }
+    http_answer_release(&a);
+    return rc;
+}
+
+static void show_reason(struct progress *p, const struct errmsg *why)
+{
+    uint64_t now_ms = platform_uptime_ms();
+
+    if (strcmp(why->text, p->why.text) != 0) {
+        p->why = *why;
+        p->since_ms = now_ms;
+        p->is_printed = false;
+    }
+    if (!p->is_printed && now_ms - p->since_ms >= QUIET_MS) {
+        p->is_printed = true;
+        error_text_print(p->to.long_text, "raftexample init", why->text);
+    }
+}
+
+static int give_up(const struct progress *p, struct errmsg *em)
+{
+    return errmsg_prefix(
+        em, ERR_TIMED_OUT, "%s",
+        p->has_data ? "a member has data, so nothing was changed, but the "
+                      "cluster does not serve"
+                    : "the cluster does not serve yet, and init has given up");
+}
+
+int init_run(const struct command_line *c, struct errmsg *em)
+{
+    uint64_t end_ms = platform_uptime_ms() +
+                      (c->timeout_ms == 0 ? TIMEOUT_MS : c->timeout_ms);
+    struct progress p = {.to = c->to};
+
+    p.to.login = NULL; /* an empty node has no users */
+    while (health_check(&p.to, false, em) < 0) {
+        int rc = p.has_data ? 0 : permit(&p, em);
+
+        if (rc < 0) {
+            return rc;
+        }
+        if (platform_uptime_ms() >= end_ms) {
+            return give_up(&p, em);
+        }
+        show_reason(&p, em);
+        uv_sleep(POLL_MS);
+    }
+    (void)puts(p.is_permitted && !p.has_data
+                   ? "created a new cluster"
+                   : "the cluster already exists, so nothing was changed");
+    return 0;
+}

@@ -1,0 +1,107 @@
+/* Defines --if-empty, and passes `raftexample init` on to a node with fixed ids
+ * (src/node/policy/founding.h). With --members, src/modules/seats takes the
+ * request instead. */
+
+#include "src/base/alloc.h"
+#include "src/modules/init/request.h"
+#include "src/node/policy/founding.h"
+#include "src/server/flag.h"
+#include "src/server/module.h"
+#include "src/server/server.h"
+
+struct init {
+    struct server *s;
+    bool is_announced; /* we have told the peers that we have the permission */
+};
+
+static bool set_if_empty(const struct flag *f, const char *v, void *field)
+{
+    static const char *const words[] = {[IF_EMPTY_FOUND] = "found",
+                                        [IF_EMPTY_RESTORE] = "restore",
+                                        [IF_EMPTY_WAIT] = "wait"};
+
+    (void)f;
+    for (size_t i = 0; i < ARRAY_LEN(words); i++) {
+        if (strcmp(v, words[i]) == 0) {
+            *(enum if_empty *)field = (enum if_empty)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+static const struct flag flags[] = {
+    {"if-empty", "found|restore|wait", FOR_CLUSTER,
+     "if no node has data (wait; found on loopback)", "found, restore or wait",
+     FLAG_OWN(set_if_empty, if_empty)},
+    {0},
+};
+
+static int settle(struct options *o, struct errmsg *em)
+{
+    if (o->if_empty == IF_EMPTY_RESTORE && o->given.members == NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "--if-empty restore needs --members");
+    }
+    if (o->if_empty == IF_EMPTY_RESTORE && o->archive == NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "--if-empty restore needs --archive");
+    }
+    return 0;
+}
+
+static int open_init(struct server *s, void **own, struct errmsg *em)
+{
+    (void)em;
+    if (s->o->given.members == NULL) {
+        struct init *in = xcalloc(1, sizeof(*in));
+
+        in->s = s;
+        *own = in;
+        s->awaits_init = init_is_required(s->o);
+    }
+    return 0;
+}
+
+/* Peers only see our hello every few seconds, so we send it as soon as the
+ * permission begins or ends. */
+static void announce(void *own)
+{
+    struct init *in = own;
+    bool has_permission = founding_has_permission(in->s->host.node);
+
+    if (has_permission != in->is_announced) {
+        in->is_announced = has_permission;
+        transport_announce(in->s->host.transport);
+    }
+}
+
+static bool take(void *own, struct http_exchange *x, const struct http_head *h)
+{
+    const struct init *in = own;
+    struct raftnode *rn = in->s->host.node;
+
+    if (!init_is_request(h)) {
+        return false;
+    }
+    if (init_answer(in->s->o, x, h, founding_may_be_new(rn),
+                    raftnode_explain_no_leader(rn))) {
+        founding_permit(rn);
+        announce(own);
+    }
+    return true;
+}
+
+static void free_init(void *own)
+{
+    xfree(own);
+}
+
+const struct module init_module = {
+    .flags = flags,
+    .settle = settle,
+    .open = open_init,
+    .take = take,
+    .tick = announce,
+    .free = free_init,
+};

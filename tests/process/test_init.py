@@ -1,0 +1,216 @@
+"""A cluster whose peer port is not on loopback begins only with raftexample init. Most tests here
+stay on loopback, and get the same behaviour from --if-empty wait."""
+
+import hashlib
+import json
+import os
+import subprocess
+import unittest
+
+from clock import FEW_TICKS, TimedCluster
+from cluster import BINARY, ELECTION_S, NO_SYSTEM_CAS, PATIENCE, Cluster
+from seated import SeatedCluster
+from secret import SecretCluster
+
+ALL_EMPTY = "all members are empty: mount their volumes, or run raftexample init for a new cluster"
+CREATED = "created a new cluster\n"
+EXISTS = "the cluster already exists, so nothing was changed\n"
+WAIT = {"if_empty": "wait"}
+REQUEST = {"Content-Type": "application/vnd.raftexample.init"}
+
+
+def run(*words, env=None):
+    return subprocess.run([BINARY, *words], capture_output=True, text=True, timeout=120 * PATIENCE,
+                          env={**os.environ, **NO_SYSTEM_CAS, **(env or {})})
+
+
+def at(node):
+    return "127.0.0.1:%d" % node.port
+
+
+def start(nodes):
+    for node in nodes:
+        node.start()
+
+
+def write_tokens(c, **rights):
+    path = os.path.join(c.dir, "tokens")
+    with open(path, "w", encoding="ascii") as f:
+        for token, right in rights.items():
+            f.write("%s %s\n" % (hashlib.sha256(token.encode()).hexdigest(), right))
+    return path
+
+
+class Case(unittest.TestCase):
+    def assert_init(self, node, expected, *flags):
+        with node.cluster.hurried(pause_s=0.01):
+            done = run("init", at(node), *flags)
+        self.assertEqual((done.returncode, done.stdout), (0, expected), done.stderr)
+
+    def assert_init_fails(self, node, text, *flags):
+        done = run("init", at(node), "--timeout", "300ms", *flags)
+        self.assertEqual((done.returncode, done.stdout), (1, ""))
+        self.assertIn(text, done.stderr)
+
+    def assert_all_wait(self, c):
+        """Let much time pass. Then everybody must learn what the nodes are waiting for."""
+        c.pass_time(5 * ELECTION_S)
+        for node in c.nodes:
+            c.hurry_until(lambda: ALL_EMPTY.encode() in node.get("/k").body, "the reason")
+            node.wait_said(ALL_EMPTY)
+            for r in (node.get("/k"), node.get_local("/k"), node.put("/k", "new"), node.get("/"),
+                      node.get("/status"), node.get("/health"), node.http("POST", "/v3/kv/range", '{"key":"YQ=="}')):
+                self.assertEqual(r.status, 503, r)
+            self.assertEqual(json.loads(node.page("/status").body)["reason"], ALL_EMPTY)
+        for words in (["status"], ["health"], ["get", "/k"], ["ls"]):
+            done = run(words[0], at(c.nodes[0]), *words[1:])
+            self.assertEqual(done.returncode, 1, words)
+            self.assertIn(ALL_EMPTY, done.stdout + done.stderr, words)
+
+    def check_life(self, c, directories):
+        """Begin a cluster, and restart it without its volumes."""
+        start(c.nodes)
+        self.assert_init(c.nodes[-1], CREATED)
+        self.assertEqual(c.nodes[-1].put("/k", "v").status, 204)
+        self.assert_init(c.nodes[-1], EXISTS)
+
+        for node in c.nodes:
+            node.kill()
+        for path in directories:
+            os.rename(path, path + ".volume")
+        start(c.nodes)
+        self.assert_all_wait(c)
+
+        for node in c.nodes:
+            node.kill()
+        for path in directories:
+            os.rename(path, path + ".empty")
+            os.rename(path + ".volume", path)
+        start(c.nodes)
+        self.assert_init(c.nodes[0], EXISTS)
+        self.assertEqual(c.nodes[0].get("/k").body, b"v")
+
+    def check_aborted(self, c, name):
+        """A permission must not be left for the day on which the last node starts."""
+        start(c.nodes[:-1])
+        c.pass_time(ELECTION_S)
+        self.assert_init_fails(c.nodes[0], name)
+        c.pass_time(4 * ELECTION_S)
+        c.nodes[-1].start()
+        self.assert_all_wait(c)
+
+
+class WithMembers(Case):
+    def test_life(self):
+        with SeatedCluster(3, WAIT, start=False) as c:
+            self.check_life(c, [node.data for node in c.nodes])
+
+    def test_aborted(self):
+        with SeatedCluster(2, WAIT, start=False) as c:
+            self.check_aborted(c, "db2")
+
+    def test_wiped_minority_heals_and_wiped_majority_is_not_replaced(self):
+        with SeatedCluster(3) as c:
+            self.assertEqual(c.nodes[0].put("/k", "v").status, 204)
+            c.flags.update(WAIT)
+            c.nodes[0].wipe()
+            c.nodes[0].start()
+            c.wait_ready()
+            self.assertEqual(c.nodes[0].get("/k").body, b"v")
+
+            for node in c.nodes[:2]:
+                node.wipe()
+            start(c.nodes[:2])
+            c.wait_reason(c.nodes[0], "recover")
+            self.assert_init_fails(c.nodes[0], "a member has data, so nothing was changed")
+
+    def test_peer_url(self):
+        with SeatedCluster(1, WAIT, start=False) as c:
+            start(c.nodes)
+            self.assertIn("use the client URL", run("init", c.nodes[0].url).stderr)
+
+
+class WithFixedIds(Case):
+    def test_life(self):
+        with TimedCluster(3, {**FEW_TICKS, **WAIT}, start=False) as c:
+            self.check_life(c, [c.data])
+
+    def test_aborted(self):
+        with TimedCluster(3, {**FEW_TICKS, **WAIT}, start=False) as c:
+            self.check_aborted(c, "member 3")
+
+    def test_late_founder_needs_no_init(self):
+        with TimedCluster(3, {**FEW_TICKS, **WAIT}, start=False) as c:
+            start(c.nodes[:2])
+            for _ in range(20):  # the founders wait 30 election timeouts for the third
+                c[1].http("POST", "/", "", REQUEST)
+                c.pass_time(2 * ELECTION_S)
+            c.hurry_until(lambda: c[1].put("/k", "v").status == 204, "a write")
+            c[3].start()
+            c.hurry_until(lambda: c[3].put("/k", "v").status == 204, "a write")
+
+
+class Defaults(Case):
+    def test_peer_port_decides(self):
+        """The nodes listen on all addresses, but only admit those who have the secret."""
+        with SecretCluster(1, {"listen_peers": "0.0.0.0"}, start=False) as c:
+            node = c.nodes[0].start()
+            c.wait_reason(node, ALL_EMPTY)
+            node.kill()
+            fixed = [BINARY, "--cluster", node.url, "--listen-peers", "0.0.0.0", "--port", str(node.port),
+                     "--secret", c.secret.path, "--data-dir", c.data]
+            node.spawn(fixed)
+            node.wait_listening()
+            self.assertEqual(run("init", at(node), "--secret", c.secret.path).stdout, CREATED)
+
+
+class Logins(Case):
+    def test_secret(self):
+        with SecretCluster(1, WAIT, start=False) as c:
+            node = c.nodes[0].start()
+            trust = ("--cacert", c.secret.ca)
+            self.assert_init_fails(node, "answers 503: this node is empty", *trust)
+            for kind in ("user", "node"):
+                pem = c.secret.issue(kind, "root")
+                self.assert_init_fails(node, "answers 503", *trust, "--cert", pem, "--key", pem)
+            self.assert_init(node, CREATED, "--secret", c.secret.path)
+
+    def test_tokens(self):
+        for kind in (SeatedCluster, TimedCluster):
+            with self.subTest(kind.__name__), kind(1, WAIT, start=False) as c:
+                node = c.nodes[0].start(tokens=write_tokens(c, boss="admin", shop="read,write"))
+                for flags in ([], ["--token", "shop"], ["--token", "wrong"]):
+                    self.assert_init_fails(node, "answers 503", *flags)
+                self.assertEqual(node.get("/k").status, 503)
+                self.assertEqual(node.http("POST", "/v3/kv/range", '{"key":"YQ=="}').status, 503)
+                self.assert_init(node, CREATED, "--token", "boss")
+
+    def test_web_site(self):
+        with Cluster(1, {**WAIT, "origins": "http://listed.example"}, start=False) as c:
+            start(c.nodes)
+            for site, status in (("http://other.example", 403), ("http://listed.example", 503)):
+                self.assertEqual(c[1].http("POST", "/", "", {**REQUEST, "Origin": site}).status, status)
+            self.assertEqual(c[1].http("POST", "/", "", REQUEST).status, 202)
+
+
+class Urls(Case):
+    def test_settings_of_a_member_are_enough(self):
+        with SecretCluster(1, WAIT, start=False) as c:
+            node = c.nodes[0].start()
+            settings = {"RAFTEXAMPLE_MEMBERS": node.url, "RAFTEXAMPLE_PORT": str(node.port),
+                        "RAFTEXAMPLE_SECRET": c.secret.path, "RAFTEXAMPLE_DATA_DIR": node.data}
+            path = os.path.join(c.dir, "settings")
+            with open(path, "w", encoding="ascii") as f:
+                f.writelines("%s=%s\n" % pair for pair in settings.items())
+            other_cluster = {"RAFTEXAMPLE_URL": "127.0.0.1:1"}
+            c.pass_time(ELECTION_S)
+            for words in (["init"], ["put", "/a/k", "v"], ["health"], ["status"], ["export", "/a/"]):
+                done = run(*words, "--env-file", path, env=other_cluster)
+                self.assertEqual(done.returncode, 0, done)
+            self.assertEqual(run("get", "/a/k", env=settings).stdout.strip(), "v")
+            done = run("backup", os.path.join(c.dir, "backup"), "--node-settings", path)
+            self.assertEqual(done.returncode, 0, done)
+
+
+if __name__ == "__main__":
+    unittest.main()
