@@ -171,6 +171,10 @@ static struct endpoint join_endpoint(const struct options *o)
                         "it with the command that is printed",
     };
 
+    /* The secret makes us root, which our own certificate would not. */
+    if (to.tls.covers_http) {
+        to.tls.cert = to.tls.key = NULL;
+    }
     /* If no client CA is set, fall back to --peer-ca. The same CA has probably
      * issued the other member's client-facing certificate. */
     if (to.tls.ca == NULL && o->peer_tls.ca != NULL) {

@@ -60,11 +60,23 @@ static bool serves_on_all_addresses(const struct options *o)
     return found;
 }
 
+/* Docker names each new container with 12 random hex digits. No client uses
+ * such a name. It would only outdate the CA for browsers, which must allow all
+ * names in our certificate. */
+static void add_machine(struct own_hosts *h)
+{
+    char name[ADDR_HOST_MAX] = "";
+
+    (void)gethostname(name, sizeof(name) - 1);
+    if (strlen(name) != 12 || strspn(name, "0123456789abcdef") != 12) {
+        add(h, text_bytes(name));
+    }
+}
+
 void own_hosts_init(struct own_hosts *h, const struct options *o)
 {
     struct bytes listed = text_bytes(o->hosts == NULL ? "" : o->hosts);
     struct bytes host;
-    char machine[ADDR_HOST_MAX] = "";
 
     *h = (struct own_hosts){0};
     add_addr(h, &o->peer_addr);
@@ -77,9 +89,8 @@ void own_hosts_init(struct own_hosts *h, const struct options *o)
     while (text_take_element(&listed, &host)) {
         add(h, host);
     }
-    if (serves_on_all_addresses(o) &&
-        gethostname(machine, sizeof(machine) - 1) == 0) {
-        add(h, text_bytes(machine));
+    if (serves_on_all_addresses(o)) {
+        add_machine(h);
     }
     add(h, text_bytes("localhost"));
     add(h, text_bytes("127.0.0.1"));
