@@ -98,6 +98,18 @@ class Closing(unittest.TestCase):
                 self.assertEqual(node.get("/n").body, b"this port speaks HTTPS: write https://\n")
                 self.assertEqual(node.page("/status").body, b"this port speaks HTTPS: a member needs --secret\n")
 
+    def test_members_with_self_signed_certificates_are_closed(self):
+        with SecretCluster(3, start=False) as c:
+            c.node_tls.check_hostname, c.node_tls.verify_mode = False, ssl.CERT_NONE
+            c.tls.check_hostname, c.tls.verify_mode = False, ssl.CERT_NONE
+            del c.flags["secret"]
+            for node in c.listed:
+                node.start(auto_tls=True, peer_auto_tls=True)
+            c.wait_ready()
+            with Client(c, tries=3) as client:
+                self.restart_each(c, client, secret=c.secret.path, insecure=True, peer_auto_tls=True)
+                self.restart_each(c, client, secret=c.secret.path)
+
     def test_node_without_the_secret_still_receives_a_snapshot(self):
         with OpenCluster(3, {"snapshot_count": 5, "snapshot_catchup_entries": 1}, start=False) as c:
             c.tls = c.node_tls = None
