@@ -363,6 +363,9 @@ void founding_decide(struct waiting *w, const struct census *s)
     } else if (s->objector != NULL && !s->founder->r.restores) {
         explain_objection(w, s->objector);
     } else if (s->awaits_init && !s->is_permitted && !s->founder->r.restores) {
+        /* The second round must come after the permission, because a node may
+         * have got its volume back just before. */
+        w->doubted_at = w->all.now;
         explain_no_permission(w);
     } else {
         await_founder(w, s, s->founder);

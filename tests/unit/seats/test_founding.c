@@ -154,15 +154,22 @@ TEST(test_permission_of_any_seat_founds_without_a_pause)
 {
     start_awaiting_init();
     others[4].has_permission = true;
-    run(TIMEOUT / 2 + 1);
+    run(TIMEOUT / 2 + 2);
     assert_int_equal(st->order, WAITING_OPEN);
 }
 
-TEST(test_permission_does_not_replace_the_second_round)
+TEST(test_second_round_follows_the_permission)
 {
     start_awaiting_init();
-    others[3].process++;
-    run(TIMEOUT / 2);
+    others[3].state = 0;
+    waiting_permit(w);
+    run(TIMEOUT);
+    expect(WAITING_CLOSE, "members", "db3");
+}
+
+TEST(test_caller_with_data_outweighs_a_permission)
+{
+    start_awaiting_init();
     for (int i = 0; i < 2 * TIMEOUT; i++) {
         waiting_permit(w);
         waiting_called(w, text_bytes(""), true);
