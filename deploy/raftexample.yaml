@@ -2,7 +2,7 @@
 # Source: raftexample/templates/poddisruptionbudget.yaml
 # Runs a cluster in Kubernetes: see docs/kubernetes.md. The plain manifest is made by
 #
-#   helm template raftexample deploy/chart >deploy/raftexample.yaml
+#   helm template raftexample deploy/chart --set secret=raftexample >deploy/raftexample.yaml
 
 # When machines are drained, a majority keeps running.
 apiVersion: policy/v1
@@ -121,7 +121,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: RAFTEXAMPLE_CLIENT_URL
-              value: "http://$(RAFTEXAMPLE_NAME).raftexample-members.$(NAMESPACE).svc:12380"
+              value: "https://$(RAFTEXAMPLE_NAME).raftexample-members.$(NAMESPACE).svc:12380"
             - name: RAFTEXAMPLE_DATA_DIR
               value: "/data"
             - name: RAFTEXAMPLE_HOST
@@ -133,13 +133,15 @@ spec:
             - name: RAFTEXAMPLE_LISTEN_PEERS
               value: "[::]:12379"
             - name: RAFTEXAMPLE_MEMBERS
-              value: "raftexample-0=http://raftexample-0.raftexample-members.$(NAMESPACE).svc:12379,raftexample-1=http://raftexample-1.raftexample-members.$(NAMESPACE).svc:12379,raftexample-2=http://raftexample-2.raftexample-members.$(NAMESPACE).svc:12379"
+              value: "raftexample-0=https://raftexample-0.raftexample-members.$(NAMESPACE).svc:12379,raftexample-1=https://raftexample-1.raftexample-members.$(NAMESPACE).svc:12379,raftexample-2=https://raftexample-2.raftexample-members.$(NAMESPACE).svc:12379"
             - name: RAFTEXAMPLE_PORT
               value: "12380"
             - name: RAFTEXAMPLE_RESTART_HINT
               value: "kubectl -n $(NAMESPACE) delete pods -l app.kubernetes.io/name=raftexample,app.kubernetes.io/instance=raftexample --wait=false"
+            - name: RAFTEXAMPLE_SECRET
+              value: "/secret/cluster.secret"
             - name: RAFTEXAMPLE_URL
-              value: "http://$(RAFTEXAMPLE_NAME).raftexample-members.$(NAMESPACE).svc:12380"
+              value: "https://$(RAFTEXAMPLE_NAME).raftexample-members.$(NAMESPACE).svc:12380"
           ports:
             - name: peer
               containerPort: 12379
@@ -184,6 +186,14 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: secret
+              mountPath: /secret
+              readOnly: true
+      volumes:
+        - name: secret
+          secret:
+            secretName: "raftexample"
+            defaultMode: 0440
   volumeClaimTemplates:
     - metadata:
         name: data

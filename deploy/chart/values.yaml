@@ -26,6 +26,16 @@ resources:
   limits:
     memory: 1Gi
 
+# The chart needs one of `secret`, `tls` and `insecure`.
+#
+# A secret whose entry `cluster.secret` is a file of `raftexample secret`. It gives members
+# and clients TLS and logins.
+secret: null
+
+# Let every pod connect without TLS or a login, as behind a service mesh.
+insecure: false
+
+# Certificates of your own CA, in place of `secret`.
 tls:
   # A secret with tls.crt, tls.key and ca.crt. It turns on TLS for members and clients.
   secret: null
@@ -46,7 +56,7 @@ archive:
   keySecret: null
 
 # Further flags, as variables. Example:
-#   RAFTEXAMPLE_IF_EMPTY: wait
+#   RAFTEXAMPLE_HISTORY: 1h
 #   RAFTEXAMPLE_TOKEN:
 #     valueFrom:
 #       secretKeyRef: {name: admin, key: token}

@@ -8,6 +8,11 @@ for the parentheses in (.Values.archive).url, and for the defaults in the templa
   {{- .Values.fullnameOverride | default (list .Release.Name .Values.nameOverride | compact | join "-") }}
 {{- end }}
 
+{{- /* The scheme of the URLs for clients. */}}
+{{- define "raftexample.scheme" }}
+  {{- or .Values.secret .Values.tls.secret | empty | ternary "http" "https" }}
+{{- end }}
+
 {{- /* The number of pods that are listed in --members. */}}
 {{- define "raftexample.members" }}
   {{- int .Values.members | default (int .Values.replicas) }}

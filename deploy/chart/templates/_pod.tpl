@@ -33,6 +33,9 @@ podAntiAffinity:
 
 {{- /* The secrets to mount, by the name of their directory. */}}
 {{- define "raftexample.secrets" }}
+{{- with .Values.secret }}
+secret: {{ quote . }}
+{{- end }}
 {{- with .Values.tls.secret }}
 tls: {{ quote . }}
 {{- end }}
@@ -60,11 +63,14 @@ archive-key: {{ quote . }}
 {{- /* The variables that the chart sets, as a map. */}}
 {{- define "raftexample.settings" }}
 {{- $name := include "raftexample.name" . }}
-{{- $scheme := ternary "http" "https" (empty .Values.tls.secret) }}
+{{- $scheme := include "raftexample.scheme" . }}
+{{- /* While an open cluster is being closed, pods without the secret still run. The list
+of members must stay as they have it. */}}
+{{- $peerScheme := and .Values.insecure (not .Values.tls.secret) | default false | ternary "http" $scheme }}
 {{- $domain := printf "%s-members.$(NAMESPACE).svc" $name }}
 {{- $members := list }}
 {{- range include "raftexample.members" . | int | until }}
-  {{- $members = append $members (printf "%s-%d=%s://%s-%d.%s:12379" $name . $scheme $name . $domain) }}
+  {{- $members = append $members (printf "%s-%d=%s://%s-%d.%s:12379" $name . $peerScheme $name . $domain) }}
 {{- end }}
 RAFTEXAMPLE_MEMBERS: {{ join "," $members }}
 RAFTEXAMPLE_DATA_DIR: /data
@@ -75,6 +81,9 @@ RAFTEXAMPLE_LISTEN_METRICS: "[::]:12381"
 RAFTEXAMPLE_CLIENT_URL: {{ $scheme }}://$(RAFTEXAMPLE_NAME).{{ $domain }}:12380
 RAFTEXAMPLE_URL: {{ $scheme }}://$(RAFTEXAMPLE_NAME).{{ $domain }}:12380
 RAFTEXAMPLE_RESTART_HINT: {{ include "raftexample.restartCommand" (dict "namespace" "$(NAMESPACE)" "name" $name) }}
+{{- if .Values.insecure }}
+RAFTEXAMPLE_INSECURE: "true"
+{{- end }}
 {{- if .Values.tls.secret }}
 RAFTEXAMPLE_CERT: /tls/tls.crt
 RAFTEXAMPLE_KEY: /tls/tls.key
@@ -90,9 +99,12 @@ RAFTEXAMPLE_CLIENT_KEY: /tls/tls.key
 {{- end }}
 {{- end }}
 
-{{- /* The variables for `tokens` and `archive`. An empty leftover in `env` must not turn
-them off, and checks.yaml refuses any other entry for them. */}}
+{{- /* The variables for `secret`, `tokens` and `archive`. An empty leftover in `env` must
+not turn them off, and checks.yaml refuses any other entry for them. */}}
 {{- define "raftexample.protections" }}
+{{- if .Values.secret }}
+RAFTEXAMPLE_SECRET: /secret/cluster.secret
+{{- end }}
 {{- if (.Values.tokens).secret }}
 RAFTEXAMPLE_TOKENS: /tokens/tokens
 {{- end }}
@@ -104,6 +116,15 @@ RAFTEXAMPLE_ARCHIVE_KEY: /archive-key/archive.key
 {{- end }}
 {{- end }}
 
+{{- /* Takes a list of the root context and the name of a variable. Print "true" if a node
+would refuse that name. */}}
+{{- define "raftexample.isUnknown" }}
+  {{- $known := (first .).Files.Lines "variables.txt" }}
+  {{- if and (hasPrefix "RAFTEXAMPLE_" (last . | upper)) (not (has (last . | trimPrefix "RAFTEXAMPLE_") $known)) }}
+    {{- true }}
+  {{- end }}
+{{- end }}
+
 {{- /* All variables of the container. `env` overrides the chart's settings, except that
 it adds to the host names. `extraEnv` overrides both. */}}
 {{- define "raftexample.env" }}
@@ -112,6 +133,13 @@ it adds to the host names. `extraEnv` overrides both. */}}
 {{- if not (kindIs "map" $env.RAFTEXAMPLE_HOSTS) }}
   {{- $hosts := list (include "raftexample.hosts" .) $env.RAFTEXAMPLE_HOSTS }}
   {{- $_ := set $env "RAFTEXAMPLE_HOSTS" (compact $hosts | join ",") }}
+{{- end }}
+{{- /* A node refuses an unknown variable even if it is empty, but with --reuse-values, an
+empty value is the only way to remove one. */}}
+{{- range $variable, $value := $env }}
+  {{- if and (eq (toString $value) "") (include "raftexample.isUnknown" (list $ $variable)) }}
+    {{- $_ := unset $env $variable }}
+  {{- end }}
 {{- end }}
 {{- range .Values.extraEnv }}
   {{- $_ := unset $env .name }}

@@ -12,12 +12,15 @@
 {{- if and .Values.tls.clientCertificates (not .Values.tls.secret) }}
   {{- fail "tls.clientCertificates needs tls.secret" }}
 {{- end }}
+{{- if and .Values.secret .Values.tls.secret }}
+  {{- fail "secret and tls.secret both give the pods their certificates: remove one, for example with --set tls.secret=" }}
+{{- end }}
 {{- if and (.Values.serviceAccount).annotations (not (.Values.serviceAccount).create) }}
   {{- fail "serviceAccount.annotations needs serviceAccount.create" }}
 {{- end }}
 {{- range $variable, $_ := include "raftexample.protections" . | fromYaml }}
   {{- if get ($.Values.env | default dict) $variable }}
-    {{- fail (printf "env.%s is also set by archive or tokens: remove it, or use --set env.%s=" $variable $variable) }}
+    {{- fail (printf "env.%s is also set by secret, archive or tokens: remove it, or use --set env.%s=" $variable $variable) }}
   {{- end }}
 {{- end }}
 
@@ -36,6 +39,12 @@
   {{- /* Pods that are deleted while they still vote would be missing from the majority. */}}
   {{- if lt $replicas (min $pods $listed) }}
     {{- fail (printf "replicas: shrink in two steps. First set members=%d and keep replicas=%d. Lower replicas when the other members have left" $replicas $pods) }}
+  {{- end }}
+
+  {{- /* Without certificates, only listed pods may join. The update that lists them would
+  wait for the new pods to become ready, and so never reach the old ones. */}}
+  {{- if and $.Values.insecure (not $.Values.secret) (not $.Values.tls.secret) (gt $replicas $pods) (gt $replicas $listed) (gt $pods 0) }}
+    {{- fail (printf "replicas: with insecure, grow in two steps. First set members=%d and keep replicas=%d. Then use --set replicas=%d,members=0" $replicas $pods $replicas) }}
   {{- end }}
 
   {{- /* With --reuse-values, `members` outlives a shrink, even if it was set to null. */}}

@@ -1,7 +1,7 @@
 {{- $name := include "raftexample.name" . -}}
 # Runs a cluster in Kubernetes: see docs/kubernetes.md. The plain manifest is made by
 #
-#   helm template raftexample deploy/chart >deploy/raftexample.yaml
+#   helm template raftexample deploy/chart --set secret=raftexample >deploy/raftexample.yaml
 
 # When machines are drained, a majority keeps running.
 apiVersion: policy/v1

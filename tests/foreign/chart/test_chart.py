@@ -13,6 +13,7 @@ from cluster import PATIENCE, ROOT
 NAME = "raftexample"
 CHART, MANIFEST = (os.path.join(ROOT, "deploy", name) for name in ("chart", "raftexample.yaml"))
 ALL_VALUES = "--values=" + os.path.join(ROOT, "tests/foreign/chart/all_values.yaml")
+SECRET = "--set=secret=raftexample"
 OLDEST_DEFAULTS = os.path.join(ROOT, "tests/foreign/chart/oldest_defaults.yaml")
 
 
@@ -44,15 +45,50 @@ class Chart(unittest.TestCase):
         cls.full = Rendered(ALL_VALUES, "--set=serviceMonitor.enabled=true,serviceMonitor.labels.release=p")
 
     def test_manifest_is_what_the_chart_renders(self):
-        self.assertEqual(pathlib.Path(MANIFEST).read_text(), run("helm", "template", NAME, CHART),
-                         "run: helm template raftexample deploy/chart >deploy/raftexample.yaml")
+        self.assertEqual(pathlib.Path(MANIFEST).read_text(), run("helm", "template", NAME, CHART, SECRET),
+                         "run: helm template raftexample deploy/chart --set secret=raftexample >deploy/raftexample.yaml")
 
     def test_defaults_of_an_old_installation(self):
         """helm upgrade --reuse-values keeps the defaults of the chart that was installed first."""
         chart = shutil.copytree(CHART, self.enterContext(tempfile.TemporaryDirectory()) + "/chart")
         shutil.copy(OLDEST_DEFAULTS, chart + "/values.yaml")
-        self.assertEqual(run("helm", "template", NAME, chart),
-                         run("helm", "template", NAME, CHART, "--values=" + OLDEST_DEFAULTS))
+        self.assertIn("--set insecure=true", run("helm", "template", NAME, chart, status=1))
+        for choice in (SECRET, "--set=insecure=true"):
+            self.assertEqual(run("helm", "template", NAME, chart, choice),
+                             run("helm", "template", NAME, CHART, choice, "--values=" + OLDEST_DEFAULTS))
+
+    def test_secret_is_mounted_but_never_made(self):
+        rendered = Rendered(SECRET)
+        self.assertEqual(rendered.env["RAFTEXAMPLE_SECRET"], "/secret/cluster.secret")
+        self.assertEqual(rendered.pod["volumes"],
+                         [{"name": "secret", "secret": {"secretName": "raftexample", "defaultMode": 0o440}}])
+        self.assertNotIn("RAFTEXAMPLE_INSECURE", rendered.env)
+        self.assertNotIn("http://", str(rendered.env))
+        self.assertEqual([name for name in rendered.objects if name.startswith(("Secret/", "Job/"))], [])
+
+    def test_closing_keeps_the_list_of_members_until_all_have_the_secret(self):
+        before, during = Rendered("--set=insecure=true").env, Rendered("--set=insecure=true", SECRET).env
+        self.assertEqual(before["RAFTEXAMPLE_MEMBERS"], during["RAFTEXAMPLE_MEMBERS"])
+        self.assertEqual([env["RAFTEXAMPLE_URL"].split(":")[0] for env in (before, during)], ["http", "https"])
+
+    def test_pods_are_protected_or_insecure_on_request(self):
+        for values, refusal in (
+                ("replicas=3", "--set secret=NAME"),
+                ("tokens.secret=t", "--set secret=NAME"),
+                ("env.RAFTEXAMPLE_INSECURE=false", "--set secret=NAME"),
+                ("insecure=true,env.RAFTEXAMPLE_INSECURE=", "--set secret=NAME"),
+                ("tls.secret=t", "no way to log in"),
+                ("secret=s,tls.secret=t", "remove one"),
+                ("insecure=true,env.RAFTEXAMPLE_MEMBERS_FROM=loopback", "RAFTEXAMPLE_MEMBERS_FROM is not a setting"),
+                ("secret=s,extraEnv[0].name=RAFTEXAMPLE_TOKNES,extraEnv[0].value=t", "RAFTEXAMPLE_TOKNES is not"),
+                ("env.RAFTEXAMPLE_INSECURE=true", None),
+                ("env.RAFTEXAMPLE_SECRET=/mounted/elsewhere", None),
+                ("secret=s,env.RAFTEXAMPLE_MEMBERS_FROM=", None),
+                ("tls.secret=t,tls.clientCertificates=true", None),
+                ("tls.secret=t,tokens.secret=t", None)):
+            with self.subTest(values):
+                output = run("helm", "template", NAME, CHART, "--set", values, status=1 if refusal else 0)
+                self.assertIn(refusal or "kind: StatefulSet", output)
 
     def test_variables(self):
         env = self.full.env
@@ -96,7 +132,7 @@ class Chart(unittest.TestCase):
         self.assertEqual(self.full.set["template"]["metadata"]["labels"]["own"], "pod")
 
     def test_names(self):
-        renamed = Rendered("--set=nameOverride=kv,serviceAccount.name=existing")
+        renamed = Rendered(SECRET, "--set=nameOverride=kv,serviceAccount.name=existing")
         self.assertCountEqual(renamed.objects, ["PodDisruptionBudget/raftexample-kv", "Service/raftexample-kv",
                                                 "Service/raftexample-kv-members", "StatefulSet/raftexample-kv"])
         self.assertIn("//raftexample-kv-2.raftexample-kv-members.", renamed.env["RAFTEXAMPLE_MEMBERS"])
@@ -107,7 +143,7 @@ class Chart(unittest.TestCase):
             return [rendered.pod["securityContext"].get(field) for field in ("runAsUser", "runAsGroup", "fsGroup")]
 
         self.assertEqual(ids(self.full), [1000, None, 65534])
-        self.assertEqual(ids(Rendered("--api-versions=security.openshift.io/v1")), [None, None, None])
+        self.assertEqual(ids(Rendered(SECRET, "--api-versions=security.openshift.io/v1")), [None, None, None])
         self.assertEqual(self.full.container["securityContext"], {
             "readOnlyRootFilesystem": False, "allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}})
 
@@ -143,7 +179,7 @@ class Chart(unittest.TestCase):
                 ("fullnameOverride=" + "x" * 53, "52 characters"),
                 ("terminationGracePeriodSeconds=10", "terminationGracePeriodSeconds")):
             with self.subTest(values):
-                self.assertIn(named, run("helm", "template", NAME, CHART, "--set", values, status=1))
+                self.assertIn(named, run("helm", "template", NAME, CHART, SECRET, "--set", values, status=1))
 
 
 if __name__ == "__main__":

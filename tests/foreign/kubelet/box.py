@@ -12,7 +12,7 @@ import shutil
 import subprocess
 import tempfile
 
-from cluster import PATIENCE, ROOT, Process, wait_for
+from cluster import BINARY, PATIENCE, ROOT, Process, wait_for
 from machines import Namespace
 from printed import Terminal
 
@@ -105,7 +105,8 @@ class Box:
             "nsenter", f"--pid={own}/pid_for_children", f"--mount={own}/mnt", f"--net={own}/net",
             f"--cgroup={own}/cgroup", f"--uts={own}/uts", f"--ipc={own}/ipc",
             "env", "-i", "-C", self.home, f"HOME={self.home}", f"TMPDIR={self.dir}/tmp",
-            f"PATH={HERE}/bin:{os.environ['PATH']}", "IMAGE=" + os.environ["IMAGE"], *words)
+            f"PATH={HERE}/bin:{os.path.dirname(BINARY)}:{os.environ['PATH']}",
+            "IMAGE=" + os.environ["IMAGE"], *words)
 
     def run(self, *words, stdin=""):
         """Run a program, which must succeed, and return its output."""

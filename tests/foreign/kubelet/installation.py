@@ -4,6 +4,7 @@ import json
 import urllib.request
 
 from cluster import wait_for
+from secret import Secret
 from writer import Writer
 
 NAME = "raftexample"
@@ -13,6 +14,12 @@ CLIENT_PORT, METRICS_PORT = 12380, 12381
 def is_ready(pod):
     conditions = {c["type"]: c["status"] for c in pod["status"].get("conditions", [])}
     return conditions.get("Ready") == "True" and "deletionTimestamp" not in pod["metadata"]
+
+
+def as_root(box):
+    """Return a TLS context that logs in with the user's file cluster.secret."""
+    secret = Secret(str(box.home / "cluster.secret"))
+    return secret.context(secret.issue("root"))
 
 
 class Installation:

@@ -9,7 +9,7 @@ import bucket
 import images
 from box import ADDRESS, Box
 from cluster import ROOT, wait_for
-from installation import Installation
+from installation import Installation, as_root
 from names import BUCKET_HOST
 from node import Node
 from released import OLD, OLD_COMMIT
@@ -17,6 +17,7 @@ from writer import MARK
 
 IMAGE = "registry.example/raftexample:1"
 OLD_IMAGE = "registry.example/raftexample:old"
+INIT = "until kubectl exec raftexample-0 -- raftexample init; do sleep 2; done"
 
 
 def command_in(text, verb):
@@ -30,6 +31,9 @@ class FirstDay(unittest.TestCase):
         self.node = Node(self.box)
         self.terminal = self.box.terminal()
         self.terminal.type(f"docker build -t {IMAGE} . && docker push {IMAGE}")
+        self.terminal.type("raftexample secret cluster.secret")
+        self.terminal.type("kubectl create secret generic raftexample --from-file=cluster.secret")
+        self.tls = as_root(self.box)
 
     def set_bucket_secret(self, secret_key):
         self.terminal.type(
@@ -46,9 +50,9 @@ class FirstDay(unittest.TestCase):
         """Apart from correcting the secret, type only what the notes and the log print."""
         self.bucket = self.enterContext(bucket.Bucket(host=ADDRESS))
         self.set_bucket_secret(bucket.SECRET + "x")
-        notes = self.terminal.type(f"helm install raftexample deploy/chart --set image={IMAGE}"
+        notes = self.terminal.type(f"helm install raftexample deploy/chart --set image={IMAGE},secret=raftexample"
                                    " --set archive.url=s3://backups/config,archive.secret=bucket")
-        store = Installation(self.node)
+        store = Installation(self.node, tls=self.tls)
 
         def log_with_advice():
             log = self.terminal.run(command_in(notes, "logs"))[1]
@@ -62,6 +66,7 @@ class FirstDay(unittest.TestCase):
 
         self.set_bucket_secret(bucket.SECRET)
         self.terminal.type(command_in(log, "delete"))
+        self.terminal.type(INIT)
         self.terminal.type(command_in(notes, "rollout"))
         store.check("a mistyped key was corrected")
         self.wait_for_archived_writes()
@@ -70,15 +75,16 @@ class FirstDay(unittest.TestCase):
         """The pods cannot start, and helm upgrade alone does not replace them."""
         self.bucket = self.enterContext(bucket.Bucket(host=ADDRESS))
         self.set_bucket_secret(bucket.SECRET)
-        notes = self.terminal.type(f"helm install raftexample deploy/chart --set image={IMAGE}"
+        notes = self.terminal.type(f"helm install raftexample deploy/chart --set image={IMAGE},secret=raftexample"
                                    " --set archive.url=s3://backups/config,archive.secret=bukcet")
         wait_for(lambda: 'secret "bukcet" not found' in self.terminal.run(command_in(notes, "describe"))[1],
                  "the reason in the pod's events", 120)
 
         self.terminal.type("helm upgrade raftexample deploy/chart --reuse-values --set archive.secret=bucket")
         self.terminal.type(command_in(notes, "delete"))
+        self.terminal.type(INIT)
         self.terminal.type(command_in(notes, "rollout"))
-        Installation(self.node).check("a mistyped name was corrected")
+        Installation(self.node, tls=self.tls).check("a mistyped name was corrected")
         self.wait_for_archived_writes()
 
     def test_upgrade_of_the_last_release(self):
@@ -92,8 +98,12 @@ class FirstDay(unittest.TestCase):
         store.check("the chart and the program of the last release")
         volumes, cluster = store.volumes(), store.status(store.pods()[0])["cluster"]
 
-        # The new chart alone replaces the pods only if it has changed their template.
-        for what, values in (("this chart, with the old program", ""), ("this image", "--set image=" + IMAGE)):
+        pods = store.pod_ids()
+        self.terminal.type("! helm upgrade raftexample deploy/chart --reuse-values --set image=" + IMAGE)
+        self.assertEqual(store.pod_ids(), pods)
+
+        for what, values in (("this chart, with the old program", "--set insecure=true"),
+                             ("this image", "--set image=" + IMAGE)):
             pods = store.pod_ids()
             self.terminal.type("helm upgrade raftexample deploy/chart --reuse-values " + values)
             store.check(what)
@@ -103,4 +113,5 @@ class FirstDay(unittest.TestCase):
 
     def test_manifest_without_helm(self):
         self.terminal.type(f"sed 's|image: .*|image: {IMAGE}|' deploy/raftexample.yaml | kubectl apply -f -")
-        Installation(self.node).check("kubectl apply")
+        self.terminal.type(INIT)
+        Installation(self.node, tls=self.tls).check("kubectl apply")

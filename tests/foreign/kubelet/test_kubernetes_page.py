@@ -17,8 +17,8 @@ import unittest
 import bucket
 import printed
 from box import ADDRESS, Box
-from cluster import tls_context, wait_for
-from installation import CLIENT_PORT, Installation
+from cluster import strict_context, tls_context, wait_for
+from installation import CLIENT_PORT, Installation, as_root
 from manual import Manual
 from names import BUCKET_HOST
 from node import Node
@@ -45,6 +45,7 @@ class KubernetesPage(unittest.TestCase):
 
     def test_every_block(self):
         self.install()
+        self.give_out_logins()
         self.change_settings()
         self.restart_all_pods()
         self.scale()
@@ -74,16 +75,26 @@ class KubernetesPage(unittest.TestCase):
     def install(self):
         self.manual.type("On Kubernetes")
         self.manual.type("On Kubernetes")
-        self.store = Installation(self.node)
+        self.store = Installation(self.node, tls=as_root(self.box))
         self.writer = self.store.writer
         self.assertIn("leader", self.manual.type("On Kubernetes"))
         self.store.check("On Kubernetes")
         self.assertEqual([ipaddress.ip_address(a).version for a in self.store.service_addresses], [4, 6])
         for address in self.store.service_addresses:
             self.assertEqual(self.writer.lost_writes((address, CLIENT_PORT)), [])
-        for url in ("http://raftexample:12380", "http://raftexample.default.svc.cluster.local:12380"):
+        for url in ("https://raftexample:12380", "https://raftexample.default.svc.cluster.local:12380"):
             key, value = self.writer.expected.copy().popitem()
             self.assertIn(value, self.node.kubectl("exec", "raftexample-0", "--", "raftexample", "get", url, key))
+
+    def give_out_logins(self):
+        self.manual.type("Give out logins")
+        context = strict_context(self.box.home / "ca.pem")
+        stranger = Writer(self.writer.address, self.writer.host, context)
+        self.assertEqual(stranger.call(stranger.address, "PUT", "/shop/title", "Welcome")[0], 401)
+        context.load_cert_chain(self.box.home / "shop.pem")
+        shop = Writer(self.writer.address, self.writer.host, context)
+        self.assertEqual(shop.call(shop.address, "PUT", "/shop/title", "Welcome")[0], 204)
+        self.assertEqual(shop.call(shop.address, "GET", f"/{MARK}/")[0], 403)
 
     def change_settings(self):
         self.type_and_replace_pods("Change settings")
@@ -197,7 +208,7 @@ class KubernetesPage(unittest.TestCase):
             self.assertEqual(set(sizes.split()), {"16Gi"})
 
     def install_with_tls(self):
-        self.manual.type("TLS")
+        self.manual.type("Your own CA")
         certs = self.box.home / "certs"
         shop = Installation(self.node, "shop", tls_context(certs))
         shop.check("TLS")

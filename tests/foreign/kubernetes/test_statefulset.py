@@ -6,7 +6,6 @@ import contextlib
 import http.client
 import json
 import os
-import pathlib
 import random
 import socket
 import subprocess
@@ -18,6 +17,7 @@ import machines
 from api_server import TOKEN, ApiServer
 from cluster import PATIENCE, ROOT, Cluster, Process, tls_context, wait_for
 from kubelet import NAMESPACE, Kubelet
+from secret import Secret
 
 NAME = "raftexample"
 DOMAIN = "%s-members.%s.svc" % (NAME, NAMESPACE)
@@ -34,6 +34,10 @@ def run(*words, status=0):
 
 def kubectl(*words):
     return run("kubectl", *words)
+
+
+def upgrade(values, status=0):
+    return run("helm", "upgrade", NAME, CHART, "--reuse-values", "--set", values, status=status)
 
 
 class Clients:
@@ -100,12 +104,6 @@ class Clients:
         assert code == 200, (pod.name, code, body)
         found = {o.get("key"): o.get("value") for o in map(json.loads, body.splitlines())}
         return [key for key in expected if found.get(key) != expected[key]]
-
-
-class Rendering(unittest.TestCase):
-    def test_manifest_is_what_the_chart_renders(self):
-        self.assertEqual(pathlib.Path(MANIFEST).read_text(), run("helm", "template", NAME, CHART),
-                         "run: helm template raftexample deploy/chart >deploy/raftexample.yaml")
 
 
 class StatefulSet(unittest.TestCase):
@@ -193,6 +191,22 @@ class StatefulSet(unittest.TestCase):
         yield
         self.wait_replaced(pods)
 
+    def init(self):
+        def succeeds():
+            return subprocess.run(self.pod(0).exec_command("/raftexample", "init"), capture_output=True,
+                                  check=False).returncode == 0
+
+        self.wait(lambda: len(self.kubelet.pods) == self.size and all(
+            self.clients.call(pod, "GET", "/livez", port=12381)[0] == 200 for pod in list(self.kubelet.pods.values())),
+            "the pods to run")
+        self.wait(succeeds, "raftexample init")
+
+    def create_secret(self):
+        """Return a TLS context that logs in with the new secret."""
+        secret = Secret(os.path.join(self.dir, "cluster.secret"))
+        kubectl("create", "secret", "generic", NAME, "--from-file=" + secret.path)
+        return secret.context(secret.issue("root"))
+
     # --- accidents ---
 
     def delete_with_volume(self, pod):
@@ -248,6 +262,7 @@ class StatefulSet(unittest.TestCase):
         self.clients = self.stack.enter_context(Clients(self.kubelet, tls))
         with self.accident("install", stops_writes=True):
             install()
+            self.init()
         self.delete_with_volume(self.leader())
         self.damage(self.leader())
         self.evict()
@@ -275,7 +290,7 @@ class StatefulSet(unittest.TestCase):
     def test_manifest(self):
         def set_list(n):
             kubectl("set", "env", "statefulset/" + NAME, "RAFTEXAMPLE_MEMBERS=" + ",".join(
-                "raftexample-%d=http://raftexample-%d.raftexample-members.$(NAMESPACE).svc:12379" % (i, i)
+                "raftexample-%d=https://raftexample-%d.raftexample-members.$(NAMESPACE).svc:12379" % (i, i)
                 for i in range(n)))
 
         def scale(n):
@@ -284,12 +299,23 @@ class StatefulSet(unittest.TestCase):
         self.run_accidents(
             install=lambda: kubectl("apply", "-f", MANIFEST),
             set_image=lambda image: kubectl("set", "image", "statefulset/" + NAME, "raftexample=" + image),
-            grow=lambda n: (set_list(n), scale(n)), list_fewer=set_list, scale_down=scale)
+            grow=lambda n: (set_list(n), scale(n)), list_fewer=set_list, scale_down=scale, tls=self.create_secret())
+
+    def test_open_cluster_is_closed(self):
+        self.clients = self.stack.enter_context(Clients(self.kubelet, None))
+        with self.accident("install", stops_writes=True):
+            run("helm", "install", NAME, CHART, "--set", "insecure=true")
+            self.init()
+        self.assertIn("grow in two steps", upgrade("replicas=5", status=1))
+        tls = self.create_secret()
+        with self.accident("add the secret"), self.rolling():
+            upgrade("secret=" + NAME)
+        self.clients.tls = tls
+        with self.accident("drop insecure"), self.rolling():
+            upgrade("insecure=false")
+        self.assertNotEqual(Clients(self.kubelet, None).call(self.pod(0), "GET", "/w/")[0], 200)
 
     def test_chart_with_tls(self):
-        def upgrade(values, status=0):
-            return run("helm", "upgrade", NAME, CHART, "--reuse-values", "--set", values, status=status)
-
         def list_fewer(n):
             self.assertIn("shrink in two steps", upgrade("replicas=%d" % n, status=1))
             upgrade("members=%d" % n)

@@ -22,13 +22,16 @@ def openssl(*words, stdin=None):
 
 
 class Secret:
-    """A random secret in the file `path`. Its CA and its certificates are stored beside it."""
+    """The secret in the file `path`, which we create unless it exists. Its CA and its certificates
+    are stored beside it."""
 
     def __init__(self, path):
-        self.path, self.line = path, secrets.token_hex(32) + "\n"
+        if not os.path.exists(path):
+            with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
+                f.write(secrets.token_hex(32) + "\n")
+        with open(path) as f:
+            self.path, self.line = path, f.readline()
         self.ca, self.ca_key = path + ".ca.pem", path + ".ca.key"
-        with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
-            f.write(self.line)
         mac = hmac.digest(self.line.strip().encode(), b"raftexample ca 1", "sha256")
         openssl("pkey", "-inform", "DER", "-out", self.ca_key,
                 stdin=BEFORE_KEY + bytes([mac[0] & 0x7f]) + mac[1:] + AFTER_KEY)
