@@ -65,7 +65,7 @@ class Manual(unittest.TestCase):
         with open(os.path.join(ROOT, "debian/settings"), encoding="utf-8") as f:
             example = re.findall(r"^#(RAFTEXAMPLE_.*\n)", f.read(), re.M)
         with open(os.path.join(ROOT, "docs/run.md"), encoding="utf-8") as f:
-            self.assertIn("```ini\n" + "".join(example).replace("http:", "https:"), f.read())
+            self.assertIn("```ini\n" + "".join(example), f.read())
 
     def test_completion(self):
         self.assertEqual(complete(BINARY, "--log-f"), {"--log-format"})

@@ -1,22 +1,19 @@
 """Install, upgrade and remove the Debian package under real systemd, and watch its daily backups.
 
-A real build of the package takes minutes. So we put the programs that are already built into it,
-and let debhelper generate the maintainer scripts by debian/rules. tests/releases/systemd follows
-the manual with real builds.
+We pack the programs that are already built (packages.py). tests/releases/systemd follows the manual
+with real builds.
 """
 
-import os
 import re
 import shlex
-import shutil
-import subprocess
 import tempfile
 import unittest
 
 import booted
 import machines
+import packages
 import printed
-from cluster import BINARY, ROOT, wait_for
+from cluster import BINARY, wait_for
 from released import OLD, OLD_COMMIT, Releases
 
 LAST, PRESENT = "1", "2"  # the versions of our packages of both releases
@@ -25,31 +22,14 @@ SERVICE = "raftexample-backup.service"
 BACKUPS = "/var/lib/raftexample-backups"
 ENCRYPTED = "ageencryption.org"  # the letters at the start of a file of age
 
-# Make $0.deb from the folder debian and the program $1. Its version is $0.
-PACK = """set -e
-install -D "$1" debian/raftexample/usr/bin/raftexample
-sed -i '/^usr/d' debian/raftexample.install
-for step in dh_installdirs dh_install dh_installsysusers; do $step -praftexample; done
-make -sf debian/rules override_dh_installsystemd
-dh_installdeb -praftexample
-printf 'Package: raftexample\\nVersion: %s\\nArchitecture: all\\nMaintainer: tests\\nDescription: test\\n' "$0" \\
-    >debian/raftexample/DEBIAN/control
-dpkg-deb -Znone --build debian/raftexample "../$0.deb"
-"""
-
 
 @unittest.skipIf(booted.MISSING, booted.MISSING)
 class Package(Releases):
     @classmethod
     def setUpClass(cls):
         cls.dir = cls.enterClassContext(tempfile.TemporaryDirectory())
-        old, new = cls.dir + "/old", cls.dir + "/new"
-        os.mkdir(old)
-        subprocess.run("git archive %s debian | tar -x -C %s" % (OLD_COMMIT, old), shell=True, check=True, cwd=ROOT)
-        shutil.copytree(ROOT + "/debian", new + "/debian")
-        shutil.copy(ROOT + "/scripts/certificates", cls.dir)
-        machines.output(["env", "-C", old, "sh", "-c", PACK, LAST, OLD], check=True)
-        machines.output(["env", "-C", new, "sh", "-c", PACK, PRESENT, BINARY], check=True)
+        packages.pack(OLD_COMMIT, OLD, LAST, "%s/%s.deb" % (cls.dir, LAST))
+        packages.pack(None, BINARY, PRESENT, "%s/%s.deb" % (cls.dir, PRESENT))
 
     def setUp(self):
         network = machines.Namespace()
@@ -67,6 +47,62 @@ class Package(Releases):
 
     def backups(self):
         return self.type("find %s -type f || true" % BACKUPS).split()
+
+    def node(self):
+        return self.type("systemctl show --value -p MainPID raftexample").strip()
+
+    def test_package_starts_no_node(self):
+        for _ in ("install", "upgrade"):
+            self.install(PRESENT)
+            self.assertEqual(self.state("raftexample"), "inactive")
+            self.type("systemctl is-enabled raftexample || true", "disabled")
+
+    def test_upgrade_leaves_the_node_enabled_or_running(self):
+        self.install(LAST)
+        for is_enabled in ("enabled", "disabled"):
+            old = self.node()
+            self.install(PRESENT)
+            self.assertNotIn(self.node(), (old, "0"))
+            self.type("systemctl is-enabled raftexample || true", is_enabled)
+            self.type("systemctl disable raftexample")
+
+    def assert_upgrade_is_stopped(self, advice):
+        old = self.node()
+        self.assertIn(advice, self.type("! dpkg -i %s.deb 2>&1" % PRESENT))
+        self.assertEqual(self.node(), old)
+        self.type("dpkg-query -W -f '${Version} ${Status}' raftexample", LAST + " install ok installed")
+        wait_for(lambda: self.terminal.run("systemctl restart raftexample")[0] == 0, "a restart to be allowed")
+
+    def drop_in(self, unit, *lines):
+        self.type("mkdir -p /etc/systemd/system/%s.service.d" % unit)
+        self.type("printf '%%s\\n' '[Service]' %s >/etc/systemd/system/%s.service.d/own.conf" % (shlex.join(lines), unit))
+        self.type("systemctl daemon-reload")
+
+    def test_upgrade_checks_what_the_units_add(self):
+        """tests/process/test_preinst.py has the settings that are in the file."""
+        self.install(LAST)
+        self.drop_in("raftexample", "Environment=RAFTEXAMPLE_HOST=0.0.0.0")
+        self.assert_upgrade_is_stopped("RAFTEXAMPLE_INSECURE=true to /etc/default/raftexample")
+        self.drop_in("raftexample", "ExecStart=", "ExecStart=/usr/bin/raftexample --members-from loopback")
+        self.assert_upgrade_is_stopped("RAFTEXAMPLE_MEMBERS_FROM")
+        self.drop_in("raftexample")
+
+        self.type("printf '[Service]\\nEnvironmentFile=/etc/default/etcd\\nExecStart=/usr/bin/raftexample etcd\\n' "
+                  ">/etc/systemd/system/etcd.service && systemctl daemon-reload")
+        self.type("echo ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 >/etc/default/etcd")
+        self.assert_upgrade_is_stopped("RAFTEXAMPLE_INSECURE=true to /etc/default/etcd")
+        self.type("echo RAFTEXAMPLE_INSECURE=true >>/etc/default/etcd")
+        self.install(PRESENT)
+
+    def test_upgrade_asks_the_node_for_users(self):
+        self.install(LAST)
+        self.set_node("RAFTEXAMPLE_HOST=0.0.0.0", "RAFTEXAMPLE_AUTO_TLS=true")
+        self.assert_upgrade_is_stopped("no certificates, tokens or users")
+        for call, body in (("user/add", '{"name":"root","password":"word"}'),
+                           ("user/grant", '{"user":"root","role":"root"}'), ("enable", "{}")):
+            self.type("curl -fk --retry 9 --retry-all-errors -d '%s' https://127.0.0.1:9121/v3/auth/%s" % (body, call))
+        self.install(PRESENT)
+        self.assertEqual(self.state("raftexample"), "active")
 
     def test_enabled_timer_keeps_running(self):
         self.install(LAST)
@@ -116,7 +152,7 @@ class Package(Releases):
 
     def test_backups_follow_the_settings_of_the_node(self):
         self.install(PRESENT)
-        self.type("cd /etc/raftexample && ~/certificates . && age-keygen -o key && chown -R raftexample .")
+        self.type("cd /etc/raftexample && raftexample-certificates . && age-keygen -o key && chown -R raftexample .")
         self.set_node("RAFTEXAMPLE_PORT='12380'")
         self.assertNotEqual(self.back_up(), ENCRYPTED)
         self.set_node("RAFTEXAMPLE_AUTO_TLS=true")
@@ -130,9 +166,12 @@ class Package(Releases):
 
         self.type("rm /etc/default/raftexample && systemctl restart raftexample")
         self.back_up()
+        self.type("raftexample secret secret && chown raftexample secret")
+        self.set_node("RAFTEXAMPLE_SECRET=/etc/raftexample/secret")
+        self.back_up()
 
     def test_failure_names_the_file_for_the_login(self):
-        """The node's own login, with which it has once joined, must not get in the way."""
+        """A login that is left over in the node's settings must not get in the way."""
         self.install(PRESENT)
         self.type("echo $(printf secret | sha256sum | cut -c 1-64) admin >/etc/raftexample/tokens")
         self.set_node("RAFTEXAMPLE_TOKENS=/etc/raftexample/tokens", "RAFTEXAMPLE_USER=joiner:word")
@@ -145,6 +184,7 @@ class Package(Releases):
     def test_purge_deletes_the_settings_but_no_backup(self):
         self.install(PRESENT)
         self.type("stat -c %a /etc/default/raftexample-backup", "600")
+        self.type("systemctl enable --now raftexample")
         self.type("systemctl start %s && systemctl enable --now %s" % (SERVICE, TIMER))
         self.assertIn(BACKUPS, self.type("dpkg --purge raftexample"))
         self.type("find /etc/default /etc/systemd -name 'raftexample*'", "")

@@ -55,6 +55,7 @@ class InstallPage(unittest.TestCase):
         """Start a node in a network of its own, and write and read a key."""
         self.assertIn("raftexample " + VERSION, self.terminal.type(path + " --version"))
         script = ('ip link set lo up; timeout 60 {0} --data-dir "$(mktemp -d)" & node=$!; '
+                  "export RAFTEXAMPLE_URL=127.0.0.1:9121; "
                   "{0} status --wait >&2 && {0} put /a hello >&2 && {0} get /a; kill $node; wait $node")
         self.assertEqual(self.terminal.type("unshare --net sh -c '%s'" % script.format(path)), "hello")
 
