@@ -2,14 +2,17 @@
 program."""
 
 import os
+import re
 import shutil
 import subprocess
 import tempfile
 import unittest
 
 import clock
+import printed
 from clock import TimedCluster
 from cluster import BINARY, Cluster, Process, free_port, wait_for
+from secret import Secret
 from test_commands import client_url, command
 
 prepare = clock.prepare
@@ -91,7 +94,7 @@ class Health(unittest.TestCase):
 class Container(unittest.TestCase):
     """Process 1 has its own network and its own /proc."""
 
-    def check(self, *args):
+    def check(self, *args, variables=()):
         folder = tempfile.mkdtemp(prefix="raftexample-test-")
         self.addCleanup(shutil.rmtree, folder)
         box = Process(os.path.join(folder, "log"))
@@ -105,7 +108,7 @@ class Container(unittest.TestCase):
                     return f.read().split()
 
             inside = ["nsenter", "--target", wait_for(first, "process 1")[0], "--net", "--pid",
-                      "--mount", BINARY, "health"]
+                      "--mount", "env", *variables, BINARY, "health"]
 
             def health():
                 return subprocess.run(inside, capture_output=True, text=True, timeout=60,
@@ -121,6 +124,12 @@ class Container(unittest.TestCase):
         self.assertIn("http://127.0.0.1:7777 ", self.check(
             BINARY, "etcd", "--listen-client-urls", "http://127.0.0.1:7777",
             "--advertise-client-urls", "http://127.0.0.1:7777"))
+
+    def test_url_of_the_image_yields_to_the_flags_of_the_member(self):
+        url = re.search(r"RAFTEXAMPLE_URL=\S+", printed.page("Dockerfile"))[0]
+        secret = Secret(self.enterContext(tempfile.TemporaryDirectory()) + "/secret")
+        self.assertIn("https://127.0.0.1:7777 ", self.check(
+            BINARY, "--host", "0.0.0.0", "--port", "7777", "--secret", secret.path, variables=[url]))
 
     def test_member_of_a_shell(self):
         """Process 1 is a shell that starts the member and waits for it."""

@@ -19,6 +19,9 @@
 /* Maximum number of processes between process 1 and the member. */
 #define DEPTH_MAX 4
 
+/* The value of RAFTEXAMPLE_URL in the Dockerfile. */
+#define URL_OF_IMAGE "127.0.0.1:9121"
+
 /* --- finding the member in this container --- */
 
 /* Read the file /proc/PID/NAME, and append a 0 byte. Returns its length, or 0
@@ -188,10 +191,29 @@ int health_here(const struct command_line *c, struct errmsg *em)
                : check_own(c->member_argc, c->member_argv, c->alive, em);
 }
 
+/* Our image sets RAFTEXAMPLE_URL to the default port on loopback. Return
+ * whether that is the URL of `c`, and a member runs in this container. Its own
+ * settings then know better which port it has, and whether it uses TLS. */
+static bool has_url_of_image(const struct command_line *c)
+{
+    if (c->url_source != URL_FROM_VARIABLE ||
+        strcmp(c->credentials.url, URL_OF_IMAGE) != 0) {
+        return false;
+    }
+    char *text = xcalloc(1, TEXT_MAX + 1);
+    bool has_member = find_member(1, 0, text) != 0;
+
+    xfree(text);
+    return has_member;
+}
+
 int health_run(const struct command_line *c, struct errmsg *em)
 {
     struct endpoint to = c->to;
 
+    if (has_url_of_image(c)) {
+        return check_first_process(c->alive, em);
+    }
     to.n_spare_urls = 0; /* no failover: the output names this member */
     return health_print(&to, c->alive, em);
 }

@@ -200,7 +200,8 @@ class Image(Case):
         for arch in PROCESSORS:
             config = self.config("oci-archive:%s" % image(arch))
             self.assertEqual((config["os"], config["architecture"]), ("linux", arch))
-            self.assertEqual(config["config"]["Env"][:2], ["RAFTEXAMPLE_DATA_DIR=/data", "RAFTEXAMPLE_HOST=0.0.0.0"])
+            self.assertEqual(config["config"]["Env"][:-1], [
+                "RAFTEXAMPLE_DATA_DIR=/data", "RAFTEXAMPLE_HOST=0.0.0.0", "RAFTEXAMPLE_URL=127.0.0.1:9121"])
             self.assertEqual(config["config"]["ExposedPorts"], {"9021/tcp": {}, "9121/tcp": {}})
             self.assertEqual(config["config"]["Volumes"], {"/data": {}})
             self.assertEqual(config["config"]["Healthcheck"]["StartPeriod"], 600 * 10**9)
@@ -248,7 +249,7 @@ class Image(Case):
         mounts = ("mount --bind {0} {0} && mount --bind {0}/data {0}/data && mount -t proc proc {0}/proc && "
                   "mount --rbind /dev {0}/dev && mount -o remount,bind,ro {0}").format(shlex.quote(str(root)))
         inside = ["unshare", "--mount", "sh", "-c", mounts + ' && exec "$@"', "sh", "env", "-i", *process["env"],
-                  shutil.which("chroot"), "--userspec=65534:65534", "--groups=", str(root)]
+                  "RAFTEXAMPLE_INSECURE=true", shutil.which("chroot"), "--userspec=65534:65534", "--groups=", str(root)]
         health = self.config("oci-archive:%s" % image(NATIVE))["config"]["Healthcheck"]["Test"][1:]
         self.check_node(*inside, *process["args"], while_running=lambda network: network.run(*inside, *health))
         self.assertEqual({f.stat().st_uid for f in (root / "data").rglob("*")}, {65534})
