@@ -3,12 +3,15 @@
 // if a node fails at any point, and needs rights only for the prefix /app/.
 // docs/etcd-api.md lists the environment variables that it reads.
 //
-//	go mod init client && go mod tidy && go run .
+//	raftexample user add app --write /app/
+//	go mod init client && go mod tidy && RAFTEXAMPLE_LOGIN=app.pem go run .
 package main
 
 import (
 	"context"
 	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log"
@@ -29,14 +32,47 @@ import (
 // to 13 seconds to leave a node that hangs, so the time must be longer than that.
 const lockTTL = 20
 
+// readLogin returns the URLs and the settings for TLS from a file that
+// `raftexample user add` has written.
+func readLogin(path string) ([]string, *tls.Config, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	certificate, err := tls.X509KeyPair(text, text)
+	if err != nil {
+		return nil, nil, err
+	}
+	config := &tls.Config{Certificates: []tls.Certificate{certificate}, RootCAs: x509.NewCertPool()}
+	config.RootCAs.AppendCertsFromPEM(text)
+
+	var urls []string
+	for line := range strings.Lines(string(text)) {
+		if url, found := strings.CutPrefix(line, "url: "); found {
+			urls = append(urls, strings.TrimSpace(url))
+		}
+	}
+	return urls, config, nil
+}
+
 func connect() (*clientv3.Client, error) {
-	tlsConfig, err := transport.TLSInfo{
-		TrustedCAFile: os.Getenv("RAFTEXAMPLE_CACERT"),
-		CertFile:      os.Getenv("RAFTEXAMPLE_CLIENT_CERT"),
-		KeyFile:       os.Getenv("RAFTEXAMPLE_CLIENT_KEY"),
-	}.ClientConfig()
+	var urls []string
+	var tlsConfig *tls.Config
+	var err error
+	if login := os.Getenv("RAFTEXAMPLE_LOGIN"); login != "" {
+		urls, tlsConfig, err = readLogin(login)
+	} else {
+		tlsConfig, err = transport.TLSInfo{
+			TrustedCAFile: os.Getenv("RAFTEXAMPLE_CACERT"),
+			CertFile:      os.Getenv("RAFTEXAMPLE_CLIENT_CERT"),
+			KeyFile:       os.Getenv("RAFTEXAMPLE_CLIENT_KEY"),
+		}.ClientConfig()
+	}
 	if err != nil {
 		return nil, err
+	}
+	if list := os.Getenv("RAFTEXAMPLE_URL"); list != "" {
+		urls = strings.Split(list, ",")
 	}
 	user, password, _ := strings.Cut(os.Getenv("RAFTEXAMPLE_USER"), ":")
 	if token := os.Getenv("RAFTEXAMPLE_TOKEN"); token != "" {
@@ -44,7 +80,7 @@ func connect() (*clientv3.Client, error) {
 	}
 	return retry(func(context.Context) (*clientv3.Client, error) {
 		return clientv3.New(clientv3.Config{
-			Endpoints: strings.Split(os.Getenv("RAFTEXAMPLE_URL"), ","),
+			Endpoints: urls,
 			TLS:       tlsConfig,
 			Username:  user,
 			Password:  password,

@@ -3,7 +3,8 @@ and then watches the key until you press Ctrl-C. It carries on if a node fails a
 and needs rights only for the prefix /app/. docs/etcd-api.md lists the environment
 variables that it reads.
 
-    pip install etcd3gw && python3 client.py
+    raftexample user add app --write /app/
+    pip install etcd3gw && RAFTEXAMPLE_LOGIN=app.pem python3 client.py
 """
 # mypy: disable-error-code=import
 
@@ -11,6 +12,8 @@ import base64
 import contextlib
 import json
 import os
+import pathlib
+import re
 import sys
 import threading
 import time
@@ -27,6 +30,9 @@ from etcd3gw.exceptions import (ConnectionFailedError, ConnectionTimeoutError, E
 # If we die, our lock is released after this many seconds.
 LOCK_TTL = 20
 
+# The file of `raftexample user add`. It has the URLs, our certificate and key, and the CA.
+LOGIN = os.getenv("RAFTEXAMPLE_LOGIN")
+
 # After these errors, a request may succeed if we send it again.
 TEMPORARY = (ConnectionFailedError, ConnectionTimeoutError, InternalServerError,
              requests.ConnectionError, requests.exceptions.ChunkedEncodingError)
@@ -37,12 +43,20 @@ def encode(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
+def find_urls() -> list[str]:
+    if urls := os.getenv("RAFTEXAMPLE_URL"):
+        return urls.split(",")
+    if not LOGIN:
+        sys.exit("set RAFTEXAMPLE_LOGIN or RAFTEXAMPLE_URL")
+    return re.findall(r"^url: (\S+)", pathlib.Path(LOGIN).read_text(), re.M)
+
+
 def connect(url: str) -> Etcd3Client:
     address = urllib.parse.urlsplit(url if "://" in url else "https://" + url)
     client = Etcd3Client(address.hostname or "", address.port or 443, address.scheme,
-                         ca_cert=os.getenv("RAFTEXAMPLE_CACERT"),
-                         cert_cert=os.getenv("RAFTEXAMPLE_CLIENT_CERT"),
-                         cert_key=os.getenv("RAFTEXAMPLE_CLIENT_KEY"),
+                         ca_cert=LOGIN or os.getenv("RAFTEXAMPLE_CACERT"),
+                         cert_cert=LOGIN or os.getenv("RAFTEXAMPLE_CLIENT_CERT"),
+                         cert_key=LOGIN or os.getenv("RAFTEXAMPLE_CLIENT_KEY"),
                          timeout=5, api_path="/v3/")
     # Otherwise a variable such as REQUESTS_CA_BUNDLE would replace our CA.
     client.session.trust_env = False
@@ -61,7 +75,7 @@ class Cluster:
     next one after a failure. Each thread needs its own Cluster."""
 
     def __init__(self) -> None:
-        self.clients = [connect(url) for url in os.environ["RAFTEXAMPLE_URL"].split(",")]
+        self.clients = [connect(url) for url in find_urls()]
 
     def change_node(self, reason: object) -> None:
         print("trying the next node:", getattr(reason, "detail_text", reason), file=sys.stderr)

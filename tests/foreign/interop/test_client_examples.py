@@ -16,6 +16,7 @@ import unittest
 import etcd
 import golang
 from cluster import ROOT, Cluster, Process, free_port, wait_for
+from secret import SecretCluster
 
 EXAMPLES = os.path.join(ROOT, "examples", "clients")
 GO_PROGRAM = os.path.join(etcd.BUILT, "client-example")
@@ -232,6 +233,17 @@ class Example:
     def test_lost_responses_with_a_user(self):
         self.use_a_user()
         self.lose_each_response()
+
+    def test_login_file_is_all_that_it_needs(self):
+        with SecretCluster() as c:
+            self.assertEqual(c[1].run("user", "add", "app", "--write", "/app/").returncode, 0)
+            c[1].kill()
+            program = Program(os.path.join(c.dir, "program.log")).spawn(self.command, env={
+                "RAFTEXAMPLE_LOGIN": os.path.join(c.dir, "app.pem"), "PYTHONPATH": PYTHON_PACKAGES,
+                "no_proxy": "127.0.0.1"})
+            self.addCleanup(program.kill)
+            program.wait_line("the greeting is 'hello'")
+            self.assertEqual(program.lines(), ["wrote the greeting", "this is run 1", *JOB, "the greeting is 'hello'"])
 
     def test_swap_that_a_rival_wins(self):
         """A rival counts before each of the first responses, so that the program's reads are
