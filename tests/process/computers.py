@@ -195,6 +195,8 @@ class Computer:
 
     def ssh(self, host, *words):
         remote = self.test.computers[host]
+        if words[-1].startswith("<"):  # our own shell opens this file
+            words = (*words[:-1], "<" + os.path.join(self.root, words[-1][1:]))
         if "|" not in words:
             return remote.enter(" ".join(words))
         end, pipe = words.index("|"), self.root + "/pipe"

@@ -6,6 +6,7 @@ variables that the pages export. Machine 10.0.0.N of the pages is 10.77.0.N here
 
 import functools
 import os
+import re
 import shutil
 import tempfile
 import unittest
@@ -109,43 +110,51 @@ class Guide(unittest.TestCase):
 
     def install_package(self, computer):
         shutil.copy(ROOT + "/debian/settings", computer.own("/etc/default/raftexample"))
-        computer.systemctl("start", "raftexample")
 
     def prepare(self, computer):
-        """Bring a machine that has its folder `tls` up to the start of its service."""
-        reset, settings_of_node, _ = blocks("run.md", "Start the nodes")
+        """Bring a machine up to the start of its service."""
         self.install_package(computer)
-        computer.type(reset)
-        computer.add_settings(settings_of_node)
+        self.type_for_each(blocks("run.md", "Make a secret")[1], [computer])
+        computer.add_settings(blocks("run.md", "Start the nodes")[0])
 
     def prepare_new_machine(self, n):
         computer = self.add_machine(n)
-        for block in blocks("run.md", "Make certificates"):
-            self.type_for_each(block.splitlines()[0], [computer])
         self.prepare(computer)
         return computer
 
     def prepare_three(self):
-        for block in blocks("run.md", "Make certificates"):
-            self.you.type(block)
+        self.you.type(blocks("run.md", "Make a secret")[0])
         for computer in self.three:
             self.prepare(computer)
+
+    def start_nodes(self, computers=None):
+        self.type_on_all(blocks("run.md", "Start the nodes")[1], computers)
+
+    def connect(self):
+        self.you.type(*blocks("run.md", "Connect"))
+
+    def begin_cluster(self):
+        for block in blocks("run.md", "Begin the cluster"):
+            self.you.type(block)
 
     def set_up_three(self, *more_settings):
         self.prepare_three()
         for computer in self.three:
             for lines in more_settings:
                 computer.add_settings(lines)
-        self.type_on_all(blocks("run.md", "Start the nodes")[2])
-        for block in blocks("run.md", "Connect"):
+        self.start_nodes()
+        self.connect()
+        self.begin_cluster()
+
+    def give_out_logins(self):
+        for block in blocks("run.md", "Give out logins"):
             self.you.type(block)
 
-    def export_variables(self, computers):
-        """Set the variables of run.md as a reader who has another cluster with TLS. They must
-        not disturb the pages whose clusters have none."""
-        self.you.type("raftexample-certificates certs --client admin")
-        for computer in computers:
-            computer.type(blocks("run.md", "Connect")[0], {"$PWD": self.you.root})
+    def export_variables(self):
+        """Set the variables of run.md as a reader who has another cluster. They must not
+        disturb the commands for clusters without a secret."""
+        self.you.type(blocks("run.md", "Make a secret")[0])
+        self.connect()
 
     def restart_one_at_a_time(self, new_settings="", computers=None):
         may_restart, restart, wait = blocks("upgrade.md", "Upgrade")
@@ -192,14 +201,18 @@ class Guide(unittest.TestCase):
 
     # --- secure.md ---
 
-    def turn_on_tokens(self):
-        """Your own commands then use the token that may do anything."""
-        define, create, hand_out, install, setting, _ = blocks("secure.md", "Tokens")
-        self.you.type(define)
-        self.you.type(create)
-        self.type_for_each(hand_out)
-        self.type_for_each(install)
-        self.restart_one_at_a_time(setting)
+    def set_up_three_with_own_ca(self):
+        for_you, for_machine, certificates, variables = blocks("secure.md", "Set up a cluster with certificates")
+        settings_of_node, _ = blocks("run.md", "Start the nodes")
+        self.you.type(for_you)
+        for computer in self.three:
+            self.install_package(computer)
+            self.type_for_each(for_machine, [computer])
+            computer.add_settings(re.sub("RAFTEXAMPLE_SECRET=.*\n", "", settings_of_node))
+            computer.add_settings(certificates)
+        self.start_nodes()
+        self.you.type(variables)
+        self.begin_cluster()
 
     # --- sites.md ---
 

@@ -61,25 +61,31 @@ class EveryBlock(unittest.TestCase):
         for page, test in READ_BY.items():
             self.assertIn(page, printed.page(test))
 
+    def test_three_machines_take_at_most_15_steps(self):
+        """A step is a command, or the edit of a file. One that is repeated on each machine is
+        printed once."""
+        guide = printed.page("docs/run.md").split("\n## Open the web page\n")[0]
+        commands = [step for block in printed.blocks(guide) for step in printed.steps(block)]
+        self.assertLessEqual(len(commands) + len(printed.blocks(guide, ["ini"])), 15)
+
 
 class Guides(Guide):
-    @follows("run.md", "Make certificates", "Start the nodes", "Connect")
+    @follows("run.md", "Make a secret", "Start the nodes", "Connect", "Begin the cluster", "Give out logins")
     @follows("upgrade.md", "Upgrade")
     @follows("backup.md", "Daily backups")
-    @follows("secure.md", "Give a client a certificate", "Revoke a certificate")
-    def test_daily_backup_and_revocation(self):
+    def test_three_machines(self):
         self.set_up_three()
+        self.give_out_logins()
         self.assertIn(b"hello", pathlib.Path(self.make_daily_backup()).read_bytes())
+        self.restart_one_at_a_time()
+        self.three[0].type("$ raftexample get /greeting --env-file /etc/default/raftexample\nhello")
 
-        revoke, install, lists = blocks("secure.md", "Revoke a certificate")
-        self.you.type(*blocks("secure.md", "Give a client a certificate"))
-        as_alice = "raftexample get /greeting --cert certs/alice/client.pem --key certs/alice/client.key"
-        self.you.type(as_alice)
-        self.you.type(revoke)
-        self.type_for_each(install)
-        self.restart_one_at_a_time(lists)
-        self.you.type(as_alice, status=1)
-        self.assert_has_greeting()
+        # Your own terminal still has the secret, which must not count beside a login.
+        as_shop = "RAFTEXAMPLE_LOGIN=shop.pem raftexample "
+        self.you.type("RAFTEXAMPLE_LOGIN=pipeline.pem raftexample put /config/size large")
+        self.you.type("$ %sget /config/size\nlarge" % as_shop)
+        for forbidden in ("put /config/size small", "put /billing/vat 0", "get /greeting"):
+            self.assertIn("shop may not", self.you.type(as_shop + forbidden, status=1))
 
     @follows("backup.md", "Back up", "The archive", "Look before you restore")
     @follows("troubleshooting.md", "Keys are wrong", "All machines are lost")
@@ -115,10 +121,10 @@ class Guides(Guide):
     @follows("monitoring.md", "At a glance", "Health checks", "Leaving out a check", "/status", "/members")
     def test_nodes_on_your_own_computer(self):
         """The variables for three machines do not disturb the examples for local nodes."""
-        self.export_variables([self.you])
         peers = ",".join("http://127.0.0.1:%d2379" % n for n in (1, 2, 3))
         for n in (1, 2, 3):
             self.you.type("raftexample --id %d --cluster %s --port %d2380" % (n, peers, n))
+        self.export_variables()
         os.symlink(BINARY, self.you.root + "/raftexample")
         status, = blocks("monitoring.md", "At a glance")
         (command, shown), = printed.steps(self.filled_in(status))

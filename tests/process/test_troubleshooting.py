@@ -18,7 +18,7 @@ class Troubleshooting(Guide):
         self.set_up_three()
         self.repair_a_node(self.three[1], "A node is down")
         self.repair_a_node(self.three[1], "A node does not start")
-        self.assertIn("node.key", self.three[1].type(*blocks("monitoring.md", "The log")))
+        self.assertIn("raftexample/secret", self.three[1].type(*blocks("monitoring.md", "The log")))
 
         empty, wait = blocks(PAGE, "A disk is lost")
         self.three[2].lose_disk()
@@ -37,12 +37,12 @@ class Troubleshooting(Guide):
 
     def repair_a_node(self, computer, heading):
         read_log, start = blocks(PAGE, heading)
-        key = computer.own("/etc/raftexample/node.key")
+        secret = computer.own("/etc/raftexample/secret")
         computer.switch_off()
-        os.rename(key, key + ".away")
+        os.rename(secret, secret + ".away")
         self.assertFalse(computer.node.start())
-        self.assertIn(key, computer.type(read_log).splitlines()[-1])
-        os.rename(key + ".away", key)
+        self.assertIn(secret, computer.type(read_log).splitlines()[-1])
+        os.rename(secret + ".away", secret)
         computer.type(start)
         self.you.type("raftexample status --wait")
 
@@ -51,6 +51,7 @@ class Troubleshooting(Guide):
         stop, salvage, start = blocks(PAGE, "The log of a single node is damaged")
         computer = self.three[0]
         self.install_package(computer)
+        computer.type("systemctl enable --now raftexample\nexport RAFTEXAMPLE_URL=127.0.0.1:9121")
         for key in ("/kept", "/damaged", "/later"):
             computer.type("raftexample put %s hello" % key)
         computer.type(stop)
@@ -121,7 +122,7 @@ class Troubleshooting(Guide):
         lease = self.you.type("ctl lease grant 3600").split()[1]
         self.you.type("ctl put /leased 1 --lease " + lease)
         self.assertIn(lease, self.you.type("ctl lease list"))
-        self.you.type(end_lease, {"LEASE-ID": lease})
+        self.you.type(end_lease, {"LEASE-ID": lease, end_lease.partition("ctl lease list")[0]: ""})
         self.you.type("raftexample get /leased --exit-code", status=3)
 
         fill()
@@ -137,7 +138,7 @@ class FixedIds(Guide):
         wait_for(lambda: voters() == [str(n) for n in ids], "the voters %s" % (ids,))
 
     def set_up_fixed_ids(self):
-        self.export_variables([self.you, *self.computers.values()])
+        self.export_variables()
         for n, computer in enumerate(self.three, 1):
             computer.type(blocks("fixed-ids.md", "Starting a new cluster")[0], {"--id 1": "--id %d" % n})
         self.you.type(blocks("fixed-ids.md", "Starting a new cluster")[1])

@@ -103,10 +103,10 @@ class Archives(Guide):
 
     def leave_out_the_new_key(self, install):
         def alarm():
-            status = self.you.type("curl -s --cacert certs/admin/ca.pem --cert certs/10.0.0.1/node.pem "
-                                   "--key certs/10.0.0.1/node.key https://10.0.0.1:12379/status")
+            status = self.you.type("curl -s --cacert ca.pem --cert admin.pem https://10.0.0.1:12380/status")
             return json.loads(status).get("archive", {})
 
+        self.you.type("raftexample user add admin --admin")
         self.you.type("cp archive.key both.key\ncp old.key archive.key")
         self.you.type(install)
         self.you.type("cp both.key archive.key")

@@ -1,8 +1,7 @@
-"""Follow docs/members.md on the machines of docs/run.md, with its certificates and variables
+"""Follow docs/members.md on the machines of docs/run.md, with its secret and variables
 (tests/process/guides.py). tests/process/procedures.py has a writer and a faster clock instead."""
 
 import json
-import re
 
 from cluster import wait_for
 from guides import Guide, blocks, follows
@@ -52,20 +51,12 @@ class Members(Guide):
 
     @follows("members.md", "Grow a single node")
     def test_grow_a_single_node(self):
-        """The package has started a node on each machine, and only the first one has a key."""
-        for computer in self.three:
-            self.install_package(computer)
-        self.three[0].type("raftexample put /greeting hello")
-        for block in blocks("run.md", "Make certificates"):
-            self.you.type(block)
-        prepare, settings, _ = blocks("run.md", "Start the nodes")
-        self.three[0].type(re.sub(r"(?m)^rm .*", "", prepare))
-        self.type_on_all(prepare, self.three[1:])
-        for computer in self.three:
-            computer.add_settings(settings)
+        self.install_package(self.three[0])
+        self.three[0].type("systemctl enable --now raftexample\nraftexample put 127.0.0.1:9121 /greeting hello")
+        self.prepare_three()
         start, wait = blocks(PAGE, "Grow a single node")
         self.you.type(start)
-        self.you.type(blocks("run.md", "Connect")[0])
+        self.connect()
         self.you.type(wait)
         self.expect(self.three)
 

@@ -48,7 +48,7 @@ class Watching(Guide):
 
     @needs("etcdctl")
     @follows("from-etcd.md", "External nodes")
-    def test_certificate_of_the_api_server(self):
+    def test_login_of_the_api_server(self):
         """kubeadm does not run. etcdctl connects with the values of its configuration."""
         setting, install, configuration = blocks("from-etcd.md", "External nodes")
         self.set_up_three(setting)

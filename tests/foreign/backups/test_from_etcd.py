@@ -40,7 +40,7 @@ class FromEtcd(Guide):
         restore, start = blocks(PAGE, "Move with a snapshot")
         self.three[0].type(restore)
         self.type_on_all(start)
-        self.you.type(blocks("run.md", "Connect")[0])
+        self.connect()
         self.you.type("raftexample status --wait\nraftexample put /later 1")
         self.assert_has_greeting()
 
@@ -54,13 +54,12 @@ class FromEtcd(Guide):
     @follows("from-etcd.md", "Replace etcd on its own machines", "Let members repair themselves", "Put etcd back on its machines")
     def test_in_its_place_and_back(self):
         members = self.start_etcd(9, 8, 7)
-        self.export_variables([self.you])
-        turn_off, check, allow, stop, swap, start = blocks(PAGE, "Replace etcd on its own machines")
+        self.export_variables()
+        check, allow, stop, swap, start = blocks(PAGE, "Replace etcd on its own machines")
         heal, = blocks(PAGE, "Let members repair themselves")
         undo, = blocks(PAGE, "Put etcd back on its machines")
         for member in members:
             self.install_package(member)
-        self.type_on_all(turn_off, members)
         self.you.type(check)
         for block in (allow, stop, swap, start):
             self.type_on_all(block, members)
@@ -91,9 +90,9 @@ class FromEtcd(Guide):
     def test_mirror(self):
         self.start_etcd(9)
         self.prepare_three()
-        self.type_on_all(blocks("run.md", "Start the nodes")[2])
-        self.you.type(blocks("run.md", "Connect")[0])
-        self.you.type("raftexample status --wait")
+        self.start_nodes()
+        self.connect()
+        self.you.type(blocks("run.md", "Begin the cluster")[0])
         mirror, switch_over = blocks(PAGE, "Copy the keys while etcd is in use")
         self.you.type(mirror)
         self.wait_until_succeeds("raftexample get /greeting")
