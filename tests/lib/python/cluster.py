@@ -333,18 +333,20 @@ current_test = "%s-%d" % (os.path.basename(os.path.dirname(os.path.abspath(sys.a
 # The log of each process by its path, with the last test in which it existed. The files
 # stay open, so that they can be read after the test has deleted its directories.
 _logs = {}
+_logs_lock = threading.Lock()  # some tests start processes in several threads
 _kept = set()  # folders and copies that keep_logs has written
 
 
 def _remember_log(path=None):
     """Add a log, and forget those that were deleted before the current test."""
-    for known, (test, file) in list(_logs.items()):
-        if os.fstat(file.fileno()).st_nlink > 0:
-            _logs[known] = (current_test, file)
-        elif test != current_test or known == path:
-            _logs.pop(known)[1].close()
-    if path is not None and path not in _logs:
-        _logs[path] = (current_test, open(path, "rb"))
+    with _logs_lock:
+        for known, (test, file) in list(_logs.items()):
+            if os.fstat(file.fileno()).st_nlink > 0:
+                _logs[known] = (current_test, file)
+            elif test != current_test or known == path:
+                _logs.pop(known)[1].close()
+        if path is not None and path not in _logs:
+            _logs[path] = (current_test, open(path, "rb"))
 
 
 def keep_logs():
