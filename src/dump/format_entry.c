@@ -223,6 +223,9 @@ static void format_auth(struct out *o, const struct auth_change *c)
         [AUTH_ROLE_DELETE] = "role_delete",
         [AUTH_ROLE_GRANT] = "role_grant",
         [AUTH_ROLE_REVOKE] = "role_revoke",
+        [AUTH_CLOSE] = "close",
+        [AUTH_LOGIN_ADD] = "login_add",
+        [AUTH_LOGINS_END] = "logins_end",
     };
     bool known = c->kind > 0 && c->kind < ARRAY_LEN(names);
 
@@ -232,6 +235,11 @@ static void format_auth(struct out *o, const struct auth_change *c)
     out_maybe_base64(o, "key", ", keys ", c->key);
     out_maybe_base64(o, "range_end", " to ", c->range_end);
     out_maybe_number(o, "right", NULL, c->right);
+    out_maybe_number(o, "permissions", ", permissions ", c->n_permissions);
+    out_maybe_number(o, "admin", ", admin ", c->is_admin);
+    out_maybe_base64(o, "fingerprint", NULL, c->certificate.fingerprint);
+    out_maybe_base64(o, "issuer", ", signed by ", c->certificate.issuer);
+    out_maybe_number(o, "end", ", until ", c->certificate.end_s);
 }
 
 static void format_command_content(struct out *o, const struct command *c)

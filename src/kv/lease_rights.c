@@ -72,7 +72,7 @@ static void put_result_id(struct buf *b, const struct users *u,
 {
     uint64_t numbers[] = {
         lease->serial,
-        u != NULL && u->are_on ? u->lowered_at : 0,
+        u == NULL ? 0 : 2 * u->lowered_at + u->are_on,
         t->kind,
     };
 

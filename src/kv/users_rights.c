@@ -196,7 +196,10 @@ int kvstore_check_leases(const struct kvstore *s, const struct command *c)
     struct user *user = user_by_id(s->state->users, c->user);
     bool ok = true;
 
-    if (c->user == 0 || !kvstore_has_users_on(s)) {
+    /* A certificate has only its user's rights, even while users are off. */
+    bool has_certificate = user != NULL && user->n_certificates > 0;
+
+    if (c->user == 0 || !(kvstore_has_users_on(s) || has_certificate)) {
         return 0;
     }
     if (user == NULL) {
