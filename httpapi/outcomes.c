@@ -317,6 +317,8 @@ struct route_answer route_refused(const struct route *r, enum access_verdict v)
             : v == ACCESS_NO_USER  ? "a user and a password are needed: send "
                                      "them with curl -u USER:PASSWORD, or send "
                                      "the header Authorization: Bearer TOKEN"
+            : v == ACCESS_STRANGER ? ACCESS_STRANGER_TEXT
+            : v == ACCESS_ENDED    ? ACCESS_ENDED_TEXT
             : v == ACCESS_NO_SUCH_USER
                 ? "there is no user with the name in this certificate"
             : v == ACCESS_OUTDATED ? "users or roles have changed since this "

@@ -42,7 +42,7 @@ USES_client    := base proto os kv net rpc tls httpapi/spellings.h \
 
 # Modules of the server.
 USES_tls       := base os net host server
-USES_auth      := base node kv machine net host server
+USES_auth      := base proto src/os/time_text.h node kv machine net host server
 USES_browser   := base node net transport httpapi server
 USES_etcdapi   := base proto os node kv machine transport host httpapi server auth backup rpc
 USES_changes   := base proto node kv machine net httpapi server
@@ -60,7 +60,7 @@ USES_join      := base proto os wal node server client
 
 # The commands.
 USES_cli       := base proto os wal node kv net httpapi server archive backup client depot \
-                  src/seats/directory.h src/seats/list.h src/modules/tls/secret.h
+                  src/seats/directory.h src/seats/list.h src/modules/tls/secret.h src/modules/tls/pem_text.h
 
 # raftexample-dump, libetcdraft and libetcdraft-member.
 USES_dump      := base proto os wal snap kv

@@ -74,11 +74,21 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
         .code = "errors_logged",
         .remedy = "follow the advice in the log",
     },
+    [WARNING_INSECURE] = {
+        .code = "insecure",
+        .remedy = "when all clients have their logins, restart each node "
+                  "without --insecure",
+    },
     [WARNING_LEADER_CHANGES] = {
         .code = "leader_changes",
         .remedy = "unless you have restarted members, check the disks and the "
                   "network",
         .harmless = 3,
+    },
+    [WARNING_LOGIN_EXPIRES] = {
+        .code = "login_expires",
+        .remedy = "find its user with raftexample rights, and replace it with "
+                  "raftexample user add NAME",
     },
     [WARNING_MEMBER_DISCONNECTED] = {
         .code = "member_disconnected",

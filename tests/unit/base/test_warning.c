@@ -41,6 +41,8 @@ static const struct {
     {"Unhealthy", WARNING_ALARM_CORRUPT, false},
     {"Unhealthy", WARNING_ALARM_NOSPACE, false},
     {NULL, WARNING_ARCHIVE_NOT_ENCRYPTED, false},
+    {NULL, WARNING_INSECURE, false},
+    {NULL, WARNING_LOGIN_EXPIRES, false},
     {NULL, WARNING_MEMORY_FULL, false},
     {NULL, WARNING_OTHER_CLUSTER, false},
 };
