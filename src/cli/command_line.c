@@ -16,6 +16,8 @@
 #include "src/server/typo.h"
 
 const struct flag connection_flags[] = {
+    WORD("login", "FILE", credentials.login_path,
+         "log in with a file of user add (RAFTEXAMPLE_LOGIN)"),
     WORD("secret", "FILE", to.tls.secret,
          "log in as root with this secret (RAFTEXAMPLE_SECRET)"),
     WORD("cacert", "FILE", to.tls.ca,
@@ -79,6 +81,33 @@ bool command_line_set_patience(const struct flag *f, const char *v, void *field)
 
     p->ms = seconds * 1000;
     return is_valid;
+}
+
+bool command_line_add_prefix(const struct flag *f, const char *v, void *field)
+{
+    struct prefix_list *list = field;
+
+    (void)f;
+    if (*v == '\0' || list->n == COMMAND_PREFIXES_MAX) {
+        return false;
+    }
+    list->items[list->n++] = v;
+    return true;
+}
+
+/* We do not use text_get_seconds, which would take "6M" for six minutes. */
+bool command_line_set_lifetime(const struct flag *f, const char *v, void *field)
+{
+    const double century_ms = 36525.0 * 24 * 60 * 60 * 1000;
+    double ms = 0;
+
+    (void)f;
+    if (!text_get_duration(text_bytes(v), &ms) || ms < 1000 ||
+        ms > century_ms) {
+        return false;
+    }
+    *(uint64_t *)field = (uint64_t)(ms / 1000);
+    return true;
 }
 
 /* Look up the flag named t->typed in `flags`. If there is none, return NULL and
@@ -241,6 +270,8 @@ static bool may_have_url(const struct parser *p, options_getenv *env, void *ctx)
 {
     const struct command_line *c = p->c;
     bool has_variables = c->credentials.env_path != NULL ||
+                         c->credentials.login_path != NULL ||
+                         env(ctx, client_variables[CLIENT_LOGIN]) != NULL ||
                          env(ctx, client_variables[CLIENT_URL]) != NULL;
 
     return !c->command->takes_member_flags || p->n_words > 0 ||
@@ -300,6 +331,7 @@ static int read_variables(const struct parser *p, options_getenv *env,
 {
     struct credentials *found = &p->c->credentials;
 
+    found->needs_secret = p->c->command->needs_secret;
     found->env_kind = kind_of_env_file(p->c, env, ctx);
     if (p->c->command->with_url == NULL) {
         return found->env_path == NULL

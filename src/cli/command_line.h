@@ -11,8 +11,9 @@
 #include "src/server/flag.h"
 #include "src/depot/age_keys.h"
 
-#define COMMAND_WORDS_MAX 4
-#define COMMAND_URLS_MAX  8
+#define COMMAND_WORDS_MAX    4
+#define COMMAND_URLS_MAX     8
+#define COMMAND_PREFIXES_MAX 64
 
 #define COMMAND_URL_ADVICE                                                     \
     "begin with the client URL of a member, such as localhost:12380, or set "  \
@@ -37,6 +38,12 @@ enum url_source {
 struct patience {
     bool is_limited;
     uint64_t ms;
+};
+
+/* The values of a flag that may be repeated. They are borrowed. */
+struct prefix_list {
+    const char *items[COMMAND_PREFIXES_MAX];
+    size_t n;
 };
 
 /* A parsed command. Strings are borrowed from the arguments, the environment
@@ -89,6 +96,9 @@ struct command_line {
     const char *prune;
     const char *etcd_snapshot;
     const char *archive_key; /* flag or RAFTEXAMPLE_ARCHIVE_KEY */
+    struct prefix_list reads;
+    struct prefix_list writes;
+    uint64_t lifetime_s; /* --for */
     uint64_t keep;
     uint64_t ttl_s;
     uint64_t if_revision;
@@ -113,6 +123,9 @@ struct command_line {
     bool salvage;
     bool in_place;
     bool choose;
+    bool admin;
+    bool password;
+    bool old;
 };
 
 /* Run a command. Returns 0 on success, a negative error, or a positive exit
@@ -168,6 +181,7 @@ struct cli_command {
     /* Refuse a member of an old release first, because it might misread the
      * command's requests without reporting an error. */
     bool checks_release;
+    bool needs_secret;       /* always logs in with the cluster's secret */
     bool prints_times;       /* prints local times, except with --json */
     bool tries_all;          /* with_url picks one of the URLs itself */
     bool takes_member_flags; /* without_url accepts the flags of a server */
@@ -207,6 +221,12 @@ bool command_line_set_word(const struct flag *f, const char *v, void *field);
 bool command_line_set_moment(const struct flag *f, const char *v, void *field);
 bool command_line_set_ttl(const struct flag *f, const char *v, void *field);
 bool command_line_set_patience(const struct flag *f, const char *v,
+                               void *field);
+
+/* These two append a prefix to a struct prefix_list, and parse the lifetime of
+ * a login into seconds. */
+bool command_line_add_prefix(const struct flag *f, const char *v, void *field);
+bool command_line_set_lifetime(const struct flag *f, const char *v,
                                void *field);
 
 /* Every command that takes a URL also accepts these flags. */

@@ -50,8 +50,9 @@ static void name_cluster(const struct command_line *line)
         bool is_from_file = found->env_file.values[CLIENT_URL] != NULL;
 
         (void)fprintf(stderr, "cluster: %s (from %s)\n", url,
-                      is_from_file ? found->env_path
-                                   : client_variables[CLIENT_URL]);
+                      found->has_url_of_login ? found->login_path
+                      : is_from_file          ? found->env_path
+                                              : client_variables[CLIENT_URL]);
     } else {
         (void)fprintf(stderr, "cluster: %s%s\n", url,
                       line->url_source == URL_FROM_NODE

@@ -42,6 +42,13 @@ static const char *read_env_file(void *ctx, const char *name)
     return NULL;
 }
 
+static bool has_credentials(const struct credentials *c,
+                            const struct endpoint *to)
+{
+    return c->login_path != NULL || to->tls.secret != NULL ||
+           to->tls.cert != NULL || to->token != NULL || to->login != NULL;
+}
+
 /* Fill in the missing settings from the variables that `env` returns. We never
  * mix sources within a pair: a password comes from the same place as its user,
  * and a key from the same place as its certificate. */
@@ -63,11 +70,20 @@ static int take_variables(struct credentials *c, struct endpoint *to,
         c->has_empty_url =
             c->url == NULL && env(ctx, client_variables[CLIENT_URL]) != NULL;
     }
+    if (!has_credentials(c, to)) {
+        c->login_path = values[CLIENT_LOGIN];
+    }
+    if (c->login_path != NULL && !c->needs_secret) {
+        return 0;
+    }
     if (to->tls.secret == NULL) {
         to->tls.secret = values[CLIENT_SECRET];
     }
     if (to->tls.ca == NULL) {
         to->tls.ca = values[CLIENT_CACERT];
+    }
+    if (c->needs_secret) {
+        return 0;
     }
     if (to->tls.cert == NULL && to->tls.key == NULL) {
         to->tls.cert = values[CLIENT_CERT];
@@ -90,6 +106,33 @@ static int take_variables(struct credentials *c, struct endpoint *to,
                       em);
 }
 
+static int use_login_file(struct credentials *c, struct endpoint *to,
+                          struct errmsg *em)
+{
+    int rc = login_file_read(c->login_path, &c->login_file, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (c->url == NULL && !c->has_empty_url && c->login_file.urls.len > 0) {
+        c->url = buf_cstr(&c->login_file.urls);
+        c->has_url_of_login = true;
+    }
+    if (c->needs_secret) {
+        return 0;
+    }
+    if (to->tls.secret != NULL || to->tls.cert != NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "--login and %s are two different logins: leave out "
+                           "one of them",
+                           to->tls.secret != NULL ? "--secret" : "--cert");
+    }
+    to->login_file = &c->login_file;
+    to->tls.cert = to->tls.key = c->login_path;
+    to->tls.ca = to->tls.ca != NULL ? to->tls.ca : c->login_path;
+    return 0;
+}
+
 int credentials_find(struct credentials *c, struct endpoint *to,
                      options_getenv *env, void *env_ctx, struct errmsg *em)
 {
@@ -104,6 +147,14 @@ int credentials_find(struct credentials *c, struct endpoint *to,
                     : take_variables(c, to, read_env_file, &c->env_file, em);
     }
     rc = rc < 0 ? rc : take_variables(c, to, env, env_ctx, em);
+    if (rc == 0 && c->login_path != NULL) {
+        rc = use_login_file(c, to, em);
+    }
+    if (rc == 0 && c->needs_secret && to->tls.secret == NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "this command signs with the cluster's secret: set "
+                           "RAFTEXAMPLE_SECRET or --secret to its file");
+    }
     return rc < 0 ? rc : check_together(to, em);
 }
 
@@ -111,6 +162,7 @@ void credentials_release(struct credentials *c)
 {
     env_file_release(&c->env_file);
     login_release(&c->login);
+    login_file_release(&c->login_file);
     tls_free(c->tls);
     known_names_release(&c->names);
     buf_release(&c->long_text);

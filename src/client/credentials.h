@@ -1,21 +1,30 @@
-/* Finds a command's connection settings in variables: the URL, the token or
- * user, and the TLS files.
+/* Finds a command's connection settings in variables: the URL, the login file,
+ * the token or user, and the TLS files.
  *
  * A command-line flag takes priority over --env-file, which in turn takes
- * priority over the environment. */
+ * priority over the environment. Within one of these sources, a login file
+ * takes priority over all other credentials, so that an administrator who has
+ * exported the secret can still try a user's login. */
 
 #ifndef SRC_CLIENT_CREDENTIALS_H
 #define SRC_CLIENT_CREDENTIALS_H
 
 #include "src/client/env_file.h"
 #include "src/client/http_call.h"
+#include "src/client/login_file.h"
 #include "src/net/lookups.h"
 
 struct credentials {
     const char *env_path; /* --env-file, or NULL; set by the caller */
     /* The kind of file that env_path may be; set by the caller. */
     enum env_file_kind env_kind;
-    struct env_file env_file; /* the parsed file */
+    /* The caller sets this if the command must log in with the secret. We then
+     * ignore all other credentials. */
+    bool needs_secret;
+    const char *login_path;       /* --login or RAFTEXAMPLE_LOGIN, or NULL */
+    struct login_file login_file; /* the parsed file */
+    bool has_url_of_login;        /* `url` comes from that file */
+    struct env_file env_file;     /* the parsed file */
     struct login login;       /* user and password, if endpoint.login is set */
     const char *url;          /* RAFTEXAMPLE_URL, or NULL */
     bool has_empty_url;       /* RAFTEXAMPLE_URL is set, but empty */

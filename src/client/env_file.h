@@ -28,6 +28,7 @@ enum client_variable {
     CLIENT_TOKEN,
     CLIENT_USER,
     CLIENT_PASSWORD,
+    CLIENT_LOGIN,
     CLIENT_SECRET,
     CLIENT_CACERT,
     CLIENT_CERT,

@@ -9,6 +9,7 @@
 #include "src/base/flag_names.h"
 #include "src/base/text.h"
 #include "src/client/line_splitter.h"
+#include "src/client/login_file.h"
 #include "src/modules/tls/tls.h"
 #include "src/net/addr.h"
 #include "src/net/http.h"
@@ -194,6 +195,9 @@ static void on_end(void *ctx, int rc, const char *why)
                     r->to->url, why, flag_names_in(r->to->ca_flag).text);
     } else if (rc < 0) {
         errmsg_text(r->em, rc, "%s: %s", r->to->url, why);
+    }
+    if (rc < 0 && r->to->login_file != NULL) {
+        login_file_explain_failure(r->to->login_file, r->to->url, rc, r->em);
     }
     finish_call(r, rc < 0 ? rc : refuse_foreign(r));
 }

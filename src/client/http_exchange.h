@@ -14,6 +14,7 @@
 
 struct known_names;
 struct login;
+struct login_file;
 struct tls;
 
 /* Lets a caller interrupt a blocking call, after a time or on an event. */
@@ -38,6 +39,9 @@ struct endpoint {
     const char *token;    /* for the Authorization field, or NULL */
     /* If `token` is NULL, http_call uses this to obtain one. May be NULL. */
     struct login *login;
+    /* The file that `tls` names, if it is a login file. We use it to explain
+     * errors. May be NULL. */
+    const struct login_file *login_file;
     const char *ca_flag; /* flag that sets tls.ca, for error messages */
     /* What to do if the server wants a login. If this is NULL, we tell the user
      * how to give a command one. */

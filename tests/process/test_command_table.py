@@ -9,8 +9,12 @@ import signal
 import subprocess
 import unittest
 
+import clock
 from cluster import BINARY, ROOT, Cluster, free_port, is_free, wait_for
+from secret import SecretCluster
 from test_commands import client_url, command, finish, start_command
+
+prepare = clock.prepare
 
 DOWN = "localhost:1"
 FLAG = re.compile(r"^  (--[a-z-]+)", re.M)
@@ -63,7 +67,7 @@ class Help(unittest.TestCase):
         page = read("docs/man/raftexample.1").partition(".Sh COMMANDS")[2].partition("\n.El")[0]
         entries = {}
         for entry in page.split("\n.It Cm ")[1:]:
-            name = re.match(r"member Ar \w+|[a-z-]+", entry)[0].replace(" Ar", "")
+            name = re.match(r"(member|user) Ar \w+|[a-z-]+", entry)[0].replace(" Ar", "")
             entries[name] = entries.get(name, "") + entry
         self.assertEqual(sorted(entries), sorted(names()))
         for name in set(names()) - {"etcd"}:
@@ -160,6 +164,18 @@ class Examples(unittest.TestCase):
         wait_for(lambda: all(node.status()["archive"]["ok"] and node.status()["archive"]["revision"] > 1
                              for node in self.c.nodes), "the archive")
         finish(self.start("archive"))
+
+    def run_user_add(self):
+        """Both examples for users need a cluster with a secret."""
+        with SecretCluster(1) as c:
+            node = c.listed[0]
+            for name in ("user add", "user remove"):
+                line = help_of(name).splitlines()[0].removeprefix("example: raftexample ")
+                done = node.run(*line.replace("localhost:12380", "" if self.env else node.client_url).split())
+                self.assertEqual(done.returncode, 0, done)
+
+    def run_user_remove(self):
+        """run_user_add has run this example."""
 
     def run_member_replace(self):
         new = self.c.add_node(5)

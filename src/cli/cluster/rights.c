@@ -1,5 +1,6 @@
 /* `raftexample rights` shows who is allowed to do what. The member builds the
- * list, and we print it unchanged. */
+ * list, and we print it unchanged. While the secret is being replaced, we add
+ * which of its lines signs under which name. */
 
 #include <stdio.h>
 
@@ -7,7 +8,21 @@
 #include "src/cli/command_line.h"
 #include "src/cli/commands.h"
 #include "src/client/cluster_calls.h"
+#include "src/modules/tls/secret.h"
 #include "src/net/gate.h"
+
+static void print_signers(const char *path)
+{
+    struct secret *s = NULL;
+
+    if (path != NULL && secret_load(path, &s, NULL) == 0 &&
+        secret_ca_name(s, 1) != NULL) {
+        (void)printf("the first secret in %s signs as \"%s\", and the second "
+                     "as \"%s\"\n",
+                     path, secret_ca_name(s, 0), secret_ca_name(s, 1));
+    }
+    secret_free(s);
+}
 
 int rights_run(const struct command_line *c, struct errmsg *em)
 {
@@ -26,6 +41,7 @@ int rights_run(const struct command_line *c, struct errmsg *em)
     }
     if (rc == 0) {
         (void)fwrite(a.body.data, 1, a.body.len, stdout);
+        print_signers(c->to.tls.secret);
     }
     http_answer_release(&a);
     return rc;

@@ -3,6 +3,7 @@
  * --etcd-snapshot, it writes that data to a snapshot file for etcd instead. */
 
 #include <inttypes.h>
+#include <time.h>
 
 #include "src/backup/etcd_snapshot.h"
 #include "src/backup/new_cluster.h"
@@ -99,6 +100,38 @@ static void describe(const struct source *s, struct buf *out)
 
 /* --- creating a member --- */
 
+/* List the logins that come back with the state, because some of them may have
+ * been removed since. */
+static void put_logins(const struct kvstore *store, struct buf *out)
+{
+    const struct users *u = kvstore_users(store);
+    const char *head =
+        "\nthese logins work again, even if they were removed later; newer "
+        "ones do not:";
+    char end[TIME_TEXT_SIZE];
+
+    for (size_t i = 0; u != NULL && i < u->users.n; i++) {
+        const struct user *user =
+            container_of(u->users.items[i], struct user, base);
+
+        for (size_t k = 0; k < user->n_certificates; k++) {
+            if (user->certificates[k].end_s >= (uint64_t)time(NULL)) {
+                time_text_print((int64_t)user->certificates[k].end_s, end);
+                buf_printf(out, "%s\n  ", head);
+                text_put_shown(out, user->base.name);
+                buf_printf(out, ": a file, until %s", end);
+                head = "";
+            }
+        }
+        if (user->password.len > 0 && u->are_on) {
+            buf_printf(out, "%s\n  ", head);
+            text_put_shown(out, user->base.name);
+            buf_append_str(out, ": a password");
+            head = "";
+        }
+    }
+}
+
 /* Print the commands that create the other members from the same state. If the
  * user gave a time, we keep it in --at, because a revision alone does not say
  * which changes to users are included. */
@@ -147,6 +180,7 @@ static int write_member(const struct source *s, const struct options *o,
 
     memcpy(c.parent.cluster, s->state.cluster, sizeof(c.parent.cluster));
     describe(s, &moment);
+    put_logins(c.store, &moment);
     c.moment = buf_cstr(&moment);
     if (!s->is_backup) {
         propose(&s->state, &s->query.at, s->c, o, &next);

@@ -80,6 +80,13 @@ static bool is_repeated(const struct certificate_spec *spec, size_t i)
     return false;
 }
 
+static bool is_ip(int family, const char *host)
+{
+    struct in6_addr number;
+
+    return inet_pton(family, host, &number) == 1;
+}
+
 static void add_hosts(X509 *x, const struct certificate_spec *spec)
 {
     GENERAL_NAMES *names = GENERAL_NAMES_new();
@@ -87,9 +94,7 @@ static void add_hosts(X509 *x, const struct certificate_spec *spec)
     ASSERT(names != NULL);
     for (size_t i = 0; i < spec->n_hosts; i++) {
         const char *host = spec->hosts[i];
-        struct in6_addr number;
-        bool is_number = inet_pton(AF_INET, host, &number) == 1 ||
-                         inet_pton(AF_INET6, host, &number) == 1;
+        bool is_number = is_ip(AF_INET, host) || is_ip(AF_INET6, host);
 
         if (!is_repeated(spec, i)) {
             GENERAL_NAME *name = a2i_GENERAL_NAME(
@@ -103,6 +108,32 @@ static void add_hosts(X509 *x, const struct certificate_spec *spec)
         must(X509_add1_ext_i2d(x, NID_subject_alt_name, names, 0, 0));
     }
     GENERAL_NAMES_free(names);
+}
+
+/* Let a CA vouch only for servers at its hosts [RFC 5280 4.2.1.10]. */
+static void add_constraints(X509 *x, const struct certificate_spec *spec)
+{
+    struct buf list = {0};
+
+    buf_append_str(&list, "critical");
+    for (size_t i = 0; i < spec->n_hosts; i++) {
+        const char *host = spec->hosts[i];
+
+        if (is_repeated(spec, i)) {
+            continue;
+        }
+        if (is_ip(AF_INET, host)) {
+            buf_printf(&list, ",permitted;IP:%s/255.255.255.255", host);
+        } else if (is_ip(AF_INET6, host)) {
+            buf_printf(&list, ",permitted;IP:%s/%s", host,
+                       "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff");
+        } else {
+            buf_printf(&list, ",permitted;DNS:%s", host);
+        }
+    }
+    add_extension(x, x, NID_name_constraints, buf_cstr(&list));
+    add_extension(x, x, NID_ext_key_usage, "serverAuth");
+    buf_release(&list);
 }
 
 /* Strict clients require all of these extensions [RFC 5280 4.2.1]. */
@@ -150,7 +181,11 @@ X509 *certificate_new(const struct certificate_spec *spec, EVP_PKEY *key,
     must(X509_set_issuer_name(x, X509_get_subject_name(issuer)));
     must(X509_set_pubkey(x, key));
     add_extensions(x, issuer, spec->use);
-    add_hosts(x, spec);
+    if (spec->use == CERTIFICATE_OF_CA && spec->n_hosts > 0) {
+        add_constraints(x, spec);
+    } else {
+        add_hosts(x, spec);
+    }
     must(X509_sign(x, issuer_key, EVP_sha256()));
     return x;
 }

@@ -25,7 +25,8 @@ struct certificate_spec {
     enum certificate_use use;
     const char *name; /* the common name, in UTF-8 */
     const char *unit; /* the organizational unit, or NULL */
-    /* The names and addresses of a node. Duplicates are allowed. */
+    /* The names and addresses of a node, or the only ones for which a CA may
+     * sign. Duplicates are allowed. */
     const char *const *hosts;
     size_t n_hosts;
     /* When the certificate is valid, in seconds since 1970. */

@@ -331,6 +331,24 @@ void secret_put_cas(const struct secret *s, struct buf *out)
     }
 }
 
+void secret_put_limited_cas(const struct secret *s, const char *const *hosts,
+                            size_t n_hosts, struct buf *out)
+{
+    ASSERT(n_hosts > 0);
+    for (size_t i = 0; i < s->n; i++) {
+        const struct authority *a = &s->lines[i];
+        const struct certificate_spec spec = {.use = CERTIFICATE_OF_CA,
+                                              .name = a->name,
+                                              .hosts = hosts,
+                                              .n_hosts = n_hosts,
+                                              .end_s = CA_END_S};
+        X509 *cert = certificate_new(&spec, a->key, NULL, a->key);
+
+        certificate_put(out, cert);
+        X509_free(cert);
+    }
+}
+
 void secret_trust(const struct secret *s, SSL_CTX *ctx)
 {
     for (size_t i = 0; i < s->n; i++) {

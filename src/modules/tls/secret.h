@@ -56,6 +56,13 @@ const char *secret_ca_name(const struct secret *s, size_t line);
 /* Append the CA certificate of each line to `out`, in PEM form. */
 void secret_put_cas(const struct secret *s, struct buf *out);
 
+/* Like secret_put_cas, but these copies are valid only for servers at `hosts`,
+ * which may consist of letters, digits and ".-_:". A verifier refuses a node
+ * whose certificate has any other host. It puts no limit on names or on
+ * addresses unless `hosts` has at least one of that kind. */
+void secret_put_limited_cas(const struct secret *s, const char *const *hosts,
+                            size_t n_hosts, struct buf *out);
+
 /* What a new certificate is for. */
 struct secret_holder {
     enum certified_kind kind; /* any but CERTIFIED_BY_OWN_CA */

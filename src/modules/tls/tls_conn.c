@@ -152,6 +152,10 @@ static const char *advice_for_other_secret(const struct tls *t)
                    ? "give all members the same file for --secret"
                    : "the client needs a new login";
     }
+    if (t->o.cert != NULL) {
+        return "this login is for another cluster, or the secret has been "
+               "replaced: get a new one from raftexample user add";
+    }
     return "use that secret, or a login that it has signed";
 }
 

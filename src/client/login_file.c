@@ -1,0 +1,164 @@
+/* See login_file.h. */
+
+#include "src/client/login_file.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <uv.h>
+
+#include "src/base/bounds.h"
+#include "src/base/text.h"
+#include "src/net/addr.h"
+#include "src/os/time_text.h"
+#include "src/server/text_file.h"
+
+#define FILE_MAX MiB
+
+/* --- reading the file --- */
+
+static int add_url(struct login_file *f, struct bytes url, size_t number,
+                   struct errmsg *em)
+{
+    struct addr addr;
+
+    /* A certificate only logs in over TLS. */
+    if (addr_parse_url(url, &addr, NULL) < 0 || !addr.is_tls ||
+        text_find(url, ',') != NULL || text_find(url, '\0') != NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s, line %zu: write one URL of the form "
+                           "https://host:port",
+                           f->path, number);
+    }
+    buf_printf(&f->urls, "%s%.*s", f->urls.len > 0 ? "," : "", (int)url.len,
+               (const char *)url.data);
+    return 0;
+}
+
+static int read_urls(struct login_file *f, struct bytes text, struct errmsg *em)
+{
+    int rc = 0;
+
+    for (size_t number = 1; text.len > 0 && rc == 0; number++) {
+        struct bytes line = text_cut(&text, '\n');
+
+        if (text_starts_with(line, LOGIN_FILE_URL)) {
+            (void)text_cut(&line, ':');
+            rc = add_url(f, text_trim(text_cut(&line, '\r')), number, em);
+        }
+    }
+    (void)buf_cstr(&f->urls);
+    return rc;
+}
+
+int login_file_parse(const char *path, struct bytes text,
+                     struct login_file *out, struct errmsg *em)
+{
+    *out = (struct login_file){.path = path};
+    pem_summarize(text, &out->pem);
+
+    const char *missing = !out->pem.has_key          ? "key"
+                          : out->pem.holder.len == 0 ? "user's certificate"
+                          : out->pem.cas.len == 0    ? "CA"
+                                                     : NULL;
+
+    if (missing != NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s is not a login file, because it has no %s: use "
+                           "the whole file NAME.pem that raftexample user add "
+                           "has written",
+                           path, missing);
+    }
+    return read_urls(out, text, em);
+}
+
+int login_file_read(const char *path, struct login_file *out, struct errmsg *em)
+{
+    struct buf text = {0};
+    struct stat st;
+    int rc;
+
+    *out = (struct login_file){0};
+    /* Do not print a key that was given in place of its path. */
+    if (strstr(path, "-----") != NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "--login and RAFTEXAMPLE_LOGIN take the path of a "
+                           "login file, not its content");
+    }
+    if (stat(path, &st) < 0) {
+        return errmsg_set(em, -errno, "open the login file %s", path);
+    }
+    if (!S_ISREG(st.st_mode)) {
+        return errmsg_text(em, ERR_INVALID,
+                           "the login %s must be a regular file, because it is "
+                           "read more than once",
+                           path);
+    }
+    rc = text_file_read_raw(path, FILE_MAX, &text, em);
+    rc = rc < 0 ? rc : login_file_parse(path, buf_bytes(&text), out, em);
+    buf_release(&text);
+    return rc;
+}
+
+void login_file_release(struct login_file *f)
+{
+    buf_release(&f->urls);
+    pem_summary_release(&f->pem);
+}
+
+/* --- explaining why a login does not work --- */
+
+static bool has_expired(const struct login_file *f)
+{
+    return (uint64_t)time(NULL) >= f->pem.end_s;
+}
+
+static int advise(const struct login_file *f, struct errmsg *em)
+{
+    return errmsg_add_advice(em, ERR_REFUSED,
+                             ": ask an administrator for a new file from "
+                             "raftexample user add %.*s",
+                             (int)f->pem.holder.len,
+                             (const char *)f->pem.holder.data);
+}
+
+static int report_expiry(const struct login_file *f, struct errmsg *em)
+{
+    char end[TIME_TEXT_SIZE];
+
+    time_text_print((int64_t)f->pem.end_s, end);
+    (void)errmsg_text(em, 0, "the login %s expired at %s", f->path, end);
+    return advise(f, em);
+}
+
+void login_file_explain_failure(const struct login_file *f, const char *url,
+                                int rc, struct errmsg *em)
+{
+    /* With TLS 1.3, we send our request before the node has checked our
+     * certificate. So we may see the connection end instead of the alert. */
+    bool is_cut = rc == ERR_TLS_ALERT || rc == ERR_EOF || rc == UV_ECONNRESET ||
+                  rc == UV_EPIPE;
+
+    if (rc == ERR_TLS_UNKNOWN_CA || rc == ERR_TLS_ALERT_UNKNOWN_CA) {
+        (void)errmsg_text(em, 0,
+                          "%s: the login %s is for another cluster, or the "
+                          "secret of this one has been replaced",
+                          url, f->path);
+        (void)advise(f, em);
+    } else if (is_cut && has_expired(f)) {
+        (void)report_expiry(f, em);
+    }
+}
+
+int login_file_explain_refusal(const struct login_file *f, const char *url,
+                               struct errmsg *em)
+{
+    if (has_expired(f)) {
+        return report_expiry(f, em);
+    }
+    (void)errmsg_text(em, 0,
+                      "%s: the login %s has been removed or replaced, or the "
+                      "cluster was restored from an older backup",
+                      url, f->path);
+    return advise(f, em);
+}

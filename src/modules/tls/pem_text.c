@@ -1,0 +1,101 @@
+/* See pem_text.h. */
+
+/* Include OpenSSL first: it uses names that src/base/banned.h forbids. */
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+
+#include "src/modules/tls/pem_text.h"
+
+#include <limits.h>
+
+#include "src/base/text.h"
+#include "src/modules/tls/certificate.h"
+
+#define DAY_S (24 * 60 * 60)
+
+/* Append the common name, in a form that is safe to print. */
+static void put_name(struct buf *out, const X509 *cert)
+{
+    char name[CERTIFICATE_NAME_MAX + 1] = "";
+
+    (void)X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_commonName,
+                                    name, sizeof(name));
+    text_put_shown(out, text_bytes(name));
+}
+
+static uint64_t end_of(const X509 *cert)
+{
+    ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
+    int days = 0;
+    int seconds = 0;
+
+    ASSERT(epoch != NULL);
+    (void)ASN1_TIME_diff(&days, &seconds, epoch, X509_get0_notAfter(cert));
+    ASN1_TIME_free(epoch);
+    return days < 0 || seconds < 0 ? 0
+                                   : (uint64_t)days * DAY_S + (uint64_t)seconds;
+}
+
+static void add_certificate(struct pem_summary *s, const uint8_t *der, long len)
+{
+    X509 *cert = d2i_X509(NULL, &der, len);
+
+    if (cert == NULL) {
+        return;
+    }
+    if (X509_check_ca(cert) != 0) {
+        put_name(&s->ca_names, cert);
+        buf_append_byte(&s->ca_names, '\n');
+        certificate_put(&s->cas, cert);
+    } else if (s->holder.len == 0) {
+        put_name(&s->holder, cert);
+        s->end_s = end_of(cert);
+    }
+    X509_free(cert);
+}
+
+/* We read the raw blocks, so that OpenSSL never asks for a passphrase. */
+void pem_summarize(struct bytes text, struct pem_summary *out)
+{
+    *out = (struct pem_summary){0};
+    if (text.len == 0) {
+        return;
+    }
+    ASSERT(text.len <= INT_MAX);
+    BIO *in = BIO_new_mem_buf(text.data, (int)text.len);
+    char *label;
+    char *header;
+    uint8_t *der;
+    long len;
+
+    ASSERT(in != NULL);
+    while (PEM_read_bio(in, &label, &header, &der, &len) == 1) {
+        if (strcmp(label, PEM_STRING_X509) == 0) {
+            add_certificate(out, der, len);
+        }
+        out->has_key |= strstr(label, "PRIVATE KEY") != NULL;
+        OPENSSL_free(label);
+        OPENSSL_free(header);
+        OPENSSL_clear_free(der, (size_t)len);
+    }
+    BIO_free(in);
+    ERR_clear_error();
+}
+
+void pem_summary_release(struct pem_summary *s)
+{
+    buf_release(&s->holder);
+    buf_release(&s->ca_names);
+    buf_release(&s->cas);
+}
+
+bool pem_summary_has_ca(const struct pem_summary *s, const char *name)
+{
+    for (struct bytes rest = buf_bytes(&s->ca_names); rest.len > 0;) {
+        if (text_is(text_cut(&rest, '\n'), name)) {
+            return true;
+        }
+    }
+    return false;
+}

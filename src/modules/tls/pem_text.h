@@ -1,0 +1,27 @@
+/* Looks into text with keys and certificates in PEM form, such as a login file.
+ * We verify nothing. Commands use the result only to explain an error, and to
+ * recognize the files that they have written. */
+
+#ifndef SRC_MODULES_TLS_PEM_TEXT_H
+#define SRC_MODULES_TLS_PEM_TEXT_H
+
+#include "src/base/buf.h"
+
+struct pem_summary {
+    bool has_key;
+    /* The common name of the first certificate that is not a CA's, or "" if
+     * there is none. `end_s` is the Unix time at which it expires. */
+    struct buf holder;
+    uint64_t end_s;
+    struct buf ca_names; /* common names of the CAs, each followed by '\n' */
+    struct buf cas;      /* their certificates, in PEM form */
+};
+
+/* Summarize `text`. Damaged parts are left out. Release *out with
+ * pem_summary_release. */
+void pem_summarize(struct bytes text, struct pem_summary *out);
+void pem_summary_release(struct pem_summary *s);
+
+bool pem_summary_has_ca(const struct pem_summary *s, const char *name);
+
+#endif /* SRC_MODULES_TLS_PEM_TEXT_H */

@@ -1,0 +1,333 @@
+"""A cluster with a secret serves only logins, which `raftexample user` gives and takes."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import threading
+import unittest
+
+import clock
+from cluster import NO_SYSTEM_CAS, PATIENCE, Closed, Conn, http, request_bytes, strict_context, wait_for
+from secret import Secret, SecretCluster, openssl
+
+prepare = clock.prepare
+
+WATCH = {"Accept": "text/event-stream"}
+
+
+class Case(unittest.TestCase):
+    """Requests go to the first member of the cluster `self.c`, unless they name another."""
+
+    def path(self, name):
+        return os.path.join(self.c.dir, name)
+
+    def read(self, name):
+        with open(self.path(name)) as f:
+            return f.read()
+
+    def command(self, *words, env=None, status=0):
+        done = self.c.listed[0].run(*words, env=env)
+        self.assertEqual(done.returncode, status, done)
+        return (done.stdout + done.stderr).decode()
+
+    def add(self, name, *flags):
+        """Add a login, and return a TLS context with it."""
+        self.command("user", "add", name, *flags)
+        context = strict_context(self.path("ca.pem"))
+        context.load_cert_chain(self.path(name + ".pem"))
+        return context
+
+    def status(self, login, method, target, body=None, headers=None, node=None):
+        return http((node or self.c.listed[0]).port, method, target, body, headers, tls=login).status
+
+    def call(self, login, method, **fields):
+        return http(self.c.listed[0].port, "POST", "/v3/" + method, json.dumps(fields), tls=login)
+
+    def are_users_enabled(self):
+        return self.c.listed[0].call("auth/status").get("enabled", False)
+
+    def tool(self, *words):
+        return subprocess.run(words, cwd=self.c.dir, capture_output=True, text=True, timeout=60 * PATIENCE,
+                              env={**os.environ, **NO_SYSTEM_CAS, "ETCDCTL_API": "3"})
+
+    def watch(self, login, prefix, node):
+        conn = self.enterContext(Conn(node.port, tls=login))
+        conn.send(request_bytes("GET", prefix, headers=WATCH))
+        self.assertIn(b" 200 ", conn.sock.recv(4096))
+        return conn
+
+    def wait_ended(self, watch):
+        """Read until the node closes the connection. Otherwise the socket times out."""
+        while watch.sock.recv(4096):
+            pass
+
+
+class ClosedCluster(Case):
+    """The tests share one cluster, so each has users of its own."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.c = cls.enterClassContext(SecretCluster(3, {"bcrypt_cost": 4}))
+
+    def test_only_recorded_certificates_and_the_mark_of_root_are_logins(self):
+        self.add("known", "--admin")
+        secret = self.c.secret
+        for what, path in (("none", None), ("node", secret.issue("node", "root")),
+                           ("name root", secret.issue("user", "root")), ("unrecorded", secret.issue("user", "known"))):
+            with self.subTest(what):
+                login = secret.context(path)
+                for method, target in (("GET", "/a"), ("PUT", "/a"), ("DELETE", "/a"), ("DELETE", "/9")):
+                    self.assertEqual(self.status(login, method, target), 401)
+                for method in ("kv/range", "kv/txn", "lease/leases", "lease/grant", "cluster/member/list", "watch",
+                               "maintenance/status", "maintenance/snapshot", "auth/login/add"):
+                    self.assertEqual(self.call(login, method).status, 401, method)
+        self.assertEqual(self.status(secret.context(secret.issue("root", "known")), "PUT", "/by-root"), 204)
+        self.assertEqual(json.loads(self.command("changes", "/by-root", "--json"))["by"], "root")
+
+    def test_rights(self):
+        web = self.add("web", "--write", "/web", "--read", "/config/", "--read", "/tea*")
+        for key, put, get in (("/web", 204, 200), ("/web/a", 204, 200), ("/webhooks", 403, 403),
+                              ("/config/a", 403, 404), ("/config", 403, 403), ("/teapot", 403, 404)):
+            self.assertEqual((self.status(web, "PUT", key, "1"), self.status(web, "GET", key)), (put, get), key)
+        for method in ("maintenance/snapshot", "auth/user/list", "auth/login/add", "auth/login/end"):
+            self.assertEqual(self.call(web, method).status, 403, method)
+        self.assertEqual(json.loads(self.command("changes", "/web/", "--json"))["by"], "web")
+
+        self.add("web")  # keeps the rights
+        self.assertEqual(self.status(web, "PUT", "/web/a"), 204)
+        self.add("web", "--read", "/web")
+        self.assertEqual((self.status(web, "PUT", "/web/a"), self.status(web, "GET", "/config/a")), (403, 403))
+
+    def test_administrator_cannot_record_a_login(self):
+        boss = self.add("boss", "--admin")
+        self.assertEqual(self.call(boss, "auth/user/list").status, 200)
+        self.assertEqual(self.call(boss, "auth/login/add", name="x", admin=True, password="x").status, 403)
+
+    def test_file_is_all_that_a_client_needs(self):
+        self.add("shop", "--write", "/shop/", "--for", "90d")
+        self.assertEqual(os.stat(self.path("shop.pem")).st_mode & 0o777, 0o600)
+        self.assertCountEqual(re.findall(r"^url: (.*)", self.read("shop.pem"), re.M),
+                              [node.client_url for node in self.c.listed])
+        self.assertEqual([name for name in os.listdir(self.c.dir) if name.endswith(".part")], [])
+        with open(os.open(self.path("shop.env"), os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
+            f.write("RAFTEXAMPLE_LOGIN=shop.pem\n")
+        self.command("put", "/shop/a", "1", env={"RAFTEXAMPLE_LOGIN": "shop.pem"})
+        self.assertEqual(self.command("get", "/shop/a", "--login", "shop.pem", env={}).strip(), "1")
+        self.assertEqual(self.command("get", "/shop/a", "--env-file", "shop.env", env={}).strip(), "1")
+        self.command("lock", "/shop/lock", "--", "true", env={"RAFTEXAMPLE_LOGIN": "shop.pem"})
+
+        url = self.c.listed[1].client_url
+        self.assertEqual(self.tool("curl", "-sS", "--cacert", "ca.pem", "--cert", "shop.pem", url + "/shop/a").stdout,
+                         "1")
+        etcdctl = ("etcdctl", "--endpoints", url, "--cacert", "ca.pem", "--cert", "shop.pem", "--key", "shop.pem")
+        self.assertEqual(self.tool(*etcdctl, "put", "/shop/b", "2").stdout, "OK\n")
+        self.assertIn("permission denied", self.tool(*etcdctl, "get", "/other").stderr)
+
+    def test_urls_of_the_file(self):
+        self.add("roams", "--write", "/roams/")
+        down = self.c.add_seat().client_url
+        with open(self.path("roams-down.pem"), "w") as f:
+            f.write("url: %s\n%s" % (down, self.read("roams.pem")))
+        self.command("put", "/roams/a", "1", env={"RAFTEXAMPLE_LOGIN": "roams-down.pem"})
+        self.assertIn(down, self.command("get", "/roams/a", status=1,
+                                         env={"RAFTEXAMPLE_LOGIN": "roams.pem", "RAFTEXAMPLE_URL": down}))
+
+    def test_login_takes_priority_over_the_secret_in_the_environment(self):
+        self.add("tried", "--read", "/tried/")
+        env = {"RAFTEXAMPLE_LOGIN": "tried.pem", "RAFTEXAMPLE_SECRET": self.c.secret.path}
+        self.assertIn("403", self.command("put", "/tried/a", "1", env=env, status=1))
+        self.command("user", "add", "tried", env=env)
+
+    def test_removal_works_at_once_and_for_good(self):
+        gone = self.add("gone", "--write", "/gone/")
+        shutil.copy(self.path("gone.pem"), self.path("gone-old.pem"))
+        watches = [self.watch(gone, "/gone/", node) for node in self.c.listed]
+        self.command("user", "remove", "gone")
+        for node, watch in zip(self.c.listed, watches):
+            self.assertEqual(self.status(gone, "GET", "/gone/a", None, {"X-Consistency": "local"}, node), 401)
+            self.wait_ended(watch)
+        self.assertNotIn("gone", self.command("rights"))
+        self.assertIn("there is no user gone", self.command("user", "remove", "gone", status=1))
+
+        self.assertEqual(self.status(self.add("gone", "--write", "/gone/"), "PUT", "/gone/a"), 204)
+        self.assertEqual(self.status(gone, "PUT", "/gone/a"), 401)
+        self.assertRegex(self.command("get", "/gone/a", env={"RAFTEXAMPLE_LOGIN": "gone-old.pem"}, status=1),
+                         "gone-old.pem has been removed.*raftexample user add gone")
+
+    def test_login_is_replaced_while_clients_write(self):
+        old = self.add("busy", "--write", "/busy/")
+        logins = {"busy": old, "bystander": self.add("bystander", "--write", "/busy/")}
+        answers, stop = {name: [] for name in logins}, threading.Event()
+
+        def write(name):
+            while not stop.is_set():
+                node = self.c.listed[len(answers[name]) % 3]
+                try:
+                    answers[name].append(self.status(logins[name], "PUT", "/busy/" + name, node=node))
+                except (OSError, Closed) as e:
+                    answers[name].append(e)
+
+        def wait_for_writes():
+            before = len(answers["busy"])
+            wait_for(lambda: len(answers["busy"]) > before + 3, "writes at all members")
+
+        writers = [threading.Thread(target=write, args=[name]) for name in logins]
+        for writer in writers:
+            writer.start()
+        try:
+            new = self.add("busy", "--write", "/busy/")
+            wait_for_writes()
+            watch = self.watch(old, "/busy/quiet/", self.c.listed[2])
+            logins["busy"] = new
+            wait_for_writes()
+            self.command("user", "remove", "busy", "--old")
+            wait_for_writes()
+        finally:
+            stop.set()
+            for writer in writers:
+                writer.join()
+        self.assertEqual({answer for some in answers.values() for answer in some}, {204})
+        self.assertEqual(self.status(old, "PUT", "/busy/a"), 401)
+        self.wait_ended(watch)
+
+    def test_password_and_the_ca_for_browsers(self):
+        password = re.search(r"^password: (\w+)$", self.command("user", "add", "anna", "--read", "/anna/", "--password"),
+                             re.M)[1]
+        self.assertFalse(os.path.exists(self.path("anna.pem")))
+        for word, status in ((password, "404"), ("wrong", "401")):
+            done = self.tool("curl", "-sS", "--cacert", "browser-ca.pem", "-u", "anna:" + word, "-o", os.devnull,
+                             "-w", "%{http_code}", self.c.listed[1].client_url + "/anna/a")
+            self.assertEqual(done.stdout, status, done)
+
+        secret = self.c.secret
+        for host in ("DNS:bank.example", "IP:192.0.2.1"):
+            with open(self.path("forged.crt"), "wb") as f:
+                f.write(openssl("req", "-config", os.devnull, "-x509", "-CA", secret.ca, "-CAkey", secret.ca_key,
+                                "-key", secret.ca_key, "-subj", "/CN=node", "-addext", "subjectAltName=" + host))
+            self.assertEqual(self.tool("openssl", "verify", "-CAfile", "ca.pem", "forged.crt").returncode, 0)
+            self.assertIn("permitted subtree violation",
+                          self.tool("openssl", "verify", "-CAfile", "browser-ca.pem", "forged.crt").stderr)
+
+    def test_mistakes_change_nothing(self):
+        with open(self.path("taken.pem"), "w") as f:
+            f.write("mine")
+        before = self.command("rights"), sorted(os.listdir(self.c.dir))
+        for words, text in ((["root", "--admin"], "whoever has the secret"), (["CA", "--admin"], "file of the CA"),
+                            (["../x", "--admin"], "that of its file"), ([".x", "--admin"], "that of its file"),
+                            (["x" * 65, "--admin"], "that of its file"), (["x"], "needs rights"),
+                            (["x", "--read", "/a/*/b"], "only be at the end"), (["x", "--read", "/a/,/b/"], "one prefix"),
+                            (["x", "--admin", "--for", "6M"], "such as 90d"),
+                            (["x", "--admin", "--password", "--for", "1d"], "does not expire")):
+            self.assertIn(text, self.command("user", "add", *words, status=2))
+        self.assertIn("taken.pem already exists", self.command("user", "add", "taken", "--admin", status=1))
+        self.assertIn("RAFTEXAMPLE_SECRET", self.command("user", "add", "x", "--admin", status=2,
+                                                         env={"RAFTEXAMPLE_URL": self.c.listed[0].client_url}))
+        self.assertEqual(self.read("taken.pem"), "mine")
+        self.assertEqual((self.command("rights"), sorted(os.listdir(self.c.dir))), before)
+
+    def test_files_that_are_no_login_here(self):
+        self.add("whole", "--admin")
+        self.assertIn("it has no key", self.command("get", "/a", "--login", "ca.pem", env={}, status=2))
+        other = Secret(self.path("other"))
+        with open(self.path("foreign.pem"), "w") as f:
+            f.write(self.read(other.issue("user", "whole")).partition("-----BEGIN CERT")[0])
+            f.write(openssl("req", "-config", os.devnull, "-x509", "-CA", other.ca, "-CAkey", other.ca_key,
+                            "-key", other.path + ".user.whole.pem", "-subj", "/CN=whole",
+                            "-addext", "basicConstraints=CA:FALSE").decode() + self.read(other.ca))
+        self.assertIn("login is for another cluster", self.command(
+            "get", self.c.listed[0].client_url, "/a", "--login", "foreign.pem", env={}, status=1))
+
+    def test_users_cannot_be_disabled(self):
+        wait_for(self.are_users_enabled, "users to be enabled")
+        self.assertIn(b"users cannot be disabled", self.call(self.c.tls, "auth/disable").body)
+
+    def test_restore_brings_back_the_logins_of_its_moment(self):
+        kept = self.add("kept", "--write", "/kept/")
+        self.command("backup", "logins.db")
+        later = self.add("later", "--admin")
+        with SecretCluster(1, start=False) as copy:
+            node = copy.listed[0]
+            copy.flags["secret"], copy.tls, copy.node_tls = self.c.secret.path, self.c.tls, self.c.node_tls
+            listed = self.command("restore", "logins.db", *node.command()[1:], env={})
+            self.assertIn("\n  kept: a file, until ", listed)
+            copy.start()
+            self.assertEqual([self.status(login, "PUT", "/kept/a", node=node) for login in (kept, later)], [204, 401])
+
+
+class OwnCluster(Case):
+    def start(self, n, **flags):
+        self.c = self.enterContext(SecretCluster(n, flags))
+        self.nobody = self.c.secret.context()
+
+    def test_open_cluster_is_closed_by_its_last_member(self):
+        self.start(3, insecure=True)
+        first, _, last = self.c.listed
+        shop = self.add("shop", "--write", "/shop/")
+        self.assertEqual([self.status(login, "PUT", "/a") for login in (None, self.nobody, shop)], [204, 204, 403])
+        self.assertIn("clients need no login", self.command("status"))
+
+        lease = first.call("lease/grant", TTL=600)["ID"]
+        first.call("kv/put", key=b"/a", lease=lease)
+        self.assertEqual(self.call(shop, "lease/revoke", ID=lease).status, 403)
+
+        gone = self.add("gone", "--read", "/gone/")
+        watch = self.watch(gone, "/gone/", last)
+        self.command("user", "remove", "gone")
+        self.wait_ended(watch)
+        self.assertEqual(self.status(gone, "GET", "/a"), 401)
+
+        del self.c.flags["insecure"]
+        for node in self.c.listed:
+            self.assertFalse(self.are_users_enabled())
+            node.stop()
+            node.start()
+            self.c.wait_ready()
+            self.assertEqual([self.status(login, "PUT", "/shop/a", node=node) for login in (self.nobody, shop)],
+                             [401, 204])
+        wait_for(self.are_users_enabled, "users to be enabled")
+
+        last.wipe()
+        last.start(insecure=True)
+        self.c.wait_ready()
+        self.assertEqual([self.status(login, "GET", "/shop/a", node=last) for login in (None, shop)], [401, 200])
+
+    def test_data_of_a_closed_cluster_stays_closed_without_the_secret(self):
+        self.start(1)
+        node = self.c.listed[0]
+        self.assertEqual(node.put("/a", "1").status, 204)
+        wait_for(self.are_users_enabled, "users to be enabled")
+        node.stop()
+        del self.c.flags["secret"]
+        self.c.tls = self.c.node_tls = None
+        self.c.start()
+        self.assertEqual((node.get("/a").status, node.get_local("/a").status), (401, 401))
+
+    def test_login_expires(self):
+        self.start(1)
+        short = self.add("short", "--read", "/a", "--for", "3h")
+        self.assertRegex(self.command("rights"), r'user "short"\n(  .*\n)*  login of .*, signed by "raftexample \w{8}"')
+        self.assertNotIn("a login expires", self.command("status"))
+        self.c.pass_time(9000, step_ms=9000 * 1000)
+        self.assertIn("a login expires at", self.command("status"))
+        self.assertEqual(self.status(short, "GET", "/a"), 404)
+        self.c.pass_time(3600, step_ms=3600 * 1000)
+        self.assertIn(": expired ", self.command("rights"))
+        self.assertRegex(self.command("get", "/a", env={"RAFTEXAMPLE_LOGIN": "short.pem", **self.c.clock_env()},
+                                      status=1), "short.pem expired at .*raftexample user add short")
+        self.add("short")
+        self.assertNotIn("a login expire", self.command("status"))
+
+    def test_tokens_work_beside_the_secret(self):
+        self.c = self.enterContext(SecretCluster(1, start=False))
+        with open(self.path("tokens"), "w") as f:
+            f.write("web:%s read,write /web/\n" % openssl("sha256", "-r", stdin=b"word").split()[0].decode())
+        self.c.flags["tokens"] = self.path("tokens")
+        self.c.start()
+        nobody, token = self.c.secret.context(), {"Authorization": "Bearer word"}
+        self.assertEqual([self.status(nobody, "PUT", "/web/a", "1", headers) for headers in (None, token)], [401, 204])
+        self.assertEqual(self.status(self.c.tls, "PUT", "/a"), 204)
+        self.assertIn("restart each node without --tokens", self.command("user", "add", "web", "--admin", status=1))
+        self.assertFalse(os.path.exists(self.path("web.pem")))
+        self.assertEqual(self.status(nobody, "GET", "/web/a", None, token), 200)
