@@ -1,12 +1,15 @@
 """A cluster whose peer port is not on loopback begins only with raftexample init. Most tests here
 stay on loopback, and get the same behaviour from --if-empty wait."""
 
+import contextlib
 import hashlib
 import json
 import os
 import subprocess
+import tempfile
 import unittest
 
+import machines
 from clock import FEW_TICKS, TimedCluster
 from cluster import BINARY, ELECTION_S, NO_SYSTEM_CAS, PATIENCE, Cluster
 from seated import SeatedCluster
@@ -150,18 +153,34 @@ class WithFixedIds(Case):
             c.hurry_until(lambda: c[3].put("/k", "v").status == 204, "a write")
 
 
-class Defaults(Case):
-    def test_peer_port_decides(self):
-        """The nodes listen on all addresses, but only admit those who have the secret."""
-        with SecretCluster(1, {"listen_peers": "0.0.0.0"}, start=False) as c:
-            node = c.nodes[0].start()
-            c.wait_reason(node, ALL_EMPTY)
-            node.kill()
-            fixed = [BINARY, "--cluster", node.url, "--listen-peers", "0.0.0.0", "--port", str(node.port),
-                     "--secret", c.secret.path, "--data-dir", c.data]
-            node.spawn(fixed)
-            node.wait_listening()
-            self.assertEqual(run("init", at(node), "--secret", c.secret.path).stdout, CREATED)
+@unittest.skipIf(machines.missing(), machines.missing())
+class OffLoopback(unittest.TestCase):
+    """The defaults, on a machine that is a network namespace."""
+
+    PEER_URL, CLIENT_URL = "http://10.77.0.1:2380", "http://10.77.0.1:2379"
+
+    @contextlib.contextmanager
+    def node(self, *words):
+        with tempfile.TemporaryDirectory() as d, machines.Machines(1, d) as net:
+            m = net[1]
+            m.spawn(m.command("env", "RAFTEXAMPLE_INSECURE=true", BINARY, *words, "--data-dir", d + "/data"))
+            yield m
+
+    def test_nodes_wait(self):
+        for flags in (["--members", self.PEER_URL], ["--cluster", self.PEER_URL],
+                      ["--members", self.PEER_URL, "--if-empty", "restore", "--archive", "ARCHIVE"]):
+            with self.subTest(flags), tempfile.TemporaryDirectory() as archive, \
+                    self.node("--port", "2379", *(archive if f == "ARCHIVE" else f for f in flags)) as m:
+                m.wait_said(ALL_EMPTY)
+                with self.assertRaisesRegex(AssertionError, "use http://"):
+                    m.run(BINARY, "init", "10.77.0.1:2379")
+                self.assertIn(CREATED, m.run(BINARY, "init", self.CLIENT_URL))
+
+    def test_etcd_flags_ask_for_a_new_cluster(self):
+        with self.node("etcd", "--listen-peer-urls", self.PEER_URL, "--initial-advertise-peer-urls", self.PEER_URL,
+                       "--initial-cluster", "default=" + self.PEER_URL, "--listen-client-urls", self.CLIENT_URL,
+                       "--advertise-client-urls", self.CLIENT_URL) as m:
+            m.wait(lambda: m.run(BINARY, "health", self.CLIENT_URL, check=False), "the cluster")
 
 
 class Logins(Case):

@@ -31,7 +31,7 @@ class Pod(unittest.TestCase):
     def check_ports(self, hosts, env):
         with Cluster(1, start=False) as c:
             node, metrics_port = c[1], free_port()
-            node.start(env=env, insecure=True, host=setting("HOST"),
+            node.start(env=env, insecure=True, if_empty="found", host=setting("HOST"),
                        listen_peers=setting("LISTEN_PEERS").replace("12379", str(node.peer_port)),
                        listen_metrics=setting("LISTEN_METRICS").replace("12381", str(metrics_port)))
             self.assertEqual(node.put("/k", "v").status, 204)
