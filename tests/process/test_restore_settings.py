@@ -69,10 +69,10 @@ class Settings(unittest.TestCase):
         self.assertIn("No such file", run("restore", self.backup + "2", "--env-file", path, status=1).stderr)
         self.assertFalse(os.path.exists(self.data))
 
-    def test_commands_that_write_keys_refuse_settings(self):
-        path = self.settings("RAFTEXAMPLE_PORT=1\n")
+    def test_mistaken_variable_does_not_make_a_file_a_nodes_settings(self):
+        path = self.settings("RAFTEXAMPLE_CERT=/a.pem\n")
         os.chmod(path, 0o600)
-        self.assertIn("no variable RAFTEXAMPLE_PORT", run("del", self.url, "/a", "--env-file", path, status=2).stderr)
+        self.assertIn("no variable RAFTEXAMPLE_CERT", run("del", "/a", "--env-file", path, status=2).stderr)
 
     def restore_as_package(self, settings, before="true"):
         """Restore on a machine that has the package's user. Return the directory that was /var/lib."""
