@@ -21,9 +21,9 @@ enum init_status {
 };
 
 /* What nodes tell the operator while they wait for the request. */
-#define INIT_ADVICE "run raftexample init for a new cluster"
-#define INIT_ALL_EMPTY                                                         \
-    "all members are empty: mount their volumes, or " INIT_ADVICE
+#define INIT_ADVICE                                                            \
+    ": mount their volumes, or run raftexample init for a new cluster"
+#define INIT_ALL_EMPTY "all members are empty" INIT_ADVICE
 
 /* Return for how many ticks a permission lasts: for three election timeouts, so
  * that the other nodes can hear of it, and for at least three seconds. */

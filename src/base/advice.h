@@ -39,6 +39,8 @@ enum situation {
     /* We do not create a new cluster yet, because one of the other initial
      * members already belongs to a cluster. */
     SITUATION_OLDER_MEMBER,
+    /* The members are empty, and nobody has permitted a new cluster. */
+    SITUATION_NO_PERMISSION,
     /* The node created a new cluster instead of joining the existing one. */
     SITUATION_SECOND_CLUSTER,
     /* The node created a second cluster by mistake, and has already voted in

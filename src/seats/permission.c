@@ -45,7 +45,7 @@ void waiting_permit(struct waiting *w)
 {
     ASSERT(waiting_may_be_new(w));
     if (!has_permission(w)) {
-        log_info(w->cfg.lg, "raftexample init permits a new cluster");
+        log_info(w->cfg.lg, "an operator permits a new cluster");
     }
     w->permitted_until =
         w->all.now +

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "proto/init.h"
 #include "src/base/buf.h"
 #include "src/base/flag_names.h"
 #include "src/base/text.h"
@@ -83,6 +84,7 @@ static void explain_error(const struct options *o, int rc, bool stops,
 
 /* Instructions that are added at the end of a message. */
 static const char *const endings[] = {
+    [SITUATION_NO_PERMISSION] = INIT_ADVICE,
     [SITUATION_VOTER_WITHOUT_DATA] =
         ": check --data-dir and --wal-dir. If the data is lost, run "
         "raftexample member replace",

@@ -110,7 +110,7 @@ void founding_permit(struct raftnode *rn)
 
     ASSERT(founding_may_be_new(rn));
     if (rn->now >= f->permitted_until) {
-        log_info(rn->lg, "raftexample init permits a new cluster");
+        log_info(rn->lg, "an operator permits a new cluster");
     }
     f->permitted_until = rn->now + init_permission_ticks(rn->cfg.election_ticks,
                                                          rn->cfg.tick_ms);
@@ -158,14 +158,15 @@ static void explain_no_permission(struct raftnode *rn)
     struct errmsg old = f->reason;
 
     if (silent == RAFT_NONE) {
-        (void)errmsg_text(&f->reason, ERR_INVALID, INIT_ALL_EMPTY);
+        (void)errmsg_text(&f->reason, 0, "all members are empty");
     } else {
         (void)errmsg_text(
-            &f->reason, ERR_INVALID,
-            "this member is empty, and member %" PRI_MEMBER
-            " does not respond: check the volumes, or " INIT_ADVICE,
+            &f->reason, 0,
+            "member %" PRI_MEMBER
+            " does not respond, and the members that do are empty",
             silent);
     }
+    (void)advise(&rn->cfg.advisor, SITUATION_NO_PERMISSION, 0, &f->reason);
     if (silent != RAFT_NONE && rn->now < rn->cfg.election_ticks) {
         f->log_at = 0;
         return;
