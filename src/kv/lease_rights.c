@@ -72,7 +72,8 @@ static void put_result_id(struct buf *b, const struct users *u,
 {
     uint64_t numbers[] = {
         lease->serial,
-        u == NULL ? 0 : 2 * u->lowered_at + u->are_on,
+        u == NULL ? 1 : u->lowered_at, /* new users begin with 1 */
+        u != NULL && u->are_on,
         t->kind,
     };
 
