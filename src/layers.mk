@@ -60,7 +60,7 @@ USES_join      := base proto os wal node server client
 
 # The commands.
 USES_cli       := base proto os wal node kv net httpapi server archive backup client depot \
-                  src/seats/directory.h src/seats/list.h src/modules/tls/secret.h src/modules/tls/pem_text.h
+                  src/seats/directory.h src/seats/list.h $(patsubst %,src/modules/tls/%.h,pem_text secret tls)
 
 # raftexample-dump, libetcdraft and libetcdraft-member.
 USES_dump      := base proto os wal snap kv

@@ -150,11 +150,6 @@ int credentials_find(struct credentials *c, struct endpoint *to,
     if (rc == 0 && c->login_path != NULL) {
         rc = use_login_file(c, to, em);
     }
-    if (rc == 0 && c->needs_secret && to->tls.secret == NULL) {
-        return errmsg_text(em, ERR_INVALID,
-                           "this command signs with the cluster's secret: set "
-                           "RAFTEXAMPLE_SECRET or --secret to its file");
-    }
     return rc < 0 ? rc : check_together(to, em);
 }
 

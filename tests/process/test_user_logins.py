@@ -144,7 +144,11 @@ class ClosedCluster(Case):
         gone = self.add("gone", "--write", "/gone/")
         shutil.copy(self.path("gone.pem"), self.path("gone-old.pem"))
         watches = [self.watch(gone, "/gone/", node) for node in self.c.listed]
+        stream = self.enterContext(Conn(self.c.listed[1].port, tls=gone))
+        stream.send(request_bytes("POST", "/v3/watch", b'{"create_request":{"key":"L2dvbmUvYQ=="}}'))
+        self.assertIn(b" 200 ", stream.sock.recv(4096))
         self.command("user", "remove", "gone")
+        self.wait_ended(stream)
         for node, watch in zip(self.c.listed, watches):
             self.assertEqual(self.status(gone, "GET", "/gone/a", None, {"X-Consistency": "local"}, node), 401)
             self.wait_ended(watch)
@@ -191,6 +195,24 @@ class ClosedCluster(Case):
         self.assertEqual({answer for some in answers.values() for answer in some}, {204})
         self.assertEqual(self.status(old, "PUT", "/busy/a"), 401)
         self.wait_ended(watch)
+
+    def test_secret_from_a_pipe(self):
+        done = self.c.listed[0].run("user", "add", "piped", "--admin", "--secret", "/dev/stdin",
+                                    stdin=self.c.secret.line.encode())
+        self.assertEqual(done.returncode, 0, done)
+
+    def test_member_that_lags_cannot_write_for_a_removed_user(self):
+        late = self.add("late", "--write", "/late/")
+        follower = next(node for node in self.c.followers() if node is not self.c.listed[0])
+        with Conn(follower.port, tls=late) as conn:
+            follower.pause()
+            try:
+                self.command("user", "remove", "late")
+                conn.send(request_bytes("PUT", "/late/a", b"1"))
+            finally:
+                follower.resume()
+            self.assertIn(conn.response().status, (401, 503))
+        self.assertEqual(follower.get("/late/a").status, 404)
 
     def test_password_and_the_ca_for_browsers(self):
         password = re.search(r"^password: (\w+)$", self.command("user", "add", "anna", "--read", "/anna/", "--password"),
@@ -303,6 +325,24 @@ class OwnCluster(Case):
         self.c.tls = self.c.node_tls = None
         self.c.start()
         self.assertEqual((node.get("/a").status, node.get_local("/a").status), (401, 401))
+
+    def test_logins_while_the_secret_is_replaced(self):
+        self.start(1)
+        node, old = self.c.listed[0], self.c.secret
+        before = self.add("shop", "--write", "/shop/")
+        self.assertNotIn("ca.pem", self.command("user", "add", "other", "--admin"))
+        new = Secret(self.path("new"))
+        with open(old.path, "a") as f:
+            f.write(new.line)
+        self.c.hurry_until(lambda: node.said("reloaded the secret of the client port"), "the second line")
+        with open(new.path, "a") as f:
+            f.write(old.line)
+        self.assertIn("replaced ca.pem", self.command("user", "add", "shop", "--secret", new.path))
+        rights = self.command("rights", "--secret", new.path)
+        first, second = re.search(r'signs as (".*"), and the second as (".*")', rights).groups()
+        self.assertEqual(re.findall(r'signed by (".*")', rights), [second, second, first])
+        self.command("put", "/shop/a", "1", env={"RAFTEXAMPLE_LOGIN": "shop.pem"})
+        self.assertEqual(self.status(before, "PUT", "/shop/a"), 204)
 
     def test_login_expires(self):
         self.start(1)

@@ -9,19 +9,19 @@
 #include "src/cli/commands.h"
 #include "src/client/cluster_calls.h"
 #include "src/modules/tls/secret.h"
+#include "src/modules/tls/tls.h"
 #include "src/net/gate.h"
 
-static void print_signers(const char *path)
+static void print_signers(const struct endpoint *to)
 {
-    struct secret *s = NULL;
+    const struct secret *s = tls_secret(*to->loaded);
 
-    if (path != NULL && secret_load(path, &s, NULL) == 0 &&
-        secret_ca_name(s, 1) != NULL) {
+    if (s != NULL && secret_ca_name(s, 1) != NULL) {
         (void)printf("the first secret in %s signs as \"%s\", and the second "
                      "as \"%s\"\n",
-                     path, secret_ca_name(s, 0), secret_ca_name(s, 1));
+                     to->tls.secret, secret_ca_name(s, 0),
+                     secret_ca_name(s, 1));
     }
-    secret_free(s);
 }
 
 int rights_run(const struct command_line *c, struct errmsg *em)
@@ -41,7 +41,7 @@ int rights_run(const struct command_line *c, struct errmsg *em)
     }
     if (rc == 0) {
         (void)fwrite(a.body.data, 1, a.body.len, stdout);
-        print_signers(c->to.tls.secret);
+        print_signers(&c->to);
     }
     http_answer_release(&a);
     return rc;

@@ -25,6 +25,7 @@
 #include "src/kv/users.h"
 #include "src/modules/tls/pem_text.h"
 #include "src/modules/tls/secret.h"
+#include "src/modules/tls/tls.h"
 #include "src/os/time_text.h"
 #include "src/server/text_file.h"
 
@@ -40,7 +41,6 @@ static_assert(4 * COMMAND_PREFIXES_MAX <= AUTH_PERMISSIONS_MAX,
 struct adding {
     const struct command_line *c;
     const char *name;
-    struct secret *secret;
     struct text_set urls;
     struct buf cas;     /* what clients must trust, in PEM form */
     struct buf request; /* AuthLoginAddRequest, in JSON */
@@ -49,6 +49,13 @@ struct adding {
     uint64_t end_s;
     char password[2 * PASSWORD_BYTES + 1];
 };
+
+/* Return the secret with which we have logged in. It is valid until our next
+ * request. */
+static const struct secret *secret_of(const struct adding *a)
+{
+    return tls_secret(*a->c->to.loaded);
+}
 
 /* Send a change of users. If the member refuses it, *why says for which
  * reason. */
@@ -130,6 +137,11 @@ static int check_arguments(const struct command_line *c, struct errmsg *em)
 {
     int rc = check_name(c->words[1], em);
 
+    if (rc == 0 && c->to.tls.secret == NULL) {
+        return errmsg_text(em, ERR_USAGE,
+                           "this command signs with the cluster's secret: set "
+                           "RAFTEXAMPLE_SECRET or --secret to its file");
+    }
     if (rc == 0 && c->admin && c->reads.n + c->writes.n > 0) {
         return errmsg_text(em, ERR_USAGE,
                            "--admin allows all keys: leave out either it, or "
@@ -210,8 +222,8 @@ static int collect_cas(struct adding *a, struct errmsg *em)
     int rc = path == NULL ? 0 : text_file_read_raw(path, MiB, &text, em);
 
     pem_summarize(buf_bytes(&text), &given);
-    secret_put_cas(a->secret, &a->cas);
-    if (!user_file_has_ca(&given, a->secret)) {
+    secret_put_cas(secret_of(a), &a->cas);
+    if (!user_file_has_ca(&given, secret_of(a))) {
         buf_append(&a->cas, given.cas.data, given.cas.len);
     }
     pem_summary_release(&given);
@@ -248,14 +260,15 @@ static int prepare_certificate(struct adding *a, struct errmsg *em)
 
     a->end_s = holder.end_s;
     put_login_head(a, &text);
-    secret_issue(a->secret, &holder, &text, fingerprint);
+    secret_issue(secret_of(a), &holder, &text, fingerprint);
     buf_append(&text, a->cas.data, a->cas.len);
     json_field_put_base64(&a->request, ",", "fingerprint",
                           (struct bytes){fingerprint, sizeof(fingerprint)});
     buf_printf(&a->request,
                ",\"issuer\":\"%s\",\"issued\":%" PRIu64 ",\"end\":%" PRIu64,
-               secret_ca_name(a->secret, 0), now_s, a->end_s);
-    int rc = user_file_prepare(&a->own, path, buf_bytes(&text), a->secret, em);
+               secret_ca_name(secret_of(a), 0), now_s, a->end_s);
+    int rc =
+        user_file_prepare(&a->own, path, buf_bytes(&text), secret_of(a), em);
 
     buf_release(&text);
     xfree(path);
@@ -271,10 +284,10 @@ static int prepare_browser_ca(struct adding *a, struct errmsg *em)
     int rc = user_members_hosts(a->c, &hosts, em);
 
     if (rc == 0) {
-        secret_put_limited_cas(a->secret, (const char *const *)hosts.items,
+        secret_put_limited_cas(secret_of(a), (const char *const *)hosts.items,
                                hosts.n, &text);
         rc = user_file_prepare(&a->own, USER_FILE_BROWSER_CA, buf_bytes(&text),
-                               a->secret, em);
+                               secret_of(a), em);
     }
     text_set_release(&hosts);
     buf_release(&text);
@@ -303,7 +316,12 @@ static int prepare(struct adding *a, struct errmsg *em)
 {
     int rc = user_members_urls(a->c, &a->urls, em);
 
-    rc = rc < 0 ? rc : secret_load(a->c->to.tls.secret, &a->secret, em);
+    if (rc == 0 && secret_of(a) == NULL) {
+        return errmsg_text(em, ERR_USAGE,
+                           "%s: the secret only logs in over TLS: start the "
+                           "nodes with --secret, and use https://",
+                           a->c->to.url);
+    }
     rc = rc < 0 ? rc : collect_cas(a, em);
     if (rc < 0) {
         return rc;
@@ -314,7 +332,7 @@ static int prepare(struct adding *a, struct errmsg *em)
     buf_append_byte(&a->request, '}');
     return rc < 0 ? rc
                   : user_file_prepare(&a->ca, USER_FILE_CA, buf_bytes(&a->cas),
-                                      a->secret, em);
+                                      secret_of(a), em);
 }
 
 static int record(struct adding *a, struct errmsg *em)
@@ -370,8 +388,10 @@ static void report(const struct adding *a)
                      "RAFTEXAMPLE_LOGIN=%s\n",
                      verb_for(&a->own), a->own.path, a->name, end, a->own.path);
     }
-    (void)printf("%s %s: the CA for other programs, such as curl and etcdctl\n",
-                 verb_for(&a->ca), a->ca.path);
+    if (!a->ca.is_current) {
+        (void)printf("%s %s: the CA for other programs, such as curl\n",
+                     verb_for(&a->ca), a->ca.path);
+    }
     if (!a->c->password && a->own.replaces) {
         (void)printf("older logins work until they expire; to end them, run "
                      "raftexample user remove %s --old\n",
@@ -401,7 +421,6 @@ int user_add(const struct command_line *c, struct errmsg *em)
     buf_release(&a.request);
     buf_release(&a.cas);
     text_set_release(&a.urls);
-    secret_free(a.secret);
     return rc;
 }
 

@@ -8,6 +8,7 @@
 #include "src/backup/part_file.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/text.h"
 #include "src/modules/tls/pem_text.h"
 #include "src/modules/tls/secret.h"
 #include "src/os/vfs.h"
@@ -25,22 +26,44 @@ bool user_file_has_ca(const struct pem_summary *pem, const struct secret *s)
     return false;
 }
 
-static bool is_earlier_version(const char *path, const struct pem_summary *new,
-                               const struct secret *s)
+/* Return whether `old` has a CA that we would lose, and that is not from an
+ * earlier secret. Somebody has then added it to the file. */
+static bool has_other_ca(const struct pem_summary *old,
+                         const struct pem_summary *new)
+{
+    bool found = false;
+
+    for (struct bytes rest = buf_bytes(&old->ca_names); rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
+        char *name = xasprintf("%.*s", (int)line.len, (const char *)line.data);
+
+        found |= !pem_summary_has_ca(new, name) &&
+                 !text_starts_with(line, "raftexample ");
+        xfree(name);
+    }
+    return found;
+}
+
+/* Set f->replaces and f->is_current, by comparing the file at f->path with its
+ * new content. */
+static void compare(struct user_file *f, const struct pem_summary *new,
+                    const struct secret *s)
 {
     struct pem_summary old;
     struct buf text = {0};
-    bool is_read = text_file_read_raw(path, FILE_MAX, &text, NULL) == 0;
+    bool is_read = text_file_read_raw(f->path, FILE_MAX, &text, NULL) == 0;
 
     pem_summarize(buf_bytes(&text), &old);
-    bool is_earlier =
+    f->replaces =
         is_read && user_file_has_ca(&old, s) &&
         old.has_key == new->has_key &&bytes_equal(buf_bytes(&old.holder),
-                                                  buf_bytes(&new->holder));
-
+                                                  buf_bytes(&new->holder)) &&
+        (new->has_key || !has_other_ca(&old, new));
+    f->is_current =
+        f->replaces && strcmp(f->path, USER_FILE_CA) == 0 &&
+        bytes_equal(buf_bytes(&old.ca_names), buf_bytes(&new->ca_names));
     pem_summary_release(&old);
     buf_release(&text);
-    return is_earlier;
 }
 
 static int check_place(struct user_file *f, const struct pem_summary *new,
@@ -51,8 +74,10 @@ static int check_place(struct user_file *f, const struct pem_summary *new,
     if (lstat(f->path, &st) < 0) {
         return errno == ENOENT ? 0 : errmsg_set(em, -errno, "open %s", f->path);
     }
-    f->replaces = true;
-    if (S_ISREG(st.st_mode) && is_earlier_version(f->path, new, s)) {
+    if (S_ISREG(st.st_mode)) {
+        compare(f, new, s);
+    }
+    if (f->replaces) {
         return 0;
     }
     return errmsg_text(em, -EEXIST,
@@ -89,7 +114,9 @@ int user_file_prepare(struct user_file *f, const char *path, struct bytes text,
     pem_summarize(text, &new);
     int rc = check_place(f, &new, s, em);
 
-    rc = rc < 0 ? rc : write_temporary(f, text, new.has_key, em);
+    if (rc == 0 && !f->is_current) {
+        rc = write_temporary(f, text, new.has_key, em);
+    }
     pem_summary_release(&new);
     return rc;
 }

@@ -23,6 +23,7 @@ struct user_file {
     char *path;      /* owned */
     char *temporary; /* owned; NULL unless the file is ready to be installed */
     bool replaces;   /* an earlier version is at `path` */
+    bool is_current; /* `path` is ca.pem, and already has the right CAs */
 };
 
 /* Return whether a file has the CA of some line of `s`. */
@@ -36,7 +37,7 @@ MUST_CHECK int user_file_prepare(struct user_file *f, const char *path,
                                  struct bytes text, const struct secret *s,
                                  struct errmsg *em);
 
-/* Give a prepared file its name. Does nothing if `f` is empty. */
+/* Give a prepared file its name. Does nothing if f->is_current is set. */
 MUST_CHECK int user_file_install(struct user_file *f, struct errmsg *em);
 
 /* Delete the file unless it was installed. */
