@@ -139,7 +139,7 @@ void call_free_unused(struct httpapi *api)
 void call_send_answer(struct http_exchange *x, const struct route_answer *a,
                       const char *fields, struct bytes value)
 {
-    char text[LEVEL_TEXT_MAX + 200];
+    char text[ACCESS_REFUSAL_MAX + 1];
     struct http_response r = {
         .status = a->status,
         .fields = fields != NULL ? fields : a->fields,

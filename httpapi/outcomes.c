@@ -286,11 +286,8 @@ const char *route_missing_folder(const struct route *r, struct bytes key)
                  "-H 'Accept: application/x-ndjson'";
 }
 
-struct route_answer route_refused(const struct route *r, enum access_verdict v)
+struct route_answer route_refused(enum access_verdict v)
 {
-    bool is_feed =
-        (r->op == ROUTE_LIST && !r->is_recursive) || r->op == ROUTE_WATCH;
-
     ASSERT(v != ACCESS_GRANTED && v != ACCESS_PENDING);
     if (v == ACCESS_NOT_YET) {
         return (struct route_answer){503, RETRY,
@@ -298,15 +295,12 @@ struct route_answer route_refused(const struct route *r, enum access_verdict v)
                                      "loaded the users yet: try again",
                                      false};
     }
+    if (v == ACCESS_SUSPENDED) {
+        return (struct route_answer){503, RETRY, "this member refuses clients",
+                                     false};
+    }
     if (v == ACCESS_DENIED) {
-        return (struct route_answer){
-            .status = 403,
-            .text =
-                is_feed
-                    ? "permission denied: you may not read all keys that begin "
-                      "with this path; list or watch a folder that you may read"
-                    : "permission denied: use a token or user that has the "
-                      "right for this request"};
+        return (struct route_answer){403, NULL, "permission denied", false};
     }
     return (struct route_answer){
         .status = 401,

@@ -154,13 +154,15 @@ enum access_verdict call_check_rights(struct httpapi_call *call)
     if (http_gate_limits(call->api->o.listener.gate) == ACCESS_FREE) {
         return ACCESS_GRANTED;
     }
-    v = check_right(call, call->lines != NULL        ? call->lines->right
-                          : call->route.is_recursive ? ACCESS_WRITE
-                                                     : rights[call->route.op]);
+    call->right = call->lines != NULL        ? call->lines->right
+                  : call->route.is_recursive ? ACCESS_WRITE
+                                             : rights[call->route.op];
+    v = check_right(call, call->right);
     if (v == ACCESS_GRANTED &&
         (call->lines != NULL || call->route.is_recursive ||
          route_has_condition(&call->route))) {
-        v = check_right(call, ACCESS_READ);
+        call->right = ACCESS_READ;
+        v = check_right(call, call->right);
     }
     call->is_partial = v == ACCESS_DENIED && partial_list_is_possible(call);
     return call->is_partial ? ACCESS_GRANTED : v;
@@ -182,6 +184,29 @@ bool call_may_see_page(const struct httpapi_call *call)
     return is_public_page(buf_bytes(&call->key)) ||
            http_gate_check_login(call->api->o.listener.gate, &call->client) ==
                ACCESS_GRANTED;
+}
+
+void call_refuse_client(struct httpapi_call *call, enum access_verdict v)
+{
+    const struct http_gate *gate = call->api->o.listener.gate;
+    struct access_wish wish = {.right = call->right,
+                               .key = buf_bytes(&call->key)};
+    struct route_answer a = route_refused(v);
+    struct buf end = {0};
+    struct buf why = {0};
+
+    if (is_for_prefix(call)) {
+        wish.end = key_end_of_prefix(&end, wish.key);
+    }
+    if (gate->refuse != NULL) {
+        gate->refuse(gate->access, &call->client, v, &wish, &why);
+    }
+    if (why.len > 0) {
+        a.text = buf_cstr(&why);
+    }
+    call_refuse(call, &a);
+    buf_release(&why);
+    buf_release(&end);
 }
 
 bool call_is_allowed(struct httpapi_call *call)

@@ -9,6 +9,7 @@
 
 #include <inttypes.h>
 
+#include "proto/raftpb.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
@@ -109,4 +110,23 @@ void backup_hash_end(struct backup_hash *h, uint8_t out[BACKUP_HASH])
     }
     EVP_MD_CTX_free(h->ctx);
     xfree(h);
+}
+
+/* --- the snapshot in a backup --- */
+
+int backup_read_snapshot(const struct raft_snapshot *snap, uint8_t *p,
+                         size_t len, uint64_t off, struct errmsg *em)
+{
+    uint64_t key_off = snap->whole_len - snap->token_key_len;
+    int rc = snap->file->ops->read(snap->file, p, len, off, em);
+
+    for (uint64_t at = max_u64(off, key_off); rc == 0 && at < off + len; at++) {
+        if (p[at - off] != snap->token_key[at - key_off]) {
+            return errmsg_text(em, ERR_DAMAGED,
+                               "the snapshot does not end with the key that "
+                               "signs tokens, so we cannot leave that out");
+        }
+        p[at - off] = 0;
+    }
+    return rc;
 }

@@ -7,6 +7,9 @@
 
 #include "src/base/common.h"
 
+struct errmsg;
+struct raft_snapshot;
+
 #define BACKUP_BLOCK ((size_t)512)
 #define BACKUP_HASH  ((size_t)32)
 
@@ -38,5 +41,12 @@ struct backup_hash;
 struct backup_hash *backup_hash_begin(void);
 void backup_hash_add(struct backup_hash *h, const void *data, size_t len);
 void backup_hash_end(struct backup_hash *h, uint8_t out[BACKUP_HASH]);
+
+/* Read `len` bytes at offset `off` from the file of a whole snapshot, for a
+ * backup. The key that signs tokens reads as zeros, so that nobody can log in
+ * with the help of a backup. */
+MUST_CHECK int backup_read_snapshot(const struct raft_snapshot *snap,
+                                    uint8_t *p, size_t len, uint64_t off,
+                                    struct errmsg *em);
 
 #endif /* SRC_BACKUP_BACKUP_H */

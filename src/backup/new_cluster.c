@@ -29,6 +29,7 @@
 #include "src/base/text.h"
 #include "src/kv/alarms.h"
 #include "src/kv/kvstore.h"
+#include "src/kv/users.h"
 #include "src/machine/epochs.h"
 #include "src/machine/machine.h"
 #include "src/node/members/members.h"
@@ -531,6 +532,9 @@ int new_cluster_write(const struct new_cluster *c, const struct options *o,
             make_up_parent(&made, o);
         }
         end_alarms(c->store, RAFT_NONE, lg);
+        /* A backup of release 0.8 has the key that signs tokens, which the
+         * original cluster may still use. */
+        (void)kvstore_drop_users_secret(c->store);
         rc = new_cluster_replace(&made, o, lg, em);
         /* Even a failed attempt may leave files, so we always fix their
          * owner. */

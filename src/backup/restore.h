@@ -19,10 +19,7 @@ struct restore {
 MUST_CHECK int restore_backup(const struct restore *r, const struct logger *lg,
                               struct errmsg *em);
 
-/* Turn on authentication in a store that was loaded from an etcd database. We
- * use the new member's flags `o` only to give suitable advice after an
- * error. */
-MUST_CHECK int restore_enable_users(struct kvstore *store,
-                                    const struct options *o, struct errmsg *em);
+/* Turn on authentication in a store that was loaded from an etcd database. */
+MUST_CHECK int restore_enable_users(struct kvstore *store, struct errmsg *em);
 
 #endif /* SRC_BACKUP_RESTORE_H */

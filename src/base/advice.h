@@ -19,8 +19,6 @@ enum situation {
     SITUATION_SNAPSHOT_ERROR,
     /* A node without data joins with the id of a voter. */
     SITUATION_VOTER_WITHOUT_DATA,
-    /* A database of etcd has users, but none of them has a password. */
-    SITUATION_NO_PASSWORDS,
     /* The data directories belong to another member or cluster. */
     SITUATION_OTHER_OWNER,
     SITUATION_HALF_RESTORED,  /* a restore was interrupted */

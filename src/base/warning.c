@@ -13,6 +13,17 @@
 
 /* clang-format off */
 static const struct warning_kind kinds[N_WARNING_CODES] = {
+    [WARNING_ACCESS_FILE_INVALID] = {
+        .code = "access_file_invalid",
+        .remedy = "mend the file that the log of this member names",
+    },
+    [WARNING_ACCESS_RULES_DIFFER] = {
+        .code = "access_rules_differ",
+        .remedy = "install the same file on all members",
+    },
+    [WARNING_ACCESS_RULES_MISSING] = {
+        .code = "access_rules_missing",
+    },
     [WARNING_ALARM_CORRUPT] = {
         .code = "alarm_corrupt",
         .remedy = "replace this member",

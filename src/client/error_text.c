@@ -44,7 +44,12 @@ char *error_text_of(struct bytes body)
 
 struct errmsg error_text_quote(struct buf *long_text, struct bytes body)
 {
-    char *text = error_text_of(body);
+    char *text = json_field_text(body, "refusal");
+
+    if (*text == '\0') {
+        xfree(text);
+        text = error_text_of(body);
+    }
     bool is_long = strlen(text) > QUOTED_MAX;
     struct errmsg quote;
 

@@ -14,7 +14,9 @@ char *error_text_of(struct bytes body);
 
 /* Like error_text_of, but the result fits into an error message. If the text is
  * too long, we save it in `long_text` and return a placeholder, which
- * error_text_print expands. If `long_text` is NULL, such a text is lost. */
+ * error_text_print expands. We prefer the JSON field "refusal", in which our
+ * nodes say more than etcd's text does. If `long_text` is NULL, such a text is
+ * lost. */
 struct errmsg error_text_quote(struct buf *long_text, struct bytes body);
 
 /* Print "TITLE: MESSAGE" to stderr. If the message contains a placeholder from

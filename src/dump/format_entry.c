@@ -226,6 +226,7 @@ static void format_auth(struct out *o, const struct auth_change *c)
         [AUTH_CLOSE] = "close",
         [AUTH_LOGIN_ADD] = "login_add",
         [AUTH_LOGINS_END] = "logins_end",
+        [AUTH_TOKEN_KEY] = "token_key",
     };
     bool known = c->kind > 0 && c->kind < ARRAY_LEN(names);
 

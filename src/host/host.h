@@ -43,6 +43,9 @@ struct host_user {
     /* Add the program's fields to the hello, in which we describe this node to
      * the other members. */
     void (*hello)(struct host *h, struct hello *out);
+    /* Called with each hello of another member, before the node gets the
+     * messages that follow it. */
+    void (*hear)(struct host *h, const struct hello *its);
     /* Return the URL that we should connect to for member `id`. `url` is the
      * one recorded in the log. The host only borrows the result. */
     const char *(*dialed_url)(struct host *h, uint64_t id, const char *url);

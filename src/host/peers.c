@@ -133,6 +133,9 @@ static void on_peer_hello(void *ctx, const struct hello *its)
     struct host *h = ctx;
 
     if (h->node != NULL && !h->is_broken) {
+        if (h->user.hear != NULL) {
+            h->user.hear(h, its);
+        }
         members_report_hello(h->node, its);
     }
 }

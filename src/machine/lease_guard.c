@@ -123,16 +123,17 @@ static int add_entries(void *ctx, struct raft_entry *const *entries, size_t n)
 
 /* --- checking guards --- */
 
-/* Return whether `key` starts with one of the prefixes in a guard. `arg` points
- * to the encoded guard. */
+/* Return whether `key` starts with one of the prefixes in a guard, or is one of
+ * its single keys. `arg` points to the encoded guard. */
 static bool has_prefix(void *arg, struct bytes key)
 {
     struct pb_reader r = pb_reader_of(*(const struct bytes *)arg);
     struct pb_field f;
 
     while (pb_next(&r, &f) > 0) {
-        if (f.number == GUARD_PREFIX && f.wire == PB_BYTES &&
-            key_begins_with(key, f.bytes)) {
+        if (f.wire == PB_BYTES &&
+            ((f.number == GUARD_PREFIX && key_begins_with(key, f.bytes)) ||
+             (f.number == GUARD_KEY && bytes_equal(key, f.bytes)))) {
             return true;
         }
     }

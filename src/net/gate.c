@@ -51,7 +51,7 @@ static void on_login(struct access_login *l)
                                .content_type = "text/plain; charset=utf-8",
                                .body = text_bytes("too many logins\n")});
     } else {
-        g->answer(g->ctx, q->x, g->check(g->gate, &q->client));
+        g->answer(g->ctx, q->x, &q->client, g->check(g->gate, &q->client));
     }
     free_request(q);
 }
@@ -92,7 +92,7 @@ void http_guard_request(const struct http_guard *g, struct http_exchange *x,
                                 : g->check(g->gate, &c);
 
     if (v != ACCESS_PENDING) {
-        g->answer(g->ctx, x, v);
+        g->answer(g->ctx, x, &c, v);
         return;
     }
     struct held_request *q = xmalloc(sizeof(*q));

@@ -155,13 +155,19 @@ static int http_status(enum rpc_status status)
     return statuses[status];
 }
 
-static void put_error(struct buf *b, enum rpc_status status, const char *text)
+static void put_error(struct buf *b, enum rpc_status status, const char *text,
+                      const char *reason)
 {
     buf_append_str(b, "{\"error\":");
     (void)json_put_text(b, text);
     buf_append_str(b, ",\"message\":");
     (void)json_put_text(b, text);
-    buf_printf(b, ",\"code\":%d}", (int)status);
+    buf_printf(b, ",\"code\":%d", (int)status);
+    if (reason != NULL) {
+        buf_append_str(b, ",\"refusal\":");
+        (void)json_put_text(b, reason);
+    }
+    buf_append_byte(b, '}');
 }
 
 static void respond(struct http_exchange *x, int status, struct bytes body)
@@ -230,7 +236,7 @@ static void gateway_end_call(struct rpc_call *call, enum rpc_status status,
     } else {
         if (status != RPC_OK) {
             buf_reset(&gc->out);
-            put_error(&gc->out, status, text);
+            put_error(&gc->out, status, text, call->reason);
         }
         respond(gc->x, http_status(status), buf_bytes(&gc->out));
     }
@@ -257,6 +263,9 @@ int gateway_receive(struct rpc_call *call, struct bytes text,
     struct buf message = {0};
     int rc = 0;
 
+    if (!rpc_admit_size(call, text.len)) {
+        return 0;
+    }
     if (!text_is_utf8(text)) {
         return errmsg_text(em, ERR_MALFORMED, "the request is not in UTF-8");
     }
@@ -440,7 +449,7 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
     if (m == NULL) {
         struct buf b = {0};
 
-        put_error(&b, RPC_NOT_FOUND, "Not Found");
+        put_error(&b, RPC_NOT_FOUND, "Not Found", NULL);
         respond(x, 404, buf_bytes(&b));
         buf_release(&b);
         return;

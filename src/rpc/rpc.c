@@ -1,12 +1,21 @@
-/* Helpers for rpc.h. They send a rope as a message, and look inside an encoded
- * request without decoding all of it. */
+/* Helpers for rpc.h. They send a rope as a message, decode a request, and look
+ * inside one without decoding all of it. */
 
 #include "src/rpc/rpc.h"
 
 #include "proto/pb_wire.h"
+#include "src/base/alloc.h"
+#include "src/base/bounds.h"
 #include "src/base/rope.h"
 #include "src/base/text.h"
 #include "src/rpc/proto_json.h"
+
+/* Decoding a request may allocate its own size, plus this much. That is enough
+ * for a thousand fields, and the requests that we decode have a handful. */
+#define UNPACK_ROOM (128 * KiB)
+
+/* What malloc needs for each block, besides the bytes that we ask for. */
+#define BLOCK_OVERHEAD 32
 
 static size_t json_len_of(const ProtobufCMessageDescriptor *d,
                           const struct rope *r)
@@ -39,6 +48,38 @@ bool rpc_write_rope(struct rpc_call *call, struct rope *r)
         rpc_write(call, rope_take(r, rpc_piece(call), NULL));
     }
     return true;
+}
+
+/* Allocate memory for protobuf-c. `budget` points to the bytes that are left.
+ * We never give any back, so it limits the time for decoding, too. */
+static void *allocate_within(void *budget, size_t size)
+{
+    size_t *left = budget;
+
+    if (size > *left || *left - size < BLOCK_OVERHEAD) {
+        return NULL;
+    }
+    *left -= size + BLOCK_OVERHEAD;
+    return xmalloc(size);
+}
+
+static void free_block(void *budget, void *block)
+{
+    (void)budget;
+    xfree(block);
+}
+
+/* protobuf-c keeps a record of each field, even an unknown one. A field can be
+ * as short as two bytes, so without a budget a request could take fifty times
+ * its size. */
+void *rpc_unpack(const struct rpc_call *call, struct bytes message)
+{
+    size_t budget = message.len + UNPACK_ROOM;
+    ProtobufCAllocator allocator = {allocate_within, free_block, &budget};
+
+    return protobuf_c_message_unpack(
+        call->method->request, &allocator, message.len,
+        message.data == NULL ? (const uint8_t *)"" : message.data);
 }
 
 static bool has_strings(const ProtobufCMessageDescriptor *d)

@@ -22,6 +22,9 @@
 struct rope;
 struct rpc_call;
 
+/* A request of up to this many bytes is cheap to decode, whatever it holds. */
+#define RPC_SMALL_MAX ((size_t)8192)
+
 /* Status codes of gRPC. */
 enum rpc_status {
     RPC_OK = 0,
@@ -112,6 +115,10 @@ struct rpc_services {
      * it returns false, it must either end the call, or pass the request to
      * rpc_deliver later. May be NULL. */
     bool (*permit)(struct rpc_call *call, struct bytes message);
+    /* Called before we decode a request of more than RPC_SMALL_MAX bytes, and
+     * if possible before we read it. If it returns false, it must have ended
+     * the call. May be NULL. */
+    bool (*permit_large)(struct rpc_call *call);
     /* Called after on_cancel if a call's deadline has passed. It must end the
      * call. If this is NULL, we end it with DEADLINE_EXCEEDED. */
     void (*on_deadline)(struct rpc_call *call);
@@ -160,6 +167,10 @@ struct rpc_call {
     /* While services->permit holds a request back, it keeps its state in
      * `data`. We then call this instead of method->on_cancel. */
     void (*on_cancel)(struct rpc_call *call);
+    /* Clients compare the text of an error with etcd's. So if a service can say
+     * more, it sets this just before rpc_end, and we send it beside that text.
+     * Borrowed, or NULL. */
+    const char *reason;
     bool needs_leader; /* the client wants an error if there is no leader */
     struct access_client client;
     struct access_login login;
@@ -380,14 +391,19 @@ bool rpc_has_valid_strings(const ProtobufCMessageDescriptor *d,
 struct bytes rpc_first_key(const ProtobufCMessageDescriptor *d,
                            struct bytes message);
 
-/* Decode a request for the call's method. Returns NULL if it is malformed. Free
- * the result with protobuf_c_message_free_unpacked. */
-static inline void *rpc_unpack(const struct rpc_call *call,
-                               struct bytes message)
+/* Decode a request for the call's method. Returns NULL if it is malformed, or
+ * if decoding it would take far more memory than it has bytes. Free the result
+ * with protobuf_c_message_free_unpacked. */
+void *rpc_unpack(const struct rpc_call *call, struct bytes message);
+
+/* Carriers call this as soon as they know that a request has `len` bytes.
+ * Returns false if that has ended the call. */
+static inline bool rpc_admit_size(struct rpc_call *call, size_t len)
 {
-    return protobuf_c_message_unpack(call->method->request, NULL, message.len,
-                                     message.data == NULL ? (const uint8_t *)""
-                                                          : message.data);
+    const struct rpc_services *s = call->services;
+
+    return len <= RPC_SMALL_MAX || s->permit_large == NULL ||
+           s->permit_large(call);
 }
 
 /* Pass a request to its method. services->permit must already have allowed

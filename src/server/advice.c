@@ -88,8 +88,6 @@ static const char *const endings[] = {
     [SITUATION_VOTER_WITHOUT_DATA] =
         ": check --data-dir and --wal-dir. If the data is lost, run "
         "raftexample member replace",
-    [SITUATION_NO_PASSWORDS] =
-        ": add --without-users, and create the users again",
     [SITUATION_SECOND_CLUSTER] =
         ". If it has lost its data, run raftexample member replace",
     [SITUATION_SECOND_CLUSTER_VOTED] = ": run raftexample member replace",
@@ -197,7 +195,6 @@ static const char *const etcd_endings[ARRAY_LEN(endings)] = {
     [SITUATION_VOTER_WITHOUT_DATA] =
         ": check --data-dir and --wal-dir. If the data is lost, run etcdctl "
         "member remove and member add",
-    [SITUATION_NO_PASSWORDS] = ": first set one with etcdctl user passwd",
     [SITUATION_SECOND_CLUSTER] =
         ". If it has lost its data, run etcdctl member remove and member add",
     [SITUATION_SECOND_CLUSTER_VOTED] =
@@ -340,7 +337,6 @@ static bool needs_operator_with_members(enum situation s)
     case SITUATION_TLS_DIFFERS:
     case SITUATION_TWO_VOTERS:
     case SITUATION_HALF_RECOVERED:
-    case SITUATION_NO_PASSWORDS:
         return true;
     default:
         return false;

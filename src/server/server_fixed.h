@@ -12,6 +12,7 @@ struct server;
 
 struct server_fixed {
     struct fixed_data data;
+    const char *token; /* clients must send this token; borrowed */
     /* Called when clients can connect to `url`, which is borrowed. */
     void (*on_open)(struct server_fixed *f, const char *url);
     /* If this is not NULL, we call it once on a worker thread, while the node

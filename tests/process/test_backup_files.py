@@ -12,7 +12,7 @@ import unittest
 import clock
 from bucket import Bucket
 from clock import TimedCluster
-from cluster import BINARY, ROOT, Process, wait_for
+from cluster import BINARY, ROOT, Process
 from test_key_commands import url_of
 from test_scripts import DOWN, run
 
@@ -99,10 +99,9 @@ class BackupFiles(unittest.TestCase):
         view = Process(self.c.dir + "/view.log")
         view.spawn([BINARY, "view", self.backup, "--port", str(self.c[1].port)], self.c.dir, {})
         self.addCleanup(view.kill)
-        wait_for(lambda: subprocess.run([BINARY, "get", self.url, "/other"], capture_output=True,
-                                        check=False).returncode == 0, "the view")
-        self.assertEqual(exported(self.url), self.OLD)
-        run("put", self.url, "/other", "2", status=1)
+        token = view.wait_said("/#token=")[0].partition("#token=")[2]
+        self.assertEqual(exported(self.url, "--token", token), self.OLD)
+        self.assertIn("read-only", run("put", self.url, "/other", "2", "--token", token, status=1).stderr)
 
     def test_snapshot_for_etcd(self):
         """tests/foreign/backups lets etcd judge the file."""

@@ -113,8 +113,8 @@ class Guides(Guide):
 
         view, read = blocks("backup.md", "Look before you restore")
         self.you.type(view, {"2026-12-21 14:02": moment})
-        self.you.jobs[-1].wait(lambda: self.you.succeeds("curl http://127.0.0.1:12390/"), "the view")
-        self.you.type(read)
+        token = self.you.jobs[-1].wait_said("/#token=")[0].partition("#token=")[2]
+        self.you.type(read, {"TOKEN": token})
         self.you.type("raftexample put /greeting hello")
         self.wait_archived("hello")
 

@@ -68,10 +68,10 @@ class History(unittest.TestCase):
                 for key in map(encoded, rng.sample(KEYS, rng.choice([1, 1, 3])))])
         wait_for(lambda: self.node.status()["archive"]["revision"] == self.revision, "archive")
 
-    def lines(self, *args):
+    def lines(self, *args, token="ben"):
         """Return the status of a command, and its lines of JSON without TTLs, because
         only the archive keeps those of leases that have ended."""
-        p = subprocess.run([BINARY, *map(str, args), "--token", "ben"], check=False,
+        p = subprocess.run([BINARY, *map(str, args), "--token", token], check=False,
                            capture_output=True, timeout=60)
         return p.returncode, [dict(json.loads(line), ttl=None) for line in p.stdout.splitlines()]
 
@@ -92,7 +92,7 @@ class History(unittest.TestCase):
                 with self.subTest(name, args=args):
                     expected = self.lines(name, self.url, *args)
                     self.assertEqual(self.lines(name, self.archive, *args), expected)
-                    self.assertEqual(self.lines(name, client_url(view), *args), expected)
+                    self.assertEqual(self.lines(name, client_url(view), *args, token=view.token), expected)
         self.assertGreater(n_undone, 0)
 
     def test_undo_to_the_future(self):

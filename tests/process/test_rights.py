@@ -36,7 +36,7 @@ class Rights(unittest.TestCase):
             for _ in range(rng.randrange(1, 4)):
                 rights = random_rights(rng)
                 keys = random_range(rng, has_intervals=False)
-                text += line(client, rights, keys[0])
+                text += line(client, rights, keys[0] if keys[0].endswith(b"/") else keys[0] + b"*")
                 for right in rights:
                     client.ranges[right].append(keys)
         for client in others + strangers:

@@ -621,9 +621,14 @@ class Tokens(unittest.TestCase):
         self.write(sha("new") + " read")
         wait_for(lambda: self.status("GET", "/none", "new") == 404, "the new token")
         self.assertEqual(self.status("GET", "/public/a", "admin"), 401)
-        self.write("nonsense")
-        self.node.wait_said("the old tokens stay in force")
+        self.write("nonsense", sha("new") + " read /public/")
+        self.node.wait_said("until the file is mended")
         self.assertEqual(self.status("GET", "/public/a", "new"), 200)
+        self.assertEqual(self.status("GET", "/none", "new"), 403)
+        os.remove(self.path)
+        wait_for(lambda: self.status("GET", "/public/a", "new") == 503, "the refusal")
+        self.write(sha("new") + " read")
+        wait_for(lambda: self.status("GET", "/none", "new") == 404, "the file to return")
 
     def test_watches_of_a_removed_token_end(self):
         """Watches of other tokens continue."""

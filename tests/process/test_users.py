@@ -215,7 +215,7 @@ class Users(unittest.TestCase):
             root = self.token(c[1], "root", "secret")
             self.assertEqual(rights(c[1], root), "clients must log in as users:\n" + users)
             self.assertIn("requires a token", rights(c[1], None))
-            self.assertIn("the user root", rights(c[1], self.token(c[1], "ann", "word")))
+            self.assertIn("ann may not list the rights", rights(c[1], self.token(c[1], "ann", "word")))
             self.assertEqual(self.call(c[1], "auth/disable", root)[0], 200)
             self.assertIn("disabled, and have no effect yet:\n" + users, rights(c[1], None))
 

@@ -56,6 +56,8 @@ class View(Process):
     def __enter__(self):
         self.line = self.wait(lambda: self.said("http://127.0.0.1:%d/ shows" % self.port),
                               "the URL")[0]
+        self.link = self.wait_said("/#token=")[0].split()[-1]
+        self.token = self.link.partition("#token=")[2]
         return self
 
     def __exit__(self, kind, *_):
@@ -65,7 +67,7 @@ class View(Process):
             assert os.listdir(self.cwd) == [], os.listdir(self.cwd)
 
     def http(self, method, path, body=None, headers=None):
-        return http(self.port, method, path, body, headers)
+        return http(self.port, method, path, body, {"Authorization": "Bearer " + self.token, **(headers or {})})
 
     def value(self, key, **headers):
         answer = self.http("GET", key, headers={k.replace("_", "-"): v
@@ -168,7 +170,7 @@ class Small(unittest.TestCase):
         """At each second, a view has the keys that export prints, or refuses. It refuses
         what export refuses, and the changes that the restore has left out."""
         def exported(source, second):
-            r = subprocess.run([BINARY, "export", source, "--at", text_of(second)],
+            r = subprocess.run([BINARY, "export", source, "--at", text_of(second), "--token", v.token],
                                capture_output=True, text=True, check=False)
             return r.stdout if r.returncode == 0 else None
         with self.view() as v:
@@ -177,9 +179,20 @@ class Small(unittest.TestCase):
                 self.assertEqual(exported(url, second), exported(self.archive, second), second)
             self.assertIn('"lost"', exported(self.archive, self.lost))
             self.assertIsNone(exported(url, self.lost))
-            command("changes", url, status=0)  # although the archive has ended an hour ago
+            command("changes", url, "--token", v.token)  # although the archive has ended an hour ago
         with self.view("--at", text_of(self.lost)) as v:
             self.assertEqual(v.value("/a"), b"lost")
+
+    def test_others_get_nothing(self):
+        with self.view() as v:
+            for headers in ({}, {"Authorization": "Bearer " + "0" * len(v.token)}):
+                self.assertEqual(http(v.port, "GET", "/a", headers=headers).status, 401)
+                self.assertEqual(http(v.port, "GET", "/", headers=NDJSON | headers).status, 401)
+                for method in ("kv/range", "watch"):
+                    key = {"key": encoded("/a")}
+                    answer = http(v.port, "POST", "/v3/" + method, json.dumps(key | {"create_request": key}), headers)
+                    self.assertIn(answer.status, (400, 401))
+                self.assertNotIn(b"/new", http(v.port, "GET", "/status", headers=headers).body)
 
     def test_printed_command(self):
         """The printed command restores the state that the view shows."""
@@ -219,7 +232,7 @@ class Small(unittest.TestCase):
     @unittest.skipIf(shutil.which("etcdctl") is None, "there is no etcdctl")
     def test_etcdctl(self):
         def etcdctl(*args):
-            return subprocess.run(["etcdctl", "--endpoints=127.0.0.1:%d" % v.port, *args],
+            return subprocess.run(["etcdctl", "--endpoints=127.0.0.1:%d" % v.port, "--user", "view:" + v.token, *args],
                                   capture_output=True, text=True, check=False)
         with self.view("--at", text_of(self.middle)) as v:
             self.assertEqual(etcdctl("get", "/a").stdout, "/a\n2\n")
@@ -283,9 +296,10 @@ class Small(unittest.TestCase):
             def wait_text(selector, text):
                 script = "document.querySelector('%s')?.textContent ?? ''" % selector
                 wait_for(lambda: text in b.run(script), "%s to say %r" % (selector, text))
-            b.open("http://127.0.0.1:%d/" % v.port)
+            b.open(v.link)
             wait_text("#verdict", REFUSAL)
             wait_text("#moment", "As it was at")
+            self.assertNotIn(v.token, b.run("location.href"))
             wait_text("#changes", "→ 5")
             b.run("document.querySelector('#now').click()")
             wait_text("#moment", "Last state in the archive")

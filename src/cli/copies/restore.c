@@ -209,7 +209,7 @@ static int restore_member(const struct command_line *c, const struct options *o,
     s.scratch_dir = o->data_dir;
     rc = read_state(&s, em);
     if (rc == 0 && s.backup.needs_auth) {
-        rc = restore_enable_users(s.state.store, o, em);
+        rc = restore_enable_users(s.state.store, em);
         rc = rc < 0 ? errmsg_prefix(em, rc, "%s", s.query.dir) : 0;
     }
     rc = rc < 0 ? rc : service_dirs_make(c, o, em);

@@ -2,12 +2,16 @@
  * inspect it and its history before a restore. It also works with a backup,
  * which has only one state.
  *
+ * Any user of the machine can connect to our port, but only ours may read the
+ * files. So we admit only a random token, which we print.
+ *
  * We start serving as soon as we have loaded the requested state. We then load
  * the whole history in the background. That needs a second store, because we
  * cannot add older revisions to an existing one. For a small archive, we load
  * the history before we start. */
 
 #include <inttypes.h>
+#include <uv.h>
 
 #include "src/archive/timeline.h"
 #include "src/base/bounds.h"
@@ -26,11 +30,14 @@
  * serving. That takes a second or two. */
 #define SMALL_BYTES (16 * MiB)
 
+#define TOKEN_BYTES 16
+
 struct view {
     struct server_fixed node;
     struct source source;     /* holds the requested state */
     uint64_t sum;             /* checksum of the requested state */
     struct timeline timeline; /* the whole history */
+    char token[2 * TOKEN_BYTES + 1];
 };
 
 /* --- loading the history of an archive --- */
@@ -62,8 +69,8 @@ static bool has_state(const struct view *v)
            kvstore_compacted(s) <= revision && sum_of(s, revision) == v->sum;
 }
 
-/* Fill in `out` so that the node serves `store`. We remove the users, because a
- * view has no login. */
+/* Fill in `out` so that the node serves `store`. We remove the users, because
+ * our own token is the only login. */
 static void set_data(const struct view *v, struct kvstore *store,
                      struct fixed_data *out)
 {
@@ -115,7 +122,40 @@ static void print_notes(struct server_fixed *node)
 
 /* --- serving the data of an archive --- */
 
-/* Print the URL, the moment, and the command that restores this state. */
+static int make_token(struct view *v, struct errmsg *em)
+{
+    uint8_t bytes[TOKEN_BYTES];
+    int rc = uv_random(NULL, NULL, bytes, sizeof(bytes), 0, NULL);
+
+    if (rc < 0) {
+        return errmsg_set(em, rc, "draw a token");
+    }
+    for (size_t i = 0; i < sizeof(bytes); i++) {
+        (void)snprintf(v->token + 2 * i, 3, "%02x", bytes[i]);
+    }
+    v->node.token = v->token;
+    return 0;
+}
+
+/* Append how each kind of client logs in. The browser gets the token in the
+ * fragment of the URL, which it sends to no server. */
+static void put_logins(const struct view *v, const char *url, struct buf *b)
+{
+    buf_printf(b, "\nOnly this token opens it:\n  browser:  %s/#token=%s", url,
+               v->token);
+    buf_printf(b,
+               "\n  commands: export RAFTEXAMPLE_URL=%s RAFTEXAMPLE_TOKEN=%s",
+               url, v->token);
+    buf_printf(b, "\n  curl:     curl -u \"view:$RAFTEXAMPLE_TOKEN\" %s/KEY",
+               url);
+    buf_printf(b,
+               "\n  etcdctl:  etcdctl --endpoints=%s --user "
+               "\"view:$RAFTEXAMPLE_TOKEN\" get KEY",
+               url);
+}
+
+/* Print the URL, the moment, the command that restores this state, and how to
+ * log in. */
 static void on_open(struct server_fixed *node, const char *url)
 {
     const struct view *v = container_of(node, struct view, node);
@@ -138,6 +178,7 @@ static void on_open(struct server_fixed *node, const char *url)
         buf_printf(&b, " --at %s", at);
     }
     buf_append_str(&b, " --members URL,...");
+    put_logins(v, url, &b);
     (void)puts(buf_cstr(&b));
     (void)fflush(stdout);
     buf_release(&b);
@@ -189,6 +230,7 @@ int view_run(const struct command_line *c, struct errmsg *em)
         v.node.on_open = on_open;
         rc = read_data(&v, em);
     }
+    rc = rc < 0 ? rc : make_token(&v, em);
     if (rc == 0) {
         o.cluster_name = v.source.state.name;
         rc = server_fixed_run(&v.node, &o, &command_logger);

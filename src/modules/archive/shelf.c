@@ -426,7 +426,7 @@ static int put_backup(struct gzip_writer *gzip,
         size_t padded = (n + BACKUP_BLOCK - 1) / BACKUP_BLOCK * BACKUP_BLOCK;
 
         memset(chunk, 0, padded);
-        rc = snap->file->ops->read(snap->file, chunk, n, at, em);
+        rc = backup_read_snapshot(snap, chunk, n, at, em);
         backup_hash_add(hash, chunk, padded);
         (void)gzip_put(gzip, (struct bytes){chunk, padded});
     }

@@ -45,7 +45,7 @@ static void propose(struct closing *c)
     uint8_t key[LOGIN_SECRET_SIZE];
     struct command command = {
         .kind = COMMAND_AUTH,
-        .auth = {.kind = AUTH_CLOSE, .secret = {key, sizeof(key)}},
+        .auth = {.kind = AUTH_CLOSE, .token_key = {key, sizeof(key)}},
     };
 
     logins_make_secret(key);

@@ -85,7 +85,8 @@ uint64_t session_use(struct logins *l, const uint8_t hash[SHA256_SIZE]);
 void session_hash_login(uint64_t user, struct bytes password,
                         uint8_t out[SHA256_SIZE]);
 
-/* Create a simple token for `user`, and append it to `out`. */
+/* Create a simple token for `user`, and append it to `out`. Appends nothing if
+ * the cluster has no key to sign it. */
 void logins_put_token(const struct logins *l, uint64_t user, struct buf *out);
 
 #endif /* SRC_MODULES_AUTH_LOGINS_INTERNAL_H */

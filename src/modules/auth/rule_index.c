@@ -5,17 +5,19 @@
 #include <stdlib.h>
 
 #include "src/base/alloc.h"
+#include "src/base/buf.h"
 #include "src/kv/kvstore.h"
 #include "src/modules/auth/token_file.h"
 
-/* A grant gives one token one right on one key prefix. We sort the grants by
- * these three fields, and drop any prefix that a shorter one already covers. To
- * check a key, we then only need to look at the last grant that sorts at or
- * before it. */
+/* A grant gives one token one right, either on one key or on all keys with a
+ * prefix. We sort the grants by token, right and key, and drop any grant that
+ * another one already covers. To check a key, we then only need to look at the
+ * last grant that sorts at or before it. */
 struct grant {
     const uint8_t *hash; /* NULL for everybody */
     unsigned right;
-    struct bytes prefix; /* empty for all keys */
+    struct bytes key; /* owned; the empty prefix covers all keys */
+    bool is_prefix;
 };
 
 /* --- the order of rules and grants --- */
@@ -53,28 +55,62 @@ static int compare_grants(const void *pa, const void *pb)
     const struct grant *b = pb;
     int order = compare_token_and_right(a, b);
 
-    return order != 0 ? order : key_compare(a->prefix, b->prefix);
+    order = order != 0 ? order : key_compare(a->key, b->key);
+    return order != 0 ? order : b->is_prefix - a->is_prefix;
 }
 
 static bool includes_grant(const struct grant *a, const struct grant *b)
 {
     return compare_token_and_right(a, b) == 0 &&
-           key_begins_with(b->prefix, a->prefix);
+           (a->is_prefix ? key_begins_with(b->key, a->key)
+                         : !b->is_prefix && bytes_equal(a->key, b->key));
 }
 
 /* --- building the index --- */
 
-static void add_grants(struct rule_index *x, size_t *cap, const struct rule *r,
-                       struct bytes prefix)
+/* Append a copy of `g`. */
+static void add_grant(struct rule_index *x, struct grant g)
+{
+    x->grants =
+        xgrow(x->grants, &x->grants_cap, x->n_grants + 1, sizeof(*x->grants));
+    g.key.data = xmemdup(g.key.data, g.key.len);
+    x->grants[x->n_grants++] = g;
+}
+
+static void release_grant(struct grant *g)
+{
+    xfree((void *)(uintptr_t)g->key.data);
+}
+
+static void add_rights(struct rule_index *x, const struct rule *r,
+                       struct bytes key, bool is_prefix)
 {
     for (unsigned right = 1; right <= r->rights; right <<= 1) {
         if ((r->rights & right) != 0) {
-            x->grants =
-                xgrow(x->grants, cap, x->n_grants + 1, sizeof(*x->grants));
-            x->grants[x->n_grants++] =
-                (struct grant){hash_of_rule(r), right, prefix};
+            add_grant(x,
+                      (struct grant){hash_of_rule(r), right, key, is_prefix});
         }
     }
+}
+
+/* Add the grants for one of a rule's prefixes (see access.h for the three ways
+ * to write one). */
+static void add_prefix(struct rule_index *x, const struct rule *r,
+                       struct bytes prefix)
+{
+    struct buf folder = {0};
+
+    if (rule_prefix_has_star(prefix)) {
+        add_rights(x, r, (struct bytes){prefix.data, prefix.len - 1}, true);
+        return;
+    }
+    buf_append(&folder, prefix.data, prefix.len);
+    if (prefix.data[prefix.len - 1] != '/') {
+        add_rights(x, r, prefix, false);
+        buf_append_byte(&folder, '/');
+    }
+    add_rights(x, r, buf_bytes(&folder), true);
+    buf_release(&folder);
 }
 
 static void sort_grants(struct rule_index *x)
@@ -86,7 +122,9 @@ static void sort_grants(struct rule_index *x)
     }
     qsort(x->grants, x->n_grants, sizeof(*x->grants), compare_grants);
     for (size_t i = 1; i < x->n_grants; i++) {
-        if (!includes_grant(&x->grants[last], &x->grants[i])) {
+        if (includes_grant(&x->grants[last], &x->grants[i])) {
+            release_grant(&x->grants[i]);
+        } else {
             x->grants[++last] = x->grants[i];
         }
     }
@@ -95,8 +133,6 @@ static void sort_grants(struct rule_index *x)
 
 void rule_index_init(struct rule_index *x, const struct rule *rules, size_t n)
 {
-    size_t cap = 0;
-
     *x = (struct rule_index){
         .rules = {xcalloc(n + 1, sizeof(struct rule *)), n}};
     for (size_t i = 0; i < n; i++) {
@@ -104,10 +140,10 @@ void rule_index_init(struct rule_index *x, const struct rule *rules, size_t n)
 
         x->rules.items[i] = r;
         if (r->n_prefixes == 0) {
-            add_grants(x, &cap, r, (struct bytes){(const uint8_t *)"", 0});
+            add_rights(x, r, (struct bytes){(const uint8_t *)"", 0}, true);
         }
         for (size_t k = 0; k < r->n_prefixes; k++) {
-            add_grants(x, &cap, r, r->prefixes[k]);
+            add_prefix(x, r, r->prefixes[k]);
         }
     }
     qsort(x->rules.items, n, sizeof(struct rule *), compare_rules);
@@ -116,6 +152,9 @@ void rule_index_init(struct rule_index *x, const struct rule *rules, size_t n)
 
 void rule_index_release(struct rule_index *x)
 {
+    for (size_t i = 0; i < x->n_grants; i++) {
+        release_grant(&x->grants[i]);
+    }
     xfree(x->rules.items);
     xfree(x->grants);
     *x = (struct rule_index){0};
@@ -154,20 +193,17 @@ struct rule_list rule_index_find(const struct rule_index *x,
 }
 
 /* Find the last grant that sorts at or before `wanted`, or return NULL. We
- * compare the token and the right, and also the prefix if `by_prefix` is
- * set. */
+ * compare the token and the right, and also the key if `by_key` is set. */
 static const struct grant *find_grant(const struct rule_index *x,
-                                      const struct grant *wanted,
-                                      bool by_prefix)
+                                      const struct grant *wanted, bool by_key)
 {
     size_t lo = 0;
     size_t hi = x->n_grants;
 
     while (lo < hi) {
         size_t mid = lo + (hi - lo) / 2;
-        int order = by_prefix
-                        ? compare_grants(&x->grants[mid], wanted)
-                        : compare_token_and_right(&x->grants[mid], wanted);
+        int order = by_key ? compare_grants(&x->grants[mid], wanted)
+                           : compare_token_and_right(&x->grants[mid], wanted);
 
         if (order <= 0) {
             lo = mid + 1;
@@ -197,17 +233,111 @@ static bool ends_within(struct bytes end, struct bytes prefix)
            end.data[n - 1] == prefix.data[n - 1] + 1;
 }
 
+/* Return whether the range [key, end) has no other key than `key`. */
+static bool is_one_key(struct bytes key, struct bytes end)
+{
+    return end.len == 0 ||
+           (key.len > 0 && end.len == key.len + 1 &&
+            key_begins_with(end, key) && end.data[key.len] == 0);
+}
+
 bool rule_index_grants(const struct rule_index *x, const uint8_t *hash,
                        enum access_right right, const struct bytes *key,
                        struct bytes end)
 {
     struct bytes none = {0};
-    struct grant wanted = {hash, right, key == NULL ? none : *key};
+    struct grant wanted = {hash, right, key == NULL ? none : *key, false};
     const struct grant *g = find_grant(x, &wanted, key != NULL);
 
     if (g == NULL || compare_token_and_right(g, &wanted) != 0) {
         return false;
     }
-    return key == NULL ||
-           (key_begins_with(*key, g->prefix) && ends_within(end, g->prefix));
+    if (key == NULL) {
+        return true;
+    }
+    return g->is_prefix
+               ? key_begins_with(*key, g->key) && ends_within(end, g->key)
+               : bytes_equal(*key, g->key) && is_one_key(*key, end);
+}
+
+void rule_index_each(const struct rule_index *x, const uint8_t *hash,
+                     enum access_right right, access_range_cb *cb, void *arg)
+{
+    const struct grant wanted = {.hash = hash, .right = right};
+    const struct grant *last = find_grant(x, &wanted, false);
+    size_t hi = last == NULL ? 0 : (size_t)(last - x->grants) + 1;
+    size_t lo = hi;
+    struct buf end = {0};
+
+    while (lo > 0 &&
+           compare_token_and_right(&x->grants[lo - 1], &wanted) == 0) {
+        lo--;
+    }
+    for (size_t i = lo; i < hi; i++) {
+        const struct grant *g = &x->grants[i];
+
+        buf_reset(&end);
+        if (g->key.len > 0) {
+            cb(arg, g->key,
+               g->is_prefix ? key_end_of_prefix(&end, g->key)
+                            : (struct bytes){NULL, 0});
+        }
+    }
+    buf_release(&end);
+}
+
+/* --- comparing indexes --- */
+
+/* Return the grant of `x` that covers `g`, or NULL. */
+static const struct grant *find_cover(const struct rule_index *x,
+                                      const struct grant *g)
+{
+    const struct grant *cover = find_grant(x, g, true);
+
+    return cover != NULL && includes_grant(cover, g) ? cover : NULL;
+}
+
+/* Two grants either have no key in common, or one covers the other. So the keys
+ * that both indexes grant are those of the covered grants. */
+void rule_index_narrow(struct rule_index *x, const struct rule_index *other)
+{
+    struct rule_index both = {
+        .rules.items = xcalloc(x->rules.n + 1, sizeof(struct rule *))};
+
+    for (size_t i = 0; i < x->rules.n; i++) {
+        if (rule_index_find(other, hash_of_rule(x->rules.items[i])).n > 0) {
+            both.rules.items[both.rules.n++] = x->rules.items[i];
+        }
+    }
+    for (size_t i = 0; i < x->n_grants; i++) {
+        if (find_cover(other, &x->grants[i]) != NULL) {
+            add_grant(&both, x->grants[i]);
+        }
+    }
+    for (size_t i = 0; i < other->n_grants; i++) {
+        struct grant g = other->grants[i];
+        const struct grant *cover = find_cover(x, &g);
+
+        if (cover != NULL) {
+            g.hash = cover->hash;
+            add_grant(&both, g);
+        }
+    }
+    sort_grants(&both);
+    rule_index_release(x);
+    *x = both;
+}
+
+void rule_index_encode(const struct rule_index *x, struct buf *out)
+{
+    for (size_t i = 0; i < x->n_grants; i++) {
+        const struct grant *g = &x->grants[i];
+
+        buf_printf(out, "%d %u %d %zu ", g->hash != NULL, g->right,
+                   g->is_prefix, g->key.len);
+        buf_append(out, g->key.data, g->key.len);
+        if (g->hash != NULL) {
+            buf_append(out, g->hash, ACCESS_HASH);
+        }
+    }
 }

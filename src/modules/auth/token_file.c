@@ -139,13 +139,21 @@ static const char *take_prefix(char **rest, const char **out)
     return NULL;
 }
 
+bool rule_prefix_has_star(struct bytes prefix)
+{
+    return prefix.len > 1 && prefix.data[prefix.len - 1] == '*' &&
+           prefix.data[prefix.len - 2] != '/';
+}
+
 /* Return whether the author probably expects us to expand the prefix as a
  * wildcard, regular expression, variable, list or URL. Some keys really contain
  * such characters, so we accept them inside quotes. A star is suspect even
  * then, because people quote wildcards out of habit. */
 static bool looks_like_pattern(const char *prefix, bool is_quoted)
 {
-    return strpbrk(prefix, is_quoted ? "*" : "*?[{^$,%\\") != NULL;
+    size_t len = strlen(prefix) - rule_prefix_has_star(text_bytes(prefix));
+
+    return strcspn(prefix, is_quoted ? "*" : "*?[{^$,%\\") < len;
 }
 
 /* Parse a rule's prefixes, stopping at a comment. We reject "read #/web/",
@@ -203,20 +211,14 @@ static const char *take_name(const char **word, struct rule *rule)
                : NULL;
 }
 
-/* Parse one line, whose line number is `number`. Returns NULL on success, or an
- * error message. */
-static const char *parse_line(char *line, size_t number, struct rules *r)
+/* Parse a line that is neither empty nor a comment. Returns NULL on success, or
+ * an error message. */
+static const char *parse_rule(char *line, struct rule *rule)
 {
     const char *word = take_word(&line);
-    struct rule *rule;
     const char *why;
 
-    if (word[0] == '\0' || word[0] == '#') {
-        return NULL;
-    }
-    r->items = xrealloc_array(r->items, r->n + 1, sizeof(*r->items));
-    rule = &r->items[r->n++];
-    *rule = (struct rule){.line = number, .is_for_all = strcmp(word, "-") == 0};
+    rule->is_for_all = strcmp(word, "-") == 0;
     why = take_name(&word, rule);
     if (why != NULL) {
         return why;
@@ -240,9 +242,31 @@ static const char *parse_line(char *line, size_t number, struct rules *r)
     return why;
 }
 
+/* Add the rule in the line with this `number` to `r`, unless it has a mistake.
+ * Returns NULL on success, or an error message. */
+static const char *parse_line(char *line, size_t number, struct rules *r)
+{
+    struct rule rule = {.line = number};
+    const char *why;
+
+    line += strspn(line, BLANKS);
+    if (line[0] == '\0' || line[0] == '#') {
+        return NULL;
+    }
+    why = parse_rule(line, &rule);
+    if (why != NULL) {
+        xfree(rule.prefixes);
+        return why;
+    }
+    r->items = xrealloc_array(r->items, r->n + 1, sizeof(*r->items));
+    r->items[r->n++] = rule;
+    return NULL;
+}
+
 int rules_parse(const char *path, struct rules *r, struct errmsg *em)
 {
     size_t number = 1;
+    int rc = 0;
 
     for (char *line = r->text; *line != '\0'; number++) {
         size_t len = strcspn(line, "\n"); /* each line ends with a newline */
@@ -250,14 +274,14 @@ int rules_parse(const char *path, struct rules *r, struct errmsg *em)
 
         line[len] = '\0';
         why = parse_line(line, number, r);
-        if (why != NULL) {
-            return errmsg_text(em, ERR_INVALID, "%s, line %zu: %s", path,
-                               number, why);
+        if (why != NULL && rc == 0) {
+            rc = errmsg_text(em, ERR_INVALID, "%s, line %zu: %s", path, number,
+                             why);
         }
         line += len + 1;
     }
     rule_index_init(&r->index, r->items, r->n);
-    return 0;
+    return rc;
 }
 
 /* --- log lines about changes of the file --- */
@@ -319,7 +343,8 @@ void rule_explain_ignored(struct buf *b, const struct rule *r)
 
 void rule_explain_pattern(struct buf *b, const struct rule *r)
 {
-    bool has_star = memchr(r->pattern.data, '*', r->pattern.len) != NULL;
+    size_t len = r->pattern.len - rule_prefix_has_star(r->pattern);
+    bool has_star = memchr(r->pattern.data, '*', len) != NULL;
 
     buf_append_str(b, "the prefix ");
     text_put_quoted(b, r->pattern);

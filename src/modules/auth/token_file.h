@@ -29,11 +29,15 @@ struct rules {
 };
 
 /* Parse r->text into rules, modifying the text in place. `path` is only used in
- * error messages. Returns 0 or ERR_INVALID. The caller must release `r` even
- * after an error. */
+ * error messages. Returns ERR_INVALID if a line has a mistake. `r` then has the
+ * rules of all other lines, so the caller must release it in any case. */
 MUST_CHECK int rules_parse(const char *path, struct rules *r,
                            struct errmsg *em);
 void rules_release(struct rules *r);
+
+/* Return whether a prefix ends in the wildcard, as "/web*" does. A star that
+ * stands alone or follows a slash is an ordinary character. */
+bool rule_prefix_has_star(struct bytes prefix);
 
 /* Append a description of a rule. We show the token's name but no part of its
  * hash, because a short token could be guessed from the hash. */

@@ -1,0 +1,68 @@
+/* Keeps the key that signs the tokens of users (see token_key.h). */
+
+#include "src/machine/token_key.h"
+
+#include "src/base/alloc.h"
+#include "src/kv/users.h"
+#include "src/machine/state.h"
+#include "src/node/members/members.h"
+
+struct bytes machine_token_key(const struct raftnode *rn)
+{
+    const struct kv_machine *m = machine_of(rn);
+    const struct users *u = kvstore_users(m->store);
+
+    if (m->has_token_key) {
+        return (struct bytes){m->token_key, sizeof(m->token_key)};
+    }
+    return u == NULL ? (struct bytes){NULL, 0} : u->secret;
+}
+
+bool machine_can_hide_token_key(const struct raftnode *rn)
+{
+    return members_run_release(rn, 9, NULL);
+}
+
+/* Only release 0.9 leaves enabled users without any key. So in that case we
+ * need not wait to hear from members that have not started since a restore. */
+bool machine_needs_token_key(const struct raftnode *rn)
+{
+    const struct kv_machine *m = machine_of(rn);
+
+    return kvstore_has_users_on(m->store) && !m->has_token_key &&
+           (machine_token_key(rn).len == 0 || machine_can_hide_token_key(rn));
+}
+
+void token_key_set(struct kv_machine *m, struct bytes key)
+{
+    static const uint8_t blank[TOKEN_KEY_SIZE]; /* as in a backup */
+
+    m->has_token_key =
+        key.len == sizeof(blank) && memcmp(key.data, blank, key.len) != 0;
+    if (m->has_token_key) {
+        memcpy(m->token_key, key.data, key.len);
+    }
+}
+
+void token_key_apply(struct kv_machine *m, const struct command *c)
+{
+    if (!kvstore_has_users_on(m->store) || m->has_token_key) {
+        return;
+    }
+    token_key_set(m, c->auth.token_key);
+    if (kvstore_drop_users_secret(m->store)) {
+        log_change(m->rn, "the key that signs tokens was replaced, because "
+                          "older backups contain it: users log in again");
+        steps_add(m, 0, c->second != 0);
+        /* A restart would otherwise bring the old key back for a moment. */
+        raftnode_schedule_snapshot(m->rn);
+    }
+}
+
+void token_key_save(const struct kv_machine *m, struct raft_snapshot *snap)
+{
+    if (m->has_token_key) {
+        snap->token_key = xmemdup(m->token_key, sizeof(m->token_key));
+        snap->token_key_len = sizeof(m->token_key);
+    }
+}

@@ -1,0 +1,88 @@
+/* Puts a refusal into words (see refusal.h). */
+
+#include "src/modules/auth/refusal.h"
+
+#include <assert.h>
+
+#include "src/base/text.h"
+#include "src/kv/kvstore.h"
+
+#define KEY_SHOWN_MAX 128
+
+/* An escaped byte takes four characters. We show up to two keys and a name, and
+ * need some room for our own words. */
+static_assert(4 * (2 * KEY_SHOWN_MAX + ACCESS_NAME_MAX) + 512 <=
+                  ACCESS_REFUSAL_MAX,
+              "every refusal fits");
+
+static void put_key(struct buf *b, const char *before, struct bytes key)
+{
+    buf_append_str(b, before);
+    text_put_shown(b,
+                   (struct bytes){key.data, min_size(key.len, KEY_SHOWN_MAX)});
+    if (key.len > KEY_SHOWN_MAX) {
+        buf_append_str(b, "...");
+    }
+}
+
+static void put_keys(struct buf *b, struct bytes key, struct bytes end)
+{
+    struct buf prefix_end = {0};
+
+    if (end.len == 0) {
+        put_key(b, "", key);
+    } else if (key_is_open_end(end) && (key.len == 0 || key_is_open_end(key))) {
+        buf_append_str(b, "all keys");
+    } else if (bytes_equal(end, key_end_of_prefix(&prefix_end, key))) {
+        put_key(b, "all keys that begin with ", key);
+    } else if (key_is_open_end(end)) {
+        put_key(b, "all keys from ", key);
+    } else {
+        put_key(b, "all keys from ", key);
+        put_key(b, " up to ", end);
+    }
+    buf_release(&prefix_end);
+}
+
+void refusal_put(struct buf *b, struct bytes name,
+                 const struct access_client *c, const struct access_wish *wish)
+{
+    if (name.len > 0) {
+        text_put_shown(b, name);
+    } else {
+        buf_append_str(b, c->has_token ? "a token without a name"
+                                       : "a client without a login");
+    }
+    buf_append_str(b, " may not ");
+    if (wish->action != NULL) {
+        buf_append_str(b, wish->action);
+    } else if (wish->right >= ACCESS_MEMBERS) {
+        buf_append_str(b, wish->right == ACCESS_MEMBERS
+                              ? "change the members"
+                              : "administer the cluster");
+    } else {
+        buf_append_str(b, wish->right == ACCESS_READ ? "read " : "write ");
+        put_keys(b, wish->key, wish->end);
+    }
+}
+
+void refusal_put_advice(struct buf *b, bool is_user,
+                        const struct access_client *c,
+                        const struct access_wish *wish)
+{
+    if (wish->right == ACCESS_READ && wish->end.len > 0) {
+        buf_append_str(b, "name a folder that you may read, or ");
+    }
+    if (!is_user) {
+        buf_printf(b, "%s the right %s in the token file",
+                   c->has_token ? "give the token" : "use a token that has",
+                   wish->right == ACCESS_READ      ? "read"
+                   : wish->right == ACCESS_WRITE   ? "write"
+                   : wish->right == ACCESS_MEMBERS ? "members"
+                                                   : "admin");
+    } else if (wish->right >= ACCESS_MEMBERS) {
+        buf_append_str(b, "log in as an administrator, who has the role root");
+    } else {
+        buf_append_str(b, "ask an administrator to give the user this right");
+    }
+}

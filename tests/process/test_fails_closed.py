@@ -1,0 +1,283 @@
+"""A mistake in the access rules, or a copy of the data, must not open a cluster."""
+
+import base64
+import glob
+import hashlib
+import json
+import os
+import pathlib
+import ssl
+import subprocess
+import unittest
+
+import clock
+from clock import TimedCluster
+from cluster import ROOT, Cluster, http, tls_context, wait_for
+from test_archive import bases_in
+from test_commands import command
+from token_key import content_of, enable_users, has_key_of, log_in
+
+prepare = clock.prepare
+
+ADMIN = {"Authorization": "Bearer admin"}
+SHOP = {"Authorization": "Bearer shop"}
+LOCAL = {"X-Consistency": "local"}
+LACKS_TOKENS = b"because it has no token file"
+
+
+def line(token, rights):
+    return "%s:%s %s" % (token, hashlib.sha256(token.encode()).hexdigest(), rights)
+
+
+ADMIN_LINE = line("admin", "read,write,members")
+
+
+def write(path, *lines):
+    pathlib.Path(path + ".new").write_text("".join(text + "\n" for text in lines), encoding="utf-8")
+    os.rename(path + ".new", path)
+    return path
+
+
+def b64(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+def warnings_of(node):
+    return {w["code"] for w in node.status()["warning_details"]}
+
+
+def grpc(node, method, message, *headers):
+    """Call a method, and return the headers and trailers of the response."""
+    return subprocess.run(
+        ["curl", "-s", "-m", "60", "--http2-prior-knowledge", "-D", "-", "-o", os.devnull,
+         "-H", "Content-Type: application/grpc", *("-H" + h for h in headers), "--data-binary", "@-",
+         "http://127.0.0.1:%d/%s" % (node.port, method)],
+        input=b"\0" + len(message).to_bytes(4, "big") + message, stdout=subprocess.PIPE,
+        check=False).stdout.decode()
+
+
+def restart(node, **flags):
+    node.stop()
+    node.start(**flags)
+
+
+class RulesOfMembers(unittest.TestCase):
+    def wait_status(self, node, status, headers=None):
+        wait_for(lambda: node.get("/a", headers=headers).status == status, "status %d" % status)
+
+    def test_tokens(self):
+        with TimedCluster(3) as c:
+            tokens = write(c.dir + "/tokens", ADMIN_LINE, line("shop", "read /a/ /b/"))
+            self.assertEqual(c[1].put("/a", "1").status, 204)
+
+            # Tokens are introduced by a rolling restart, in which two members always serve.
+            restart(c[1], tokens=tokens)
+            self.wait_status(c[1], 200, ADMIN)
+            self.wait_status(c[2], 200)
+            restart(c[2], tokens=tokens)
+            self.wait_status(c[2], 200, ADMIN)
+            wait_for(lambda: LACKS_TOKENS in c[3].get("/a").body, "the last member to refuse")
+            self.assertEqual(c[3].put("/a", "2").status, 503)
+            r = c[3].http("POST", "/v3/kv/range", json.dumps({"key": b64("/a"), "serializable": True}))
+            self.assertEqual(r.status, 503)
+            self.assertIn("--tokens", json.loads(r.body)["refusal"])
+            self.assertIn("access_rules_missing", warnings_of(c[3]))
+
+            # The member does not serve after a restart either, while it hears nobody.
+            wait_for(lambda: os.path.exists(c[3].snap_dir + "/access-rules"), "the note")
+            for node in (c[3], c[2], c[1]):
+                node.kill()
+            c[3].start()
+            wait_for(lambda: LACKS_TOKENS in c[3].get("/a", headers=LOCAL).body, "the refusal")
+            c[3].kill()
+
+            # The spelling of the file does not matter, but its content does.
+            own = write(c.dir + "/own", "# mine", line("shop", "read /b/"), line("shop", "read /a/ /a/x"), ADMIN_LINE)
+            for node, path in zip(c.nodes, (tokens, tokens, own)):
+                node.start(tokens=path)
+            c.wait_ready()
+            c.pass_time(15)
+            self.assertNotIn("access_rules_differ", warnings_of(c[3]))
+            write(own, ADMIN_LINE)
+            c.hurry_until(lambda: "access_rules_differ" in warnings_of(c[1]), "the warning")
+            self.wait_status(c[3], 200, ADMIN)
+
+            # They are removed by a rolling restart, too.
+            restart(c[1])
+            wait_for(lambda: LACKS_TOKENS in c[1].get("/a").body, "the first member to refuse")
+            restart(c[2])
+            for node in (c[1], c[2]):
+                self.wait_status(node, 200)
+
+    def test_new_machine_never_serves(self):
+        """Even requests that arrive before the first hello, and wait for a leader, are refused."""
+        with Cluster(2, start=False) as c:
+            tokens = write(c.dir + "/tokens", ADMIN_LINE)
+            for node in c.nodes:
+                node.start(tokens=tokens)
+            c.wait_ready()
+            self.assertEqual(c[1].put("/a", "1", headers=ADMIN).status, 204)
+            new = c.add_node(3)
+            self.assertEqual(c[1].http("POST", "/3", new.url, ADMIN).status, 204)
+            for node in (c[1], c[2]):
+                node.pause()
+            new.start()
+            with new.conn() as conn:
+                conn.send(b"GET /a HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+                for node in (c[1], c[2]):
+                    node.resume()
+                self.assertEqual(conn.response().status, 503)
+            c.wait_caught_up()
+            self.assertIn(LACKS_TOKENS, new.get("/a", headers=LOCAL).body)
+
+    def test_revoked_certificates(self):
+        with Cluster(3, start=False, certs="certs") as c:
+            def certificates(*args):
+                subprocess.run([ROOT + "/scripts/certificates", c.certs, *args], check=True,
+                               stdout=subprocess.DEVNULL)
+
+            def login(name):
+                certificates("--client", name)
+                context = tls_context(c.certs, has_cert=False)
+                context.load_cert_chain("%s/%s/client.pem" % (c.certs, name), "%s/%s/client.key" % (c.certs, name))
+                return context
+
+            def status(node, context):
+                try:
+                    return http(node.port, "GET", "/a", tls=context).status
+                except (ssl.SSLError, OSError):
+                    return None
+
+            def install(before=""):
+                return write(c.dir + "/crl.pem", before + pathlib.Path(c.certs, "crl.pem").read_text(encoding="ascii"))
+            alice, bob, carol = map(login, ("alice", "bob", "carol"))
+            certificates("--revoke", "alice")
+            c.flags["client_ca"] = c.flags["peer_ca"]
+            for node in (c[1], c[2]):
+                node.start(client_crl=install())
+            c[3].start()
+            c[3].wait_said("no list of revoked clients")
+            self.assertEqual(status(c[3], alice), 503)
+            self.assertIn("access_rules_missing", warnings_of(c[3]))
+
+            # A damaged list does not keep the certificates in an intact one alive.
+            wait_for(lambda: status(c[1], bob) == 404, "a read")
+            certificates("--revoke", "bob")
+            install("-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n")
+            wait_for(lambda: "access_file_invalid" in warnings_of(c[1]), "the warning")
+            self.assertEqual([status(c[1], context) for context in (alice, bob, carol)], [None, None, 404])
+
+
+class Refusals(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        c = cls.enterClassContext(Cluster(1, start=False))
+        c.flags["tokens"] = write(c.dir + "/tokens", ADMIN_LINE, line("shop", "read,write /shop"))
+        c.start()
+        cls.node = c[1]
+        cls.url = "http://127.0.0.1:%d" % c[1].port
+
+    def call(self, path, **fields):
+        return self.node.http("POST", "/v3/" + path, json.dumps(fields), SHOP)
+
+    def test_folder_has_no_neighbours(self):
+        for key, status in (("/shop", 204), ("/shop/a", 204), ("/shopping", 403), ("/shop-b", 403)):
+            self.assertEqual(self.node.put(key, "1", headers=ADMIN).status, 204)
+            self.assertEqual(self.node.put(key, "2", headers=SHOP).status, status, key)
+        for headers in ({"Accept": "application/x-ndjson"}, {"Accept": "text/event-stream"}):
+            self.assertEqual(self.node.get("/shop", headers=SHOP | headers).status, 403)
+        self.assertEqual(self.call("kv/range", key=b64("/shop"), range_end=b64("/shop0")).status, 403)
+        self.assertEqual(self.call("kv/range", key=b64("/shop/"), range_end=b64("/shop0")).status, 200)
+        names = self.node.get("/", headers=SHOP | {"Accept": "application/x-ndjson", "X-Delimiter": "/"})
+        self.assertEqual(names.body, b'{"key":"/shop"}\n{"folder":"/shop/"}\n')
+        self.assertIn("permission denied", command("undo", self.url, "/shop", "--to", "2", "--dry-run",
+                                                   "--token", "shop", status=1))
+
+    def test_lease_of_a_neighbour(self):
+        for lease, key, status in ((1, "/shop", 200), (2, "/shopping", 403)):
+            self.node.call("lease/grant", ADMIN, ID=lease, TTL=600)
+            self.node.call("kv/put", ADMIN, key=key.encode(), lease=lease)
+            r = self.call("lease/revoke", ID=lease)
+            self.assertEqual(r.status, status)
+            self.assertNotIn(b"/shopping", r.body)
+
+    def test_refusal_names_who_and_what(self):
+        said = "shop may not write /billing/vat: give the token the right write"
+        self.assertIn(said.encode(), self.node.put("/billing/vat", "19", headers=SHOP).body)
+        self.assertIn(said, command("put", self.url, "/billing/vat", "19", "--token", "shop", status=1))
+        answer = json.loads(self.call("kv/txn", success=[{"request_put": {"key": b64(key)}}
+                                                         for key in ("/shop/a", "/billing/vat")]).body)
+        self.assertEqual(answer["message"], "etcdserver: permission denied")
+        self.assertIn(said, answer["refusal"])
+        head = grpc(self.node, "etcdserverpb.KV/Put", b"\x0a\x0c/billing/vat", "Authorization: shop")
+        self.assertIn("grpc-message: etcdserver: permission denied\r\n", head)
+        self.assertIn(said, head)
+        self.assertIn("shop may not call MemberRemove: give the token the right members",
+                      json.loads(self.call("cluster/member/remove", ID=7).body)["refusal"])
+
+    def test_keys_stay_text(self):
+        for key in ("/a\n\x1b[2Jb", "/user name is empty", "/" + "\x01" * 4000):
+            said = command("put", self.url, key, "1", "--token", "shop", status=1)
+            self.assertIn("shop may not write /", said)
+            self.assertTrue(said.rstrip("\n").isprintable(), said)
+
+    def test_log_has_a_bounded_rate(self):
+        for _ in range(50):
+            self.node.put("/billing/vat", "19", headers=SHOP)
+        self.assertLess(len(self.node.wait_said("refused: shop may not")), 10)
+
+    def test_decoding_is_bounded(self):
+        def peak_mib():
+            status = pathlib.Path("/proc/%d/status" % self.node.proc.pid).read_text(encoding="ascii")
+            return int(status.split("VmHWM:")[1].split()[0]) // 1024
+        tiny_fields = b"\x78\x00" * 1000000
+        before = peak_mib()
+        for method in ("etcdserverpb.Lease/LeaseGrant", "etcdserverpb.Watch/Watch", "etcdserverpb.KV/Txn",
+                       "etcdserverpb.Auth/Authenticate", "grpc.health.v1.Health/Check"):
+            self.assertIn("user name is empty", grpc(self.node, method, tiny_fields), method)
+        for method in ("Lease/LeaseGrant", "Lease/LeaseKeepAlive", "Watch/Watch", "Maintenance/Alarm"):
+            self.assertIn("cannot be decoded",
+                          grpc(self.node, "etcdserverpb." + method, tiny_fields, "Authorization: admin"), method)
+        urls = json.dumps({"peerURLs": [""] * 600000}, separators=(",", ":"))
+        for headers, text in (({}, b"user name is empty"), (ADMIN, b"cannot be decoded")):
+            self.assertIn(text, self.node.http("POST", "/v3/cluster/member/add", urls, headers).body)
+        self.assertLess(peak_mib() - before, 40)
+        self.assertIn("user name is empty", grpc(self.node, "etcdserverpb.KV/Put", b"\xff"))
+        self.node.call("kv/txn", SHOP, success=[{"request_put": {"key": b"/shop/%d" % i, "value": bytes(10000)}}
+                                                for i in range(128)])
+
+
+class Copies(unittest.TestCase):
+    def test_backup_has_no_key_for_tokens(self):
+        with Cluster(1, {"bcrypt_cost": 4}) as c, Cluster(3, start=False) as copy:
+            def status(node, token):
+                return node.get("/a", headers={"Authorization": token}).status
+            enable_users(c[1])
+            token = log_in(c[1])
+            backup, archive = c.dir + "/b.backup", c.dir + "/archive"
+            command("backup", "http://127.0.0.1:%d" % c[1].port, backup, "--token", token)
+            self.assertTrue(any(has_key_of(token, content_of(path)) for path in glob.glob(c[1].snap_dir + "/*.snap*")))
+            self.assertFalse(has_key_of(token, content_of(backup)))
+
+            restart(c[1], archive=archive)
+            wait_for(lambda: bases_in(archive), "a backup in the archive")
+            self.assertEqual(status(c[1], token), 404)
+            c[1].call("auth/role/add", {"Authorization": token}, name="other")
+            c[1].stop()
+            for path in pathlib.Path(archive).rglob("*"):
+                self.assertFalse(path.is_file() and has_key_of(token, content_of(path)), path)
+
+            # Logins work even if one member of the restored cluster never starts.
+            for node in (copy[1], copy[2]):
+                command("restore", backup, "--id", node.id, "--cluster", ",".join(node.urls), "--data-dir", copy.data)
+                node.start()
+            copy.wait_leader()
+            other = log_in(copy[1])
+            wait_for(lambda: status(copy[2], other) == 404, "the token at the other member")
+            self.assertEqual(status(copy[1], token), 401)
+            c.start()
+            self.assertEqual(status(c[1], other), 401)
+
+
+if __name__ == "__main__":
+    unittest.main()
