@@ -309,11 +309,11 @@ static void add_warnings(void *own, struct warning_list *list)
 
 const struct module seats_module = {
     .flags = flags,
-    .example =
-        "Run a cluster that repairs itself, with this line on each machine:\n"
-        "  raftexample --secret FILE --port 12380 --data-dir DIR \\\n"
-        "      --members "
-        "https://db1:12379,https://db2:12379,https://db3:12379\n",
+    .example = "Run a cluster that repairs itself, with this on each machine, "
+               "and then init:\n"
+               "  raftexample --secret FILE --port 12380 --data-dir DIR \\\n"
+               "      --members "
+               "https://db1:12379,https://db2:12379,https://db3:12379\n",
     .settle = settle,
     .prepare = prepare,
     .open = open_seat,
