@@ -1,6 +1,7 @@
 /* See real_etcd.h. Our nodes imitate etcd's /version and its API, so we cannot
- * tell them apart that way. Instead we fetch /debug/vars, which needs no login.
- * Only etcd reports both Go's memory statistics and the raft status there. */
+ * tell them apart that way. Instead we fetch /debug/vars, where etcd needs no
+ * login. Only etcd reports both Go's memory statistics and the raft status
+ * there. */
 
 #include "src/client/real_etcd.h"
 

@@ -5,7 +5,7 @@
  *
  *   peer port     needs --secret or --peer-ca
  *   client port   needs TLS, and each request needs a login
- *   metrics port  shows no names of keys
+ *   metrics port  shows nothing about values or clients
  *
  * We decide by the address on which we listen, and never by that of a client,
  * because all clients of a local proxy seem to be on this machine. */
