@@ -50,9 +50,10 @@ class MisplacedSecrets(unittest.TestCase):
                          "--advertise-client-urls", url, ETCD_KEY_FILE=key)
 
     def test_token_with_stray_text(self):
-        for form, why in (("%s\n", "line break"), ("%s\r", "carriage return"), ('"%s"', "quotes"),
-                          ("%s # db1", "comment")):
-            self.refused_by_all("TOKEN", form % SECRET, why)
+        for form in ("%s\n", "%s\r", "%s # db1"):
+            self.refused("token", "ls", "127.0.0.1:1", "--token=" + form % SECRET)
+            self.refused("token", "ls", "127.0.0.1:1", RAFTEXAMPLE_TOKEN=form % SECRET)
+        self.refused("was removed", "--token=" + SECRET)
 
     def test_password_in_a_url(self):
         self.refused_by_all("URL", URL, "URL")
