@@ -18,6 +18,7 @@ import unittest
 import printed
 from clock import TimedCluster
 from cluster import BINARY, PATIENCE, Cluster, Process, wait_for
+from secret import SecretCluster
 from test_key_commands import run, stored, url_of
 
 # A start script whose descendants are hard to end: one ignores SIGTERM, one has a process
@@ -348,18 +349,24 @@ class Manual(Locks):
         """test_recipes.py runs the blocks of the recipes."""
         commands, _ = printed.page("docs/locks.md").split("\n## Recipes for curl\n")
         export, report, cleanup, watch = printed.blocks(commands, "shell")
-        unit, = printed.blocks(commands, "ini")
-        service = unit.partition("ExecStart=/usr/bin/")[2].partition("\n")[0]
         for port in ("12380", "22380", "32380"):
             export = export.replace(port, str(self.node.port))
-        script = ["PATH=%s:$PATH" % os.path.dirname(BINARY), "set -e", export, report, cleanup,
-                  service.replace("/usr/local/bin/mailer", "touch mailed"), "exec " + watch]
+        script = ["PATH=%s:$PATH" % os.path.dirname(BINARY), "set -e", export, report, cleanup, "exec " + watch]
         shell = self.spawn("sh", "-c", "\n".join(script))
         self.wait_file("app.jsonl")
         self.node.put("/config/size", "large")
         shell.wait(lambda: "large" in self.read("app.jsonl"), "the new value")
-        for name in ("report.txt", "cleanup.txt", "mailed"):
+        for name in ("report.txt", "cleanup.txt"):
             self.assertTrue(os.path.exists(self.path(name)), name)
+
+    def test_unit_needs_only_its_login_file(self):
+        unit, = printed.blocks(printed.section("docs/locks.md", "Elect a leader"), "ini")
+        lines = dict(line.split("=", 1) for line in unit.splitlines()[1:])
+        variable, path = lines["Environment"].split("=")
+        words = lines["ExecStart"].replace("/usr/local/bin/mailer", "echo mailed").split()[1:]
+        with SecretCluster(1) as c:
+            self.assertEqual(c[1].run("user", "add", "mailer", "--write", "/leaders/mailer").returncode, 0)
+            self.assertEqual(c[1].run(*words, env={variable: os.path.basename(path)}).stdout, b"mailed\n")
 
 
 if __name__ == "__main__":
