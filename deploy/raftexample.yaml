@@ -133,7 +133,7 @@ spec:
             - name: RAFTEXAMPLE_LISTEN_PEERS
               value: "[::]:12379"
             - name: RAFTEXAMPLE_MEMBERS
-              value: "raftexample-0=https://raftexample-0.raftexample-members.$(NAMESPACE).svc:12379,raftexample-1=https://raftexample-1.raftexample-members.$(NAMESPACE).svc:12379,raftexample-2=https://raftexample-2.raftexample-members.$(NAMESPACE).svc:12379"
+              value: "raftexample-0=http://raftexample-0.raftexample-members.$(NAMESPACE).svc:12379,raftexample-1=http://raftexample-1.raftexample-members.$(NAMESPACE).svc:12379,raftexample-2=http://raftexample-2.raftexample-members.$(NAMESPACE).svc:12379"
             - name: RAFTEXAMPLE_PORT
               value: "12380"
             - name: RAFTEXAMPLE_RESTART_HINT

@@ -64,9 +64,9 @@ archive-key: {{ quote . }}
 {{- define "raftexample.settings" }}
 {{- $name := include "raftexample.name" . }}
 {{- $scheme := include "raftexample.scheme" . }}
-{{- /* While an open cluster is being closed, pods without the secret still run. The list
-of members must stay as they have it. */}}
-{{- $peerScheme := and .Values.insecure (not .Values.tls.secret) | default false | ternary "http" $scheme }}
+{{- /* A pod is known by its peer URL, so that must not change when an open cluster gets a
+secret. With a secret, members use TLS even for URLs with http://. */}}
+{{- $peerScheme := ternary "http" "https" (empty .Values.tls.secret) }}
 {{- $domain := printf "%s-members.$(NAMESPACE).svc" $name }}
 {{- $members := list }}
 {{- range include "raftexample.members" . | int | until }}

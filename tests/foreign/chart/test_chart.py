@@ -63,13 +63,12 @@ class Chart(unittest.TestCase):
         self.assertEqual(rendered.pod["volumes"],
                          [{"name": "secret", "secret": {"secretName": "raftexample", "defaultMode": 0o440}}])
         self.assertNotIn("RAFTEXAMPLE_INSECURE", rendered.env)
-        self.assertNotIn("http://", str(rendered.env))
         self.assertEqual([name for name in rendered.objects if name.startswith(("Secret/", "Job/"))], [])
 
-    def test_closing_keeps_the_list_of_members_until_all_have_the_secret(self):
-        before, during = Rendered("--set=insecure=true").env, Rendered("--set=insecure=true", SECRET).env
-        self.assertEqual(before["RAFTEXAMPLE_MEMBERS"], during["RAFTEXAMPLE_MEMBERS"])
-        self.assertEqual([env["RAFTEXAMPLE_URL"].split(":")[0] for env in (before, during)], ["http", "https"])
+    def test_closing_keeps_the_list_of_members(self):
+        steps = [Rendered(*flags).env for flags in (["--set=insecure=true"], ["--set=insecure=true", SECRET], [SECRET])]
+        self.assertEqual(len({env["RAFTEXAMPLE_MEMBERS"] for env in steps}), 1)
+        self.assertEqual([env["RAFTEXAMPLE_URL"].split(":")[0] for env in steps], ["http", "https", "https"])
 
     def test_pods_are_protected_or_insecure_on_request(self):
         for values, refusal in (

@@ -18,7 +18,8 @@ class ApiServer(Process):
         self.port = free_port()
         self.dir = os.path.join(cluster.dir, "api-server")
         self.ca = os.path.join(self.dir, "apiserver.crt")  # created by the server
-        self.servers = ",".join("http://127.0.0.1:%d" % n.port for n in cluster.nodes)
+        self.servers = ",".join("%s://127.0.0.1:%d" % ("https" if cluster.tls else "http", n.port)
+                                for n in cluster.nodes)
         super().__init__(self.dir + ".log")
 
     def __enter__(self):

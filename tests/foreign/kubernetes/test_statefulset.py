@@ -15,9 +15,9 @@ import unittest
 
 import machines
 from api_server import TOKEN, ApiServer
-from cluster import PATIENCE, ROOT, Cluster, Process, tls_context, wait_for
+from cluster import PATIENCE, ROOT, Process, tls_context, wait_for
 from kubelet import NAMESPACE, Kubelet
-from secret import Secret
+from secret import Secret, SecretCluster
 
 NAME = "raftexample"
 DOMAIN = "%s-members.%s.svc" % (NAME, NAMESPACE)
@@ -117,9 +117,7 @@ class StatefulSet(unittest.TestCase):
             self.skipTest(why)
         network = self.stack.enter_context(machines.Machines(0, None)).network
         network.enter()
-        store = self.stack.enter_context(Cluster(1))
-        self.dir = store.dir
-        server = self.stack.enter_context(ApiServer(store))
+        self.server = server = self.start_api_server()
         os.environ.update({name: os.path.join(self.dir, name) for name in (
             "KUBECONFIG", "KUBECACHEDIR", "HELM_CACHE_HOME", "HELM_CONFIG_HOME")})
         kubectl("config", "set-cluster", "test", "--server=https://127.0.0.1:%d" % server.port,
@@ -135,6 +133,15 @@ class StatefulSet(unittest.TestCase):
         self.stack.callback(controllers.kill)
         self.kubelet = self.stack.enter_context(Kubelet(server, network, self.dir))
         self.size, self.cluster, self.pauses = 3, None, {}
+
+    def start_api_server(self):
+        """It keeps its own objects in raftexample too, with the login of docs/from-etcd.md."""
+        store = self.stack.enter_context(SecretCluster(1))
+        self.dir = store.dir
+        self.assertEqual(store[1].run("user", "add", "kube-apiserver", "--admin", "--for", "365d").returncode, 0)
+        login = self.dir + "/kube-apiserver.pem"
+        return self.stack.enter_context(ApiServer(
+            store, "--etcd-cafile=%s/ca.pem" % self.dir, "--etcd-certfile=" + login, "--etcd-keyfile=" + login))
 
     # --- verdicts ---
 
@@ -170,6 +177,7 @@ class StatefulSet(unittest.TestCase):
             self.cluster = self.cluster or self.clients.status(pod)["cluster"]
             self.assertEqual(self.clients.status(pod)["cluster"], self.cluster)
         self.assertEqual(self.kubelet.restarts, [])
+        self.assertEqual(self.server.failed_requests(), [])
 
     @contextlib.contextmanager
     def accident(self, what, stops_writes=False):
@@ -290,7 +298,7 @@ class StatefulSet(unittest.TestCase):
     def test_manifest(self):
         def set_list(n):
             kubectl("set", "env", "statefulset/" + NAME, "RAFTEXAMPLE_MEMBERS=" + ",".join(
-                "raftexample-%d=https://raftexample-%d.raftexample-members.$(NAMESPACE).svc:12379" % (i, i)
+                "raftexample-%d=http://raftexample-%d.raftexample-members.$(NAMESPACE).svc:12379" % (i, i)
                 for i in range(n)))
 
         def scale(n):
