@@ -41,7 +41,7 @@ USES_client    := base proto os kv net rpc tls httpapi/spellings.h \
                   $(patsubst %,src/server/%.h,flag options text_file)
 
 # Modules of the server.
-USES_tls       := base proto os net host server
+USES_tls       := base os net host server
 USES_auth      := base proto os node kv machine net host server
 USES_browser   := base node net transport httpapi server
 USES_etcdapi   := base proto os node kv machine transport host httpapi server auth backup rpc

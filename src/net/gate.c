@@ -39,7 +39,7 @@ static void free_request(struct held_request *q)
     xfree(q);
 }
 
-static void on_login(struct access_login *l)
+static void on_password_checked(struct access_login *l)
 {
     struct held_request *q = container_of(l, struct held_request, login);
     const struct http_guard *g = &q->guard;
@@ -64,7 +64,8 @@ static void on_complete(void *ctx, struct http_exchange *x, struct bytes body)
     (void)ctx;
     (void)body;
     q->is_checking = true;
-    q->login = (struct access_login){.cb = on_login, .peer = q->client.peer};
+    q->login = (struct access_login){.cb = on_password_checked,
+                                     .peer = q->client.peer};
     gate->login(gate->access, &q->login, buf_bytes(&q->authorization));
 }
 

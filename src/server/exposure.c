@@ -41,8 +41,9 @@ static struct exposed find_exposed(struct addr *first, struct more_addrs *more)
 
 /* Describe the unprotected address `a`, and the ways out. `own_ca` is the way
  * for operators who have a CA. */
-static int refuse(const struct options *o, const char *port,
-                  const struct addr *a, const char *own_ca, struct errmsg *em)
+static int report_open_port(const struct options *o, const char *port,
+                            const struct addr *a, const char *own_ca,
+                            struct errmsg *em)
 {
     char url[ADDR_URL_MAX];
 
@@ -79,10 +80,11 @@ int exposure_check(struct options *o, struct errmsg *em)
         find_exposed(&o->metrics_addr, &o->more_metrics_addrs);
 
     if (peers.any != NULL && !tls_files_verify_others(&o->peer_tls)) {
-        return refuse(o, "peer", peers.any, "--peer-ca", em);
+        return report_open_port(o, "peer", peers.any, "--peer-ca", em);
     }
     if (clients.plain != NULL) {
-        return refuse(o, "client", clients.plain, "--cert and https://", em);
+        return report_open_port(o, "client", clients.plain,
+                                "--cert and https://", em);
     }
     /* With --client-ca, the handshake has already demanded a certificate. */
     o->needs_login = clients.any != NULL && o->client_tls.ca == NULL;
