@@ -111,14 +111,12 @@ class RulesOfMembers(unittest.TestCase):
 
     def test_new_machine_never_serves(self):
         """Even requests that arrive before the first hello, and wait for a leader, are refused."""
-        with Cluster(2, start=False) as c:
+        with Cluster(3, start=False) as c:
             tokens = write(c.dir + "/tokens", ADMIN_LINE)
-            for node in c.nodes:
+            for node in (c[1], c[2]):
                 node.start(tokens=tokens)
-            c.wait_ready()
-            self.assertEqual(c[1].put("/a", "1", headers=ADMIN).status, 204)
-            new = c.add_node(3)
-            self.assertEqual(c[1].http("POST", "/3", new.url, ADMIN).status, 204)
+            new = c[3]
+            wait_for(lambda: c[1].put("/a", "1", headers=ADMIN).status == 204, "a write")
             for node in (c[1], c[2]):
                 node.pause()
             new.start()
