@@ -46,13 +46,14 @@ def warnings_of(node):
     return {w["code"] for w in node.status()["warning_details"]}
 
 
-def grpc(node, method, message, *headers):
-    """Call a method, and return the headers and trailers of the response."""
+def grpc(node, method, message, *headers, size=None):
+    """Call a method, and return the headers and trailers of the response. With `size`, announce
+    a message of that many bytes, of which `message` is only the beginning."""
     return subprocess.run(
         ["curl", "-s", "-m", "60", "--http2-prior-knowledge", "-D", "-", "-o", os.devnull,
          "-H", "Content-Type: application/grpc", *("-H" + h for h in headers), "--data-binary", "@-",
          "http://127.0.0.1:%d/%s" % (node.port, method)],
-        input=b"\0" + len(message).to_bytes(4, "big") + message, stdout=subprocess.PIPE,
+        input=b"\0" + (size or len(message)).to_bytes(4, "big") + message, stdout=subprocess.PIPE,
         check=False).stdout.decode()
 
 
@@ -232,7 +233,7 @@ class Refusals(unittest.TestCase):
         before = peak_mib()
         for method in ("etcdserverpb.Lease/LeaseGrant", "etcdserverpb.Watch/Watch", "etcdserverpb.KV/Txn",
                        "etcdserverpb.Auth/Authenticate", "grpc.health.v1.Health/Check"):
-            self.assertIn("user name is empty", grpc(self.node, method, tiny_fields), method)
+            self.assertIn("user name is empty", grpc(self.node, method, tiny_fields[:100], size=len(tiny_fields)), method)
         for method in ("Lease/LeaseGrant", "Lease/LeaseKeepAlive", "Watch/Watch", "Maintenance/Alarm"):
             self.assertIn("cannot be decoded",
                           grpc(self.node, "etcdserverpb." + method, tiny_fields, "Authorization: admin"), method)
