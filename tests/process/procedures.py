@@ -88,11 +88,11 @@ class Procedure(unittest.TestCase):
         return command
 
     def systemctl(self, node, verb):
-        if verb != "start":
+        if verb not in ("start", "enable"):
             self.assertEqual(node.stop(), 0)
         if verb == "restart":
             self.await_write()
-        if verb in ("start", "restart"):
+        if verb in ("start", "enable", "restart"):
             node.listing = self.listing
             self.start(node)
 

@@ -73,6 +73,7 @@ class Guides(Guide):
     @follows("run.md", "Make a secret", "Start the nodes", "Connect", "Begin the cluster", "Give out logins")
     @follows("upgrade.md", "Upgrade")
     @follows("backup.md", "Daily backups")
+    @follows("secure.md", "Refusals")
     def test_three_machines(self):
         self.set_up_three()
         self.give_out_logins()
@@ -84,8 +85,10 @@ class Guides(Guide):
         as_shop = "RAFTEXAMPLE_LOGIN=shop.pem raftexample "
         self.you.type("RAFTEXAMPLE_LOGIN=pipeline.pem raftexample put /config/size large")
         self.you.type("$ %sget /config/size\nlarge" % as_shop)
-        for forbidden in ("put /config/size small", "put /billing/vat 0", "get /greeting"):
+        for forbidden in ("put /config/size small", "get /greeting"):
             self.assertIn("shop may not", self.you.type(as_shop + forbidden, status=1))
+        refusal = self.filled_in(*blocks("secure.md", "Refusals")).strip()
+        self.assertIn(refusal, self.you.type(as_shop + "put /billing/vat 0", status=1))
 
     @follows("backup.md", "Back up", "The archive", "Look before you restore")
     @follows("troubleshooting.md", "Keys are wrong", "All machines are lost")

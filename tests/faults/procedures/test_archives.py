@@ -6,6 +6,7 @@ import re
 
 from cluster import wait_for
 from guides import Guide, blocks, follows, needs
+from secret import Secret
 
 PAGE = "backup.md"
 
@@ -102,11 +103,12 @@ class Archives(Guide):
         self.write_and_archive("third", "s3://backups/plain")
 
     def leave_out_the_new_key(self, install):
-        def alarm():
-            status = self.you.type("curl -s --cacert ca.pem --cert admin.pem https://10.0.0.1:12380/status")
-            return json.loads(status).get("archive", {})
+        secret = Secret(self.you.root + "/cluster.secret")
+        as_member = "curl -s --cacert %s --cert %s " % (secret.ca, secret.issue("node"))
 
-        self.you.type("raftexample user add admin --admin")
+        def alarm():
+            return json.loads(self.you.type(as_member + "https://10.0.0.1:12379/status")).get("archive", {})
+
         self.you.type("cp archive.key both.key\ncp old.key archive.key")
         self.you.type(install)
         self.you.type("cp both.key archive.key")
