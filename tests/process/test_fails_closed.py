@@ -119,12 +119,12 @@ class RulesOfMembers(unittest.TestCase):
             new = c[3]
             wait_for(lambda: c[1].put("/a", "1", headers=ADMIN).status == 204, "a write")
             for node in (c[1], c[2]):
-                node.pause()
+                node.kill()
             new.start()
             with new.conn() as conn:
                 conn.send(b"GET /a HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
                 for node in (c[1], c[2]):
-                    node.resume()
+                    node.start(tokens=tokens)
                 self.assertEqual(conn.response().status, 503)
             c.wait_caught_up()
             self.assertIn(LACKS_TOKENS, new.get("/a", headers=LOCAL).body)
