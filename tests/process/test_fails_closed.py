@@ -110,24 +110,27 @@ class RulesOfMembers(unittest.TestCase):
             for node in (c[1], c[2]):
                 self.wait_status(node, 200)
 
-    def test_new_machine_never_serves(self):
-        """Even requests that arrive before the first hello, and wait for a leader, are refused."""
+    def test_request_before_the_first_hello(self):
+        """A member that knows nothing of the others' tokens lets a request wait for a leader. The first hello ends it."""
         with Cluster(3, start=False) as c:
             tokens = write(c.dir + "/tokens", ADMIN_LINE)
-            for node in (c[1], c[2]):
+            for node in c.nodes:
                 node.start(tokens=tokens)
-            new = c[3]
-            wait_for(lambda: c[1].put("/a", "1", headers=ADMIN).status == 204, "a write")
-            for node in (c[1], c[2]):
+            c.wait_ready()
+            self.assertEqual(c[1].put("/a", "1", headers=ADMIN).status, 204)
+            note = c[3].snap_dir + "/access-rules"
+            wait_for(lambda: os.path.exists(note), "the note")
+            for node in c.nodes:
                 node.kill()
-            new.start()
-            with new.conn() as conn:
+            os.remove(note)
+            c[3].start()
+            with c[3].conn() as conn:
                 conn.send(b"GET /a HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
                 for node in (c[1], c[2]):
                     node.start(tokens=tokens)
                 self.assertEqual(conn.response().status, 503)
             c.wait_caught_up()
-            self.assertIn(LACKS_TOKENS, new.get("/a", headers=LOCAL).body)
+            self.assertIn(LACKS_TOKENS, c[3].get("/a", headers=LOCAL).body)
 
     def test_revoked_certificates(self):
         with Cluster(3, start=False, certs="certs") as c:
