@@ -2,6 +2,7 @@
 variables of docs/run.md (tests/process/guides.py)."""
 
 import os
+import re
 import shutil
 import unittest
 
@@ -44,11 +45,14 @@ class FromEtcd(Guide):
         self.you.type("raftexample status --wait\nraftexample put /later 1")
         self.assert_has_greeting()
 
-        save, stop, restore, start = blocks(PAGE, "Back to etcd")
+        save, stop, restore, start, turn_off_logins = blocks(PAGE, "Back to etcd")
+        add_user, save = self.filled_in(save).split("\n", 1)
+        password = re.search(r"^password: (.*)", self.you.type(add_user), re.M)[1]
         self.you.type(save)
         self.you.type(stop)
         etcd.type(restore, OLD_TOOL)
         etcd.type(start)
+        etcd.type(turn_off_logins, {"PASSWORD": password})
         self.expect(etcd, "etcd", "/later", "1")
 
     @follows("from-etcd.md", "Replace etcd on its own machines", "Let members repair themselves", "Put etcd back on its machines")
@@ -75,7 +79,7 @@ class FromEtcd(Guide):
         for member in members:
             self.expect(member, "raftexample", "/greeting", "hello")
 
-        _, stop, restore, start = blocks(PAGE, "Back to etcd")
+        _, stop, restore, start, _ = blocks(PAGE, "Back to etcd")
         self.you.type(ETCDCTL + "snapshot save raftexample.db")
         self.type_for_each(stop, members, "10.0.0.9")
         for n, member in enumerate(members, 1):
