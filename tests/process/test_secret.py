@@ -1,5 +1,6 @@
 """With --secret, one file gives the members their certificates."""
 
+import json
 import os
 import subprocess
 import tempfile
@@ -21,6 +22,11 @@ class OneSecret(unittest.TestCase):
             last.start()
             c.wait_ready()
             self.assertEqual(last.get("/a").body, b"1")
+
+    def test_page_learns_that_a_new_member_needs_the_secret(self):
+        with SecretCluster(1) as c:
+            r = c.listed[0].get("/", headers={"Accept": "application/vnd.raftexample.cluster+json"})
+            self.assertEqual(json.loads(r.body)["protection"], " --secret FILE")
 
     def test_node_with_another_secret_is_refused(self):
         with SecretCluster(3) as c:

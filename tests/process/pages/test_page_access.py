@@ -295,7 +295,7 @@ class Access(Page):
         members = [{"id": i, "name": "kv%d" % i, "url": "http://127.0.0.1:%d" % i, "role": "voter"} for i in (1, 2, 3)]
         own = {"id": 1, "leader": 1, "term": 2, "keys": 1, "data_bytes": 1, "data_limit": 0, "healthy": True,
                "progress": {}, "members": members}
-        answer = {"id": "1", "asking": False, "minutes": [], "members": [
+        answer = {"id": "1", "asking": False, "protection": "", "minutes": [], "members": [
             {"id": str(i), "status": json.dumps({**own, "id": i, "name": "kv%d" % i,
                                                  "client_url": "http://kv%d.example:2379" % i})} for i in (1, 2, 3)]}
         self.browser.before_page("""

@@ -24,7 +24,7 @@ class Sentences(Page):
                "healthy": True, "reason": "", "warning": "", "progress": {}, "members": members}
         texts = [None if status is None else json.dumps({**own, "id": i, "name": "db%d" % i, **status})
                  for i, status in enumerate(statuses, 1)]
-        answer = {"id": "1", "asking": False, "minutes": [],
+        answer = {"id": "1", "asking": False, "protection": "", "minutes": [],
                   "members": [{"id": str(i), "status": text} for i, text in enumerate(texts, 1)]}
         self.browser.run("window.cluster = %s" % json.dumps(json.dumps(answer)))
 
