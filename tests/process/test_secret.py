@@ -7,7 +7,7 @@ import tempfile
 import unittest
 
 import clock
-from cluster import BINARY, Cluster
+from cluster import BINARY, Cluster, Conn, request_bytes
 from secret import Secret, SecretCluster
 
 prepare = clock.prepare
@@ -46,6 +46,22 @@ class OneSecret(unittest.TestCase):
             second.start(join="http://127.0.0.1:%d" % first.port)
             c.tls = secret.context(secret.issue("root"))
             self.assertEqual(second.put("/a", "1").status, 204)
+
+    def test_request_that_waits_for_the_start_keeps_its_certificate(self):
+        with Cluster(2, start=False) as c:
+            secret = Secret(os.path.join(c.dir, "secret"))
+            c.flags["secret"] = secret.path
+            root = secret.context(secret.issue("root"))
+            for node in c.nodes:
+                node.start()
+            for node in c.nodes:
+                node.wait_said("users and roles enabled")
+            for node in c.nodes:
+                node.stop()
+            with Conn(c[1].start().port, tls=root) as conn:
+                conn.send(request_bytes("PUT", "/a", b"1"))
+                c[2].start()
+                self.assertEqual(conn.response().status, 204)
 
     def test_etcd_flags_take_the_secret_from_the_variable(self):
         with Cluster(1, start=False) as c:
