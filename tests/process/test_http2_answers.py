@@ -20,7 +20,8 @@ REQUESTS = (
     ("web", "PUT", "/other/a", LARGE, "403"),
     ("none", "PUT", "/web/a", LARGE, "401"),
     ("web", "PUT", "/web/a", LARGE, "413"),
-    ("none", "POST", "/v3/kv/put", LARGE, "400"),  # not JSON
+    ("none", "POST", "/v3/kv/put", LARGE, "401"),
+    ("web", "POST", "/v3/kv/put", LARGE, "400"),  # not JSON
     ("web", "POST", "/v3/none", LARGE, "404"),
 )
 

@@ -30,13 +30,15 @@ REFUSED = {
     "member promote": ["n1", "4"],
     "member replace": ["n1 " + PEER, "n1 4 " + PEER],
     "rights": [""],
+    "user add": ["shop --write /shop/ --secret secret"],
 }
 
 # The commands that work on etcd, with the test that shows it.
 WORKING = {
     "put": "test_keys", "get": "test_keys", "del": "test_keys", "import": "test_import",
     "backup": "test_backup", "health": "test_members", "member list": "test_members",
-    "move-leader": "test_members", "lock": "test_lock",
+    "move-leader": "test_members", "lock": "test_lock", "init": "test_init",
+    "user remove": "test_user_remove",
 }
 
 
@@ -90,6 +92,7 @@ class OnEtcd(unittest.TestCase):
         self.typed("put", "/a", "old")
         self.typed("backup", "state.db")
         self.typed("put", "/a", "new")
+        subprocess.run([BINARY, "secret", "secret"], cwd=self.dir, check=True, capture_output=True)
         for name, lines in REFUSED.items():
             for line in lines:
                 with self.subTest(name, line=line):
@@ -99,6 +102,14 @@ class OnEtcd(unittest.TestCase):
                     self.assertNotRegex(text, "peer URL|no key|404|upgrade it")
         self.assertEqual(self.pairs(), {"/a": "new"})
         self.assertEqual(len(self.call("cluster/member/list")["members"]), 1)
+
+    def test_init(self):
+        self.assertIn("already exists", self.typed("init"))
+
+    def test_user_remove(self):
+        self.call("auth/user/add", name="shop", password="x")
+        self.typed("user remove", "shop")
+        self.assertNotIn("users", self.call("auth/user/list"))
 
     def test_lock(self):
         """The inner command finds the lock taken, and the outer one passes on its status."""

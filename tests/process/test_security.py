@@ -475,7 +475,7 @@ class Tokens(unittest.TestCase):
         self.write(sha("admin") + " read,write")
         wait_for(lambda: self.status("GET", "/public/a") == 401, "the tokens")
         with open(os.path.join(ROOT, "SECURITY.md"), encoding="utf-8") as f:
-            listed = set(re.findall(r"`(/[a-z/]*)`", f.read().split("need no login")[-1]))
+            listed = set(re.findall(r"`(/[a-z/]*)`", f.read().split("## What is shown without a login")[1]))
         source = ""
         for path in glob.glob(os.path.join(ROOT, "src/modules", "*", "*.c")):
             with open(path, encoding="utf-8") as f:

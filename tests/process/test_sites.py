@@ -318,7 +318,8 @@ class InABrowser(unittest.TestCase):
             self.assertEqual(self.run_for(WORK), [204, "b", b64("b"), "event: put", 204])
         self.node.stop()
         self.node.start(origins=origin)
-        self.node.put("/a", "mine")
+        # The node first makes sure that no other member has kept the tokens.
+        wait_for(lambda: self.node.put("/a", "mine").status == 204, "a write")
         self.assertIn('"value":"mine"', self.run_for(ATTEMPTS["events"]))
 
     @unittest.skipIf(shutil.which("nginx") is None, "there is no nginx")

@@ -133,6 +133,10 @@ VALUES: dict[str, Callable[[Draft, Field], int | str | bytes]] = {
     "watch_id": lambda d, _: d.number(),
     "CompactionRequest.revision": lambda d, _: d.store.revision,
     "Compare.version": lambda d, _: 1,
+    "fingerprint": lambda d, _: d.random.randbytes(32),
+    "issuer": lambda d, _: "raftexample 00000000",
+    "issued": lambda d, _: 1,
+    "AuthLoginAddRequest.end": lambda d, _: 2 ** 32,
     # Clients with the same lease would not wait for each other.
     **dict.fromkeys(["LockRequest.lease", "CampaignRequest.lease"],
                     lambda d, _: d.store.leases[d.number() % len(d.store.leases)]),

@@ -40,6 +40,8 @@ static const struct {
     {"SnapshotFails", WARNING_SNAPSHOTS_FAIL, true},
     {"Unhealthy", WARNING_ALARM_CORRUPT, false},
     {"Unhealthy", WARNING_ALARM_NOSPACE, false},
+    {NULL, WARNING_ACCESS_RULES_DIFFER, false},
+    {NULL, WARNING_ACCESS_RULES_MISSING, false},
     {NULL, WARNING_ARCHIVE_NOT_ENCRYPTED, false},
     {NULL, WARNING_INSECURE, false},
     {NULL, WARNING_LOGIN_EXPIRES, false},
