@@ -30,14 +30,15 @@ static int refuse_page(const struct pages *p, struct errmsg *em)
 {
     return errmsg_text(
         em, -EIO,
-        "LIST %s: the response is not a listing of the form ListObjectsV2",
+        "LIST %s: the response is not a listing of the form ListObjectsV2: "
+        "check that AWS_ENDPOINT_URL names a store with the API of S3",
         p->s->depot.location);
 }
 
 static int visit_key(const struct pages *p, const char *key, uint64_t size,
                      struct errmsg *em)
 {
-    if (!text_starts_with(text_bytes(key), p->prefix)) {
+    if (key[0] == '\0' || !text_starts_with(text_bytes(key), p->prefix)) {
         return refuse_page(p, em);
     }
     return p->scan->visit(p->scan->ctx, key + strlen(p->s->prefix),
@@ -80,6 +81,37 @@ static int visit_object(struct pages *p, struct bytes item, struct errmsg *em)
     return rc;
 }
 
+static struct bytes element_of(struct bytes xml, const char *tag)
+{
+    return text_trim(s3_xml_next(&xml, tag));
+}
+
+/* Return whether we can account for all that the page `xml` says. If we skipped
+ * what we do not understand, a full bucket could look empty or end early, and
+ * the nodes would then start without their data. */
+static bool is_understood(const struct pages *p, struct bytes xml)
+{
+    size_t n_files = s3_xml_count(xml, "Contents");
+    size_t n_folders = s3_xml_count(xml, "CommonPrefixes");
+    struct bytes is_truncated = element_of(xml, "IsTruncated");
+    struct bytes count = element_of(xml, "KeyCount");
+
+    if (!text_alike(is_truncated, "true") &&
+        !text_alike(is_truncated, "false")) {
+        return false;
+    }
+    if (s3_xml_count(xml, "Key") != n_files ||
+        s3_skip_past(&xml, "<![CDATA[")) {
+        return false;
+    }
+    if (n_files > 0) {
+        return true;
+    }
+    /* Stores differ in what they count, so we rely on KeyCount only here. */
+    return n_folders > 0 ? p->scan->is_shallow
+                         : count.len == 0 || text_is(count, "0");
+}
+
 /* Report the entries on the page that we have just received. Returns 1 if
  * another page follows. */
 static int visit_page(struct pages *p, struct errmsg *em)
@@ -89,11 +121,14 @@ static int visit_page(struct pages *p, struct errmsg *em)
     struct bytes item;
     int rc = 0;
 
+    if (!is_understood(p, xml)) {
+        return refuse_page(p, em);
+    }
     p->has_escapes = s3_has_escaped_keys(xml);
     xfree(p->entered);
     p->entered = NULL;
-    while (rc == 0 && (item = s3_xml_next(&rest, "Contents")).data != NULL) {
-        rc = visit_object(p, item, em);
+    for (size_t n = s3_xml_count(xml, "Contents"); rc == 0 && n > 0; n--) {
+        rc = visit_object(p, s3_xml_next(&rest, "Contents"), em);
     }
     rest = p->scan->is_shallow ? xml : text_bytes("");
     while (rc == 0 &&
@@ -105,7 +140,7 @@ static int visit_page(struct pages *p, struct errmsg *em)
     }
     xfree(p->token);
     p->token = s3_xml_text(xml, "NextContinuationToken");
-    return rc < 0 ? rc : text_alike(s3_xml_next(&xml, "IsTruncated"), "true");
+    return rc < 0 ? rc : text_alike(element_of(xml, "IsTruncated"), "true");
 }
 
 static int request_page(const struct pages *p, struct errmsg *em)

@@ -160,8 +160,12 @@ struct bytes s3_field(struct bytes lines, const char *name);
 bool s3_skip_past(struct bytes *v, const char *text);
 
 /* Find the next <tag> element in *xml, advance past it, and return its content.
- * Returns {NULL, 0} if there is none. */
+ * We ignore its attributes and its namespace. Returns {NULL, 0} if there is no
+ * such element. */
 struct bytes s3_xml_next(struct bytes *xml, const char *tag);
+
+/* Return how many <tag> elements begin in `xml`, at any depth. */
+size_t s3_xml_count(struct bytes xml, const char *tag);
 
 /* Return the text in the first <tag> element with its entities decoded, or ""
  * if there is no such element. The caller must free the result. */

@@ -1,8 +1,9 @@
 /* Helpers for the text formats that S3 uses: percent escapes, header fields and
  * XML.
  *
- * S3's XML is simple, and the elements that we need have no attributes. So we
- * just search for tags instead of parsing the document. */
+ * S3's XML is simple, so we just search for tags instead of parsing the
+ * document. A real parser would also have to refuse the "&#x1;" that Amazon
+ * writes for such a character in a key. */
 
 #include <ctype.h>
 
@@ -75,18 +76,78 @@ bool s3_skip_past(struct bytes *v, const char *text)
     return at != NULL;
 }
 
+/* A tag of XML, without its attributes and the prefix of its namespace. */
+struct tag {
+    const uint8_t *start; /* its "<" */
+    struct bytes name;
+    bool is_end;   /* </name> */
+    bool is_empty; /* <name/> */
+};
+
+/* Advance *xml past the next tag. Returns false if there is none. */
+static bool take_tag(struct bytes *xml, struct tag *out)
+{
+    if (!s3_skip_past(xml, "<") || text_find(*xml, '>') == NULL) {
+        return false;
+    }
+    struct bytes inside = text_cut(xml, '>');
+
+    *out = (struct tag){
+        .start = inside.data - 1,
+        .is_end = text_starts_with(inside, "/"),
+        .is_empty = inside.len > 0 && inside.data[inside.len - 1] == '/',
+    };
+    out->name.data = inside.data + out->is_end;
+    for (size_t i = out->is_end;
+         i < inside.len && inside.data[i] > ' ' && inside.data[i] != '/'; i++) {
+        out->name.len++;
+        if (inside.data[i] == ':') {
+            out->name = (struct bytes){inside.data + i + 1, 0};
+        }
+    }
+    return true;
+}
+
+static bool find_tag(struct bytes *xml, const char *name, bool is_end,
+                     struct tag *out)
+{
+    while (take_tag(xml, out)) {
+        if (out->is_end == is_end && text_is(out->name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct bytes s3_xml_next(struct bytes *xml, const char *tag)
 {
-    char text[64];
+    struct bytes rest = *xml;
+    struct tag found;
 
-    (void)snprintf(text, sizeof(text), "<%s>", tag);
-    const uint8_t *begin = s3_skip_past(xml, text) ? xml->data : NULL;
+    if (!find_tag(&rest, tag, false, &found)) {
+        return (struct bytes){0};
+    }
+    struct bytes content = {rest.data, 0};
 
-    (void)snprintf(text, sizeof(text), "</%s>", tag);
-    return begin != NULL && s3_skip_past(xml, text)
-               ? (struct bytes){begin,
-                                (size_t)(xml->data - begin) - strlen(text)}
-               : (struct bytes){0};
+    if (!found.is_empty) {
+        if (!find_tag(&rest, tag, true, &found)) {
+            return (struct bytes){0};
+        }
+        content.len = (size_t)(found.start - content.data);
+    }
+    *xml = rest;
+    return content;
+}
+
+size_t s3_xml_count(struct bytes xml, const char *tag)
+{
+    struct tag found;
+    size_t n = 0;
+
+    while (find_tag(&xml, tag, false, &found)) {
+        n++;
+    }
+    return n;
 }
 
 char *s3_xml_text(struct bytes xml, const char *tag)

@@ -329,6 +329,7 @@ static void list_page(struct mem_bucket *b, struct s3_exchange *x,
         strstr(x->target, "delimiter=%2F") != NULL && !b->ignores_delimiter;
     uint64_t max_keys = number(query, "max-keys");
     size_t i = find_page(b, query, prefix);
+    bool is_truncated = false;
 
     b->n_lists++;
     buf_append_str(&x->answer, "<ListBucketResult>");
@@ -342,7 +343,7 @@ static void list_page(struct mem_bucket *b, struct s3_exchange *x,
             break;
         }
         if (n == b->page_size || (max_keys > 0 && n == max_keys)) {
-            put_element(&x->answer, "IsTruncated", "true");
+            is_truncated = true;
             put_element(&x->answer, "NextContinuationToken", o->key);
             break;
         }
@@ -358,6 +359,7 @@ static void list_page(struct mem_bucket *b, struct s3_exchange *x,
         put_element(&x->answer, "ETag", o->etag);
         buf_printf(&x->answer, "<Size>%zu</Size></Contents>", o->content.len);
     }
+    put_element(&x->answer, "IsTruncated", is_truncated ? "true" : "false");
     buf_append_str(&x->answer, "</ListBucketResult>");
     xfree(prefix);
 }

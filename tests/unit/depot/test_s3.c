@@ -413,8 +413,9 @@ TEST(test_listing_without_escapes_is_not_decoded)
     way.system.exchange = respond_alike;
     assert_int_equal(reopen("s3://b/p"), 0);
     fixed_status = 200;
-    fixed_answer = "<ListBucketResult><Contents><Key>p/+%41&#x1;</Key><Size>1</"
-                   "Size></Contents></ListBucketResult>";
+    fixed_answer =
+        "<ListBucketResult><Contents><Key>p/+%41&#x1;</Key><Size>1</"
+        "Size></Contents><IsTruncated>false</IsTruncated></ListBucketResult>";
     assert_int_equal(depot_list(depot, "", &l, &em), 0);
     assert_string_equal(l.items[0].name, "+%41\001");
     depot_listing_release(&l);
@@ -430,13 +431,59 @@ TEST(test_upload_without_an_id_sends_no_part)
     expect_message("no UploadId");
 }
 
+#define PAGE(items)                                                            \
+    ("<ListBucketResult><IsTruncated>false</IsTruncated>" items                \
+     "</ListBucketResult>")
+#define FILE_F "<Key>p/f</Key><Size>1</Size>"
+
+TEST(test_a_listing_is_understood_or_refused)
+{
+    static const struct {
+        const char *answer;
+        int n_files;
+    } cases[] = {
+        {PAGE(""), 0},
+        {PAGE("<KeyCount>0</KeyCount><Prefix/>"), 0},
+        {PAGE("<KeyCount>1</KeyCount><Contents>" FILE_F "</Contents>"), 1},
+        {PAGE("<Contents xmlns=\"http://a/b/\">" FILE_F "</Contents >"), 1},
+        {PAGE("<Contents\n>" FILE_F "</Contents>"), 1},
+        {PAGE("<s3:Contents><s3:Key>p/f</s3:Key><s3:Size>1</s3:Size></"
+              "s3:Contents>"),
+         1},
+        {PAGE("<KeyCount>1</KeyCount>"), -EIO},
+        {PAGE("<Object>" FILE_F "</Object>"), -EIO},
+        {PAGE("<Contents>" FILE_F), -EIO},
+        {PAGE("<Contents/>"), -EIO},
+        {PAGE("<Contents>" FILE_F FILE_F "</Contents>"), -EIO},
+        {PAGE("<Contents><Key>p/f</Key></Contents>"), -EIO},
+        {PAGE("<Contents><Key>q</Key><Size>1</Size></Contents>"), -EIO},
+        {PAGE("<Contents><Key>p/<![CDATA[f]]></Key><Size>1</Size></Contents>"),
+         -EIO},
+        {PAGE("<CommonPrefixes><Prefix>p/a/</Prefix></CommonPrefixes>"), -EIO},
+        {"<ListBucketResult></ListBucketResult>", -EIO},
+        {"<ListBucketResult><Contents>" FILE_F "</Contents></ListBucketResult>",
+         -EIO},
+        {"<ListBucketResult><IsTruncated>1</IsTruncated></ListBucketResult>",
+         -EIO},
+        {"<ListAllMyBucketsResult></ListAllMyBucketsResult>", -EIO},
+        {"{}", -EIO},
+        {"", -EIO},
+    };
+
+    way.system.exchange = respond_alike;
+    assert_int_equal(reopen("s3://b/p"), 0);
+    fixed_status = 200;
+    for_each_row (i, cases) {
+        fixed_answer = cases[i].answer;
+        assert_int_equal(count_files(""), cases[i].n_files);
+    }
+}
+
 TEST(test_odd_responses_are_never_a_success)
 {
     static const char *const listings[] = {
         "<html>welcome</html>",
         "<ListBucketResult><Contents><Key>p/f</Key><Size>1</Size></Contents>",
-        "<Contents><Key>p/f</Key></Contents></ListBucketResult>",
-        "<Contents><Key>q</Key><Size>1</Size></Contents></ListBucketResult>",
         "<IsTruncated>true</IsTruncated></ListBucketResult>",
         ("<IsTruncated>true</IsTruncated><NextContinuationToken>1</"
          "NextContinuationToken></ListBucketResult>"),
