@@ -8,9 +8,9 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/depot/aws_profile.h"
 #include "src/depot/s3_client.h"
 #include "src/server/flag.h"
-#include "src/server/text_file.h"
 #include "src/base/json.h"
 #include "src/os/time_text.h"
 
@@ -55,6 +55,8 @@ static char *copy_variable(const struct s3 *s, const char *name)
     return copy_trimmed(text_bytes(either(variable(s, name), "")));
 }
 
+/* --- the profile --- */
+
 /* Return the name of the variable that selects the profile. */
 static const char *profile_variable(const struct s3 *s)
 {
@@ -67,187 +69,98 @@ static const char *profile_name(const struct s3 *s)
     return either(variable(s, profile_variable(s)), "default");
 }
 
-/* Read our profile from ~/.aws/NAME, or from the file that `path_variable`
- * names. We append its settings to `out` as "key:value" lines, for s3_field.
- * Returns how many sections matched the profile. A missing file counts as
- * empty. */
-static int read_profile(const struct s3 *s, const char *path_variable,
-                        const char *name, struct buf *out, struct errmsg *em)
+/* Parse ~/.aws/NAME, or the file that `path_variable` names. A missing file
+ * counts as empty. */
+static int read_file(const struct s3 *s, const char *path_variable,
+                     const char *name, struct aws_file *out, struct errmsg *em)
 {
-    const char *profile = profile_name(s);
     const char *given = variable(s, path_variable);
     char *path =
         given != NULL
             ? xstrdup(given)
             : xasprintf("%s/.aws/%s", either(variable(s, "HOME"), ""), name);
-    int n_sections = 0;
     uint8_t *data = NULL;
     size_t len = 0;
-    struct buf text = {0};
-    bool is_inside = false;
     enum vfs_kind kind;
     int rc = vfs_read_file(s->fs, path, MiB, &data, &len, em);
 
-    buf_append(&text, data, len);
-    /* A service often may not enter its home directory, so we treat that like a
-     * missing file. */
-    if (rc == 0 || rc == -ENOENT ||
-        (given == NULL && vfs_stat(s->fs, path, &kind) < 0)) {
-        rc = text_file_decode(path, &text, em);
-    }
-    for (struct bytes rest = buf_bytes(&text); rest.len > 0;) {
-        struct bytes line = text_cut(&rest, '\n');
-
-        if (text_starts_with(line, "[")) {
-            (void)text_cut(&line,
-                           text_starts_with(line, "[profile ") ? ' ' : '[');
-            is_inside = text_is(text_trim(text_cut(&line, ']')), profile);
-            n_sections += is_inside;
-        } else if (is_inside) {
-            struct bytes key = text_trim(text_cut(&line, '='));
-
-            buf_append(out, key.data, key.len);
-            buf_append_byte(out, ':');
-            buf_append(out, line.data, line.len);
-            buf_append_byte(out, '\n');
-        }
+    if (rc == -ENOENT && given != NULL &&
+        (given[0] == '~' || strchr(given, '$') != NULL)) {
+        /* The AWS CLI expands such a path, and may find a file there. */
+        rc = errmsg_text(em, ERR_INVALID,
+                         "%s has a ~ or a $, which is not expanded: set it to "
+                         "the full path",
+                         path_variable);
+    } else if (rc == 0 || rc == -ENOENT ||
+               (given == NULL && vfs_stat(s->fs, path, &kind) < 0)) {
+        /* A service often may not enter its home directory, so we treat that
+         * like a missing file. */
+        rc = aws_file_parse(path, (struct bytes){data, len}, out, em);
     }
     xfree(data);
     xfree(path);
-    buf_release(&text);
-    return rc < 0 ? rc : n_sections;
+    return rc;
 }
 
-/* Read our profile from the credentials file and the config file. A named
+/* Read our profile, which the caller must release even after an error. A named
  * profile must exist, even if the keys come from variables. Otherwise a typo
  * would send the data to the default endpoint. */
-static int read_profiles(const struct s3 *s, struct buf *out, struct errmsg *em)
+static int read_profile(const struct s3 *s, struct aws_profile *out,
+                        struct errmsg *em)
 {
-    *out = (struct buf){0};
-    int in_credentials =
-        read_profile(s, "AWS_SHARED_CREDENTIALS_FILE", "credentials", out, em);
+    const char *name = profile_name(s);
 
-    if (in_credentials < 0) {
-        return in_credentials;
-    }
-    int in_config = read_profile(s, "AWS_CONFIG_FILE", "config", out, em);
+    *out = (struct aws_profile){.n_sections = 0};
+    int rc = read_file(s, "AWS_SHARED_CREDENTIALS_FILE", "credentials",
+                       &out->credentials, em);
 
-    if (in_config < 0) {
-        return in_config;
+    rc = rc < 0 ? rc
+                : read_file(s, "AWS_CONFIG_FILE", "config", &out->config, em);
+    rc = rc < 0 ? rc : aws_profile_select(out, name, em);
+    if (rc == 0 && out->n_sections == 0 && strcmp(name, "default") != 0) {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s=%s: there is no such profile in %s or %s: "
+                           "correct or unset the variable",
+                           profile_variable(s), name, out->config.path,
+                           out->credentials.path);
     }
-    if (in_credentials + in_config == 0 &&
-        strcmp(profile_name(s), "default") != 0) {
-        return errmsg_text(
-            em, ERR_INVALID,
-            "%s=%s: there is no such profile in %s or %s: correct or unset the "
-            "variable",
-            profile_variable(s), profile_name(s),
-            either(variable(s, "AWS_CONFIG_FILE"), "~/.aws/config"),
-            either(variable(s, "AWS_SHARED_CREDENTIALS_FILE"),
-                   "~/.aws/credentials"));
+    return rc;
+}
+
+/* --- settings, from variables or from the profile --- */
+
+/* Return the variable `name` if it is set, and otherwise `fallback`. */
+static struct aws_setting variable_or(const struct s3 *s, const char *name,
+                                      struct aws_setting fallback)
+{
+    const char *value = variable(s, name);
+
+    if (value == NULL || value[strspn(value, " \t\r\n")] == '\0') {
+        return fallback;
+    }
+    return (struct aws_setting){.key = name, .value = value};
+}
+
+/* Copy the value of `from` to *out, which the caller must free. It is NULL if
+ * the value is missing or empty.
+ *
+ * Like the AWS CLI, we do not strip quotes from a value. If we sent such a
+ * value, the server would only say that the key or region is wrong. So we
+ * refuse it here, with a clear error. */
+static int copy_value(struct aws_setting from, char **out, struct errmsg *em)
+{
+    *out = copy_trimmed(text_bytes(either(from.value, "")));
+    if (*out != NULL && flag_is_quoted(*out)) {
+        return aws_setting_refuse(&from, "has quotes around it: remove them",
+                                  em);
     }
     return 0;
 }
 
-/* Return a copy of `value`. If that is NULL, use the setting `key` from the
- * profile instead. Returns NULL if the result is empty. */
-static char *setting(const char *value, const struct buf *profile,
-                     const char *key)
+/* Return whether a switch is set to true, or was probably meant to be. */
+static bool may_be_on(struct aws_setting s)
 {
-    return copy_trimmed(value != NULL ? text_bytes(value)
-                                      : s3_field(buf_bytes(profile), key));
-}
-
-/* --- values in quotes --- */
-
-/* Like the AWS CLI, we do not strip quotes from a value. If we sent such a
- * value, the server would only say that the key or region is wrong. So we check
- * for quotes ourselves, and give a clear error. */
-
-static bool is_in_quotes(struct bytes value)
-{
-    char *text = copy_trimmed(value);
-    bool is = text != NULL && flag_is_quoted(text);
-
-    xfree(text);
-    return is;
-}
-
-static int check_variable_quotes(const struct s3 *s, const char *name,
-                                 struct errmsg *em)
-{
-    if (!is_in_quotes(text_bytes(either(variable(s, name), "")))) {
-        return 0;
-    }
-    return errmsg_text(em, ERR_INVALID,
-                       "the value of %s has quotes around it: remove them",
-                       name);
-}
-
-static int check_profile_quotes(const struct s3 *s, const struct buf *profile,
-                                const char *key, struct errmsg *em)
-{
-    if (!is_in_quotes(s3_field(buf_bytes(profile), key))) {
-        return 0;
-    }
-    return errmsg_text(
-        em, ERR_INVALID,
-        "the value of %s has quotes around it: remove them from the profile %s "
-        "in %s or %s",
-        key, profile_name(s),
-        either(variable(s, "AWS_SHARED_CREDENTIALS_FILE"),
-               "~/.aws/credentials"),
-        either(variable(s, "AWS_CONFIG_FILE"), "~/.aws/config"));
-}
-
-/* Refuse endpoint settings that are in quotes. Other programs share these
- * files, so we check only the values that we will use. */
-static int check_endpoint_quotes(const struct s3 *s, const struct buf *profile,
-                                 struct errmsg *em)
-{
-    static const struct {
-        const char *variable;
-        const char *fallback; /* another variable */
-        const char *key;
-    } settings[] = {
-        {"AWS_REGION", "AWS_DEFAULT_REGION", "region"},
-        {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "endpoint_url"},
-        {"AWS_S3_ADDRESSING_STYLE", NULL, "addressing_style"},
-        {"AWS_CA_BUNDLE", NULL, "ca_bundle"},
-    };
-    int rc = 0;
-
-    for (size_t i = 0; i < ARRAY_LEN(settings) && rc == 0; i++) {
-        const char *name = settings[i].variable;
-
-        if (variable(s, name) == NULL) {
-            name = either(settings[i].fallback, name);
-        }
-        rc = variable(s, name) != NULL
-                 ? check_variable_quotes(s, name, em)
-                 : check_profile_quotes(s, profile, settings[i].key, em);
-    }
-    return rc;
-}
-
-/* Refuse credentials that are in quotes. We check the profile, or the variables
- * if `profile` is NULL. */
-static int check_key_quotes(const struct s3 *s, const struct buf *profile,
-                            struct errmsg *em)
-{
-    static const char *const names[][2] = {
-        {"AWS_ACCESS_KEY_ID", "aws_access_key_id"},
-        {"AWS_SECRET_ACCESS_KEY", "aws_secret_access_key"},
-        {"AWS_SESSION_TOKEN", "aws_session_token"},
-    };
-    int rc = 0;
-
-    for (size_t i = 0; i < ARRAY_LEN(names) && rc == 0; i++) {
-        rc = profile == NULL
-                 ? check_variable_quotes(s, names[i][0], em)
-                 : check_profile_quotes(s, profile, names[i][1], em);
-    }
-    return rc;
+    return s.value != NULL && strcasestr(s.value, "true") != NULL;
 }
 
 /* --- endpoints --- */
@@ -273,42 +186,98 @@ bool s3_parse_url(struct bytes url, struct addr *out, struct bytes *path)
     return is_valid && !out->is_unix;
 }
 
-/* Work out the endpoint for S3, or for STS if `bucket` is "". Our error message
- * omits the URL, because it may contain a password. */
-static int set_endpoint(const struct s3 *s, const struct buf *profile,
-                        const char *bucket, struct s3_endpoint *out,
-                        struct errmsg *em)
+/* The profile and the variables name no endpoint, so it is Amazon's. Refuse the
+ * switches that select another one than its ordinary endpoint. */
+static int check_variants(const struct s3 *s, const struct aws_profile *p,
+                          bool is_s3, struct errmsg *em)
 {
-    bool is_s3 = bucket[0] != '\0';
-    const char *own =
-        variable(s, is_s3 ? "AWS_ENDPOINT_URL_S3" : "AWS_ENDPOINT_URL_STS");
-    char *url = setting(either(own, variable(s, "AWS_ENDPOINT_URL")), profile,
-                        "endpoint_url");
-    char *style = setting(variable(s, "AWS_S3_ADDRESSING_STYLE"), profile,
-                          "addressing_style");
-    /* Decide whether the bucket name goes into the host name. By default we do
-     * that only for AWS, and not for a name with dots, which AWS's certificates
-     * do not cover. */
-    bool is_in_host =
-        is_s3 &&
-        (style != NULL && strcmp(style, "auto") != 0
-             ? strcmp(style, "virtual") == 0
-             : url == NULL && bucket[strspn(bucket, NAME_CHARS)] == '\0');
-    struct bytes path;
+    const struct aws_setting none = {0};
+    const struct aws_setting switches[] = {
+        variable_or(s, "AWS_USE_FIPS_ENDPOINT",
+                    aws_profile_get(p, "use_fips_endpoint")),
+        variable_or(s, "AWS_USE_DUALSTACK_ENDPOINT",
+                    aws_profile_get(p, "use_dualstack_endpoint")),
+        is_s3 ? aws_profile_get_s3(p, "use_dualstack_endpoint") : none,
+        is_s3 ? aws_profile_get_s3(p, "use_accelerate_endpoint") : none,
+    };
 
-    /* A profile with a "services" setting may define its endpoint in a section
-     * that we do not read. We must not send its data to AWS instead, so we fail
-     * with an invalid URL. */
-    if (url == NULL && s3_field(buf_bytes(profile), "services").len > 0) {
-        url = xstrdup("");
-    } else if (url == NULL) {
-        url = xasprintf("https://%s.%s.amazonaws.com%s", is_s3 ? "s3" : "sts",
-                        s->region,
-                        strncmp(s->region, "cn-", 3) == 0 ? ".cn" : "");
+    for (size_t i = 0; i < ARRAY_LEN(switches); i++) {
+        if (may_be_on(switches[i])) {
+            return aws_setting_refuse(
+                &switches[i],
+                is_s3 ? "is not supported: set AWS_ENDPOINT_URL_S3 to the "
+                        "endpoint that you want"
+                      : "is not supported: set AWS_ENDPOINT_URL_STS to the "
+                        "endpoint that you want",
+                em);
+        }
     }
+    return 0;
+}
+
+/* Find the setting that names the endpoint of S3 or STS. out->value is NULL if
+ * we are to use Amazon's. */
+static int find_endpoint(const struct s3 *s, const struct aws_profile *p,
+                         bool is_s3, struct aws_setting *out, struct errmsg *em)
+{
+    const struct aws_setting ignores =
+        variable_or(s, "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
+                    aws_profile_get(p, "ignore_configured_endpoint_urls"));
+    int rc = 0;
+
+    *out = variable_or(
+        s, is_s3 ? "AWS_ENDPOINT_URL_S3" : "AWS_ENDPOINT_URL_STS",
+        variable_or(s, "AWS_ENDPOINT_URL", (struct aws_setting){0}));
+    if (out->value == NULL) {
+        rc = aws_profile_endpoint(p, is_s3 ? "s3" : "sts", out, em);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    if (out->value == NULL) {
+        return check_variants(s, p, is_s3, em);
+    }
+    if (may_be_on(ignores)) {
+        return aws_setting_refuse(&ignores,
+                                  "is true, but an endpoint is set too: remove "
+                                  "one of them",
+                                  em);
+    }
+    return 0;
+}
+
+/* Decide whether the name of the bucket goes into the host name. By default we
+ * do that only for Amazon, and not for a name with dots, which Amazon's
+ * certificates do not cover. Returns 1 if it does. */
+static int is_in_host(const struct s3 *s, const struct aws_profile *p,
+                      const char *bucket, bool is_amazon, struct errmsg *em)
+{
+    struct aws_setting given = aws_profile_get_s3(p, "addressing_style");
+    char *style;
+
+    if (given.value == NULL) {
+        given = aws_profile_get(p, "addressing_style");
+    }
+    int rc = copy_value(variable_or(s, "AWS_S3_ADDRESSING_STYLE", given),
+                        &style, em);
+    bool is = style != NULL && strcmp(style, "auto") != 0
+                  ? strcmp(style, "virtual") == 0
+                  : is_amazon && bucket[strspn(bucket, NAME_CHARS)] == '\0';
+
+    xfree(style);
+    return rc < 0 ? rc : is;
+}
+
+/* Fill *out with the address of `bucket` at `url`. Returns false if the URL is
+ * invalid. */
+static bool place_bucket(const char *url, const char *bucket, bool is_virtual,
+                         struct s3_endpoint *out)
+{
+    struct bytes path;
     bool is_valid = s3_parse_url(text_bytes(url), &out->addr, &path) &&
                     strpbrk(url, "?# \r\n") == NULL;
-    if (is_valid && is_in_host) {
+
+    if (is_valid && is_virtual) {
         struct addr a = out->addr;
 
         is_valid = snprintf(out->addr.host, ADDR_HOST_MAX, "%s.%s", bucket,
@@ -317,19 +286,75 @@ static int set_endpoint(const struct s3 *s, const struct buf *profile,
     }
     out->path = xasprintf("%.*s%s%s", (int)path.len, path.data,
                           bucket[0] != '\0' ? "/" : "", bucket);
+    return is_valid;
+}
+
+/* Work out the endpoint for S3, or for STS if `bucket` is "". */
+static int set_endpoint(const struct s3 *s, const struct aws_profile *p,
+                        const char *bucket, struct s3_endpoint *out,
+                        struct errmsg *em)
+{
+    bool is_s3 = bucket[0] != '\0';
+    struct aws_setting given;
+    char *url = NULL;
+    int rc = find_endpoint(s, p, is_s3, &given, em);
+
+    rc = rc < 0 ? rc : copy_value(given, &url, em);
+    if (rc == 0 && is_s3) {
+        rc = is_in_host(s, p, bucket, url == NULL, em);
+    }
+    if (rc >= 0 && url == NULL) {
+        given = (struct aws_setting){.key = "the region's endpoint"};
+        url = xasprintf("https://%s.%s.amazonaws.com%s", is_s3 ? "s3" : "sts",
+                        s->region,
+                        strncmp(s->region, "cn-", 3) == 0 ? ".cn" : "");
+    }
+    if (rc >= 0 && !place_bucket(url, bucket, rc == 1, out)) {
+        rc = aws_setting_refuse(
+            &given, "is not a URL of the form https://HOST[:PORT]", em);
+    }
     xfree(url);
-    xfree(style);
-    return is_valid ? 0
-                    : errmsg_text(em, ERR_INVALID,
-                                  "set AWS_ENDPOINT_URL to a URL of the form "
-                                  "https://HOST[:PORT]");
+    return rc < 0 ? rc : 0;
+}
+
+static int set_region(struct s3 *s, const struct aws_profile *p,
+                      struct errmsg *em)
+{
+    struct aws_setting given = variable_or(
+        s, "AWS_REGION",
+        variable_or(s, "AWS_DEFAULT_REGION", aws_profile_get(p, "region")));
+
+    given.value = either(given.value, "us-east-1");
+    int rc = copy_value(given, &s->region, em);
+
+    if (rc == 0 &&
+        (s->region == NULL || strpbrk(s->region, "/.:@ ,#;\t\r\n") != NULL)) {
+        return aws_setting_refuse(
+            &given, "is not the name of a region, such as us-east-1", em);
+    }
+    return rc;
+}
+
+/* Set the endpoint at which we log in with a web identity. */
+static int set_login(struct s3 *s, const struct aws_profile *p,
+                     struct errmsg *em)
+{
+    struct aws_setting role = aws_profile_get(p, "role_arn");
+
+    /* The AWS CLI would prefer this role to the web identity. */
+    if (role.value != NULL && variable(s, "AWS_ACCESS_KEY_ID") == NULL &&
+        aws_profile_get(p, "web_identity_token_file").value == NULL) {
+        return aws_setting_refuse(
+            &role, "is not supported: remove it, and set AWS_ROLE_ARN", em);
+    }
+    return set_endpoint(s, p, "", &s->sts, em);
 }
 
 int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
 {
     const char *name = strncmp(url, "s3://", 5) == 0 ? url + 5 : "";
     int len = (int)strspn(name, NAME_CHARS "._ABCDEFGHIJKLMNOPQRSTUVWXYZ");
-    struct buf profile;
+    struct aws_profile profile;
 
     s->prefix =
         name[len] == '/' ? xasprintf("%s/", name + len + 1) : xstrdup("");
@@ -348,24 +373,17 @@ int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
                            "AWS_ACCESS_KEY_ID and AWS_ENDPOINT_URL");
     }
     char *bucket = xasprintf("%.*s", len, name);
-    int rc = read_profiles(s, &profile, em);
+    int rc = read_profile(s, &profile, em);
+    struct aws_setting ca =
+        variable_or(s, "AWS_CA_BUNDLE", aws_profile_get(&profile, "ca_bundle"));
 
-    rc = rc < 0 ? rc : check_endpoint_quotes(s, &profile, em);
-    buf_append_str(&profile, "region: us-east-1\n"); /* the default */
-    s->region = setting(
-        either(variable(s, "AWS_REGION"), variable(s, "AWS_DEFAULT_REGION")),
-        &profile, "region");
-    s->ca_file = setting(variable(s, "AWS_CA_BUNDLE"), &profile, "ca_bundle");
-    if (rc == 0 &&
-        (s->region == NULL || strpbrk(s->region, "/.:@ ,\r\n") != NULL)) {
-        rc = errmsg_text(em, ERR_INVALID,
-                         "AWS_REGION is not the name of a region");
-    }
+    rc = rc < 0 ? rc : copy_value(ca, &s->ca_file, em);
+    rc = rc < 0 ? rc : set_region(s, &profile, em);
     rc = rc < 0 ? rc : set_endpoint(s, &profile, bucket, &s->bucket, em);
     if (rc == 0 && variable(s, TOKEN_FILE) != NULL) {
-        rc = set_endpoint(s, &profile, "", &s->sts, em);
+        rc = set_login(s, &profile, em);
     }
-    buf_release(&profile);
+    aws_profile_release(&profile);
     xfree(bucket);
     return rc;
 }
@@ -577,36 +595,45 @@ static int maybe_log_in(struct s3 *s, login_fn *log_in, struct errmsg *em)
     return 0;
 }
 
+static int take_settings(struct s3 *s, const struct aws_profile_keys *from,
+                         struct errmsg *em)
+{
+    struct s3_keys k = {0};
+
+    if (copy_value(from->id, &k.id, em) < 0 ||
+        copy_value(from->secret, &k.secret, em) < 0 ||
+        copy_value(from->token, &k.token, em) < 0) {
+        s3_keys_release(&k);
+        return -EACCES;
+    }
+    return take_keys(s, k, em);
+}
+
 int s3_find_keys(struct s3 *s, struct errmsg *em)
 {
-    struct buf profile;
-    struct s3_keys k;
+    const struct aws_setting none = {0};
+    struct aws_profile profile;
+    struct aws_profile_keys keys;
+    int rc;
 
     if (variable(s, "AWS_ACCESS_KEY_ID") != NULL) {
-        if (check_key_quotes(s, NULL, em) < 0) {
-            return -EACCES;
-        }
-        k = (struct s3_keys){copy_variable(s, "AWS_ACCESS_KEY_ID"),
-                             copy_variable(s, "AWS_SECRET_ACCESS_KEY"),
-                             copy_variable(s, "AWS_SESSION_TOKEN")};
-        return take_keys(s, k, em);
+        keys.id = variable_or(s, "AWS_ACCESS_KEY_ID", none);
+        keys.secret = variable_or(s, "AWS_SECRET_ACCESS_KEY", none);
+        keys.token = variable_or(s, "AWS_SESSION_TOKEN", none);
+        return take_settings(s, &keys, em);
     }
     if (variable(s, TOKEN_FILE) != NULL) {
         return maybe_log_in(s, assume_role, em);
     }
     /* Read the files each time, because other programs renew the keys. */
-    if (read_profiles(s, &profile, em) < 0 ||
-        check_key_quotes(s, &profile, em) < 0) {
-        buf_release(&profile);
-        return -EACCES;
+    if (read_profile(s, &profile, em) < 0 ||
+        aws_profile_keys(&profile, &keys, em) < 0) {
+        rc = -EACCES;
+    } else if (keys.id.value == NULL && variable(s, AGENT_URI) != NULL) {
+        rc = maybe_log_in(s, log_in_at_agent, em);
+    } else {
+        rc = take_settings(s, &keys, em);
     }
-    k = (struct s3_keys){setting(NULL, &profile, "aws_access_key_id"),
-                         setting(NULL, &profile, "aws_secret_access_key"),
-                         setting(NULL, &profile, "aws_session_token")};
-    buf_release(&profile);
-    if (k.id == NULL && variable(s, AGENT_URI) != NULL) {
-        s3_keys_release(&k);
-        return maybe_log_in(s, log_in_at_agent, em);
-    }
-    return take_keys(s, k, em);
+    aws_profile_release(&profile);
+    return rc;
 }

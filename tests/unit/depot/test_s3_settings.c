@@ -8,6 +8,8 @@
 
 #include "tests/unit/depot/bucket_fixture.h"
 
+#define KEYS "aws_access_key_id=KEY\naws_secret_access_key=SECRET\n"
+
 static enum mem_fault deny(void *ctx, const struct s3_exchange *x)
 {
     return MEM_DENY;
@@ -126,6 +128,85 @@ TEST(test_wrong_settings_are_refused_without_repeating_them)
     assert_int_equal(reopen("s3://b"), ERR_INVALID);
 }
 
+#define ONE "endpoint_url = http://localhost:1\n"
+#define TWO "endpoint_url = http://localhost:2\n"
+
+/* tests/foreign/buckets/test_profiles.py compares more files with botocore. */
+TEST(test_a_profile_is_read_by_its_structure)
+{
+    static const char one[] = "http://localhost:1/b/f";
+    static const char *const cases[][2] = {
+        {"[profile x]\nservices = s\n" TWO "[services s]\ns3 =\n  " ONE, one},
+        {"[profile x]\nservices = s\n" ONE "[services s]\nsts =\n  " TWO, one},
+        {"[profile x]\ndynamodb =\n  " TWO ONE, one},
+        {"[profile x]\ns3 =\n  " ONE, one},
+        {"[profile x]\n" ONE "s3 =\n\taddressing_style = virtual",
+         "http://b.localhost:1/f"},
+        {"[profile 'x']\n  Endpoint_URL: http://localhost:1", one},
+        {"[DEFAULT]\n" ONE "[profile x]", one},
+        {"[x]\n" ONE, one},
+        {"[x]\n" TWO "[profile x]\n" ONE, one},
+        {"[profile x]\nuse_fips_endpoint = true\n" ONE, one},
+    };
+
+    way.fault = deny;
+    way.variables = VARIABLES("AWS_ENDPOINT_URL=", "AWS_CONFIG_FILE=config",
+                              "AWS_PROFILE=x");
+    for_each_row (i, cases) {
+        sim_vfs_put(disk, "config", text_bytes(cases[i][0]));
+        assert_int_equal(reopen("s3://b"), 0);
+        assert_int_equal(put("f"), -EACCES);
+        assert_string_equal(way.last_url, cases[i][1]);
+        sim_vfs_remove(disk, "config");
+    }
+}
+
+TEST(test_a_doubtful_profile_is_refused_with_its_line)
+{
+    static const char *const cases[][2] = {
+        {ONE, "line 1: begin with a section"},
+        {"[profile x]\nhunter2", "line 2: write it as"},
+        {"[profile x]\r\n" ONE TWO, "line 3: endpoint_url occurs twice"},
+        {"[profile x]\n[profile x]", "line 2: this section occurs twice"},
+        {"[profile 'x']\n[profile x]", "line 2: this section is for the same"},
+        {"[profile x]\nservices = s\n" ONE, "line 2: services names"},
+        {"[profile x]\nregion = far # away", "line 2: region is not"},
+        {"[profile x]\noutput = json\n  " ONE, "line 2: output has a value"},
+        {"[profile x]\ns3 =\n\u00a0" ONE, "line 3: the key or its indentation"},
+        {"[profile x]\n" ONE "s3 =\n " TWO, "line 4: endpoint_url differs"},
+        {"[x]\n" ONE "[profile x]", "line 2: endpoint_url is in a section"},
+        {"[profile x]\nuse_fips_endpoint = True", "line 2: use_fips_endpoint"},
+        {"[profile x]\nignore_configured_endpoint_urls = true\n" ONE,
+         "line 2: ignore_"},
+        {"[profile x]\nrole_arn = r\n" KEYS, "line 2: role_arn is not"},
+        {"[profile x]\naws_access_key_id = K",
+         "line 2: aws_access_key_id needs"},
+    };
+
+    way.variables = VARIABLES("AWS_ENDPOINT_URL=", "AWS_CONFIG_FILE=config",
+                              "AWS_PROFILE=x", "AWS_ACCESS_KEY_ID=");
+    for_each_row (i, cases) {
+        sim_vfs_put(disk, "config", text_bytes(cases[i][0]));
+        assert_true(reopen("s3://b") < 0 || put("f") < 0);
+        expect_message("config, line");
+        expect_message(cases[i][1]);
+        assert_null(strstr(em.text, "hunter2"));
+        assert_int_equal(way.n_requests, 0);
+        sim_vfs_remove(disk, "config");
+    }
+    way.variables = VARIABLES("AWS_CONFIG_FILE=~/config");
+    assert_int_equal(reopen("s3://b"), ERR_INVALID);
+}
+
+TEST(test_keys_come_from_one_file)
+{
+    way.variables = VARIABLES("AWS_ACCESS_KEY_ID=", "HOME=home");
+    sim_vfs_put(disk, "home/.aws/credentials", text_bytes("[default]\n" KEYS));
+    sim_vfs_put(disk, "home/.aws/config",
+                text_bytes("[default]\naws_session_token = OLD"));
+    assert_int_equal(put("f"), 0);
+}
+
 TEST(test_both_variables_select_a_profile)
 {
     static const struct {
@@ -190,11 +271,14 @@ TEST(test_shared_file_is_read_again_after_its_keys_were_replaced)
 TEST(test_quoted_values_are_named)
 {
     static const char *const cases[][3] = {
-        {"AWS_ACCESS_KEY_ID=", "aws_access_key_id = \"KEY\"\r\n",
+        {"AWS_ACCESS_KEY_ID=",
+         "aws_access_key_id = \"KEY\"\r\naws_secret_access_key=S",
          "aws_access_key_id has quotes"},
-        {"AWS_ACCESS_KEY_ID=", "aws_secret_access_key='SECRET'",
+        {"AWS_ACCESS_KEY_ID=",
+         "aws_access_key_id=K\naws_secret_access_key='SECRET'",
          "aws_secret_access_key has quotes"},
-        {"AWS_ACCESS_KEY_ID=", "aws_session_token=\342\200\234T\342\200\235",
+        {"AWS_ACCESS_KEY_ID=",
+         KEYS "aws_session_token=\342\200\234T\342\200\235",
          "aws_session_token has quotes"},
         {"AWS_ENDPOINT_URL=", "endpoint_url=\"https://localhost\"",
          "endpoint_url has quotes"},
@@ -205,7 +289,7 @@ TEST(test_quoted_values_are_named)
         {"AWS_SECRET_ACCESS_KEY=\"SECRET\"", "",
          "AWS_SECRET_ACCESS_KEY has quotes"},
     };
-    char text[100];
+    char text[200];
 
     for_each_row (i, cases) {
         (void)snprintf(text, sizeof(text), "[default]\n%s", cases[i][1]);
