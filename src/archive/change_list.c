@@ -18,6 +18,9 @@ struct change_list {
     /* The range of held changes that we may not simply pass on. If no later
      * line settles their time, we refuse the query. */
     struct doubt doubt;
+    /* The last leg ended before the last revision of its run. */
+    bool is_cut_short;
+    int64_t until; /* when the last state of that leg ended; 0 if unknown */
 };
 
 /* --- changes --- */
@@ -109,11 +112,56 @@ static void list_leg(struct change_list *list)
         }
     }
     replayer_end(&w->replay);
-    list->r->lacks_lines |= !replayer_is_complete(&w->replay) &&
-                            w->replay.point.revision < w->limit;
+    uint64_t revision = w->replay.point.revision;
+    bool lacks_lines = !replayer_is_complete(&w->replay) && revision < w->limit;
+
+    list->r->lacks_lines |= lacks_lines;
+    list->is_cut_short = lacks_lines && revision < w->replay.run->tip.revision;
+    list->until = w->replay.until;
 }
 
 /* --- gaps and restores --- */
+
+bool reading_add_hole(struct reading *r, uint64_t revision, int64_t until)
+{
+    const struct archive_moment *end = &r->q->until;
+
+    if (!moment_is_last(end) &&
+        (end->second != 0 ? end->second <= until : end->revision <= revision)) {
+        return false;
+    }
+    if (!r->hole.exists) {
+        r->hole = (struct hole){
+            .exists = true, .after = revision, .has_earlier = r->has_passed};
+    }
+    r->hole.resumed = 0;
+    return true;
+}
+
+/* Return whether `run` is the newest one, and has nothing but bases. A member
+ * writes a base without waiting for the changes before it, so these may simply
+ * not be due yet. */
+static bool is_early_base(const struct run *run)
+{
+    for (size_t i = 0; i < run->files.n; i++) {
+        if (!run->files.items[i].f.is_base) {
+            return false;
+        }
+    }
+    return run->previous != NULL && run->next == NULL;
+}
+
+/* Changes are missing between the last leg and the one that begins. */
+static void add_gap(const struct change_list *list)
+{
+    struct reading *r = list->r;
+    const struct walk *w = &list->walk;
+
+    if (!r->q->allows_gaps &&
+        reading_add_hole(r, w->left_at.revision, list->until)) {
+        r->hole.resumed = w->replay.point.revision;
+    }
+}
 
 /* Tell the user that changes are missing, from where our last replay stopped up
  * to `revision`. */
@@ -128,6 +176,9 @@ static void note_gap(const struct change_list *list, uint64_t revision)
                    "the changes after revision %" PRIu64 " and up to %" PRIu64
                    " are missing\n",
                    after, revision);
+        if (!is_early_base(list->walk.replay.run)) {
+            add_gap(list);
+        }
     }
 }
 
@@ -180,6 +231,7 @@ static void note_restore(const struct change_list *list)
                time_text_print_in(run->began, r->q->zone, began), path, parent);
     if (run_follows_gap(run) && !w->has_kept_store) {
         note_late_beginning(list);
+        add_gap(list);
     }
     xfree(parent);
     xfree(path);
@@ -227,6 +279,9 @@ static int cross_boundary(const struct change_list *list, struct errmsg *em)
 
     if (w->replay.is_unproven) {
         return catalog_error(list->r->all->catalog, em);
+    }
+    if (list->is_cut_short) {
+        add_gap(list);
     }
     switch (w->boundary) {
     case WALK_START:

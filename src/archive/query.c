@@ -16,6 +16,9 @@
 #include "src/archive/spans.h"
 #include "src/base/alloc.h"
 
+/* An archive whose newest file is at most this old may still be written. */
+#define FRESH_S 10
+
 /* --- describing the state that was read --- */
 
 /* If the history of `run` goes on after `revision`, describe those newer
@@ -30,8 +33,10 @@ static void leave_out(const struct reading *r, const struct run *run,
     if (later->n_revisions > 0 || revision == 0 || last <= revision) {
         return;
     }
-    *later = (struct archive_later){last - revision, last, end->seen,
-                                    run_history_path(r->all, end)};
+    *later = (struct archive_later){.n_revisions = last - revision,
+                                    .revision = last,
+                                    .second = end->seen,
+                                    .dir = run_history_path(r->all, end)};
     for (size_t i = 0; i < end->files.n; i++) {
         const struct archive_file *f = &end->files.items[i].f;
 
@@ -58,6 +63,7 @@ static void find_later(const struct reading *r)
     if (parent != NULL) {
         leave_out(r, parent, run->origin->point.revision);
     }
+    r->out->later.has_rest = run_history_end(run)->has_rest;
 }
 
 static void note_run(const struct reading *r, const struct run *run,
@@ -89,6 +95,27 @@ static void note_damage(const struct reading *r)
     }
 }
 
+/* Return whether the query asks for the last state, and we have stopped before
+ * it. */
+static bool lacks_end(const struct reading *r)
+{
+    const struct replayer *p = &r->replay;
+
+    return !p->is_reached && moment_is_last(&p->at) &&
+           (r->skipped != NULL || p->run->has_rest || !replayer_is_complete(p));
+}
+
+/* Members write their files independently, and merge them while we list them.
+ * So in an archive that is being written, a gap can show for a moment. Return
+ * whether that may be all that we see. */
+static bool may_be_filled(const struct reading *r)
+{
+    const struct run *run = r->skipped != NULL ? r->skipped : r->replay.run;
+
+    return r->all->catalog->n_damaged == 0 && !run->has_rest &&
+           r->q->now != 0 && r->q->now - run->seen <= FRESH_S;
+}
+
 /* We have read the last state that we could. Warn the user about anything in
  * the archive that may be newer. */
 static void note_newer(const struct reading *r)
@@ -97,9 +124,7 @@ static void note_newer(const struct reading *r)
     const struct run *run = r->replay.run;
     const struct run *end = run_history_end(run);
 
-    r->out->is_damaged = r->skipped != NULL || run->has_rest ||
-                         !replayer_is_complete(&r->replay);
-    if (r->out->is_damaged) {
+    if (lacks_end(r)) {
         note_damage(r);
     }
     if (!run_set_has(selected, end)) {
@@ -225,6 +250,24 @@ static enum replay_result replay_run(struct reading *r, const struct run *run)
     return result;
 }
 
+/* Answer with the state in r->replay, unless it is less than the query asks
+ * for. Every reader of an archive passes this check. */
+static int take_answer(struct reading *r, struct errmsg *em)
+{
+    const struct replayer *p = &r->replay;
+
+    if (lacks_end(r)) {
+        (void)reading_add_hole(r, p->point.revision, p->until);
+    }
+    take_state(r);
+    r->out->is_damaged = r->hole.exists;
+    r->out->may_be_filled = r->hole.exists && may_be_filled(r);
+    if (r->hole.exists && !r->is_listing) {
+        return reading_refuse_damage(r, em);
+    }
+    return 0;
+}
+
 /* Turn the result of r->replay into an answer or an error. */
 static int conclude(struct reading *r, enum replay_result result,
                     struct errmsg *em)
@@ -240,8 +283,7 @@ static int conclude(struct reading *r, enum replay_result result,
     }
     switch (result) {
     case REPLAY_DONE:
-        take_state(r);
-        return 0;
+        return take_answer(r, em);
     case REPLAY_NO_BASE:
     case REPLAY_TOO_SHORT:
         replayer_release(&r->replay);

@@ -4,7 +4,8 @@
  *
  * An archive may hold several clusters and runs (runs.h). If more than one
  * matches the query, we do not guess. We fail, and list them for the user to
- * choose from. */
+ * choose from. Nor do we answer with an earlier state if the requested one
+ * cannot be read. We fail, and suggest the query for that earlier state. */
 
 #ifndef SRC_ARCHIVE_QUERY_H
 #define SRC_ARCHIVE_QUERY_H
@@ -49,6 +50,12 @@ struct archive_query {
      * older cluster's changes. */
     struct archive_moment since;
     archive_change_cb *cb; /* NULL if changes are not needed */
+    /* If set, the caller ignores the changes after this moment, so it does not
+     * matter whether we can read them. */
+    struct archive_moment until;
+    /* Do not fail if changes are missing in the middle of the list. The caller
+     * checks archive_state.missing instead. */
+    bool allows_gaps;
     /* If the cluster was restored to an earlier state, leave out the changes
      * that the restore threw away. */
     bool skips_lost;
@@ -90,16 +97,22 @@ struct archive_later {
     uint64_t revision;    /* the last of these revisions */
     int64_t second;       /* all of them were made by this time; 0 if unknown */
     char *dir;            /* path to restore them from; owned */
+    bool has_rest;        /* more may follow, in files that we cannot read */
 };
 
 struct archive_state {
     struct kvstore *store; /* owned; freed by archive_state_release */
     uint64_t revision;
-    uint64_t sum;    /* checksum of the history; 0 in the old format */
-    int64_t second;  /* time of the last write; 0 if unknown */
-    int64_t until;   /* nothing changed until this time; 0 if unknown */
-    char *folder;    /* the folder that we read last; owned */
-    bool is_damaged; /* the newest changes cannot be read */
+    uint64_t sum;   /* checksum of the history; 0 in the old format */
+    int64_t second; /* time of the last write; 0 if unknown */
+    int64_t until;  /* nothing changed until this time; 0 if unknown */
+    char *folder;   /* the folder that we read last; owned */
+    /* The query needs changes that are damaged or missing. archive_read fails
+     * then, and only archive_read_history returns the state before them. */
+    bool is_damaged;
+    /* Set with is_damaged if no file is damaged, and the newest one is only
+     * seconds old. A member may be about to write the missing changes. */
+    bool may_be_filled;
     /* `store` lacks some keys, because we found no full backup to start from.
      * This can only happen when the query lists changes. */
     bool is_partial;
@@ -144,8 +157,9 @@ bool archive_exists(struct vfs *fs, const char *dir);
 /* Rebuild the state at the time or revision q->at. The caller must release *out
  * even after an error. `em` explains each of these errors:
  *
- *   ERR_NOT_FOUND  there is no archive, it lacks this time or revision, several
- *                  runs match the query, or the run may be forged (plain.c)
+ *   ERR_NOT_FOUND  there is no archive, it lacks this time or revision, changes
+ *                  that we need are damaged or missing, several runs match the
+ *                  query, or the run may be forged (plain.c)
  *   ERR_CHANGED    files that we needed were deleted while we were reading
  *   ERR_DAMAGED    the files contradict each other
  *
@@ -161,7 +175,8 @@ void archive_try_choices(const struct archive_query *refused,
                          struct archive_state *s);
 
 /* Like archive_read, for a caller that has already found the runs in `all`.
- * Reads the last state of the runs in `history`. */
+ * Reads the last state of the runs in `history`, or the last one that can be
+ * read, and then sets out->is_damaged. */
 MUST_CHECK int archive_read_history(const struct archive_query *q,
                                     const struct runs *all,
                                     const struct run_set *history,

@@ -11,6 +11,16 @@
 #include "src/archive/choice.h"
 #include "src/archive/replayer.h"
 
+/* The first place at which we lack changes that the query needs. */
+struct hole {
+    bool exists;
+    uint64_t after;   /* the last revision before it */
+    bool has_earlier; /* we have listed changes before it */
+    /* The revision from which nothing more is missing, or 0 if the end is
+     * missing too. */
+    uint64_t resumed;
+};
+
 struct reading {
     const struct archive_query *q;
     const struct runs *all;
@@ -29,6 +39,7 @@ struct reading {
     bool lacks_times; /* we could not read a file whose timestamps we need */
     /* We found no full backup to start from, or a list of changes has a gap. */
     bool lacks_base;
+    struct hole hole;
 };
 
 /* --- change_list.c --- */
@@ -37,6 +48,11 @@ struct reading {
  * moment q->at. Afterwards, r->replay holds the resulting state. Returns the
  * same errors as archive_read. */
 MUST_CHECK int reading_list_changes(struct reading *r, struct errmsg *em);
+
+/* Record in r->hole that we cannot read the changes after `revision`, unless
+ * the query does not need them. `until` is the time until which that revision
+ * was the newest, or 0. Returns whether the query needs them. */
+bool reading_add_hole(struct reading *r, uint64_t revision, int64_t until);
 
 /* --- objections.c --- */
 
@@ -61,6 +77,10 @@ int reading_blame_hidden(const struct reading *r, struct errmsg *em);
 
 /* Refuse because the selected runs do not have the requested moment. */
 int reading_refuse_moment(const struct reading *r, struct errmsg *em);
+
+/* Refuse because of r->hole. We suggest the state in r->out, or for a list of
+ * changes the parts before and after the hole. Frees r->out->store. */
+int reading_refuse_damage(const struct reading *r, struct errmsg *em);
 
 /* Refuse because the user could mean any of `runs`. */
 int reading_refuse_choice(const struct reading *r, const struct run_set *runs,

@@ -342,6 +342,65 @@ int reading_refuse_lost(const struct reading *r, const struct run *run,
         "left out: to get them back, export it with --at, and import it");
 }
 
+/* --- damaged and missing files --- */
+
+static int refuse_list(const struct reading *r, struct errmsg *em)
+{
+    const struct hole *hole = &r->hole;
+    int rc = errmsg_text(em, ERR_NOT_FOUND,
+                         "%s lacks changes after revision %" PRIu64
+                         ", because files are damaged or missing",
+                         r->q->dir, hole->after);
+
+    if (hole->resumed != 0) {
+        add_choice(
+            r, xstrdup(r->q->dir),
+            (struct archive_moment){.revision = hole->resumed},
+            xasprintf("the changes after revision %" PRIu64, hole->resumed));
+    }
+    /* An undo needs all changes up to the present, whatever its period is. */
+    if (hole->has_earlier && r->q->own.cluster == NULL) {
+        const struct errmsg why = *em;
+
+        return errmsg_text(em, rc,
+                           "%s. The list is complete with --until %" PRIu64,
+                           why.text, hole->after);
+    }
+    return rc;
+}
+
+int reading_refuse_damage(const struct reading *r, struct errmsg *em)
+{
+    struct archive_state *out = r->out;
+    char time[TIME_TEXT_ZONE_SIZE];
+    struct buf text = {0};
+
+    ASSERT(r->hole.exists);
+    if (r->q->cb == NULL) {
+        buf_printf(&text,
+                   "the last state that can be read, revision %" PRIu64
+                   ", %zu keys",
+                   out->revision, kvstore_len(out->store));
+        if (out->second != 0) {
+            buf_printf(&text, ", written at %s",
+                       time_text_print_in(out->second, r->q->zone, time));
+        }
+        add_choice(r, xstrdup(out->dir),
+                   (struct archive_moment){.revision = out->revision},
+                   xstrdup(buf_cstr(&text)));
+        buf_release(&text);
+    }
+    kvstore_free(out->store);
+    out->store = NULL;
+    if (r->q->cb != NULL) {
+        return refuse_list(r, em);
+    }
+    return errmsg_text(em, ERR_NOT_FOUND,
+                       "the last state in %s cannot be read, because files "
+                       "after revision %" PRIu64 " are damaged or missing",
+                       r->q->dir, out->revision);
+}
+
 /* --- an uncertain time --- */
 
 /* Describe why the time of some changes is not known. */

@@ -188,9 +188,6 @@ static enum archive_search_result read_state(struct archive_search *s)
     int rc = archive_read(&q, &s->state, &em);
 
     s->has_replayed = true;
-    if (rc == 0 && s->state.is_damaged) {
-        rc = errmsg_text(&em, ERR_DAMAGED, "its last changes are damaged");
-    }
     if (rc == 0) {
         return ARCHIVE_SEARCH_FOUND;
     }

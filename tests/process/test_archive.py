@@ -355,9 +355,11 @@ class Archive(unittest.TestCase):
             proc = start_command("changes", archive, "--since", "2h", "--json")
             self.addCleanup(proc.kill)
             shown, notes = proc.communicate(timeout=60 * PATIENCE)
-            self.assertEqual(proc.returncode, 0, notes)
+            self.assertEqual(proc.returncode, 1, notes)
             self.assertEqual([json.loads(line)["revision"] for line in shown.splitlines()], [kept, last])
             self.assertIn("after revision %d and up to %d are missing" % (kept, lost), notes)
+            since = re.search(r"--since (\d+)", notes)[1]
+            self.assertEqual(json.loads(command("changes", archive, "--since", since, "--json"))["revision"], last)
 
     def check_list(self, archive, cluster):
         """The list has the cluster, and finds a damaged file."""

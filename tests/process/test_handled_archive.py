@@ -4,12 +4,15 @@ commands then say what is wrong, and promise only what can still be restored."""
 import glob
 import json
 import os
+import pathlib
 import re
 import subprocess
 import unittest
 
 import clock
+from bucket import Bucket
 from clock import TimedCluster
+from cluster import BINARY, free_port
 from test_archive import bases_in, replace_data, wait_archived, wait_begun
 from test_commands import command, start_command
 from test_lost_disks import start, wait_ready
@@ -39,19 +42,34 @@ class HandledArchive(unittest.TestCase):
         path, = (path for path, first, last in self.files() if first < revision <= last)
         return path
 
-    def problems(self):
-        """Return the report of --verify, which must fail."""
-        with start_command("archive", self.archive, "--verify") as proc:
+    def problems(self, flags=("--verify",)):
+        """Return the report of `archive`, which must fail."""
+        with start_command("archive", self.archive, *flags) as proc:
             said, _ = proc.communicate()
         self.assertEqual(proc.returncode, 1, said)
         return said
 
+    def check_refusals(self, revision):
+        """Each command refuses the last state, and names `revision`, which it can read."""
+        new = os.path.join(self.c.dir, "new")
+        snapshot = os.path.join(self.c.dir, "snapshot.db")
+        for name, *flags in (["export"], ["view", "--port", free_port()], ["restore", "--etcd-snapshot", snapshot],
+                             ["restore", "--id", 1, "--cluster", self.c[1].url, "--data-dir", new]):
+            said = command(name, self.archive, *flags, status=1)
+            self.assertIn("are damaged or missing", said)
+            self.assertNotIn('"key"', said)
+            self.assertEqual(re.findall(r"--at (\d+)", said), [str(revision)])
+        self.assertFalse(os.path.exists(new) or os.path.exists(snapshot))
+        self.assertEqual(json.loads(command("export", self.archive, "--at", revision))["revision"], revision)
+        self.assertIn("--until %d" % revision, command("changes", self.archive, "--since", 1, status=1))
+        self.assertIn("/end", command("changes", self.archive, "--since", 1, "--until", revision))
+        self.assertIn(" --at %d " % revision, self.problems(flags=()))
+
     def test_a_missing_file(self):
         os.remove(self.file_with(self.second))
         self.assertIn("something is missing", self.problems())
-        said = replace_data(self.c, self.archive)
-        self.assertIn("left out: 2 later revisions", said)
-        self.assertNotIn("To list them", said)
+        self.check_refusals(self.first)
+        self.assertIn("left out: 2 later revisions", replace_data(self.c, self.archive, "--at", self.first))
 
     def test_each_attempt_at_a_restore_is_a_cluster_of_its_own(self):
         lost, = glob.glob(self.archive + "/*")
@@ -66,9 +84,21 @@ class HandledArchive(unittest.TestCase):
 
     def test_a_damaged_file(self):
         os.truncate(self.file_with(self.second), 9)
-        span, = json.loads(command("archive", self.archive, "--json"))["spans"]
+        span, = json.loads(self.problems(["--json"]))["spans"]
         self.assertEqual(span["last_revision"], self.first)
         command("export", self.archive, "--at", span["to"])
+        self.check_refusals(self.first)
+        start([self.c[1]], archive=self.archive, if_empty="restore")
+        self.c[1].wait_said("are damaged or missing")
+
+    def test_a_damaged_file_in_a_bucket(self):
+        os.truncate(self.file_with(self.second), 9)
+        with Bucket() as bucket:
+            for path in pathlib.Path(self.archive).glob("*/*/*"):
+                bucket.objects[str(path.relative_to(self.archive))] = path.read_bytes()
+            r = subprocess.run([BINARY, "export", "s3://b"], env=bucket.env, capture_output=True, text=True, check=False)
+        self.assertEqual((r.returncode, r.stdout), (1, ""))
+        self.assertEqual(re.findall(r"--at (\d+)", r.stderr), [str(self.first)])
 
     def test_no_command_is_suggested_that_meets_damage(self):
         os.truncate(self.file_with(self.last), 9)
@@ -79,7 +109,8 @@ class HandledArchive(unittest.TestCase):
     def test_the_last_files_are_unpacked(self):
         paths = [path for path, _, last in self.files() if last == self.last]
         subprocess.run(["gunzip", *paths], check=True)
-        self.assertIn("all later changes are left out", replace_data(self.c, self.archive))
+        self.check_refusals(self.second)
+        self.assertIn("all later changes are left out", replace_data(self.c, self.archive, "--at", self.second))
         self.assertIn("was unpacked", self.problems())
 
     def test_an_unpacked_archive_is_not_taken_for_none(self):

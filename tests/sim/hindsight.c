@@ -46,6 +46,7 @@ bool hindsight_undo(struct place *p, struct archive_own own,
                                     .skips_lost = true,
                                     .refuses_lost = true,
                                     .needs_times = true,
+                                    .allows_gaps = true,
                                     .own = own};
     struct archive_state got;
     bool is_done = place_read(p, &q, &got, NULL) == 0 && !got.is_behind &&

@@ -401,6 +401,29 @@ char *place_path(const struct place *p, const char *folder)
                           : vfs_join(place_location(p), folder);
 }
 
+/* The last state is damaged, and *out has the refusal. Do what a person does,
+ * and run the query that it suggests. If that works, *out becomes its result,
+ * with the notes and the mark of the damage. */
+static int follow_advice(struct archive_query q, struct archive_state *out)
+{
+    struct archive_state earlier;
+    struct errmsg em;
+
+    ASSERT(out->store == NULL);
+    ASSERT(out->n_choices == 1);
+    q.dir = out->choices[0].dir;
+    q.at = out->choices[0].at;
+    if (archive_read(&q, &earlier, &em) < 0) {
+        archive_state_release(&earlier);
+        return ERR_NOT_FOUND;
+    }
+    buf_append(&earlier.notes, out->notes.data, out->notes.len);
+    earlier.is_damaged = true;
+    archive_state_release(out);
+    *out = earlier;
+    return 0;
+}
+
 int place_read(struct place *p, const struct archive_query *q,
                struct archive_state *out, struct errmsg *em)
 {
@@ -416,6 +439,10 @@ int place_read(struct place *p, const struct archive_query *q,
     whole.keys = p->keys[0];
     whole.dir = dir;
     rc = archive_read(&whole, out, em);
+    if (out->is_damaged && q->cb == NULL) {
+        ASSERT(rc == ERR_NOT_FOUND);
+        rc = follow_advice(whole, out);
+    }
     for (size_t i = 0; i < out->n_choices; i++) {
         place_tell(p, 0, out->choices[i].dir, out->choices[i].text);
     }

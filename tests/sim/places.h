@@ -164,7 +164,8 @@ void place_remove(struct place *p, const char *name);
  * owns it. */
 char *place_path(const struct place *p, const char *folder);
 
-/* Read an archive like archive_read. q->dir is relative to the place. */
+/* Read an archive like archive_read. q->dir is relative to the place. If the
+ * last state is damaged, read the one that the refusal suggests. */
 MUST_CHECK int place_read(struct place *p, const struct archive_query *q,
                           struct archive_state *out, struct errmsg *em);
 

@@ -7,9 +7,14 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include <uv.h>
+
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
 #include "src/os/vfs.h"
+
+/* A running member archives a change within this time. */
+#define FILL_MS 4000
 
 struct archive_moment archive_moment_of(const char *text)
 {
@@ -146,6 +151,11 @@ int archive_moment_read(const struct command_line *c,
 {
     int rc = archive_read(q, out, em);
 
+    if (out->may_be_filled && q->cb == NULL) {
+        archive_state_release(out);
+        uv_sleep(FILL_MS);
+        rc = archive_read(q, out, em);
+    }
     if (rc < 0 && q->cb == NULL) {
         archive_try_choices(q, out);
     }

@@ -5,6 +5,7 @@
  * (src/archive/runs.h) that one cluster has written, with gaps between them. */
 
 #include <inttypes.h>
+#include <time.h>
 
 #include "src/archive/choice.h"
 #include "src/archive/spans.h"
@@ -30,6 +31,7 @@ struct entry {
     uint64_t bytes;
     struct archive_state last;
     bool has_last;
+    bool is_broken;      /* a restore of the last state would fail */
     bool is_sound;       /* all files were read without a problem */
     struct buf problems; /* one message per line */
 };
@@ -65,9 +67,10 @@ static void put_text(struct buf *b, const struct entry *e)
     buf_release(&times);
     if (e->has_last) {
         buf_printf(
-            b, "  last state: revision %" PRIu64 ", written at %s, %zu keys\n",
-            e->last.revision, print_time(e->last.second, time),
-            kvstore_len(e->last.store));
+            b,
+            "  last state%s: revision %" PRIu64 ", written at %s, %zu keys\n",
+            e->last.is_damaged ? " that can be read" : "", e->last.revision,
+            print_time(e->last.second, time), kvstore_len(e->last.store));
     }
     buf_printf(b, "  %s%s\n", size_text_of(e->bytes).text,
                e->is_sound ? ", and no file is damaged" : "");
@@ -80,6 +83,9 @@ static void put_text(struct buf *b, const struct entry *e)
     if (e->has_last) {
         buf_append_str(b, "  raftexample restore");
         text_put_shell_word(b, e->dir);
+        if (e->last.is_damaged) {
+            buf_printf(b, " --at %" PRIu64, e->last.revision);
+        }
         age_keys_put_flag(b, e->keys);
         buf_append_str(b, " --members URL,...\n");
     }
@@ -183,14 +189,42 @@ static void add_runs(struct entry *e, const struct run *run)
     e->bytes += run_bytes(run);
 }
 
+static bool has_bad_file(const struct run_set *runs)
+{
+    struct buf problems = {0};
+
+    for (size_t i = 0; i < runs->n; i++) {
+        run_print_problems(runs->items[i], &problems);
+    }
+    bool has = problems.len > 0;
+
+    buf_release(&problems);
+    return has;
+}
+
+/* Reading the last state has returned `rc`. Return whether that shows a fault,
+ * rather than an archive that is being written. */
+static bool is_broken(const struct entry *e, int rc, int64_t now)
+{
+    if (rc == 0) {
+        return e->last.is_damaged && !e->last.may_be_filled;
+    }
+    if (rc == ERR_NOT_FOUND) {
+        /* A new archive has no state until its first base is there. */
+        return has_bad_file(&e->runs) || now - e->end->seen > RUN_SILENCE_S;
+    }
+    return rc != ERR_CHANGED;
+}
+
 /* Read the last state of the history, and collect its problems. */
 static void examine(struct entry *e, bool is_verified)
 {
-    const struct archive_query q = {.dir = e->dir, .zone = LOCAL};
+    const struct archive_query q = {
+        .dir = e->dir, .now = (int64_t)time(NULL), .zone = LOCAL};
     struct errmsg em;
+    int rc = archive_read_history(&q, e->all, &e->runs, &e->last, &em);
 
-    e->has_last =
-        archive_read_history(&q, e->all, &e->runs, &e->last, &em) == 0;
+    e->has_last = rc == 0;
     if (!e->has_last) {
         buf_printf(&e->problems, "%s\n", em.text);
     }
@@ -207,11 +241,12 @@ static void examine(struct entry *e, bool is_verified)
     for (size_t i = 0; i < e->runs.n; i++) {
         run_print_problems(e->runs.items[i], &e->problems);
     }
+    e->is_broken = is_broken(e, rc, q.now);
     e->is_sound = is_verified && e->problems.len == 0;
 }
 
-/* Append a description of the history whose last run is `end`. Returns true if
- * it was verified and has no problems. */
+/* Append a description of the history whose last run is `end`. Returns false if
+ * its last state cannot be read, or if --verify has found any problem. */
 static bool put_history(struct buf *b, const struct command_line *c,
                         const struct runs *all, const struct run *end)
 {
@@ -230,10 +265,10 @@ static bool put_history(struct buf *b, const struct command_line *c,
     buf_release(&e.problems);
     xfree(e.parent);
     xfree(e.dir);
-    return e.is_sound;
+    return c->verify ? e.is_sound : !e.is_broken;
 }
 
-/* Print all histories. Returns true if all were verified and have no problems.
+/* Print all histories. Returns false if put_history does for any of them.
  *
  * We may discover a damaged file while we read. That changes where its run
  * ends, so we then build the list again from the start. */
@@ -284,7 +319,7 @@ static int list_catalog(const struct command_line *c, struct catalog *catalog,
     if (rc == 0 && catalog->n_files == 0) {
         return errmsg_text(em, ERR_NOT_FOUND, "%s has no archive", c->words[0]);
     }
-    return rc < 0 ? rc : c->verify && !is_sound;
+    return rc < 0 ? rc : !is_sound;
 }
 
 int archive_run(const struct command_line *c, struct errmsg *em)

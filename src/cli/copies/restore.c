@@ -56,7 +56,7 @@ static void put_later(const struct source *source, struct buf *out)
     char time[TIME_TEXT_ZONE_SIZE];
 
     if (later->n_revisions == 0) {
-        buf_append_str(out, s->is_damaged
+        buf_append_str(out, later->has_rest
                                 ? "\nall later changes are left out"
                                 : "\nthe archive has no newer changes: "
                                   "any writes after this time are lost");
@@ -68,16 +68,14 @@ static void put_later(const struct source *source, struct buf *out)
         buf_printf(out, ", the last one at %s",
                    time_text_print_in(later->second, q->zone, time));
     }
-    if (!s->is_damaged) {
-        buf_append_str(out, ". To list them: raftexample changes");
-        text_put_shell_word(out, later->dir);
-        if (source->c->credentials.env_path != NULL) {
-            buf_append_str(out, " --env-file");
-            text_put_shell_word(out, source->c->credentials.env_path);
-        }
-        age_keys_put_flag(out, q->keys);
-        buf_printf(out, " --since %" PRIu64, s->revision);
+    buf_append_str(out, ". To list them: raftexample changes");
+    text_put_shell_word(out, later->dir);
+    if (source->c->credentials.env_path != NULL) {
+        buf_append_str(out, " --env-file");
+        text_put_shell_word(out, source->c->credentials.env_path);
     }
+    age_keys_put_flag(out, q->keys);
+    buf_printf(out, " --since %" PRIu64, s->revision);
 }
 
 /* Describe the restored state, its age, and the changes that it lacks. */

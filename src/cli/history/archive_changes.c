@@ -98,6 +98,7 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
     q.cb = print_change;
     q.arg = &p;
     q.since = period.start;
+    q.until = period.filter.until;
     key_prefix_init(&p.prefix, history_prefix(c));
     history_printer_init(&p.lines, c->json, UINT64_MAX);
     p.lines.filter = &period.filter;

@@ -245,13 +245,14 @@ static int read_changes(struct archive_undo *u, const char *cluster,
     q.since = u->undo.period.start;
     q.cb = take_change;
     q.arg = u;
-    q.skips_lost = q.needs_times = true;
+    q.skips_lost = q.needs_times = q.allows_gaps = true;
     q.refuses_lost = !undo_is_partial(&u->undo);
     for (int i = 0; i < TRIES && (is_behind || s->is_partial); i++) {
         uv_sleep(i == 0 ? 0 : PAUSE_MS);
         forget(u);
         rc = archive_read(&q, &u->state, em);
-        is_behind = s->is_behind || (rc == 0 && s->revision < revision);
+        is_behind = s->is_behind || s->may_be_filled ||
+                    (rc == 0 && s->revision < revision);
     }
     if (archive_moment_report(u->undo.c, s, rc, em) < 0) {
         return rc;

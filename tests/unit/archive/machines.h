@@ -261,6 +261,22 @@ static inline void refuse(const char *dir, int64_t second, size_t n_choices)
     assert_int_equal(got.n_choices, n_choices);
 }
 
+/* Check that the last state is refused, and that the state with `value` is
+ * suggested in its place. That state is left in `got`. */
+static inline void expect_damage(const char *dir, const char *value)
+{
+    refuse(dir, LAST, 1);
+    assert_true(got.is_damaged);
+    assert_null(got.store);
+    char *path = xstrdup(got.choices[0].dir);
+    struct archive_query q = {.dir = path, .at = got.choices[0].at};
+
+    assert_int_not_equal(q.at.revision, 0);
+    assert_int_equal(read_query(q, LAST), 0);
+    expect_value(value);
+    xfree(path);
+}
+
 /* Check that no choice of the last refusal leads to another one. */
 static inline void follow_choices(void)
 {

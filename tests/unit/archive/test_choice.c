@@ -23,7 +23,7 @@ static void expect_self_restore(const char *value)
                                     .is_member = is_url,
                                     .members = our_url};
     struct archive_plan plan;
-    bool is_read = read_query(q, LAST) == 0 && !got.is_damaged;
+    bool is_read = read_query(q, LAST) == 0;
 
     assert_int_equal(is_read, value != NULL);
     assert_int_equal(archive_plan(&q, &plan, &em), is_read ? 0 : ERR_NOT_FOUND);

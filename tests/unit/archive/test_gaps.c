@@ -263,11 +263,12 @@ static void check(struct property *p, const char *dir, const struct coverage *c)
     int last = last_state(c);
 
     if (read_moment(p, dir, (struct archive_moment){0})) {
+        PROPERTY_CHECK(p, is_among(side, last, N_EVENTS));
+    } else if (got.is_damaged) {
         /* Between two gaps of a folder, a base after a lost step may pass for
-         * that of a copy. The reader then only warns of the missing end. */
-        bool may_be_older = is_folder && is_ambiguous(c) && got.is_damaged;
-
-        PROPERTY_CHECK(p, is_among(side, may_be_older ? 0 : last, N_EVENTS));
+         * that of a copy. The reader then suggests an older state. */
+        PROPERTY_CHECK(
+            p, offers(p, side, is_folder && is_ambiguous(c) ? 0 : last));
     } else if (last != NONE) {
         PROPERTY_CHECK(p, is_folder || is_ambiguous(c));
         PROPERTY_CHECK(p, offers(p, side, last));

@@ -556,8 +556,10 @@ TEST(test_lost_soon_after_a_restore)
             PUT(1001, 2010, "/a", "restored", 2, 2), AT(1001, 3000));
     put_text("ar/" BANK "/1", "about.json",
              text_bytes(CHILD("2", "2026-12-22T14:33:20Z")));
-    expect("ar", last, "shop");
+    refuse("ar", last, 1);
     assert_true(got.is_damaged);
+    assert_string_equal(got.choices[0].dir, "ar/" SHOP);
+    expect("ar/" SHOP, got.choices[0].at, "shop");
     refuse("ar/" BANK, last, 2);
     assert_string_equal(got.choices[0].dir, "ar/" SHOP);
     assert_int_equal(got.choices[0].at.revision, 2);
@@ -570,8 +572,9 @@ TEST(test_changes_are_missing)
             AT(6, 100));
     refuse("ar", at_second(55), 1);
     assert_int_equal(got.choices[0].at.revision, 2);
-    expect("ar", last, "1");
+    refuse("ar", last, 1);
     assert_true(got.is_damaged);
+    expect("ar", got.choices[0].at, "1");
 }
 
 TEST(test_changes_without_a_time)

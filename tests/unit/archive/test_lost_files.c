@@ -16,8 +16,7 @@ TEST(test_a_gap)
     finish(p, 32);
     refuse("ar", 15, 1);
     refuse("ar", 31, 1);
-    expect("ar", LAST, "1");
-    assert_true(got.is_damaged);
+    expect_damage("ar", "1");
     p = start(SHOP, p);
     write_base(p, 40);
     finish(p, 50);
@@ -214,8 +213,7 @@ TEST(test_a_quiet_file_after_a_gap_begins_no_history)
     p = start(SHOP, p);
     p->file.since = BEGIN + 25;
     finish(p, 25);
-    expect("ar", LAST, "1");
-    assert_true(got.is_damaged);
+    expect_damage("ar", "1");
     write_base(p, 58);
     expect("ar", 20, "1");
     expect("ar", LAST, "2");
@@ -236,9 +234,8 @@ TEST(test_another_process_has_a_step_before_a_gap)
     sim_vfs_put(disk, second->path, text_bytes("cut"));
     put(second, 30, "3");
     finish(second, 31);
-    expect("ar", LAST, "1");
+    expect_damage("ar", "1");
     assert_true(has_anna());
-    assert_true(got.is_damaged);
     refuse(second->dir, LAST, 2);
     follow_choices();
 }
@@ -291,8 +288,7 @@ TEST(test_the_choices_beside_a_gap_can_be_read)
     put(second, 30, "lost");
     put(second, 31, "lost");
     write_base(after_gap(second, 50, "last"), 52);
-    expect(first->dir, LAST, "2");
-    assert_true(got.is_damaged);
+    expect_damage(first->dir, "2");
     refuse(p->dir, LAST, 2);
     follow_choices();
 }

@@ -39,7 +39,7 @@ TEST(test_the_base_with_the_later_users_is_restored)
     write_base(p, 22);
     write_base(lagging, 30);
     end_after_gap(p);
-    expect("ar", LAST, "1");
+    expect_damage("ar", "1");
     assert_true(has_anna());
 }
 
@@ -69,7 +69,7 @@ TEST(test_a_folder_keeps_its_base_before_two_lost_files)
     lose_step(p, 30, AUTH_USER_ADD);
     finish(p, 40);
     finish(start(SHOP, NULL), 1); /* the folder is not the whole archive */
-    expect(p->dir, LAST, "2");
+    expect_damage(p->dir, "2");
 }
 
 /* The other member has the file whose end is the earlier base. */
@@ -86,7 +86,7 @@ TEST(test_a_folder_keeps_its_last_step_before_a_gap)
     change_user(p, 30, AUTH_USER_ADD);
     finish(p, 31);
     end_after_gap(p);
-    expect(p->dir, LAST, "2");
+    expect_damage(p->dir, "2");
     assert_true(has_anna());
 }
 

@@ -17,7 +17,6 @@ static void sweep_errors(int error, const char *value)
         sim_vfs_fail_once(disk, k, error);
         if (read_query((struct archive_query){.dir = "ar"}, LAST) == 0) {
             expect_value(value);
-            assert_false(got.is_damaged);
         }
     }
     sim_vfs_heal(disk);

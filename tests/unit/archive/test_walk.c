@@ -130,6 +130,7 @@ static int read_for_undo(const struct process *p, int64_t since)
                                                .skips_lost = true,
                                                .refuses_lost = true,
                                                .needs_times = true,
+                                               .allows_gaps = true,
                                                .own = {p->head.cluster, p->at}},
                         LAST);
 

@@ -368,7 +368,7 @@ TEST(test_lines_that_are_damaged)
 }
 
 /* Files are missing because a copy was interrupted. Everything before them can
- * be read, and the result shows that there was more. */
+ * be read, but only on request. */
 TEST(test_a_file_is_missing)
 {
     struct archive_rig *r = archive_rig_begin(13, 0);
@@ -382,8 +382,11 @@ TEST(test_a_file_is_missing)
     assert_false(got.is_damaged);
     archive_state_release(&got);
     sim_vfs_remove(r->disk, archive_rig_file(r, false, 4));
-    assert_int_equal(archive_read(&q, &got, &em), 0);
+    assert_int_equal(archive_read(&q, &got, &em), ERR_NOT_FOUND);
     assert_true(got.is_damaged);
+    q.at = got.choices[0].at;
+    archive_state_release(&got);
+    assert_int_equal(archive_read(&q, &got, &em), 0);
     archive_state_release(&got);
 }
 

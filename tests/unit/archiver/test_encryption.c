@@ -47,7 +47,8 @@ static void tear_down(void **state)
 
 FIXTURE(set_up, tear_down);
 
-/* Read the last state. `text` must be in the error, or else in the notes. */
+/* Read the last state. `text` must be in the error, or in the notes if
+ * there is none or it is about damage. */
 static void expect(const char *dir, const struct age_keys *keys, int rc,
                    const char *text)
 {
@@ -56,7 +57,8 @@ static void expect(const char *dir, const struct age_keys *keys, int rc,
     struct archive_state got;
     struct errmsg em = {""};
     int result = archive_read(&q, &got, &em);
-    const char *said = result < 0 ? em.text : buf_cstr(&got.notes);
+    const char *said =
+        result < 0 && !got.is_damaged ? em.text : buf_cstr(&got.notes);
 
     if (result != rc || strstr(said, text) == NULL) {
         fail_msg("%d: %s", result, said);
@@ -247,7 +249,7 @@ TEST(test_damage_is_reported_under_the_stored_name)
     char *path = last_path();
 
     sim_vfs_flip(r->disk, path, 200, 1);
-    expect("archive", old_key, 0, path);
+    expect("archive", old_key, ERR_NOT_FOUND, path);
     xfree(path);
 }
 
