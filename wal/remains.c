@@ -42,6 +42,11 @@ struct reader {
     /* Index at which the log ends so far. It is 0 from a gap until the next
      * entry, because we do not know it then. */
     uint64_t last_index;
+    uint64_t commit; /* the highest commit index that we have passed on */
+    /* The last record that read as a hard state, even if we skipped it. */
+    struct hard_state last_state;
+    bool follows_metadata; /* the last record was a segment's metadata */
+    uint64_t n_ambiguous;
 };
 
 /* --- decoding a verified record --- */
@@ -54,17 +59,39 @@ struct reader {
  *   hard state   term   vote   commit
  *
  * Most records fit only one kind. But a membership change without data has the
- * same bytes as a hard state of term 1 or 2. We tell these apart by their third
- * number. If it is the next index of the log, the record must be an entry,
- * because a commit index can never point past the end of the log. Otherwise we
- * accept it only as a hard state. */
+ * same bytes as a hard state of term 1 or 2. We accept such a record as an
+ * entry only at the next index of the log, where no commit index can point. We
+ * accept it as a hard state only if no entry can be in its place. Otherwise we
+ * skip it, as if it were unreadable. */
 
 static bool is_next_index(const struct reader *r, uint64_t index)
 {
     return r->last_index > 0 && index == r->last_index + 1;
 }
 
-static bool decode_state(const struct reader *r, struct bytes data,
+/* Return whether the bytes of `hs` could also be an entry at this place. */
+static bool could_be_entry(const struct reader *r, const struct hard_state *hs)
+{
+    uint64_t index = hs->commit;
+
+    if (hs->term > RAFT_ENTRY_CONF_CHANGE_V2 || hs->vote == 0) {
+        return false; /* no entry has such a type or term */
+    }
+    /* A committed entry is never replaced, and each later segment begins with a
+     * hard state. */
+    if (index <= r->commit || r->follows_metadata) {
+        return false;
+    }
+    if (r->last_index == 0 || is_next_index(r, index)) {
+        return true;
+    }
+    /* An entry could replace an earlier one. But that takes a new leader, so we
+     * believe a record that repeats the current term and vote. */
+    return index <= r->last_index &&
+           (hs->term != r->last_state.term || hs->vote != r->last_state.vote);
+}
+
+static bool decode_state(struct reader *r, struct bytes data,
                          struct hard_state *out)
 {
     if (hard_state_decode(data, out) < 0) {
@@ -73,8 +100,11 @@ static bool decode_state(const struct reader *r, struct bytes data,
     if (out->term == 0 || hard_state_size(out) != data.len) {
         return false;
     }
-    return out->term > RAFT_ENTRY_CONF_CHANGE_V2 ||
-           !is_next_index(r, out->commit);
+    bool is_ambiguous = could_be_entry(r, out);
+
+    r->last_state = *out;
+    r->n_ambiguous += is_ambiguous;
+    return !is_ambiguous;
 }
 
 static bool decode_entry(const struct reader *r, struct bytes data,
@@ -106,17 +136,23 @@ static bool decode_marker(struct bytes data, struct entry_id *out)
 static void note_gap(struct reader *r)
 {
     r->has_gap = true;
+    r->follows_metadata = false;
     r->last_index = 0;
 }
 
-/* Keep track of where the log ends. A snapshot from the leader can move the end
- * forward without any entry. */
-static void note_end(struct reader *r, const struct remains_record *rec)
+/* Keep track of where the log ends, and how far it is committed. A snapshot
+ * from the leader can move the end forward without any entry. */
+static void note_progress(struct reader *r, const struct remains_record *rec)
 {
     if (rec->type == WALPB_ENTRY) {
         r->last_index = rec->entry->index;
-    } else if (rec->type == WALPB_SNAPSHOT && r->last_index > 0) {
-        r->last_index = max_u64(r->last_index, rec->marker.index);
+    } else if (rec->type == WALPB_STATE) {
+        r->commit = max_u64(r->commit, rec->hs.commit);
+    } else {
+        r->commit = max_u64(r->commit, rec->marker.index);
+        if (r->last_index > 0) {
+            r->last_index = max_u64(r->last_index, rec->marker.index);
+        }
     }
 }
 
@@ -144,7 +180,7 @@ static void pass_on(struct reader *r, const struct walpb_record *pb)
     if (is_valid) {
         r->cb(r->ctx, &rec);
         r->has_gap = false;
-        note_end(r, &rec);
+        note_progress(r, &rec);
     } else {
         note_gap(r);
     }
@@ -187,6 +223,7 @@ static void take_frame(struct reader *r, const struct walpb_record *pb,
     r->has_new_file = false;
     r->skipped_bytes = 0;
     pass_on(r, pb);
+    r->follows_metadata = pb->type == WALPB_METADATA;
 }
 
 static void read_frames(struct reader *r, uint64_t seq, struct bytes file)
@@ -270,8 +307,9 @@ static int search_segment(struct reader *r, struct vfs *fs, const char *dir,
 }
 
 int remains_read(struct vfs *fs, const char *dir,
-                 const struct segment_list *segments, bool *ends_in_gap,
-                 void *ctx, remains_cb *cb, struct errmsg *em)
+                 const struct segment_list *segments,
+                 struct remains_summary *summary, void *ctx, remains_cb *cb,
+                 struct errmsg *em)
 {
     struct reader r = {.ctx = ctx, .cb = cb};
 
@@ -284,6 +322,9 @@ int remains_read(struct vfs *fs, const char *dir,
             return rc;
         }
     }
-    *ends_in_gap = r.has_gap || r.has_damage || r.has_new_file;
+    *summary = (struct remains_summary){
+        .ends_in_gap = r.has_gap || r.has_damage || r.has_new_file,
+        .n_ambiguous = r.n_ambiguous,
+    };
     return 0;
 }

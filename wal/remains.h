@@ -43,16 +43,22 @@ struct remains_record {
     struct entry_id marker;
 };
 
+struct remains_summary {
+    bool ends_in_gap; /* records may be missing after the last one */
+    /* How many hard states we have skipped, because they may be entries whose
+     * type is damaged. */
+    uint64_t n_ambiguous;
+};
+
 /* Receives a record, which is borrowed for the call. */
 typedef void remains_cb(void *ctx, const struct remains_record *rec);
 
 /* Pass the entries, hard states and snapshot markers in `segments` to `cb`, in
  * order. We treat a page that the disk cannot read as damage, and carry on.
- * *ends_in_gap is set if records may be missing after the last one. Returns 0,
- * or -errno for other file system errors. */
+ * Returns 0, or -errno for other file system errors. */
 MUST_CHECK int remains_read(struct vfs *fs, const char *dir,
                             const struct segment_list *segments,
-                            bool *ends_in_gap, void *ctx, remains_cb *cb,
-                            struct errmsg *em);
+                            struct remains_summary *summary, void *ctx,
+                            remains_cb *cb, struct errmsg *em);
 
 #endif /* WAL_REMAINS_H */

@@ -226,11 +226,11 @@ static int read_log(struct vfs *fs, const char *dir,
                     struct errmsg *em)
 {
     struct salvage *out = c->out;
-    bool ends_in_gap;
-    int rc = remains_read(fs, dir, segments, &ends_in_gap, c, find_marker, em);
+    struct remains_summary summary;
+    int rc = remains_read(fs, dir, segments, &summary, c, find_marker, em);
 
     if (rc == 0) {
-        rc = remains_read(fs, dir, segments, &ends_in_gap, c, collect, em);
+        rc = remains_read(fs, dir, segments, &summary, c, collect, em);
     }
     if (rc < 0) {
         return rc;
@@ -247,7 +247,8 @@ static int read_log(struct vfs *fs, const char *dir,
     for (size_t i = 0; i < segments->len; i++) {
         note_name(out, segments->items[i]);
     }
-    out->is_end_known = !ends_in_gap && has_final_entry(c, segments);
+    out->n_ambiguous = summary.n_ambiguous;
+    out->is_end_known = !summary.ends_in_gap && has_final_entry(c, segments);
     return note_newest(fs, dir, segments, out, em);
 }
 

@@ -34,11 +34,12 @@ struct salvage {
     uint64_t commit; /* commit index; at least the snapshot's index */
     uint64_t term;   /* highest term in the snapshot and entries */
 
-    /* The highest index that we saw mentioned anywhere in the log. If the end
-     * of the log is damaged, there may have been higher ones, and is_end_known
-     * is false. */
+    /* The highest index that we saw mentioned anywhere in the log or its
+     * witness. If the end of the log is damaged, there may have been higher
+     * ones, and is_end_known is false. */
     uint64_t last_index;
     bool is_end_known;
+    uint64_t n_ambiguous; /* see remains_summary */
 };
 
 /* Rescue the entries that follow the snapshot `start` from the log in `dir`.

@@ -23,6 +23,8 @@
 #define CHANGE_7       "0801 1002 1807 220178"
 #define EMPTY_CHANGE_1 "0802 1002 1801"
 #define EMPTY_CHANGE_5 "0802 1002 1805"
+#define EMPTY_CHANGE_4 "0802 1003 1804" /* this one has term 3 */
+#define STATE_0        "0802 1001 1800"
 #define STATE_4        "0802 1001 1804" /* term 2, vote 1, commit 4 */
 #define STATE_5        "0802 1001 1805"
 #define MARKER_5       "0805 1002" /* index 5, term 2 */
@@ -34,7 +36,7 @@ struct raw_record {
 };
 
 struct log_case {
-    struct raw_record records[4];
+    struct raw_record records[6];
     const char *want; /* what read_segment should report */
 };
 
@@ -49,7 +51,8 @@ static struct sim_vfs *disk_with(const struct raw_record *records)
         size_t len;
         uint8_t *data = hex_decode(records->hex, &len);
 
-        record_append(&b, records->type, (struct bytes){data, len}, &chain);
+        record_append(&b, records->type,
+                      (struct bytes){len > 0 ? data : NULL, len}, &chain);
         xfree(data);
     }
     sim_vfs_put(v, PATH, buf_bytes(&b));
@@ -96,13 +99,13 @@ static int read_segment(struct sim_vfs *v, struct report *out)
 {
     struct segment_name name = {0};
     const struct segment_list segments = {.items = &name, .len = 1};
-    bool ends_in_gap = false;
+    struct remains_summary summary = {0};
 
     *out = (struct report){0};
-    int rc = remains_read(sim_vfs_base(v), "wal", &segments, &ends_in_gap, out,
+    int rc = remains_read(sim_vfs_base(v), "wal", &segments, &summary, out,
                           describe, &out->em);
 
-    if (ends_in_gap) {
+    if (summary.ends_in_gap) {
         add_gap(out);
     }
     assert_int_equal(sim_vfs_handles(v), 0);
@@ -184,14 +187,59 @@ TEST(test_hard_state_may_commit_the_index_after_the_last_entry)
 TEST(test_marker_alone_does_not_show_the_end_of_the_log)
 {
     expect(&(struct log_case){
-        {{WALPB_SNAPSHOT, MARKER_5}, {WALPB_STATE, "0802 1001 1806"}},
-        "marker 5;commit 6;"});
+        {{WALPB_SNAPSHOT, MARKER_5}, {WALPB_STATE, "0802 1001 1807"}},
+        "marker 5;gap;"});
+}
+
+TEST(test_hard_state_that_could_be_an_entry_is_skipped)
+{
+    static const struct log_case cases[] = {
+        /* After other damage, any index may be the next one. */
+        {{{WALPB_STATE, STATE_0},
+          {WALPB_ENTRY, ENTRY_4},
+          {WALPB_ENTRY, CUT_FIELD},
+          {WALPB_STATE, STATE_5}},
+         "commit 0;entry 4;gap;"},
+        /* A new leader may have replaced entry 4. */
+        {{{WALPB_STATE, STATE_0},
+          {WALPB_ENTRY, ENTRY_4},
+          {WALPB_ENTRY, ENTRY_5},
+          {WALPB_STATE, EMPTY_CHANGE_4}},
+         "commit 0;entry 4;entry 5;gap;"},
+        /* The next hard state counts again. */
+        {{{WALPB_ENTRY, ENTRY_4},
+          {WALPB_STATE, STATE_4},
+          {WALPB_ENTRY, ENTRY_5},
+          {WALPB_STATE, STATE_5}},
+         "entry 4;gap;entry 5;commit 5;"},
+    };
+
+    for_each_row (i, cases) {
+        expect(&cases[i]);
+    }
+}
+
+TEST(test_hard_state_where_no_entry_can_be_is_accepted)
+{
+    static const struct log_case cases[] = {
+        {{{WALPB_METADATA, ""}, {WALPB_STATE, STATE_4}}, "commit 4;"},
+        {{{WALPB_SNAPSHOT, MARKER_5}, {WALPB_STATE, STATE_5}},
+         "marker 5;commit 5;"},
+        {{{WALPB_STATE, "0802 1000 1804"}}, "commit 4;"}, /* without a vote */
+    };
+
+    for_each_row (i, cases) {
+        expect(&cases[i]);
+    }
 }
 
 TEST(test_hard_state_is_not_taken_for_an_entry)
 {
     static const struct log_case cases[] = {
-        {{{WALPB_ENTRY, ENTRY_4}, {WALPB_STATE, STATE_4}}, "entry 4;commit 4;"},
+        {{{WALPB_STATE, STATE_0},
+          {WALPB_ENTRY, ENTRY_4},
+          {WALPB_STATE, STATE_4}},
+         "commit 0;entry 4;commit 4;"},
         {{{WALPB_ENTRY, ENTRY_4}, {WALPB_ENTRY, STATE_4}}, "entry 4;gap;"},
     };
 
