@@ -12,8 +12,8 @@
 
 #include <errno.h>
 
-#include "wal/newest.h"
 #include "wal/remains.h"
+#include "wal/witness.h"
 
 struct collector {
     struct salvage *out;
@@ -194,21 +194,22 @@ static void note_name(struct salvage *out, struct segment_name name)
     }
 }
 
-/* Check whether the newest segments are missing. */
-static int note_newest(struct vfs *fs, const char *dir,
-                       const struct segment_list *segments, struct salvage *out,
-                       struct errmsg *em)
+/* The witness shows how far the log had got, even if its end is lost without a
+ * trace. If we cannot read it, we do not know the end. */
+static int note_witness(struct vfs *fs, const char *dir,
+                        const struct segment_list *segments,
+                        struct salvage *out, struct errmsg *em)
 {
-    struct segment_name missing;
-    int rc = newest_find_missing(fs, dir, segments, &missing, em);
+    struct witness w;
+    int rc = witness_peek(fs, dir, &w, em);
 
-    if (rc == 1) {
-        note_name(out, missing);
-    }
-    if (rc != 0) {
+    if (rc < 0 || w.last_index > out->last_index ||
+        witness_check_segments(&w, dir, segments, NULL) < 0) {
         out->is_end_known = false;
     }
-    return rc == 1 || rc == -EIO ? 0 : rc;
+    note_name(out, w.segment);
+    out->last_index = max_u64(out->last_index, w.last_index);
+    return rc == -EIO ? 0 : rc;
 }
 
 /* Return whether the last entry that we read could really be the end of the
@@ -249,7 +250,7 @@ static int read_log(struct vfs *fs, const char *dir,
     }
     out->n_ambiguous = summary.n_ambiguous;
     out->is_end_known = !summary.ends_in_gap && has_final_entry(c, segments);
-    return note_newest(fs, dir, segments, out, em);
+    return note_witness(fs, dir, segments, out, em);
 }
 
 int salvage_read(struct vfs *fs, const char *dir, struct entry_id start,

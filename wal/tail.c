@@ -9,7 +9,6 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/log.h"
-#include "wal/newest.h"
 
 /* After a sync, we free the record buffer if it is larger than
  * GROUP_KEEP_BYTES. We also free it if it is larger than GROUP_SMALL_BYTES and
@@ -71,6 +70,7 @@ void tail_open_group(struct wal *w)
     if (w->group.len == 0) {
         record_append_seal(&w->group, &w->chain);
         w->group_has_entries = false;
+        w->group_has_marker = false;
     }
     ASSERT(w->group.len >= RECORD_SEAL_BYTES);
 }
@@ -112,6 +112,22 @@ static int write_group_and_zeros(struct wal *w)
     return 0;
 }
 
+/* Call this when all records so far are synced. An empty log gets no witness,
+ * because it has nothing to lose. */
+static void note_durable(struct wal *w)
+{
+    if (w->last_index > 0 || !hard_state_is_empty(&w->state)) {
+        w->durable = (struct witness){
+            .exists = true,
+            .segment = w->segments.items[w->segments.len - 1],
+            .offset = w->tail_offset,
+            .crc = w->chain.crc,
+            .last_index = w->last_index,
+            .commit = w->state.commit,
+        };
+    }
+}
+
 int tail_flush(struct wal *w)
 {
     size_t n = w->group.len;
@@ -135,6 +151,7 @@ int tail_flush(struct wal *w)
     w->tail_is_seal = n == RECORD_SEAL_BYTES;
     w->tail_offset += n;
     w->tail_size = max_u64(w->tail_size, w->tail_offset);
+    note_durable(w);
     buf_reset(&w->group);
     if (w->group.cap > GROUP_KEEP_BYTES ||
         (w->group.cap > GROUP_SMALL_BYTES && n < w->group.cap / 16)) {
@@ -154,14 +171,6 @@ void tail_append_state(struct wal *w, struct buf *b)
 }
 
 /* --- changing to the next segment --- */
-
-int tail_note_newest(struct wal *w)
-{
-    int rc = newest_note(w->lock, w->segments.items[w->segments.len - 1]);
-
-    return rc < 0 ? errmsg_set(&w->error, rc, "write %s/" WAL_LOCK_NAME, w->dir)
-                  : 0;
-}
 
 /* Shrink the last segment to `size` bytes, to free its preallocated space. We
  * never cut off records. */
@@ -219,7 +228,8 @@ static int add_segment(struct wal *w, const struct buf *head)
     segment_list_push(&w->segments, name);
     log_info(w->lg, "%s: began segment %" PRIu64 " at index %" PRIu64, w->dir,
              name.seq, name.index);
-    return tail_note_newest(w);
+    note_durable(w);
+    return wal_write_witness(w, &w->durable, &w->error);
 }
 
 int tail_next_segment(struct wal *w)

@@ -56,11 +56,13 @@ struct wal {
 
     struct buf group; /* records waiting for the next sync */
     bool group_has_entries;
+    bool group_has_marker;
     struct record_chain chain; /* running checksums up to the last record */
     struct hard_state state;   /* the last hard state that was appended */
     uint64_t last_index;       /* highest index of an entry or a snapshot */
     /* The newest snapshots that have a marker in the log, newest first. */
     struct entry_id kept[SNAPSHOTS_KEPT];
+    struct witness durable; /* what a witness may say now */
 
     int broken_rc;       /* the first failure, which all later calls return */
     struct errmsg error; /* error text for broken_rc */
@@ -91,10 +93,6 @@ MUST_CHECK int tail_flush(struct wal *w);
 /* Append the last hard state to `b`. The buffer is either w->group, or holds
  * the first records of a new segment. */
 void tail_append_state(struct wal *w, struct buf *b);
-
-/* Write the name of the last segment to the lock file, so that the next start
- * notices if that segment is missing (newest.h). */
-MUST_CHECK int tail_note_newest(struct wal *w);
 
 /* Start the next segment. All earlier records must already be synced. We copy
  * the last hard state into the new segment, because older segments may be

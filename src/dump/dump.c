@@ -110,6 +110,9 @@ static int dump_wal(struct dump *d, const char *dir, struct recovery *rec)
     d->file[0] = '\0';
     rc = recovery_inspect(&wo, &watch, rec, &em);
     rc = print_end(d, dir, rec, rc, &em);
+    if (rec->witness.exists) {
+        format_witness(&d->out, &rec->witness);
+    }
     if (d->file[0] != '\0') {
         format_log(&d->out, &rec->replay);
     }
@@ -474,6 +477,9 @@ const char dump_usage[] =
     "                   and its content\n"
     "      end          where reading ended: \"file\", \"offset\", \"state\"\n"
     "                   (clean, writing, torn, damaged), \"why\"\n"
+    "      witness      how far the log was synced, by its file lock: "
+    "\"file\",\n"
+    "                   \"offset\", \"last_index\", \"commit\"\n"
     "      hard_state   last state of the log: \"term\", \"vote\", \"commit\"\n"
     "      log          the entries that are valid: those after "
     "\"base_index\",\n"

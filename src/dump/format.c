@@ -36,6 +36,19 @@ void format_segment(struct out *o, const char *file, uint64_t size)
     out_end(o);
 }
 
+void format_witness(struct out *o, const struct witness *w)
+{
+    char file[SEGMENT_NAME_BYTES];
+
+    segment_name_format(w->segment, file);
+    out_begin(o, "witness");
+    out_string(o, "file", "\nwitness: ", file);
+    out_number(o, "offset", " is synced up to offset ", w->offset);
+    out_number(o, "last_index", ", last index ", w->last_index);
+    out_number(o, "commit", ", commit ", w->commit);
+    out_end(o);
+}
+
 /* Append the content of a record. Returns false if the content cannot be
  * decoded. */
 static bool format_content(struct out *o, const struct record *rec)

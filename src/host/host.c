@@ -126,6 +126,7 @@ int host_open_data(struct host *h, struct persist_options *o,
     o->level = h->level;
     o->worker = worker_seam(&h->log_worker);
     o->snapshot_worker = host_new_worker(h, false);
+    o->witness_worker = host_new_worker(h, false);
     o->now_ns = uv_hrtime;
     o->sleep_ms = uv_sleep;
     return persist_open(o, &h->persist, found, em);

@@ -34,7 +34,7 @@
 #include "src/node/storage/persist.h"
 #include "transport/transport.h"
 
-#define HOST_WORKERS_MAX 12
+#define HOST_WORKERS_MAX 13
 
 struct host;
 

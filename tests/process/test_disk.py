@@ -96,6 +96,8 @@ class Damage(unittest.TestCase):
             node.kill()
             path = segments(node)[-1]
             os.truncate(path, used_bytes(path) - 5)
+            # After a real interruption, the witness would not know of that write.
+            os.truncate(os.path.join(node.wal_dir, "lock"), 0)
             node.start()
             self.check_all(node, 99)  # the damaged record contained the last key
             self.assertTrue(glob.glob(path + "*.broken"), os.listdir(node.wal_dir))

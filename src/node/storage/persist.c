@@ -43,6 +43,9 @@
  * file still exist. Checking more often would keep an idle node awake. */
 #define IDLE_CHECK_NS UINT64_C(5000000000)
 
+/* How long after a write we record it in the witness. */
+#define WITNESS_DELAY_NS UINT64_C(1000000000)
+
 /* How often we measure the free space while the log is growing, or while the
  * disk is full. */
 #define BUSY_CHECK_NS UINT64_C(500000000)
@@ -188,6 +191,14 @@ static void report_missing_log(struct persist *st, bool is_gone)
     st->is_gone = is_gone;
 }
 
+static void mark_witness_behind(struct persist *st)
+{
+    if (!st->is_witness_behind) {
+        st->is_witness_behind = true;
+        st->witness_behind_ns = now_ns(st);
+    }
+}
+
 /* Report the result of the write to the node. If the log is missing, we report
  * nothing yet. The write stays in st->job until finish_check retries it. */
 static void finish_log_job(void *arg)
@@ -215,6 +226,10 @@ static void finish_log_job(void *arg)
         st->logged += job->bytes;
         st->volume.use.log += job->bytes;
         st->volume.n_snapshots += w->snapshot != NULL || w->marker != NULL;
+    }
+    if (job->rc == 0) {
+        st->witness = *wal_witness(st->wal);
+        mark_witness_behind(st);
     }
     observe(&st->observer, NODE_WRITE_ENDS, 0);
     job->write = NULL;
@@ -314,10 +329,8 @@ static void finish_check(void *arg)
 /* Return whether the last check found the log at its path, and start the next
  * check if it is due. We leave the check to the worker, because it blocks if
  * the disk hangs. */
-static bool is_in_place(void *ctx)
+static bool is_in_place(struct persist *st)
 {
-    struct persist *st = ctx;
-
     if (st->state == LOG_IDLE &&
         (st->is_gone || has_passed(st, st->seen_ns, IDLE_CHECK_NS))) {
         st->state = LOG_CHECKING;
@@ -325,6 +338,56 @@ static bool is_in_place(void *ctx)
                       check_log, finish_check, st);
     }
     return !st->is_gone;
+}
+
+/* --- writing the witness --- */
+
+static void write_witness(void *arg)
+{
+    struct persist *st = arg;
+    struct witness_job *job = &st->witness_job;
+
+    job->rc = wal_write_witness(st->wal, &job->witness, &job->em);
+}
+
+/* A failure does not stop the node, because no confirmed write depends on the
+ * witness. We may try again, because we write all of it each time. */
+static void finish_witness(void *arg)
+{
+    struct persist *st = arg;
+    struct witness_job *job = &st->witness_job;
+
+    job->is_running = false;
+    if (job->rc < 0) {
+        mark_witness_behind(st);
+    }
+    if (job->rc < 0 && !st->has_witness_failed) {
+        log_warn(st->lg,
+                 "%s: this node may not notice if it loses the end of its log; "
+                 "look for disk errors in dmesg",
+                 job->em.text);
+    }
+    st->has_witness_failed = job->rc < 0;
+}
+
+static void maybe_write_witness(struct persist *st)
+{
+    if (!st->is_witness_behind || st->witness_job.is_running ||
+        !has_passed(st, st->witness_behind_ns, WITNESS_DELAY_NS)) {
+        return;
+    }
+    st->is_witness_behind = false;
+    st->witness_job.is_running = true;
+    st->witness_job.witness = st->witness;
+    raftnode_work(&st->witness_worker, false, write_witness, finish_witness,
+                  st);
+}
+
+/* The node calls this once per tick, as raftnode_storage.is_in_place. */
+static bool persist_tick(void *ctx)
+{
+    maybe_write_witness(ctx);
+    return is_in_place(ctx);
 }
 
 /* --- measuring the volume --- */
@@ -625,7 +688,7 @@ struct raftnode_storage persist_seam(struct persist *st)
     return (struct raftnode_storage){
         .ctx = st,
         .submit = persist_submit,
-        .is_in_place = is_in_place,
+        .is_in_place = persist_tick,
         .save_snapshot = save_snapshot,
         .check_snapshot = check_snapshot,
         .compact = persist_compact,
@@ -650,6 +713,7 @@ int persist_close(struct persist *st, struct errmsg *em)
      * deleted or moved. */
     ASSERT(st->state == LOG_IDLE);
     ASSERT(st->snapshot_job.done == NULL);
+    ASSERT(!st->witness_job.is_running);
     if (st->undeleted != NULL) {
         wal_release_end(st->wal, st->undeleted);
     }

@@ -21,9 +21,13 @@
  * the entries, because a marker beyond the last entry would replace the log
  * (wal/replay.h).
  *
- * Two workers do the slow operations, so that the event loop does not wait for
- * the disk. One writes the log. The other saves our snapshots and deletes old
- * files.
+ * A second after a write, we record in the log's witness how far the log is
+ * synced and committed (wal/witness.h). One record covers all writes of that
+ * second, and no write waits for it.
+ *
+ * Three workers do the slow operations, so that the event loop does not wait
+ * for the disk. One writes the log, and one its witness. The third saves our
+ * snapshots and deletes old files.
  *
  * Counterpart: etcd server/storage/storage.go; contrib/raftexample raft.go,
  * openWAL, replayWAL, saveSnap. */
@@ -60,6 +64,7 @@ struct persist_options {
     uint64_t spare_bytes;          /* memory limit for reading the log */
     struct raftnode_worker worker; /* writes the WAL */
     struct raftnode_worker snapshot_worker; /* saves and deletes snapshots */
+    struct raftnode_worker witness_worker;  /* writes the witness of the WAL */
     /* A monotonic clock, which the workers also call. If it is NULL, all times
      * are 0. */
     uint64_t (*now_ns)(void);

@@ -250,6 +250,7 @@ int persist_open(const struct persist_options *o, struct persist **out,
     st->advisor = o->advisor;
     st->worker = o->worker;
     st->snapshot_worker = o->snapshot_worker;
+    st->witness_worker = o->witness_worker;
     st->now_ns = o->now_ns;
     st->lone_sync_ns = o->lone_sync_ns;
     st->observer = o->observer;

@@ -10,6 +10,7 @@
 #include "src/node/storage/owner.h"
 #include "src/node/storage/persist.h"
 #include "wal/wal.h"
+#include "wal/witness.h"
 
 /* What the log worker is doing. Only the node's thread reads or changes this.
  *
@@ -61,6 +62,16 @@ struct snapshot_job {
     uint64_t took_ns; /* duration of writing the snapshot */
 };
 
+/* A write of the log's witness. While it runs, the witness worker reads
+ * `witness`, and sets the results. */
+struct witness_job {
+    bool is_running;
+    struct witness witness;
+    /* Results. */
+    int rc;
+    struct errmsg em;
+};
+
 struct persist {
     const struct logger *lg;
     struct advisor advisor;
@@ -77,6 +88,15 @@ struct persist {
     uint64_t seen_ns; /* when the log was last found at its path */
     bool is_missing;  /* result of the worker's last check_log() */
     bool is_gone;     /* we have warned that the log is missing */
+
+    struct raftnode_worker witness_worker;
+    struct witness_job witness_job;
+    /* A copy of wal_witness after the last write, because the log worker may be
+     * using the WAL when we need it. */
+    struct witness witness;
+    bool is_witness_behind;     /* `witness` has yet to be written */
+    uint64_t witness_behind_ns; /* since when that is so */
+    bool has_witness_failed;    /* we have warned that it cannot be written */
 
     struct raftnode_worker snapshot_worker;
     struct snapshot_job snapshot_job;

@@ -135,6 +135,9 @@ static int submit(struct host *m, struct raftnode_write w)
     if (rc == ERR_NO_SPACE) { /* a node repeats such a write */
         seam.submit(seam.ctx, &w, on_done, &rc);
     }
+    if (rc == 0) {
+        (void)seam.is_in_place(seam.ctx); /* a tick writes the witness */
+    }
     watch(m, false);
     if (rc < 0) {
         return rc;

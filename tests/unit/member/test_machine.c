@@ -319,6 +319,8 @@ TEST(test_leader_with_a_later_state_sends_a_snapshot)
     programs[1].on_disk = programs[1].state;
     programs[1].has_disk = true;
     sim_crash(&r.c, 1, SIM_CRASH_DROP);
+    /* The crash came before the witness had the commit index. */
+    sim_vfs_cut(r.c.nodes[1].disk, "wal/lock", 0);
     stop(2);
 
     start_member(1);

@@ -3,6 +3,7 @@
  * worker. */
 
 #include "tests/unit/node/storage.h"
+#include "wal/witness.h"
 
 /* A worker that runs each job immediately. */
 struct worker {
@@ -388,6 +389,59 @@ TEST(test_ticks_check_rarely)
     assert_false(seam.is_in_place(seam.ctx));
     run_held(&worker);
     done_held(&worker);
+    close_storage(st, &found);
+    sim_vfs_free(disk);
+}
+
+/* One record follows a series of writes, after a second. Writes do not wait for
+ * it, and then the node is silent. */
+TEST(test_witness_follows_a_write)
+{
+    struct sim_vfs *disk = sim_vfs_new();
+    struct held_worker worker = {0};
+    struct persist_options o = {.fs = sim_vfs_base(disk),
+                                .wal_dir = "wal",
+                                .snap_dir = "snap",
+                                .witness_worker = {&worker, hold_job},
+                                .now_ns = stepping_clock};
+    struct raftnode_write w = {.hard_state = {1, 1, 0}, .must_sync = true};
+    struct raftnode_recovered found;
+    struct result r = {0};
+    struct witness witness;
+    struct persist *st;
+
+    step_ns = 1000;
+    assert_int_equal(persist_open(&o, &st, &found, NULL), 0);
+    struct raftnode_storage seam = persist_seam(st);
+
+    seam.submit(seam.ctx, &w, on_done, &r);
+    (void)seam.is_in_place(seam.ctx); /* a tick */
+    assert_true(worker.done == NULL);
+    step_ns = UINT64_C(1000000000);
+    (void)seam.is_in_place(seam.ctx);
+    assert_true(worker.done != NULL);
+
+    r = (struct result){0};
+    w.hard_state.term = 2;
+    seam.submit(seam.ctx, &w, on_done, &r);
+    assert_true(r.called);
+    run_held(&worker);
+    done_held(&worker);
+
+    /* The second write needs a record too, which we repeat after a failure. */
+    (void)seam.is_in_place(seam.ctx);
+    sim_vfs_fail(disk, (struct sim_fault){.ops = SIM_CALL_WRITE, .rc = -EIO});
+    run_held(&worker);
+    done_held(&worker);
+    (void)seam.is_in_place(seam.ctx);
+    run_held(&worker);
+    done_held(&worker);
+    assert_int_equal(witness_peek(o.fs, "wal", &witness, NULL), 0);
+    assert_true(witness.exists);
+    assert_int_equal(sim_vfs_unsynced(disk, NULL), 0);
+
+    (void)seam.is_in_place(seam.ctx);
+    assert_true(worker.done == NULL);
     close_storage(st, &found);
     sim_vfs_free(disk);
 }

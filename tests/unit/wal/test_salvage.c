@@ -168,7 +168,7 @@ TEST(test_damaged_end_leaves_the_loss_open)
 
     write_log(&r, ONE_FILE);
     zero(&r, find_record(&r, WALPB_ENTRY, 30) + 50, 8192);
-    expect(&r, snapshot, (struct result){28, 1, 29, false});
+    expect(&r, snapshot, (struct result){28, 1, 40, false});
 }
 
 TEST(test_missing_newest_file_leaves_the_loss_open)
@@ -181,7 +181,7 @@ TEST(test_missing_newest_file_leaves_the_loss_open)
     assert_int_equal(salvage_read(sim_vfs_base(r.v), "wal", snapshot, &s, NULL),
                      0);
     assert_false(s.is_end_known);
-    assert_int_equal(s.last_index, snapshot.index + s.entries.len);
+    assert_int_equal(s.last_index, 40);
     salvage_release(&s);
     rig_release(&r);
 }
@@ -328,5 +328,34 @@ TEST(test_entry_with_a_damaged_type_commits_nothing)
 
     sim_vfs_flip(r.v, path, off, WALPB_ENTRY ^ WALPB_STATE);
     xfree(path);
-    expect(&r, NO_SNAPSHOT, (struct result){1, 2, 3, false});
+    expect(&r, NO_SNAPSHOT, (struct result){1, 2, 4, false});
+}
+
+/* The same entry replaces entry 3 here. Taken for a hard state, it would commit
+ * the entry that it has replaced. */
+TEST(test_replacing_entry_with_a_damaged_type_commits_nothing)
+{
+    struct raft_entry *e =
+        raft_entry_new(RAFT_ENTRY_CONF_CHANGE_V2, (struct bytes){0});
+    struct salvage s;
+    struct wal_rig r;
+
+    e->term = 3;
+    e->index = 3;
+    rig_must_create(&r, ONE_FILE);
+    rig_must_save(&r, 2, 1, 4, 1);
+    assert_int_equal(rig_save_entry(&r, e, 1), 0);
+    assert_int_equal(rig_close(&r), 0);
+
+    uint64_t off = find_record(&r, WALPB_ENTRY, 5) + RECORD_LENGTH_BYTES + 1;
+    char *path = rig_segment(&r, 0);
+
+    sim_vfs_flip(r.v, path, off, WALPB_ENTRY ^ WALPB_STATE);
+    assert_int_equal(salvage_read(r.o.fs, "wal", NO_SNAPSHOT, &s, NULL), 0);
+    assert_int_equal(s.commit, 1);
+    assert_int_equal(s.entries.len, 1);
+    assert_int_equal(s.n_ambiguous, 1);
+    salvage_release(&s);
+    xfree(path);
+    rig_release(&r);
 }
