@@ -9,7 +9,6 @@
 #include "src/machine/times.h"
 #include "src/node/members/members.h"
 #include "src/node/services.h"
-#include "src/node/storage/owner.h"
 
 static struct machine new_machine(void)
 {
@@ -51,34 +50,14 @@ int offline_read(struct vfs *fs, const struct logger *lg, const char *wal_dir,
     return rc;
 }
 
-static bool was_alone(struct vfs *fs, const char *wal_dir,
-                      const struct offline_node *n)
-{
-    const struct roster *members = raftnode_roster(n->rn);
-
-    return roster_size(members) == 1 &&
-           roster_at(members, 0).id == owner_read(fs, wal_dir).id;
-}
-
 int offline_read_intact(struct vfs *fs, const char *wal_dir,
-                        const char *snap_dir, bool is_whole,
-                        struct offline_state *out, struct errmsg *em)
+                        const char *snap_dir, struct offline_state *out,
+                        struct errmsg *em)
 {
     struct offline_node n;
-    int rc =
-        offline_salvage(fs, wal_dir, snap_dir, is_whole, new_machine(), &n, em);
+    int rc = offline_salvage(fs, wal_dir, snap_dir, new_machine(), &n, em);
 
     *out = (struct offline_state){0};
-    /* If the node was the only member, we want its uncommitted entries, too. We
-     * only learn that by applying the log, so we have to replay it a second
-     * time. */
-    if (rc == 0 && !is_whole && n.n_uncommitted > 0 &&
-        was_alone(fs, wal_dir, &n)) {
-        offline_release(&n);
-        rc =
-            offline_salvage(fs, wal_dir, snap_dir, true, new_machine(), &n, em);
-        n.n_uncommitted = 0;
-    }
     if (rc == 0) {
         take_state(&n, out);
     }

@@ -37,13 +37,9 @@ MUST_CHECK int offline_read(struct vfs *fs, const struct logger *lg,
                             struct errmsg *em);
 
 /* Like offline_read, but recover what we can from damaged files. See
- * offline_salvage for the arguments and errors.
- *
- * If the node was the only member, no other leader could have overwritten its
- * entries. In that case we treat them all as committed, even if `is_whole` is
- * false. */
+ * offline_salvage for the arguments and errors. */
 MUST_CHECK int offline_read_intact(struct vfs *fs, const char *wal_dir,
-                                   const char *snap_dir, bool is_whole,
+                                   const char *snap_dir,
                                    struct offline_state *out,
                                    struct errmsg *em);
 

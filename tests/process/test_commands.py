@@ -252,8 +252,9 @@ class Backups(unittest.TestCase):
                 check_all(node, pairs)
             put_all(new[1], {"/after": b"x"})
             self.assertGreater(revision(new[1], "/after"), last)
-            # It may be unknown whether the last write before the kill is committed.
-            self.assertIn(new[1].get("/lease").status, (200, 404))
+            # The member's files may not say that this last write is committed.
+            self.assertEqual(new[1].get("/lease").status, 200)
+            # Scripts for release 0.8 ask for the whole log with a flag.
             with Cluster(1, start=False) as whole:
                 make_members(["recover", "--uncommitted"], old[3].wal_dir, whole)
                 whole.start()

@@ -31,6 +31,22 @@ def damage(data_dir, key):
         f.write(b".")
 
 
+def lose_end(data_dir, key):
+    """Zero the log from the entry that writes `key` on, as if that write was interrupted."""
+    path, = glob.glob(os.path.join(data_dir, "raftexample-*", "*.wal"))
+    with open(path, "r+b") as f:
+        content = f.read()
+        f.seek(content.index(key.encode()))
+        f.write(bytes(len(content) - f.tell()))
+
+
+def witnessed_commit(node):
+    """Return the commit index in the lock file of the node's log, or 0."""
+    with open(os.path.join(node.wal_dir, "lock")) as f:
+        fields = f.read().split()
+    return int(fields[4], 16) if fields else 0
+
+
 def checksums(data_dir):
     return [sorted(files_of(os.path.join(data_dir, name)).values())
             for name in ("raftexample-1", "raftexample-1-snap")]
@@ -60,6 +76,7 @@ class Salvage(unittest.TestCase):
         self.assertIn("the intact part has 90 keys", offer)
         self.assertRegex(offer, r"revision 91 at \d{4}-")
         self.assertIn("which are in 10 entries", offer)
+        self.assertIn("skipped: 1 record", offer)  # the commit index after the damage
         self.assertIn("a backup or an archive may have more", offer)
         self.assertNotIn("not alone", offer)
         before = checksums(data_dir)
@@ -105,6 +122,51 @@ class Salvage(unittest.TestCase):
             c.start()
             self.check_keys(node, 90)
 
+    def test_lost_last_write_is_damage(self):
+        for is_orderly in (True, False):
+            with self.subTest(is_orderly=is_orderly), Cluster(1) as c:
+                node = c[1]
+                write_keys(node, 3)
+                if is_orderly:
+                    node.stop()
+                else:
+                    commit = node.status()["commit"]
+                    wait_for(lambda: witnessed_commit(node) == commit, "the witness")
+                    node.kill()
+                lose_end(c.data, "/k002")
+                node.start(wait=False)
+                self.assertEqual(node.wait_exit(), 1)
+                self.assertRegex(node.log(), "but was synced up to.*try raftexample recover")
+
+                offer = command("recover", c.data, "--id", 1, "--cluster", node.url,
+                                "--data-dir", os.path.join(c.dir, "new"), status=1)
+                self.assertIn("the intact part has 2 keys", offer)
+                self.assertIn("which are in at least 1 entry", offer)
+                self.assertIn("has 2 keys", run_printed(offer))
+
+    def test_crashed_member_knows_that_its_last_write_is_committed(self):
+        """Otherwise it could not tell that another history lacks a confirmed write."""
+        with Cluster(3) as c:
+            node = c.leader()
+            write_keys(node, 1)
+            commit = node.status()["commit"]
+            wait_for(lambda: witnessed_commit(node) >= commit, "the witness")
+            for member in c.nodes:
+                member.kill()
+            node.start()
+            self.assertGreaterEqual(node.status()["commit"], commit)
+
+    def test_member_that_lost_its_last_write_heals(self):
+        with SeatedCluster() as c:
+            node = c.others(c.wait_leader())[0]
+            write_keys(node, 3)
+            self.assertEqual(node.stop(), 0)
+            lose_end(node.data, "/k002")
+            node.start()
+            c.wait_ready()
+            self.assertEqual(node.id, 4)
+            self.check_keys(node, 3)
+
     def test_damage_before_the_snapshot_loses_nothing(self):
         with Cluster(1, {"snapshot_count": 30}) as c, Cluster(1, start=False) as new:
             write_keys(c[1], 100)
@@ -128,8 +190,10 @@ class Salvage(unittest.TestCase):
             c[1].wait_snapshots()
             c[1].kill()
             shutil.rmtree(c[1].wal_dir)
-            done = command("recover", c.data, "--salvage", "--id", 1, "--cluster", c[1].url,
-                           "--data-dir", os.path.join(c.dir, "new"))
+            offer = command("recover", c.data, "--id", 1, "--cluster", c[1].url,
+                            "--data-dir", os.path.join(c.dir, "new"), status=1)
+            self.assertIn("is missing: if the node had --wal-dir", offer)
+            done = run_printed(offer)
             self.assertRegex(done, r"has \d\d+ keys")
             self.assertIn("not known where the log ended", done)
 

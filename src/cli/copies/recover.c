@@ -1,5 +1,6 @@
-/* `raftexample recover` creates a new cluster from the data that one member of
- * the old cluster has committed (src/backup/offline_read.h).
+/* `raftexample recover` creates a new cluster from the data of one member of
+ * the old cluster (src/backup/offline_read.h). We keep its whole log, because
+ * clients may have been told of writes that it did not know to be committed.
  *
  * If the member's files are damaged, we can often save their intact part. That
  * may lose acknowledged writes, so we only do it with --salvage. Without that
@@ -94,16 +95,6 @@ static void release_member(struct old_member *old)
 
 /* --- reports --- */
 
-static void report_left_out(uint64_t n)
-{
-    (void)printf("the last %" PRIu64
-                 " entries of the old log were left out, because they may not "
-                 "be committed. If the old member crashed, they may include "
-                 "acknowledged writes: to keep them, repeat this command with "
-                 "--uncommitted and another --data-dir\n",
-                 n);
-}
-
 /* Append the time of the last write. If `archive` is not NULL, also say how the
  * state compares with that archive. */
 static void put_age(const struct offline_state *s, const char *archive,
@@ -128,6 +119,23 @@ static bool is_damage(int rc)
     return rc == ERR_DAMAGED || rc == -EIO;
 }
 
+/* Read the member's state, unless some of its writes are lost. Without the log,
+ * we would only get the last snapshot. The caller releases *s, even after an
+ * error. */
+static int read_undamaged(const struct old_member *old, const struct logger *lg,
+                          struct offline_state *s, struct errmsg *em)
+{
+    if (!wal_exists(vfs_posix(), old->wal_dir)) {
+        *s = (struct offline_state){0};
+        return errmsg_text(em, ERR_DAMAGED,
+                           "the log %s is missing: if the node had --wal-dir, "
+                           "move the log from there to this path",
+                           old->wal_dir);
+    }
+    return offline_read(vfs_posix(), lg, old->wal_dir, old->snap_dir, true, s,
+                        em);
+}
+
 /* Print the error in `em`, and then show what --salvage would save. We clear
  * `em`, so that the caller does not print the error again. `has_member` is true
  * if the operator has given the flags for a new member. `archive` may be
@@ -142,8 +150,8 @@ static void offer_salvage(const struct command_line *l, bool has_member,
 
     buf_printf(&text, "raftexample recover: %s\n", em->text);
     em->text[0] = '\0';
-    if (offline_read_intact(vfs_posix(), old->wal_dir, old->snap_dir,
-                            l->uncommitted, &s, &why) < 0) {
+    if (offline_read_intact(vfs_posix(), old->wal_dir, old->snap_dir, &s,
+                            &why) < 0) {
         buf_printf(&text, "%s\n", why.text);
     } else {
         if (roster_size(&s.roster) > 1) {
@@ -181,8 +189,7 @@ static bool maybe_offer_salvage(const struct command_line *l,
     if (find_member(l->words[0], &old, NULL) < 0) {
         return false;
     }
-    int rc = offline_read(vfs_posix(), NULL, old.wal_dir, old.snap_dir, false,
-                          &s, &why);
+    int rc = read_undamaged(&old, NULL, &s, &why);
 
     offline_state_release(&s);
     if (is_damage(rc)) {
@@ -201,13 +208,12 @@ static int read_state(const struct command_line *l, const struct options *o,
                       struct errmsg *em)
 {
     if (l->salvage) {
-        return offline_read_intact(vfs_posix(), old->wal_dir, old->snap_dir,
-                                   l->uncommitted, s, em);
+        return offline_read_intact(vfs_posix(), old->wal_dir, old->snap_dir, s,
+                                   em);
     }
-    int rc = offline_read(vfs_posix(), &command_logger, old->wal_dir,
-                          old->snap_dir, l->uncommitted, s, em);
+    int rc = read_undamaged(old, &command_logger, s, em);
 
-    if (is_damage(rc) || rc == ERR_WAL_NOT_FOUND || rc == -ENOENT) {
+    if (is_damage(rc)) {
         offer_salvage(l, true, o->archive, old, em);
     }
     return rc;
@@ -237,9 +243,6 @@ static int create_member(const struct command_line *l, const struct options *o,
         rc = new_cluster_write(&c, o, &command_logger, em);
     }
     if (rc == 0) {
-        if (s->n_uncommitted > 0 && !l->uncommitted) {
-            report_left_out(s->n_uncommitted);
-        }
         new_cluster_report(&c, o);
         salvage_put_exchange(old, o, &text);
         (void)fputs(buf_cstr(&text), stdout);

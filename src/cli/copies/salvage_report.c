@@ -19,6 +19,14 @@ void salvage_put_loss(const struct offline_state *saved, struct buf *out)
 {
     uint64_t n = saved->loss.n_entries;
 
+    if (saved->loss.n_ambiguous > 0) {
+        buf_printf(out,
+                   "skipped: %" PRIu64
+                   " %s of the log that could be either a commit index or a "
+                   "damaged entry\n",
+                   saved->loss.n_ambiguous,
+                   saved->loss.n_ambiguous == 1 ? "record" : "records");
+    }
     if (n == 0 && saved->loss.is_exact) {
         buf_append_str(out, "lost: nothing, because all entries that are "
                             "still needed are intact\n");

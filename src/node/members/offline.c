@@ -57,15 +57,30 @@ static int take_newer(struct snapshotter *s, struct raftnode_recovered *found,
     return 0;
 }
 
+/* Read the log. If its end is lost, a caller that needs the whole log gets an
+ * error. Other callers get the part that is left. */
+static int inspect_log(const struct wal_options *wo, bool is_whole,
+                       struct recovery *rec, struct errmsg *em)
+{
+    struct errmsg why;
+    int rc = recovery_inspect(wo, NULL, rec, &why);
+
+    if (rc < 0 && rec->is_end_lost && !is_whole) {
+        log_warn(wo->lg, "%s", why.text);
+        return 0;
+    }
+    return rc < 0 ? errmsg_text(em, rc, "%s", why.text) : 0;
+}
+
 static int read_disk(struct vfs *fs, const struct logger *lg,
-                     const char *wal_dir, const char *snap_dir,
+                     const char *wal_dir, const char *snap_dir, bool is_whole,
                      struct raftnode_recovered *found, struct errmsg *em)
 {
     struct wal_options wo = {.fs = fs, .lg = lg, .dir = wal_dir};
     struct snapshotter snapshots;
     struct wal_contents contents;
     struct recovery rec;
-    int rc = recovery_inspect(&wo, NULL, &rec, em);
+    int rc = inspect_log(&wo, is_whole, &rec, em);
 
     snapshotter_init(&snapshots, fs, snap_dir, lg);
     snapshots.only_reads = true;
@@ -125,7 +140,7 @@ static int load_intact(struct snapshotter *s, struct raft_snapshot **out,
 }
 
 /* Read whatever is still intact. We also count in *loss how many entries the
- * node had beyond the last committed one that we could read. */
+ * node had beyond the last one that we could read. */
 static int salvage_disk(struct snapshotter *s, const char *wal_dir,
                         struct raftnode_recovered *found,
                         struct offline_loss *loss, struct errmsg *em)
@@ -154,7 +169,9 @@ static int salvage_disk(struct snapshotter *s, const char *wal_dir,
     /* Even if the newest snapshot is damaged, its file name tells us how far
      * the node had got. */
     *loss = (struct offline_loss){
-        .n_entries = max_u64(log.last_index, newest.index) - log.commit,
+        .n_entries = max_u64(log.last_index, newest.index) - start.index -
+                     log.entries.len,
+        .n_ambiguous = log.n_ambiguous,
         .is_exact = log.is_end_known && newest.index <= log.last_index};
     return 0;
 }
@@ -281,7 +298,7 @@ int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
     int rc = check_not_running(fs, wal_dir, em);
 
     if (rc == 0) {
-        rc = read_disk(fs, lg, wal_dir, snap_dir, &found, em);
+        rc = read_disk(fs, lg, wal_dir, snap_dir, is_whole, &found, em);
     }
     *out = (struct offline_node){0};
     if (rc == ERR_DAMAGED && em != NULL) {
@@ -302,8 +319,8 @@ int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
 }
 
 int offline_salvage(struct vfs *fs, const char *wal_dir, const char *snap_dir,
-                    bool is_whole, struct machine machine,
-                    struct offline_node *out, struct errmsg *em)
+                    struct machine machine, struct offline_node *out,
+                    struct errmsg *em)
 {
     struct raftnode_recovered found = {0};
     struct snapshotter snapshots;
@@ -322,8 +339,7 @@ int offline_salvage(struct vfs *fs, const char *wal_dir, const char *snap_dir,
                          snap_dir);
     }
     if (rc == 0) {
-        settle_end(&found, is_whole, out);
-        out->loss.n_entries -= is_whole ? out->n_uncommitted : 0;
+        settle_end(&found, true, out);
         rc = apply_log(&found, NULL, machine, out, em);
     } else {
         machine.free(machine.ctx);

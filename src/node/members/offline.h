@@ -21,6 +21,9 @@ struct offline_loss {
      * too, there may have been more, and is_exact is false. */
     uint64_t n_entries;
     bool is_exact;
+    /* Number of records that we skipped, because we could not tell whether they
+     * are a commit index or a damaged entry. */
+    uint64_t n_ambiguous;
 };
 
 struct offline_node {
@@ -33,7 +36,8 @@ struct offline_node {
 
 /* Load a stopped node's state into `machine`, and take ownership of `machine`.
  * If `is_whole` is set, we also apply entries that are not known to be
- * committed. Problems with individual files are logged to `lg`.
+ * committed, and a log whose end is lost counts as damaged. Problems with
+ * individual files are logged to `lg`.
  *
  * On failure, `em` has a message for the operator, and the result is:
  *   ERR_WAL_NOT_FOUND  there is no log in `wal_dir`
@@ -47,12 +51,11 @@ MUST_CHECK int offline_replay(struct vfs *fs, const struct logger *lg,
                               struct offline_node *out, struct errmsg *em);
 
 /* Like offline_replay, but for damaged files. We load the newest readable
- * snapshot, and apply the entries after it up to the first gap (wal/salvage.h).
+ * snapshot, and apply all entries after it up to the first gap (wal/salvage.h).
  * Returns ERR_DAMAGED if nothing can be recovered. */
 MUST_CHECK int offline_salvage(struct vfs *fs, const char *wal_dir,
-                               const char *snap_dir, bool is_whole,
-                               struct machine machine, struct offline_node *out,
-                               struct errmsg *em);
+                               const char *snap_dir, struct machine machine,
+                               struct offline_node *out, struct errmsg *em);
 void offline_release(struct offline_node *n);
 
 /* Move the members out of the node. The caller must call roster_release. */

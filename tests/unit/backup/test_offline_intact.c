@@ -119,8 +119,7 @@ static uint64_t salvage(struct sim_vfs *disk)
     uint32_t wal = sim_vfs_hash(disk, "wal");
     uint32_t snap = sim_vfs_hash(disk, "snap");
     struct offline_state s;
-    int rc =
-        offline_read_intact(sim_vfs_base(disk), "wal", "snap", false, &s, NULL);
+    int rc = offline_read_intact(sim_vfs_base(disk), "wal", "snap", &s, NULL);
     uint64_t index = s.index;
 
     assert_int_equal(sim_vfs_hash(disk, "wal"), wal);
@@ -199,13 +198,13 @@ TEST(test_damage_to_the_log_and_to_the_newest_snapshot)
     sim_vfs_free(disk);
 }
 
-TEST(test_last_entry_counts_only_for_a_single_node)
+TEST(test_last_entry_is_kept_without_a_commit_index)
 {
     struct sim_vfs *alone = new_disk(1);
     struct sim_vfs *of_three = new_disk(3);
 
     assert_int_equal(salvage(alone), LAST);
-    assert_int_equal(salvage(of_three), LAST - 1);
+    assert_int_equal(salvage(of_three), LAST);
     sim_vfs_free(alone);
     sim_vfs_free(of_three);
 }

@@ -16,6 +16,7 @@
 #include "src/node/storage/persist.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/lib/test.h"
+#include "wal/witness.h"
 
 static void on_done(void *arg, int rc, bool fatal, const struct errmsg *em)
 {
@@ -76,6 +77,11 @@ static void put(struct raftnode_storage s, uint64_t lo, uint64_t hi,
 static void write_log(struct raftnode_storage s)
 {
     put(s, 1, 10, 7);
+}
+
+static void write_more(struct raftnode_storage s)
+{
+    put(s, 11, 12, 12);
 }
 
 static int write_content(void *ctx, int (*sink)(void *arg, struct bytes piece),
@@ -199,6 +205,27 @@ TEST(test_end_of_the_log_is_lost)
     assert_int_equal(read(disk, false, &s, &em), 0);
     assert_int_equal(s.index, 5);
     assert_true(has(&s, "old"));
+    offline_state_release(&s);
+    sim_vfs_free(disk);
+}
+
+/* A recovery needs the whole log. A comparison with other nodes uses the part
+ * that is left. */
+TEST(test_log_that_ends_before_its_witness)
+{
+    struct sim_vfs *disk = sim_vfs_new();
+    struct errmsg em = {{0}};
+    struct offline_state s;
+    struct witness w;
+
+    use(disk, write_log);
+    assert_int_equal(witness_peek(sim_vfs_base(disk), "wal", &w, NULL), 0);
+    use(disk, write_more);
+    sim_vfs_cut(disk, "wal/0000000000000000-0000000000000000.wal", w.offset);
+    assert_int_equal(read(disk, true, &s, &em), ERR_DAMAGED);
+    assert_contains(em.text, "and index 12");
+    assert_int_equal(read(disk, false, &s, &em), 0);
+    assert_int_equal(s.index, 7);
     offline_state_release(&s);
     sim_vfs_free(disk);
 }
