@@ -13,11 +13,19 @@
 
 #define INIT_TYPE "application/vnd.raftexample.init"
 
+/* What a node may do. Each value includes the previous one. Hellos carry these
+ * numbers. */
+enum init_permission {
+    INIT_NONE,
+    INIT_PLAIN,  /* create a cluster together with all other founders */
+    INIT_FORCED, /* a majority is enough; the request has "X-Force: true" */
+};
+
 /* The HTTP status of the response. */
 enum init_status {
     INIT_PERMITTED = 202, /* the text says what the node is waiting for */
     INIT_HAS_DATA = 409,  /* a cluster exists, so the request has no effect */
-    INIT_REFUSED = 503,   /* the client may not permit a new cluster */
+    INIT_REFUSED = 503,   /* the text says why we refuse the request */
 };
 
 /* What nodes tell the operator while they wait for the request. */

@@ -37,6 +37,9 @@ enum situation {
     /* We do not create a new cluster yet, because one of the other initial
      * members already belongs to a cluster. */
     SITUATION_OLDER_MEMBER,
+    /* We do not create a new cluster yet, because one of the other initial
+     * members does not respond. */
+    SITUATION_FOUNDER_MISSING,
     /* The members are empty, and nobody has permitted a new cluster. */
     SITUATION_NO_PERMISSION,
     /* The node created a new cluster instead of joining the existing one. */

@@ -18,7 +18,7 @@
  * directory. If a path is longer than this, we describe it in words instead. */
 #define ARGUMENT_MAX 180
 
-const char *server_replace_command(const struct options *o)
+static const char *replace_command(const struct options *o)
 {
     return o->is_etcd ? "etcdctl member remove and member add"
                       : "raftexample member replace";
@@ -75,7 +75,7 @@ static void explain_error(const struct options *o, int rc, bool stops,
         (void)errmsg_add_advice(text, rc,
                                 "; if the disk has failed (see dmesg), run %s; "
                                 "otherwise check its connection%s",
-                                server_replace_command(o), restart);
+                                replace_command(o), restart);
     } else if (remedy(rc) != NULL) {
         (void)errmsg_add_advice(text, rc, "; %s%s",
                                 flag_names_in(remedy(rc)).text, restart);
@@ -84,12 +84,17 @@ static void explain_error(const struct options *o, int rc, bool stops,
 
 /* Instructions that are added at the end of a message. */
 static const char *const endings[] = {
+    [SITUATION_FOUNDER_MISSING] =
+        ": start all members. For a new, empty cluster without waiting, run "
+        "raftexample init --force, which needs a majority, or start again with "
+        "empty directories and a shorter --cluster",
     [SITUATION_NO_PERMISSION] = INIT_ADVICE,
     [SITUATION_VOTER_WITHOUT_DATA] =
         ": check --data-dir and --wal-dir. If the data is lost, run "
         "raftexample member replace",
     [SITUATION_SECOND_CLUSTER] =
-        ". If it has lost its data, run raftexample member replace",
+        ". If it had data, check --data-dir. If that is lost, run raftexample "
+        "member replace",
     [SITUATION_SECOND_CLUSTER_VOTED] = ": run raftexample member replace",
     [SITUATION_FOUNDERS_DIFFER] =
         ": run raftexample member replace. If the cluster has no data yet, you "
@@ -196,7 +201,8 @@ static const char *const etcd_endings[ARRAY_LEN(endings)] = {
         ": check --data-dir and --wal-dir. If the data is lost, run etcdctl "
         "member remove and member add",
     [SITUATION_SECOND_CLUSTER] =
-        ". If it has lost its data, run etcdctl member remove and member add",
+        ". If it had data, check --data-dir. If that is lost, run etcdctl "
+        "member remove and member add, and start with an empty --data-dir",
     [SITUATION_SECOND_CLUSTER_VOTED] =
         ": run etcdctl member remove and member add",
     [SITUATION_FOUNDERS_DIFFER] =
@@ -317,10 +323,24 @@ static void explain_damaged_log(const struct options *o, int rc,
         em, rc,
         ": run %s. If this is the only member, restore a backup "
         "or an archive, or see what can be saved: %stry raftexample recover %s",
-        server_replace_command(o),
+        replace_command(o),
         o->given.wal_dir != NULL ? "move the log into --data-dir, and " : "",
         dir.len < ARGUMENT_MAX ? buf_cstr(&dir) : "DATA-DIR");
     buf_release(&dir);
+}
+
+/* Add advice for a founder that has found a member with data. */
+static void explain_older_member(const struct options *o, int rc,
+                                 struct errmsg *em)
+{
+    (void)errmsg_add_advice(
+        em, rc,
+        ". To add this node to that cluster, %sstop it, move "
+        "raftexample-%" PRIu64 " and raftexample-%" PRIu64
+        "-snap out of --data-dir, and start it with --join. If it has lost its "
+        "data, run %s. For a new cluster, correct --cluster",
+        o->is_etcd ? "run etcdctl member add, " : "", o->id, o->id,
+        replace_command(o));
 }
 
 /* With --members, the cluster replaces members and updates their URLs by
@@ -386,14 +406,7 @@ static void complete_text(void *ctx, enum situation s, int rc,
             o->id, o->id);
         break;
     case SITUATION_OLDER_MEMBER:
-        (void)errmsg_add_advice(
-            em, rc,
-            ". To add this node to that cluster, stop it, move "
-            "raftexample-%" PRIu64 " and raftexample-%" PRIu64
-            "-snap out of --data-dir, and start it with --join. To create a "
-            "new cluster, correct the URL of that member in --cluster or, if "
-            "that member is lost, restart all nodes that wait",
-            o->id, o->id);
+        explain_older_member(o, rc, em);
         break;
     case SITUATION_SECOND_CLUSTER:
         /* The text covers two possible causes: --join is missing, or a member

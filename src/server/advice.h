@@ -13,7 +13,4 @@ struct options;
  * borrowed. */
 struct advisor server_advisor(const struct options *o);
 
-/* Return the command that the operator should run to replace a member. */
-const char *server_replace_command(const struct options *o);
-
 #endif /* SRC_SERVER_ADVICE_H */

@@ -42,7 +42,7 @@ class MemberIsDown(unittest.TestCase):
         with TimedCluster(3, FEW_TICKS, start=False) as c:
             for node in (c[1], c[2]):
                 node.start()
-            c.hurry_until(c.leader, "a leader")
+            c.force_founding()
             c.wait_caught_up()
             self.assertEqual(name_of_new_key(c[1], "/a/"), "ticket %2312")
             self.assertEqual(add_user(c[1]).status, 200)

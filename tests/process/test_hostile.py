@@ -74,7 +74,7 @@ class Hostile(Serving):
                 c[2].start(wait=False)
                 c[1].wait_listening()
                 c[2].wait_listening()
-                c.hurry_until(c.leader, "a leader")
+                c.force_founding()
                 self.note_memory(c[1])
                 with KeepAlive(c[1]) as k:
                     self.assertEqual(k.put_many(

@@ -5,6 +5,7 @@ import contextlib
 import hashlib
 import json
 import os
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -132,6 +133,11 @@ class WithMembers(Case):
             start(c.nodes)
             self.assertIn("use the client URL", run("init", c.nodes[0].url).stderr)
 
+    def test_force_is_refused(self):
+        with SeatedCluster(2, WAIT, start=False) as c:
+            start(c.nodes[:1])
+            self.assert_init_fails(c.nodes[0], "without the missing ones in --members", "--force")
+
 
 class WithFixedIds(Case):
     def test_life(self):
@@ -142,15 +148,40 @@ class WithFixedIds(Case):
         with TimedCluster(3, {**FEW_TICKS, **WAIT}, start=False) as c:
             self.check_aborted(c, "member 3")
 
-    def test_late_founder_needs_no_init(self):
+    def test_late_founder_needs_force_but_no_init(self):
         with TimedCluster(3, {**FEW_TICKS, **WAIT}, start=False) as c:
             start(c.nodes[:2])
-            for _ in range(20):  # the founders wait 30 election timeouts for the third
-                c[1].http("POST", "/", "", REQUEST)
-                c.pass_time(2 * ELECTION_S)
-            c.hurry_until(lambda: c[1].put("/k", "v").status == 204, "a write")
+            with c.hurried(pause_s=0.01):
+                self.assert_init_fails(c[1], "init --force")
+            self.assert_init(c[1], CREATED, "--force")
             c[3].start()
             c.hurry_until(lambda: c[3].put("/k", "v").status == 204, "a write")
+            self.assert_init(c[3], EXISTS, "--force")
+
+    def test_empty_majority_waits_for_the_member_with_the_data(self):
+        reason = "waiting for member 1, which does not respond, and may have data"
+        with TimedCluster(3, FEW_TICKS) as c:
+            self.assertEqual(c[1].put("/k", "v").status, 204)
+            c.wait_caught_up()
+            for node in c.nodes:
+                node.kill()
+            for node in c.nodes[1:]:
+                shutil.rmtree(node.wal_dir)
+                shutil.rmtree(node.snap_dir)
+                node.start()
+            c.pass_time(40 * ELECTION_S)
+            for node in c.nodes[1:]:
+                node.wait_said(reason)
+                for r in (node.get("/k"), node.get_local("/k"), node.put("/k", "new")):
+                    self.assertEqual(r.status, 503, r)
+                    self.assertIn(reason.encode(), r.body)
+                self.assertIn(reason, json.loads(node.page("/status").body)["reason"])
+            done = run("status", at(c[2]))
+            self.assertIn(reason, done.stdout + done.stderr)
+
+            c[1].start()
+            c.hurry_until(lambda: c[2].said("member 1 already has a cluster"), "the data to be seen")
+            self.assert_init_fails(c[2], "a member has data, so nothing was changed", "--force")
 
 
 @unittest.skipIf(machines.missing(), machines.missing())

@@ -32,19 +32,16 @@ class Mistakes(unittest.TestCase):
             error = four.said(" error ")[0]
             self.assertIn("--join is missing", error)
             # As the log suggests, the same id can be used again.
-            if level == 1:
-                self.assertIn("raftexample-4 and raftexample-4-snap", error)
-                shutil.rmtree(four.wal_dir)
-                shutil.rmtree(four.snap_dir)
-            else:
-                self.assertFalse(os.path.exists(four.wal_dir))
+            self.assertIn("raftexample-4 and raftexample-4-snap", error)
+            shutil.rmtree(four.wal_dir)
+            shutil.rmtree(four.snap_dir)
             four.join = True
             four.start()
             wait_for(lambda: four.put("/k", "v").status == 204, "a write")
 
     def test_join_forgotten(self):
         """At level 1, the new node takes part until the log shows the mistake. At level
-        2, the new node stops before it creates files."""
+        2, the members refuse it."""
         for level in (1, 2):
             with self.subTest(level=level):
                 self.check_join_forgotten(level)
@@ -94,9 +91,9 @@ class Mistakes(unittest.TestCase):
             member = ("--id", 3, "--cluster", ",".join(n.url for n in c.nodes), "--port", c[3].port)
             swapped = os.path.join(c.dir, "swapped")
             shutil.copytree(c[3].wal_dir, os.path.join(swapped, "raftexample-2"))
-            for join in ((), ("--join",)):
-                for folder, cause in ((swapped, "which has the data of member 2"),
-                                      (c.data + "-misspelt", c.data + " has the data of a stopped member"),
+            for join in (("--join",), ()):  # without --join, the node creates its files
+                for folder, cause in ((c.data + "-misspelt", c.data + " has the data of a stopped member"),
+                                      (swapped, "which has the data of member 2"),
                                       (c[3].wal_dir, "is the log of a member")):
                     self.assertIn(cause, command(*member, "--data-dir", folder, *join, status=1))
 
@@ -114,6 +111,7 @@ class Mistakes(unittest.TestCase):
         with TimedCluster(3, clock.FEW_TICKS, start=False) as c:
             c[1].start()
             c[2].start()
+            c.force_founding()
             c.hurry_until(lambda: c[1].put("/k", "v").status == 204, "a write")
             c[3].join = True
             c[3].start()

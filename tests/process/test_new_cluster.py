@@ -1,6 +1,6 @@
 """A new cluster accepts every call of both APIs as soon as /health of a member reports
-success. This happens when any majority of the members has started, in any order, with
-restarts in between, with and without TLS."""
+success. This happens when any majority of the members was forced to begin, in any order,
+with restarts in between, with and without TLS."""
 
 import json
 import shutil
@@ -69,7 +69,7 @@ class NewCluster(unittest.TestCase):
                 there = c.nodes[-(n // 2 + 1):]
                 for node in there:
                     node.start()
-                c.hurry_until(c.leader, "the majority to give up waiting for the others")
+                c.force_founding()
                 for node in there:
                     self.check(node)
                 for node in c.nodes:
@@ -86,7 +86,7 @@ class NewCluster(unittest.TestCase):
             c[1].stop()
             c[1].start()
             c[2].start()
-            c.hurry_until(c.leader, "the majority to give up waiting for node 3")
+            c.force_founding()
             self.check(c[2])
             c[1].kill()
             c[3].start()

@@ -170,6 +170,15 @@ class FixedIds(Guide):
         self.you.type(wait)
         self.assert_has_greeting()
 
+    @follows("fixed-ids.md", "A member is missing at the first start")
+    def test_missing_founder(self):
+        start, _ = blocks("fixed-ids.md", "Starting a new cluster")
+        for n, computer in enumerate(self.three[:2], 1):
+            computer.type(start, {"--id 1": "--id %d" % n})
+        self.you.type(*blocks("fixed-ids.md", "A member is missing at the first start"))
+        self.three[2].type(start, {"--id 1": "--id 3"})
+        self.wait_for_voters(1, 2, 3)
+
     def test_single_voter_with_a_copy(self):
         """A voter that has lost its disk finds the copy in its list, and refuses to start."""
         voter, copy = self.three[0], self.add_machine(4)

@@ -62,9 +62,9 @@ class TwoClusters(unittest.TestCase):
                 node.urls = [new[1].url, new[2].url, old[3].url]
                 node.start(wait=False)
             for node in new.nodes[:2]:
-                self.assertEqual(node.wait_exit(), 1)
-                node.wait_said("correct the URL of member 3 in --cluster")
-                self.assertFalse(os.path.exists(node.wal_dir))
+                node.wait_said("For a new cluster, correct --cluster")
+            for node in new.nodes[:2]:
+                node.stop()
                 node.urls = right
             new.start()
             fill(new[1], "/new")
@@ -86,9 +86,9 @@ class TwoClusters(unittest.TestCase):
             c[1].start()
             for node in c.nodes[1:]:
                 node.stop()
-                join = node.said("waiting")[0].split("--join ")[1].split(". ")[0]
-                self.assertEqual(join, c[1].url)
-                node.start(join=join)
+                shutil.rmtree(node.wal_dir)  # as the log suggests
+                shutil.rmtree(node.snap_dir)
+                node.start(join=c[1].url)
                 wait_for(lambda n=node: n.get("/a0").status == 200, "the data")
                 node.stop()
                 node.urls = urls
@@ -127,8 +127,8 @@ class TwoClusters(unittest.TestCase):
                 wait_for(lambda n=node: n.get("/a0").status == 200, "the data")
 
     def test_majority_lost_its_data(self):
-        """Two of three machines have lost their data and form a new cluster with the
-        old list. The third keeps its data, and does not overwrite that of the new
+        """Two of three machines have lost their data, and a person forces a new cluster with
+        the old list. The third keeps its data, and does not overwrite that of the new
         cluster."""
         with TimedCluster(3, clock.FEW_TICKS) as c:
             fill(c[1], "/old")
@@ -139,7 +139,7 @@ class TwoClusters(unittest.TestCase):
                 shutil.rmtree(node.wal_dir)
                 shutil.rmtree(node.snap_dir)
                 node.start()
-            c.hurry_until(c.leader, "a leader")
+            c.force_founding()
             fill(c[1], "/new")
             c[3].start()
             c[3].wait_said("is of another cluster")
@@ -213,21 +213,20 @@ class TwoClusters(unittest.TestCase):
             json.loads(c[1].page("/members").body)
 
     def test_founded_with_another_level(self):
-        """The other members are a majority and continue. Both sides log how to solve
-        the problem."""
+        """The other members wait for it. Both sides log how to solve the problem."""
         for level in (1, 2):
             with self.subTest(level=level), TimedCluster(3, clock.FEW_TICKS, start=False) as c:
                 c[2].start(level=level)
                 c[1].start()
                 c[3].start()
-                c.hurry_until(c.leader, "a leader")
-                fill(c[1], "/a", 1)
                 c.hurry_until(lambda: [n for n in (c[1], c[3]) if n.said("start it with --level 3")
                                        and n.said("2 at " + c[2].url)], "a line about node 2")
                 c[2].wait_said("start this node with --level 3")
                 self.assertEqual([n.said("member replace") for n in c.nodes], [[], [], []])
                 c[2].stop()
                 c[2].start()
+                c.hurry_until(c.leader, "a leader")
+                fill(c[1], "/a", 1)
                 wait_level_2(c)
                 self.assertEqual(c[2].get("/a0").status, 200)
                 self.assertEqual({n.status()["level"] for n in c.nodes}, {3})

@@ -3,7 +3,8 @@
  * (proto/init.h), so we keep repeating that.
  *
  * If a cluster already exists, we only wait until it serves. So the command
- * succeeds each time that a script runs it. */
+ * succeeds each time that a script runs it. With --force, a person expects a
+ * new cluster, so we fail at once if a member has data and does not serve. */
 
 #include <uv.h>
 
@@ -22,6 +23,9 @@
  * reason for waiting once it has lasted this long. */
 #define QUIET_MS 1000
 
+#define PLAIN_FIELDS  "Content-Type: " INIT_TYPE "\r\n"
+#define FORCED_FIELDS PLAIN_FIELDS "X-Force: true\r\n"
+
 struct progress {
     struct endpoint to;
     bool is_permitted; /* a node has accepted our request */
@@ -36,24 +40,36 @@ static bool is_transient(int rc)
     return cluster_may_answer_later(rc) || cluster_was_interrupted(rc);
 }
 
+static int give_up(const struct progress *p, struct errmsg *em)
+{
+    return errmsg_prefix(
+        em, ERR_TIMED_OUT, "%s",
+        p->has_data ? "a member has data, so nothing was changed, but the "
+                      "cluster does not serve"
+                    : "the cluster does not serve yet, and init has given up");
+}
+
 /* Send the request. Returns 0 if we should keep waiting, and may then replace
  * the reason in `em`. */
 static int permit(struct progress *p, struct errmsg *em)
 {
+    const char *fields = p->to.forces_changes ? FORCED_FIELDS : PLAIN_FIELDS;
     const struct http_call call = {.method = "POST",
                                    .target = "/",
                                    .body = "",
-                                   .fields = "Content-Type: " INIT_TYPE "\r\n",
+                                   .fields = fields,
                                    .field = "Content-Type"};
     struct http_answer a;
     struct errmsg why;
     int rc = cluster_call(&p->to, &call, &a, &why);
     bool is_understood = text_is(buf_bytes(&a.field), INIT_TYPE);
 
-    /* Only a node that has a cluster asks for a login. */
-    if (a.status == 401 || (is_understood && a.status == INIT_HAS_DATA)) {
+    if (a.status == 401) { /* only a node with a cluster asks for a login */
         p->has_data = true;
         rc = 0;
+    } else if (is_understood && a.status == INIT_HAS_DATA) {
+        p->has_data = true;
+        rc = p->to.forces_changes ? give_up(p, em) : 0;
     } else if (is_understood && a.status == INIT_PERMITTED) {
         p->is_permitted = true;
         *em = error_text_quote(p->to.long_text, buf_bytes(&a.body));
@@ -80,15 +96,6 @@ static void show_reason(struct progress *p, const struct errmsg *why)
         p->is_printed = true;
         error_text_print(p->to.long_text, "raftexample init", why->text);
     }
-}
-
-static int give_up(const struct progress *p, struct errmsg *em)
-{
-    return errmsg_prefix(
-        em, ERR_TIMED_OUT, "%s",
-        p->has_data ? "a member has data, so nothing was changed, but the "
-                      "cluster does not serve"
-                    : "the cluster does not serve yet, and init has given up");
 }
 
 int init_run(const struct command_line *c, struct errmsg *em)

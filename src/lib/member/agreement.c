@@ -163,9 +163,9 @@ void agreement_turn(struct program *p)
 
     /* Drop the first log entry, so that new members get a snapshot. Otherwise
      * they would replay the log on top of whatever state they have. We wait for
-     * the first election, because the node needs the entry until then
+     * an entry from a leader, because the node needs the first one until then
      * (src/node/policy/founding.c). */
-    if (raftnode_term(rn) > 1) {
+    if (raftnode_last_entry(rn).term > 1) {
         raftnode_drop_first_entry(rn);
     }
     if (p->is_founding) {

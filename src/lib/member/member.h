@@ -131,8 +131,9 @@ struct etcdraft_member_options {
 
     /* The group's first members, such as "1=10.0.0.1:7000,2=10.0.0.2:7000".
      * Start them all with the same list. The group begins once they are all
-     * running, or once a majority has waited for 30 times `election_ms`. After
-     * that, you can restart a member without the list if you set `address`.
+     * running, because a missing one may have the data that the others have
+     * lost. After that, you can restart a member without the list if you set
+     * `address`.
      *
      * These members must all start with the same state. They compare their
      * `checksum`, or what `save` writes if there is none, and fail if it

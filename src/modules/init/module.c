@@ -11,7 +11,7 @@
 
 struct init {
     struct server *s;
-    bool is_announced; /* we have told the peers that we have the permission */
+    enum init_permission announced; /* what we last told the peers */
 };
 
 static bool set_if_empty(const struct flag *f, const char *v, void *field)
@@ -64,14 +64,14 @@ static int open_init(struct server *s, void **own, struct errmsg *em)
 }
 
 /* Peers only see our hello every few seconds, so we send it as soon as the
- * permission begins or ends. */
+ * permission changes. */
 static void announce(void *own)
 {
     struct init *in = own;
-    bool has_permission = founding_has_permission(in->s->host.node);
+    enum init_permission current = founding_permission(in->s->host.node);
 
-    if (has_permission != in->is_announced) {
-        in->is_announced = has_permission;
+    if (current != in->announced) {
+        in->announced = current;
         transport_announce(in->s->host.transport);
     }
 }
@@ -86,7 +86,7 @@ static bool take(void *own, struct http_exchange *x, const struct http_head *h)
     }
     if (init_answer(in->s->o, x, h, founding_may_be_new(rn),
                     raftnode_explain_no_leader(rn))) {
-        founding_permit(rn);
+        founding_permit(rn, init_requested(h));
         announce(own);
     }
     return true;

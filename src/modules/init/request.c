@@ -3,7 +3,6 @@
 
 #include "src/modules/init/request.h"
 
-#include "proto/init.h"
 #include "src/base/text.h"
 #include "src/modules/auth/access.h"
 #include "src/net/bind_address.h"
@@ -39,6 +38,12 @@ bool init_is_request(const struct http_head *h)
 {
     return text_is(h->method, "POST") && text_is(h->target, "/") &&
            text_is(http_head_field(h, "Content-Type"), INIT_TYPE);
+}
+
+enum init_permission init_requested(const struct http_head *h)
+{
+    return http_head_has_element(h, "X-Force", "true") ? INIT_FORCED
+                                                       : INIT_PLAIN;
 }
 
 /* A process with --members has no access control while it waits, so we read the
@@ -104,6 +109,14 @@ bool init_answer(const struct options *o, struct http_exchange *x,
                 "this node is empty and knows no users yet, so init needs the "
                 "cluster's secret (RAFTEXAMPLE_SECRET), a token with the right "
                 "admin, or a certificate of --client-ca");
+        return false;
+    }
+    if (o->given.members != NULL && init_requested(h) == INIT_FORCED) {
+        respond(x, INIT_REFUSED,
+                "--force is only for fixed ids. With --members, a new cluster "
+                "needs every listed node: start them all, or restart the "
+                "others without the missing ones in --members. Then run init "
+                "without --force");
         return false;
     }
     respond(x, INIT_PERMITTED, reason);

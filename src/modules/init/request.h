@@ -5,6 +5,7 @@
 #ifndef SRC_MODULES_INIT_REQUEST_H
 #define SRC_MODULES_INIT_REQUEST_H
 
+#include "proto/init.h"
 #include "src/net/http.h"
 #include "src/server/options.h"
 
@@ -13,6 +14,9 @@
 bool init_is_required(const struct options *o);
 
 bool init_is_request(const struct http_head *h);
+
+/* Return the permission that such a request gives. */
+enum init_permission init_requested(const struct http_head *h);
 
 /* Respond to such a request, and return whether the caller has to record the
  * permission. `may_be_new` is false if a member is known to have data. `reason`

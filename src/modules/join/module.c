@@ -1,7 +1,5 @@
-/* The `join` module runs before a node without data starts, and talks to the
- * members that are already running. With --join, it joins their cluster.
- * Without --join, it makes sure that we do not create a second cluster
- * (running_cluster.h).
+/* The `join` module runs before a node without data starts with --join, and
+ * talks to the members that are already running.
  *
  * New members always start as learners (src/node/members/learners.c). So if the
  * cluster lists us as a voter although we have no data, we must have lost it,
@@ -14,7 +12,6 @@
 #include "src/base/log.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/node_status.h"
-#include "src/modules/join/running_cluster.h"
 #include "src/node/peer_list.h"
 #include "src/os/vfs.h"
 #include "src/server/advice.h"
@@ -203,11 +200,9 @@ static int prepare(struct options *o, const struct logger *lg,
 {
     int rc;
 
-    if (o->given.members != NULL || wal_exists(vfs_posix(), o->wal_dir)) {
+    if (!o->join || o->given.members != NULL ||
+        wal_exists(vfs_posix(), o->wal_dir)) {
         return 0;
-    }
-    if (!o->join) {
-        return running_cluster_check(o, lg, em);
     }
     rc = o->join_url == NULL ? refuse_voter(o, em) : join_at_url(o, lg, em);
     return rc < 0 ? errmsg_prefix(em, rc, "--join") : 0;

@@ -99,7 +99,7 @@ static bool may_campaign(const struct raftnode *rn)
                  !rn->membership.is_joining;
 
     if (now.soft.lead != RAFT_NONE || is_stopping || !votes ||
-        rn->holds_campaign || founding_lacks_permission(rn)) {
+        rn->holds_campaign || founding_is_held(rn)) {
         return false;
     }
     return !hung_disk_stops_ticks(rn) && !stall_stays_away(rn);

@@ -4,20 +4,19 @@
 #include "src/node/policy/founding.h"
 
 #include "proto/hello.h"
-#include "proto/init.h"
+#include "src/base/buf.h"
 #include "src/node/services.h"
 #include "src/node/state.h"
 #include "src/raft/quorum.h"
 
-/* If a member does not respond, we wait this many election timeouts before we
- * found the cluster without it. It may be restarting and need time to read its
- * data. If we need a permission, the wait begins when we get it. */
-#define WAIT_TIMEOUTS 30
+/* A founder that is missing for OVERDUE_TIMEOUTS election timeouts causes a
+ * warning, which we repeat every NEXT_LOG_TIMEOUTS. */
+#define OVERDUE_TIMEOUTS  10
+#define NEXT_LOG_TIMEOUTS 60
 
-/* We first log why we are waiting after FIRST_LOG_TIMEOUTS election timeouts,
- * and then every NEXT_LOG_TIMEOUTS. */
-#define FIRST_LOG_TIMEOUTS 10
-#define NEXT_LOG_TIMEOUTS  60
+/* `raftexample init --force` takes effect after this many election timeouts. A
+ * member with data may have just started, and needs time to answer. */
+#define FORCE_TIMEOUTS 2
 
 /* Each founder writes the first log entries by itself, with this term. The
  * first leader has a higher term. */
@@ -25,20 +24,26 @@
 
 /* --- before the first leader --- */
 
-/* Return whether this node is founding a cluster that has had no election. */
+/* Return whether we have no leader, and only the entries that we wrote as a
+ * founder. This stays true during the first election. A node with a snapshot
+ * has data, for example from a backup. */
+static bool has_only_founding_log(const struct raftnode *rn)
+{
+    return core_state(rn).soft.lead == RAFT_NONE &&
+           memory_storage_first_index(&rn->log) == 1 &&
+           raftnode_last_entry(rn).term == FOUNDING_TERM;
+}
+
+static bool is_empty_founder(const struct raftnode *rn)
+{
+    return !rn->cfg.join && has_only_founding_log(rn);
+}
+
+/* Return whether we have to look at the other founders. At level 1 we do not,
+ * just like etcd's Go example. */
 static bool is_founding(const struct raftnode *rn)
 {
-    struct core_state now = core_state(rn);
-
-    /* At level 1 we make no checks, just like etcd's Go example. */
-    if (rn->cfg.level < CLUSTER_LEVEL_IDENTITY) {
-        return false;
-    }
-    /* A node with a snapshot has data, for example from a backup. */
-    if (memory_storage_first_index(&rn->log) > 1) {
-        return false;
-    }
-    return now.hard.term == FOUNDING_TERM && now.soft.lead == RAFT_NONE;
+    return rn->cfg.level >= CLUSTER_LEVEL_IDENTITY && has_only_founding_log(rn);
 }
 
 static bool has_older_cluster(const struct raftnode *rn, uint64_t id)
@@ -63,32 +68,21 @@ static bool is_founder_connected(const struct raftnode *rn, uint64_t id)
  * stop waiting for it. */
 static void forget_corrected_founders(struct raftnode *rn)
 {
-    const struct id_list *founders = &rn->conf_state.voters;
+    struct id_list *older = &rn->founding.of_older_cluster;
 
-    for (size_t i = 0; i < founders->n; i++) {
-        uint64_t id = founders->ids[i];
-
-        if (has_older_cluster(rn, id) && is_founder_connected(rn, id)) {
-            (void)id_set_remove(&rn->founding.of_older_cluster, id);
+    for (size_t i = older->n; i-- > 0;) {
+        if (is_founder_connected(rn, older->ids[i])) {
+            (void)id_set_remove(older, older->ids[i]);
         }
     }
 }
 
 /* --- the permission --- */
 
-/* Return whether we have no leader, and only the entries that we wrote as a
- * founder. Unlike is_founding, this stays true during the first election, whose
- * votes need the permission, too. */
-static bool is_empty_founder(const struct raftnode *rn)
-{
-    return core_state(rn).soft.lead == RAFT_NONE && !rn->cfg.join &&
-           memory_storage_first_index(&rn->log) == 1 &&
-           raftnode_last_entry(rn).term == FOUNDING_TERM;
-}
-
 bool raftnode_awaits_founding(const struct raftnode *rn)
 {
-    return rn->cfg.awaits_init && is_empty_founder(rn);
+    return (rn->cfg.awaits_init || rn->founding.has_warned) &&
+           is_empty_founder(rn);
 }
 
 bool founding_may_be_new(const struct raftnode *rn)
@@ -99,39 +93,61 @@ bool founding_may_be_new(const struct raftnode *rn)
     return rn->now < rn->founding.permitted_until;
 }
 
-bool founding_has_permission(const struct raftnode *rn)
+enum init_permission founding_permission(const struct raftnode *rn)
 {
-    return rn->now < rn->founding.permitted_until && is_empty_founder(rn);
+    const struct founding *f = &rn->founding;
+
+    if (rn->now >= f->permitted_until || !is_empty_founder(rn) ||
+        has_found_older_cluster(rn)) {
+        return INIT_NONE;
+    }
+    return f->forced_from <= rn->now && rn->now < f->forced_until ? INIT_FORCED
+                                                                  : INIT_PLAIN;
 }
 
-void founding_permit(struct raftnode *rn)
+void founding_permit(struct raftnode *rn, enum init_permission kind)
 {
     struct founding *f = &rn->founding;
 
+    ASSERT(kind != INIT_NONE);
     ASSERT(founding_may_be_new(rn));
     if (rn->now >= f->permitted_until) {
         log_info(rn->lg, "an operator permits a new cluster");
     }
     f->permitted_until = rn->now + init_permission_ticks(rn->cfg.election_ticks,
                                                          rn->cfg.tick_ms);
+    if (kind != INIT_FORCED) {
+        return;
+    }
+    if (rn->now >= f->forced_until) {
+        log_info(rn->lg, "an operator permits a majority to create the "
+                         "cluster, even if other members do not respond");
+        f->forced_from = rn->now + FORCE_TIMEOUTS * rn->cfg.election_ticks;
+    }
+    f->forced_until = f->permitted_until;
 }
 
-bool founding_lacks_permission(const struct raftnode *rn)
+/* Return whether we or a connected founder have at least this permission. */
+static bool sees_permission(const struct raftnode *rn,
+                            enum init_permission kind)
 {
     const struct id_list *founders = &rn->conf_state.voters;
 
-    if (!raftnode_awaits_founding(rn) || founding_has_permission(rn)) {
-        return false;
-    }
     for (size_t i = 0; i < founders->n; i++) {
         struct hello hello;
 
         if (rn->peers.hello(rn->peers.ctx, founders->ids[i], &hello) &&
-            hello.init != 0) {
-            return false;
+            hello.init >= kind) {
+            return true;
         }
     }
-    return true;
+    return founding_permission(rn) >= kind;
+}
+
+static bool lacks_permission(const struct raftnode *rn)
+{
+    return rn->cfg.awaits_init && is_empty_founder(rn) &&
+           !sees_permission(rn, INIT_PLAIN);
 }
 
 /* Return a founder that is not connected, or RAFT_NONE. We go by --cluster,
@@ -179,138 +195,130 @@ static void explain_no_permission(struct raftnode *rn)
 
 /* --- waiting for other founders --- */
 
-/* Return the tick at which we stop waiting for founders that do not respond. */
-static uint64_t end_of_wait(const struct raftnode *rn)
+static bool is_founder_missing(const struct raftnode *rn, uint64_t id)
 {
-    return rn->founding.forbidden_at + WAIT_TIMEOUTS * rn->cfg.election_ticks;
+    return id != rn->id && !is_founder_connected(rn, id);
 }
 
-/* Return whether the founder `id` keeps this node from campaigning. */
-static bool must_wait_for(const struct raftnode *rn, uint64_t id)
-{
-    if (id == rn->id || is_founder_connected(rn, id)) {
-        return false;
-    }
-    /* We wait forever for a member with an older cluster, even while it is
-     * down. */
-    if (has_older_cluster(rn, id)) {
-        return true;
-    }
-    return rn->now < end_of_wait(rn);
-}
-
-/* Record why this node waits for member `id`, for clients and for the log. */
-static void set_reason(struct raftnode *rn, uint64_t id)
-{
-    struct errmsg *reason = &rn->founding.reason;
-
-    if (has_older_cluster(rn, id)) {
-        (void)errmsg_text(
-            reason, ERR_INVALID,
-            "waiting, because member %" PRI_MEMBER
-            " already has a cluster, and this node would create a "
-            "second one without its data",
-            id);
-    } else if (raftnode_listed_url(rn, id) == NULL) {
-        (void)errmsg_text(reason, ERR_INVALID,
-                          "waiting for member %" PRI_MEMBER
-                          ", which was only in the list of members of the "
-                          "first start: use that list, or an empty directory "
-                          "for a new member",
-                          id);
-    } else {
-        (void)errmsg_text(reason, ERR_INVALID,
-                          "waiting for member %" PRI_MEMBER
-                          ", which does not respond, and may have data",
-                          id);
-    }
-}
-
-/* Log why we are waiting for the member `id`. Once we have found an older
- * cluster, we no longer mention silent members, because that message promises
- * that the wait will end. */
-static void log_reason(const struct raftnode *rn, uint64_t id)
-{
-    struct errmsg em = rn->founding.reason;
-
-    if (has_older_cluster(rn, id)) {
-        (void)advise(&rn->cfg.advisor, SITUATION_OLDER_MEMBER, 0, &em);
-        log_warn(rn->lg, "%s", em.text);
-    } else if (!has_found_older_cluster(rn)) {
-        uint64_t left_ms = (end_of_wait(rn) - rn->now) * rn->cfg.tick_ms;
-
-        log_info(rn->lg,
-                 "%s. Without a response, a new cluster is created after "
-                 "%" PRIu64 " s",
-                 em.text, left_ms / 1000);
-    }
-}
-
-static bool is_time_to_log(const struct raftnode *rn)
-{
-    if (rn->founding.log_at == 0) {
-        return rn->now >= FIRST_LOG_TIMEOUTS * rn->cfg.election_ticks;
-    }
-    return rn->now >= rn->founding.log_at;
-}
-
-static bool must_wait_for_any(const struct raftnode *rn)
+static size_t count_missing(const struct raftnode *rn)
 {
     const struct id_list *founders = &rn->conf_state.voters;
+    size_t n = 0;
 
     for (size_t i = 0; i < founders->n; i++) {
-        if (must_wait_for(rn, founders->ids[i])) {
-            return true;
-        }
+        n += is_founder_missing(rn, founders->ids[i]);
     }
-    return false;
+    return n;
 }
 
-/* Update the reason for waiting that we give to clients. From time to time,
- * also log every member that we are waiting for. */
-static void explain_waiting(struct raftnode *rn)
+/* Return whether we wait for founders that may have data, or do have it. */
+static bool lacks_founders(const struct raftnode *rn)
+{
+    if (!is_founding(rn)) {
+        return false;
+    }
+    if (has_found_older_cluster(rn)) {
+        return true;
+    }
+    size_t n_missing = count_missing(rn);
+    bool has_majority = 2 * n_missing < rn->conf_state.voters.n;
+
+    return n_missing > 0 && !(has_majority && sees_permission(rn, INIT_FORCED));
+}
+
+/* Return a missing founder that --cluster no longer lists, or RAFT_NONE. We
+ * have no URL for it, so it would never be connected. */
+static uint64_t find_unlisted_founder(const struct raftnode *rn)
 {
     const struct id_list *founders = &rn->conf_state.voters;
-    bool logs = is_time_to_log(rn);
 
     for (size_t i = 0; i < founders->n; i++) {
         uint64_t id = founders->ids[i];
 
-        if (!must_wait_for(rn, id)) {
-            continue;
-        }
-        set_reason(rn, id);
-        if (logs) {
-            log_reason(rn, id);
+        if (is_founder_missing(rn, id) && raftnode_listed_url(rn, id) == NULL) {
+            return id;
         }
     }
-    if (logs) {
-        rn->founding.log_at =
-            rn->now + NEXT_LOG_TIMEOUTS * rn->cfg.election_ticks;
+    return RAFT_NONE;
+}
+
+static void name_missing(const struct raftnode *rn, struct errmsg *em)
+{
+    const struct id_list *founders = &rn->conf_state.voters;
+    struct buf names = {0};
+
+    for (size_t i = 0; i < founders->n; i++) {
+        if (is_founder_missing(rn, founders->ids[i])) {
+            buf_printf(&names, "%smember %s", names.len > 0 ? " and " : "",
+                       raftnode_name(rn, founders->ids[i]).text);
+        }
     }
+    (void)errmsg_text(em, 0,
+                      "waiting for %s, which %s not respond, and may have data",
+                      buf_cstr(&names), count_missing(rn) > 1 ? "do" : "does");
+    buf_release(&names);
+}
+
+/* Say for which founders we wait, and what the operator can do. */
+static void name_awaited(const struct raftnode *rn, struct errmsg *em)
+{
+    uint64_t unlisted = find_unlisted_founder(rn);
+
+    if (has_found_older_cluster(rn)) {
+        (void)errmsg_text(
+            em, 0,
+            "waiting, because member %s already has a cluster, and this node "
+            "would create a second one without its data",
+            raftnode_name(rn, rn->founding.of_older_cluster.ids[0]).text);
+        (void)advise(&rn->cfg.advisor, SITUATION_OLDER_MEMBER, 0, em);
+    } else if (unlisted != RAFT_NONE) {
+        (void)errmsg_text(em, 0,
+                          "waiting for member %s, which was only in the list "
+                          "of members of the first start: use that list, or an "
+                          "empty directory for a new member",
+                          raftnode_name(rn, unlisted).text);
+    } else {
+        name_missing(rn, em);
+        (void)advise(&rn->cfg.advisor, SITUATION_FOUNDER_MISSING, 0, em);
+    }
+}
+
+/* Update the reason for waiting that we give to clients. Founders rarely start
+ * at the same moment, so we only log it once the wait has lasted. */
+static void explain_waiting(struct raftnode *rn)
+{
+    struct founding *f = &rn->founding;
+    bool is_overdue = has_found_older_cluster(rn) ||
+                      rn->now >= OVERDUE_TIMEOUTS * rn->cfg.election_ticks;
+
+    name_awaited(rn, &f->reason);
+    if (is_overdue && (!f->has_warned || rn->now >= f->log_at)) {
+        log_warn(rn->lg, "%s", f->reason.text);
+        f->has_warned = true;
+        f->log_at = rn->now + NEXT_LOG_TIMEOUTS * rn->cfg.election_ticks;
+    }
+}
+
+bool founding_is_held(const struct raftnode *rn)
+{
+    /* We only know the founders once we have applied the first entries. */
+    if (is_founding(rn) && rn->applied < core_state(rn).hard.commit) {
+        return true;
+    }
+    return lacks_permission(rn) || lacks_founders(rn);
 }
 
 bool founding_waits(struct raftnode *rn)
 {
-    bool lacks_permission = founding_lacks_permission(rn);
-
-    if (!lacks_permission && !is_founding(rn)) {
-        return false;
-    }
     forget_corrected_founders(rn);
-    if (lacks_permission) {
-        rn->founding.forbidden_at = rn->now;
-    }
-    if (lacks_permission && !has_found_older_cluster(rn)) {
+    if (lacks_permission(rn) && !has_found_older_cluster(rn)) {
         explain_no_permission(rn);
-        return true;
-    }
-    if (!must_wait_for_any(rn)) {
+    } else if (lacks_permission(rn) || lacks_founders(rn)) {
+        explain_waiting(rn);
+    } else {
         rn->founding.reason.text[0] = '\0';
-        return lacks_permission;
     }
-    explain_waiting(rn);
-    return true;
+    return founding_is_held(rn);
 }
 
 bool founding_refuses(const struct raftnode *rn, const struct raft_message *m)
@@ -322,8 +330,8 @@ bool founding_refuses(const struct raftnode *rn, const struct raft_message *m)
         return true;
     }
     /* If the candidate has entries from a leader, the cluster was founded
-     * before we started, and our vote needs no permission. */
-    return m->log_term <= FOUNDING_TERM && founding_lacks_permission(rn);
+     * before we started, and our vote does not create a new one. */
+    return m->log_term <= FOUNDING_TERM && founding_is_held(rn);
 }
 
 /* --- stopping a node that should not have founded a cluster --- */

@@ -2,10 +2,11 @@
 kinds, and the responses are compared. A Go node that is refused logs the reason."""
 
 import os
+import subprocess
 import unittest
 
 from interop import GO_PROGRAMS, Closed, MixedCluster, wait_for
-from cluster import Conn
+from cluster import BINARY, Conn
 
 GOOD = {"X-Server-From": "3", "X-Server-Version": "3.4.23",
         "X-Min-Cluster-Version": "3.0.0", "X-Etcd-Cluster-ID": "1000"}
@@ -140,7 +141,9 @@ class Refused(unittest.TestCase):
             for node in c.nodes:
                 node.start(wait=False)
             c[1].wait_listening()
-            c[1].put_surely("/k", "v")  # the two continue without it
+            subprocess.run([BINARY, "init", "127.0.0.1:%d" % c[1].port, "--force"], check=True,
+                           stdout=subprocess.DEVNULL)  # the two begin without it
+            c[1].put_surely("/k", "v")
             c[3].wait_said(words)
             self.assertTrue(c[3].is_running())
             for node in (c[1], c[2]):

@@ -17,8 +17,8 @@ from cluster import ELECTION_S, Cluster
 NODES_MAX = 64
 AHEAD_MS, BACK_MS, IS_MOVING, DONE_MS = range(4)  # fields of struct shared in clock.c
 
-# Each tick is a step, so ticks are longer than in other tests. Founders wait for an absent
-# one for 30 election timeouts. Tests of this use FEW_TICKS.
+# Each tick is a step, so ticks are longer than in other tests. Tests that wait for many
+# election timeouts use FEW_TICKS.
 TICKS = {"tick_ms": 100, "election_ticks": 10 * ELECTION_S}
 FEW_TICKS = {"tick_ms": 500, "election_ticks": 2 * ELECTION_S}
 
@@ -102,6 +102,10 @@ class TimedCluster(Cluster):
             end.set()
             mover.join()
             self.shared[IS_MOVING] = False
+
+    def force_founding(self):
+        with self.hurried(pause_s=0.01):
+            return super().force_founding()
 
     def hurry_until(self, condition, what):
         """Call wait_for for a condition that becomes true after a timeout."""

@@ -753,6 +753,13 @@ class Cluster:
     def wait_leader(self):
         return wait_for(self.leader, "a leader")
 
+    def force_founding(self):
+        """Let the running nodes found the cluster without the others, with the request of
+        init --force. Returns the leader."""
+        node = self.running()[0]
+        request = {"Content-Type": "application/vnd.raftexample.init", "X-Force": "true"}
+        return wait_for(lambda: node.http("POST", "/", "", request) and self.leader(), "a leader")
+
     def wait_ready(self):
         """Wait until there is a leader, and no running node has anything pending. All
         members must be running."""

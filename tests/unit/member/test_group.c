@@ -2,6 +2,9 @@
  * upgrades and the loss of its majority. Method: several members in this
  * process. */
 
+#include "src/node/members/members.h"
+#include "src/node/policy/founding.h"
+#include "src/node/state.h"
 #include "tests/unit/member/group.h"
 
 FIXTURE(set_up, tear_down);
@@ -76,10 +79,36 @@ TEST(test_founders_with_different_states)
     assert_int_equal(ones[2].count, 1000);
 }
 
-TEST(test_founder_that_comes_late_with_another_state)
+/* Let members 1 and 2 found the group without member 3, as release 0.8 did. */
+static void found_without_3(void)
 {
     start(1, members);
     start(2, members);
+    for (int i = 0; number(1, ETCDRAFT_MEMBER_LEADER) == 0 ||
+                    number(2, ETCDRAFT_MEMBER_LEADER) == 0;
+         i++) {
+        assert_true(i < WAITS_MAX);
+        founding_permit(ones[1].m->host.node, INIT_FORCED);
+        founding_permit(ones[2].m->host.node, INIT_FORCED);
+        run_for(WAIT_MS);
+    }
+}
+
+TEST(test_founders_wait_for_all)
+{
+    start(1, members);
+    start(2, members);
+    run_until(ones[1].m->host.node->founding.has_warned);
+    assert_contains(etcdraft_member_why(ones[1].m), "waiting for member 3");
+    assert_contains(etcdraft_member_why(ones[1].m), "list of only themselves");
+    assert_int_equal(number(1, ETCDRAFT_MEMBER_TERM), 1);
+    start(3, members);
+    run_until(add(1, 1) == 0);
+}
+
+TEST(test_founder_that_comes_late_with_another_state)
+{
+    found_without_3();
     run_until(add(1, 1) == 0);
     ones[3].first = 1000;
     start(3, members);
@@ -94,10 +123,7 @@ TEST(test_founder_that_comes_late_with_another_state)
 /* A follower may not have applied the first command yet. */
 TEST(test_late_founder_ends_no_member_of_a_working_group)
 {
-    start(1, members);
-    start(2, members);
-    run_until(number(1, ETCDRAFT_MEMBER_LEADER) != 0 &&
-              number(2, ETCDRAFT_MEMBER_LEADER) != 0);
+    found_without_3();
     ones[3].first = 1000;
     start(3, members);
     expect_failure(3, "begin with different states");

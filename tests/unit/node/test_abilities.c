@@ -159,7 +159,8 @@ TEST(test_founder_that_has_never_started)
     struct sim_cluster *c = CLUSTER(.n = 3, .level = 3, .is_stopped = true);
 
     sim_start_now(c, 1, false);
-    start_as(c, 2, HELLO_RELEASE);
+    sim_start_now(c, 2, false);
+    assert_true(sim_force_founding(c, 1));
     expect(c, "member 3" UNKNOWN);
     start_as(c, 3, HELLO_RELEASE);
     stop(c, 3);

@@ -95,7 +95,8 @@ TEST(test_one_member_holds_it_back)
         if (kind < 2) {
             start(c, 3, false, (uint64_t)kind);
         }
-        sim_run(c, 350);
+        assert_true(sim_force_founding(c, 1));
+        sim_run(c, 50);
         assert_int_equal(sim_put_now(c, 1, "/a", "1"), 0);
         for (uint64_t id = 1; id <= 2; id++) {
             assert_int_equal(said_by(c, id)->level, 1);

@@ -141,10 +141,15 @@ static void wait_for_another(struct sim_cluster *c, uint64_t lost)
     assert_int_not_equal(sim_elect(c), lost);
 }
 
-/* Let the running members found the cluster. They first wait for the others,
- * which may have data. */
+/* Force the running members at level 3 to found the cluster. */
 static void found_without_others(struct sim_cluster *c)
 {
+    uint64_t id = 1;
+
+    while (c->nodes[id].node == NULL || c->nodes[id].level < 3) {
+        id++;
+    }
+    assert_true(sim_force_founding(c, id));
     assert_int_not_equal(sim_elect(c), 0);
 }
 
@@ -412,7 +417,8 @@ TEST(test_one_is_above)
         start(c, 1, 3);
         start(c, 2, 2);
         start(c, 3, 2);
-        sim_run(c, 350);
+        assert_true(sim_force_founding(c, 2));
+        sim_run(c, 50);
         assert_int_equal(raftnode_leader(c->nodes[1].node), RAFT_NONE);
         assert_int_equal(sim_put_now(c, 2, "/a", "1"), 0);
         assert_int_equal(said_by(c, 2)->level, 1);

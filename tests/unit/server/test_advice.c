@@ -49,12 +49,13 @@ TEST(test_advice_completes_or_replaces_the_text)
         {SITUATION_OLDER_MEMBER, 0,
          "FACT. To add this node to that cluster, stop it, move raftexample-7 "
          "and raftexample-7-snap out of --data-dir, and start it with --join. "
-         "To create a new cluster, correct the URL of that member in --cluster "
-         "or, if that member is lost, restart all nodes that wait"},
+         "If it has lost its data, run raftexample member replace. For a new "
+         "cluster, correct --cluster"},
         {SITUATION_SECOND_CLUSTER, 0,
          "--join is missing: FACT. If the member is new, move raftexample-7 "
          "and raftexample-7-snap out of --data-dir, and start it with --join. "
-         "If it has lost its data, run raftexample member replace"},
+         "If it had data, check --data-dir. If that is lost, run raftexample "
+         "member replace"},
         {SITUATION_SECOND_CLUSTER_VOTED, 0,
          "--join is missing: this node created a new cluster and voted in it, "
          "so its id must not be used again: run raftexample member replace"},
