@@ -31,6 +31,9 @@ enum situation {
     SITUATION_DISK_HANGS,     /* writing the log takes too long */
     /* The disk has lost entries that this node had acknowledged. */
     SITUATION_ENTRIES_LOST,
+    /* The log is shorter than it once was. The node may have been started on an
+     * old copy of its data. */
+    SITUATION_SET_BACK,
     /* This node and the leader have applied different entries at the same
      * index. One of them has lost entries. */
     SITUATION_ENTRIES_DIFFER,

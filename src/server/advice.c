@@ -123,6 +123,10 @@ static const char *const endings[] = {
         "errors in dmesg",
     [SITUATION_ENTRIES_LOST] =
         ": replace the disk, and run raftexample member replace",
+    [SITUATION_SET_BACK] =
+        ": start this node with its newest data. If that is lost, run "
+        "raftexample member replace or, if a majority has lost data, "
+        "raftexample recover with the newest data of any member",
     [SITUATION_ENTRIES_DIFFER] =
         ": keep this directory if another member was set back or emptied, "
         "because it may have the only copy. Otherwise run raftexample member "
@@ -224,6 +228,10 @@ static const char *const etcd_endings[ARRAY_LEN(endings)] = {
                                 "etcdctl member remove and member add",
     [SITUATION_ENTRIES_LOST] =
         ": replace the disk, and run etcdctl member remove and member add",
+    [SITUATION_SET_BACK] =
+        ": start this node with its newest data. If that is lost, run etcdctl "
+        "member remove and member add or, if a majority has lost data, start "
+        "the member with the newest data with --force-new-cluster",
     [SITUATION_ENTRIES_DIFFER] =
         ": keep this directory if another member was set back or emptied, "
         "because it may have the only copy. Otherwise run etcdctl member "

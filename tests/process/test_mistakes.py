@@ -138,6 +138,32 @@ class Mistakes(unittest.TestCase):
             c[1].start()
             wait_for(lambda: c[3].get("/k").body == b"v", "the write")
 
+    def test_old_image_stops_and_stays_stopped(self):
+        with TimedCluster(3, clock.FEW_TICKS) as c:
+            c.wait_level(3)
+            c[3].stop()
+            images = {d: shutil.copytree(d, d + ".image") for d in (c[3].wal_dir, c[3].snap_dir)}
+            c[3].start()
+            for i in range(5):
+                c.hurry_until(lambda: c[3].put("/k%d" % i, "v").status == 204, "a write")
+            c[3].stop()
+            c[3].start()  # its first hello tells the others how long its log is
+            c.hurry_until(lambda: c[3].get("/k4").status == 200, "a read")
+            for node in (c[1], c[3]):
+                node.kill()
+            for d, image in images.items():
+                shutil.rmtree(d)
+                os.rename(image, d)
+            for _ in range(2):  # the second time, nobody is left who could tell it
+                c[3].start(wait=False)
+                with c.hurried(pause_s=0.01):
+                    self.assertEqual(c[3].wait_exit(), 1)
+                error = c[3].said(" error ")[-1]
+                for words in ("this disk", "raftexample member replace"):
+                    self.assertIn(words, error)
+                c[2].kill()
+            self.assertIn("was set back", error)
+
     def test_mistyped_url_of_the_second_member(self):
         """Writes continue, because a new member has no vote before it has started."""
         with Cluster(1) as c:

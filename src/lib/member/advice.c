@@ -29,7 +29,12 @@ static const char *const ADVICE[] = {
     [SITUATION_LOG_MOVED] =
         "put the directory back before you stop this program",
     [SITUATION_ENTRIES_LOST] = REPLACE,
+    [SITUATION_SET_BACK] =
+        "open this member with its newest data. If that is lost, " REPLACE,
     [SITUATION_ENTRIES_DIFFER] = "keep a copy of this directory. Then " REPLACE,
+    [SITUATION_FOUNDER_MISSING] =
+        "start all first members. For a new, empty group without some of them, "
+        "start the others with empty directories and a list of only themselves",
     [SITUATION_OLDER_MEMBER] =
         "to add this member to that group, start it with a new id, an empty "
         "directory and no list of members",

@@ -48,6 +48,9 @@ static int screen_leader(struct raftnode *rn, const struct raft_message *m)
         founding_fail(rn);
         return ERR_STOPPED;
     }
+    if (is_heartbeat) {
+        rollback_note(rn, m->commit);
+    }
     raftnode_fail_with_advice(
         rn, is_heartbeat ? SITUATION_ENTRIES_LOST : SITUATION_ENTRIES_DIFFER,
         "%s: %s lost data", em.text,

@@ -29,6 +29,7 @@ int members_start(struct raftnode *rn, struct raftnode_recovered *found,
     identity_recover(rn, found, founds, adds_level);
     *founding = adds_level ? levels_founding_entry() : NULL;
     rc = directory_check(&rn->cfg, found, em);
+    rc = rc < 0 ? rc : rollback_init(rn, found, em);
     return rc < 0 ? rc : joining_init(rn, found, em);
 }
 

@@ -35,8 +35,8 @@ void members_release(struct raftnode *rn);
  * we are founding a cluster, *founding may be set to an entry that the caller
  * owns and must add to the new log. Otherwise it is NULL.
  *
- * Returns ERR_INVALID if the data belongs to another cluster, or -errno if a
- * file cannot be read or written. */
+ * Returns ERR_INVALID if the data belongs to another cluster or was set back,
+ * or -errno if a file cannot be read or written. */
 int members_start(struct raftnode *rn, struct raftnode_recovered *found,
                   struct raft_entry **founding, struct errmsg *em);
 
@@ -115,6 +115,10 @@ void learners_on_message(struct raftnode *rn, const struct raft_message *m);
  * repeat our proposal at the next tick. Such losses are normal, because a new
  * node can hear from the leader before it can send anything. */
 void joining_on_loss(struct raftnode *rn);
+
+/* Record that our log had once reached the index `reached`, so that the node
+ * does not start again with a shorter one. The caller then stops the node. */
+void rollback_note(struct raftnode *rn, uint64_t reached);
 
 /* Return whether to process a peer's message. We drop it if we have not
  * verified that the peer shares our history (admission.h). */

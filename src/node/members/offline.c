@@ -432,6 +432,9 @@ int offline_write(struct persist *disk, const struct raft_snapshot *snap,
     if (out.rc == 0) { /* mark the snapshot as committed */
         seam.submit(seam.ctx, &commit, on_written, &out);
     }
+    if (snap != NULL && out.rc == 0) { /* nobody counts on the old log now */
+        out.rc = seam.set_note(seam.ctx, NOTE_SET_BACK, 0, &out.em);
+    }
     if (snap != NULL && out.rc == 0) {
         out.rc = seam.set_note(seam.ctx, NOTE_RECOVERING, 0, &out.em);
     }

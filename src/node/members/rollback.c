@@ -7,10 +7,70 @@
  * their hellos. A hello comes before any message on a connection, so we notice
  * the loss before we vote for such a peer, or count its vote.
  *
+ * The peers forget the index when they restart. So a node that has noticed the
+ * loss writes the index into the file NOTE_SET_BACK, and does not start again
+ * with a shorter log. With --members, src/seats marks the data instead, and
+ * gets a new id for the node.
+ *
  * Indexes can only be compared between nodes that share a history. So with
  * --members, we ignore them until the peer is admitted (admission.h). */
 
+#include "src/node/members/hooks.h"
 #include "src/node/members/state.h"
+
+#define SET_BACK                                                               \
+    "this disk was set back, or has lost data: its log ends at index %" PRIu64 \
+    ", but had reached %" PRIu64
+
+/* --- the note --- */
+
+void rollback_note(struct raftnode *rn, uint64_t reached)
+{
+    struct errmsg em;
+
+    /* A node that is still joining does not vote, even after a restart. */
+    if (rn->cfg.seat.list != 0 || rn->membership.is_joining) {
+        return;
+    }
+    if (raftnode_set_note(rn, NOTE_SET_BACK, reached, &em) < 0) {
+        log_error(rn->lg,
+                  "do not start this node again with this data, because the "
+                  "loss could not be recorded: %s",
+                  em.text);
+    }
+}
+
+static uint64_t last_index_of(const struct raftnode_recovered *found)
+{
+    if (found->entries.len > 0) {
+        return found->entries.items[found->entries.len - 1]->index;
+    }
+    return found->snapshot != NULL ? found->snapshot->index : 0;
+}
+
+int rollback_init(struct raftnode *rn, const struct raftnode_recovered *found,
+                  struct errmsg *em)
+{
+    uint64_t last = last_index_of(found);
+    uint64_t reached;
+    int rc = raftnode_read_note(rn, NOTE_SET_BACK, &reached, em);
+
+    if (rc < 0 || reached == 0) {
+        return rc;
+    }
+    if (last >= reached) { /* the operator has put the newer log back */
+        return raftnode_set_note(rn, NOTE_SET_BACK, 0, em);
+    }
+    if (rn->cfg.seat.list != 0) { /* the operator has switched to --members */
+        raftnode_fail_with_advice(rn, SITUATION_ENTRIES_LOST, SET_BACK, last,
+                                  reached);
+        return 0;
+    }
+    rc = errmsg_text(em, ERR_INVALID, SET_BACK, last, reached);
+    return advise(&rn->cfg.advisor, SITUATION_SET_BACK, rc, em);
+}
+
+/* --- hellos --- */
 
 /* Remember the commit index that the peer `id` has reported, so that we can
  * send it back in our hellos. If the table is full, we evict a node that does
@@ -37,9 +97,12 @@ struct kept_indexes rollback_read_hello(const struct raftnode *rn,
 {
     struct kept_indexes kept = {0};
 
-    if (cluster_identity_has_id(&h->cluster)) {
-        kept.its = h->kept;
+    /* A peer without a cluster id is welcome in any cluster that awaits it, so
+     * its indexes may be those of another one. */
+    if (!cluster_identity_has_id(&h->cluster)) {
+        return kept;
     }
+    kept.its = h->kept;
     for (size_t i = 0; i < HELLO_AWAITS_MAX; i++) {
         if (h->peers.ids[i] == rn->id) {
             kept.ours = max_u64(kept.ours, h->peers.kept[i]);
@@ -55,19 +118,20 @@ bool rollback_has_happened(const struct raftnode *rn, struct kept_indexes kept)
 
 void rollback_check(struct raftnode *rn, uint64_t id, struct kept_indexes kept)
 {
-    static const char text[] = "this disk was set back, or has lost data: "
-                               "another member has seen a longer log here";
+    uint64_t last = memory_storage_last_index(&rn->log);
 
     if (kept.its > 0 && roster_has(&rn->roster, id)) {
         remember_kept(rn, id, kept.its);
     }
-    if (!rollback_has_happened(rn, kept)) {
+    if (rn->condition != RAFTNODE_RUNNING || !rollback_has_happened(rn, kept)) {
         return;
     }
     if (rn->cfg.seat.list != 0) {
-        raftnode_fail_with_advice(rn, SITUATION_ENTRIES_LOST, "%s", text);
-    } else if (!rn->membership.is_joining && !rn->members->was_set_back) {
-        rn->members->was_set_back = true;
-        log_warn(rn->lg, "%s", text);
+        raftnode_fail_with_advice(rn, SITUATION_ENTRIES_LOST, SET_BACK, last,
+                                  kept.ours);
+    } else if (!rn->membership.is_joining) {
+        rollback_note(rn, kept.ours);
+        raftnode_fail_with_advice(rn, SITUATION_SET_BACK, SET_BACK, last,
+                                  kept.ours);
     }
 }

@@ -88,7 +88,6 @@ struct members {
     size_t n_admissions;
     /* The commit indexes that our peers have reported (rollback.c). */
     struct hello_peers peers;
-    bool was_set_back; /* we have warned that our disk was rolled back */
     struct hello_upload upload;
     struct hello_archive archive;
     struct hello_protection protection;
@@ -350,6 +349,13 @@ void admission_tick(struct raftnode *rn);
 
 /* --- rollback.c --- */
 
+/* Return ERR_INVALID if an earlier run has found that this log lacks entries.
+ * With --members, the node starts, but has failed with
+ * SITUATION_ENTRIES_LOST. */
+MUST_CHECK int rollback_init(struct raftnode *rn,
+                             const struct raftnode_recovered *found,
+                             struct errmsg *em);
+
 struct kept_indexes rollback_read_hello(const struct raftnode *rn,
                                         const struct hello *h);
 
@@ -358,8 +364,8 @@ struct kept_indexes rollback_read_hello(const struct raftnode *rn,
 bool rollback_has_happened(const struct raftnode *rn, struct kept_indexes kept);
 
 /* Remember the commit index that the peer `id` has reported, and check whether
- * our disk was rolled back. If it was, a node with --members fails, and any
- * other node logs a warning. */
+ * our disk was rolled back. If it was, the node fails, unless it has a fixed id
+ * and is still joining. */
 void rollback_check(struct raftnode *rn, uint64_t id, struct kept_indexes kept);
 
 #endif /* SRC_NODE_MEMBERS_STATE_H */

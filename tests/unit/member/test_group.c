@@ -628,6 +628,34 @@ TEST(test_recovery_without_data)
     expect_failure(1, "no data to recover");
 }
 
+/* Member 3 hears that its log was once longer. Only a recovery lets that data
+ * run again. */
+TEST(test_member_that_was_set_back_stays_stopped)
+{
+    struct hello seen;
+
+    start_all();
+    assert_int_equal(add(3, 1), 0);
+    members_hello(ones[3].m->host.node, &seen);
+    seen.id = 2;
+    seen.peers = (struct hello_peers){.ids = {3}, .kept = {1000}};
+    members_report_hello(ones[3].m->host.node, &seen);
+    expect_failure(3, "was set back");
+    for (int i = 1; i <= N_FOUNDERS; i++) {
+        stop(i);
+    }
+    start(3, members);
+    expect_failure(3, "open this member with its newest data");
+    stop(3);
+    opener = etcdraft_member_recover;
+    start(3, members);
+    assert_int_equal(add(3, 1), 0);
+    stop(3);
+    start(3, NULL);
+    assert_int_equal(add(3, 1), 0);
+    assert_int_equal(answered, 3);
+}
+
 TEST(test_end_of_the_log_shows_the_best_survivor)
 {
     start_all();

@@ -1,9 +1,13 @@
 /* Check that a node notices that its disk was set back. Whole nodes run in one
  * process, and one of them gets an earlier copy of its disk. */
 
+#include "src/base/alloc.h"
 #include "src/node/members/state.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/test.h"
+
+/* The disk that member 3 had before restart_3 set it back. */
+static struct sim_vfs *newest;
 
 /* Let members 1 and 3 confirm a write that member 2 lacks. Then stop member 1,
  * and start member 3, with the disk that it had before if `sets_back` is set.
@@ -27,7 +31,8 @@ static struct sim_cluster *restart_3(uint64_t list, bool sets_back)
     members_report_hello(c->nodes[2].node, &seen);
     sim_stop(c, 1);
     sim_crash(c, 3, SIM_CRASH_DROP);
-    sim_vfs_free(sets_back ? c->nodes[3].disk : image);
+    sim_vfs_free(newest);
+    newest = sets_back ? c->nodes[3].disk : image;
     if (sets_back) {
         c->nodes[3].disk = image;
     }
@@ -50,18 +55,86 @@ TEST(test_node_with_a_seat_stops_before_it_votes)
     assert_int_equal(raftnode_leader(c->nodes[2].node), RAFT_NONE);
 }
 
-TEST(test_other_node_only_warns)
+static void expect_no_start(struct sim_cluster *c)
+{
+    struct errmsg em;
+
+    assert_int_equal(sim_start(c, 3, false, &em), ERR_INVALID);
+    assert_contains(em.text, "set back");
+}
+
+TEST(test_node_with_a_fixed_id_stops_and_stays_stopped)
 {
     struct sim_cluster *c = restart_3(0, true);
-    const char *why;
 
-    assert_true(raftnode_alive(c->nodes[3].node, &why));
-    assert_contains(c->nodes[3].last_error, "set back");
+    assert_int_equal(raftnode_get_failure(c->nodes[3].node),
+                     SITUATION_SET_BACK);
+    assert_int_equal(raftnode_leader(c->nodes[2].node), RAFT_NONE);
+    sim_stop(c, 2); /* the only node that knew */
+    sim_crash(c, 3, SIM_CRASH_DROP);
+    expect_no_start(c);
+    expect_no_start(c);
+}
+
+/* With --wal-dir, the log can come back while the note stays. */
+TEST(test_node_starts_when_its_log_is_back)
+{
+    struct sim_cluster *c = restart_3(0, true);
+    struct bytes note;
+    uint8_t *text =
+        sim_vfs_get(c->nodes[3].disk, "snap/" NOTE_SET_BACK, &note.len);
+
+    note.data = text;
+    sim_stop(c, 3);
+    sim_vfs_free(c->nodes[3].disk);
+    c->nodes[3].disk = sim_vfs_clone(newest);
+    sim_vfs_put(c->nodes[3].disk, "snap/" NOTE_SET_BACK, note);
+    xfree(text);
+    sim_start_now(c, 3, false);
+    assert_false(
+        vfs_exists(sim_vfs_base(c->nodes[3].disk), "snap/" NOTE_SET_BACK));
+    assert_int_not_equal(sim_elect(c), 0);
+    sim_expect(c, 3, "/a", "1");
+}
+
+TEST(test_switch_to_members_does_not_hide_the_loss)
+{
+    struct sim_cluster *c = restart_3(0, true);
+
+    sim_stop(c, 3);
+    c->o.seats[3].list = 77;
+    sim_start_now(c, 3, false);
+    assert_int_equal(raftnode_get_failure(c->nodes[3].node),
+                     SITUATION_ENTRIES_LOST);
+}
+
+TEST(test_loss_that_a_heartbeat_shows_is_remembered)
+{
+    struct sim_cluster *c = CLUSTER(.n = 3, .level = 3);
+    struct raft_message beat = {.type = RAFT_MSG_HEARTBEAT, .from = 1, .to = 3};
+
+    assert_int_not_equal(sim_elect(c), 0);
+    beat.term = core_state(c->nodes[3].node).hard.term;
+    beat.commit = raftnode_last_entry(c->nodes[3].node).index + 1;
+    assert_int_equal(raftnode_step(c->nodes[3].node, &beat), ERR_STOPPED);
+    sim_crash(c, 3, SIM_CRASH_DROP);
+    expect_no_start(c);
 }
 
 TEST(test_crash_is_no_rollback)
 {
     sim_expect(restart_3(77, false), 3, "/a", "1");
+    sim_expect(restart_3(0, false), 3, "/a", "1");
+}
+
+TEST(test_peer_without_a_cluster_id_proves_nothing)
+{
+    struct sim_cluster *c = CLUSTER(.n = 3, .level = 3);
+    struct hello h = {.id = 2, .peers = {.ids = {3}, .kept = {1000}}};
+    const char *why;
+
+    members_report_hello(c->nodes[3].node, &h);
+    assert_true(raftnode_alive(c->nodes[3].node, &why));
 }
 
 TEST(test_voters_displace_others_from_a_full_list)
