@@ -27,6 +27,19 @@ int flag_names_format(char *out, size_t size, const char *fmt, va_list ap)
     return len;
 }
 
+char *flag_names_vasprintf(const char *fmt, va_list ap)
+{
+    va_list again;
+
+    va_copy(again, ap);
+    size_t size = (size_t)flag_names_format(NULL, 0, fmt, ap) + 1;
+    char *text = xmalloc(size);
+
+    (void)flag_names_format(text, size, fmt, again);
+    va_end(again);
+    return text;
+}
+
 struct errmsg flag_names_in(const char *text)
 {
     char *renamed = renamer != NULL ? renamer(text) : NULL;

@@ -24,6 +24,9 @@ void flag_names_set(flag_renamer *fn);
 int flag_names_format(char *out, size_t size, const char *fmt, va_list ap)
     PRINTF_LIKE(3, 0);
 
+/* Like flag_names_format, but return a new string, which the caller frees. */
+char *flag_names_vasprintf(const char *fmt, va_list ap) PRINTF_LIKE(1, 0);
+
 /* Rename the flags in `text`. Use this for a fixed text that you pass to a
  * message as an argument, since arguments are not renamed automatically. */
 struct errmsg flag_names_in(const char *text);

@@ -22,14 +22,9 @@ static void explain(struct archive_search *s, const char *fmt, ...)
 {
     va_list ap;
 
-    va_start(ap, fmt);
-    size_t size = (size_t)flag_names_format(NULL, 0, fmt, ap) + 1;
-    va_end(ap);
-
     xfree(s->why);
-    s->why = xmalloc(size);
     va_start(ap, fmt);
-    (void)flag_names_format(s->why, size, fmt, ap);
+    s->why = flag_names_vasprintf(fmt, ap);
     va_end(ap);
 }
 
