@@ -37,8 +37,7 @@ bool census_can_elect(const struct census *s)
 static const struct contact *find_any_history(const struct contacts *all)
 {
     for_each_contact (c, all) {
-        if (c->seat != NULL && report_has_history(contact_shown(c)) &&
-            !sides_is_stranger(all, contact_shown(c))) {
+        if (sides_heeds(all, c)) {
             return c;
         }
     }
@@ -73,6 +72,19 @@ static void choose_with_history(struct census *s, const struct contacts *all)
     s->rival = NULL;
 }
 
+/* Return whether we had stopped for the history in `r`. If our files were
+ * damaged since, that is our only sign that they may have other writes. */
+static bool has_stopped_for(const struct contacts *all,
+                            const struct seat_report *r)
+{
+    for_each_contact (c, all) {
+        if (reports_on_one_line(&c->kept, r)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* We have no history of our own, so we follow the one that wins. */
 static void choose_without_history(struct census *s, const struct contacts *all)
 {
@@ -82,13 +94,13 @@ static void choose_without_history(struct census *s, const struct contacts *all)
         s->line = find_any_history(all);
         if (s->line != NULL) {
             s->rival = sides_find_obstacle(all, contact_shown(s->line));
-            ASSERT(s->rival != NULL);
         }
-    } else if (report_may_yield(&all->self->r, contact_shown(winner))) {
+    } else if (report_may_yield(&all->self->r, contact_shown(winner)) &&
+               !has_stopped_for(all, contact_shown(winner))) {
         s->line = winner;
     } else {
-        /* Our files are damaged, and they belong to a different cluster than
-         * the winner. The operator has to decide. */
+        /* Our files are damaged, and may have writes that the winner lacks. The
+         * operator has to decide. */
         s->line = all->self;
         s->rival = winner;
     }

@@ -32,11 +32,12 @@ bool report_has_history(const struct seat_report *r);
 /* Return whether the node has data, but has not finished loading it. */
 bool report_is_loading(const struct seat_report *r);
 
-/* Return whether a client may ever have written to the node's store. */
-bool report_was_written(const struct seat_report *r);
+/* Return whether no client has ever written to the node's store, so that it is
+ * as good as none. A restored or recovered store is never empty. */
+bool report_is_empty(const struct seat_report *r);
 
-/* Return whether the node that sent `r` has `url` in its --members. */
-bool report_lists(const struct seat_report *r, const char *url);
+/* Return whether the node has `url` in its --members, or a member there. */
+bool report_names(const struct seat_report *r, const char *url);
 
 /* Return whether most of the URLs in `list` belong to voters in the node's
  * cluster. */
@@ -46,10 +47,15 @@ bool report_has_majority(const struct seat_report *r,
 /* --- two reports --- */
 
 /* Return whether two nodes were configured for the same cluster. We say so if
- * most URLs in the shorter --members are also in the longer one. This lets a
+ * one of them names most URLs in the --members of the other. This lets a
  * cluster grow and shrink, but excludes an unrelated cluster that has been
  * given one of our addresses. */
 bool reports_belong(const struct seat_report *a, const struct seat_report *b);
+
+/* Return whether `r` has its own --cluster-name, and does not list `other`. A
+ * trial can run like that on a machine that a cluster lists. */
+bool report_ignores(const struct seat_report *r,
+                    const struct seat_report *other);
 
 /* Return whether both nodes know their cluster id, and the ids are equal. */
 bool reports_same_cluster(const struct seat_report *a,
@@ -95,11 +101,10 @@ bool report_was_recovered(const struct seat_report *r,
 bool report_was_restored(const struct seat_report *r,
                          const struct seat_report *other);
 
-/* Return whether the operator has agreed to give up the data of `other`. That
- * is so if `r` was recovered while it could see `other`, and `other` has had no
- * write, recovery or restore since. */
-bool report_has_seen(const struct seat_report *r,
-                     const struct seat_report *other);
+/* Return whether the operator has preferred `r` to the history of `other`, by
+ * recovering `r` while it could see that history. */
+bool report_was_chosen(const struct seat_report *r,
+                       const struct seat_report *other);
 
 /* Return a mark that says how far the history of `r` has come. A recovery
  * stores such a mark for every node that it can see. */

@@ -5,6 +5,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
+#include "src/seats/compare.h"
 
 /* Limits for contacts that are not in --members: how many we keep, and for how
  * many election timeouts. */
@@ -39,6 +40,17 @@ struct contact *contacts_meet(struct contacts *all, struct bytes url)
     }
     (*at)->until = all->now + CALLER_TIMEOUTS * all->cfg->election_ticks;
     return *at;
+}
+
+void contacts_meet_members(struct contacts *all)
+{
+    const struct seat_list *members = &all->self->r.members;
+
+    for (size_t i = 0; i < members->n; i++) {
+        if (seat_list_find(all->cfg->list, members->items[i].url) == NULL) {
+            (void)contacts_meet(all, text_bytes(members->items[i].url));
+        }
+    }
 }
 
 void contacts_init(struct contacts *all, const struct waiting_config *cfg)
@@ -97,8 +109,11 @@ void contacts_tick(struct contacts *all)
 uint64_t contacts_call(struct contacts *all, const char *url, struct bytes post)
 {
     const struct waiting_config *cfg = all->cfg;
+    /* Nodes poll their callers. So we do not give our URL to a mere caller, or
+     * the two of us would keep polling each other for ever. */
+    const char *from = report_names(&all->self->r, url) ? cfg->url : "";
 
-    cfg->seam.call(cfg->seam.ctx, ++all->n_calls, url, post,
+    cfg->seam.call(cfg->seam.ctx, ++all->n_calls, from, url, post,
                    max_u64(2 * cfg->election_ticks, CALL_MS / cfg->tick_ms));
     return all->n_calls;
 }
@@ -128,4 +143,10 @@ void contact_forget(struct contact *c)
 const struct seat_report *contact_shown(const struct contact *c)
 {
     return c->kept.state != 0 ? &c->kept : &c->r;
+}
+
+bool contact_has_lost_data(const struct contact *c)
+{
+    return c->kept.state != 0 && c->r.state != 0 &&
+           !(report_has_files(&c->r) && reports_same_cluster(&c->r, &c->kept));
 }

@@ -58,6 +58,9 @@ void contacts_tick(struct contacts *all);
  * if the URL is not usable, or if we have too many contacts. */
 struct contact *contacts_meet(struct contacts *all, struct bytes url);
 
+/* Meet those members of our cluster that are not in --members. */
+void contacts_meet_members(struct contacts *all);
+
 /* Send `post` to /raft/seat at `url`, or a GET if `post` is empty. Returns the
  * call number that waiting_answer will get with the response. */
 uint64_t contacts_call(struct contacts *all, const char *url,
@@ -76,5 +79,8 @@ void contact_forget(struct contact *c);
 /* Return the report that our decisions about `c` should use: c->kept if there
  * is one, and otherwise c->r. */
 const struct seat_report *contact_shown(const struct contact *c);
+
+/* Return whether `c` answers, but no longer has the data in c->kept. */
+bool contact_has_lost_data(const struct contact *c);
 
 #endif /* SRC_SEATS_CONTACTS_H */

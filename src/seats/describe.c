@@ -4,11 +4,9 @@
 
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
-#include "src/base/endian.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/epochs.h"
 #include "src/machine/machine.h"
-#include "src/machine/parent.h"
 #include "src/machine/steps.h"
 #include "src/machine/times.h"
 #include "src/node/members/members.h"
@@ -71,23 +69,6 @@ static bool is_founding(const struct waiting *w)
            n_complete < w->cfg.list->n;
 }
 
-static void describe_lineage(struct seat_report *r, const struct raftnode *rn)
-{
-    const struct cluster_parent *parent = machine_parent(rn);
-
-    lineage_copy(&r->lineage, machine_lineage(rn));
-    /* If release 0.7 has restored or recovered this data, the lineage does not
-     * name the old cluster. The state machine does, so we add it here. */
-    if (parent != NULL) {
-        lineage_add_parent(&r->lineage,
-                           (struct lineage_parent){
-                               .cluster = get_be(parent->cluster.id, 8),
-                               .revision = parent->point.revision,
-                               .sum = parent->point.sum,
-                           });
-    }
-}
-
 static void describe_store(struct seat_report *r, const struct raftnode *rn)
 {
     r->commit = raftnode_applied(rn).index;
@@ -118,7 +99,7 @@ void describe_node(struct waiting *w)
     r->last_term = raftnode_last_entry(rn).term;
     r->last_index = raftnode_last_entry(rn).index;
     describe_members(r, rn);
-    describe_lineage(r, rn);
+    lineage_copy(&r->lineage, machine_lineage(rn));
     r->is_loaded |= has_loaded(rn);
     if (r->is_loaded) {
         r->is_founding = is_founding(w);

@@ -207,30 +207,20 @@ int seat_dir_mark_set_back(struct seat_dir *d, const char *why,
 
 /* --- the file `histories` --- */
 
-static int fill_file(struct vfs_file *file, struct bytes content)
-{
-    int64_t rc = vfs_truncate(file, 0);
-
-    if (rc < 0) {
-        return (int)rc;
-    }
-    rc = vfs_pwrite(file, content.data, content.len, 0);
-    if (rc < 0) {
-        return (int)rc;
-    }
-    return vfs_datasync(file);
-}
-
 int seat_dir_write_histories(struct seat_dir *d, struct bytes content,
                              struct errmsg *em)
 {
     struct vfs *fs = d->cfg.fs;
     struct path draft = path_of(d->snap_dir, "histories.new");
     struct vfs_file *file = NULL;
-    int rc = vfs_open(fs, draft.text, VFS_WRITE | VFS_CREATE, &file);
+    int rc =
+        vfs_open(fs, draft.text, VFS_WRITE | VFS_CREATE | VFS_TRUNC, &file);
 
     if (rc == 0) {
-        rc = fill_file(file, content);
+        rc = vfs_pwrite(file, content.data, content.len, 0);
+    }
+    if (rc == 0) {
+        rc = vfs_datasync(file);
     }
     (void)vfs_close(file);
     if (rc == 0) {

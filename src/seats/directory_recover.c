@@ -112,20 +112,6 @@ static int write_recovered(struct seat_dir *d, struct rewrite *r,
 
 /* --- the steps --- */
 
-static int open_rewrite(const struct seat_dir *d, const struct options *o,
-                        struct rewrite *r, struct errmsg *em)
-{
-    int rc = rewrite_open(r, d->cfg.fs, o, d->cfg.lg, em);
-
-    if (rc == ERR_INVALID) {
-        return errmsg_text(
-            em, rc,
-            "this member has received no data yet: restore a backup or, for an "
-            "empty cluster, delete the data directories of all members");
-    }
-    return rc;
-}
-
 /* Save the old cluster's id in the file `seat`. We need it to repeat the
  * recovery after a crash, when the data may already have the new id. */
 static int note_old_cluster(struct seat_dir *d, const char *url,
@@ -149,16 +135,23 @@ static int unmark_set_back(const struct seat_dir *d, struct errmsg *em)
     return note_write(d->cfg.fs, d->snap_dir, NOTE_UNUSABLE, 0, em);
 }
 
-int seat_dir_recover(struct seat_dir *d, const char *url,
-                     const struct mark *marks, size_t n_marks,
-                     struct errmsg *em)
+/* Rewrite the directories. If we repeat an interrupted recovery, the file
+ * `seat` has the old cluster's id already. */
+static int rewrite(struct seat_dir *d, const char *url, bool is_repeated,
+                   const struct mark *marks, size_t n_marks, struct errmsg *em)
 {
     struct raftnode_peer self = {d->id, url};
     struct options o = seat_dir_sole_member(&self, d->log_dir, d->snap_dir);
     struct rewrite r;
-    int rc = open_rewrite(d, &o, &r, em);
+    int rc = rewrite_open(&r, d->cfg.fs, &o, d->cfg.lg, em);
 
-    if (rc == 0) {
+    if (rc == ERR_INVALID) {
+        (void)errmsg_text(
+            em, rc,
+            "this member has received no data yet: restore a backup or, for an "
+            "empty cluster, delete the data directories of all members");
+    }
+    if (rc == 0 && !is_repeated) {
         rc = note_old_cluster(d, url, &r.found, em);
     }
     if (rc == 0) {
@@ -171,10 +164,16 @@ int seat_dir_recover(struct seat_dir *d, const char *url,
         rc = write_recovered(d, &r, marks, n_marks, em);
     }
     rewrite_close(&r);
-    if (rc < 0) {
-        return rc;
-    }
-    return seat_dir_inspect(d, em);
+    return rc;
+}
+
+int seat_dir_recover(struct seat_dir *d, const char *url,
+                     const struct mark *marks, size_t n_marks,
+                     struct errmsg *em)
+{
+    int rc = rewrite(d, url, false, marks, n_marks, em);
+
+    return rc < 0 ? rc : seat_dir_inspect(d, em);
 }
 
 /* We no longer know which other nodes the interrupted recovery had seen. So if
@@ -182,19 +181,6 @@ int seat_dir_recover(struct seat_dir *d, const char *url,
  * again. */
 int seat_dir_repeat_recovery(struct seat_dir *d, struct errmsg *em)
 {
-    struct raftnode_peer self = {d->id, d->url};
-    struct options o = seat_dir_sole_member(&self, d->log_dir, d->snap_dir);
-    struct rewrite r;
-
     ASSERT(d->url[0] != '\0');
-    int rc = open_rewrite(d, &o, &r, em);
-
-    if (rc == 0) {
-        rc = rewrite_begin(&r, em);
-    }
-    if (rc == 0) {
-        rc = write_recovered(d, &r, NULL, 0, em);
-    }
-    rewrite_close(&r);
-    return rc;
+    return rewrite(d, d->url, true, NULL, 0, em);
 }

@@ -4,8 +4,8 @@
  * The recovery records how far each reachable node has come, in a "mark"
  * (proto/lineage.h). Those nodes then give up their data and join the new
  * cluster. If one of them has writes that we lack, the operator must pass
- * --choose, and we report what is lost. If one of them is serving clients,
- * --force is needed too.
+ * --choose, and we report what is lost. We refuse while one of them is
+ * serving clients, because we could not count its writes.
  *
  * We never give up writes that the recovery has not seen. A node that returns
  * with such writes waits for the operator. */
@@ -84,8 +84,27 @@ static const char *own_refusal(const struct waiting *w)
     return NULL;
 }
 
+/* Answer the command once the recovered node serves, or has had to close. */
+static void maybe_answer(struct waiting *w)
+{
+    struct recovery *rec = &w->recovery;
+
+    if (w->rn != NULL && w->phase != PHASE_SERVING) {
+        return;
+    }
+    if (w->rn == NULL) {
+        buf_printf(&rec->answer, "\nbut it does not serve: %s", w->st.reason);
+    }
+    seat_dir_answer(w->cfg.dir, w->rn != NULL, buf_cstr(&rec->answer));
+    rec->is_starting = false;
+}
+
 enum seat_recover in_place_poll(struct waiting *w)
 {
+    if (w->recovery.is_starting) {
+        maybe_answer(w);
+        return SEAT_RECOVER_NONE;
+    }
     enum seat_recover request = seat_dir_request(w->cfg.dir);
     const char *refusal = own_refusal(w);
 
@@ -102,15 +121,11 @@ enum seat_recover in_place_poll(struct waiting *w)
     return request;
 }
 
-static bool is_rival(const struct waiting *w, const struct contact *c)
-{
-    return report_has_history(w->self) && sides_is_rival(&w->all, c, w->self);
-}
-
 static bool has_rival(const struct waiting *w)
 {
     for_each_contact (c, &w->all) {
-        if (is_rival(w, c)) {
+        if (report_has_history(w->self) &&
+            sides_is_rival(&w->all, c, w->self)) {
             return true;
         }
     }
@@ -120,59 +135,27 @@ static bool has_rival(const struct waiting *w)
 /* Each of the check_* functions below tests one condition for a recovery. If we
  * must refuse, it appends the reason to `why` and returns false. */
 
-/* Return whether we are about to join the cluster of `c` anyway, because it is
- * working, its history wins, and we may give up ours. */
-static bool would_join(const struct waiting *w, const struct contact *c)
+/* Refuse while another history serves. Without --choose, also refuse if we are
+ * about to join another cluster, or if writes would be lost. */
+static bool check_rivals(struct waiting *w, enum seat_recover request,
+                         struct buf *why)
 {
-    const struct seat_report *r = contact_shown(c);
+    const struct contact *line = census_count(&w->all).line;
 
-    return sides_of(&w->all, r).n_present > 0 &&
-           sides_judge(&w->all, r, w->self) == OUTCOME_WINS &&
-           report_may_yield(w->self, r);
-}
-
-/* Without --choose, we refuse if we are about to join another cluster, or if
- * another history has writes that would be lost. */
-static bool check_choice(const struct waiting *w, struct buf *why)
-{
-    for_each_contact (c, &w->all) {
-        if (!is_rival(w, c)) {
-            continue;
-        }
-        if (would_join(w, c)) {
-            buf_printf(why, "%s has recovered the cluster already", c->name);
-            return false;
-        }
-        if (sides_would_lose(&w->all, c, w->self)) {
-            conflict_explain(&w->all, w->all.self, c, why);
-            return false;
-        }
+    if (!chooses(request) && line != w->all.self) {
+        buf_printf(why, "this node is about to join the cluster of %s",
+                   line->name);
+        return false;
     }
-    return true;
-}
-
-/* Without --force, we refuse if the recovery would stop a node that is serving
- * clients. */
-static bool check_force(const struct waiting *w, struct buf *why)
-{
     const struct contact *c = sides_find_serving_rival(&w->all, w->self);
 
+    if (c == NULL && !chooses(request)) {
+        c = sides_find_loser(&w->all, w->self);
+    }
     if (c != NULL) {
         conflict_explain(&w->all, w->all.self, c, why);
     }
     return c == NULL;
-}
-
-static bool check_rivals(const struct waiting *w, enum seat_recover request,
-                         struct buf *why)
-{
-    if (!has_rival(w)) {
-        return true;
-    }
-    if (!chooses(request) && !check_choice(w, why)) {
-        return false;
-    }
-    return forces(request) || check_force(w, why);
 }
 
 /* Refuse if the cluster can elect a leader, because it then needs no recovery.
@@ -247,12 +230,13 @@ static bool check_all_known(const struct census *s, enum seat_recover request,
     return true;
 }
 
-static bool check_request(const struct waiting *w, const struct census *s,
+static bool check_request(struct waiting *w, const struct census *s,
                           enum seat_recover request, struct buf *why)
 {
     bool overrules = chooses(request) && (w->rn == NULL || has_rival(w));
 
-    return check_rivals(w, request, why) && check_need(w, s, overrules, why) &&
+    return (!has_rival(w) || check_rivals(w, request, why)) &&
+           check_need(w, s, overrules, why) &&
            check_log(w, s, overrules, why) && check_all_known(s, request, why);
 }
 
@@ -264,13 +248,10 @@ static void mark_others(struct waiting *w)
 
     rec->n_marks = 0;
     for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
-        const struct seat_report *r = contact_shown(c);
-
-        if (c->seat != NULL && report_has_history(r) &&
-            !sides_is_stranger(&w->all, r)) {
+        if (sides_heeds(&w->all, c)) {
             rec->marks = xrealloc_array(rec->marks, rec->n_marks + 1,
                                         sizeof(*rec->marks));
-            rec->marks[rec->n_marks++] = report_mark(r);
+            rec->marks[rec->n_marks++] = report_mark(contact_shown(c));
         }
     }
 }
@@ -279,7 +260,7 @@ static void mark_others(struct waiting *w)
  * anything. We also keep the text for our answer to the command. */
 static void announce_losses(struct waiting *w, const struct census *s)
 {
-    struct buf *out = &w->recovery.losses;
+    struct buf *out = &w->recovery.answer;
     struct buf losses = {0};
 
     buf_reset(out);
@@ -325,30 +306,27 @@ void in_place_decide(struct waiting *w, enum seat_recover request)
 
 /* --- the recovery --- */
 
-static void answer_done(struct waiting *w)
+static void describe_outcome(struct waiting *w)
 {
     static const struct archived_end unfinished = {
         .why = {"reading it takes too long"}};
     struct seat_dir *d = w->cfg.dir;
     int64_t now = (int64_t)(d->cfg.now_us(d->cfg.ctx) / 1000000);
-    struct buf text = {0};
+    struct buf *text = &w->recovery.answer;
 
-    buf_append_str(&text, buf_cstr(&w->recovery.losses));
-    buf_append_str(&text,
+    buf_append_str(text,
                    "this member is a new cluster, and the others join it");
     if (w->cfg.is_copy) {
         buf_printf(
-            &text,
+            text,
             ". It votes now. To make it a copy again, wait until they vote, "
             "and run: raftexample member demote %" PRI_MEMBER,
             d->id);
     }
-    buf_append_str(&text, "\n");
+    buf_append_str(text, "\n");
     survivor_describe(d->recovered, now, w->cfg.archive, w->cfg.archive_keys,
                       is_looking(w) ? &unfinished : &w->recovery.look.end,
-                      &text);
-    seat_dir_answer(d, true, buf_cstr(&text));
-    buf_release(&text);
+                      text);
 }
 
 int in_place_run(struct waiting *w, struct errmsg *em)
@@ -364,7 +342,8 @@ int in_place_run(struct waiting *w, struct errmsg *em)
     if (rc < 0) {
         seat_dir_answer(d, false, em->text);
     } else {
-        answer_done(w);
+        describe_outcome(w);
+        rec->is_starting = true;
     }
     if (rc == ERR_INVALID || rc == ERR_DAMAGED) {
         return 0; /* the files are unchanged, so we can carry on */

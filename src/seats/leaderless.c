@@ -107,20 +107,6 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
 
 /* --- nobody leads --- */
 
-/* Find a node that would lose writes if it had to join the history that we
- * follow. Returns NULL if there is none. */
-static const struct contact *find_loser(const struct waiting *w,
-                                        const struct census *s)
-{
-    for_each_contact (c, &w->all) {
-        if (s->line != NULL && report_has_history(contact_shown(s->line)) &&
-            sides_would_lose(&w->all, c, contact_shown(s->line))) {
-            return c;
-        }
-    }
-    return NULL;
-}
-
 /* Return whether the cluster is unable to elect a leader, even if all
  * unreachable nodes come back. */
 static bool needs_recovery(const struct census *s)
@@ -173,26 +159,29 @@ static void advise_recovery(struct waiting *w, const struct census *s)
  * return true. */
 static bool explain_conflict(struct waiting *w, const struct census *s)
 {
-    const struct contact *original = NULL;
+    const struct contact *other = NULL;
 
     if (s->rival != NULL) {
         conflict_say(w, s->line, s->rival);
         return true;
     }
     if (w->phase == PHASE_AWAY) {
-        original = moving_find_original(w);
+        other = moving_find_original(w);
     }
-    if (original != NULL) {
-        conflict_say(w, w->all.self, original);
+    if (other != NULL) {
+        conflict_say(w, w->all.self, other);
         return true;
     }
     /* The history that we follow wins, but it needs a recovery, which would
      * discard writes on another node. */
-    if (needs_recovery(s) && find_loser(w, s) != NULL) {
-        conflict_say(w, s->line, find_loser(w, s));
-        return true;
+    if (needs_recovery(s) && s->line != NULL &&
+        report_has_history(contact_shown(s->line))) {
+        other = sides_find_loser(&w->all, contact_shown(s->line));
     }
-    return false;
+    if (other != NULL) {
+        conflict_say(w, s->line, other);
+    }
+    return other != NULL;
 }
 
 /* Tell the operator what to do when no node has usable data. `own` is appended
@@ -289,9 +278,7 @@ static void explain_no_leader(struct waiting *w, const struct census *s)
 static struct census look_around(struct waiting *w)
 {
     describe_node(w);
-    for (size_t i = 0; i < w->self->members.n; i++) {
-        (void)contacts_meet(&w->all, text_bytes(w->self->members.items[i].url));
-    }
+    contacts_meet_members(&w->all);
     (void)contacts_meet(&w->all, text_bytes(w->cfg.dir->url));
     return census_count(&w->all);
 }

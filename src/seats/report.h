@@ -128,9 +128,9 @@ struct seat_seam {
     void *ctx;
     /* Send `post` to /raft/seat at `url`, or a GET if `post` is empty. Pass the
      * result to waiting_answer, or a failure if the request times out after
-     * `ticks`. */
-    void (*call)(void *ctx, uint64_t call, const char *url, struct bytes post,
-                 uint64_t ticks);
+     * `ticks`. `from` is our own URL, or "" to leave it out. */
+    void (*call)(void *ctx, uint64_t call, const char *from, const char *url,
+                 struct bytes post, uint64_t ticks);
 };
 
 #endif /* SRC_SEATS_REPORT_H */

@@ -1,8 +1,8 @@
 /* Groups the nodes into "sides" that each have one history, so that verdict.h
  * can decide between them.
  *
- * We only "heed" a node, that is take its history into account, if it is in our
- * --members and its own list is similar to ours. A node that lists mostly other
+ * We "heed" a node, that is take its history into account, if one of us has the
+ * other in its --members or as a member. But a node that lists mostly other
  * machines is a "stranger", which just happens to have one of our addresses. We
  * never join a stranger, stop for it or overrule it, and we count the member at
  * its URL as lost. A node that shares our history is never a stranger, whatever
@@ -24,8 +24,10 @@
  * mostly other machines than ours, and it does not share our history. */
 bool sides_is_stranger(const struct contacts *all, const struct seat_report *r);
 
-/* Return whether the history of `c` conflicts with `r`. We ignore nodes that
- * are not in our --members, and nodes of unrelated clusters. */
+/* Return whether `c` has a history, and we heed it. */
+bool sides_heeds(const struct contacts *all, const struct contact *c);
+
+/* Return whether we heed `c`, and its history conflicts with `r`. */
 bool sides_is_rival(const struct contacts *all, const struct contact *c,
                     const struct seat_report *r);
 
@@ -37,6 +39,10 @@ struct side sides_of(const struct contacts *all, const struct seat_report *r);
  * 0 unless they include a majority of its voters. */
 uint64_t sides_count_present(const struct contacts *all,
                              const struct seat_report *r);
+
+/* Return whether the history in `r` could have a majority of its voters, if all
+ * machines that do not answer came back. */
+bool sides_may_elect(const struct contacts *all, const struct seat_report *r);
 
 /* Decide whether `r` wins against `other`. Their histories must have
  * diverged. */
@@ -53,17 +59,16 @@ const struct contact *sides_find_obstacle(const struct contacts *all,
  * there is none. */
 const struct contact *sides_find_winner(const struct contacts *all);
 
-/* Return whether `c` conflicts with `r`, and might lose writes if it had to
- * join the cluster of `r`. */
-bool sides_would_lose(const struct contacts *all, const struct contact *c,
-                      const struct seat_report *r);
+/* Find a rival of `r` that might lose writes if it had to join the cluster of
+ * `r`. Returns NULL if there is none. */
+const struct contact *sides_find_loser(const struct contacts *all,
+                                       const struct seat_report *r);
 
 /* Return whether any node with the same history as `r` is serving clients. */
 bool sides_is_serving(const struct contacts *all, const struct seat_report *r);
 
-/* Find a node that is serving clients with a conflicting history, and that
- * would stop if we recovered `r`. Returns NULL if there is none. We skip nodes
- * that do not have `r` in their --members, because they would never notice. */
+/* Find a rival of `r` that is serving clients. Returns NULL if there is none.
+ */
 const struct contact *sides_find_serving_rival(const struct contacts *all,
                                                const struct seat_report *r);
 

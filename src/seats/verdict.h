@@ -18,6 +18,7 @@ struct side {
     const struct seat_report *newest; /* the node that has committed most */
     const struct seat_list *members;  /* the most recent member list */
     uint64_t n_present;               /* see seat_report.n_present */
+    bool is_empty;                    /* none of its nodes has data to lose */
 };
 
 enum outcome {
@@ -35,8 +36,9 @@ struct verdict {
  * so both sides reach the same verdict. */
 struct verdict verdict_of(const struct side *own, const struct side *other);
 
-/* Count the writes that `own` has and `other` lacks. */
-struct own_writes side_own_writes(const struct side *own,
-                                  const struct side *other);
+/* Return whether `x` has most of the machines. We take all URLs from the
+ * --members of both sides, and count how many are members of `x`, with or
+ * without a vote. */
+bool side_covers(const struct side *x, const struct side *y);
 
 #endif /* SRC_SEATS_VERDICT_H */

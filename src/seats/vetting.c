@@ -6,10 +6,10 @@
  * in an election, so we poll all peers again after each one. We keep listening
  * to them in the meantime, or every failover would take longer.
  *
- * Second, the node does not campaign while another node may have writes that it
- * lacks. Raft's own voting rule is enough as long as disks never lose data. But
- * if most disks were rolled back, those nodes could elect a leader among
- * themselves. */
+ * Second, while another node may have writes that we lack, the node neither
+ * campaigns nor votes for a candidate that lacks them too. Raft's own voting
+ * rule is enough as long as disks never lose data. But if disks were rolled
+ * back, those nodes could elect a leader without the writes. */
 
 #include "src/base/text.h"
 #include "src/node/members/admission.h"
@@ -136,7 +136,7 @@ static void list_members_in_touch(struct waiting *w)
     }
 }
 
-/* --- holding back the campaign --- */
+/* --- holding back elections --- */
 
 bool vetting_has_heard_all(const struct waiting *w, uint64_t n_timeouts)
 {
@@ -144,37 +144,51 @@ bool vetting_has_heard_all(const struct waiting *w, uint64_t n_timeouts)
         return true;
     }
     for (const struct contact *c = w->all.self->next; c != NULL; c = c->next) {
-        if (c->seat != NULL && (c->known_at == 0 || report_is_loading(&c->r))) {
+        if (report_names(w->self, c->url) &&
+            (c->known_at == 0 || report_is_loading(&c->r))) {
             return false;
         }
     }
     return true;
 }
 
-static bool lacks_writes(const struct waiting *w)
+/* Return the shortest log that we know to have all the writes of `r`. It need
+ * not have the other entries, which a rolled-back cluster can do without. */
+static uint64_t find_shortest_log(const struct waiting *w,
+                                  const struct seat_report *r)
 {
+    uint64_t index = r->commit;
+
     for_each_contact (c, &w->all) {
-        if (c->seat != NULL && report_lacks_writes(w->self, &c->r)) {
-            return true;
+        if (report_has_history(&c->r) && reports_on_one_line(&c->r, r) &&
+            !report_lacks_writes(&c->r, r)) {
+            index = min_u64(index, c->r.last_index);
         }
     }
-    return false;
+    return index;
 }
 
-static bool must_hold_campaign(const struct waiting *w)
+/* Return the index that the log of a new leader has to reach, or 0 if we know
+ * of no write that we lack ourselves. */
+static uint64_t find_required_index(const struct waiting *w)
 {
+    uint64_t index = 0;
+
     /* If we are the only voter, we have to elect ourselves before we can
      * describe our history. Clients still wait until it has been compared. */
     if (votes_alone(w->rn)) {
-        return false;
+        return 0;
     }
-    if (w->phase == PHASE_LOADING) {
-        return true;
+    if (w->phase == PHASE_LOADING ||
+        (w->phase == PHASE_COMPARING && !vetting_has_heard_all(w, 1))) {
+        return UINT64_MAX;
     }
-    if (w->phase == PHASE_COMPARING && !vetting_has_heard_all(w, 1)) {
-        return true;
+    for_each_contact (c, &w->all) {
+        if (sides_heeds(&w->all, c) && report_lacks_writes(w->self, &c->r)) {
+            index = max_u64(index, find_shortest_log(w, &c->r));
+        }
     }
-    return lacks_writes(w);
+    return index;
 }
 
 void vetting_tick(struct waiting *w)
@@ -184,5 +198,8 @@ void vetting_tick(struct waiting *w)
         vet_peers(w);
     }
     list_members_in_touch(w);
-    raftnode_hold_campaign(w->rn, must_hold_campaign(w));
+    uint64_t required = find_required_index(w);
+
+    raftnode_hold_campaign(w->rn, required != 0);
+    admission_hold_votes(w->rn, required);
 }

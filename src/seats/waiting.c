@@ -202,12 +202,7 @@ void waiting_say(struct waiting *w, enum waiting_cause cause, const char *fmt,
     va_list ap;
 
     va_start(ap, fmt);
-    size_t size = (size_t)flag_names_format(NULL, 0, fmt, ap) + 1;
-    va_end(ap);
-    char *text = xmalloc(size);
-
-    va_start(ap, fmt);
-    (void)flag_names_format(text, size, fmt, ap);
+    char *text = flag_names_vasprintf(fmt, ap);
     va_end(ap);
     enum log_level level = level_of_wait(w, cause);
     bool must_log = w->all.now >= w->log_at || level > w->logged_level ||
@@ -691,7 +686,7 @@ void waiting_free(struct waiting *w)
     seat_leader_free(w->leader);
     seat_report_release(&w->reply);
     buf_release(&w->reason);
-    buf_release(&w->recovery.losses);
+    buf_release(&w->recovery.answer);
     xfree(w->recovery.marks);
     xfree(w->moved.items);
     xfree(w);

@@ -43,7 +43,7 @@ def keys_of(node):
 
 def ways_in(message):
     """Return the steps in a message about two histories, in the order in which it has them."""
-    return re.findall(r"give up .*? \(((?:run on|restart) .*?)\)(?:\.|$)", message, re.MULTILINE)
+    return re.findall(r"give up .*? \(((?:run on|restart|stop) .*?)\)(?:\.|$)", message, re.MULTILINE)
 
 
 def command_in(way):

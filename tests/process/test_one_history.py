@@ -48,13 +48,14 @@ class OneHistory(unittest.TestCase):
         wait_ready(self.c.nodes)
 
     def test_same_restore_on_all_machines(self):
-        """None of the three has a write of its own, so two of them join the third."""
+        """Nothing says which of the three should go on, so all wait for a person."""
         c = self.c
         wipe(c.nodes)
         for node in c.nodes:
             self.restore(node, c[1].url)
         start(c.nodes)
-        wait_ready(c.nodes)
+        commands = [self.wait_for_choice(node, node) for node in c.nodes]
+        self.choose(commands[0])
         wait_for(lambda: len({(node.status() or {}).get("cluster", node) for node in c.nodes}) == 1, "one cluster")
         put(c[3], "/late")
         check(c.nodes, "/early")

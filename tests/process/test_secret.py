@@ -23,6 +23,25 @@ class OneSecret(unittest.TestCase):
             c.wait_ready()
             self.assertEqual(last.get("/a").body, b"1")
 
+    def test_store_is_empty_until_a_client_adds_a_user(self):
+        """Each lone node creates root by itself, which is no write."""
+        with SecretCluster(3, start=False) as c:
+            first, unused, used = c.nodes
+            for node in c.nodes:
+                node.listing = [node]
+                node.start(wait=False)
+            c.wait_ready()
+            self.assertEqual(first.run("user", "add", "app", "--write", "/app").returncode, 0)
+            self.assertEqual(used.run("user", "add", "other", "--write", "/other").returncode, 0)
+            for node in c.nodes:
+                self.assertEqual(node.stop(), 0)
+                node.listing = c.nodes
+            first.start(wait=False)
+            unused.start(wait=False)
+            c.hurry_until(lambda: len((unused.status() or {}).get("members", [])) == 2, "the unused node to join")
+            used.start(wait=False)
+            c.wait_reason(used, "the files stay in place")
+
     def test_page_learns_that_a_new_member_needs_the_secret(self):
         with SecretCluster(1) as c:
             r = c.listed[0].get("/", headers={"Accept": "application/vnd.raftexample.cluster+json"})

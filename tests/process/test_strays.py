@@ -30,7 +30,8 @@ class StrayNodes(strays.Strays):
         self.wait_keys(old, keys)
 
     def test_trial_on_the_standby(self):
-        """Neither the end of a lease nor a write makes a trial the successor of the cluster."""
+        """Neither the end of a lease nor a write makes a trial the successor of the cluster. With
+        its own name, the trial serves although the cluster calls it."""
         *voters, standby = self.found(4)
         self.must("member", "demote", url_of(voters[0]), standby.name)
         keys = self.fill(voters[0], "early", 5)
@@ -39,7 +40,8 @@ class StrayNodes(strays.Strays):
         keys |= self.fill(voters[0], "late", 5)
         standby.wipe()
         self.restore(standby)
-        self.start([standby], [standby])
+        standby.listing = [standby]
+        standby.start(cluster_name="trial")
 
         def has_expired():
             r = strays.answer_of(standby, "GET", "/session")
@@ -67,7 +69,7 @@ class StrayNodes(strays.Strays):
 
     def test_majority_is_set_back_while_the_third_is_off(self):
         """The third returns with more writes and more elections. It waits, and its history can
-        replace that of the others only with --choose and --force."""
+        replace that of the others only while they are stopped."""
         a, b, third = self.found()
         early = self.fill(a, "early", 5)
         self.lead(a)
@@ -87,15 +89,57 @@ class StrayNodes(strays.Strays):
         self.let_nodes_compare()
         self.wait_keys([a, b], keys)
 
-        cheap, dear = ways_in(third.waits_for())
-        self.assertRegex(third.waits_for(), r"give up 7 writes on db[12], db[12] \(run on db3")
-        self.assertEqual(dear, "restart db3 with an empty directory")
-        self.assertEqual(command_in(cheap)[-2:], ["--choose", "--force"])
-        for flags in ([], ["--choose"], ["--force"]):
-            self.assertRegex(self.refused("recover", third.data, "--in-place", *flags), "7 writes on db[12], db[12]")
+        serving, other = ways_in(third.waits_for())
+        self.assertEqual(serving, "restart db3 with an empty directory")
+        self.assertRegex(third.waits_for(), r"give up 7 writes on db[12], db[12] \(stop db[12], db[12] ")
+        self.assertEqual(command_in(other)[-2:], ["--choose", "--force"])
+        for flags in ([], ["--choose"], ["--force"], ["--choose", "--force"]):
+            self.assertIn("systemctl stop raftexample", self.refused("recover", third.data, "--in-place", *flags))
         self.assertEqual(strays.keys_of(a), keys)
 
-        said = self.must(*command_in(cheap))
+        for node in (a, b):
+            self.assertEqual(node.stop(), 0)
+        said = self.must(*command_in(other))
         self.assertRegex(said, "giving up 7 writes on db[12], db[12]")
         self.assertIn("before-recover", said)
+        self.assertEqual(third.put("/probe", "x").status, 204)  # the command has waited for that
+        self.start([a, b])
         self.wait_keys([third, a, b], given_up)
+
+    def test_waiting_trial_outlasts_the_disks_of_the_others(self):
+        a, b, trial = self.found()
+        keys = self.fill(a, "real", 5)
+        self.back_up(a)
+        trial.wipe()
+        self.restore(trial)
+        trial.listing = [trial]
+        trial.start(cluster_name="trial")
+        self.put(trial, "/k/trial")
+        self.assertEqual(trial.stop(), 0)
+        self.start([trial], [a, b, trial])
+        self.c.wait_reason(trial, WAITS)
+        self.wait_keys([a, b], keys)
+        self.image(a)
+        self.image(b)
+        for lost in (b, a):
+            lost.wipe()
+            self.start([lost])
+            self.let_nodes_compare()
+            self.assertIn(WAITS, trial.waits_for())
+        self.set_back([a, b])
+        self.start([a, b])
+        self.wait_keys([a, b], keys)
+
+    def test_image_from_before_the_growth(self):
+        """The old node lists only itself, so it learns of the others when they call."""
+        first, = self.found(1)
+        keys = self.fill(first, "old", 3)
+        self.image(first)
+        three = [first, self.c.add_seat(), self.c.add_seat()]
+        self.assertEqual(first.stop(), 0)
+        self.start(three, three)
+        self.wait_voting(three)
+        keys |= self.fill(three[1], "new", 3)
+        self.set_back([first])
+        self.start([first], [first])
+        self.wait_keys(three, keys)

@@ -68,7 +68,7 @@ class Troubleshooting(Guide):
         """One machine is restored from a backup and written to, beside a working cluster. First we keep
         the data of the cluster, and then that of this machine."""
         self.set_up_three()
-        example, status, empty, choose, wait = blocks(PAGE, "There are two histories")
+        example, status, empty, stop, choose, start, wait = blocks(PAGE, "There are two histories")
         trial = self.three[2]
         self.you.type(blocks("backup.md", "Back up")[0])
         self.you.type("raftexample put /later 1\nraftexample put /later 2")
@@ -78,10 +78,10 @@ class Troubleshooting(Guide):
             trial.lose_disk()
             trial.type("raftexample restore %s/cluster.backup --id 1 --cluster 1=https://10.0.0.3:12379 "
                        "--data-dir /var/lib/raftexample" % self.you.root)
-            trial.add_settings("RAFTEXAMPLE_MEMBERS=https://10.0.0.3:12379\n")
+            trial.add_settings("RAFTEXAMPLE_MEMBERS=https://10.0.0.3:12379\nRAFTEXAMPLE_CLUSTER_NAME=trial\n")
             trial.type("systemctl start raftexample")
             self.wait_until_succeeds("raftexample put 10.77.0.3:12380 /trial 1")
-            trial.type("sed -i '$d' /etc/default/raftexample\nsystemctl restart raftexample")
+            trial.type("sed -i '$d' /etc/default/raftexample\n" * 2 + "systemctl restart raftexample")
             self.wait_until_succeeds("raftexample status 2>&1 | grep -e '--choose --force'")
             return re.search(r"says: (.*stay in place.*)", self.you.type(status, status=1))[1]
 
@@ -95,7 +95,11 @@ class Troubleshooting(Guide):
 
         leave_trial()
         trial.type(choose, status=1)
+        for computer in self.three[:2]:
+            computer.type(stop)
         self.assertIn("giving up 2 writes", trial.type(choose, {"--choose": "--choose --force"}))
+        for computer in self.three[:2]:
+            computer.type(start)
         self.you.type(wait)
         self.assert_has_greeting()
         self.you.type("$ raftexample get /trial\n1")

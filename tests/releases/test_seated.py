@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 import clock
-from cluster import BINARY, PATIENCE, Writer
+from cluster import BINARY, PATIENCE, Writer, free_port
 from released import OLD, Releases
 from seated import SeatedCluster
 
@@ -112,6 +112,30 @@ class Seated(Releases):
                 wait_for_writes(c, writer)
                 self.assertEqual(len({node.status()["cluster"] for node in c.nodes}), 1)
                 self.assertTrue(os.path.isdir(absent.data + "/before-recover"))
+
+    def grow_onto_the_package(self, c, key):
+        """Let the package's node of the last release run on a new machine, and then list it."""
+        node = c.add_seat()
+        node.spawn([OLD, "--id", "1", "--cluster", "http://127.0.0.1:%d" % free_port(),
+                    "--port", str(node.port), "--data-dir", node.data])
+        node.wait_said("ready to serve")
+        if key is not None:
+            self.assertEqual(node.put(key, "x").status, 204)
+        self.assertEqual(node.stop(), 0)
+        node.listing = list(c.nodes)
+        node.start(wait=False)
+        return node
+
+    def test_node_of_the_package_joins_unless_it_has_keys(self):
+        with SeatedCluster(3, FLAGS) as c:
+            first = c.nodes[0]
+            self.assertEqual(first.put("/real", "1").status, 204)
+            unused = self.grow_onto_the_package(c, None)
+            c.hurry_until(lambda: unused.said("db4 is a copy"), "the unused node to join")
+            self.assertEqual(unused.get("/real").body, b"1")
+            used = self.grow_onto_the_package(c, "/own")
+            c.wait_reason(used, "the files stay in place")
+            self.assertEqual(first.put("/real", "2").status, 204)
 
 
 if __name__ == "__main__":

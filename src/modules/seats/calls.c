@@ -104,8 +104,8 @@ static struct call *send_request(struct seating *g, const char *url,
     return c;
 }
 
-void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
-                 uint64_t ticks)
+void calls_begin(void *ctx, uint64_t id, const char *from, const char *url,
+                 struct bytes post, uint64_t ticks)
 {
     struct seating *g = ctx;
     char target[sizeof(SEAT_PATH "?from=") + ADDR_URL_MAX];
@@ -113,7 +113,7 @@ void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
                              .target = target,
                              .body = post};
 
-    (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", g->url);
+    (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", from);
     struct call *c = send_request(g, url, &r, ticks);
 
     c->waiting = g->waiting;

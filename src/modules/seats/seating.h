@@ -69,8 +69,8 @@ bool self_await_address(const struct seating *g, int rc,
 
 /* These functions send and answer requests to /raft/seat (calls.c). `ctx` is
  * the struct seating. */
-void calls_begin(void *ctx, uint64_t id, const char *url, struct bytes post,
-                 uint64_t ticks);
+void calls_begin(void *ctx, uint64_t id, const char *from, const char *url,
+                 struct bytes post, uint64_t ticks);
 void calls_tick(struct seating *g);
 void calls_end_phase(struct seating *g);
 bool calls_take(void *ctx, struct http_exchange *x, const struct http_head *h);

@@ -112,21 +112,29 @@ void admission_decide(struct raftnode *rn, uint64_t id, bool is_on_one_line)
 
 /* --- messages and ticks --- */
 
+void admission_hold_votes(struct raftnode *rn, uint64_t index)
+{
+    rn->members->vote_index_min = index;
+}
+
 bool admission_screen(struct raftnode *rn, const struct raft_message *m)
 {
     struct admission *a = find(rn, m->from);
 
-    if (a == NULL) {
-        return true;
+    if (a != NULL) {
+        hear(rn, a);
     }
-    hear(rn, a);
+    if ((m->type == RAFT_MSG_PRE_VOTE || m->type == RAFT_MSG_VOTE) &&
+        m->index < rn->members->vote_index_min) {
+        return false;
+    }
     /* Always let forwarded writes and reads through, because nobody would
      * resend them. They are harmless, since they say nothing about the sender's
      * log. */
     if (m->type == RAFT_MSG_PROP || m->type == RAFT_MSG_READ_INDEX) {
         return true;
     }
-    return a->state == ADMISSION_ADMITTED;
+    return a == NULL || a->state == ADMISSION_ADMITTED;
 }
 
 void admission_tick(struct raftnode *rn)

@@ -62,4 +62,8 @@ bool admission_is_granted(const struct raftnode *rn, uint64_t id);
  * SITUATION_ENTRIES_LOST. */
 void admission_decide(struct raftnode *rn, uint64_t id, bool is_on_one_line);
 
+/* Ignore requests for our vote from candidates whose log ends before `index`.
+ * With 0, Raft alone decides. */
+void admission_hold_votes(struct raftnode *rn, uint64_t index);
+
 #endif /* SRC_NODE_MEMBERS_ADMISSION_H */

@@ -86,6 +86,7 @@ struct announced_levels {
 struct members {
     struct admission *admissions; /* see admission.h; owned */
     size_t n_admissions;
+    uint64_t vote_index_min; /* see admission_hold_votes */
     /* The commit indexes that our peers have reported (rollback.c). */
     struct hello_peers peers;
     struct hello_upload upload;

@@ -94,3 +94,18 @@ class MoreStrays(strays.Strays):
             self.set_back(three)
             self.start(three)
             self.wait_keys(three, keys)
+
+    def test_main_site_returns_after_an_unlisted_copy_has_taken_over(self):
+        main = self.found()
+        keys = self.fill(main[0], "old", 5)
+        copy = self.c.add_seat()
+        copy.listing = [*main, copy]
+        copy.start(wait=False, copy=True)
+        self.c.hurry_until(lambda: strays.keys_of(copy) == keys, "the copy to have the data")
+        for node in main:
+            node.kill()
+        self.c.hurry_until(lambda: self.command("recover", copy.data, "--in-place", "--force")[0] == 0, "the takeover")
+        keys |= self.fill(copy, "new", 5)
+        self.start(main, main)
+        for node in main:
+            self.c.hurry_until(lambda n=node: strays.keys_of(n) == keys, node.name + " to follow the copy")

@@ -40,18 +40,13 @@ class Census:
         self.can_elect = has_candidate and 2 * len({r.files.member for r in present}) > len(voters)
 
 
-def hears(view: View, listener: Report, other: Report) -> bool:
-    """A node that does not list the other, such as a trial, never learns what happens there."""
-    return other.url in listener.listed or not view.rules.considers_deaf_nodes
-
-
 def loss_of(view: View, kept: Report, lost: Report) -> int:
     return own_writes(view.side_of(lost).newest.files, kept.files)
 
 
 # --- recover --in-place ---
 
-def accepts_recovery(view: View, chooses: bool, forces: bool, is_running: bool, is_stopped: bool) -> bool:
+def accepts_recovery(view: View, chooses: bool, is_running: bool, is_stopped: bool) -> bool:
     """`is_running` means that Raft runs, and `is_stopped` that a rival is why it does not."""
     own = view.own
     assert own is not None
@@ -60,8 +55,8 @@ def accepts_recovery(view: View, chooses: bool, forces: bool, is_running: bool, 
         would_join = view.side_of(rival).n_present > 0 and view.wins(rival, own) and may_yield(own, rival)
         if not chooses and (would_join or not may_yield(rival, own)):
             return False
-        if not forces and view.is_serving(rival) and hears(view, rival, own):
-            return False
+    if view.serving_rivals(own):
+        return False
     census = Census(view, own)
     if census.leader is not None:
         return False
@@ -88,7 +83,7 @@ def loss_of_recovery(view: View, kept: Report) -> int:
 def only_of(view: View, side: Report, other: Report) -> list[Report]:
     """Return the nodes of one history. A node that lags behind the fork has both, and is left out."""
     return [r for r in view.shown
-            if r == side or (r.url in view.listed and on_one_line(r, side) and not on_one_line(r, other))]
+            if r == side or (view.heeds(r) and on_one_line(r, side) and not on_one_line(r, other))]
 
 
 def needs_no_recovery(view: View, kept: Report, lost: Report) -> bool:
@@ -99,20 +94,24 @@ def needs_no_recovery(view: View, kept: Report, lost: Report) -> bool:
 
 def way_to_keep(view: View, kept: Report, lost: Report) -> Way:
     loss = loss_of(view, kept, lost)
-    # A recovery only helps if it can mark the other node, and that node then finds the mark.
-    would_obey = kept.url in lost.listed and hears(view, kept, lost)
-    if not would_obey or needs_no_recovery(view, kept, lost):
+    if view.is_serving(kept) or needs_no_recovery(view, kept, lost):
         urls = "".join(r.url for r in only_of(view, lost, kept))
         return Way(f"reclaim {urls} {view.listed}", loss, kept.url)
     best = find_best([r for r in only_of(view, kept, lost) if r in view.answers]) or kept
-    force = " --force" if view.is_serving(lost) else ""
+    if lost not in view.answers and n_entries(best) == n_entries(kept):
+        best = kept
     if view.rules.announces_all_histories:
         loss = loss_of_recovery(view, best)
-    return Way(f"recover {best.url} --choose{force}", loss, best.url)
+    command = f"recover {best.url} --choose"
+    for serving in view.serving_rivals(best)[:1]:
+        urls = "".join(r.url for r in only_of(view, serving, best))
+        command = f"stop {urls}, {command} --force, start {urls}"
+    return Way(command, loss, best.url)
 
 
 def both_ways(view: View, one: Report, two: Report) -> list[Way]:
-    return [way_to_keep(view, one, two), way_to_keep(view, two, one)]
+    """Nobody can keep data that is gone, so we leave such a way out."""
+    return [way_to_keep(view, kept, lost) for kept, lost in ((one, two), (two, one)) if kept in view.answers]
 
 
 # --- the message of a node ---

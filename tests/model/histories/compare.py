@@ -5,12 +5,21 @@ This follows src/seats/compare.c.
 from functools import lru_cache
 from typing import Optional
 
-from files import Epoch, Files, Kind, Mark, Parent, Report
+from files import Files, Kind, Mark, Parent, Report
 
 
 def lists_overlap(one: str, two: str) -> bool:
     """Return whether most of the shorter list is in the longer one."""
     return 2 * len(set(one) & set(two)) > min(len(one), len(two))
+
+
+def names(report: Report) -> set[str]:
+    """Return the machines that a node lists, or has members on."""
+    return set(report.listed) | {member.url for member in report.files.roster if report.is_seated}
+
+
+def is_empty(files: Files) -> bool:
+    return files.n_writes == 0 and all(epoch.kind is Kind.LEADER for epoch in files.epochs)
 
 
 def n_common_epochs(one: Files, two: Files) -> int:
@@ -66,21 +75,31 @@ def mark_of(files: Files) -> Mark:
     return Mark(files.epochs[-1].id, files.epochs[-1].n_writes)
 
 
-def is_within(files: Files, mark: Mark) -> bool:
-    """Return whether the files have come no further than the mark, apart from elections."""
-    marked: Optional[Epoch] = None
-    for epoch in files.epochs:
-        if epoch.id == mark.epoch:
-            marked = epoch
-        elif marked is not None and (epoch.n_writes > 0 or epoch.kind is not Kind.LEADER):
-            return False
-    return marked is not None and marked.n_writes <= mark.n_writes
+def writes_beyond(files: Files, mark: Mark) -> Optional[int]:
+    """Return how many writes the files have after the mark, or None if they have another history."""
+    ids = [epoch.id for epoch in files.epochs]
+    if mark.epoch not in ids:
+        return None
+    marked, *later = files.epochs[ids.index(mark.epoch):]
+    if any(epoch.kind is not Kind.LEADER for epoch in later):
+        return None
+    return max(marked.n_writes - mark.n_writes, 0) + sum(epoch.n_writes for epoch in later)
+
+
+def marks_since_parting(own: Files, other: Files) -> list[Mark]:
+    return [mark for epoch in own.epochs[n_common_epochs(own, other):] for mark in epoch.marks]
 
 
 def has_seen(own: Files, other: Files) -> bool:
     """Return whether a recovery of `own` has seen `other` with all that it has now."""
-    since_parting = own.epochs[n_common_epochs(own, other):]
-    return any(is_within(other, mark) for epoch in since_parting for mark in epoch.marks)
+    return any(writes_beyond(other, mark) == 0 for mark in marks_since_parting(own, other))
+
+
+def was_chosen(own: Files, other: Files) -> bool:
+    """Return whether a recovery of `own` has given up the history of `other`, even if that went on."""
+    given_up = [mark for mark in marks_since_parting(own, other)
+                if not any(e.id == mark.epoch and e.n_writes >= mark.n_writes for e in own.epochs)]
+    return has_seen(own, other) or any(writes_beyond(other, mark) is not None for mark in given_up)
 
 
 def may_yield(own: Report, other: Report) -> bool:

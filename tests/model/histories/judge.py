@@ -6,6 +6,7 @@ histories may serve, because they have not yet heard of each other.
 """
 from itertools import combinations
 
+from compare import is_empty
 from files import Files, Kind
 from world import PRODUCTION, Fault, Node, World
 
@@ -32,7 +33,7 @@ def all_writes(world: World) -> set[str]:
 def check_one_history_serves(world: World) -> None:
     for one, two in combinations(world.groups(), 2):
         purposes = {world.nodes[one].purpose, world.nodes[two].purpose}
-        if purposes == {PRODUCTION} and world.reaches(one, two):
+        if purposes <= {PRODUCTION, "trial"} and world.reaches(one, two):
             raise Fault("two histories serve")
 
 
@@ -56,7 +57,7 @@ def is_working_majority(nodes: list[Node]) -> bool:
 def may_stop(rival: Files, n_machines: int, majority: list[Node]) -> bool:
     """Return whether the promise allows this rival to stop the majority."""
     own = majority[0].data
-    if rival.truth > own.truth or n_machines >= len(majority):
+    if is_empty(own) or (rival.cluster == own.cluster and rival.truth > own.truth) or n_machines >= len(majority):
         return True
     shared = {epoch.id for epoch in own.epochs}
     return any(e.kind is not Kind.LEADER and e.id not in shared for e in rival.epochs)
@@ -69,10 +70,11 @@ def has_excuse(world: World, majority: list[Node]) -> bool:
         for peer in world.nodes.values():
             if peer.files is None or peer in majority or not world.reaches(node.url, peer.url):
                 continue
-            if peer.purpose == PRODUCTION and may_stop(peer.files, len(equals_of(world, peer)), majority):
+            counts = peer.purpose == PRODUCTION or peer.files.cluster == node.data.cluster or is_empty(node.data)
+            if counts and may_stop(peer.files, len(equals_of(world, peer)), majority):
                 return True
         for report in node.kept:
-            is_gone = not world.reaches(node.url, report.url)
+            is_gone = report not in node.reports
             if is_gone and may_stop(report.files, report.n_present, majority):
                 return True
     return False

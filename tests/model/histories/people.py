@@ -149,7 +149,7 @@ class Site(World):
             return
         if not forces and not all(self.reaches(url, other) for other in node.listed):
             return
-        if not accepts_recovery(view, chooses, forces, node.is_open, bool(node.kept) and node.data.home == url):
+        if not accepts_recovery(view, chooses, node.is_open, bool(node.kept) and node.data.home == url):
             return
         assert view.own is not None
         lost = {write for rival in view.losers_to(view.own) for write in rival.files.truth} - node.data.truth

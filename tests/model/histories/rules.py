@@ -10,17 +10,18 @@ from verdict import TABLE, Row, Side, facts_of
 @dataclass(frozen=True, eq=False)
 class Rules:
     rows: tuple[Row, ...] = tuple(TABLE.values())
-    wins_undecided: Row = lambda us, them: False  # row 7
+    wins_undecided: Row = lambda us, them: False  # row 5
     belong_together: Callable[[str, str], bool] = lists_overlap
     must_not_campaign: Callable[[Report, Report], bool] = lacks_writes
     expiry_is_write: bool = False
     compares_before_listening: bool = True
     keeps_reports: bool = True
+    remembers_lost_data: bool = True
+    heeds_callers: bool = True
     checks_reply: bool = True  # of the leader that grants a seat
     believes_lagging_counts: bool = False  # see View.side_of
     # The advice, and the command that it names (advice.py).
     announces_all_histories: bool = True
-    considers_deaf_nodes: bool = True
 
     def wins(self, own: Side, other: Side) -> bool:
         us, them = facts_of(own, other), facts_of(other, own)

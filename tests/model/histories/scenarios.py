@@ -13,6 +13,8 @@ class Scenario(NamedTuple):
 
 THREE = ["start abc abc", "write a"]
 WITH_STANDBY = ["start abcs abcs", "write a", "backup a", "write a"]
+RESTORED_BESIDE = THREE + ["backup a, cut a, restore a", "write a, write b", "mend"]
+WAITING_TRIAL = THREE + ["backup a, cut c, restore c", "write c", "mend"]
 RECOVERED_FROM_OLD_DATA = THREE + ["stop a", "write b", "image bc, wipe bc, start a", "recover a"]
 
 SCENARIOS = [
@@ -27,6 +29,8 @@ SCENARIOS = [
              THREE + ["stop b, cut c, install c", "write c", "mend"], ""),
     Scenario("three machines are cloned from one image",
              ["install a, clone_lone a bc, start abc abc"], "abc"),
+    Scenario("three machines are cloned from a node with data",
+             ["start a a", "write a", "clone_lone a bc, start abc abc"], ""),
     Scenario("two clones both get writes",
              ["install ab, cut b, start ab abc, start c abc, stop c", "write a, write b", "mend"], ""),
 
@@ -45,6 +49,8 @@ SCENARIOS = [
              WITH_STANDBY + ["image abc", "start abc", "set_back abc"], "abcs"),
     Scenario("the standby lags behind a fork",
              WITH_STANDBY + ["image ab, stop s", "write a", "stop c, set_back ab", "write a", "start cs"], "abs"),
+    Scenario("a machine is set back to before the cluster has grown",
+             ["start a a", "write a", "image a", "start abc abc", "write b", "set_back a, start a a"], "abc"),
     Scenario("a plain recover notices swapped volumes",
              THREE + ["stop a", "write b", "swap b c, start a", "recover a"], ""),
     Scenario("an old volume returns after an empty founding",
@@ -61,9 +67,13 @@ SCENARIOS = [
     Scenario("a person chooses the restore over an old majority",
              THREE + ["backup a", "write a", "image bc, wipe bc, restore a", "write a", "set_back bc",
                       "recover a --choose"], "abc"),
-    Scenario("a choice does not cover later writes",
-             THREE + ["backup a, cut a, restore a", "write a, write b", "mend",
-                      "recover a --choose --force, write b"], "a"),
+    Scenario("a choice is refused while the other history serves",
+             RESTORED_BESIDE + ["recover a --choose --force"], "bc"),
+    Scenario("a choice holds, but does not give up later writes",
+             RESTORED_BESIDE + ["write b, stop bc, recover a --choose --force", "start bc"], "a"),
+    Scenario("... even against a restored majority",
+             THREE + ["backup a", "write a", "stop c, wipe b, restore a", "write a", "start c",
+                      "write a, stop ab, recover c --choose --force", "start ab"], "c"),
     Scenario("an old node returns after a restore",
              THREE + ["backup a", "write a", "stop c, wipe b, restore a", "write a", "start c"], "ab"),
     Scenario("an old node returns after a restore from an older archive",
@@ -76,25 +86,28 @@ SCENARIOS = [
     Scenario("a restore in which only a lease has ended rejoins",
              THREE + ["backup a", "cut c, restore c", "expire c", "mend"], "abc"),
     Scenario("a restore gets a write beside an idle majority",
-             THREE + ["backup a, cut c, restore c", "write c", "mend"], "ab"),
+             WAITING_TRIAL, "ab"),
+    Scenario("... and one of the majority loses its disk", WAITING_TRIAL + ["wipe b"], ""),
+    Scenario("... and both volumes are missing", WAITING_TRIAL + ["wipe ab"], ""),
+    Scenario("... and the majority restarts", WAITING_TRIAL + ["stop ab", "start a", "start b"], "ab"),
     Scenario("a restore gets a write beside an idle minority",
-             THREE + ["backup a, stop b, cut c, restore c", "write c", "mend"], "ac"),
+             THREE + ["backup a, stop b, cut c, restore c", "write c", "mend"], ""),
     Scenario("a majority returns before a recovered cluster has had a write",
              RECOVERED_FROM_OLD_DATA + ["set_back bc"], "abc"),
     Scenario("one node returns before a recovered cluster has had a write",
              RECOVERED_FROM_OLD_DATA + ["set_back c"], "ab"),
     Scenario("the main site returns after the standby has taken over",
              WITH_STANDBY + ["cut s", "write a", "take_over s, start s s", "write s", "mend"], "s"),
+    Scenario("... and the main site does not list it",
+             WITH_STANDBY + ["start abc abc", "stop abc", "take_over s", "write s", "start abc"], "abcs"),
 
     # Trials and strangers.
     Scenario("a lease ends in a trial on the standby's machine",
-             WITH_STANDBY + ["devote s trial, restore s, start s s", "expire s"], "abc s"),
+             WITH_STANDBY + ["devote s trial, cut s, restore s, start s s", "expire s", "mend"], "abcs"),
     Scenario("a trial gets a write beside an idle cluster",
-             WITH_STANDBY + ["backup a, devote s trial, restore s, start s s", "write s", "start abc"], "abc s"),
+             WITH_STANDBY + ["backup a, devote s trial, cut s, restore s, start s s", "write s", "mend"], "abc"),
     Scenario("a trial gets a write beside a minority",
-             WITH_STANDBY + ["backup a, stop bc, devote s trial, restore s, start s s", "write s"], "s"),
-    Scenario("a cluster is restored beside a trial",
-             THREE + ["backup a, devote c trial, restore c, start c c", "wipe b, restore a", "recover a"], "ab c"),
+             WITH_STANDBY + ["backup a, stop bc, devote s trial, cut s, restore s, start s s", "write s", "mend"], ""),
     Scenario("staging gets the address of a dead member",
              THREE + ["backup a, devote cxyz staging, stop c, restore x, start xyz xyz", "write x", "write a",
                       "wipe c, start c xyzc"], "ab cxyz"),
@@ -105,7 +118,7 @@ SCENARIOS = [
     # A report is stale. These scripts also name the steps of the nodes.
     Scenario("the leader loses its data just before a restore joins it",
              ["start a a", "write a",
-              "backup a, restore c, start c ac, ask_all c, install a, elect a, join c, start a ac"], "ac"),
+              "backup a, restore c, start c ac, ask_all c, install a, elect a, join c, start a ac"], ""),
     Scenario("staging replaces the leader just before an empty node joins it",
              ["start a a", "write a",
               "start c ac, ask_all c, devote a staging, install a, start a axy, ask_all a, elect a, join c"], "a"),
@@ -129,7 +142,7 @@ RACES = {
     "an old volume returns after an empty founding": THREE + ["image c, wipe abc", "set_back c"],
     "old volumes return after a recovery": RECOVERED_FROM_OLD_DATA + ["write a", "set_back bc"],
     "a restore meets an idle majority": THREE + ["backup a, cut c, restore c", "mend"],
-    "the loser of a choice still serves":
-        THREE + ["backup a, cut a, restore a", "write a, write b", "mend", "recover a --choose --force"],
+    "the loser of a choice returns": RESTORED_BESIDE + ["stop bc, recover a --choose --force, start bc"],
+    "a disk is lost beside a waiting trial": WAITING_TRIAL + ["wipe b"],
     "two machines are cloned from one image": ["install a, clone_lone a b, start ab abc"],
 }

@@ -3,7 +3,7 @@ from dataclasses import replace
 from typing import Optional
 
 from rules import Rules
-from verdict import TABLE, Facts, Row, is_stronger
+from verdict import TABLE, Facts, Row
 
 
 def with_row(number: int, row: Optional[Row]) -> Rules:
@@ -23,34 +23,31 @@ def in_order(*numbers: int) -> Rules:
     return Rules(rows=tuple(TABLE[number] for number in numbers))
 
 
-def is_stronger_or_alone_covers(us: Facts, them: Facts) -> bool:
-    return is_stronger(us, them) or (us.covers and not them.covers)
+def is_only_writer(us: Facts, them: Facts) -> bool:
+    return us.has_own_writes and not them.has_own_writes
 
 
 VARIANTS: dict[str, Rules] = {
     **{f"row {number} is missing": with_row(number, None) for number in TABLE},
-    "row 1 takes any recovery for a choice": with_row(1, lambda us, them: us.is_deliberate),
-    "row 2 asks for no writes": assuming(2, {"has_own_writes": True}, {}),
-    "row 3 need not cover": assuming(3, {"covers": True}, {}),
-    "row 3 beats a recovery": assuming(3, {}, {"is_deliberate": False}),
+    "row 2 takes any recovery for a choice": with_row(2, lambda us, them: us.is_deliberate),
+    "row 2 ends with the next write": with_row(2, lambda us, them: us.has_seen_other),
+    "row 3 asks for no writes": assuming(3, {"has_own_writes": True}, {}),
     "row 4 need not cover": assuming(4, {"covers": True}, {"covers": True}),
-    "row 4 needs no quorum": with_row(4, is_stronger_or_alone_covers),
-    "row 5 need not list the other": assuming(5, {"lists_other": True}, {}),
-    "row 6 ignores writes": assuming(6, {"has_own_writes": False}, {"has_own_writes": False}),
-    "row 7 lets both serve": Rules(wins_undecided=lambda us, them: True),
-    "row 7 lets the first in rank serve": Rules(wins_undecided=lambda us, them: us.rank < them.rank),
-    "row 5 comes first": in_order(1, 5, 2, 3, 4, 6),
-    "row 4 comes before row 2": in_order(1, 4, 2, 3, 5, 6),
-    "row 4 comes before row 3": in_order(1, 2, 4, 3, 5, 6),
-    "row 1 comes last": in_order(2, 3, 4, 5, 6, 1),
+    "row 5 lets both serve": Rules(wins_undecided=lambda us, them: True),
+    "row 5 lets the first in rank serve": Rules(wins_undecided=lambda us, them: us.rank < them.rank),
+    "row 5 lets the only writer serve": Rules(wins_undecided=is_only_writer),
+    "row 4 comes before row 1": in_order(2, 3, 4, 1),
+    "row 4 comes before row 2": in_order(1, 3, 4, 2),
+    "row 4 comes before row 3": in_order(1, 2, 4, 3),
     "every listed node belongs": Rules(belong_together=lambda one, two: True),
     "only equal lists belong": Rules(belong_together=lambda one, two: set(one) == set(two)),
     "an expiry counts as a write": Rules(expiry_is_write=True),
     "messages count before the comparison": Rules(compares_before_listening=False),
     "a node campaigns while it is behind": Rules(must_not_campaign=lambda own, other: False),
     "a loser forgets a silent winner": Rules(keeps_reports=False),
+    "a lost disk ends the wait": Rules(remembers_lost_data=False),
+    "only listed nodes are compared": Rules(heeds_callers=False),
     "a node joins by a stale report": Rules(checks_reply=False),
     "a node behind the fork counts for both": Rules(believes_lagging_counts=True),
     "the advice counts only one rival": Rules(announces_all_histories=False),
-    "the advice ignores who lists whom": Rules(considers_deaf_nodes=False),
 }

@@ -7,7 +7,7 @@ knows may be stale when it acts on it.
 from functools import lru_cache
 from typing import Callable, Iterator, NamedTuple, Optional
 
-from compare import kinds_since_parting, lacks_entries, may_yield, on_one_line
+from compare import is_empty, kinds_since_parting, lacks_entries, may_yield, on_one_line
 from files import STANDBY, Epoch, Files, Kind, Member, Report, Url
 from rules import Rules
 from sides import View
@@ -140,7 +140,7 @@ class World:
         return report
 
     def contacts(self, node: Node) -> list[Url]:
-        """Return the listed nodes, their members and ours, and those that call us as a member."""
+        """Return the listed nodes, their members and ours, and those that call us."""
         urls = set(node.listed)
         for report in node.reports:
             if report.url in node.listed and self.rules.belong_together(node.listed, report.listed):
@@ -149,8 +149,22 @@ class World:
             urls |= {member.url for member in node.files.roster} | {node.files.home}
             urls |= {peer.url for peer in self.nodes.values()
                      if peer.files and any(m.id == node.files.member for m in peer.files.roster)}
+        urls |= {peer.url for peer in self.nodes.values() if peer.runs and node.url in peer.listed}
         urls |= node.asked | {report.url for report in node.kept}
         return sorted(urls - {node.url})
+
+    def replaces_kept(self, node: Node, peer: Node) -> bool:
+        """Return whether the answer of `peer` replaces the report that we have kept. A lost disk does
+        not, if that could make our history start serving (src/seats/guard.c)."""
+        kept = [r for r in node.kept if r.url == peer.url]
+        if not kept or node.files is None or node.data.home != node.url or not self.rules.remembers_lost_data:
+            return True
+        own = self.report_of(node)
+        if peer.files is not None and (not is_empty(peer.files) or on_one_line(own, self.report_of(peer))):
+            return True
+        lost = node.empty | {peer.url} | {r.url for r in node.reports if not on_one_line(own, r)}
+        may_elect = node.data.is_quorum({m.id for m in node.data.roster if m.url not in lost})
+        return is_empty(kept[0].files) or not may_elect or self.view_of(node).is_serving(own)
 
     def ask(self, url: Url, other: Url) -> None:
         node = self.nodes[url]
@@ -158,7 +172,8 @@ class World:
         empty, admitted = node.empty - {other}, node.admitted - {other}
         if self.reaches(url, other):
             peer = self.nodes[other]
-            kept = without(kept, other)
+            if self.replaces_kept(node, peer):
+                kept = without(kept, other)
             if peer.files is not None:
                 report = self.report_of(peer)
                 reports |= {report}
@@ -232,7 +247,7 @@ class World:
         if not node.has_asked_all:
             return
         own = self.report_of(node)
-        if any(r.url in node.listed and self.rules.must_not_campaign(own, r) for r in node.reports):
+        if any(self.view_of(node).heeds(r) and self.rules.must_not_campaign(own, r) for r in node.reports):
             return
         # A follower of a working leader refuses to vote.
         led = {peer.url for group in self.groups().values() for peer in group}

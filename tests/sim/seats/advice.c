@@ -112,6 +112,26 @@ static void run_command(struct world *w, const char *text)
     }
 }
 
+/* `text` is like "db1, db2 for a moment, ..., and run on db3: COMMAND". Clients
+ * have written since the message was made, so we go by the number that the
+ * command announces, and return that. */
+static uint64_t stop_and_run(struct world *w, const char *text)
+{
+    unsigned serving = read_names(w, text);
+    const char *command = must_be_after(w, text, "run on ");
+    struct computer *chosen = pick(w, read_names(w, command));
+    size_t n_earlier = w->truth.n_consents;
+
+    count(w, FACT_ADVICE_STOP);
+    for_each_of (c, w, serving) {
+        process_terminate(c);
+    }
+    run_command(w, command);
+    start_all(w, serving);
+    KEEP(w, chosen->node != NULL, 10000);
+    return w->truth.n_consents > n_earlier ? w->truth.consents[n_earlier].n : 0;
+}
+
 static void restart_empty(struct world *w, unsigned machines)
 {
     wipe_all(w, machines);
@@ -128,6 +148,10 @@ static struct announced follow_way(struct world *w, const char *way)
     struct keys stay = truth_keys_of(w, kept);
     struct keys go = truth_keys_of(w, loss.machines);
 
+    if (strncmp(step, "stop ", 5) == 0) {
+        loss.n = stop_and_run(w, step + 5);
+        return loss;
+    }
     if (keys_count_missing(&go, &stay) > loss.n) {
         fail(w, "advice", "%" PRIu64 " writes would be lost, but it says: %s",
              keys_count_missing(&go, &stay), way);
@@ -141,6 +165,11 @@ static struct announced follow_way(struct world *w, const char *way)
         fail(w, "advice", "nobody can follow: %s", step);
     }
     return loss;
+}
+
+static bool is_step(struct world *w, const char *way, const char *verb)
+{
+    return strncmp(must_be_after(w, way, " ("), verb, strlen(verb)) == 0;
 }
 
 /* Follow a message, and return the loss that it announces. */
@@ -159,10 +188,12 @@ static struct announced follow(struct world *w, const char *message)
     }
     const char *second = must_be_after(w, message, ". Or keep ");
 
-    if (read_losses(w, first).n > read_losses(w, second).n) {
-        fail(w, "advice", "the cheaper way is not the first: %s", message);
+    if (is_step(w, first, "stop ") && !is_step(w, second, "stop ")) {
+        fail(w, "advice", "the first way ends the service: %s", message);
     }
-    if (chance(w, 50)) {
+    /* Our operator cannot bring back a disk that is lost. */
+    if (is_step(w, first, "restore ") ||
+        (!is_step(w, second, "restore ") && chance(w, 50))) {
         count(w, FACT_ADVICE_SECOND);
         return follow_way(w, second);
     }
@@ -249,16 +280,17 @@ unsigned follow_advice(struct world *w, unsigned machines)
     size_t n_earlier = w->truth.n_consents;
     unsigned n_steps = 0;
 
-    /* With clients, each number would be out of date when we read it. */
-    w->is_idle = w->is_calm = true;
+    w->is_calm = true;
     end_accidents(w);
     start_all(w, machines);
     struct computer *c = await_advice(w, machines);
-    struct keys before = truth_keys_of(w, machines);
+    struct keys before = {0};
 
     for (; c != NULL; c = await_advice(w, machines)) {
         char *message = xstrdup(message_of(c));
+        struct keys now = truth_keys_of(w, machines);
 
+        keys_unite(&before, &now);
         if (++n_steps > STEPS_MAX) {
             fail(w, "advice", "it does not lead to a cluster");
         }

@@ -11,11 +11,11 @@ struct caller {
     struct computer *from;
     uint64_t process;
     uint64_t call;
+    unsigned seat; /* the one that it gives as its own, or 0 */
 };
 
 struct letter {
     struct caller sender;
-    unsigned from_seat;
     struct computer *to;
     const char *failure; /* of a response; NULL if it has a body */
     size_t len;
@@ -116,7 +116,10 @@ static void serve(struct computer *c, const struct letter *l)
 
     buf_init(&body, SEAT_REPORT_MAX);
     if (l->len == 0) {
-        waiting_called(c->waiting, text_bytes(seat_url(l->from_seat)), false);
+        if (l->sender.seat != 0) {
+            waiting_called(c->waiting, text_bytes(seat_url(l->sender.seat)),
+                           false);
+        }
         waiting_get(c->waiting, &body);
         c->n_answers++;
     } else if (waiting_post(c->waiting, (struct bytes){l->body, l->len}, true,
@@ -162,16 +165,15 @@ static void send_request(struct caller sender, struct computer *to,
 {
     struct letter *l = letter_new(sender, to, body);
 
-    l->from_seat = sender.from->seat;
     schedule(to->world, delay + network_delay(to->world), on_request, NULL, l);
 }
 
-static void seam_call(void *ctx, uint64_t call, const char *url,
-                      struct bytes post, uint64_t ticks)
+static void seam_call(void *ctx, uint64_t call, const char *from,
+                      const char *url, struct bytes post, uint64_t ticks)
 {
     struct computer *c = ctx;
     struct world *w = c->world;
-    struct caller sender = {c, c->process, call};
+    struct caller sender = {c, c->process, call, from[0] == '\0' ? 0 : c->seat};
     struct computer *to = w->names[seat_of_url(url)];
 
     if (process_is_dying(c)) {

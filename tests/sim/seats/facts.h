@@ -118,7 +118,7 @@
     X(COPY, "copy: the replacement of a copy is a copy")                       \
     X(MOVED, "move: all members continue at new URLs")                         \
     X(CHOSEN, "a person chooses one of two histories")                         \
-    X(TWINS, "twins: clones of a lone node unite")                             \
+    X(TWINS, "twins: a person unites clones of a lone node")                   \
     X(TWINS_STRAY, "twins: a clone does not stop the grown cluster")           \
     X(OLD_VOLUMES, "old_volumes: a majority from before a recovery waits")     \
     X(OUTDATED, "outdated: copies do not move while the originals pause")      \
@@ -136,22 +136,24 @@
     X(OVERLAP, "two histories serve while apart, or just after")               \
     X(ANNOUNCED, "a recovery announces a loss")                                \
     X(GIVEN_UP, "an announced write is given up")                              \
-    X(ROW_1, "row 1: a recovery has seen the other side")                      \
-    X(ROW_2, "row 2: only one side is deliberate")                             \
-    X(ROW_3, "row 3: one side covers, and has the data")                       \
+    X(ROW_1, "row 1: one side is empty")                                       \
+    X(ROW_2, "row 2: a person has chosen one side")                            \
+    X(ROW_3, "row 3: only one side is deliberate")                             \
     X(ROW_4, "row 4: one side is stronger")                                    \
-    X(ROW_5, "row 5: only one side has own writes")                            \
-    X(ROW_6, "row 6: one of two equals ranks first")                           \
-    X(ROW_7, "row 7: both sides lose")                                         \
+    X(ROW_5, "row 5: both sides lose")                                         \
     X(ADVICE_RECOVER, "advice: recover")                                       \
     X(ADVICE_CHOOSE, "advice: recover --choose")                               \
     X(ADVICE_FORCE, "advice: recover --choose --force")                        \
+    X(ADVICE_STOP, "advice: stop the serving history first")                   \
     X(ADVICE_EMPTY, "advice: restart with an empty directory")                 \
     X(ADVICE_DELETE, "advice: delete unusable files")                          \
-    X(ADVICE_SECOND, "advice: the operator takes the costlier way")            \
+    X(ADVICE_SECOND, "advice: the operator takes the second way")              \
     X(STRANGERS, "strangers: both clusters serve their own keys")              \
     X(TRIAL_EXPIRY, "trial: a key expires in it")                              \
     X(TRIAL_WRITTEN, "trial: it gets writes")                                  \
+    X(WAITING, "waiting: a trial waits whatever the others lose")              \
+    X(BEFORE_GROWTH, "resized: an image from before growing returns")          \
+    X(BEFORE_SHRINKING, "resized: an image from before shrinking returns")     \
     X(PACKAGE_GROWN, "package: the cluster grows")                             \
     X(BACK_TWO, "set_back: two serve, and the third waits")                    \
     X(BACK_STAGGERED, "set_back: the newest of three states continues")        \
@@ -161,6 +163,7 @@
     X(RETURNS_RECOVERED, "returns: old volumes stop for a recovery")           \
     X(RETURNS_FOUNDED, "returns: an empty cluster stops for an old volume")    \
     X(TAKEOVER, "takeover: the main site stops for the standby")               \
+    X(TAKEOVER_UNLISTED, "takeover: the main site does not list it")           \
     X(NO_EPOCHS, "no_epochs: a mixed cluster heals")                           \
     X(TANGLE_HEALED, "tangle: the cluster heals by itself")                    \
     X(TANGLE_ADVISED, "tangle: the advice leads to a cluster")

@@ -48,8 +48,8 @@ static void choose(struct world *w, struct computer *c)
     EXPECT(w, recover_chosen(c));
 }
 
-/* Machines are made from the image of a lone node. The clones have no writes of
- * their own, so they join without a person. */
+/* Machines are made from the image of a lone node. Nothing says which clone
+ * should go on, so all wait for a person, unless one has become a majority. */
 void scene_twins(struct world *w)
 {
     unsigned all = FIRST(3);
@@ -80,6 +80,8 @@ void scene_twins(struct world *w)
             twin->drive->is_copy = twin != first;
             process_start(twin);
         }
+        AWAIT(w, all_wait_for(w, all, "cluster"), PATIENCE_MS);
+        choose(w, c);
         count(w, FACT_TWINS);
     }
     settle(w, all);

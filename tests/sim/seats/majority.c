@@ -114,11 +114,17 @@ static bool has_strong_rival(struct world *w)
 {
     const struct majority *m = &w->truth.majority;
 
-    for_each_of (c, w, m->list) {
+    for_each_computer (c, w) {
         const struct cluster *cl = c->drive->cluster;
 
-        if (cl == NULL || cl == m->cluster ||
-            !lists_belong(c->given.seats, m->list)) {
+        if (cl == NULL || !lists_belong(c->given.seats, m->list)) {
+            continue;
+        }
+        /* They must also be most of the machines that the rival lists. */
+        if (2 * count_seats(m->list) <= count_seats(m->list | c->given.seats)) {
+            return true;
+        }
+        if (cl == m->cluster) {
             continue;
         }
         /* A rival can only be as large if it has machines outside of the list.

@@ -81,6 +81,7 @@ void take_images(struct world *w, unsigned machines)
         trace(w, c, "** an image is taken");
         drive_free(c->spare);
         c->spare = drive_clone(c->drive);
+        c->spare_seats = c->flags.seats;
     }
 }
 

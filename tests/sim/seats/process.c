@@ -517,6 +517,7 @@ static int begin_waiting(struct computer *c, struct errmsg *em)
         .url = seat_url(c->seat),
         .process = c->process,
         .is_copy = c->given.is_copy,
+        .cluster_name = c->given.has_own_name ? c->number : 0,
         .may_restore = c->given.if_empty == IF_EMPTY_RESTORE,
         .awaits_init = c->given.if_empty == IF_EMPTY_WAIT,
         .election_ticks = ELECTION_TICKS,

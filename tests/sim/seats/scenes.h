@@ -225,6 +225,8 @@ unsigned follow_advice(struct world *w, unsigned machines);
     X(chaos)                                                                   \
     X(strangers)                                                               \
     X(trial)                                                                   \
+    X(waiting)                                                                 \
+    X(resized)                                                                 \
     X(package)                                                                 \
     X(set_back)                                                                \
     X(clones)                                                                  \

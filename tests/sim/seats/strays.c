@@ -115,7 +115,8 @@ static unsigned found_with_standby(struct world *w)
     return without(found_production(w, FIRST(4)), machine(w, STANDBY));
 }
 
-/* A backup is restored on the standby's machine, to see whether it works. */
+/* A backup is restored on the standby's machine, to see whether it works. The
+ * trial has its own --cluster-name, so the cluster's calls do not stop it. */
 void scene_trial(struct world *w)
 {
     unsigned voters = found_with_standby(w);
@@ -127,6 +128,7 @@ void scene_trial(struct world *w)
     bool has_epochs = restore_backup(trial, take_backup(w, voters));
 
     trial->flags.is_copy = false;
+    trial->flags.has_own_name = true;
     trial->has_no_clients = chance(w, 50);
     run_with(w, SEAT(STANDBY), SEAT(STANDBY), OWNER_TRIAL);
     AWAIT(w, is_serving(trial), PATIENCE_MS);
@@ -156,6 +158,7 @@ void scene_trial(struct world *w)
 
     /* The machine becomes the standby again, but nobody empties it. */
     trial->flags.is_copy = true;
+    trial->flags.has_own_name = false;
     run_with(w, SEAT(STANDBY), FIRST(4), OWNER_PRODUCTION);
     expect_undisturbed(w, voters);
     /* Without epochs, nothing proves that only a key has expired. */
@@ -163,6 +166,48 @@ void scene_trial(struct world *w)
 
     trial->has_no_clients = false;
     EXPECT(w, (follow_advice(w, FIRST(4)) > 0) == needs_person);
+}
+
+/* A trial with writes waits beside a cluster that has had none since the
+ * backup. Whatever then happens to the cluster, the trial must not serve. */
+void scene_waiting(struct world *w)
+{
+    unsigned all = found_production(w, FIRST(3));
+    struct computer *trial = pick(w, all);
+    unsigned own = SEAT(trial->number);
+    unsigned rest = without(all, trial);
+
+    for_each_of (c, w, rest) {
+        c->has_no_clients = true;
+    }
+    trial->has_no_clients = true;
+    run_ms(w, 3000);
+    (void)restore_backup(trial, take_backup(w, all));
+    trial->has_no_clients = false;
+    cut_off(w, own);
+    run_with(w, own, chance(w, 50) ? own : all, OWNER_PRODUCTION);
+    await_confirmed(w, own, 2);
+    w->is_calm = true;
+    heal_cuts(w);
+    expect_stopped(w, own);
+    for (uint32_t left = draw(w, 1, 5); left > 0; left--) {
+        struct computer *c = pick(w, all);
+
+        if (c != trial && chance(w, 50)) {
+            drive_wipe(c);
+        }
+        process_stop(c);
+        if (chance(w, 70)) {
+            process_start(c);
+        }
+        KEEP(w, !is_serving(trial), 15000);
+    }
+    for_each_of (c, w, rest) {
+        c->has_no_clients = false;
+    }
+    run_with(w, own, all, OWNER_PRODUCTION);
+    EXPECT(w, follow_advice(w, all) > 0);
+    count(w, FACT_WAITING);
 }
 
 /* --- the package's data --- */
@@ -240,7 +285,7 @@ static void set_back_two(struct world *w)
     expect_stopped(w, SEAT(third->number));
     EXPECT(w, !recover_end(third, recover_begin(third, chance(w, 50))));
     EXPECT(w, !recover_chosen(third));
-    EXPECT(w, follow_advice(w, all) == 1);
+    EXPECT(w, follow_advice(w, all) > 0);
     count(w, FACT_BACK_TWO);
 }
 
@@ -295,10 +340,44 @@ void scene_set_back(struct world *w)
     }
 }
 
+/* A cluster grows or shrinks. Then one machine is set back to an image from
+ * before, with the --members of that time. The others must go on. */
+void scene_resized(struct world *w)
+{
+    static const unsigned sizes[][2] = {{1, 3}, {3, 5}, {5, 3}};
+    const unsigned *size = sizes[draw(w, 0, ARRAY_LEN(sizes) - 1)];
+    unsigned old = found_production(w, FIRST(size[0]));
+    unsigned all = FIRST(size[1]);
+    struct computer *c = pick(w, old & all);
+
+    take_images(w, SEAT(c->number));
+    run_with(w, old | all, all, OWNER_PRODUCTION);
+    await_service(w, all);
+    AWAIT(w, c->drive->n_voters == size[1], PATIENCE_MS);
+    await_confirmed(w, all, 3);
+    stop_all(w, old & ~all);
+    struct keys wanted = truth_keys_of(w, all);
+
+    set_back_all(w, SEAT(c->number));
+    run_with(w, SEAT(c->number), old, OWNER_PRODUCTION);
+    expect_undisturbed(w, without(all, c));
+    /* A lone node serves until it is called, so it may get writes of its own.
+     */
+    if (keys_count_missing(&c->drive->known,
+                           &pick(w, without(all, c))->drive->known) == 0) {
+        expect_writes(w, all, &wanted);
+    }
+    EXPECT(w, !is_serving(c) ||
+                  keys_count_missing(&wanted, &c->witness.stored) == 0);
+    run_with(w, SEAT(c->number), all, OWNER_PRODUCTION);
+    (void)follow_advice(w, all);
+    count(w, size[0] < size[1] ? FACT_BEFORE_GROWTH : FACT_BEFORE_SHRINKING);
+}
+
 /* --- clones --- */
 
-/* Machines are made from the image of a lone node. If they are cut off at
- * first, each gets writes of its own, and a person must choose. */
+/* Machines are made from the image of a lone node. Unless its store is empty,
+ * a person must choose. If they are cut off at first, each gets own writes. */
 void scene_clones(struct world *w)
 {
     unsigned all = FIRST(3);
@@ -314,7 +393,8 @@ void scene_clones(struct world *w)
     if (!are_written) {
         w->is_idle = true;
         run_with(w, all, all, OWNER_PRODUCTION);
-        EXPECT(w, follow_advice(w, all) == 0);
+        EXPECT(w, (follow_advice(w, all) > 0) ==
+                      (keys_count_missing(&wanted, &(struct keys){0}) > 0));
     } else {
         for_each_of (c, w, all) {
             cut_off(w, SEAT(c->number));
@@ -384,6 +464,11 @@ void scene_takeover(struct world *w)
     unsigned voters = found_with_standby(w);
     struct computer *standby = machine(w, STANDBY);
 
+    if (chance(w, 50)) {
+        run_with(w, voters, voters, OWNER_PRODUCTION);
+        await_service(w, FIRST(4));
+        count(w, FACT_TAKEOVER_UNLISTED);
+    }
     cut_off(w, SEAT(STANDBY));
     await_confirmed(w, voters, draw(w, 0, 4));
     standby->flags.is_copy = false;
@@ -395,8 +480,8 @@ void scene_takeover(struct world *w)
     heal_cuts(w);
     expect_stopped(w, voters);
     expect_undisturbed(w, SEAT(STANDBY));
-    if (chance(w, 50)) {
-        run_with(w, SEAT(STANDBY), FIRST(4), OWNER_PRODUCTION);
+    if (chance(w, 50) || pick(w, voters)->given.seats == voters) {
+        run_with(w, FIRST(4), FIRST(4), OWNER_PRODUCTION);
     }
     (void)follow_advice(w, FIRST(4));
     count(w, FACT_TAKEOVER);

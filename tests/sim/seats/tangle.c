@@ -55,6 +55,12 @@ static void set_back(struct world *w, struct site *s)
     unsigned machines = chance(w, 50) ? s->some : s->most;
 
     set_back_all(w, machines);
+    /* An image of a whole machine also has the --members of its time. */
+    if (chance(w, 50)) {
+        for_each_of (c, w, machines) {
+            c->flags.seats = c->spare_seats != 0 ? c->spare_seats : s->list;
+        }
+    }
     start_all(w, machines);
 }
 
@@ -220,15 +226,29 @@ static void grow(struct world *w, struct site *s)
     }
 }
 
+static void shrink(struct world *w, struct site *s)
+{
+    unsigned old = s->list;
+
+    if (old != FIRST(5) || owned(w, old) != old) {
+        return;
+    }
+    s->list = FIRST(3);
+    for_each_of (c, w, old) {
+        run_ms(w, draw(w, 0, 3000));
+        run_with(w, SEAT(c->number), s->list, OWNER_PRODUCTION);
+    }
+}
+
 /* --- the scene --- */
 
 static void have_accident(struct world *w, struct site *s)
 {
     static void (*const accidents[])(struct world *, struct site *) = {
-        wipe,  wipe,     image,  image,      set_back, set_back, set_back,
-        clone, package,  backup, switch_off, restart,  restart,  cut,
-        cut,   mend,     mend,   recover,    recover,  recover,  restore,
-        trial, stranger, grow,   lose_most,  lose_most};
+        wipe,  wipe,     image,  image,      set_back,  set_back, set_back,
+        clone, package,  backup, switch_off, restart,   restart,  cut,
+        cut,   mend,     mend,   recover,    recover,   recover,  restore,
+        trial, stranger, grow,   lose_most,  lose_most, grow,     shrink};
     unsigned n = count_seats(s->list);
 
     s->one = pick(w, s->list);
@@ -268,6 +288,18 @@ void scene_tangle(struct world *w)
     if (!has_writes(w, owned(w, s.list))) {
         for_each_of (c, w, s.list & ~owned(w, s.list)) {
             take_back(w, c, s.list);
+        }
+    }
+    /* The advice does not mend lists. Machines that have left may have the
+     * data, so they come back. */
+    for_each_of (c, w, owned(w, FIRST(5))) {
+        if (c->flags.seats != 0 && (s.list & SEAT(c->number)) == 0) {
+            s.list = FIRST(5);
+        }
+    }
+    for_each_of (c, w, owned(w, s.list)) {
+        if (c->flags.seats != s.list) {
+            run_with(w, SEAT(c->number), s.list, OWNER_PRODUCTION);
         }
     }
     bool needs_person = follow_advice(w, owned(w, s.list)) > 0;

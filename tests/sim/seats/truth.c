@@ -145,7 +145,7 @@ void truth_logged(struct computer *c, const char *line)
     struct consent *consent = &t->consents[t->n_consents++];
 
     /* The recovery may go by a kept report, whose drive has been replaced. */
-    *consent = (struct consent){.n_left = loss.n};
+    *consent = (struct consent){.n = loss.n, .n_left = loss.n};
     for_each_of (named, c->world, loss.machines) {
         keys_unite(&consent->keys, &named->witness.ever);
     }
@@ -248,10 +248,15 @@ bool is_serving(const struct computer *c)
            process_waits_for(c)[0] == '\0';
 }
 
+static bool lists(const struct computer *c, const struct computer *other)
+{
+    return (c->given.seats & SEAT(other->seat)) != 0;
+}
+
 static bool heeds(const struct computer *c, const struct computer *other)
 {
-    return c->given.program == PROGRAM_MEMBERS &&
-           (c->given.seats & SEAT(other->seat)) != 0 &&
+    return c->given.program == PROGRAM_MEMBERS && !c->given.has_own_name &&
+           (lists(c, other) || lists(other, c)) &&
            lists_belong(c->given.seats, other->given.seats);
 }
 
@@ -261,13 +266,16 @@ static uint64_t end_of_overlap(const struct computer *c,
 {
     const struct weather *weather = &c->world->weather;
     uint64_t apart_at = c->witness.apart_at[other->number];
-
-    if (weather->late_percent == 0 && weather->slow_report_percent == 0) {
-        return apart_at + OVERLAP;
-    }
     uint64_t opened_at =
         max_u64(c->witness.opened_at, other->witness.opened_at);
 
+    /* A node cannot ask one that it does not list, until that one calls. */
+    if (!lists(c, other) || !lists(other, c)) {
+        apart_at = max_u64(apart_at, opened_at);
+    }
+    if (weather->late_percent == 0 && weather->slow_report_percent == 0) {
+        return apart_at + OVERLAP;
+    }
     return max_u64(apart_at, opened_at) + SLOW_OVERLAP;
 }
 

@@ -16,7 +16,8 @@
  *   majority   A working majority stops only for a recovery, a restore, or an
  *              equally large rival (majority.c).
  *   advice     Following the printed advice leads to a serving cluster, and
- *              loses no more writes than the advice says (advice.c). */
+ *              loses no more writes than the advice says. Clients go on writing
+ *              meanwhile (advice.c). */
 
 #ifndef TESTS_SIM_SEATS_TRUTH_H
 #define TESTS_SIM_SEATS_TRUTH_H
@@ -66,6 +67,7 @@ struct witness {
 /* A recovery has announced that it gives up some writes. */
 struct consent {
     struct keys keys; /* the writes that it may have meant */
+    uint64_t n;       /* the number that it has announced */
     uint64_t n_left;  /* how many of them may still be given up */
 };
 

@@ -144,6 +144,7 @@ struct flags {
     enum if_empty if_empty;
     bool has_archive;
     bool is_copy;
+    bool has_own_name;      /* a --cluster-name that no other machine has */
     bool reports_no_epochs; /* as with data from before release 0.8 */
     enum owner owner;
     uint64_t ids[SEATS + 1]; /* the ids in --cluster, by seat */
@@ -155,6 +156,7 @@ struct computer {
     struct flags flags;
     struct drive *drive;
     struct drive *spare;  /* a volume that is not mounted, an image, or NULL */
+    unsigned spare_seats; /* --members when take_images made `spare` */
     unsigned island;      /* only machines on one island reach each other */
     unsigned cannot_dial; /* a firewall hides these machines from it */
     bool has_no_clients;

@@ -186,6 +186,23 @@ TEST(test_held_nodes_do_not_campaign)
     assert_int_equal(sim_elect(c), 3);
 }
 
+TEST(test_held_vote_goes_only_to_a_log_that_is_long_enough)
+{
+    start();
+    uint64_t last = raftnode_last_entry(node(3)).index;
+
+    raftnode_hold_campaign(node(2), true);
+    node(2)->cfg.seat.list = LIST;
+    admission_hold_votes(node(2), last + 1);
+    sim_crash(c, 1, SIM_CRASH_DROP);
+    sim_run(c, 10 * TIMEOUT);
+    assert_false(raftnode_is_leader(node(3)));
+
+    admission_hold_votes(node(2), last);
+    sim_run(c, 10 * TIMEOUT);
+    assert_true(raftnode_is_leader(node(3)));
+}
+
 TEST(test_held_leader_keeps_leading)
 {
     start();

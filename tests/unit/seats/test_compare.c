@@ -53,11 +53,36 @@ TEST(test_nodes_belong_if_most_of_the_shorter_list_is_shared)
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         test_row("%s and %s", rows[i].of_a, rows[i].of_b);
-        fill_list(&a->list, rows[i].of_a);
-        fill_list(&b->list, rows[i].of_b);
+        set_cluster(a, rows[i].of_a);
+        set_cluster(b, rows[i].of_b);
         assert_int_equal(reports_belong(a, b), rows[i].belong);
         assert_int_equal(reports_belong(b, a), rows[i].belong);
     }
+}
+
+TEST(test_unlisted_member_belongs)
+{
+    set_cluster(b, "d");
+    assert_false(reports_belong(a, b));
+    fill_list(&a->members, "abcd");
+    assert_true(reports_belong(a, b));
+    assert_true(reports_belong(b, a));
+}
+
+/* --- empty stores --- */
+
+TEST(test_store_is_empty_until_it_may_have_a_write)
+{
+    struct seat_report *fresh = found_on('c', "c");
+
+    elect(fresh);
+    assert_true(report_is_empty(fresh));
+    assert_false(report_is_empty(restore_on('d', fresh, "d")));
+    fresh->n_unsure = 1;
+    assert_false(report_is_empty(fresh));
+    fresh->n_unsure = 0;
+    lineage_last(&fresh->lineage)->n_writes++; /* a user, so no revision */
+    assert_false(report_is_empty(fresh));
 }
 
 TEST(test_only_voters_make_a_majority)
@@ -117,21 +142,6 @@ TEST(test_different_epochs_at_one_index_have_parted)
     assert_false(report_lacks_entries(a, b));
 }
 
-/* The indexes do not overlap, because `a` has forgotten its older epochs. */
-TEST(test_two_epochs_of_one_term_have_parted)
-{
-    put_keys(a, 50);
-    elect(a);
-    a->lineage.epochs[0] = a->lineage.epochs[1];
-    a->lineage.n_epochs = 1;
-    a->lineage.has_earlier_writes = true;
-    elect(b);
-    assert_false(reports_on_one_line(a, b));
-    assert_false(reports_on_one_line(b, a));
-    a->lineage.epochs[0].term++;
-    assert_true(reports_on_one_line(a, b));
-}
-
 TEST(test_clones_of_one_member_have_parted)
 {
     b = clone_on('b', a);
@@ -152,7 +162,8 @@ TEST(test_epochs_are_found_in_a_full_lineage)
     }
     expect_one_line(LINEAGE_EPOCHS_MAX - 1, 0);
     elect(a); /* forgets the last epoch of `b` */
-    expect_one_line(UNCOUNTED, 0);
+    expect_parted(UNCOUNTED, UNCOUNTED);
+    assert_false(report_may_yield(b, a));
 }
 
 TEST(test_unloaded_node_is_on_one_line_with_its_cluster)
@@ -177,10 +188,10 @@ TEST(test_all_writes_of_unrelated_clusters_are_their_own)
 {
     b = found_on('b', "abc");
     expect_parted(10, 0);
-    assert_false(report_was_written(b));
+    assert_true(report_is_empty(b));
     put_keys(b, 1);
     expect_parted(10, 1);
-    assert_true(report_was_written(b));
+    assert_false(report_is_empty(b));
 }
 
 TEST(test_restore_has_only_later_writes)
@@ -211,7 +222,7 @@ TEST(test_restore_of_an_unrelated_cluster_does_not_count)
     recover(b, "abc", NULL);
     assert_false(report_was_restored(b, a));
     assert_false(report_was_recovered(b, a));
-    assert_false(report_has_seen(b, a));
+    assert_false(report_was_chosen(b, a));
 }
 
 TEST(test_restored_archive_is_known_by_its_parent)
@@ -231,36 +242,36 @@ TEST(test_restored_archive_is_known_by_its_parent)
 
 /* --- what a recovery has seen --- */
 
-TEST(test_recovery_sees_a_node_until_it_writes)
+TEST(test_choice_holds_but_gives_up_no_later_write)
 {
     put_keys(a, 2);
     recover(b, "abc", a);
     assert_true(report_was_recovered(b, a));
     assert_false(report_was_restored(b, a));
-    assert_false(report_has_seen(a, b));
+    assert_false(report_was_chosen(a, b));
     elect(a);
     expire(a);
-    assert_true(report_has_seen(b, a));
+    assert_true(report_was_chosen(b, a));
     assert_true(report_may_yield(a, b));
     put_keys(a, 1);
-    assert_false(report_has_seen(b, a));
+    assert_true(report_was_chosen(b, a));
     assert_false(report_may_yield(a, b));
 }
 
 TEST(test_recovery_has_not_seen_later_writes_in_the_same_epoch)
 {
     recover(b, "abc", NULL);
-    assert_true(report_has_seen(b, a));
+    assert_true(report_was_chosen(b, a));
     put_keys(a, 1);
-    assert_false(report_has_seen(b, a));
+    assert_false(report_was_chosen(b, a));
 }
 
 TEST(test_recovery_has_not_seen_a_later_recovery_or_restore)
 {
     recover(b, "abc", a);
-    assert_false(report_has_seen(b, restore_on('c', a, "abc")));
+    assert_false(report_was_chosen(b, restore_on('c', a, "abc")));
     recover(a, "abc", NULL);
-    assert_false(report_has_seen(b, a));
+    assert_false(report_was_chosen(b, a));
 }
 
 TEST(test_recovery_before_the_parting_has_seen_nothing)
@@ -268,8 +279,8 @@ TEST(test_recovery_before_the_parting_has_seen_nothing)
     recover(a, "abc", b);
     b = clone_on('b', a);
     elect(b);
-    assert_false(report_has_seen(a, b));
-    assert_false(report_has_seen(b, a));
+    assert_false(report_was_chosen(a, b));
+    assert_false(report_was_chosen(b, a));
 }
 
 /* --- giving up files --- */
@@ -285,14 +296,14 @@ TEST(test_only_a_node_without_own_writes_yields)
     assert_false(report_may_yield(a, b));
 }
 
-TEST(test_damaged_files_yield_only_to_their_cluster_or_its_children)
+TEST(test_damaged_files_yield_only_to_their_cluster_or_its_recovery)
 {
     struct seat_report damaged = {.state = SEAT_UNUSABLE,
                                   .cluster = a->cluster};
 
     assert_false(report_has_files(&damaged));
     assert_true(report_may_yield(&damaged, a));
-    assert_true(report_may_yield(&damaged, restore_on('c', a, "abc")));
+    assert_false(report_may_yield(&damaged, restore_on('c', a, "abc")));
     assert_false(report_may_yield(&damaged, found_on('c', "abc")));
     recover(b, "abc", NULL);
     assert_true(report_may_yield(&damaged, b));
@@ -316,22 +327,20 @@ TEST(test_recovery_names_data_of_0_7_by_its_revision)
     put_keys(a, 2);
     recover(b, "abc", a);
     assert_true(report_was_recovered(b, a));
-    assert_true(report_has_seen(b, a));
+    assert_true(report_was_chosen(b, a));
     put_keys(a, 1);
-    assert_false(report_has_seen(b, a));
+    assert_false(report_was_chosen(b, a));
 }
 
-TEST(test_recovery_by_release_0_7_has_seen_its_parent)
+TEST(test_parent_of_a_recovery_by_release_0_7_yields_without_later_writes)
 {
     recover(b, "abc", NULL);
     use_data_of_0_7(b);
     assert_true(report_was_recovered(b, a));
-    assert_true(report_has_seen(b, a));
     expect_parted(0, UNCOUNTED);
+    assert_true(report_may_yield(a, b));
     put_keys(a, 1);
-    assert_false(report_has_seen(b, a));
-    b->lineage.parents[0].revision = UINT64_MAX; /* --choose */
-    assert_true(report_has_seen(b, a));
+    assert_false(report_may_yield(a, b));
 }
 
 TEST(test_restore_by_release_0_7_has_seen_nothing)
@@ -339,7 +348,7 @@ TEST(test_restore_by_release_0_7_has_seen_nothing)
     b = restore_on('b', a, "abc");
     use_data_of_0_7(b);
     assert_true(report_was_restored(b, a));
-    assert_false(report_has_seen(b, a));
+    assert_false(report_was_chosen(b, a));
 }
 
 TEST(test_stored_report_of_0_7_has_a_majority_if_it_has_a_leader)
@@ -370,7 +379,7 @@ TEST(test_stored_report_of_0_6_has_a_history_only_if_its_node_ran)
     store_report_of_0_6(b);
     assert_true(report_has_history(b));
     assert_false(report_is_loading(b));
-    assert_true(report_was_written(b));
+    assert_false(report_is_empty(b));
     assert_true(reports_on_one_line(a, b));
     b->state = SEAT_CLOSED;
     store_report_of_0_6(b);
@@ -392,5 +401,5 @@ TEST(test_recovery_by_release_0_6_has_seen_nothing)
     recover(b, "abc", NULL);
     lineage_release(&b->lineage);
     assert_true(report_was_recovered(b, a));
-    assert_false(report_has_seen(b, a));
+    assert_false(report_was_chosen(b, a));
 }

@@ -578,7 +578,8 @@ static void check_recovered_lineage(const struct offline_state *s)
     assert_int_equal(s->lineage.parents[0].revision, former.revision);
     assert_true(s->lineage.parents[0].is_recovered);
     assert_true(report_was_recovered(&child, &former));
-    assert_true(report_has_seen(&child, &former));
+    assert_true(report_was_chosen(&child, &former));
+    assert_true(report_may_yield(&former, &child));
     assert_int_equal(report_own_writes(&child, &former).n, 0);
     assert_int_equal(report_own_writes(&former, &child).n, 0);
 }

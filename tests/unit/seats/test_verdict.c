@@ -7,7 +7,7 @@
 #include "src/base/rng.h"
 #include "tests/unit/seats/histories.h"
 
-#define NO_ROW 7
+#define NO_ROW 5
 
 FIXTURE(NULL, forget_reports);
 
@@ -18,7 +18,8 @@ static struct side side_of(const struct seat_report *r, uint64_t n_present)
     return (struct side){.asked = r,
                          .newest = r,
                          .members = &r->members,
-                         .n_present = n_present};
+                         .n_present = n_present,
+                         .is_empty = report_is_empty(r)};
 }
 
 static enum outcome opposite_of(enum outcome outcome)
@@ -70,8 +71,27 @@ static struct seat_report *production(void)
 
 /* --- one case for each row --- */
 
+/* Without the row, the empty cluster would win by row 4. */
+TEST(test_row_1_data_stops_an_empty_majority)
+{
+    struct seat_report *empty = found_on('b', "abc");
+
+    expect_winner(side_of(production(), 0), side_of(empty, 2), 1);
+}
+
+TEST(test_row_1_empty_stores_agree_on_one_of_them)
+{
+    struct seat_report *first = found_on('a', "abc");
+    struct seat_report *second = found_on('b', "abc");
+
+    expect_winner(side_of(first, 1), side_of(second, 1), 1);
+    expect_winner(side_of(second, 1), side_of(first, 0), 1);
+    fill_list(&first->list, "abcd");
+    expect_winner(side_of(second, 1), side_of(first, 1), 1);
+}
+
 /* Without the row, the majority would win by row 4. */
-TEST(test_row_1_chosen_node_wins_until_the_other_writes)
+TEST(test_row_2_chosen_node_wins_even_if_the_other_writes)
 {
     struct seat_report *old = production();
     struct seat_report *chosen = member_on('c', old);
@@ -79,13 +99,13 @@ TEST(test_row_1_chosen_node_wins_until_the_other_writes)
     put_keys(old, 5);
     recover(chosen, "c", old);
     fill_list(&chosen->list, "abc");
-    expect_winner(side_of(chosen, 1), side_of(old, 2), 1);
+    expect_winner(side_of(chosen, 1), side_of(old, 2), 2);
     put_keys(old, 1);
-    expect_winner(side_of(old, 2), side_of(chosen, 1), 4);
+    expect_winner(side_of(chosen, 1), side_of(old, 2), 2);
 }
 
 /* Without the row, the old volumes would win by row 4. */
-TEST(test_row_2_restored_cluster_stops_a_majority_of_old_volumes)
+TEST(test_row_3_restored_cluster_stops_a_majority_of_old_volumes)
 {
     struct seat_report *old = production();
     struct seat_report *restored = restore_on('c', old, "abc");
@@ -93,18 +113,10 @@ TEST(test_row_2_restored_cluster_stops_a_majority_of_old_volumes)
     put_keys(old, 5);
     expect_winner(side_of(old, 2), side_of(restored, 0), 4);
     put_keys(restored, 1);
-    expect_winner(side_of(restored, 0), side_of(old, 2), 2);
+    expect_winner(side_of(restored, 0), side_of(old, 2), 3);
 }
 
-/* Without the row, the empty cluster would win by row 4. */
-TEST(test_row_3_data_stops_an_empty_majority)
-{
-    struct seat_report *empty = found_on('b', "abc");
-
-    expect_winner(side_of(production(), 0), side_of(empty, 2), 3);
-}
-
-/* Without the row, the trial would win by row 5, or nobody would. */
+/* Without the row, nobody would win. */
 TEST(test_row_4_majority_stops_any_stray)
 {
     struct seat_report *cluster = production();
@@ -115,7 +127,7 @@ TEST(test_row_4_majority_stops_any_stray)
     put_keys(trial, 1);
     expect_winner(side_of(cluster, 2), side_of(trial, 1), 4);
     put_keys(package, 1);
-    expect_winner(side_of(found_on('a', "abc"), 2), side_of(package, 1), 4);
+    expect_winner(side_of(cluster, 2), side_of(package, 1), 4);
     elect(fork);
     put_keys(fork, 100);
     put_keys(cluster, 1);
@@ -133,28 +145,18 @@ TEST(test_row_4_more_machines_win_if_both_work)
     expect_two_losers(side_of(large, 3), side_of(small, 3));
 }
 
-/* Neither covers, so without the row nobody would win. */
-TEST(test_row_5_single_node_stops_the_data_of_the_package)
-{
-    struct seat_report *single = found_on('b', "b");
-    struct seat_report *package = found_on('a', "a");
-
-    put_keys(single, 1);
-    fill_list(&single->list, "abc");
-    expect_winner(side_of(single, 1), side_of(package, 1), 5);
-}
-
-TEST(test_row_5_does_not_let_a_trial_take_over_an_idle_minority)
+TEST(test_row_5_trial_does_not_take_over_an_idle_minority)
 {
     struct seat_report *cluster = production();
     struct seat_report *trial = restore_on('c', cluster, "c");
 
     put_keys(trial, 1);
     expect_two_losers(side_of(trial, 1), side_of(cluster, 0));
+    fill_list(&trial->list, "abc");
+    expect_two_losers(side_of(trial, 1), side_of(cluster, 0));
 }
 
-/* Without the row, nobody would win. */
-TEST(test_row_6_clones_agree_on_one_of_them)
+TEST(test_row_5_clones_with_data_both_lose)
 {
     struct seat_report *first = found_on('a', "a");
     struct seat_report *second;
@@ -163,13 +165,10 @@ TEST(test_row_6_clones_agree_on_one_of_them)
     fill_list(&first->list, "abc");
     second = clone_on('b', first);
     fill_list(&second->members, "b");
-    expect_winner(side_of(first, 1), side_of(second, 1), 6);
-    expect_winner(side_of(second, 1), side_of(first, 0), 6);
-    fill_list(&first->list, "abcd");
-    expect_winner(side_of(second, 1), side_of(first, 1), 6);
+    expect_two_losers(side_of(first, 1), side_of(second, 1));
 }
 
-TEST(test_row_7_two_minorities_with_writes_both_lose)
+TEST(test_row_5_two_minorities_with_writes_both_lose)
 {
     struct seat_report *x = production();
     struct seat_report *y = member_on('b', x);
@@ -178,17 +177,6 @@ TEST(test_row_7_two_minorities_with_writes_both_lose)
     put_keys(x, 1);
     put_keys(y, 1);
     expect_two_losers(side_of(x, 0), side_of(y, 0));
-}
-
-TEST(test_abandoned_founding_has_no_own_writes)
-{
-    struct seat_report *founding = restore_archive_on('a', production(), "a");
-    struct side abandoned = side_of(founding, 0);
-    struct side other = side_of(found_on('b', "abc"), 2);
-
-    assert_int_equal(side_own_writes(&abandoned, &other).n, 1);
-    founding->is_founding = true;
-    assert_int_equal(side_own_writes(&abandoned, &other).n, 0);
 }
 
 /* --- random stories --- */

@@ -283,6 +283,29 @@ TEST(test_way_that_gives_up_fewer_writes_is_named_first)
     expect_waiting("cluster", "give up 5 writes on db1");
 }
 
+TEST(test_way_that_keeps_the_serving_history_is_named_first)
+{
+    start_running(false);
+    set_rival(1, 1)->is_serving = true;
+    rival_epoch.n_writes = 0;
+    expect_stop();
+    expect_waiting("cluster", "Keep the data of db1 up to revision 6, and give "
+                              "up 1 write on db2");
+    expect_waiting("cluster", "(stop db1 for a moment, as with systemctl stop");
+}
+
+TEST(test_damage_does_not_end_the_wait)
+{
+    start_running(false);
+    set_rival(1, 1)->cluster = ours;
+    expect_stop();
+    run(TIMEOUT);
+    start();
+    waiting_ended(w, ERR_DAMAGED, "crc mismatch");
+    expect_waiting("cluster", "db1 has another history");
+    assert_int_equal(n_posts, 0);
+}
+
 TEST(test_long_path_does_not_cut_the_command)
 {
     static char path[2000];
@@ -316,7 +339,7 @@ static void start_as_minority(void)
     set_rival(4, 4);
 }
 
-TEST(test_node_closes_beside_another_cluster_until_that_is_gone)
+TEST(test_node_stays_closed_if_the_other_cluster_fails_or_loses_its_disk)
 {
     start_as_minority();
     expect_stop();
@@ -324,17 +347,42 @@ TEST(test_node_closes_beside_another_cluster_until_that_is_gone)
     others[4].state = 0;
     expect_waiting("cluster", "");
     set_empty(4);
+    expect_waiting("cluster", "restore or repair its files");
+    assert_int_equal(n_posts, 0);
+}
+
+TEST(test_node_opens_when_the_other_machine_has_its_history_again)
+{
+    start_as_minority();
+    expect_stop();
+    set_committed(set_running(4, 1), 100);
     run(TIMEOUT);
     assert_int_equal(st->order, WAITING_OPEN);
-    assert_int_equal(n_posts, 0);
 }
 
 TEST(test_cluster_without_writes_does_not_stop_ours)
 {
     start_as_minority();
     rival_epoch.n_writes = 0;
+    others[4].revision = 1;
     run(20 * TIMEOUT);
     expect(WAITING_OPEN, "", "");
+}
+
+TEST(test_unlisted_caller_is_compared)
+{
+    struct seat seats[] = {{.url = urls[2], .name = urls[2]},
+                           {.url = urls[4], .name = urls[4]}};
+
+    use_list(URL(2));
+    start_running(true);
+    set_rival(4, 4)->list = (struct seat_list){seats, ARRAY_LEN(seats)};
+    others[4].cluster_name = 1;
+    waiting_called(w, text_bytes(urls[4]), false);
+    run(5 * TIMEOUT);
+    assert_int_equal(st->order, WAITING_OPEN);
+    others[4].cluster_name = 0;
+    expect_stop();
 }
 
 TEST(test_stranger_does_not_stop_us)
@@ -344,6 +392,7 @@ TEST(test_stranger_does_not_stop_us)
 
     start_as_minority();
     others[4].list = (struct seat_list){seats, ARRAY_LEN(seats)};
+    others[4].members = others[4].list;
     run(20 * TIMEOUT);
     expect(WAITING_OPEN, "", "");
 }
@@ -355,7 +404,7 @@ TEST(test_id_is_not_opened_again_after_its_files_were_deleted)
     assert_int_equal(vfs_rename(sim_vfs_base(disk), "d/raftexample-2", "a"), 0);
     assert_int_equal(
         vfs_rename(sim_vfs_base(disk), "d/raftexample-2-snap", "b"), 0);
-    set_empty(4);
+    set_committed(set_running(4, 1), 100);
     run(TIMEOUT);
     expect(WAITING_EXIT, "disk", "the data is gone");
 }
@@ -515,6 +564,8 @@ TEST(test_recover_does_not_choose_between_histories)
     expect_stop();
     expect_recover(SEAT_RECOVER_FORCED, "db3 has another history");
     expect(WAITING_CLOSE, "cluster", "db3 has another history");
+    set_rival(3, 3)->is_serving = true;
+    expect_recover(SEAT_RECOVER_CHOSEN_FORCED, "stop db3 for a moment");
     set_rival(3, 0);
     expect_recover(SEAT_RECOVER_FORCED, "db3 has data of another cluster");
     /* The recovery begins, and finds that the rig's directory has no log. */

@@ -46,8 +46,8 @@ static struct call {
 } calls[16];
 static size_t n_calls;
 
-static inline void on_call(void *ctx, uint64_t call, const char *url,
-                           struct bytes post, uint64_t ticks)
+static inline void on_call(void *ctx, uint64_t call, const char *from,
+                           const char *url, struct bytes post, uint64_t ticks)
 {
     assert_true(n_calls < ARRAY_LEN(calls));
     calls[n_calls++] = (struct call){
