@@ -191,6 +191,11 @@ bool lists_belong(unsigned a, unsigned b)
     return 2 * count_seats(a & b) > min_u64(count_seats(a), count_seats(b));
 }
 
+static bool lists(const struct computer *c, const struct computer *other)
+{
+    return (c->given.seats & SEAT(other->seat)) != 0;
+}
+
 void truth_granted(struct computer *leader, struct computer *c, uint64_t id)
 {
     c->witness.grant =
@@ -227,6 +232,13 @@ void truth_opened(struct computer *c, bool is_new)
         check_kept(c, &(struct keys){0});
     }
     read_files(c);
+    /* A node cannot ask one that it does not list, until that one calls. */
+    for_each_computer (other, c->world) {
+        if (!lists(c, other) || !lists(other, c)) {
+            own->apart_at[other->number] = c->world->now;
+            other->witness.apart_at[c->number] = c->world->now;
+        }
+    }
     own->opened_at = c->world->now;
     own->stored = (struct keys){0};
     own->revision = own->first_confirmed_at = 0;
@@ -248,11 +260,6 @@ bool is_serving(const struct computer *c)
            process_waits_for(c)[0] == '\0';
 }
 
-static bool lists(const struct computer *c, const struct computer *other)
-{
-    return (c->given.seats & SEAT(other->seat)) != 0;
-}
-
 static bool heeds(const struct computer *c, const struct computer *other)
 {
     return c->given.program == PROGRAM_MEMBERS && !c->given.has_own_name &&
@@ -269,10 +276,6 @@ static uint64_t end_of_overlap(const struct computer *c,
     uint64_t opened_at =
         max_u64(c->witness.opened_at, other->witness.opened_at);
 
-    /* A node cannot ask one that it does not list, until that one calls. */
-    if (!lists(c, other) || !lists(other, c)) {
-        apart_at = max_u64(apart_at, opened_at);
-    }
     if (weather->late_percent == 0 && weather->slow_report_percent == 0) {
         return apart_at + OVERLAP;
     }
