@@ -1,0 +1,52 @@
+/* Checks the names of files (see folder_names.h). */
+
+#include "src/cli/copies/folder_names.h"
+
+#include <limits.h>
+#include <strings.h>
+
+#include "src/base/text.h"
+
+/* We ignore case, because some file systems do. */
+bool folder_name_is_reserved(struct bytes part)
+{
+    static const char *const names[] = {".git", FOLDER_LIST, FOLDER_STAGE};
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        if (part.len == strlen(names[i]) &&
+            strncasecmp((const char *)part.data, names[i], part.len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *folder_name_problem(struct bytes name)
+{
+    if (name.len == 0 || name.data[name.len - 1] == '/') {
+        return "it ends in a slash";
+    }
+    if (text_find(name, '\0') != NULL) {
+        return "it has a zero byte";
+    }
+    if (name.len >= PATH_MAX) {
+        return "it is too long for a path";
+    }
+    while (name.len > 0) {
+        struct bytes part = text_cut(&name, '/');
+
+        if (part.len == 0) {
+            return "it has two slashes in a row";
+        }
+        if (text_is(part, ".") || text_is(part, "..")) {
+            return "a part of it is . or ..";
+        }
+        if (part.len > NAME_MAX) {
+            return "a part of it is too long for a file name";
+        }
+        if (folder_name_is_reserved(part)) {
+            return "the name is reserved for git or for the export itself";
+        }
+    }
+    return NULL;
+}
