@@ -31,7 +31,7 @@ static int check_key(void *ctx, struct change_line *l, struct errmsg *em)
     ASSERT(l->key.len > 0 && l->has_value);
     pair_json_put(&b, &p, true);
     rc = import_file_read(buf_bytes(&b), compare_key, &p, &notes, em);
-    ASSERT(rc == 0 && p.numbers.version == 1 && notes.unknown[0] == '\0');
+    ASSERT(rc == 0 && p.numbers.version == 1);
     buf_release(&b);
     return 0;
 }
@@ -45,7 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
     ASSERT(rc == 0 || rc == ERR_MALFORMED);
     ASSERT(rc == 0 || text_starts_with(text_bytes(em.text), "line "));
-    for (const char *p = notes.unknown; *p != '\0'; p++) {
+    for (const char *p = em.text; *p != '\0'; p++) {
         ASSERT((uint8_t)*p >= ' ');
     }
     return 0;

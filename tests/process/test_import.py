@@ -119,12 +119,13 @@ class Formats(WithNode):
             return run("import", self.url, self.path)
 
         for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
-            for text in (line, marked, marked + marked):
+            for text in (marked, marked + marked, *[line] * (encoding == "utf-8")):
                 with self.subTest(encoding, text=text):
                     self.assertEqual(load(text.encode(encoding)).returncode, 0)
                     self.assertEqual(stored(self.node), {"/stra\u00dfe".encode(): "\U0001f600".encode()})
         halves = [marked.replace("\U0001f600", half).encode("utf-16-le", "surrogatepass") for half in "\ud83d\ude00"]
-        for data in (*halves, marked.encode("utf-16-le")[:-1], marked.encode("utf-32-le"), marked.encode("utf-32-be")):
+        for data in (*halves, marked.encode("utf-32-le"), marked.encode("utf-32-be"),
+                     line.encode("utf-16-le"), line.encode("utf-16-be")):
             with self.subTest(data):
                 self.assertIn("save the file in UTF-8", load(data).stderr)
                 self.assertEqual(stored(self.node), {})
@@ -139,16 +140,12 @@ class Formats(WithNode):
                 self.check(form, {b"/a": b"abcd", b"\xff": b"\0"})
         self.check("", {})
 
-    def test_unknown_fields(self):
-        self.check(as_lines({"key": k, "value": "1", "TTL": 5, "note\033": []} for k in ("/a", "/b")),
-                   {b"/a": b"1", b"/b": b"1"}, r'unknown fields are ignored: "TTL", "note\x1b"' + "\n")
-
     def test_refusals(self):
         """The message has the line and the reason, and nothing of the file is written."""
         good = '{"key":"/a","value":"1"}'
         for bad, reason in (
                 ('{"key":"/b"}', '"value" is missing'),
-                ('{"Key":"/b","value":"1"}', '"key" is missing'),
+                ('{"value":"1"}', '"key" is missing'),
                 ('{"key":"","value":"1"}', "the key is empty"),
                 ('{"key":"/b","value":5}', '"value" is not a string'),
                 ('{"key":"/b","value_base64":"?"}', '"value_base64" is not base64'),

@@ -20,6 +20,24 @@ void change_line_release(struct change_line *l)
     buf_release(&l->by);
 }
 
+bool change_line_get_base64(struct buf *out, struct bytes text)
+{
+    struct buf joined = {0};
+    bool ok;
+
+    if (text_find(text, '\n') == NULL) {
+        return text_get_base64(out, text);
+    }
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] != '\n' && text.data[i] != '\r') {
+            buf_append_byte(&joined, text.data[i]);
+        }
+    }
+    ok = text_get_base64(out, buf_bytes(&joined));
+    buf_release(&joined);
+    return ok;
+}
+
 /* --- parsing the JSON members of a history line --- */
 
 struct reading {
@@ -55,7 +73,7 @@ static bool take_bytes(struct change_line *l, const struct json_member *m,
                *has ? "repeats an earlier field" : "is not a string in quotes");
     } else if (!is_base64) {
         buf_append(out, m->value.data, m->value.len);
-    } else if (!text_get_base64(out, m->value)) {
+    } else if (!change_line_get_base64(out, m->value)) {
         refuse(l, m, "is not base64");
     }
     l->has_base64 |= is_base64;

@@ -29,6 +29,10 @@ struct change_line {
 void change_line_init(struct change_line *l);
 void change_line_release(struct change_line *l);
 
+/* Like text_get_base64, but accept line breaks. The program base64 writes one
+ * after every 76 characters. */
+bool change_line_get_base64(struct buf *out, struct bytes text);
+
 /* Read a line, and pass its unknown fields to `other`, which may be NULL.
  * Returns false if l->problem is set. */
 bool change_line_parse(struct change_line *l, struct bytes text,

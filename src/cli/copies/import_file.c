@@ -8,10 +8,18 @@
 
 #include "src/backup/packer.h"
 #include "src/base/text.h"
-#include "src/cli/common/change_text.h"
+#include "src/cli/copies/export_output.h"
 #include "src/server/text_file.h"
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf" /* written by programs on Windows */
+#define FOLDER_ADVICE                                                          \
+    "; to store a file such as YAML, JSON or .env as it is, import its "       \
+    "folder: raftexample import DIR --to /PREFIX/"
+
+enum format {
+    FORMAT_OURS,
+    FORMAT_CONSUL,
+    FORMAT_ETCD,
+};
 
 struct reading {
     struct bytes text;
@@ -20,9 +28,14 @@ struct reading {
     struct import_notes *notes;
     struct errmsg *em;
     struct change_line line;
-    uint64_t n_items;     /* objects in the current array so far */
-    uint64_t n_pairs;     /* keys in etcd's format so far */
-    bool has_pair_values; /* at least one of those keys had a value */
+    uint64_t n_items; /* objects in the current array so far */
+    uint64_t n_keys;
+    enum format format; /* of all keys so far */
+    bool has_values;    /* at least one key had the field "value" */
+
+    /* See note_resemblance. */
+    bool is_unlike_consul;
+    const uint8_t *encoded_text; /* the first object with text in base64 */
 };
 
 /* What we learn from fields that only etcd and Consul write. */
@@ -31,7 +44,9 @@ struct foreign {
     bool is_consul;
     bool is_pair;     /* an element of etcd's "kvs" */
     bool is_response; /* the object around etcd's "kvs" */
+    bool has_lease;   /* the field is there, even if it is 0 */
     struct bytes kvs;
+    struct buf unknown; /* the first unknown field's name, in quotes */
 };
 
 /* Report an error at position `at` in the input. etcdctl writes all keys on one
@@ -54,6 +69,14 @@ static int refuse(const struct reading *g, const uint8_t *at, const char *what,
 
 /* --- one object of an import --- */
 
+/* Return whether `name` is a field that `export`, `watch --json` or Consul
+ * writes, but that means nothing for a write. */
+static bool is_ignored(struct bytes name)
+{
+    return text_is(name, "created") || text_is(name, "event") ||
+           text_is(name, "namespace") || text_is(name, "partition");
+}
+
 static void take_foreign(void *ctx, const struct json_member *m)
 {
     struct foreign *f = ctx;
@@ -68,18 +91,19 @@ static void take_foreign(void *ctx, const struct json_member *m)
     } else if (text_is(m->name, "create_revision")) {
         f->is_pair = true;
     } else if (text_is(m->name, "lease")) {
+        f->has_lease = true;
         notes->n_leases += !text_is(m->value, "0");
     } else if (text_is(m->name, "kvs") && !m->is_string) {
         f->is_response = true;
         f->kvs = m->value;
     } else if (text_is(m->name, "header")) {
         f->is_response = true;
-    } else if (text_is(m->name, "more")) {
+    } else if (text_is(m->name, "count") && f->is_response) {
+        /* etcdctl writes this after "header". We count the keys ourselves. */
+    } else if (text_is(m->name, "more") && f->is_response) {
         notes->is_partial |= text_is(m->value, "true");
-    } else if (text_is(m->name, "created")) {
-        /* Our exports have this field, but a write cannot choose it. */
-    } else if (!f->is_response || !text_is(m->name, "count")) {
-        change_text_add_name(notes->unknown, sizeof(notes->unknown), m->name);
+    } else if (!is_ignored(m->name) && f->unknown.len == 0) {
+        text_put_quoted(&f->unknown, m->name);
     }
 }
 
@@ -90,7 +114,7 @@ static bool decode(struct buf *b)
     bool ok;
 
     *b = (struct buf){0};
-    ok = text_get_base64(b, buf_bytes(&text));
+    ok = change_line_get_base64(b, buf_bytes(&text));
     buf_release(&text);
     return ok;
 }
@@ -104,9 +128,12 @@ static const char *decode_line(struct reading *g, const struct foreign *f)
     if (!l->has_key) {
         return "\"key\" is missing";
     }
+    if (f->is_response || (f->has_lease && !f->is_pair)) {
+        return "\"lease\", \"header\" and \"kvs\" are only for the output of "
+               "etcdctl: to make a key expire, write \"ttl\"";
+    }
+    g->has_values |= l->has_value;
     if (f->is_pair) { /* etcd leaves out an empty value */
-        g->n_pairs++;
-        g->has_pair_values |= l->has_value;
         l->has_value = true;
     }
     if (!l->has_value) {
@@ -124,27 +151,95 @@ static const char *decode_line(struct reading *g, const struct foreign *f)
     return l->key.len == 0 ? "the key is empty" : NULL;
 }
 
+/* The format decides whether a value is base64. If it changes within a file,
+ * somebody has probably added a key by hand, and we cannot tell what they
+ * meant. Returns an error message, or NULL. */
+static const char *check_format(struct reading *g, const struct foreign *f)
+{
+    enum format format = f->is_pair     ? FORMAT_ETCD
+                         : f->is_consul ? FORMAT_CONSUL
+                                        : FORMAT_OURS;
+
+    if (g->n_keys++ == 0) {
+        g->format = format;
+    }
+    if (format == g->format) {
+        return NULL;
+    }
+    if (format == FORMAT_ETCD || g->format == FORMAT_ETCD) {
+        return "only some keys have the fields of etcdctl, which mean base64: "
+               "put each format into a file of its own";
+    }
+    return "only some keys have \"flags\", which means Consul's values in "
+           "base64: add it to all keys, or put each format into a file of its "
+           "own";
+}
+
+/* `consul kv import` does not need the field "flags". Without it, such a file
+ * is also valid in our format, but we would store its values still encoded. We
+ * suspect that if the file is an array, no key begins with a slash, all values
+ * are padded base64, and at least one of them decodes to text. */
+static void note_resemblance(struct reading *g, const uint8_t *at)
+{
+    const struct change_line *l = &g->line;
+    struct buf decoded = {0};
+
+    g->is_unlike_consul =
+        g->is_unlike_consul || g->format != FORMAT_OURS || g->n_items == 0 ||
+        l->has_base64 || l->revision > 0 || l->key.data[0] == '/' ||
+        !change_line_get_base64(&decoded, buf_bytes(&l->value)) ||
+        l->value.len < (decoded.len + 2) / 3 * 4;
+    if (g->encoded_text == NULL && decoded.len > 0 &&
+        text_is_utf8(buf_bytes(&decoded))) {
+        g->encoded_text = at;
+    }
+    buf_release(&decoded);
+}
+
+static int take_key(struct reading *g, const struct foreign *f,
+                    const uint8_t *at)
+{
+    struct change_line *l = &g->line;
+    const char *why = decode_line(g, f);
+    int rc;
+
+    why = why != NULL ? why : check_format(g, f);
+    if (why != NULL) {
+        return refuse(g, at, "", why);
+    }
+    note_resemblance(g, at);
+    rc = g->cb(g->ctx, l, g->em);
+    return l->problem[0] != '\0' ? refuse(g, at, "", l->problem) : rc;
+}
+
 static int read_values(struct reading *g, struct bytes text);
 
 static int take_object(struct reading *g, struct bytes text)
 {
     struct change_line *l = &g->line;
     struct foreign f = {.reading = g};
-    const char *why;
+    bool is_first = g->n_keys == 0;
+    bool is_valid = change_line_parse(l, text, take_foreign, &f);
+    bool is_key = l->has_key || l->has_value;
     int rc;
 
-    if (!change_line_parse(l, text, take_foreign, &f)) {
-        return refuse(g, text.data, "", l->problem);
-    }
-    if (f.is_response && !l->has_key && !l->has_value && g->n_items == 0) {
+    if (!is_valid) {
+        rc = refuse(g, text.data, "", l->problem);
+    } else if (f.unknown.len > 0) {
+        rc = refuse(g, text.data, "unknown field ", buf_cstr(&f.unknown));
+        (void)errmsg_add_advice(g->em, rc,
+                                ": a key has the fields \"key\", \"value\" and "
+                                "perhaps \"ttl\"");
+    } else if (f.is_response && !is_key && g->n_items == 0) {
         return f.kvs.len == 0 ? 0 : read_values(g, f.kvs);
+    } else {
+        rc = take_key(g, &f, text.data);
     }
-    why = decode_line(g, &f);
-    if (why != NULL) {
-        return refuse(g, text.data, "", why);
+    buf_release(&f.unknown);
+    if (rc < 0 && is_first && !is_key) {
+        return errmsg_add_advice(g->em, rc, FOLDER_ADVICE);
     }
-    rc = g->cb(g->ctx, l, g->em);
-    return l->problem[0] != '\0' ? refuse(g, text.data, "", l->problem) : rc;
+    return rc;
 }
 
 /* --- sequences and arrays of objects --- */
@@ -161,10 +256,13 @@ static int take_value(struct json_reader *r, void *reading)
     at = r->p;
     g->n_items += r->depth > 0;
     if (json_skip_value(r, NULL) < 0) {
-        const char *why = r->what;
+        int rc = refuse(g, at, NOT_JSON, r->what);
 
         r->what = NULL;
-        return refuse(g, at, NOT_JSON, why);
+        if (g->n_keys == 0 && (at == r->end || *at != '{')) {
+            return errmsg_add_advice(g->em, rc, FOLDER_ADVICE);
+        }
+        return rc;
     }
     return take_object(g, (struct bytes){at, (size_t)(r->p - at)});
 }
@@ -175,8 +273,8 @@ static void skip_between_values(struct json_reader *r)
 {
     json_skip_space(r);
     while (text_starts_with((struct bytes){r->p, (size_t)(r->end - r->p)},
-                            BYTE_ORDER_MARK)) {
-        r->p += strlen(BYTE_ORDER_MARK);
+                            TEXT_FILE_MARK)) {
+        r->p += strlen(TEXT_FILE_MARK);
         json_skip_space(r);
     }
 }
@@ -201,30 +299,59 @@ static int read_values(struct reading *g, struct bytes text)
     return rc;
 }
 
-/* PowerShell writes UTF-16 when you redirect output to a file. We convert such
- * a text into `utf8`, and read that instead. JSON begins with an ASCII
- * character, so a 0 byte shows the byte order even if there is no mark. */
-static int convert_if_utf16(struct reading *g, struct buf *utf8)
+/* --- the whole file --- */
+
+static bool is_text(struct bytes text)
 {
-    struct bytes text = g->text;
+    return text_is_utf8(text) && text_find(text, '\0') == NULL;
+}
 
-    if (text.len < 2) {
+/* Make sure that g->text is UTF-8. PowerShell writes UTF-16 when you redirect
+ * output to a file. We convert that into `copy`, and read the copy instead. */
+static int check_encoding(struct reading *g, struct buf *copy)
+{
+    if (is_text(g->text)) {
         return 0;
     }
-    bool is_little = text_starts_with(text, "\xff\xfe") || text.data[1] == 0;
-    bool is_big = text_starts_with(text, "\xfe\xff") || text.data[0] == 0;
+    buf_append(copy, g->text.data, g->text.len);
+    int rc = text_file_to_utf8("", copy, NULL);
 
-    if (!is_little && !is_big) {
-        return 0;
+    g->text = buf_bytes(copy);
+    for (struct bytes rest = g->text; rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
+
+        if (!is_text(line)) {
+            return refuse(g, line.data, "this is not text in UTF-8: ",
+                          "save the file in UTF-8");
+        }
     }
-    if (!text_file_from_utf16(text, is_little, utf8) ||
-        memchr(utf8->data, 0, utf8->len) != NULL) {
-        return refuse(g, text.data, "save the file in UTF-8: ",
-                      "it begins like UTF-16, but is damaged or has another "
-                      "encoding");
-    }
-    g->text = buf_bytes(utf8);
+    ASSERT(rc == 0); /* or else the loop has found the zero byte */
     return 0;
+}
+
+/* The JSON reader would refuse a failed export too, but less clearly. */
+static int check_complete(const struct reading *g)
+{
+    for (struct bytes rest = g->text; rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
+
+        if (text_starts_with(line, EXPORT_BROKEN_LINE)) {
+            return refuse(g, line.data, "the file is incomplete: ",
+                          "the export that wrote it has failed");
+        }
+    }
+    return 0;
+}
+
+static int check_resemblance(const struct reading *g)
+{
+    if (g->is_unlike_consul || g->encoded_text == NULL) {
+        return 0;
+    }
+    return refuse(g, g->encoded_text,
+                  "the values look like base64, as in a file for Consul: ",
+                  "to decode them, import the output of jq 'map(.flags = 0)'; "
+                  "to store them as they are, that of jq '.[]'");
 }
 
 int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
@@ -245,10 +372,12 @@ int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
                       "unpack this file first: it is packed with ", packer);
     }
     change_line_init(&g.line);
-    rc = convert_if_utf16(&g, &utf8);
-    rc = rc < 0 ? rc : read_values(&g, g.text);
+    rc = check_encoding(&g, &utf8);
+    rc = rc < 0 ? rc : check_complete(&g);
+    rc = rc < 0 || g.text.len == 0 ? rc : read_values(&g, g.text);
+    rc = rc < 0 ? rc : check_resemblance(&g);
     change_line_release(&g.line);
     buf_release(&utf8);
-    notes->lacks_values = g.n_pairs > 0 && !g.has_pair_values;
+    notes->lacks_values = g.format == FORMAT_ETCD && !g.has_values;
     return rc;
 }

@@ -6,7 +6,9 @@
  *   raftexample export   {"key":"/a","value":"text"}
  *   consul kv export     {"key":"a","flags":0,"value":BASE64}
  *   etcdctl get -w json  {"header":{...},"kvs":[PAIR,...]}, where PAIR is
- *                        {"key":BASE64,"mod_revision":2,"value":BASE64} */
+ *                        {"key":BASE64,"mod_revision":2,"value":BASE64}
+ *
+ * All keys of one input must have the same format. */
 
 #ifndef SRC_CLI_COPIES_IMPORT_FILE_H
 #define SRC_CLI_COPIES_IMPORT_FILE_H
@@ -31,7 +33,9 @@ struct import_notes {
 };
 
 /* Call `cb` for each key in `text`. Returns 0, an error from `cb`, or
- * ERR_MALFORMED. For ERR_MALFORMED, `em` has the line number and the reason. */
+ * ERR_MALFORMED. For ERR_MALFORMED, `em` has the line number and the reason.
+ * Some mistakes show only at the end, so write no key before we have returned.
+ */
 MUST_CHECK int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
                                 struct import_notes *notes, struct errmsg *em);
 
