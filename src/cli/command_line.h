@@ -87,6 +87,7 @@ struct command_line {
     const char *since;
     const char *at;
     const char *from;
+    const char *into;
     const char *until;
     const char *target; /* --to */
     const char *by;
@@ -175,6 +176,8 @@ struct cli_command {
      * Either may be NULL. */
     command_run *with_url;
     command_run *without_url;
+    /* If set, we call this right after parsing, even if that has failed. */
+    void (*prepare)(const struct command_line *c);
     /* Print the URL to stderr first, because the command deletes or restores
      * data. */
     bool names_cluster;

@@ -185,6 +185,9 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     int rc = command_line_parse(c, argc, argv, options_environment, NULL, &line,
                                 &em);
 
+    if (c->prepare != NULL) {
+        c->prepare(&line);
+    }
     print_warnings(&line.credentials.env_file.warnings);
     rc = rc < 0 ? ERR_USAGE : env_file_export(&line.credentials.env_file, &em);
     rc = rc < 0 ? rc : run_parsed(&line, &em);

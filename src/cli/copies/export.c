@@ -1,37 +1,48 @@
 /* `raftexample export` prints keys as JSON lines, in the format of a key
- * listing (docs/http-api.md).
+ * listing (docs/http-api.md). With --into, it writes them as files instead
+ * (export_folder.h). The keys come from a cluster, an archive or a backup.
  *
  * A busy node aborts a listing if it has to keep too many old versions in
  * memory for it. We then request the remaining keys at the same revision. That
  * works as long as the revision is still in the node's history. */
 
-#include <errno.h>
 #include <inttypes.h>
 
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/change_line.h"
+#include "src/cli/common/key_prefix.h"
+#include "src/cli/copies/export_folder.h"
+#include "src/cli/copies/export_output.h"
 #include "src/cli/history/changes.h"
 
+/* Calls `cb` with a JSON line for each key that the command selects. All lines
+ * are from one revision. */
+typedef int key_source(const struct command_line *c, history_line_cb *cb,
+                       void *ctx, struct errmsg *em);
+
+/* --- reading the keys from a cluster --- */
+
 struct exporter {
+    history_line_cb *cb;
+    void *ctx;
     char at[HISTORY_MOMENT_SIZE]; /* value of X-Revision */
-    struct buf last;              /* last line that was printed */
+    struct buf last;              /* last line that we have passed on */
     uint64_t n_lines;
     bool can_resume; /* last response had keys and an X-Revision header */
+    bool has_cb_failed;
 };
 
-static int print_line(void *ctx, struct bytes line, struct errmsg *em)
+static int pass_line(void *ctx, struct bytes line, struct errmsg *em)
 {
     struct exporter *e = ctx;
+    int rc = e->cb(e->ctx, line, em);
 
-    if (fwrite(line.data, 1, line.len, stdout) != line.len ||
-        putchar('\n') == EOF) {
-        return errmsg_set(em, -errno, "stdout");
-    }
+    e->has_cb_failed = rc < 0;
     buf_reset(&e->last);
     buf_append(&e->last, line.data, line.len);
     e->n_lines++;
-    return 0;
+    return rc;
 }
 
 /* Append an X-After header, so that the listing resumes after the key in
@@ -52,14 +63,14 @@ static bool put_after_field(struct buf *fields, struct bytes line)
     return has_key;
 }
 
-/* Request and print the keys that have not been printed yet. */
-static int print_remaining(const struct command_line *c, struct exporter *e,
-                           struct errmsg *em)
+/* Request the keys that we have not passed on yet. */
+static int list_remaining(const struct command_line *c, struct exporter *e,
+                          struct errmsg *em)
 {
     struct http_call call = {
         .method = "GET",
         .field = "X-Revision",
-        .on_line = print_line,
+        .on_line = pass_line,
         .ctx = e,
     };
     uint64_t n_before = e->n_lines;
@@ -96,23 +107,146 @@ static int print_remaining(const struct command_line *c, struct exporter *e,
     return rc;
 }
 
-int export_run(const struct command_line *c, struct errmsg *em)
+/* Implements key_source. */
+static int list_cluster(const struct command_line *c, history_line_cb *cb,
+                        void *ctx, struct errmsg *em)
 {
-    struct exporter e = {.at = ""};
+    struct exporter e = {.cb = cb, .ctx = ctx};
     int rc = history_moment(&c->to, "--at", c->at, e.at, em);
 
     if (rc < 0) {
         return rc;
     }
     do {
-        rc = print_remaining(c, &e, em);
-    } while (rc < 0 && e.can_resume && !ferror(stdout));
-    if (rc == 0 && fflush(stdout) != 0) {
-        rc = errmsg_set(em, -errno, "stdout");
-    }
-    if (rc == 0) {
-        history_explain_empty(NULL, history_prefix(c), e.n_lines > 0);
-    }
+        rc = list_remaining(c, &e, em);
+    } while (rc < 0 && e.can_resume && !e.has_cb_failed);
     buf_release(&e.last);
     return rc;
+}
+
+/* --- printing the keys --- */
+
+static int print_line(void *has_keys, struct bytes line, struct errmsg *em)
+{
+    *(bool *)has_keys = true;
+    return export_output_line(line, em);
+}
+
+static int print_keys(const struct command_line *c, key_source *source,
+                      struct errmsg *em)
+{
+    bool has_keys = false;
+    int rc = source(c, print_line, &has_keys, em);
+
+    rc = rc < 0 ? rc : export_output_finish(em);
+    if (rc == 0) {
+        history_explain_empty(NULL, history_prefix(c), has_keys);
+    }
+    return rc;
+}
+
+/* --- writing the keys as files --- */
+
+struct collector {
+    struct key_prefix prefix;
+    struct change_line line;
+    struct folder_tree *tree;
+};
+
+static int collect_line(void *collector, struct bytes line, struct errmsg *em)
+{
+    struct collector *k = collector;
+    struct change_line *l = &k->line;
+
+    if (!change_line_read(l, line) || !l->has_value) {
+        return errmsg_text(em, ERR_DAMAGED,
+                           "the list of keys has a line without a key or a "
+                           "value, so nothing was changed");
+    }
+    struct bytes prefix = key_prefix_of(&k->prefix, buf_bytes(&l->key));
+
+    /* The list for "/" also has the keys that do not begin with a slash. */
+    if (prefix.data != NULL) {
+        struct bytes name = {l->key.data + prefix.len, l->key.len - prefix.len};
+
+        folder_tree_add_key(k->tree, name, buf_bytes(&l->value));
+    }
+    return 0;
+}
+
+static void print_result(const struct export_folder *f)
+{
+    (void)printf("files in %s: %" PRIu64 " written, %" PRIu64
+                 " deleted, %" PRIu64 " unchanged\n",
+                 f->path, f->n_written, f->n_deleted, f->n_unchanged);
+    if (f->n_foreign > 0) {
+        (void)fprintf(stderr,
+                      "warning: no export has made %" PRIu64
+                      " of these files, so it will refuse to update them: "
+                      "move them away, and export again\n",
+                      f->n_foreign);
+    }
+}
+
+static int write_files(const struct command_line *c, key_source *source,
+                       struct errmsg *em)
+{
+    struct export_folder f;
+    struct collector k = {.tree = &f.tree};
+    int rc = export_folder_open(&f, c->into, c->prefix, em);
+
+    key_prefix_init(&k.prefix, c->prefix);
+    change_line_init(&k.line);
+    rc = rc < 0 ? rc : source(c, collect_line, &k, em);
+    rc = rc < 0 ? rc : export_folder_write(&f, em);
+    (void)fputs(buf_cstr(&f.tree.problems), stderr);
+    if (rc == 0) {
+        print_result(&f);
+    }
+    change_line_release(&k.line);
+    key_prefix_release(&k.prefix);
+    export_folder_close(&f);
+    return rc;
+}
+
+static int write_folder(const struct command_line *c, key_source *source,
+                        struct errmsg *em)
+{
+    int rc;
+
+    if (c->prefix == NULL || !text_ends_in(c->prefix, "/")) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--into needs a prefix that ends in a slash, such "
+                           "as %s/",
+                           c->prefix == NULL ? "/config" : c->prefix);
+    }
+    rc = write_files(c, source, em);
+    /* If another export has created the folder meanwhile, we can now wait for
+     * our turn there. */
+    return rc == ERR_CHANGED ? write_files(c, source, em) : rc;
+}
+
+/* --- the command "export" --- */
+
+void export_prepare(const struct command_line *c)
+{
+    if (c->into == NULL) {
+        export_output_begin();
+    }
+}
+
+int export_run(const struct command_line *c, struct errmsg *em)
+{
+    return c->into != NULL ? write_folder(c, list_cluster, em)
+                           : print_keys(c, list_cluster, em);
+}
+
+int export_of_archive(const struct command_line *c, struct errmsg *em)
+{
+    if (c->into != NULL) {
+        return write_folder(c, history_list_archive, em);
+    }
+    int rc = print_keys(c, history_list_archive, em);
+
+    return export_output_is_closed() ? 0 : rc;
 }

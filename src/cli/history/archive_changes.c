@@ -1,6 +1,6 @@
-/* This file implements `raftexample changes ARCHIVE` and `raftexample export
- * ARCHIVE`. They print the same format as they do for a running node. `export`
- * can also read a backup. */
+/* This file implements `raftexample changes ARCHIVE`, and lists the keys for
+ * `raftexample export ARCHIVE`. Both have the same format as for a running
+ * node. `export` can also read a backup. */
 
 #include <errno.h>
 
@@ -29,9 +29,11 @@ struct printing {
     struct source source;
     struct key_prefix prefix;
     struct history_printer lines; /* only for changes */
-    struct buf line;              /* only for export */
-    bool has_keys;
-    int rc; /* first error when writing to stdout */
+    bool has_keys;                /* only for changes */
+    struct buf line;              /* only for export, like `cb` and `ctx` */
+    history_line_cb *cb;
+    void *ctx;
+    int rc; /* first error when passing on a line */
     struct errmsg *em;
 };
 
@@ -118,38 +120,34 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
 
 /* --- export --- */
 
-static bool print_pair(void *arg, const struct kv_pair *pair)
+static bool pass_pair(void *arg, const struct kv_pair *pair)
 {
     struct printing *p = arg;
     struct buf *line = &p->line;
 
     if (key_prefix_covers(&p->prefix, pair->key)) {
-        p->has_keys = true;
         buf_reset(line);
         pair_json_put(line, pair, true);
-        buf_append_byte(line, '\n');
-        if (fwrite(line->data, 1, line->len, stdout) < line->len) {
-            p->rc = errmsg_set(p->em, -errno, "stdout");
-        }
+        p->rc = p->cb(p->ctx, buf_bytes(line), p->em);
     }
     return p->rc == 0;
 }
 
-int export_of_archive(const struct command_line *c, struct errmsg *em)
+int history_list_archive(const struct command_line *c, history_line_cb *cb,
+                         void *ctx, struct errmsg *em)
 {
-    struct printing p = {.em = em};
+    struct printing p = {.cb = cb, .ctx = ctx, .em = em};
 
     source_open(&p.source, c);
     int rc = source_read(&p.source, em);
 
     key_prefix_init(&p.prefix, history_prefix(c));
     if (rc == 0) {
-        each_key(&p, print_pair);
-        history_explain_empty(NULL, history_prefix(c), p.has_keys);
+        each_key(&p, pass_pair);
         rc = p.rc < 0 ? p.rc : finish(&p.source, em);
     }
     source_close(&p.source);
     buf_release(&p.line);
     key_prefix_release(&p.prefix);
-    return terminal_allow_closed_pipe(rc);
+    return rc;
 }

@@ -61,6 +61,15 @@ MUST_CHECK int history_call(const struct command_line *c,
                             const struct http_call *call, struct http_answer *a,
                             struct errmsg *em);
 
+/* Called for a JSON line, which has no line feed. An error ends the list. */
+typedef int history_line_cb(void *ctx, struct bytes line, struct errmsg *em);
+
+/* Read the archive or backup of the command, and call `cb` for each key that
+ * begins with c->prefix. The lines are those of a member's list of keys. */
+MUST_CHECK int history_list_archive(const struct command_line *c,
+                                    history_line_cb *cb, void *ctx,
+                                    struct errmsg *em);
+
 /* Return whether any key begins with c->prefix. If we cannot find out, we
  * return true. */
 bool history_has_keys(const struct command_line *c);

@@ -1,0 +1,202 @@
+/* The names of an exported folder (see folder_tree.h). */
+
+#include "src/cli/copies/folder_tree.h"
+
+#include "httpapi/pair_json.h"
+#include "src/base/alloc.h"
+#include "src/base/text.h"
+#include "src/cli/copies/folder_names.h"
+#include "src/os/platform.h"
+
+static struct bytes name_of(const void *entry)
+{
+    return text_bytes(((const struct folder_entry *)entry)->name);
+}
+
+void folder_tree_init(struct folder_tree *t, const char *prefix)
+{
+    *t = (struct folder_tree){.prefix = prefix};
+    map_init(&t->by_name, name_of, platform_uptime_ms());
+}
+
+void folder_tree_release(struct folder_tree *t)
+{
+    for (size_t i = 0; i < t->n; i++) {
+        xfree(t->entries[i]->name);
+        xfree(t->entries[i]->value);
+        xfree(t->entries[i]);
+    }
+    xfree(t->entries);
+    map_release(&t->by_name);
+    buf_release(&t->problems);
+}
+
+struct folder_entry *folder_tree_find(const struct folder_tree *t,
+                                      struct bytes name)
+{
+    return map_find(&t->by_name, name);
+}
+
+static struct folder_entry *find_or_add(struct folder_tree *t,
+                                        struct bytes name)
+{
+    struct folder_entry *e = folder_tree_find(t, name);
+
+    if (e != NULL) {
+        return e;
+    }
+    e = xcalloc(1, sizeof(*e));
+    e->name = xasprintf("%.*s", (int)name.len, (const char *)name.data);
+    e->is_folder = text_ends_in(e->name, "/");
+    t->entries =
+        xgrow(t->entries, &t->cap, t->n + 1, sizeof(struct folder_entry *));
+    t->entries[t->n++] = e;
+    (void)map_put(&t->by_name, e);
+    return e;
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+    return strcmp((*(struct folder_entry *const *)a)->name,
+                  (*(struct folder_entry *const *)b)->name);
+}
+
+void folder_tree_sort(struct folder_tree *t)
+{
+    if (t->n > 0) {
+        qsort(t->entries, t->n, sizeof(struct folder_entry *), compare_entries);
+    }
+}
+
+/* --- the names that the keys need --- */
+
+void folder_tree_add_problem(struct folder_tree *t, const char *before,
+                             struct bytes name, const char *why)
+{
+    text_put_shown(&t->problems, text_bytes(before));
+    text_put_shown(&t->problems, name);
+    buf_printf(&t->problems, ": %s\n", why);
+}
+
+void folder_tree_add_key(struct folder_tree *t, struct bytes name,
+                         struct bytes value)
+{
+    const char *why = folder_name_problem(name);
+    struct folder_entry *e = NULL;
+
+    t->n_keys++;
+    if (why == NULL && folder_tree_find(t, name) != NULL) {
+        why = "this key exists twice, with different escapes in its prefix";
+    }
+    if (why != NULL) {
+        folder_tree_add_problem(t, t->prefix, name, why);
+        return;
+    }
+    for (size_t len = 1; len <= name.len; len++) {
+        if (len == name.len || name.data[len - 1] == '/') {
+            const struct folder_entry *parent = e;
+
+            e = find_or_add(t, (struct bytes){name.data, len});
+            e->parent = parent;
+            e->is_wanted = true;
+        }
+    }
+    ASSERT(e != NULL);
+    e->value = xmemdup(value.data, value.len);
+    e->len = value.len;
+}
+
+void folder_tree_check(struct folder_tree *t)
+{
+    for (size_t i = 0; i < t->n; i++) {
+        const struct folder_entry *e = t->entries[i];
+        struct bytes as_file = name_of(e);
+
+        as_file.len--;
+        if (e->is_folder && folder_tree_find(t, as_file) != NULL) {
+            struct buf why = {0};
+
+            buf_append_str(&why, "it is also a folder, with keys such as ");
+            /* We added the folder for the first file that follows it. */
+            size_t first = i;
+
+            while (t->entries[first]->is_folder) {
+                first++;
+            }
+            text_put_shown(&why, text_bytes(t->prefix));
+            text_put_shown(&why, name_of(t->entries[first]));
+            folder_tree_add_problem(t, t->prefix, as_file, buf_cstr(&why));
+            buf_release(&why);
+        }
+    }
+}
+
+/* --- the list of what exports have made --- */
+
+/* We delete what the list names, so it gets the same checks as a key. */
+static bool is_valid_in_list(struct bytes name)
+{
+    if (name.len > 0 && name.data[name.len - 1] == '/') {
+        name.len--;
+    }
+    return folder_name_problem(name) == NULL;
+}
+
+static int refuse_prefix(const struct folder_tree *t, struct bytes listed,
+                         struct errmsg *em)
+{
+    struct buf shown = {0};
+
+    text_put_shown(&shown, listed);
+    (void)errmsg_text(em, ERR_REFUSED,
+                      "it holds the files of %s, which an export of %s would "
+                      "delete: correct the prefix, or give each prefix a "
+                      "folder of its own",
+                      buf_cstr(&shown), t->prefix);
+    buf_release(&shown);
+    return ERR_REFUSED;
+}
+
+int folder_tree_read_list(struct folder_tree *t, struct bytes list,
+                          struct errmsg *em)
+{
+    struct buf name = {0};
+    int rc = 0;
+
+    for (size_t line = 1; rc == 0 && list.len > 0; line++) {
+        buf_reset(&name);
+        if (!pair_json_get_key(&name, text_cut(&list, '\n')) ||
+            (line > 1 && !is_valid_in_list(buf_bytes(&name)))) {
+            rc = errmsg_text(em, ERR_DAMAGED,
+                             "line %zu of " FOLDER_LIST " is damaged: delete "
+                             "that list and the exported files, and export "
+                             "again",
+                             line);
+        } else if (line > 1) {
+            find_or_add(t, buf_bytes(&name))->is_ours = true;
+        } else if (!text_is(buf_bytes(&name), t->prefix)) {
+            rc = refuse_prefix(t, buf_bytes(&name), em);
+        }
+    }
+    buf_release(&name);
+    return rc;
+}
+
+static void put_line(struct buf *list, const char *name)
+{
+    pair_json_put_member(list, '{', "key", text_bytes(name));
+    buf_append_str(list, "}\n");
+}
+
+void folder_tree_put_list(const struct folder_tree *t, bool has_missing,
+                          struct buf *list)
+{
+    put_line(list, t->prefix);
+    for (size_t i = 0; i < t->n; i++) {
+        const struct folder_entry *e = t->entries[i];
+
+        if (e->is_ours || (has_missing && e->is_missing)) {
+            put_line(list, e->name);
+        }
+    }
+}

@@ -1,0 +1,87 @@
+/* The names that `export --into DIR` has to deal with: the files and subfolders
+ * that the keys need, and those that earlier exports have made. This file does
+ * no I/O. export_folder.h compares the tree with the disk.
+ *
+ * An export remembers what it has made in the file FOLDER_LIST. That list has
+ * the prefix in its first line, and then a line for each name:
+ *
+ *   {"key":"/config/"}
+ *   {"key":"db/"}
+ *   {"key":"db/port"} */
+
+#ifndef SRC_CLI_COPIES_FOLDER_TREE_H
+#define SRC_CLI_COPIES_FOLDER_TREE_H
+
+#include <sys/types.h>
+
+#include "src/base/buf.h"
+#include "src/base/err.h"
+#include "src/base/map.h"
+
+struct file_access {
+    uid_t owner;
+    gid_t group;
+    mode_t mode;
+};
+
+struct folder_entry {
+    char *name;  /* a subfolder's name ends in a slash; owned */
+    void *value; /* content of a wanted file; owned */
+    size_t len;
+    /* The subfolder that holds a wanted entry, or NULL at the top. */
+    const struct folder_entry *parent;
+    bool is_folder;
+    bool is_wanted; /* the keys need it */
+    bool is_ours;   /* an export has made it */
+
+    /* export_folder.c fills in the rest. */
+    bool is_missing; /* it is wanted, and we must write or create it */
+    bool is_in_way;  /* it must go before a wanted entry can take its name */
+    struct file_access access; /* what a wanted entry has, or will get */
+};
+
+struct folder_tree {
+    const char *prefix; /* borrowed */
+    struct folder_entry **entries;
+    size_t n;
+    size_t cap;
+    struct map by_name;
+    uint64_t n_keys;
+    struct buf problems; /* a line for each key that cannot be exported */
+};
+
+void folder_tree_init(struct folder_tree *t, const char *prefix);
+void folder_tree_release(struct folder_tree *t);
+
+/* Add the key with this `name` behind the prefix, and the subfolders that it
+ * needs. If it cannot be a file, we add a line to t->problems instead. */
+void folder_tree_add_key(struct folder_tree *t, struct bytes name,
+                         struct bytes value);
+
+/* Call this after the last key. It adds a problem for each key whose name other
+ * keys need as a subfolder. */
+void folder_tree_check(struct folder_tree *t);
+
+/* Add a line about the key or file `name` to t->problems. `before` is the
+ * prefix or the folder, and ends in a slash. */
+void folder_tree_add_problem(struct folder_tree *t, const char *before,
+                             struct bytes name, const char *why);
+
+/* Return the entry with this name, or NULL. */
+struct folder_entry *folder_tree_find(const struct folder_tree *t,
+                                      struct bytes name);
+
+/* Sort t->entries by name, so that each subfolder precedes its content. */
+void folder_tree_sort(struct folder_tree *t);
+
+/* Mark the names in `list` as ours. Returns ERR_REFUSED if the list is that of
+ * another prefix, and ERR_DAMAGED if no export can have written it. */
+MUST_CHECK int folder_tree_read_list(struct folder_tree *t, struct bytes list,
+                                     struct errmsg *em);
+
+/* Append the list of the entries that are ours. If `has_missing` is set, it
+ * also names those that we are about to make. */
+void folder_tree_put_list(const struct folder_tree *t, bool has_missing,
+                          struct buf *list);
+
+#endif /* SRC_CLI_COPIES_FOLDER_TREE_H */

@@ -1,0 +1,210 @@
+"""`import DIR` and `export --into DIR` turn files into keys and back, and touch nothing else. The
+output of a failed export cannot be imported."""
+
+import json
+import os
+import random
+import resource
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+import unittest
+
+from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Cluster, wait_for
+from secret import SecretCluster
+from test_changes import run
+from test_commands import client_url
+from test_import import b64, delete_all, stored
+
+LIST = ".raftexample-files"
+
+
+def write_files(folder, files):
+    for name, content in files.items():
+        path = os.path.join(os.fsencode(folder), os.fsencode(name))
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, "wb") as f:
+            f.write(content)
+
+
+def read_files(folder):
+    """Return the content of each file by its relative name, without the list of an export."""
+    files = {}
+    for parent, _, names in os.walk(folder):
+        for name in names:
+            with open(os.path.join(parent, name), "rb") as f:
+                files[os.path.relpath(f.name, folder)] = f.read()
+    files.pop(LIST, None)
+    return files
+
+
+class WithFolder(unittest.TestCase):
+    """All tests of a class share a node, but each has its own keys and folders."""
+
+    @classmethod
+    def setUpClass(cls):
+        c = Cluster(1)
+        cls.addClassCleanup(c.__exit__, None, None, None)
+        cls.node, cls.url = c[1], client_url(c[1])
+
+    def setUp(self):
+        # An export syncs the whole volume, which is slow while other tests write to it.
+        self.top = self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm" if os.path.isdir("/dev/shm") else None))
+        self.dir = os.path.join(self.top, "app")
+        delete_all(self.node)
+
+    def path(self, name):
+        return os.path.join(self.dir, name)
+
+    def set_keys(self, files):
+        """Make these the only keys, below /c/. Return the revision."""
+        delete_all(self.node)
+        for name, value in files.items():
+            r = self.node.http("POST", "/v3/kv/put",
+                               json.dumps({"key": b64(b"/c/" + os.fsencode(name)), "value": b64(value)}).encode())
+            self.assertEqual(r.status, 200, r.body)
+        return json.loads(r.body)["header"]["revision"]
+
+
+class Export(WithFolder):
+    def export(self, *flags, prefix="/c/", source=None, status=0):
+        r = run("export", source or self.url, prefix, "--into", self.dir, *flags)
+        self.assertEqual(r.returncode, status, r.stderr)
+        return r
+
+    def deploy(self, files):
+        self.set_keys(files)
+        return self.export()
+
+    def test_times_and_modes(self):
+        self.deploy({"same": b"1", "db/changed": b"1", "old/gone": b"1"})
+        self.assertEqual([os.stat(self.path(n)).st_mode & 0o777 for n in ("", "db", "same")], [0o700, 0o700, 0o600])
+        os.utime(self.path("same"), (5, 5))
+        os.chmod(self.path("db/changed"), 0o754)
+        os.chmod(self.dir, 0o755)
+        if os.getuid() == 0:
+            os.chown(self.path("db/changed"), 7, 8)
+        before = os.stat(self.path("db/changed"))
+        with open(self.path("db/changed"), "rb") as reader:
+            r = self.deploy({"same": b"1", "db/changed": b"2", "new/file": b""})
+            self.assertEqual(reader.read(), b"1")
+        self.assertIn("2 written, 1 deleted, 1 unchanged", r.stdout)
+        self.assertEqual(sorted(os.listdir(self.dir)), [LIST, "db", "new", "same"])
+        self.assertEqual(os.stat(self.path("same")).st_mtime, 5)
+        after = os.stat(self.path("db/changed"))
+        self.assertEqual((after.st_mode, after.st_uid, after.st_gid), (before.st_mode, before.st_uid, before.st_gid))
+        self.assertEqual([os.stat(self.path(n)).st_mode & 0o777 for n in ("new", "new/file")], [0o750, 0o640])
+        os.utime(self.dir, (5, 5))
+        self.export()
+        self.assertEqual(os.stat(self.dir).st_mtime, 5)
+
+    def test_other_files_stay(self):
+        self.deploy({"db/ours": b"1"})
+        theirs = {"db/theirs": b"x", "equal": b"x"}
+        write_files(self.dir, theirs)
+        self.assertIn("no export has made 1 of", self.deploy({"equal": b"x"}).stderr)
+        for name in ("equal", "equal/below", "db", "db/theirs"):
+            self.set_keys({"a": b"1", name: b"2"})
+            self.assertIn("move it away", self.export(status=1).stderr)
+            self.assertEqual(read_files(self.dir), theirs)
+        self.deploy({"a": b"1"})
+        self.assertEqual(read_files(self.dir), {"a": b"1", **theirs})
+
+    def test_links_are_not_followed(self):
+        self.deploy({"db/port": b"1", "file": b"1"})
+        outside = os.path.join(self.top, "outside")
+        os.rename(self.path("db"), outside)
+        os.symlink(outside, self.path("db"))
+        os.remove(self.path("file"))
+        os.symlink(outside + "/port", self.path("file"))
+        for name in ("db/port", "db/new", "file"):
+            self.set_keys({name: b"2"})
+            self.export(status=1)
+        self.deploy({"other": b"1"})
+        self.assertEqual(read_files(outside), {"port": b"1"})
+        self.assertEqual(sorted(os.listdir(self.dir)), [LIST, "db", "file", "other"])
+
+    def test_keys_that_cannot_be_files(self):
+        bad = ["", "../up", "x/./y", "/abs", "x//y", "x/", "nul\0", "n" * 256, "d/" * 2100 + "f", ".git/config",
+               "x/.GIT", LIST, ".raftexample-new/0", "a"]
+        self.set_keys(dict.fromkeys([*bad, "a.b", "a/b/c", "good"], b"1"))
+        lines = self.export(status=1).stderr.splitlines()[:-1]
+        self.assertCountEqual([line.split(": ")[0] for line in lines], ["/c/" + n.replace("\0", r"\x00") for n in bad])
+        self.assertIn("such as /c/a/b/c", lines[-1])
+        self.assertEqual(os.listdir(self.top), [])
+
+    def test_wrong_prefix_changes_nothing(self):
+        self.deploy({"a": b"1", "sub/b": b"2"})
+        self.assertIn("no key begins with /d/", self.export(prefix="/d/", status=1).stderr)
+        self.assertIn("holds the files of /c/", self.export(prefix="/c/sub/", status=1).stderr)
+        self.assertIn("such as /c/", self.export(prefix="/c", status=2).stderr)
+        delete_all(self.node)
+        self.assertEqual(self.export(status=1).stdout, "")
+        self.assertEqual(read_files(self.dir), {"a": b"1", "sub/b": b"2"})
+
+    def test_earlier_states(self):
+        old, new = {"a": b"\xff", "b/c/d": b""}, {"a/b": b"1", "b": b"2"}
+        revision = self.set_keys(old)
+        backup = os.path.join(self.top, "backup")
+        self.assertEqual(run("backup", self.url, backup).returncode, 0)
+        for flags, source in ((["--at", revision], None), ([], backup)):
+            self.deploy(new)
+            self.assertEqual(read_files(self.dir), new)
+            self.export(*flags, source=source)
+            self.assertEqual(read_files(self.dir), old)
+
+    def test_exports_at_once(self):
+        for version in (b"1", b"2"):
+            files = {"%d/%d" % (i % 7, i + int(version)): version for i in range(50)}
+            self.set_keys(files)
+            exports = [subprocess.Popen([BINARY, "export", self.url, "/c/", "--into", self.dir],
+                                        stdout=subprocess.DEVNULL) for _ in range(4)]
+            self.assertEqual([e.wait(60 * PATIENCE) for e in exports], [0] * 4)
+            self.assertEqual(read_files(self.dir), files)
+
+
+class FailedExport(WithFolder):
+    def check_refused(self, output, reason="the export that wrote it has failed"):
+        """Not even a good export before and after it makes up for a failed one."""
+        good = '{"key":"/c/0","value":"1"}\n'
+        for text in (output.decode(), good + output.decode() + good):
+            r = run("import", self.url, "-", "--prune", "/c/", "--yes", input=text)
+            self.assertEqual(r.returncode, 1)
+            self.assertIn(reason, r.stderr)
+
+    def test_before_the_first_key(self):
+        for words in ([self.url, "--at", "999999"], [self.url, "--no-such-flag"], [self.dir]):
+            self.check_refused(run("export", *words).stdout.encode())
+
+    def test_signal_before_the_first_key(self):
+        for number in (signal.SIGINT, signal.SIGTERM):
+            with socket.create_server(("127.0.0.1", 0)) as silent, subprocess.Popen(
+                    [BINARY, "export", "http://127.0.0.1:%d" % silent.getsockname()[1]], stdout=subprocess.PIPE,
+                    preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as export, silent.accept()[0]:
+                export.send_signal(number)
+                self.check_refused(export.stdout.read())
+                self.assertEqual(export.wait(), -number)
+
+    def test_signal_half_way(self):
+        self.set_keys({str(i): b"x" * 4000 for i in range(50)})
+        for number in (signal.SIGTERM, signal.SIGKILL):
+            with subprocess.Popen([BINARY, "export", self.url], stdout=subprocess.PIPE) as export:
+                first = export.stdout.readline()
+                export.send_signal(number)
+                self.assertEqual(export.wait(60 * PATIENCE), -number)
+                self.check_refused(first + export.stdout.read(), "line ")
+
+    def test_file_that_is_full_after_a_line(self):
+        self.set_keys({str(i): b"x" * 100 for i in range(3)})
+        size = run("export", self.url).stdout.index("\n") + 1
+        with tempfile.TemporaryFile() as f:
+            subprocess.run([BINARY, "export", self.url], stdout=f, stderr=subprocess.DEVNULL, check=False,
+                           preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (size, size)))
+            f.seek(0)
+            self.check_refused(f.read())
+
+
+if __name__ == "__main__":
+    unittest.main()
