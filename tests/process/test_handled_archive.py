@@ -97,7 +97,7 @@ class HandledArchive(unittest.TestCase):
             for path in pathlib.Path(self.archive).glob("*/*/*"):
                 bucket.objects[str(path.relative_to(self.archive))] = path.read_bytes()
             r = subprocess.run([BINARY, "export", "s3://b"], env=bucket.env, capture_output=True, text=True, check=False)
-        self.assertEqual((r.returncode, r.stdout), (1, ""))
+        self.assertEqual((r.returncode, r.stdout), (1, '{"error":"this export has failed\n'))
         self.assertEqual(re.findall(r"--at (\d+)", r.stderr), [str(self.first)])
 
     def test_no_command_is_suggested_that_meets_damage(self):

@@ -46,7 +46,8 @@ struct foreign {
     bool is_response; /* the object around etcd's "kvs" */
     bool has_lease;   /* the field is there, even if it is 0 */
     struct bytes kvs;
-    struct buf unknown; /* the first unknown field's name, in quotes */
+    const char *response_field; /* a field that only a response may have */
+    struct buf unknown;         /* the first unknown field's name, in quotes */
 };
 
 /* Report an error at position `at` in the input. etcdctl writes all keys on one
@@ -98,9 +99,10 @@ static void take_foreign(void *ctx, const struct json_member *m)
         f->kvs = m->value;
     } else if (text_is(m->name, "header")) {
         f->is_response = true;
-    } else if (text_is(m->name, "count") && f->is_response) {
-        /* etcdctl writes this after "header". We count the keys ourselves. */
-    } else if (text_is(m->name, "more") && f->is_response) {
+    } else if (text_is(m->name, "count")) {
+        f->response_field = "count";
+    } else if (text_is(m->name, "more")) {
+        f->response_field = "more";
         notes->is_partial |= text_is(m->value, "true");
     } else if (!is_ignored(m->name) && f->unknown.len == 0) {
         text_put_quoted(&f->unknown, m->name);
@@ -223,6 +225,9 @@ static int take_object(struct reading *g, struct bytes text)
     bool is_key = l->has_key || l->has_value;
     int rc;
 
+    if (f.response_field != NULL && !f.is_response && f.unknown.len == 0) {
+        text_put_quoted(&f.unknown, text_bytes(f.response_field));
+    }
     if (!is_valid) {
         rc = refuse(g, text.data, "", l->problem);
     } else if (f.unknown.len > 0) {

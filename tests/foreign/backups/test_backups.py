@@ -165,8 +165,8 @@ class Backups(unittest.TestCase):
             ctl(node, "--user=root:secret", "put", "later", "1")
             subprocess.run([BINARY, "backup", "127.0.0.1:%d" % node.port, backup], check=True, capture_output=True,
                            env={**os.environ, "RAFTEXAMPLE_USER": "root:secret"})
-            wait_for(lambda: subprocess.run([BINARY, "export", archive, "later"], capture_output=True,
-                                            check=False).stdout, "the last write in the archive")
+            wait_for(lambda: b'"key"' in subprocess.run([BINARY, "export", archive, "later"], capture_output=True,
+                                                        check=False).stdout, "the last write in the archive")
             node.stop()
 
             def start_etcd(source, *flags):

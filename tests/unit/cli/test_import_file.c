@@ -55,6 +55,7 @@ TEST(test_fields_of_other_programs_are_accepted)
         {"[{\"key\":\"c\",\"flags\":0,\"value\":\"MQ==\",\"namespace\":\"n\","
          "\"partition\":\"p\"}]",
          "c=1;"},
+        {"{\"count\":1,\"header\":{},\"kvs\":[" ETCD "]}", "/e=1;"},
         {"{\"header\":{},\"kvs\":[" ETCD "],\"more\":true,\"count\":2}",
          "/e=1;"},
     };
