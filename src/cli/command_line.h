@@ -94,9 +94,9 @@ struct command_line {
     const char *host;
     const char *port;
     const char *may_restart;
-    const char *prune;
     const char *etcd_snapshot;
-    const char *archive_key; /* flag or RAFTEXAMPLE_ARCHIVE_KEY */
+    const char *archive_key;  /* flag or RAFTEXAMPLE_ARCHIVE_KEY */
+    struct prefix_list prune; /* a list, so that we can refuse a second one */
     struct prefix_list reads;
     struct prefix_list writes;
     uint64_t lifetime_s; /* --for */

@@ -371,13 +371,12 @@ class Transfer(unittest.TestCase):
             self.assertIn("no keys were set", answer("n\n", None, "import", url, path))
             self.assertEqual(keys_of(c[1]), now)
             out = answer("y\n", lambda: c[1].put("/a", b"3"), "import", url, path)
-            self.assertIn("1 keys were changed by others during this command", out)
-            self.assertEqual(keys_of(c[1]), {"/a": "3", "/b": "1"})
-            c[1].http("DELETE", "/b")
+            self.assertIn("nothing was changed: another client has changed the keys", out)
+            self.assertEqual(keys_of(c[1]), {"/a": "3"})
             self.assertEqual(command("import", url, path, "--missing"),
                              "1 keys are set\nskipped, because they already exist: 1\n")
             self.assertEqual(keys_of(c[1]), {"/a": "3", "/b": "1"})
-            command("import", url, path)  # a script, as with release 0.4
+            command("import", url, path, "--yes")
             self.assertEqual(keys_of(c[1]), {"/a": "1", "/b": "1"})
 
     def test_forgotten_moment(self):

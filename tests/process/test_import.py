@@ -1,19 +1,16 @@
-"""raftexample import: the exports of other programs, the limits of members, newer values,
-and interruptions."""
+"""raftexample import: the exports of other programs, the limits of members, and newer
+values."""
 
 import base64
 import hashlib
 import json
 import os
-import pty
 import re
 import shutil
-import signal
-import subprocess
 import unittest
 
 import etcd
-from cluster import BINARY, PATIENCE, ROOT, Cluster, wait_for
+from cluster import ROOT, Cluster
 from test_changes import run
 from test_commands import client_url
 from test_history import answer
@@ -70,9 +67,8 @@ class Formats(WithNode):
             r = load(text)
             self.assertEqual(r.stdout, "%d keys are set\n" % len(expected), r.stderr)
             self.assertEqual(stored(self.node), expected)
-            cluster, *others = r.stderr.splitlines()
-            self.assertEqual(cluster, "cluster: " + self.url)
-            self.assertEqual(len(others), len(warnings), r.stderr)
+            self.assertEqual(r.stderr.splitlines()[0], "cluster: " + self.url)
+            self.assertEqual(r.stderr.count("warning: "), len(warnings), r.stderr)
             for warning in warnings:
                 self.assertIn(warning, r.stderr)
 
@@ -103,7 +99,7 @@ class Formats(WithNode):
                          as_lines(document["kvs"])):
                 self.check(form, expected)
             self.check(export("--limit", 1), {b"/a": b"hello"}, "lacks some keys")
-            self.assertIn("--keys-only", self.load(export("--keys-only"), status=1).stderr)
+            self.assertIn("--keys-only", self.load(export("--keys-only"), "--yes", status=1).stderr)
             self.assertEqual(stored(self.node), {b"/a": b"hello"})
             ctl("put", "--lease", ctl("lease", "grant", 500).split()[1], "/lock", "me")
             self.check(export(), {**expected, b"/lock": b"me"}, "1 keys had a lease")
@@ -204,7 +200,7 @@ class Limits(WithNode):
         self.assertEqual(run("export", self.url).stdout.count('"ttl":3600'), 2)
 
     def test_key_without_a_path(self):
-        """A Put of etcd's API can have a few bytes more than a transaction."""
+        """A Put of etcd's API can have a few bytes more than an ordinary transaction."""
         self.start(max_value_size="1KiB")
         size = next(n for n in range(1024, 0, -1) if self.node.http(
             "POST", "/v3/kv/put", json.dumps({"key": b64(b"k"), "value": b64(b"x" * n)}).encode()).status == 200)
@@ -231,18 +227,20 @@ class Limits(WithNode):
 
 class Scripts(WithNode):
     def test_newer_values(self):
-        """Without a terminal, all newer keys are listed, without their values, and overwritten."""
+        """Without a terminal, all newer keys are listed without their values, and need --yes."""
         self.start()
         keys = ["/k/%02d" % i for i in range(60)]
         self.load(as_lines({"key": k, "value": "old"} for k in keys + ["/same"]))
         text = run("export", self.url).stdout
         self.load(as_lines({"key": k, "value": "secret"} for k in keys))
-        r = self.load(text)
-        self.assertEqual(r.stdout, "61 keys are set\n")
+        r = self.load(text, status=1)
         self.assertEqual(re.findall("^newer: (.*)", r.stderr, re.M), keys)
+        self.assertIn("--yes to overwrite 60 keys that were written after the export", r.stderr)
+        self.assertEqual(list(stored(self.node).values()).count(b"secret"), 60)
+        r = self.load(text, "--yes")
+        self.assertEqual(r.stdout, "61 keys are set\n")
+        self.assertNotIn("secret", r.stderr)
         self.assertEqual(set(stored(self.node).values()), {b"old"})
-        at = re.search(r"--at (\d+)", r.stderr)[1]
-        self.assertEqual(run("export", self.url, "--at", at).stdout.count("secret"), 60)
 
     def test_without_the_right_to_read(self):
         with Cluster(1, start=False) as c:
@@ -251,34 +249,12 @@ class Scripts(WithNode):
                 f.write(hashlib.sha256(b"writer").hexdigest() + " write\n")
             c.nodes[0].start(tokens=tokens)
             c.wait_ready()
-            r = run("import", client_url(c[1]), "-", "--token", "writer",
-                    input='{"key":"/a","value":"1","revision":2}')
-            self.assertEqual(r.stdout, "1 keys are set\n", r.stderr)
-            self.assertIn("newer values cannot be listed", r.stderr)
-
-    def test_progress_and_interruption(self):
-        """A terminal shows the progress. After a signal, the exact number of keys is reported."""
-        self.start(max_txn_ops=1)  # makes the import slow
-        self.save(as_lines({"key": "/k/%d" % i, "value": "1"} for i in range(200000)))
-        for number in (signal.SIGINT, signal.SIGTERM):
-            delete_all(self.node)
-            mine, theirs = pty.openpty()
-            self.addCleanup(os.close, mine)
-            with subprocess.Popen([BINARY, "import", self.url, self.path, "--yes"], stderr=theirs,
-                                  preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as p:
-                self.addCleanup(p.kill)
-                os.close(theirs)
-                seen = bytearray()
-
-                def shows(pattern):
-                    seen.extend(os.read(mine, 65536))
-                    return re.search(pattern, seen)
-
-                wait_for(lambda: shows(rb"importing: [1-9]\d* of 200000 keys"), "the progress")
-                p.send_signal(number)
-                count = wait_for(lambda: shows(rb"interrupted: (\d+) of 200000 keys were set"), "the report")
-                self.assertEqual(p.wait(60 * PATIENCE), -number)
-            self.assertEqual(len(stored(self.node)), int(count[1]))
+            args = ("import", client_url(c[1]), "-", "--token", "writer")
+            exported = '{"key":"/a","value":"1","revision":2}'
+            self.assertIn("--yes to overwrite keys that may be newer", run(*args, input=exported).stderr)
+            for r in (run(*args, "--yes", input=exported), run(*args, input='{"key":"/a","value":"2"}')):
+                self.assertEqual(r.stdout, "1 keys are set\n", r.stderr)
+                self.assertIn("overwritten without a comparison", r.stderr)
 
 
 if __name__ == "__main__":

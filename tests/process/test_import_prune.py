@@ -10,7 +10,6 @@ import unittest
 
 from cluster import PATIENCE, Cluster
 from test_changes import run
-from test_commands import start_command
 from test_history import answer, revision_of
 from test_import import WithNode, as_lines, b64, stored
 
@@ -73,16 +72,23 @@ class Unchanged(WithFolder):
 
     def test_only_changes_and_ttls_are_written(self):
         self.fill({"/same": "1", "/empty": "", "/other": "0", "/gains": "1"})
-        for key in ("/loses", "/keeps"):
-            self.node.put(key, b"1", headers=TTL)
-        text = lines_of({"/same": "1", "/other": "1", "/empty": "", "/new": "", "/loses": "1"})
+        self.node.put("/keeps", b"1", headers=TTL)
+        text = lines_of({"/same": "1", "/other": "1", "/empty": "", "/new": ""})
         text += as_lines({"key": key, "value": "1", "ttl": 3600} for key in ("/gains", "/keeps"))
-        self.assertIn("3 of the unchanged keys would be written", self.load(text, "--dry-run").stdout)
-        self.assertEqual(self.load(text).stdout, "7 keys are set\n")
+        self.assertIn("1 of the unchanged keys would be written", self.load(text, "--dry-run").stdout)
+        self.assertEqual(self.load(text).stdout, "6 keys are set\n")
         now = self.exported()
         self.assertEqual({key: (p["version"], "ttl" in p) for key, p in now.items()},
                          {"/same": (1, False), "/empty": (1, False), "/new": (1, False), "/other": (2, False),
-                          "/loses": (2, False), "/gains": (2, True), "/keeps": (2, True)})
+                          "/gains": (2, True), "/keeps": (2, True)})
+
+    def test_key_keeps_its_lease(self):
+        self.node.put("/lock", b"me", headers=TTL)
+        for value in ("me", "other"):
+            for flag in ("--yes", "--dry-run"):
+                self.check_refused(lines_of({"/a": "1", "/lock": value}), "/lock would lose its lease", flag)
+        self.load(lines_of({"/lock": "other"}), "--missing")
+        self.assertIn("ttl", self.exported()["/lock"])
 
     def test_last_line_of_a_key_wins(self):
         self.fill({"/a": "last"})
@@ -92,7 +98,7 @@ class Unchanged(WithFolder):
 
 class Prune(WithFolder):
     def test_dry_run_deletion_and_undo(self):
-        """There are more keys than fit into a transaction, or into a page of the list."""
+        """There are more keys than --max-txn-ops allows."""
         old = {"/app/%04d" % i: "old" for i in range(1300)}
         outside = {"/app": "1", "/application": "1", "/app0": "1"}
         new = {"/app/0001": "old", "/app/1200": "new", "/app/more": "new"}
@@ -127,6 +133,9 @@ class Prune(WithFolder):
                     self.check_refused(text, reason, "--prune", "/app/", flag)
         self.assertIn("the file is empty", run("import", self.url, "-", "--prune", "/app/", "--yes").stderr)
         self.load(good, "--prune", "", "--yes", status=2)
+        self.assertIn("only once", self.load(good, "--prune", "/app/", "--prune", "/b/", "--yes", status=2).stderr)
+        names = json.dumps({"header": {}, "kvs": [{"key": b64(b"/app/a"), "mod_revision": 2}]})
+        self.check_refused(names, "--keys-only", "--prune", "/app/", "--yes")
 
     def test_failed_write_deletes_nothing(self):
         self.fill({"/app/old": "1"})
@@ -178,7 +187,7 @@ class Prune(WithFolder):
         self.assertEqual(self.pairs(), {"/app/a": "1", "/app/lock": "me"})
 
     def test_question(self):
-        """One question covers newer values and deletions. Later writes of others survive."""
+        """One question covers newer values and deletions."""
         self.fill({"/app/a": "exported"})
         self.save(run("export", self.url).stdout)
         for key in "abcd":
@@ -190,35 +199,10 @@ class Prune(WithFolder):
         self.assertIn("written after the export, and delete 3 keys below /app/", out)
         self.assertEqual(revision_of(self.node), before)
 
-        def others_write():
-            self.node.put("/app/b", b"theirs")
-            self.node.put("/app/new", b"theirs")
-            self.node.http("DELETE", "/app/c")
-
-        out = answer("y\n", others_write, *args)
-        self.assertIn("1 keys were changed by others during this command, and were not deleted", out)
-        theirs = {"/app/b": "theirs", "/app/new": "theirs"}
-        self.assertEqual(self.pairs(), {"/app/a": "exported", **theirs})
+        out = answer("y\n", None, *args)
+        self.assertEqual(self.pairs(), {"/app/a": "exported"})
         undo(out)
-        self.assertEqual(self.pairs(), {"/app/a": "1", "/app/d": "1", **theirs})
-
-    def test_undo_leaves_out_other_writers(self):
-        self.start(max_txn_ops=1)  # each deletion gets a revision of its own
-        old = {"/app/%d" % i: "1" for i in range(100)}
-        self.fill(old)
-        self.save(lines_of({"/app/0": "1"}))
-        theirs = {}
-        with start_command("import", self.url, self.path, "--prune", "/app/", "--yes") as p:
-            while p.poll() is None:
-                # The file lacks these keys, so we wait until the survey is over.
-                if self.node.get("/app/1").status == 404:
-                    key = "/app/theirs/%d" % len(theirs)
-                    self.assertEqual(self.node.put(key, b"1").status, 204)
-                    theirs[key] = "1"
-            text = p.stderr.read()
-        self.assertEqual(p.returncode, 0, text)
-        undo(text)
-        self.assertEqual(self.pairs(), {**old, **theirs})
+        self.assertEqual(self.pairs(), {"/app/" + key: "1" for key in "abcd"})
 
 
 class Rights(unittest.TestCase):

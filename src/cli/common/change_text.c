@@ -83,11 +83,11 @@ static bool is_one_line(struct bytes v)
     return text_find(v, '\n') == NULL;
 }
 
-static void put_cut(struct buf *b, struct bytes line)
+static void put_cut(struct buf *b, struct bytes line, bool is_whole)
 {
     size_t len = line.len;
 
-    if (len > LONG_LINE) {
+    if (len > LONG_LINE && !is_whole) {
         for (len = LONG_LINE; (line.data[len] & 0xc0) == 0x80; len--) {
         }
     }
@@ -100,6 +100,7 @@ static void put_cut(struct buf *b, struct bytes line)
 struct diff {
     struct buf *out;
     size_t n;
+    bool is_whole;
 };
 
 static void put_line(void *arg, enum line_diff_kind kind, struct bytes line)
@@ -107,7 +108,7 @@ static void put_line(void *arg, enum line_diff_kind kind, struct bytes line)
     struct diff *d = arg;
     bool has_end = line.len > 0 && line.data[line.len - 1] == '\n';
 
-    if (d->n++ >= DIFF_LINES) {
+    if (!d->is_whole && d->n++ >= DIFF_LINES) {
         return;
     }
     if (kind == LINE_GAP) {
@@ -115,13 +116,14 @@ static void put_line(void *arg, enum line_diff_kind kind, struct bytes line)
         return;
     }
     buf_printf(d->out, "    %c ", (char)kind);
-    put_cut(d->out, (struct bytes){line.data, line.len - has_end});
+    put_cut(d->out, (struct bytes){line.data, line.len - has_end}, d->is_whole);
     buf_append_byte(d->out, '\n');
 }
 
-static void put_diff(struct buf *b, struct bytes before, struct bytes after)
+static void put_diff(struct buf *b, struct bytes before, struct bytes after,
+                     bool is_whole)
 {
-    struct diff d = {.out = b};
+    struct diff d = {.out = b, .is_whole = is_whole};
 
     line_diff(before, after, CONTEXT, put_line, &d);
     if (d.n > DIFF_LINES) {
@@ -133,7 +135,7 @@ static void put_diff(struct buf *b, struct bytes before, struct bytes after)
 /* Append the changed part of the long line `v`, with a little context. The
  * first `first` bytes and the last `last` bytes are unchanged. */
 static void put_difference(struct buf *b, struct bytes v, size_t first,
-                           size_t last)
+                           size_t last, bool is_whole)
 {
     size_t from = first > CONTEXT * 10 ? first - CONTEXT * 10 : 0;
     size_t to = v.len - last + CONTEXT * 10;
@@ -146,12 +148,12 @@ static void put_difference(struct buf *b, struct bytes v, size_t first,
         to++;
     }
     buf_append_str(b, from > 0 ? "..." : "");
-    put_cut(b, (struct bytes){v.data + from, to - from});
+    put_cut(b, (struct bytes){v.data + from, to - from}, is_whole);
     buf_append_str(b, to < v.len ? "..." : "");
 }
 
 static void put_long_lines(struct buf *b, struct bytes before,
-                           struct bytes after)
+                           struct bytes after, bool is_whole)
 {
     size_t least = before.len < after.len ? before.len : after.len;
     size_t first = 0;
@@ -165,19 +167,19 @@ static void put_long_lines(struct buf *b, struct bytes before,
         last++;
     }
     buf_append_str(b, "\n    - ");
-    put_difference(b, before, first, last);
+    put_difference(b, before, first, last, is_whole);
     buf_append_str(b, "\n    + ");
-    put_difference(b, after, first, last);
+    put_difference(b, after, first, last, is_whole);
     buf_append_byte(b, '\n');
 }
 
 /* Append a value that has no line break. */
-static void put_short(struct buf *b, struct bytes v)
+static void put_short(struct buf *b, struct bytes v, bool is_whole)
 {
     if (v.len == 0) {
         buf_append_str(b, "(empty)");
     }
-    put_cut(b, v);
+    put_cut(b, v, is_whole);
 }
 
 static void put_bytes_changed(struct buf *b, const struct change_line *l)
@@ -192,7 +194,8 @@ static void put_bytes_changed(struct buf *b, const struct change_line *l)
     }
 }
 
-static void put_values(struct buf *b, const struct change_line *l)
+static void put_values(struct buf *b, const struct change_line *l,
+                       bool is_whole)
 {
     struct bytes before =
         l->has_before ? buf_bytes(&l->before) : (struct bytes){0};
@@ -212,18 +215,18 @@ static void put_values(struct buf *b, const struct change_line *l)
         put_bytes_changed(b, l);
     } else if (!is_line) {
         buf_printf(b, "%s\n", what);
-        put_diff(b, before, after);
+        put_diff(b, before, after, is_whole);
     } else if (*what != '\0') {
         buf_printf(b, "%s ", what);
-        put_short(b, l->has_value ? after : before);
+        put_short(b, l->has_value ? after : before, is_whole);
         buf_append_byte(b, '\n');
     } else if (before.len > SHORT_VALUE || after.len > SHORT_VALUE) {
-        put_long_lines(b, before, after);
+        put_long_lines(b, before, after, is_whole);
     } else {
         buf_append_str(b, "  ");
-        put_short(b, before);
+        put_short(b, before, is_whole);
         buf_append_str(b, " -> ");
-        put_short(b, after);
+        put_short(b, after, is_whole);
         buf_append_byte(b, '\n');
     }
 }
@@ -231,7 +234,13 @@ static void put_values(struct buf *b, const struct change_line *l)
 void change_text_put_key(struct buf *b, const struct change_line *l)
 {
     text_put_shown(b, buf_bytes(&l->key));
-    put_values(b, l);
+    put_values(b, l, false);
+}
+
+void change_text_put_whole(struct buf *b, const struct change_line *l)
+{
+    text_put_shown(b, buf_bytes(&l->key));
+    put_values(b, l, true);
 }
 
 void change_text_put_kept(struct buf *b, const struct change_line *l)

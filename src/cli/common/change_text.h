@@ -29,6 +29,9 @@ void change_text_put_colored(struct buf *b, const struct change_line *l);
 /* Append the key and the values of a change, without its time and author. */
 void change_text_put_key(struct buf *b, const struct change_line *l);
 
+/* Like change_text_put_key, but never cut a long diff or a long line. */
+void change_text_put_whole(struct buf *b, const struct change_line *l);
+
 /* Append a line about a key that an undo does not change:
  *
  *   kept: /config/a was written by ben at 2026-12-22 14:20:05 */

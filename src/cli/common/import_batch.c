@@ -7,12 +7,12 @@
 #include "src/cli/common/import_batch.h"
 
 #include <inttypes.h>
-#include <signal.h>
 
 #include "httpapi/aliases.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
+#include "src/cli/common/interruption.h"
 #include "src/cli/common/key_prefix.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
@@ -27,60 +27,23 @@ struct import_op {
     struct change_line line;
     struct import_condition when;
     struct import_lease lease; /* newly created if line.ttl is not 0 */
-    bool is_unchanged;         /* set by take_comparison */
 };
 
-/* --- signals that stop a batch --- */
+/* --- the life of a batch --- */
 
-static volatile sig_atomic_t caught_signal;
-
-static void on_signal(int number)
+void import_batch_init(struct import_batch *b, const struct endpoint *to)
 {
-    caught_signal = number;
-}
-
-/* Set the handler of SIGINT and SIGTERM, unless they are ignored. */
-static void handle_signals(void (*handler)(int))
-{
-    static const int numbers[] = {SIGINT, SIGTERM};
-    struct sigaction next = {.sa_handler = handler,
-                             .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
-    struct sigaction now;
-
-    for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
-        if (sigaction(numbers[i], NULL, &now) == 0 &&
-            now.sa_handler != SIG_IGN) {
-            (void)sigaction(numbers[i], &next, NULL);
-        }
-    }
-}
-
-/* Raise the signal that we caught earlier. A shell only stops a loop or a
- * script if the command was really killed by the signal. */
-static void end_by_signal(void)
-{
-    (void)fflush(stdout);
-    (void)raise((int)caught_signal);
-}
-
-void import_batch_init(struct import_batch *b, const struct endpoint *to,
-                       import_compared_cb *cb, void *arg)
-{
-    *b = (struct import_batch){
-        .to = to, .is_comparison = cb != NULL, .cb = cb, .arg = arg};
+    *b = (struct import_batch){.to = to};
     b->ops = xcalloc(BATCH_KEYS, sizeof(*b->ops));
     for (size_t i = 0; i < BATCH_KEYS; i++) {
         change_line_init(&b->ops[i].line);
     }
-    handle_signals(on_signal);
+    interruption_defer();
 }
 
 void import_batch_release(struct import_batch *b)
 {
-    handle_signals(SIG_DFL);
-    if (caught_signal != 0) {
-        (void)atexit(end_by_signal);
-    }
+    interruption_allow();
     for (size_t i = 0; i < BATCH_KEYS; i++) {
         change_line_release(&b->ops[i].line);
     }
@@ -141,19 +104,15 @@ static void put_conditional(struct buf *b, const char *before,
 
 /* Append a transaction for `n` keys. We don't nest a single conditional write,
  * because nesting needs a --max-txn-ops of at least 2. */
-static void put_txn(struct buf *b, bool is_read, const struct import_op *ops,
-                    size_t n)
+static void put_txn(struct buf *b, const struct import_op *ops, size_t n)
 {
-    if (n == 1 && !is_read && ops->when.kind != IMPORT_ALWAYS) {
+    if (n == 1 && ops->when.kind != IMPORT_ALWAYS) {
         put_conditional(b, "", ops);
         return;
     }
     for (size_t i = 0; i < n; i++) {
         buf_append_str(b, i == 0 ? "{\"success\":[" : ",");
-        if (is_read) {
-            put_key(b, "{\"requestRange\":", &ops[i]);
-            buf_append_str(b, "}}");
-        } else if (ops[i].when.kind == IMPORT_ALWAYS) {
+        if (ops[i].when.kind == IMPORT_ALWAYS) {
             put_operation(b, &ops[i]);
         } else {
             put_conditional(b, "{\"requestTxn\":", &ops[i]);
@@ -189,58 +148,6 @@ static uint64_t revision_of(const Etcd__RangeResponse *r)
     return r->n_kvs == 0 ? 0 : (uint64_t)r->kvs[0]->mod_revision;
 }
 
-static void take_comparison(struct import_batch *b, struct import_op *op,
-                            const Etcd__RangeResponse *r)
-{
-    struct change_line *l = &op->line;
-    struct import_current current = {.revision = revision_of(r)};
-
-    buf_reset(&l->before);
-    l->has_before = r->n_kvs > 0;
-    if (l->has_before) {
-        buf_append(&l->before, r->kvs[0]->value.data, r->kvs[0]->value.len);
-        current.has_lease = r->kvs[0]->lease != 0;
-        current.is_unchanged =
-            l->has_value && l->ttl == 0 && op->lease.id == 0 &&
-            !current.has_lease &&
-            bytes_equal(buf_bytes(&l->before), buf_bytes(&l->value));
-    }
-    op->is_unchanged = current.is_unchanged;
-    if (b->cb != NULL) {
-        b->cb(b->arg, l, current);
-    }
-}
-
-/* Return whether a transaction has changed any key. If it has not, the revision
- * in the response belongs to an earlier write, perhaps by another client. */
-static bool has_written(const Etcd__TxnResponse *r)
-{
-    for (size_t i = 0; i < r->n_responses; i++) {
-        const Etcd__ResponseOp *op = r->responses[i];
-
-        if (op->response_case == ETCD__RESPONSE_OP__RESPONSE_RESPONSE_PUT) {
-            return true;
-        }
-        if (op->response_case ==
-                ETCD__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE &&
-            op->response_delete_range->deleted > 0) {
-            return true;
-        }
-        if (op->response_case == ETCD__RESPONSE_OP__RESPONSE_RESPONSE_TXN &&
-            has_written(op->response_txn)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void report_write(const struct import_batch *b, uint64_t revision)
-{
-    if (b->written_cb != NULL) {
-        b->written_cb(b->arg, revision);
-    }
-}
-
 static int send_txn(struct import_batch *b, struct import_op *ops, size_t n,
                     struct errmsg *em)
 {
@@ -248,16 +155,13 @@ static int send_txn(struct import_batch *b, struct import_op *ops, size_t n,
     struct buf body = {0};
     int rc;
 
-    put_txn(&body, b->is_comparison, ops, n);
+    put_txn(&body, ops, n);
     rc = post(b, "/v3/kv/txn", &body, &etcd__txn_response__descriptor, &r, em);
     if (rc < 0) {
         return rc;
     }
     note_revision(b, r->header);
-    if (r->header != NULL && has_written(r)) {
-        report_write(b, (uint64_t)r->header->revision);
-    }
-    if (!r->succeeded && n == 1 && !b->is_comparison) {
+    if (!r->succeeded && n == 1) {
         b->n_refused++;
     } else if (r->n_responses != n) {
         rc = errmsg_text(em, ERR_MALFORMED,
@@ -266,12 +170,8 @@ static int send_txn(struct import_batch *b, struct import_op *ops, size_t n,
     for (size_t i = 0; i < n && r->n_responses == n; i++) {
         const Etcd__ResponseOp *op = r->responses[i];
 
-        if (op->response_case == ETCD__RESPONSE_OP__RESPONSE_RESPONSE_RANGE &&
-            b->is_comparison) {
-            take_comparison(b, &ops[i], op->response_range);
-        } else if (op->response_case ==
-                       ETCD__RESPONSE_OP__RESPONSE_RESPONSE_TXN &&
-                   !op->response_txn->succeeded) {
+        if (op->response_case == ETCD__RESPONSE_OP__RESPONSE_RESPONSE_TXN &&
+            !op->response_txn->succeeded) {
             b->n_refused++;
         } else {
             b->n_set++;
@@ -328,9 +228,6 @@ static int put_to_path(struct import_batch *b, const struct import_op *op,
     if (rc == 0 && b->revision == 0) {
         b->revision = change.revision;
     }
-    if (rc == 0) {
-        report_write(b, change.revision);
-    }
     return rc == ERR_CHANGED ? 0 : rc;
 }
 
@@ -347,9 +244,6 @@ static int put_with_api(struct import_batch *b, const struct import_op *op,
     if (rc == 0) {
         note_revision(b, r->header);
         b->n_set++;
-    }
-    if (rc == 0 && r->header != NULL) {
-        report_write(b, (uint64_t)r->header->revision);
     }
     cluster_free(r);
     return rc;
@@ -389,14 +283,9 @@ static int send_alone(struct import_batch *b, struct import_op *op,
 {
     Etcd__RangeResponse *r = NULL;
     struct buf key = {0};
-    int rc = b->is_comparison || op->when.kind != IMPORT_ALWAYS
-                 ? read_alone(b, op, &r, em)
-                 : 0;
+    int rc = op->when.kind != IMPORT_ALWAYS ? read_alone(b, op, &r, em) : 0;
 
-    if (r != NULL && b->is_comparison) {
-        note_revision(b, r->header);
-        take_comparison(b, op, r);
-    } else if (rc == 0) {
+    if (rc == 0) {
         rc = write_alone(b, op, r == NULL ? 0 : revision_of(r), em);
     }
     cluster_free(r);
@@ -417,9 +306,10 @@ static int send_alone(struct import_batch *b, struct import_op *op,
 static int send_ops(struct import_batch *b, struct import_op *ops, size_t n,
                     struct errmsg *em)
 {
-    int rc = caught_signal != 0 ? errmsg_text(em, ERR_STOPPED, "interrupted")
-             : n > 0            ? send_txn(b, ops, n, em)
-                                : 0;
+    int rc = interruption_is_pending()
+                 ? errmsg_text(em, ERR_STOPPED, "interrupted")
+             : n > 0 ? send_txn(b, ops, n, em)
+                     : 0;
 
     if (rc != ERR_TOO_LARGE) {
         return rc;
@@ -431,42 +321,12 @@ static int send_ops(struct import_batch *b, struct import_op *ops, size_t n,
     return rc < 0 ? rc : send_ops(b, ops + n / 2, n - n / 2, em);
 }
 
-/* Read the keys in the current transaction, and drop those that already have
- * the right value. Another client may write such a key just after we read it.
- * That is harmless, because it could equally have done so just after our write.
- *
- * A member may refuse the read but accept the write, for example if we only
- * have write permission. We then keep all keys that we could not compare. */
-static int drop_unchanged(struct import_batch *b, struct errmsg *em)
-{
-    struct import_batch reader = {.to = b->to, .is_comparison = true};
-    size_t n_kept = 0;
-    int rc = send_ops(&reader, b->ops, b->n, em);
-
-    if (rc < 0 && rc != ERR_PERMISSION_DENIED && rc != ERR_REFUSED) {
-        return rc;
-    }
-    for (size_t i = 0; i < b->n; i++) {
-        /* We swap the operations, because each of them owns its buffers. */
-        struct import_op op = b->ops[i];
-
-        if (!op.is_unchanged) {
-            b->ops[i] = b->ops[n_kept];
-            b->ops[n_kept++] = op;
-        }
-    }
-    b->n_unchanged += b->n - n_kept;
-    b->n = n_kept;
-    return 0;
-}
-
 int import_batch_send(struct import_batch *b, struct errmsg *em)
 {
-    int rc = b->skips_unchanged ? drop_unchanged(b, em) : 0;
     size_t n = b->n;
 
     b->n = b->bytes = 0;
-    return rc < 0 ? rc : send_ops(b, b->ops, n, em);
+    return send_ops(b, b->ops, n, em);
 }
 
 /* Return whether `key` is already in the current transaction. A transaction
@@ -521,12 +381,10 @@ int import_batch_add(struct import_batch *b, const struct change_line *l,
     buf_append(&op->line.key, l->key.data, l->key.len);
     buf_append(&op->line.value, l->value.data, l->value.len);
     op->line.has_value = l->has_value;
-    op->line.revision = l->revision;
     op->line.ttl = lease.id == 0 ? l->ttl : 0;
     op->when = when;
     op->lease = lease;
-    op->is_unchanged = false;
-    return op->line.ttl > 0 && !b->is_comparison ? find_lease(b, op, em) : 0;
+    return op->line.ttl > 0 ? find_lease(b, op, em) : 0;
 }
 
 int import_batch_check(const struct import_batch *b, struct errmsg *em)

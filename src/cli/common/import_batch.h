@@ -1,12 +1,11 @@
-/* A batch compares or writes many keys by grouping them into etcd transactions.
+/* A batch writes the keys that `undo --from` has taken from an archive or a
+ * backup, by grouping them into etcd transactions.
  *
  * A client cannot ask for a member's limits. So if a transaction exceeds
  * --max-txn-ops or --max-value-size, we split it in half and try again.
  *
- * While a batch exists, we catch SIGINT and SIGTERM and finish the current
- * transaction, so that we know how many keys were written. The batch functions
- * then return ERR_STOPPED, and we raise the signal again at exit. A second
- * signal ends the process at once. */
+ * While a batch exists, we defer signals (interruption.h) and finish the
+ * current transaction. The batch functions then return ERR_STOPPED. */
 
 #ifndef SRC_CLI_COMMON_IMPORT_BATCH_H
 #define SRC_CLI_COMMON_IMPORT_BATCH_H
@@ -35,55 +34,24 @@ struct import_lease {
     bool is_attached;
 };
 
-/* The state of a key in the cluster, apart from its value. */
-struct import_current {
-    uint64_t revision; /* last write, or 0 if the key does not exist */
-    bool has_lease;
-    /* The key already has the imported value, and has no TTL either in the file
-     * or in the cluster. A write would change nothing but the revision. */
-    bool is_unchanged;
-};
-
-/* Called for each key that we have compared. l->before holds the key's current
- * value in the cluster. */
-typedef void import_compared_cb(void *arg, const struct change_line *l,
-                                struct import_current current);
-
-/* Called with the new revision after each request that has changed
- * something. */
-typedef void import_written_cb(void *arg, uint64_t revision);
-
 struct import_batch {
     const struct endpoint *to;
-    bool is_comparison;
-    import_compared_cb *cb; /* may be NULL */
-    void *arg;
-
-    /* The caller may set these two before adding keys to write. If
-     * `skips_unchanged` is set, we read the keys before each transaction, and
-     * skip those that already have the right value. */
-    bool skips_unchanged;
-    import_written_cb *written_cb; /* called with `arg` */
 
     uint64_t revision; /* revision in the first response, or 0 */
     uint64_t n_set;
-    uint64_t n_unchanged; /* keys that we skipped; not counted in n_set */
-    uint64_t n_refused;   /* keys whose condition was false */
+    uint64_t n_refused; /* keys whose condition was false */
 
     struct import_op *ops; /* keys that are not sent yet */
     size_t n;
     size_t bytes;
 };
 
-/* Start a batch. If `cb` is set, the batch compares keys with the cluster. If
- * it is NULL, the batch writes them. Only one batch can exist at a time. */
-void import_batch_init(struct import_batch *b, const struct endpoint *to,
-                       import_compared_cb *cb, void *arg);
+/* Start a batch. Only one batch can exist at a time. */
+void import_batch_init(struct import_batch *b, const struct endpoint *to);
 void import_batch_release(struct import_batch *b);
 
 /* Add a key to the current transaction. If that is full, we send it first and
- * start a new one. If the line has no value, we delete the key. `when` is
- * ignored when comparing. */
+ * start a new one. If the line has no value, we delete the key. */
 MUST_CHECK int import_batch_add(struct import_batch *b,
                                 const struct change_line *l,
                                 struct import_condition when,

@@ -1,19 +1,14 @@
-/* `raftexample import` writes the keys from an export file (import_file.h) to
- * the cluster.
+/* `raftexample import` writes the keys from a file or a folder to the cluster.
+ * It takes these steps, and changes no key before the last:
  *
- * We read the input up to three times. The first pass validates every line. The
- * second finds keys that were written after the export. If there is a terminal,
- * the user must confirm that we may overwrite those. The last pass writes the
- * keys (src/cli/common/import_batch.h), and skips those that are unchanged.
- *
- * With --prune, we find the keys to delete after the first pass, and ask about
- * them before we write anything. We delete them last, and only if all writes
- * have succeeded. So if the file renames a key, it is never missing under both
- * names (import_prune.h). */
+ *   1. Read the whole input, once (import_file.h, import_folder.h).
+ *   2. Compare it with the cluster, which gives the plan (import_plan.h).
+ *   3. Check that the cluster would accept the plan (import_parts.h).
+ *   4. Show the plan (import_report.h), and ask if it destroys something.
+ *   5. Carry out exactly that plan (import_write.h). */
 
 #include <errno.h>
 #include <inttypes.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 
 #include <uv.h>
@@ -22,173 +17,177 @@
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
-#include "src/cli/common/change_text.h"
-#include "src/cli/common/import_batch.h"
-#include "src/cli/common/key_prefix.h"
 #include "src/cli/copies/import_file.h"
-#include "src/cli/copies/import_prune.h"
+#include "src/cli/copies/import_folder.h"
+#include "src/cli/copies/import_report.h"
+#include "src/cli/copies/import_write.h"
 #include "src/cli/terminal.h"
-
-#define SHOWN_MAX 50 /* maximum number of changes that are printed */
-
-enum pass {
-    CHECKING,
-    COMPARING,
-    WRITING,
-};
 
 struct import {
     const struct command_line *c;
-    struct bytes input;
+    bool is_stdin;
+    bool is_folder;
     struct key_prefix from;
-    struct import_prune *prune; /* NULL without --prune */
-    bool asks; /* we have a terminal to ask on, and --yes is not set */
-
-    enum pass pass;
     struct progress_bar bar;
-    struct import_batch batch;
+    struct buf name; /* of the key that we are adding */
     struct import_notes notes;
-    uint64_t n_read; /* keys read in this pass */
-    uint64_t n_keys;
     uint64_t n_expired;
-
-    /* Results of comparing the input with the cluster. */
-    uint64_t compared_at; /* revision of the first comparison, or 0 */
-    uint64_t n_new;
-    uint64_t n_same;
-    uint64_t n_timed; /* same value, but rewritten because of a TTL */
-    uint64_t n_older; /* value differs, but is not newer than the export */
-    uint64_t n_newer;
-    struct buf shown;
-    uint64_t n_shown;
+    bool has_revisions; /* the input says when some key was exported */
+    struct import_plan plan;
+    struct import_parts parts;
 };
 
-/* --- comparing the import with the cluster --- */
+/* --- reading the input --- */
 
-static void show(struct import *im, const struct change_line *l, bool is_newer)
+/* Add a key whose name is --to, if that is set, followed by `rest`. */
+static struct import_key *add_key(struct import *im, struct bytes rest,
+                                  struct bytes value)
 {
-    if (!im->asks && !im->c->dry_run) {
-        /* A script's output may end up in a log. We print every key name there
-         * but no values, because they may be secret. */
-        buf_append_str(&im->shown, "newer: ");
-        text_put_shown(&im->shown, buf_bytes(&l->key));
-        buf_append_byte(&im->shown, '\n');
-    } else if (im->n_shown++ < SHOWN_MAX) {
-        buf_append_str(&im->shown, is_newer ? "newer: " : "");
-        change_text_put_key(&im->shown, l);
-    }
+    buf_reset(&im->name);
+    buf_append_str(&im->name, im->c->target == NULL ? "" : im->c->target);
+    buf_append(&im->name, rest.data, rest.len);
+    progress_bar_count(&im->bar, im->plan.n_keys, 0, "keys");
+    return import_plan_add(&im->plan, buf_bytes(&im->name), value);
 }
 
-/* Count a key of the export as new, unchanged, older or newer. l->before is the
- * key's current value in the cluster. */
-static void on_compared(void *import, const struct change_line *l,
-                        struct import_current current)
+/* Implements import_folder_cb. */
+static int take_file(void *import, struct bytes name, struct bytes content,
+                     struct errmsg *em)
 {
-    struct import *im = import;
-
-    if (!l->has_before) {
-        im->n_new++;
-    } else if (im->c->missing ||
-               bytes_equal(buf_bytes(&l->before), buf_bytes(&l->value))) {
-        im->n_same++;
-        im->n_timed += !current.is_unchanged;
-        return;
-    } else if (l->revision > 0 && current.revision > l->revision) {
-        im->n_newer++;
-        show(im, l, true);
-        return;
-    } else {
-        im->n_older++;
-    }
-    if (im->c->dry_run) {
-        show(im, l, false);
-    }
-}
-
-/* --- the passes over the input --- */
-
-/* Replace --from at the beginning of a key by --to. Returns false if the key
- * does not begin with --from. */
-static bool rename_key(const struct import *im, struct buf *key)
-{
-    struct bytes from = key_prefix_of(&im->from, buf_bytes(key));
-    struct buf name = {0};
-
-    if (from.data == NULL) {
-        return false;
-    }
-    buf_append_str(&name, im->c->target);
-    buf_append(&name, key->data + from.len, key->len - from.len);
-    buf_release(key);
-    *key = name;
-    return true;
+    (void)em;
+    (void)add_key(import, name, content);
+    return 0;
 }
 
 /* Implements import_key_cb. */
-static int take_key(void *import, struct change_line *l, struct errmsg *em)
+static int take_line(void *import, struct change_line *l, struct errmsg *em)
 {
     struct import *im = import;
-    struct import_condition when = {IMPORT_ALWAYS, 0};
+    struct bytes from = key_prefix_of(&im->from, buf_bytes(&l->key));
 
-    if (im->c->from != NULL && !rename_key(im, &l->key)) {
+    (void)em;
+    if (from.data == NULL) {
         (void)snprintf(l->problem, sizeof(l->problem),
                        "its key does not begin with %s", im->c->from);
-        return 0;
+    } else if (l->has_expired) {
+        im->n_expired++;
+    } else {
+        struct bytes rest = {l->key.data + from.len, l->key.len - from.len};
+        struct import_key *k = add_key(im, rest, buf_bytes(&l->value));
+
+        k->ttl_s = l->ttl;
+        k->exported_at = l->revision;
+        im->has_revisions |= l->revision > 0;
     }
-    if (l->has_expired) { /* skip a key whose lease has expired */
-        im->n_expired += im->pass == CHECKING;
-        return 0;
-    }
-    progress_bar_count(&im->bar, im->n_read++, im->n_keys, "keys");
-    if (im->pass == CHECKING && im->prune != NULL) {
-        import_prune_keep(im->prune, buf_bytes(&l->key));
-    }
-    /* A hand-written line may have no revision. We then cannot tell whether the
-     * cluster's value is newer, so we don't compare it. */
-    if (im->pass == CHECKING ||
-        (im->pass == COMPARING && !im->c->dry_run && l->revision == 0)) {
-        return 0;
-    }
-    if (im->c->missing) {
-        when = (struct import_condition){IMPORT_IF_EQUAL, 0};
-    } else if (im->asks && l->revision > 0 && im->compared_at > 0) {
-        when = (struct import_condition){IMPORT_IF_UP_TO, im->compared_at};
-    }
-    return import_batch_add(&im->batch, l, when, (struct import_lease){0}, em);
+    return 0;
 }
 
-/* Implements import_written_cb. */
-static void on_written(void *import, uint64_t revision)
+/* We copy the file instead of mapping it, because the next run of a pipeline
+ * may already be rewriting it. */
+static int read_file(struct import *im, struct errmsg *em)
 {
-    struct import *im = import;
+    const char *path = im->c->words[1];
+    FILE *f = im->is_stdin ? stdin : fopen(path, "re");
+    struct buf text = {0};
+    size_t n;
 
-    if (im->prune != NULL) {
-        import_prune_note_write(im->prune, revision);
+    if (f == NULL) {
+        return errmsg_set(em, -errno, "%s", path);
     }
-}
+    while ((n = fread(buf_reserve(&text, 64 * KiB), 1, 64 * KiB, f)) > 0) {
+        buf_commit(&text, n);
+    }
+    int rc = ferror(f) ? errmsg_set(em, -errno, "%s", path)
+                       : import_file_read(buf_bytes(&text), take_line, im,
+                                          &im->notes, em);
 
-static int run_pass(struct import *im, enum pass pass, struct errmsg *em)
-{
-    static const char *const names[] = {"reading", "comparing", "importing"};
-    int rc;
-
-    im->pass = pass;
-    im->n_read = 0;
-    import_batch_init(&im->batch, &im->c->to,
-                      pass == COMPARING ? on_compared : NULL, im);
-    /* With --missing, we need not look for unchanged keys, because each write
-     * is conditional on the key not existing. */
-    im->batch.skips_unchanged = pass == WRITING && !im->c->missing;
-    im->batch.written_cb = on_written;
-    progress_bar_begin(&im->bar, names[pass]);
-    rc = import_file_read(im->input, take_key, im, &im->notes, em);
-    rc = rc < 0 ? rc : import_batch_send(&im->batch, em);
-    progress_bar_end(&im->bar);
-    import_batch_release(&im->batch);
+    buf_release(&text);
+    if (!im->is_stdin) {
+        (void)fclose(f);
+    }
     return rc;
 }
 
-/* --- what an import prints --- */
+static int read_input(struct import *im, struct errmsg *em)
+{
+    progress_bar_begin(&im->bar, "reading");
+    int rc = im->is_folder
+                 ? import_folder_read(im->c->words[1], take_file, im, em)
+                 : read_file(im, em);
+
+    progress_bar_end(&im->bar);
+    return rc;
+}
+
+/* --- mistakes in the flags and in the input --- */
+
+static int check_flags(const struct import *im, struct errmsg *em)
+{
+    const struct command_line *c = im->c;
+
+    if (c->prune.n > 1) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--prune can be set only once: name a folder that "
+                           "contains both, or run one import for each");
+    }
+    if (!im->is_folder && (c->from == NULL) != (c->target == NULL)) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--from and --to must be set together, unless you "
+                           "import a folder");
+    }
+    if (im->is_folder && (c->from != NULL || c->target == NULL ||
+                          !text_ends_in(c->target, "/"))) {
+        return errmsg_text(em, ERR_USAGE,
+                           "%s is a folder: set --to to a prefix that ends "
+                           "with a slash, such as /config/, and no --from",
+                           c->words[1]);
+    }
+    return 0;
+}
+
+/* Refuse an input with which --prune would delete too much. */
+static int check_for_pruning(const struct import *im, struct errmsg *em)
+{
+    const struct import_plan *p = &im->plan;
+    const char *input = im->is_folder ? "folder" : "file";
+    bool has_key_below = false;
+
+    if (p->n_keys == 0) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "the %s is empty, so nothing was changed: to delete "
+                           "all keys below %s, use raftexample del --prefix",
+                           input, p->prune.typed);
+    }
+    for (size_t i = 0; i < p->n_keys && !has_key_below; i++) {
+        has_key_below = import_prune_covers(&p->prune, p->keys[i]->name);
+    }
+    if (!has_key_below) {
+        return errmsg_text(
+            em, ERR_REFUSED,
+            "the %s has no key below %s, so nothing was changed: check the %s "
+            "and the prefix of --prune%s",
+            input, p->prune.typed, input,
+            im->c->target != NULL ? ", which applies to the names after --to"
+                                  : "");
+    }
+    if (im->notes.is_partial) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "--prune needs a complete file, so nothing was "
+                           "changed: export the keys without --limit");
+    }
+    return 0;
+}
+
+static int check_input(const struct import *im, struct errmsg *em)
+{
+    if (im->notes.lacks_values) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "the file has no values: export the keys without "
+                           "--keys-only; if they really are empty, write lines "
+                           "such as {\"key\":\"/a\",\"value\":\"\"}");
+    }
+    return im->c->prune.n > 0 ? check_for_pruning(im, em) : 0;
+}
 
 static void print_notes(const struct import_notes *n)
 {
@@ -216,290 +215,201 @@ static void print_notes(const struct import_notes *n)
     }
 }
 
-static void print_shown(const struct import *im)
+/* --- making and showing the plan --- */
+
+static int make_plan(struct import *im, struct errmsg *em)
 {
-    if (im->shown.len > 0) {
-        (void)fwrite(im->shown.data, 1, im->shown.len,
-                     im->asks || im->c->dry_run ? stdout : stderr);
+    int rc = read_input(im, em);
+
+    rc = rc < 0 ? rc : check_input(im, em);
+    if (rc < 0) {
+        return rc;
     }
-    if (im->n_shown > SHOWN_MAX) {
-        (void)printf("and %" PRIu64 " more keys\n", im->n_shown - SHOWN_MAX);
+    print_notes(&im->notes);
+    rc = import_plan_compare(&im->plan, &im->c->to, em);
+    if (rc < 0) {
+        return errmsg_prefix(em, rc, "nothing was changed");
     }
+    if (im->plan.is_blind) {
+        (void)fputs("warning: you may not read these keys, so they are "
+                    "overwritten without a comparison\n",
+                    stderr);
+    }
+    return import_plan_check(&im->plan, em);
 }
 
-static void print_plan(const struct import *im)
+/* Check that the cluster would accept the plan, and warn if it takes several
+ * transactions. */
+static int make_parts(struct import *im, struct errmsg *em)
 {
-    print_shown(im);
-    if (im->c->missing) {
-        (void)printf("%" PRIu64 " keys would be set; %" PRIu64
-                     " exist already\n",
-                     im->n_new, im->n_same);
-        return;
-    }
-    (void)printf("%" PRIu64 " keys would be set: %" PRIu64 " new, %" PRIu64
-                 " with another value, %" PRIu64 " unchanged\n",
-                 im->n_new + im->n_older + im->n_newer + im->n_same, im->n_new,
-                 im->n_older + im->n_newer, im->n_same);
-    if (im->n_newer > 0) {
-        (void)printf("%" PRIu64 " of them were written after the export\n",
-                     im->n_newer);
-    }
-    if (im->n_timed > 0) {
-        (void)printf("%" PRIu64 " of the unchanged keys would be written, "
-                     "because they have a TTL in the file or in the cluster\n",
-                     im->n_timed);
-    }
-}
+    int rc = import_parts_make(&im->plan, &im->parts, em);
 
-/* Return how many keys we know to have the value from the file, whether or not
- * we had to write them. */
-static uint64_t count_set(const struct import *im)
-{
-    return im->batch.n_set + im->batch.n_unchanged;
-}
-
-/* Scripts compare the "keys are set" count with the number of keys in their
- * file. So we include unchanged keys in that count, and mention them separately
- * on stderr. */
-static void print_result(const struct import *im)
-{
-    (void)printf("%" PRIu64 " keys are set\n", count_set(im));
-    if (im->batch.n_unchanged > 0) {
-        (void)fflush(stdout);
+    if (rc < 0) {
+        return errmsg_prefix(em, rc, "nothing was changed");
+    }
+    if (im->parts.n > 1) {
         (void)fprintf(stderr,
-                      "%" PRIu64 " of them were unchanged, and were not "
-                      "written again\n",
-                      im->batch.n_unchanged);
+                      "warning: this import has %zu parts, so readers can see "
+                      "a mix of old and new keys while it runs\n",
+                      im->parts.n);
     }
-    if (im->c->missing) {
-        (void)printf("skipped, because they already exist: %" PRIu64 "\n",
-                     im->batch.n_refused);
-    }
+    return 0;
+}
+
+static int show_changes(const struct import *im, bool has_reader,
+                        struct errmsg *em)
+{
+    enum import_view view = im->c->json  ? IMPORT_VIEW_JSON
+                            : has_reader ? IMPORT_VIEW_DIFF
+                                         : IMPORT_VIEW_NAMES;
+
+    return import_report_changes(&im->plan, view, em);
+}
+
+/* Print `summary` and release it. With --json, stdout has only the plan. */
+static void print_summary(const struct import *im, struct buf *summary)
+{
     if (im->n_expired > 0) {
-        (void)printf("skipped, because they have expired: %" PRIu64 "\n",
-                     im->n_expired);
+        buf_printf(summary, "skipped, because they have expired: %" PRIu64 "\n",
+                   im->n_expired);
     }
+    (void)fputs(buf_cstr(summary), im->c->json ? stderr : stdout);
+    (void)fflush(stdout);
+    buf_release(summary);
+}
+
+/* We show the plan before we check it, because a reviewer may have only the
+ * right to read. */
+static int run_dry(struct import *im, struct errmsg *em)
+{
+    struct buf summary = {0};
+    int rc = terminal_allow_closed_pipe(show_changes(im, true, em));
+
+    if (rc < 0) {
+        return rc;
+    }
+    import_report_forecast(&summary, &im->plan);
+    print_summary(im, &summary);
+    return make_parts(im, em);
+}
+
+/* --- asking for confirmation --- */
+
+/* Append what the user has to agree to, if there is anything. */
+static void put_question(struct buf *b, const struct import *im)
+{
+    const struct import_plan *p = &im->plan;
+    size_t n_deletions = p->counts[IMPORT_DELETE];
+
+    if (p->is_blind && im->has_revisions) {
+        buf_append_str(b, "overwrite keys that may be newer than the export");
+    }
+    if (p->n_newer > 0) {
+        buf_printf(b, "overwrite %zu %s written after the export", p->n_newer,
+                   p->n_newer == 1 ? "key that was" : "keys that were");
+    }
+    if (n_deletions > 0) {
+        buf_printf(b, "%sdelete %zu %s below %s that the %s lacks",
+                   b->len > 0 ? ", and " : "", n_deletions,
+                   n_deletions == 1 ? "key" : "keys", p->prune.typed,
+                   im->is_folder ? "folder" : "file");
+    }
+}
+
+static int show_and_confirm(const struct import *im, struct errmsg *em)
+{
+    bool has_terminal = uv_guess_handle(im->is_stdin ? 2 : 0) == UV_TTY;
+    struct buf question = {0};
+
+    if (!im->c->yes) {
+        put_question(&question, im);
+    }
+    bool must_ask = question.len > 0;
+    int rc = show_changes(im, must_ask && has_terminal, em);
+
+    if (rc == 0 && must_ask && !has_terminal) {
+        rc = errmsg_text(em, ERR_REFUSED,
+                         "there is no terminal to ask for confirmation, so "
+                         "nothing was changed: add --dry-run to see the "
+                         "changes, or --yes to %s",
+                         buf_cstr(&question));
+    } else if (rc == 0 && must_ask && !terminal_confirm(buf_cstr(&question))) {
+        rc = errmsg_text(em, ERR_REFUSED, "import cancelled: no keys were set");
+    }
+    buf_release(&question);
+    return rc;
 }
 
 /* --- the command "import" --- */
 
-/* List the keys that were written after the export. Without a terminal, we only
- * warn and then overwrite them, because scripts rely on that. */
-static int review_newer(struct import *im, struct errmsg *em)
+static int carry_out(struct import *im, struct errmsg *em)
 {
-    int rc = run_pass(im, COMPARING, em);
+    size_t n_unchanged = 0;
+    struct buf summary = {0};
+    int rc = make_parts(im, em);
 
-    if (rc < 0 && rc != ERR_STOPPED && !im->asks) {
-        /* The script may have the right to write, but not to read. */
-        (void)fprintf(stderr, "warning: newer values cannot be listed: %s\n",
-                      em->text);
-        return 0;
-    }
+    rc = rc < 0 ? rc : show_and_confirm(im, em);
     if (rc < 0) {
-        return rc == ERR_STOPPED
-                   ? rc
-                   : errmsg_prefix(
-                         em, rc,
-                         "the current values could not be read (to "
-                         "overwrite them without a comparison, add --yes)");
+        return rc;
     }
-    im->compared_at = im->batch.revision;
-    print_shown(im);
-    if (im->n_newer > 0 && !im->asks) {
+    /* We count before we write, because that can replace the plan. */
+    for (size_t i = 0; i < im->plan.n_keys; i++) {
+        const struct import_key *k = im->plan.keys[i];
+
+        n_unchanged += k->is_in_input && k->action == IMPORT_KEEP;
+    }
+    import_report_result(&summary, &im->plan);
+    rc = import_write(&im->plan, &im->parts, em);
+    if (rc < 0) {
+        buf_release(&summary);
+        return rc;
+    }
+    print_summary(im, &summary);
+    if (n_unchanged > 0) {
         (void)fprintf(stderr,
-                      "warning: overwriting these %" PRIu64
-                      " keys, which were written after the export; raftexample "
-                      "export with --at %" PRIu64
-                      " shows their previous values\n",
-                      im->n_newer, im->compared_at);
+                      "%zu of them were unchanged, and were not written "
+                      "again\n",
+                      n_unchanged);
     }
     return 0;
 }
 
-static uint64_t count_deletions(const struct import *im)
+static int run(struct import *im, struct errmsg *em)
 {
-    return im->prune != NULL ? import_prune_count(im->prune) : 0;
-}
-
-/* Ask for confirmation once, covering both the overwrites and the deletions. */
-static int confirm(const struct import *im, struct errmsg *em)
-{
-    struct buf question = {0};
-    bool is_confirmed;
-
-    if (im->n_newer > 0) {
-        buf_printf(&question,
-                   "overwrite %" PRIu64
-                   " keys that were written after the export",
-                   im->n_newer);
-    }
-    if (count_deletions(im) > 0) {
-        import_prune_list(im->prune, SHOWN_MAX);
-        buf_append_str(&question, im->n_newer > 0 ? ", and " : "");
-        import_prune_put_question(&question, im->prune);
-    }
-    is_confirmed = question.len == 0 || terminal_confirm(buf_cstr(&question));
-    buf_release(&question);
-    return is_confirmed ? 0
-                        : errmsg_text(em, ERR_REFUSED,
-                                      "import cancelled: no keys were set");
-}
-
-/* Refuse to delete keys if nobody can confirm it. */
-static int refuse_unconfirmed(const struct import *im, struct errmsg *em)
-{
-    struct buf question = {0};
-
-    import_prune_put_question(&question, im->prune);
-    (void)errmsg_text(em, ERR_REFUSED,
-                      "there is no terminal to ask for confirmation, so "
-                      "nothing was changed: add --dry-run to see the changes, "
-                      "or --yes to %s",
-                      buf_cstr(&question));
-    buf_release(&question);
-    return ERR_REFUSED;
-}
-
-static int show_plan(struct import *im, struct errmsg *em)
-{
-    int rc = run_pass(im, COMPARING, em);
+    int rc = make_plan(im, em);
 
     if (rc < 0) {
         return rc;
     }
-    print_plan(im);
-    if (im->prune != NULL) {
-        import_prune_print_plan(im->prune);
-    }
-    return 0;
-}
+    bool differs = import_plan_differs(&im->plan);
 
-static int review_and_set(struct import *im, struct errmsg *em)
-{
-    const struct command_line *c = im->c;
-    int rc;
-
-    if (count_deletions(im) > 0 && !c->yes && !im->asks) {
-        return refuse_unconfirmed(im, em);
+    rc = im->c->dry_run ? run_dry(im, em) : carry_out(im, em);
+    if (rc == 0 && im->c->exit_code && differs) {
+        return errmsg_text(em, ERR_ANSWER_IS_NO, "%s", "");
     }
-    rc = c->yes || c->missing ? 0 : review_newer(im, em);
-    if (rc == 0 && im->asks) {
-        rc = confirm(im, em);
-    }
-    rc = rc < 0 ? rc : run_pass(im, WRITING, em);
-    if (rc == 0 && !c->missing) {
-        rc = import_batch_check(&im->batch, em);
-    }
-    if (rc == 0) {
-        print_result(im);
-    }
-    return rc;
-}
-
-static int check_and_set(struct import *im, struct errmsg *em)
-{
-    const struct command_line *c = im->c;
-    int rc = run_pass(im, CHECKING, em);
-
-    if (rc < 0) {
-        return rc;
-    }
-    if (im->notes.lacks_values && !c->yes) {
-        return errmsg_text(em, ERR_REFUSED,
-                           "the file has no values: export the keys without "
-                           "--keys-only, or add --yes if all values are empty");
-    }
-    print_notes(&im->notes);
-    im->n_keys = im->n_read;
-    if (im->prune != NULL) {
-        rc = import_prune_survey(im->prune, &im->notes, em);
-    }
-    if (rc < 0) {
-        return rc;
-    }
-    return c->dry_run ? show_plan(im, em) : review_and_set(im, em);
-}
-
-static int run_import(struct import *im, struct errmsg *em)
-{
-    int rc;
-
-    key_prefix_init(&im->from, im->c->from == NULL ? "" : im->c->from);
-    im->prune = im->c->prune != NULL ? import_prune_new(im->c) : NULL;
-    rc = check_and_set(im, em);
-    if (rc == ERR_STOPPED && im->pass != WRITING) {
-        (void)errmsg_text(em, rc, "interrupted: 0 keys were set");
-    } else if (rc == ERR_STOPPED) {
-        (void)errmsg_text(em, rc,
-                          "interrupted: %" PRIu64 " of %" PRIu64
-                          " keys were set; the import can be repeated",
-                          count_set(im), im->n_keys);
-    } else if (rc < 0 && im->batch.n_set > 0) {
-        (void)errmsg_prefix(
-            em, rc,
-            "%" PRIu64
-            " keys were set before this error; the import can be repeated",
-            count_set(im));
-    } else if (rc == 0 && im->prune != NULL && !im->c->dry_run) {
-        rc = import_prune_delete(im->prune, em);
-    }
-    import_prune_free(im->prune);
-    key_prefix_release(&im->from);
-    buf_release(&im->shown);
-    return rc;
-}
-
-/* Run the import on the content of `f`. We mmap a regular file, because it may
- * be larger than memory. A pipe cannot be mapped, so we read it into a
- * buffer. */
-static int import_from(struct import *im, FILE *f, struct errmsg *em)
-{
-    void *map = MAP_FAILED;
-    struct buf copy = {0};
-    struct stat st;
-    size_t n;
-    int rc;
-
-    if (fstat(fileno(f), &st) == 0 && ftello(f) == 0 &&
-        (uint64_t)st.st_size < SIZE_MAX) {
-        map = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fileno(f),
-                   0);
-    }
-    if (map != MAP_FAILED) {
-        im->input = (struct bytes){map, (size_t)st.st_size};
-        rc = run_import(im, em);
-        (void)munmap(map, im->input.len);
-        return rc;
-    }
-    while ((n = fread(buf_reserve(&copy, 64 * KiB), 1, 64 * KiB, f)) > 0) {
-        buf_commit(&copy, n);
-    }
-    im->input = buf_bytes(&copy);
-    rc = ferror(f) ? errmsg_set(em, -errno, "%s", im->c->words[1])
-                   : run_import(im, em);
-    buf_release(&copy);
     return rc;
 }
 
 int import_run(const struct command_line *c, struct errmsg *em)
 {
-    bool is_stdin = strcmp(c->words[1], "-") == 0;
-    struct import im = {
-        .c = c, .asks = !c->yes && uv_guess_handle(is_stdin ? 2 : 0) == UV_TTY};
-    FILE *f;
-    int rc;
+    struct import im = {.c = c, .is_stdin = strcmp(c->words[1], "-") == 0};
+    struct stat st;
 
-    if ((c->from == NULL) != (c->target == NULL)) {
-        return errmsg_text(em, ERR_USAGE,
-                           "--from and --to must be set together");
-    }
-    f = is_stdin ? stdin : fopen(c->words[1], "re");
-    if (f == NULL) {
+    if (!im.is_stdin && stat(c->words[1], &st) < 0) {
         return errmsg_set(em, -errno, "%s", c->words[1]);
     }
-    rc = import_from(&im, f, em);
-    if (!is_stdin) {
-        (void)fclose(f);
+    im.is_folder = !im.is_stdin && S_ISDIR(st.st_mode);
+    int rc = check_flags(&im, em);
+
+    if (rc < 0) {
+        return rc;
     }
+    key_prefix_init(&im.from, c->from == NULL ? "" : c->from);
+    import_plan_init(&im.plan, c);
+    rc = run(&im, em);
+    import_parts_release(&im.parts);
+    import_plan_release(&im.plan);
+    key_prefix_release(&im.from);
+    buf_release(&im.name);
     return rc;
 }

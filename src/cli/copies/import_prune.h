@@ -1,65 +1,51 @@
-/* `import --prune` deletes the keys under a prefix that are not in the imported
- * file.
- *
- * The import first tells us all keys in its file. import_prune_survey then
- * lists the prefix in the cluster, and remembers which keys to delete. After
- * the import has written its keys, we delete exactly those, unless they have
- * changed.
+/* `import --prune` deletes the keys under a prefix that are not in its input.
+ * This file knows which keys that prefix covers.
  *
  * The prefix matches all its spellings, that is, all ways to percent-encode it
  * (src/cli/common/key_prefix.h). But we compare keys byte by byte, because that
  * is how an import writes them. So if the file has "/my keys/a", we delete
- * /my%20keys/a, which could otherwise hide the new value from some clients.
- *
- * We never delete a key that has a lease. It is often a lock, whose owner would
- * go on working, and an undo would not bring it back. */
+ * /my%20keys/a, which could otherwise hide the new value from some clients. */
 
 #ifndef SRC_CLI_COPIES_IMPORT_PRUNE_H
 #define SRC_CLI_COPIES_IMPORT_PRUNE_H
 
-#include "src/base/buf.h"
-#include "src/base/err.h"
+#include "httpapi/aliases.h"
+#include "src/cli/common/key_prefix.h"
+#include "src/cli/copies/import_lookup.h"
 
-struct command_line;
-struct import_notes;
-struct import_prune; /* opaque */
+struct import_prune {
+    const char *typed; /* the prefix, or NULL without --prune; borrowed */
+    struct key_prefix prefix;
+    /* The first spelling is what the user typed. There are none without
+     * --prune. They are borrowed from `prefix`. */
+    struct bytes spellings[1 + SPELLINGS_MAX];
+    size_t n_spellings;
+};
 
-/* Prepare to prune the prefix c->prune. `c` is borrowed, and must outlive the
- * result. */
-struct import_prune *import_prune_new(const struct command_line *c);
-void import_prune_free(struct import_prune *p); /* `p` may be NULL */
+/* `typed` may be NULL, and the prefix then covers no key. */
+void import_prune_init(struct import_prune *p, const char *typed,
+                       const struct endpoint *to);
+void import_prune_release(struct import_prune *p);
 
-/* Record that `key` is in the file, so that we won't delete it. Keys outside
- * the prefix are allowed. */
-void import_prune_keep(struct import_prune *p, struct bytes key);
+bool import_prune_covers(const struct import_prune *p, struct bytes key);
 
-/* Find the keys to delete. Changes nothing in the cluster. Returns ERR_REFUSED
- * if the file or the prefix looks like a mistake, ERR_STOPPED after a signal,
- * or an error of cluster_call. */
-MUST_CHECK int import_prune_survey(struct import_prune *p,
-                                   const struct import_notes *notes,
-                                   struct errmsg *em);
+/* Call `cb` at least once for each key that the prefix covers. We drop the
+ * other spellings if we may only read the one that the user typed. */
+MUST_CHECK int import_prune_list(struct import_prune *p,
+                                 struct import_lookup *l, import_name_cb *cb,
+                                 struct errmsg *em);
 
-/* Return how many keys import_prune_survey has chosen to delete. */
-uint64_t import_prune_count(const struct import_prune *p);
+/* Return whether the prefix is `key` itself or one of its folders. With the
+ * prefix /app, that is true for /app and /app/a, but not for /application. */
+bool import_prune_is_whole_name(const struct import_prune *p, struct bytes key);
 
-/* Print the names of up to `n_max` keys that would be deleted. */
-void import_prune_list(const struct import_prune *p, size_t n_max);
-
-/* For a dry run, print all the keys that we would delete, and their number. */
-void import_prune_print_plan(const struct import_prune *p);
-
-/* Append a text such as "delete 2 keys below /a/ that the file lacks". */
-void import_prune_put_question(struct buf *b, const struct import_prune *p);
-
-/* Record a revision that the import has written, so that the undo commands that
- * we suggest will cover it. */
-void import_prune_note_write(struct import_prune *p, uint64_t revision);
-
-/* Delete the keys, and print the result. If we deleted any, we also print how
- * to undo the import, even after an error. Returns ERR_CHANGED if we had to
- * skip a key because it was written after import_prune_survey. Other errors
- * come from import_batch_send. */
-MUST_CHECK int import_prune_delete(struct import_prune *p, struct errmsg *em);
+/* People type /app when they mean the folder /app/, and they should not lose
+ * /application as a result. We cannot just require the slash, because some keys
+ * use other separators, as in app.db.host. So if the input shows that the
+ * prefix is a whole name, call this for each key that would be deleted. It
+ * returns ERR_REFUSED for keys like /application. */
+MUST_CHECK int import_prune_check_neighbour(const struct import_prune *p,
+                                            struct bytes key,
+                                            struct errmsg *em);
 
 #endif /* SRC_CLI_COPIES_IMPORT_PRUNE_H */

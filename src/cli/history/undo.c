@@ -31,7 +31,7 @@ int undo_write(struct undo *u, undo_keys_cb *each_key,
 {
     struct import_batch b;
 
-    import_batch_init(&b, &u->c->to, NULL, NULL);
+    import_batch_init(&b, &u->c->to);
     int rc = each_key(u, p, &b, em);
 
     rc = rc < 0 ? rc : import_batch_send(&b, em);

@@ -1,0 +1,53 @@
+/* Divides the changes of a plan into parts. Each part is one transaction, and
+ * so one revision. An ordinary import has only one part.
+ *
+ * A part is written only if its keys still have the revisions in the plan.
+ * That alone would let two imports leave a mixture, if each changes other keys.
+ * So the first part also gets guards, as far as they fit. These are conditions
+ * on the keys that we do not write. */
+
+#ifndef SRC_CLI_COPIES_IMPORT_PARTS_H
+#define SRC_CLI_COPIES_IMPORT_PARTS_H
+
+#include "src/cli/copies/import_plan.h"
+
+/* Each level includes the one before it. */
+enum import_guards {
+    GUARDS_NONE,
+    GUARDS_FOLDER, /* no key below --prune has been created or written */
+    GUARDS_ALL,    /* the keys that we keep still have their revisions */
+};
+
+struct import_part {
+    struct import_key *const *keys; /* points into import_plan.changes */
+    size_t n_keys;
+    enum import_guards guards;
+};
+
+struct import_parts {
+    const struct import_plan *plan;
+    /* Whether the member has our calls for large transactions. etcd and
+     * release 0.8 lack them. */
+    bool are_large;
+    struct import_part *items;
+    size_t n;
+    size_t cap;
+};
+
+/* Divide the plan into parts, and make sure that the cluster would accept them:
+ * that they are small enough, that we may write their keys, and that there is
+ * room. This changes no key. Release *out even after an error. */
+MUST_CHECK int import_parts_make(const struct import_plan *plan,
+                                 struct import_parts *out, struct errmsg *em);
+void import_parts_release(struct import_parts *parts);
+
+/* Create the leases that a part needs, and append its transaction as JSON. */
+MUST_CHECK int import_parts_encode(const struct import_parts *parts,
+                                   const struct import_part *part,
+                                   const struct endpoint *to, struct buf *body,
+                                   struct errmsg *em);
+
+/* Return the path to which such a transaction is sent. */
+const char *import_parts_target(const struct import_parts *parts);
+
+#endif /* SRC_CLI_COPIES_IMPORT_PARTS_H */

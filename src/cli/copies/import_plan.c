@@ -1,0 +1,252 @@
+/* Makes the plan of an import (see import_plan.h).
+ *
+ * We do not read all keys at one revision, because the cluster might forget
+ * that revision before we are done. If a key changes while we read, the
+ * conditions of the write will notice (import_parts.h). */
+
+#include "src/cli/copies/import_plan.h"
+
+#include "src/base/alloc.h"
+#include "src/cli/command_line.h"
+#include "src/cli/common/key_text.h"
+#include "src/cli/copies/import_lookup.h"
+#include "src/kv/kvstore.h"
+
+/* --- the list of keys --- */
+
+void import_plan_init(struct import_plan *p, const struct command_line *c)
+{
+    *p = (struct import_plan){.c = c};
+    import_prune_init(&p->prune, c->prune.n > 0 ? c->prune.items[0] : NULL,
+                      &c->to);
+}
+
+static void forget_before(struct import_key *k)
+{
+    xfree((void *)k->before.data);
+    k->before = (struct bytes){NULL, 0};
+}
+
+static void free_key(struct import_key *k)
+{
+    forget_before(k);
+    xfree(k);
+}
+
+void import_plan_release(struct import_plan *p)
+{
+    for (size_t i = 0; i < p->n_keys; i++) {
+        free_key(p->keys[i]);
+    }
+    xfree(p->keys);
+    xfree(p->changes);
+    import_prune_release(&p->prune);
+}
+
+struct import_key *import_plan_add(struct import_plan *p, struct bytes name,
+                                   struct bytes value)
+{
+    struct import_key *k = xcalloc(1, sizeof(*k) + name.len + value.len);
+
+    ASSERT(name.len > 0);
+    memcpy(k->data, name.data, name.len);
+    if (value.len > 0) {
+        memcpy(k->data + name.len, value.data, value.len);
+    }
+    k->name = (struct bytes){k->data, name.len};
+    k->value = (struct bytes){k->data + name.len, value.len};
+    k->position = p->n_added++;
+    k->is_in_input = true;
+    p->keys =
+        xgrow(p->keys, &p->cap, p->n_keys + 1, sizeof(struct import_key *));
+    p->keys[p->n_keys++] = k;
+    return k;
+}
+
+/* Among keys with the same name, the one that counts sorts last. */
+static int compare_keys(const void *a, const void *b)
+{
+    const struct import_key *left = *(struct import_key *const *)a;
+    const struct import_key *right = *(struct import_key *const *)b;
+    int order = key_compare(left->name, right->name);
+
+    if (order != 0) {
+        return order;
+    }
+    if (left->is_in_input != right->is_in_input) {
+        return left->is_in_input ? 1 : -1;
+    }
+    return (left->position > right->position) -
+           (left->position < right->position);
+}
+
+void import_keys_sort(struct import_key **keys, size_t n)
+{
+    if (n > 1) {
+        qsort(keys, n, sizeof(struct import_key *), compare_keys);
+    }
+}
+
+static void sort_and_drop_duplicates(struct import_plan *p)
+{
+    size_t n = 0;
+
+    import_keys_sort(p->keys, p->n_keys);
+    for (size_t i = 0; i < p->n_keys; i++) {
+        if (i + 1 < p->n_keys &&
+            bytes_equal(p->keys[i]->name, p->keys[i + 1]->name)) {
+            free_key(p->keys[i]);
+        } else {
+            p->keys[n++] = p->keys[i];
+        }
+    }
+    p->n_keys = n;
+}
+
+/* --- comparing the input with the cluster --- */
+
+/* Implements import_name_cb. */
+static void on_listed(void *plan, struct bytes name)
+{
+    import_plan_add(plan, name, (struct bytes){NULL, 0})->is_in_input = false;
+}
+
+/* `now` is NULL if the key does not exist. */
+static enum import_action action_for(const struct import_plan *p,
+                                     const struct import_key *k,
+                                     const Etcd__KeyValue *now)
+{
+    if (now == NULL) {
+        return k->is_in_input ? IMPORT_CREATE : IMPORT_KEEP;
+    }
+    if (!k->is_in_input) {
+        return now->lease != 0 ? IMPORT_SPARE : IMPORT_DELETE;
+    }
+    if (p->c->missing) {
+        return IMPORT_SPARE;
+    }
+    if (!bytes_equal(k->value, import_bytes_of(now->value)) ||
+        (k->ttl_s > 0) != (now->lease != 0)) {
+        return IMPORT_CHANGE;
+    }
+    return k->ttl_s > 0 ? IMPORT_RENEW : IMPORT_KEEP;
+}
+
+/* Implements import_found_cb. */
+static void on_found(void *plan, struct import_key *k,
+                     const Etcd__KeyValue *now)
+{
+    k->action = action_for(plan, k, now);
+    k->revision = now == NULL ? 0 : (uint64_t)now->mod_revision;
+    k->has_lease = now != NULL && now->lease != 0;
+    forget_before(k);
+    if (now != NULL && now->value.len > 0 &&
+        (k->action == IMPORT_CHANGE || k->action == IMPORT_DELETE)) {
+        k->before = (struct bytes){xmemdup(now->value.data, now->value.len),
+                                   now->value.len};
+    }
+}
+
+static void list_changes(struct import_plan *p)
+{
+    memset(p->counts, 0, sizeof(p->counts));
+    p->n_input = p->n_newer = p->n_changes = 0;
+    p->changes =
+        xrealloc_array(p->changes, p->n_keys + 1, sizeof(struct import_key *));
+    for (size_t i = 0; i < p->n_keys; i++) {
+        struct import_key *k = p->keys[i];
+
+        if (p->is_blind) {
+            k->action = IMPORT_OVERWRITE;
+        }
+        p->counts[k->action]++;
+        p->n_input += k->is_in_input;
+        p->n_newer += import_key_is_newer(k);
+        if (k->is_in_input && k->action != IMPORT_KEEP &&
+            k->action != IMPORT_SPARE) {
+            p->changes[p->n_changes++] = k;
+        }
+    }
+    for (size_t i = 0; i < p->n_keys; i++) {
+        if (p->keys[i]->action == IMPORT_DELETE) {
+            p->changes[p->n_changes++] = p->keys[i];
+        }
+    }
+}
+
+/* A login that may only write can still import, unless a flag depends on the
+ * present keys, or we have read them for an earlier plan. */
+static bool may_go_blind(const struct import_plan *p, int rc)
+{
+    const struct command_line *c = p->c;
+
+    return rc == ERR_PERMISSION_DENIED && p->first_revision == 0 &&
+           c->prune.n == 0 && !c->missing && !c->dry_run && !c->exit_code;
+}
+
+int import_plan_compare(struct import_plan *p, const struct endpoint *to,
+                        struct errmsg *em)
+{
+    struct import_lookup l = {.to = to, .ctx = p, .found_cb = on_found};
+    int rc = import_prune_list(&p->prune, &l, on_listed, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    sort_and_drop_duplicates(p);
+    rc = import_lookup_keys(&l, p->keys, p->n_keys, em);
+    p->last_revision = l.last_revision;
+    p->is_blind = may_go_blind(p, rc);
+    p->first_revision = l.first_revision;
+    if (rc < 0 && !p->is_blind) {
+        return errmsg_prefix(em, rc, "the current values could not be read");
+    }
+    list_changes(p);
+    return 0;
+}
+
+bool import_plan_differs(const struct import_plan *p)
+{
+    return p->n_changes > p->counts[IMPORT_RENEW];
+}
+
+/* --- mistakes in a plan --- */
+
+/* A key with a lease is often a lock or a registration. Without its lease, it
+ * would stay for ever. */
+static int check_lease(const struct import_key *k, struct errmsg *em)
+{
+    struct buf shown = {0};
+
+    if (k->action != IMPORT_CHANGE || !k->has_lease || k->ttl_s > 0) {
+        return 0;
+    }
+    key_text_put(&shown, k->name);
+    (void)errmsg_text(em, ERR_REFUSED,
+                      "%.200s would lose its lease and never expire, so "
+                      "nothing was changed: leave it out, give it a \"ttl\", "
+                      "or delete it first with raftexample del",
+                      buf_cstr(&shown));
+    buf_release(&shown);
+    return ERR_REFUSED;
+}
+
+int import_plan_check(const struct import_plan *p, struct errmsg *em)
+{
+    bool is_whole_name = false;
+    int rc = 0;
+
+    for (size_t i = 0; i < p->n_keys; i++) {
+        is_whole_name |=
+            p->keys[i]->is_in_input &&
+            import_prune_is_whole_name(&p->prune, p->keys[i]->name);
+    }
+    for (size_t i = 0; i < p->n_changes && rc == 0; i++) {
+        const struct import_key *k = p->changes[i];
+
+        rc = k->action == IMPORT_DELETE && is_whole_name
+                 ? import_prune_check_neighbour(&p->prune, k->name, em)
+                 : check_lease(k, em);
+    }
+    return rc;
+}

@@ -1,0 +1,258 @@
+"""raftexample import makes one plan, and carries it out in one transaction if it can.
+
+A relay between the command and a real node lets a test act at an exact point of an import: just
+before a part is written, or between the write and its response."""
+
+import hashlib
+import http.server
+import json
+import os
+import signal
+import subprocess
+import threading
+import unittest
+
+from cluster import BINARY, PATIENCE, Cluster
+from test_changes import run
+from test_history import revision_of
+from test_import import as_lines
+from test_import_prune import TTL, WithFolder, lines_of, undo, undo_commands
+
+WRITE = "/v3/kv/large-txn"
+
+
+class Relay(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        s = self.server
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        is_write = self.path == WRITE
+        s.n_writes += is_write
+        if is_write:
+            s.before(s.n_writes)
+        fields = {name: v for name, v in self.headers.items() if name.startswith(("X-", "Accept"))}
+        path = "/v3/none" if s.is_old and self.path.startswith(WRITE) else self.path
+        r = s.node.http(self.command, path, body or None, fields)
+        if is_write and s.after(s.n_writes) == "lose":
+            return
+        self.send_response(r.status)
+        for name, value in r.headers.items():
+            if name.startswith("x-") or name == "content-type":
+                self.send_header(name, value)
+        self.send_header("Content-Length", len(r.body))
+        self.end_headers()
+        self.wfile.write(r.body)
+
+    do_GET = do_POST
+
+    def log_message(self, *_):
+        pass
+
+
+def version(value, n=3):
+    return {"/app/%03d" % i: value for i in range(n)}
+
+
+class WithRelay(WithFolder):
+    def deploy(self, pairs, before=lambda n: None, after=lambda n: None, status=0, is_old=False):
+        """Import `pairs` into /app/, and return the command's stderr. We call `before` and `after`
+        with the number of each write. If `after` returns "lose", the command gets no response."""
+        relay = http.server.HTTPServer(("127.0.0.1", 0), Relay)
+        vars(relay).update(node=self.node, before=before, after=after, is_old=is_old, n_writes=0)
+        threading.Thread(target=relay.serve_forever, args=(0.01,), daemon=True).start()
+        self.addCleanup(relay.server_close)
+        self.addCleanup(relay.shutdown)
+        self.save(lines_of(pairs))
+        with subprocess.Popen(
+                [BINARY, "import", "http://127.0.0.1:%d" % relay.server_port, self.path, "--prune", "/app/", "--yes"],
+                stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
+                preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as self.process:
+            said = self.process.communicate(timeout=60 * PATIENCE)[1]
+        self.assertEqual(self.process.returncode, status, said)
+        return said
+
+    def revision(self):
+        return int(revision_of(self.node))
+
+
+class OneTransaction(WithRelay):
+    def test_thousand_keys_and_a_megabyte(self):
+        self.start(max_txn_ops=1)
+        old = version("old", 1500)
+        self.fill(old)
+        before = self.revision()
+        said = self.deploy(version("x" * 1040, 1000))
+        self.assertEqual(self.revision(), before + 1)
+        self.assertEqual(self.pairs(), version("x" * 1040, 1000))
+        self.assertNotIn("parts", said)
+        undo(said)
+        self.assertEqual(self.pairs(), old)
+
+    def test_any_change_since_the_plan_stops_it(self):
+        """The import changes 000, keeps 001, deletes 002, and creates `new`."""
+        for method, key in (("PUT", "000"), ("DELETE", "000"), ("PUT", "001"), ("DELETE", "001"),
+                            ("PUT", "002"), ("DELETE", "002"), ("PUT", "new"), ("PUT", "stranger")):
+            with self.subTest(method, key=key):
+                self.prune(version("old"), "/app/", "--yes")
+                before = self.revision()
+                said = self.deploy({"/app/000": "new", "/app/001": "old", "/app/new": "new"}, status=1,
+                                   before=lambda n: self.node.http(method, "/app/" + key, b"" if method == "PUT" else None))
+                self.assertIn("nothing was changed: another client has changed", said)
+                self.assertEqual(self.revision(), before + 1)
+                self.assertEqual(undo_commands(said), [])
+
+    def test_locks_and_other_folders_do_not_stop_it(self):
+        def others_write(_):
+            self.node.put("/app/lock", b"me", headers=TTL)
+            self.node.put("/other", b"1")
+
+        others_write(0)
+        self.deploy(version("new"), before=others_write)
+        self.assertEqual(self.pairs(), {**version("new"), "/app/lock": "me", "/other": "1"})
+
+    def test_lost_response(self):
+        """The import finds its own write, even if it only deletes, or others have written since."""
+        def lose(n):
+            if n == 1:
+                for key in ("/other", "/app/later", "/other"):
+                    self.node.put(key, b"theirs")
+                return "lose"
+
+        for new in (version("new", 2), version("old", 1)):
+            self.prune(version("old"), "/app/", "--yes")
+            before = self.revision()
+            said = self.deploy(new, after=lose)
+            self.assertIn("--to %d --until %d " % (before, before + 1), said)
+            undo(said)
+            self.assertEqual(self.pairs(), {**version("old"), "/app/later": "theirs", "/other": "theirs"})
+
+    def test_lost_refusal(self):
+        self.fill(version("old"))
+        said = self.deploy(version("new"), status=1, after=lambda n: "lose" if n == 1 else None,
+                           before=lambda n: n == 1 and self.node.put("/app/000", b"new"))
+        self.assertIn("nothing was changed", said)
+        self.assertEqual(undo_commands(said), [])
+
+    def test_undo_without_prune(self):
+        self.fill({"/a/x": "old", "/tea": "old"})
+        old = self.pairs()
+        for keys in (["/tea"], ["/a/x", "/a/y"], ["/tea", "/teapot"], ["/a/x", "b"], ["/ä", "/ö"]):
+            with self.subTest(keys):
+                undo(self.load(lines_of(dict.fromkeys(keys, "new"))).stderr)
+                self.assertEqual(self.pairs(), old)
+
+
+class Parts(WithRelay):
+    OLD, NEW = version("o" * 500, 30), version("n" * 500, 30)
+
+    def setUp(self):
+        self.start(max_value_size="1KiB")
+        self.fill(self.OLD)
+
+    def test_undo_leaves_out_other_writers(self):
+        said = self.deploy(self.NEW, before=lambda n: self.node.put("/app/lock%d" % n, b"1", headers=TTL) if n > 1 else 0)
+        self.assertRegex(said, r"this import has \d+ parts")
+        locks = {key: "1" for key in self.pairs() if "lock" in key}
+        self.assertEqual(len(undo_commands(said)), len(locks) + 1)
+        undo(said)
+        self.assertEqual(self.pairs(), {**self.OLD, **locks})
+
+    def test_overlap_fails(self):
+        """Another writer changes a key that we have yet to write, one that we have written, or a new one."""
+        for key in ("/app/029", "/app/000", "/app/stranger"):
+            with self.subTest(key):
+                self.prune(self.OLD, "/app/", "--yes")
+                said = self.deploy(self.NEW, status=1, before=lambda n: n == 2 and self.node.put(key, b"theirs"))
+                self.assertIn("another client has changed the keys", said)
+                undo(said)
+                self.assertEqual(self.pairs(), {**self.OLD, key: "theirs"})
+
+    def test_signals(self):
+        for number in (signal.SIGINT, signal.SIGTERM):
+            said = self.deploy(self.NEW, status=-number, after=lambda n: n == 2 and self.process.send_signal(number))
+            n_new = list(self.pairs().values()).count("n" * 500)
+            self.assertIn("%d of 30 changes were written: interrupted" % n_new, said)
+            undo(said)
+            self.assertEqual(self.pairs(), self.OLD)
+
+    def test_rewritten_file(self):
+        self.deploy(self.NEW, before=lambda n: self.save(""))
+        self.assertEqual(self.pairs(), self.NEW)
+
+    def test_member_without_large_transactions(self):
+        for ops in (1, 128):
+            self.start(max_txn_ops=ops)
+            self.fill(version("old", 140))
+            said = self.deploy(version("new", 130), is_old=True)
+            self.assertRegex(said, r"this import has \d+ parts")
+            self.assertEqual(self.pairs(), version("new", 130))
+            undo(said)
+            self.assertEqual(self.pairs(), version("old", 140))
+
+
+class Checks(WithFolder):
+    """What would stop a later part stops the import before its first write, and stops a dry run."""
+
+    def setUp(self):
+        pass
+
+    def check(self, pairs, reason, *flags):
+        for flag in ("--dry-run", "--yes"):
+            self.check_refused(lines_of(pairs), reason, flag, *flags)
+
+    def test_size(self):
+        self.start(max_value_size="1KiB")
+        self.check({**version("x" * 500, 30), "/z": "x" * 1025}, "/z, with a value of 1025 bytes")
+
+    def test_room(self):
+        self.start(max_data="3MiB")
+        self.check(version("x" * 900000, 3), "the import needs room for")
+        self.fill(version("x" * 900000, 2))
+        self.fill(version("y" * 900000, 2))
+
+    def test_rights(self):
+        c = Cluster(1, start=False, flags={"max-value-size": "1KiB"})
+        self.addCleanup(c.__exit__, None, None, None)
+        tokens = os.path.join(c.dir, "tokens")
+        with open(tokens, "w", encoding="utf-8") as f:
+            f.write("%s read,write /app/\n- read\n" % hashlib.sha256(b"deploy").hexdigest())
+        c[1].start(tokens=tokens)
+        c.wait_ready()
+        url = "http://127.0.0.1:%d" % c[1].port
+        for flag in ("--dry-run", "--yes"):
+            r = run("import", url, "-", flag, "--token", "deploy", input=lines_of({**version("x" * 500, 30), "/z": "1"}))
+            self.assertEqual(r.returncode, 1, r.stderr)
+            self.assertIn("permission denied", r.stderr)
+        self.assertEqual(c[1].get("/app/000").status, 404)
+
+
+class Showing(WithFolder):
+    def test_diff_is_whole(self):
+        def text(value):
+            return "".join("line %d: %s\n" % (i, value) for i in range(100)) + "x" * 300 + value + "\n"
+
+        self.fill({**version("old", 100), "/text": text("old")})
+        said = self.load(lines_of({**version("new", 100), "/text": text("new")}), "--dry-run").stdout
+        self.assertEqual(said.count("old -> new"), 100)
+        for line in text("new").splitlines():
+            self.assertIn("+ %s\n" % line, said)
+
+    def test_json_and_exit_code(self):
+        self.fill(version("old"))
+        text = lines_of({"/app/000": "new", "/app/001": "old"}) + as_lines([{"key": "/app/b", "value_base64": "/w=="}])
+        flags = ("--prune", "/app/", "--json", "--exit-code")
+        for flag in ("--dry-run", "--yes"):
+            self.assertEqual([json.loads(line) for line in self.load(text, *flags, flag, status=3).stdout.splitlines()],
+                             [{"key": "/app/000", "action": "change", "before": "old", "value": "new"},
+                              {"key": "/app/b", "action": "create", "value_base64": "/w=="},
+                              {"key": "/app/002", "action": "delete", "before": "old"}])
+        self.assertEqual(self.load(text, *flags, "--dry-run").stdout, "")
+
+    def test_keys_far_apart(self):
+        """With many foreign keys between its own, the import asks for its keys by name."""
+        self.fill(version("old", 100))
+        text = lines_of({"/app/000": "old", "/app/050a": "new", "/app/099": "new"})
+        self.assertIn("1 new, 1 with another value, 1 unchanged", self.load(text, "--dry-run").stdout)
+
+
+if __name__ == "__main__":
+    unittest.main()
