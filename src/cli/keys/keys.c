@@ -378,14 +378,23 @@ static int read_stdin(struct buf *b, struct errmsg *em)
     while (!b->failed && (n = fread(piece, 1, sizeof(piece), stdin)) > 0) {
         buf_append(b, piece, n);
     }
-    return b->failed       ? errmsg_set(em, ERR_TOO_LARGE, "the value")
-           : ferror(stdin) ? errmsg_set(em, -errno, "read stdin")
-                           : 0;
+    if (b->failed) {
+        return errmsg_set(em, ERR_TOO_LARGE, "the value");
+    }
+    if (ferror(stdin)) {
+        return errmsg_set(em, -errno, "read stdin");
+    }
+    /* Empty input usually comes from an unset variable, or from a command in a
+     * pipeline that has failed. */
+    return b->len > 0 ? 0
+                      : errmsg_text(em, ERR_REFUSED,
+                                    "the input is empty, so nothing was "
+                                    "written: to write an empty value, give "
+                                    "\"\" after the key");
 }
 
-/* We are about to write an empty value, which often comes from an unset
- * variable or a failed command in a pipeline. Return a warning if that may
- * erase an existing value, or else NULL. */
+/* We are about to write the value "", which may be an unset variable in quotes.
+ * Return a warning if that may erase an existing value, or else NULL. */
 static const char *loss_by_empty_value(struct key_command *cmd)
 {
     Etcd__RangeResponse *r;
@@ -394,7 +403,7 @@ static const char *loss_by_empty_value(struct key_command *cmd)
 
     if (key_get(&cmd->c->to, cmd->key, &r, &why) < 0) {
         /* We may have permission to write the key but not to read it. */
-        return "the input was empty, so the value is now empty";
+        return "the value is now empty";
     }
     if (r == NULL) {
         return NULL;
@@ -402,7 +411,8 @@ static const char *loss_by_empty_value(struct key_command *cmd)
     has_value = r->kvs[0]->value.len > 0;
     buf_append(&cmd->stored, r->kvs[0]->key.data, r->kvs[0]->key.len);
     cluster_free(r);
-    return has_value ? "the input was empty, so the old value is erased" : NULL;
+    return has_value ? "the new value is empty, so the old value is erased"
+                     : NULL;
 }
 
 static int put_key(struct key_command *cmd, struct errmsg *em)
