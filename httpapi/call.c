@@ -3,6 +3,9 @@
 
 #include "httpapi/call.h"
 
+#include <inttypes.h>
+
+#include "httpapi/foreign_paths.h"
 #include "httpapi/pair_json.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -294,6 +297,34 @@ struct request_summary httpapi_summarize(const struct httpapi_call *call)
     };
 }
 
+/* Return a hint if the path of a missing key suggests that the client has meant
+ * something else, or NULL. */
+static const char *explain_missing_key(const struct httpapi_call *call,
+                                       char why[FOREIGN_WHY_SIZE])
+{
+    struct bytes key = buf_bytes(&call->key);
+    const struct foreign_option *option =
+        foreign_api_find_option(key, (struct bytes){0});
+
+    return option != NULL ? foreign_api_explain(option, why)
+                          : route_missing_folder(&call->route, key);
+}
+
+/* We name only the client's own path, because it may not be allowed to read the
+ * names of keys. */
+static const char *explain_key_or_member(const struct httpapi_call *call,
+                                         char why[MOMENT_ERROR_SIZE])
+{
+    (void)snprintf(
+        why, MOMENT_ERROR_SIZE,
+        "this could mean a key or a member, because keys here may "
+        "be numbers, so nothing was deleted. For the key, run "
+        "raftexample del URL %.*s. For the member, run raftexample "
+        "member remove URL %" PRIu64 ", or add the header X-Member: true",
+        (int)call->key.len, (const char *)call->key.data, call->route.id);
+    return why;
+}
+
 void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
                  struct bytes value)
 {
@@ -301,7 +332,9 @@ void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
     int recorded = outcome;      /* we report this even if a condition fails */
     char why[MOMENT_ERROR_SIZE]; /* room for an error message */
 
-    static_assert(sizeof(why) >= LEVEL_TEXT_MAX, "room for all texts");
+    static_assert(sizeof(why) >= LEVEL_TEXT_MAX &&
+                      sizeof(why) >= FOREIGN_WHY_SIZE,
+                  "room for all texts");
     ASSERT(call->state == CALL_SUBMITTED || call->state == CALL_FEEDING);
     if (r->op == ROUTE_GET) {
         outcome = check_get(call, outcome, revision);
@@ -323,9 +356,11 @@ void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
     }
     struct route_answer a = route_for_browser(r, route_outcome(r, outcome));
     if (outcome == ERR_NOT_FOUND) {
-        const char *text = route_missing_folder(r, buf_bytes(&call->key));
+        const char *text = explain_missing_key(call, why);
 
         a.text = text != NULL ? text : a.text;
+    } else if (outcome == ERR_IS_KEY) {
+        a.text = explain_key_or_member(call, why);
     } else if (outcome == ERR_LEVEL) {
         members_explain_level(call->api->node, why);
         a.text = why;
@@ -408,6 +443,11 @@ bool httpapi_covers_key(const struct httpapi_lines *l, struct bytes key)
         }
     }
     return false;
+}
+
+bool httpapi_is_longer_name(const struct httpapi_lines *l, struct bytes key)
+{
+    return aliases_is_longer_name(call_prefix_of(l->call, key), key);
 }
 
 struct bytes httpapi_spelling(const struct httpapi_lines *l, size_t i)

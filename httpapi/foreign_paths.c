@@ -5,88 +5,128 @@
 
 #include "src/base/text.h"
 
-#define NAMES_MAX 8
+#define LEAVE_OUT "leave it out"
+#define USE_ETAG  "send the key's ETag in the header If-Match"
+#define USE_FOLDER                                                             \
+    "list a folder with the header Accept: application/x-ndjson, or delete "   \
+    "it with X-Recursive: true"
+#define USE_WATCH "watch with the header Accept: text/event-stream"
 
-static const struct api {
-    const char *path;
-    const char *conditions[NAMES_MAX];
-    /* The other parameters that this API allows in a URL-encoded body, besides
-     * the conditions. Empty if the API does not use such bodies. */
-    const char *fields[NAMES_MAX];
-} apis[] = {
-    {"/v2/keys",
-     {"prevExist", "prevIndex", "prevValue"},
-     {"value", "ttl", "dir", "refresh"}},
-    {"/v1/kv", {"acquire", "release", "cas"}, {NULL}},
-    {"/v1/session", {NULL}, {NULL}},
+static const struct foreign_option options[] = {
+    /* etcd's v2 API */
+    {"dir", USE_FOLDER},
+    {"noValueOnSuccess", LEAVE_OUT},
+    {"prevExist", "send the header If-None-Match: * for false, or If-Match: * "
+                  "for true"},
+    {"prevIndex", USE_ETAG},
+    {"prevValue", USE_ETAG},
+    {"quorum", LEAVE_OUT},
+    {"recursive", USE_FOLDER},
+    {"refresh", "write the key again with the header X-TTL"},
+    {"sorted", LEAVE_OUT},
+    {"stream", USE_WATCH},
+    {"ttl", "send the header X-TTL"},
+    {"value", "send the value as the body"},
+    {"wait", USE_WATCH},
+    {"waitIndex", USE_WATCH},
+
+    /* Consul */
+    {"acquire", "PUT the key with the headers If-None-Match: * and X-TTL"},
+    {"cas", USE_ETAG ", or If-None-Match: * for a new key"},
+    {"consistent", LEAVE_OUT},
+    {"dc", LEAVE_OUT},
+    {"flags", LEAVE_OUT},
+    {"index", USE_WATCH},
+    {"keys", USE_FOLDER},
+    {"ns", LEAVE_OUT},
+    {"partition", LEAVE_OUT},
+    {"pretty", LEAVE_OUT},
+    {"raw", LEAVE_OUT},
+    {"recurse", USE_FOLDER},
+    {"release", "DELETE the key with its ETag in the header If-Match"},
+    {"separator", "list with the header X-Delimiter"},
+    {"stale", "read with the header X-Consistency: local"},
+    {"token", "send the header Authorization"},
 };
 
-static const struct api *find_other_api(struct bytes target)
+/* Remove the first of the URL-encoded `parameters`, and return its row in our
+ * table, or NULL if it has none. */
+static const struct foreign_option *take_option(struct bytes *parameters)
 {
-    struct bytes path;
+    struct bytes parameter = text_cut(parameters, '&');
+    struct bytes name = text_cut(&parameter, '=');
 
-    if (!text_starts_with(target, "/v")) {
-        return NULL; /* the usual case */
-    }
-    path = text_cut(&target, '?');
-    for (size_t i = 0; i < ARRAY_LEN(apis); i++) {
-        size_t len = strlen(apis[i].path);
-
-        if (text_starts_with(path, apis[i].path) &&
-            (path.len == len || path.data[len] == '/')) {
-            return &apis[i];
+    for (size_t i = 0; i < ARRAY_LEN(options); i++) {
+        if (text_is(name, options[i].name)) {
+            return &options[i];
         }
     }
     return NULL;
 }
 
-static bool is_one_of(struct bytes name, const char *const names[NAMES_MAX])
+static const struct foreign_option *find_in_query(struct bytes target)
 {
-    for (size_t i = 0; i < NAMES_MAX && names[i] != NULL; i++) {
-        if (text_is(name, names[i])) {
-            return true;
-        }
+    const struct foreign_option *found = NULL;
+
+    (void)text_cut(&target, '?');
+    while (found == NULL && target.len > 0) {
+        found = take_option(&target);
     }
-    return false;
+    return found;
 }
 
-/* Return whether any of the URL-encoded `parameters` is a condition.
- *
- * For a query string, `fields` is NULL. For a request body, it lists the other
- * names that are allowed. If we meet an unknown name there, we take the body
- * for an ordinary value, and return false. */
-static bool has_condition(const struct api *api, struct bytes parameters,
-                          const char *const *fields)
+/* Clients of etcd's v2 API may also send their options as a form, next to the
+ * field "value". If we meet an unknown name there, we take the body for an
+ * ordinary value. */
+static const struct foreign_option *find_in_form(struct bytes body)
 {
-    bool is_found = false;
+    const struct foreign_option *found = NULL;
 
-    while (parameters.len > 0) {
-        struct bytes parameter = text_cut(&parameters, '&');
-        struct bytes name = text_cut(&parameter, '=');
+    while (body.len > 0) {
+        const struct foreign_option *o = take_option(&body);
 
-        if (is_one_of(name, api->conditions)) {
-            is_found = true;
-        } else if (fields != NULL && !is_one_of(name, fields)) {
-            return false;
+        if (o == NULL) {
+            return NULL;
+        }
+        if (found == NULL && strcmp(o->name, "value") != 0) {
+            found = o;
         }
     }
-    return is_found;
+    return found;
 }
 
-bool foreign_api_has_condition(struct bytes target, struct bytes body)
+static bool is_below(struct bytes target, const char *path)
 {
-    const struct api *api = find_other_api(target);
-    struct bytes query = target;
+    size_t len = strlen(path);
 
-    if (api == NULL) {
-        return false;
-    }
-    (void)text_cut(&query, '?');
-    return has_condition(api, query, NULL) ||
-           (api->fields[0] != NULL && has_condition(api, body, api->fields));
+    return text_starts_with(target, path) &&
+           (target.len == len || target.data[len] == '/' ||
+            target.data[len] == '?');
+}
+
+const struct foreign_option *foreign_api_find_option(struct bytes target,
+                                                     struct bytes body)
+{
+    const struct foreign_option *found =
+        text_find(target, '?') != NULL ? find_in_query(target) : NULL;
+
+    return found == NULL && is_below(target, "/v2/keys") ? find_in_form(body)
+                                                         : found;
+}
+
+const char *foreign_api_explain(const struct foreign_option *o,
+                                char out[FOREIGN_WHY_SIZE])
+{
+    (void)snprintf(out, FOREIGN_WHY_SIZE,
+                   "the option %s of etcd's v2 API or Consul is not supported: "
+                   "%s. If it is part of the key's name, use raftexample put, "
+                   "get or del",
+                   o->name, o->advice);
+    return out;
 }
 
 bool foreign_api_has_path(struct bytes target)
 {
-    return find_other_api(target) != NULL;
+    return is_below(target, "/v2/keys") || is_below(target, "/v1/kv") ||
+           is_below(target, "/v1/session");
 }

@@ -8,6 +8,7 @@
 #include "src/net/http.h"
 
 struct buf;
+struct route;
 
 /* Append the name of every supported header to `b`, each followed by ", ". */
 void api_headers_put_names(struct buf *b);
@@ -19,11 +20,11 @@ bool api_header_is_on(const struct http_head *h, const char *name);
 /* Return whether the headers of a POST ask us to undo changes. */
 bool api_headers_select_undo(const struct http_head *h);
 
-/* Check that the headers fit the request. If a write has a header that we
- * cannot honor and must not ignore, we return false and put an error message in
- * `why`. Reads always pass. */
+/* Check that the headers fit the request, which route_request has parsed into
+ * `r`. If a write has one of our headers and would ignore it, we return false
+ * and put an error message in `why`. Reads always pass. */
 #define API_HEADERS_WHY_SIZE 200
-bool api_headers_check(const struct http_head *h,
+bool api_headers_check(const struct http_head *h, const struct route *r,
                        char why[API_HEADERS_WHY_SIZE]);
 
 #endif /* HTTPAPI_HEADERS_H */

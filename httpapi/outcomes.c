@@ -179,11 +179,7 @@ struct route_answer route_outcome(const struct route *r, int outcome)
         {ERR_UNHEALTHY,
          {409, NULL, "no majority of the voters would be connected", false}},
         {ERR_IS_KEY,
-         {409, NULL,
-          "this path is both a key and a member id, so nothing was deleted. To "
-          "delete the key, PUT it with X-TTL: 0s; after that, DELETE removes "
-          "the member",
-          false}},
+         {409, NULL, "this path could mean a key or a member", false}},
         {ERR_MEMBER_NEEDED,
          {503, RETRY,
           "the cluster needs this member for a majority until the new member "
@@ -212,6 +208,10 @@ struct route_answer route_outcome(const struct route *r, int outcome)
             "a key of the folder was written after the revision in X-Revision, "
             "so nothing was deleted: list the keys again",
             false};
+    }
+    if (outcome == ERR_REFUSED && r->op == ROUTE_LINES) {
+        return (struct route_answer){
+            409, NULL, "the request could mean several things", false};
     }
     if (outcome == ERR_READ_ONLY && r->op == ROUTE_WATCH) {
         return (struct route_answer){

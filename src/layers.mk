@@ -38,6 +38,7 @@ USES_backup    := base proto os node kv machine depot src/server/advice.h src/se
 USES_archive   := base proto os kv backup depot httpapi/pair_json.h
 USES_seats     := base proto os wal node kv machine net archive backup depot src/server/options.h
 USES_client    := base proto os kv net rpc tls httpapi/spellings.h \
+                  httpapi/foreign_paths.h httpapi/page_paths.h \
                   $(patsubst %,src/server/%.h,flag options text_file)
 
 # Modules of the server.

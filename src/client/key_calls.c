@@ -5,6 +5,8 @@
 
 #include <inttypes.h>
 
+#include "httpapi/foreign_paths.h"
+#include "httpapi/page_paths.h"
 #include "httpapi/spellings.h"
 #include "src/base/text.h"
 #include "src/client/json_field.h"
@@ -233,12 +235,19 @@ static int note_outcome(int rc, struct errmsg *em)
                : rc;
 }
 
+bool key_path_may_be_refused(struct bytes path)
+{
+    return text_starts_with(path, "/v1/") || text_starts_with(path, "/v2/") ||
+           page_paths_may_include(path) ||
+           foreign_api_find_option(path, (struct bytes){0}) != NULL;
+}
+
 /* Return whether `key` can serve as a URL path as it is, so that a PUT writes
  * exactly this key. */
 static bool is_own_path(struct bytes key)
 {
     bool is = text_starts_with(key, "/") && key.len <= PATH_BYTES_MAX &&
-              !text_starts_with(key, "/v1/") && !text_starts_with(key, "/v2/");
+              !key_path_may_be_refused(key);
 
     for (size_t i = 0; i < key.len; i++) {
         uint8_t c = key.data[i];

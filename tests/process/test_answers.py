@@ -30,7 +30,7 @@ class Answers(unittest.TestCase):
         node.stop()
         node.start(env=MISTYPED)
         self.c.wait_ready()
-        for method, field in ("GET", "X-Revision"), ("GET", "X-Since"), ("POST", "X-Undo-To"):
+        for method, field in ("GET", "X-Revision"), ("GET", "X-Since"):
             self.assertIn(b"unknown time zone", node.http(method, "/k", headers={field: "00:00"}).body)
         self.assertEqual(node.get("/k").body, b"v")
 

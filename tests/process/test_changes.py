@@ -129,7 +129,7 @@ class Prefixes(WithArchive):
                                                           "--json")), expected)
                 for source in self.undo_sources:
                     self.assertEqual(keys_in(self.command("undo", self.url, prefix, "--to", old, *source,
-                                                          "--dry-run", "--json")), expected)
+                                                          "--prefix", "--dry-run", "--json")), expected)
 
     def test_single_keys(self):
         """blame and import --from also accept each spelling."""

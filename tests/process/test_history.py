@@ -101,7 +101,7 @@ class Undo(unittest.TestCase):
             command("import", url, path)
             for prefix, n in (("app/with b", 1), ("/", 2)):
                 self.assertIn("%d key" % n, command("undo", url, prefix, "--to", revision,
-                                                    "--yes"))
+                                                    "--prefix", "--yes"))
             lines = command("export", url).splitlines()
             self.assertEqual({pair["key"]: pair["value"] for pair in map(json.loads, lines)},
                              {key: "old" for key in keys})
@@ -256,7 +256,7 @@ class Access(unittest.TestCase):
                     ("mine", "GET", "/", 403), ("reader", "GET", "/a/", 200),
                     ("writer", "GET", "/a/", 403), ("none", "GET", "/a/", 401),
                     ("reader", "POST", "/a/", 403), ("writer", "POST", "/a/", 403),
-                    ("mine", "POST", "/b/", 403), ("mine", "POST", "/", 403),
+                    ("mine", "POST", "/b/", 403), ("mine", "POST", "/", 400),
                     ("none", "POST", "/a/", 401), ("mine", "POST", "/a/", 200)):
                 with self.subTest(token, method=method, prefix=prefix):
                     r = node.http(method, prefix, headers=dict(

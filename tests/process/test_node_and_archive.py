@@ -83,7 +83,7 @@ class History(unittest.TestCase):
         for since, by in itertools.product(range(0, self.revision, 12), (None, *AUTHORS)):
             flags = ["--json"] + (["--by", by] if by else [])
             flags += rng.choice([[], ["--until", rng.randint(since + 1, self.revision)]])
-            undo = ["undo", self.url, "", "--to", since, "--dry-run", *flags]
+            undo = ["undo", self.url, "/", "--to", since, "--dry-run", *flags]
             with self.subTest("undo", since=since, flags=flags):
                 expected = self.lines(*undo)
                 n_undone += len(expected[1])

@@ -1,4 +1,4 @@
-"""A key is not a prefix: undo --exact leaves longer keys alone, and undo without it warns.
+"""A key is not a prefix: undo --exact leaves longer keys alone, and undo without it does not guess.
 The node has TLS, and the commands have a token for only one prefix."""
 
 import hashlib
@@ -12,7 +12,7 @@ from test_changes import keys_in, run
 from test_history import answer
 from test_key_commands import url_of
 
-NOTE = "/tea is a key, but also a prefix, so this undo includes %s/teapot"
+REFUSAL = "may or may not include %s/teapot"
 
 
 class OneKey(unittest.TestCase):
@@ -30,6 +30,7 @@ class OneKey(unittest.TestCase):
         cls.backup = os.path.join(c.dir, "backup")
         c.nodes[0].start(tokens=tokens, archive=cls.archive)
         c.wait_ready()
+        cls.node = c[1]
         cls.url = url_of(c[1])
         cls.ca = c.certs + "/ca.pem"
         cls.env = dict(os.environ, RAFTEXAMPLE_TOKEN="shop", RAFTEXAMPLE_CACERT=cls.ca)
@@ -66,46 +67,61 @@ class OneKey(unittest.TestCase):
             with self.subTest(source):
                 self.put("/tea", "0.00")
                 undo = ("undo", self.tea, *source)
-                plain = self.command(*undo, "--dry-run", "--json")
-                self.assertEqual(keys_in(plain), [self.tea, self.tea + "pot"])
-                self.assertIn(NOTE % self.folder, plain.stderr)
+                for mode in "--dry-run", "--yes":
+                    self.assertIn(REFUSAL % self.folder, self.command(*undo, mode, status=1).stderr)
+                self.assertIn("the name is empty", self.command("undo", "", *source, "--yes", status=2).stderr)
+                self.assertEqual(self.values(), {"/tea": "0.00", "/teapot": "24.00"})
+                both = self.command(*undo, "--prefix", "--dry-run", "--json")
+                self.assertEqual(keys_in(both), [self.tea, self.tea + "pot"])
                 done = self.command(*undo, "--exact", "--yes")
                 self.assertIn("undo with --exact --to", done.stdout)
-                self.assertNotIn("note:", done.stderr)
                 self.assertEqual(self.values(), {"/tea": "9.90", "/teapot": "24.00"})
 
-    def test_commands_in_the_note(self):
-        """With --yes, the undo warns and goes on, because programs rely on the prefix."""
+    def test_command_for_each_meaning(self):
         cluster, *_ = self.spoil_tea()
-        note = self.command("undo", self.tea, *cluster, "--yes").stderr
-        self.assertIn(NOTE % self.folder, note)
-        self.assertEqual(self.values(), {"/tea": "9.90"})
-        for_key, for_prefix = [line for line in note.splitlines() if line.startswith("  ")]
-        for line, left in ((for_key, {"/teapot": "24.00"}), (for_prefix, {})):
+        self.put("/tea/green", "5.00")
+        said = self.command("undo", self.tea, *cluster, "--yes", status=1).stderr
+        lines = [line for line in said.splitlines() if line.startswith("  ")]
+        results = ({"/tea": "9.90", "/tea/green": "5.00", "/teapot": "24.00"},
+                   {"/tea": "0.00", "/teapot": "24.00"},
+                   {"/tea": "9.90"})
+        for line, left in zip(lines, results, strict=True):
             self.put("/teapot", "24.00")
+            self.put("/tea/green", "5.00")
             self.put("/tea", "0.00")
             subprocess.run(["bash", "-c", line], env=self.env, capture_output=True, check=True,
                            timeout=60 * PATIENCE)
-            self.assertEqual(self.values(), {"/tea": "9.90", **left})
+            self.assertEqual(self.values(), left)
 
-    def test_note_precedes_the_question(self):
+    def test_refusal_replaces_the_question(self):
         cluster, *_ = self.spoil_tea()
         said = answer("n\n", None, "undo", self.url, self.tea, *cluster, "--token", "shop", "--cacert", self.ca)
-        self.assertIn(NOTE % self.folder, said.split("[y/N]")[0])
+        self.assertIn(REFUSAL % self.folder, said)
+        self.assertNotIn("[y/N]", said)
         self.assertIn("--token TOKEN ", said)
-        self.assertEqual(self.values(), {"/tea": "0.00", "/teapot": "24.00"})
 
-    def test_when_there_is_a_note(self):
-        def has_note(name, revision):
-            return "note:" in self.command("undo", self.folder + name, "--to", revision, "--dry-run").stderr
-
-        with_tea = self.put("/tea", "9.90")
+    def test_name_covers_its_key_and_its_folder(self):
+        before = self.put("/first", "1")
         with_pot = self.put("/teapot", "24.00")
-        self.assertTrue(has_note("/tea", with_tea), "the key itself is unchanged")
-        self.command("del", self.tea)
-        self.assertTrue(has_note("/tea", with_tea), "the key itself is deleted")
-        self.assertFalse(has_note("/tea", with_pot), "no longer key would change")
-        self.assertFalse(has_note("/te", with_tea), "the name is no key")
+        self.put("/tea", "9.90")
+        self.put("/tea/green", "5.00")
+        self.command("undo", self.folder + "/te", "--to", before, "--yes", status=1)
+        self.command("undo", self.tea, "--to", with_pot, "--yes")
+        self.assertEqual(self.values(), {"/first": "1", "/teapot": "24.00"})
+
+    def test_over_http(self):
+        def undo(path, **more):
+            fields = {"Authorization": "Bearer shop", "X-Undo-To": good, **more}
+            return self.node.http("POST", path, headers=fields).status
+
+        good = self.put("/tea", "9.90")
+        self.put("/teapot", "24.00")
+        self.put("/tea", "0.00")
+        self.assertEqual(undo(self.tea), 409)
+        self.assertEqual(undo("/", **{"X-Prefix": json.dumps({"key": self.tea}), "X-Longer-Names": "false"}), 409)
+        self.assertEqual(self.values(), {"/tea": "0.00", "/teapot": "24.00"})
+        self.assertEqual(undo(self.tea, **{"X-Longer-Names": "true"}), 200)
+        self.assertEqual(self.values(), {"/tea": "9.90"})
 
     def test_name_is_taken_literally(self):
         names = ("/a b", "/a%20b", "/q?r s", "/e#f", "/", "/d\n")

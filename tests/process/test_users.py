@@ -163,7 +163,7 @@ class Users(unittest.TestCase):
             revision = c[1].http("GET", "/app/a", None, ann).headers["etag"].strip('"')
             for who in (ann, {"Authorization": "Bearer " + self.token(c[1], "ann", "word")}):
                 self.assertEqual(c[1].put("/app/a", "2", headers=ann).status, 204)
-                for prefix, status in (("/app", 403), ("/", 403), ("/app/", 200)):
+                for prefix, status in (("/app", 403), ("/other/", 403), ("/app/", 200)):
                     r = c[1].http("POST", prefix, None, dict(who, **{"X-Undo-To": revision}))
                     self.assertEqual(r.status, status, (prefix, r))
                 self.assertEqual(json.loads(r.body)["by"], "ann")

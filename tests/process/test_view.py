@@ -248,7 +248,7 @@ class Small(unittest.TestCase):
                     ("PUT", "/a", {}), ("PUT", "/a", {"If-None-Match": "*"}),
                     ("PUT", "/a", {"X-TTL": "5s"}), ("DELETE", "/a", {}),
                     ("PUT", "/a", {"Prefer": "respond-async"}), ("DELETE", "/1", {}),
-                    ("POST", "/", {"X-Undo-To": "2"})):
+                    ("POST", "/a", {"X-Undo-To": "2"})):
                 answer = v.http(method, path, b"x" if method == "PUT" else None, headers)
                 self.assertEqual(answer.status, 405, (method, path, headers))
                 self.assertIn(REFUSAL, answer.body.decode())

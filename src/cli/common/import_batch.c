@@ -202,7 +202,7 @@ static int read_alone(const struct import_batch *b, const struct import_op *op,
 static bool is_path_of(const char *path, struct bytes key)
 {
     struct aliases *a = aliases_new(text_bytes(path));
-    bool is = path[0] == '/' &&
+    bool is = path[0] == '/' && !key_path_may_be_refused(text_bytes(path)) &&
               (text_is(key, path) ||
                (a != NULL && bytes_equal(key, a->all.items[a->all.plain])));
 

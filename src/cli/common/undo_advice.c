@@ -44,6 +44,12 @@ void undo_advice_put_key(struct buf *b, struct bytes key)
 
 void undo_advice_put_prefix(struct buf *b, struct bytes prefix)
 {
+    if (prefix.len == 0) {
+        prefix = text_bytes("/"); /* to `undo`, this means all keys */
+    }
+    if (prefix.data[prefix.len - 1] != '/') {
+        text_put_shell_word(b, "--prefix");
+    }
     put_name(b, prefix);
 }
 

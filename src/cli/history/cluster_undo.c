@@ -24,6 +24,10 @@ static void put_scope(struct buf *b, const struct undo *u)
     const char *by = u->c->by;
 
     buf_printf(b, "%s: %s\r\n", header_of_moment(u), u->period.since);
+    if (!u->c->is_exact) {
+        buf_printf(b, "X-Longer-Names: %s\r\n",
+                   u->takes_longer_names ? "true" : "false");
+    }
     if (u->c->until != NULL) {
         buf_printf(b, "X-Until: %s\r\n", u->period.until);
     }

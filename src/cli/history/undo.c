@@ -113,7 +113,10 @@ static void put_result(struct buf *b, const struct undo *u,
         put_state(b, u, p->n);
     }
     buf_printf(b, "; to revert this, run raftexample undo with %s--to %" PRIu64,
-               u->c->is_exact ? "--exact " : "", u->revision - 1);
+               u->c->is_exact    ? "--exact "
+               : u->c->is_prefix ? "--prefix "
+                                 : "",
+               u->revision - 1);
 }
 
 /* Return whether the key named with --exact exists. If we cannot find out, we
@@ -167,7 +170,6 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
     const struct command_line *c = u->c;
     bool is_dry = step == DRY_RUN || step == ASK;
     struct history_printer p;
-    struct undo_overlap overlap;
     struct buf text = {0};
     int rc;
 
@@ -177,13 +179,8 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
                                            : HISTORY_SHOWN_MAX);
     p.heading = "last changed         by      what the undo writes";
     p.kept_after = step == CONFIRMED ? u->revision : 0;
-    undo_overlap_init(&overlap, u, &p);
     rc = u->request(u, is_dry, &p, em);
     history_print_rest(&p);
-    if (rc == 0 && is_dry) {
-        undo_overlap_report(&overlap);
-    }
-    undo_overlap_release(&overlap);
     if (rc == 0 && p.n == 0) {
         rc = check_for_typo(u, em);
         buf_append_str(&text, "there is nothing to undo");
@@ -230,6 +227,13 @@ static int run_steps(struct undo *u, struct errmsg *em)
     const struct command_line *c = u->c;
     int rc = u->is_from_backup ? 0 : read_period(u, em);
 
+    if (rc == 0 && !c->dry_run && !c->yes && uv_guess_handle(0) != UV_TTY) {
+        rc = errmsg_text(
+            em, ERR_INVALID,
+            "undo asks for confirmation, but there is no terminal: add "
+            "--dry-run to see the changes, or --yes to write them");
+    }
+    rc = rc < 0 ? rc : undo_overlap_check(u, em);
     if (rc < 0) {
         return rc;
     }
@@ -237,14 +241,7 @@ static int run_steps(struct undo *u, struct errmsg *em)
         return run_step(u, DRY_RUN, em);
     }
     if (c->yes) {
-        rc = undo_overlap_look_ahead(u, em);
-        return rc < 0 ? rc : run_step(u, WRITE, em);
-    }
-    if (uv_guess_handle(0) != UV_TTY) {
-        return errmsg_text(
-            em, ERR_INVALID,
-            "undo asks for confirmation, but there is no terminal: add "
-            "--dry-run to see the changes, or --yes to write them");
+        return run_step(u, WRITE, em);
     }
     rc = run_step(u, ASK, em);
     return rc > 0 ? run_step(u, CONFIRMED, em) : rc;
@@ -260,9 +257,8 @@ int undo_execute(struct undo *u, struct errmsg *em)
     } else {
         key_prefix_init(&u->prefix, name);
     }
-    rc = u->c->is_exact && u->key.len == 0
-             ? errmsg_text(em, ERR_USAGE, "the key is empty")
-             : run_steps(u, em);
+    u->takes_longer_names = u->c->is_prefix;
+    rc = run_steps(u, em);
     buf_release(&u->key);
     key_prefix_release(&u->prefix);
     return rc;

@@ -21,6 +21,9 @@ struct undo {
      * otherwise. undo_execute sets and releases both. */
     struct buf key;
     struct key_prefix prefix;
+    /* Whether the user wants /teapot in an undo of /tea, or we are looking for
+     * such keys (undo_overlap.h). If not, a member refuses to restore them. */
+    bool takes_longer_names;
 
     /* The period to undo. If `request` finds nothing to undo, it must have
      * passed every change in the period through period.filter. We use those

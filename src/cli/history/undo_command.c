@@ -11,6 +11,17 @@ int undo_run(const struct command_line *c, struct errmsg *em)
 {
     struct source s;
 
+    /* An empty name usually comes from an unset shell variable. */
+    if (c->prefix[0] == '\0') {
+        return errmsg_text(em, ERR_USAGE,
+                           "the name is empty: give a key or a folder, or / "
+                           "for all keys");
+    }
+    if (c->is_exact && c->is_prefix) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--exact and --prefix contradict each other: leave "
+                           "out one of the two");
+    }
     if (c->from == NULL) {
         return undo_from_cluster(c, em);
     }

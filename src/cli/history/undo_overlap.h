@@ -1,33 +1,17 @@
-/* Warns if the prefix given to `undo` is also the name of a key.
+/* Refuses an undo whose name could mean different keys.
  *
- * Somebody who types `undo /prices/tea` probably means that key, but the undo
- * also changes /prices/teapot. We call this an overlap. Scripts rely on the
- * argument being a prefix, so we don't refuse. We print a note to stderr with
- * the command for each meaning, and carry on. */
+ * `undo /prices/tea` covers that key and the folder /prices/tea/. But the user
+ * may also have meant a prefix, which includes /prices/teapot. If that would
+ * make a difference, we call it an overlap, and let the user choose. */
 
 #ifndef SRC_CLI_HISTORY_UNDO_OVERLAP_H
 #define SRC_CLI_HISTORY_UNDO_OVERLAP_H
 
 #include "src/cli/history/undo.h"
 
-struct undo_overlap {
-    const struct undo *undo;
-    struct buf key;    /* the key that equals the prefix, once found */
-    struct buf longer; /* first longer key that the undo would change */
-    uint64_t n_longer;
-};
-
-/* Start watching the keys that the undo prints with `p`. */
-void undo_overlap_init(struct undo_overlap *o, const struct undo *u,
-                       struct history_printer *p);
-void undo_overlap_release(struct undo_overlap *o);
-
-/* Call this after a dry run. It prints the note if there is an overlap. */
-void undo_overlap_report(struct undo_overlap *o);
-
-/* With --yes, there is normally no dry run. This makes a silent one, so that we
- * can still warn about an overlap before we write. Returns any error from the
- * dry run. */
-MUST_CHECK int undo_overlap_look_ahead(struct undo *u, struct errmsg *em);
+/* Look for an overlap with a silent dry run. If there is one, return
+ * ERR_REFUSED, and print the command for each meaning to stderr. Also returns
+ * any error from the dry run. */
+MUST_CHECK int undo_overlap_check(struct undo *u, struct errmsg *em);
 
 #endif /* SRC_CLI_HISTORY_UNDO_OVERLAP_H */

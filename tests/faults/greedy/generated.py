@@ -299,6 +299,8 @@ HEADER_VALUES: dict[str, tuple[str, Callable[[Draft], object]]] = {
     "x-dry-run": ("undo undo-some folder", lambda d: "true"),
     "x-force": ("member", lambda d: "true"),
     "x-limit": ("list search changes", lambda d: 1000000),
+    "x-longer-names": ("undo undo-some", lambda d: "true"),
+    "x-member": ("member", lambda d: "true"),
     "x-prefix": ("list watch changes undo folder", lambda d: json.dumps({"key": Ballast.FOLDER})),
     "x-recursive": ("folder", lambda d: "true"),
     "x-revision": ("get list undo folder", lambda d: d.store.past),

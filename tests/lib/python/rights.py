@@ -403,16 +403,17 @@ class Random:
                                   set(self.store.since(revision, path)))
 
     def undo(self):
-        path = self.rng.choice(PATHS)
+        path = self.rng.choice([path for path in PATHS if path != b"/"])
         revision = max(1, self.store.revision - self.rng.randrange(20))
-        headers = {"X-Undo-To": str(revision), **self.rng.choice([{}, {"X-Dry-Run": "true"}])}
+        headers = {"X-Undo-To": str(revision), "X-Longer-Names": "true",
+                   **self.rng.choice([{}, {"X-Dry-Run": "true"}])}
         r = self.ask("POST", path, headers)
         if self.check(r, self.client.may_use_all(READ, path) and self.client.may_use_all(WRITE, path)):
             # Locks are left to their clients.
             old = {key: value for key, value in self.store.since(revision, path).items()
                    if value != self.store.keys.get(key, (None,))[0] and b"free/" not in key}
             self.test.assertEqual({member(line, "key"): member(line, "value") for line in lines(r)}, old)
-            if len(headers) == 1:
+            if "X-Dry-Run" not in headers:
                 self.store.write(old)
 
     # --- the rest of HTTP ---

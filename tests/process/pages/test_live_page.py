@@ -275,9 +275,9 @@ class ClientPort(Page):
     def test_tab_shows_all_members(self):
         c = self.cluster
         self.node, other = c.followers()
-        self.node.put("/metrics", "a key")
+        self.node.put("/a", "a key")
         self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
-        self.browser.open("https://127.0.0.1:%d/#key=/metrics" % self.node.port)
+        self.browser.open("https://127.0.0.1:%d/#key=/a" % self.node.port)
         self.wait_value("a key")
         self.wait_text("#verdict", "All 3 members are up")
         self.browser.follow("#members-page")

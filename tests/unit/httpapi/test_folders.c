@@ -105,9 +105,9 @@ TEST(test_possible_mistakes_are_refused)
         {"/a/", "X-Recursive: no\r\n", "must be true"},
         {"/a/", RECURSIVE "X-Revision: 0\r\n", "X-Revision"},
         {"/a/", RECURSIVE "X-Revision: 10m\r\n", "X-Revision"},
-        {"/a/", RECURSIVE "X-Search: b\r\n", "X-Search cannot"},
-        {"/a/", RECURSIVE "X-Limit: 1\r\n", "X-Limit cannot"},
-        {"/a/", RECURSIVE "If-Match: *\r\n", "If-Match cannot"},
+        {"/a/", RECURSIVE "X-Search: b\r\n", "X-Search requires"},
+        {"/a/", RECURSIVE "X-Limit: 1\r\n", "X-Limit requires"},
+        {"/a/", RECURSIVE "If-Match: *\r\n", "If-Match requires"},
         {"/a/", RECURSIVE "X-Undo-To: 2\r\n", "requires POST"},
     };
 

@@ -7,43 +7,47 @@
 #include "tests/lib/test.h"
 #include "tests/lib/wire/api_rig.h"
 
-TEST(test_conditions)
+TEST(test_options)
 {
     static const struct {
         const char *target;
         const char *body;
-        bool is_condition;
+        const char *option; /* "" if there is none */
     } cases[] = {
-        {"/v2/keys/lock?prevExist=false", "value=me", true},
-        {"/v2/keys/lock?ttl=5&prevExist=false", "", true},
-        {"/v2/keys/lock?prevValue=me", "", true},
-        {"/v2/keys/lock?prevIndex=7", "", true},
-        {"/v2/keys/lock", "value=me&prevExist=false&ttl=30", true},
-        {"/v2/keys/lock", "prevValue=me&value=", true},
-        {"/v1/kv/lock?acquire=1-2", "me", true},
-        {"/v1/kv/lock?dc=a&release=1-2", "me", true},
-        {"/v1/kv/a/b?cas=0", "me", true},
-        {"/v1/kv?cas", "", true},
+        {"/v2/keys/lock?prevExist=false", "value=me", "prevExist"},
+        {"/v2/keys/lock?ttl=5&prevExist=false", "", "ttl"},
+        {"/v2/keys/lock?prevValue=me", "", "prevValue"},
+        {"/v2/keys/lock?prevIndex=7", "", "prevIndex"},
+        {"/v2/keys/lock?recursive=true", "", "recursive"},
+        {"/v2/keys/lock", "value=me&prevExist=false&ttl=30", "prevExist"},
+        {"/v2/keys/lock", "prevValue=me&value=", "prevValue"},
+        {"/v2/keys/lock", "value=me&ttl=5", "ttl"},
+        {"/v2/keys/lock", "prevExist", "prevExist"},
+        {"/v1/kv/lock?acquire=1-2", "me", "acquire"},
+        {"/v1/kv/lock?a=b&release=1-2", "me", "release"},
+        {"/v1/kv/lock?flags=42", "", "flags"},
+        {"/v1/kv?cas", "", "cas"},
+        {"/locks/a?prevExist=false", "", "prevExist"},
+        {"/a?b=1&&ttl=10&c", "", "ttl"},
+        {"/a/?recurse", "", "recurse"},
 
-        {"/v2/keys/lock", "value=me&ttl=5", false},
-        {"/v2/keys/lock", "prevExist=false&more text", false},
-        {"/v2/keys/lock", "prevExist", true},
-        {"/v2/keys/lock?recursive=true", "", false},
-        {"/v2/keys/lock?", "", false},
-        {"/v2/keysprevExist?prevExist=false", "", false},
-        {"/v1/kv/lock", "cas=0", false},
-        {"/v1/kv/lock?flags=42", "", false},
-        {"/v1/kv/cas=0", "", false},
-        {"/v1/session/create?cas=0", "", false},
-        {"/locks/a?prevExist=false", "", false},
-        {"/v", "", false},
-        {"", "", false},
+        {"/v2/keys/lock", "value=me", ""},
+        {"/v2/keys/lock", "prevExist=false&more text", ""},
+        {"/v2/keys/lock?", "", ""},
+        {"/v1/kv/lock", "cas=0", ""},
+        {"/v1/kv/cas=0", "", ""},
+        {"/a", "ttl=10", ""},
+        {"/a&ttl=10", "", ""},
+        {"/a?b=ttl&ttls=1&my_cas=0", "", ""},
+        {"/v", "", ""},
+        {"", "", ""},
     };
 
     for_each_row (i, cases) {
-        assert_int_equal(foreign_api_has_condition(text_bytes(cases[i].target),
-                                                   text_bytes(cases[i].body)),
-                         cases[i].is_condition);
+        const struct foreign_option *o = foreign_api_find_option(
+            text_bytes(cases[i].target), text_bytes(cases[i].body));
+
+        assert_string_equal(o == NULL ? "" : o->name, cases[i].option);
     }
 }
 
@@ -79,8 +83,9 @@ TEST(test_locks)
     assert_int_equal(status_of("DELETE /v1/kv/lock?cas=7 HTTP/1.1\r\n"
                                "Host: x\r\n\r\n"),
                      400);
+    assert_int_equal(status_of(PUT("/a?ttl=10") BODY(1, "1")), 400);
     assert_int_equal(status_of(PUT("/v2/keys/lock") BODY(1, "1")), 204);
-    assert_int_equal(status_of(PUT("/v1/kv/lock?flags=1") BODY(1, "1")), 204);
+    assert_int_equal(status_of(PUT("/v1/kv/lock?b=1") BODY(1, "1")), 204);
     assert_int_equal(
         status_of(PUT("/v1/kv/new") "If-None-Match: *\r\n" BODY(1, "1")), 204);
     api_close();
