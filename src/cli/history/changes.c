@@ -351,10 +351,13 @@ int history_call(const struct command_line *c, const struct http_call *call,
     with.fields = buf_cstr(&fields);
     rc = cluster_call(&c->to, &with, a, em);
     if (a->status == 403 && prefix[0] == '\0') {
-        /* We may not read all keys. Try again without X-Prefix, which asks only
-         * for the keys that begin with a slash. */
+        /* We may not read all keys. Try again with only the keys that begin
+         * with a slash. */
         http_answer_release(a);
-        with.fields = call->fields;
+        buf_reset(&fields);
+        buf_append_str(&fields, call->fields);
+        key_put_prefix_field(&fields, text_bytes("/"));
+        with.fields = buf_cstr(&fields);
         rc = cluster_call(&c->to, &with, a, em);
     }
     buf_release(&fields);
@@ -486,10 +489,12 @@ static int follow(const struct command_line *c, struct history_period *period,
     return rc;
 }
 
-/* The user gave no --since, and our default of ten minutes has failed with
- * `rc`. That happens if the cluster was just restored, or with a view of an old
- * archive. For a view, we try its own last ten minutes. If the history is
- * shorter than that, we list all of it. */
+/* The request for the period has failed with `rc`. If the history is shorter
+ * than the period, we list all of it. For a view of an old archive, we first
+ * try its own last ten minutes, unless the user gave --since.
+ *
+ * A script that polls with a revision must not miss changes. So if --since is a
+ * revision, we still return the error after the list. */
 static int list_from_oldest(const struct command_line *c, int rc,
                             struct history_period *period,
                             struct history_printer *p, uint64_t *revision,
@@ -497,21 +502,28 @@ static int list_from_oldest(const struct command_line *c, int rc,
 {
     struct times t;
 
-    if (get_times(&c->to, &t, NULL) == 0 && t.is_view &&
+    if (get_times(&c->to, &t, NULL) == 0 && t.is_view && c->since == NULL &&
         t.now < (uint64_t)archive_moment_of(period->since).second) {
         time_text_print((int64_t)t.now - 600, period->since);
         rc = history_list(c, period, p, revision, em);
     }
-    if (t.oldest == 0 || rc != ERR_NOT_FOUND) {
+    if (t.oldest == 0 || rc != ERR_NOT_FOUND ||
+        period->start.revision >= t.oldest) {
         return rc;
     }
     (void)fprintf(stderr,
-                  "the history of this member begins after revision %" PRIu64
-                  ", less than 10 minutes ago; an archive may have earlier "
-                  "changes\n",
-                  t.oldest);
+                  "%s\nlisting what is left, which begins after revision "
+                  "%" PRIu64 "\n",
+                  em->text, t.oldest);
     (void)snprintf(period->since, sizeof(period->since), "%" PRIu64, t.oldest);
-    return history_list(c, period, p, revision, em);
+    rc = history_list(c, period, p, revision, em);
+    if (rc == 0 && period->start.second == 0) {
+        return errmsg_text(em, ERR_NOT_FOUND,
+                           "the list is incomplete, because the history does "
+                           "not go back to revision %s",
+                           c->since);
+    }
+    return rc;
 }
 
 int changes_run(const struct command_line *c, struct errmsg *em)
@@ -531,7 +543,7 @@ int changes_run(const struct command_line *c, struct errmsg *em)
     history_printer_init(&p, c->json, UINT64_MAX);
     p.cluster = c->follow ? ask_cluster(&c->to) : NO_CLUSTER_ID;
     rc = history_list(c, &period, &p, &revision, em);
-    if (rc < 0 && c->since == NULL && p.n_received == 0) {
+    if (rc < 0 && p.n_received == 0) {
         rc = list_from_oldest(c, rc, &period, &p, &revision, em);
     }
     if (rc == 0 && p.n == 0) {
