@@ -206,5 +206,96 @@ class FailedExport(WithFolder):
             self.check_refused(f.read())
 
 
+class Import(WithFolder):
+    def load(self, status=0):
+        r = run("import", self.url, self.dir, "--to", "/c/")
+        self.assertEqual(r.returncode, status, r.stderr)
+        return r
+
+    def test_what_is_left_out(self):
+        write_files(self.dir, dict.fromkeys([".git/config", "sub/.git", "sub/a", ".env", LIST, ".raftexample-new/0"],
+                                            b"1"))
+        os.symlink("sub/a", self.path("file"))
+        os.symlink(self.path("sub"), self.path("folder"))
+        self.load()
+        self.assertCountEqual(stored(self.node), [b"/c/.env", b"/c/file", b"/c/folder/a", b"/c/sub/a"])
+
+    def test_mount_of_kubernetes(self):
+        write_files(self.dir, {"..2027_01_05/app.yaml": b"1"})
+        os.symlink("..2027_01_05", self.path("..data"))
+        os.symlink("..data/app.yaml", self.path("app.yaml"))
+        self.load()
+        self.assertEqual(stored(self.node), {b"/c/app.yaml": b"1"})
+
+    def test_refusals(self):
+        write_files(self.top, {"app/a": b"1", "app/.git/config": b"token", "app2/secret": b"1"})
+        for target, reason in (("../app2/secret", "leaves the folder"), ("..", "leaves the folder"),
+                               (".git/config", "a file of git"), ("none", "points to nothing"),
+                               (".", "leads back"), ("z", "symbolic links")):
+            os.symlink(target, self.path("z"))
+            self.assertRegex(self.load(status=1).stderr, "app/z/?: .*" + reason)
+            os.remove(self.path("z"))
+        os.mkfifo(self.path("z"))
+        self.assertIn("app/z: a pipe", self.load(status=1).stderr)
+        self.assertEqual(stored(self.node), {})
+
+
+def random_files(rng):
+    """Names come from few pieces, so that they recur as files and as folders."""
+    pieces = ["a", " ", "é", "e\u0301", "%", "%20", "%C3%A9", "?", "#", "\n", "\udcff", "\\", '"', "..x", "-"]
+    files = {}
+    for _ in range(rng.randint(1, 40)):
+        name = "/".join("".join(rng.choices(pieces, k=rng.randint(1, 2))) for _ in range(rng.randint(1, 3)))
+        if not any(other.startswith(name + "/") or name.startswith(other + "/") for other in files):
+            files[name] = rng.choice([b"", b"text\r\n", rng.randbytes(rng.randint(1, 3000))])
+    return files
+
+
+@unittest.skipUnless(os.uname().sysname == "Linux", "other systems do not keep every file name as it is")
+class RoundTrip(unittest.TestCase):
+    def test_random_folders_with_a_login_for_one_prefix(self):
+        seed = int(os.environ.get("SEED", "1"))
+        rng = random.Random(seed)
+        with SecretCluster(1) as c, tempfile.TemporaryDirectory(dir="/dev/shm") as top:
+            node, source, copy = c.listed[0], top + "/source", top + "/copy"
+
+            def login(name, right):
+                self.assertEqual(node.run("user", "add", name, right, "/config/").returncode, 0)
+                return {"RAFTEXAMPLE_URL": node.client_url, "RAFTEXAMPLE_LOGIN": os.path.join(c.dir, name + ".pem")}
+
+            def deploy():
+                files = random_files(rng)
+                shutil.rmtree(source, ignore_errors=True)
+                write_files(source, files)
+                done = node.run("import", source, "--to", "/config/", "--prune", "/config/", "--yes", env=writer)
+                self.assertEqual(done.returncode, 0, (seed, done))
+                return files
+
+            def is_copied():
+                try:
+                    return read_files(copy) == files
+                except OSError:  # an export is at work
+                    return False
+
+            writer, reader, stranger = login("ci", "--write"), login("app", "--read"), login("gone", "--read")
+            for _ in range(15):
+                files = deploy()
+                done = node.run("export", "/config/", "--into", copy, env=reader)
+                self.assertEqual(read_files(copy), files, (seed, done))
+
+            self.assertEqual(node.run("user", "remove", "gone").returncode, 0)
+            self.assertEqual(node.run("export", "/config/", "--into", copy, env=stranger).returncode, 1)
+            self.assertEqual(read_files(copy), files)
+
+            with subprocess.Popen([BINARY, "watch", "/config/", "--", BINARY, "export", "/config/", "--into", copy],
+                                  env={**os.environ, **NO_SYSTEM_CAS, **reader}, stdout=subprocess.DEVNULL) as watch:
+                try:
+                    for _ in range(2):
+                        files = deploy()
+                        wait_for(is_copied, "the files")
+                finally:
+                    watch.terminate()
+
+
 if __name__ == "__main__":
     unittest.main()
