@@ -290,7 +290,7 @@ static void compare_existing(const struct writing *w, struct folder_entry *e,
     }
 }
 
-/* Check that we will be able to rename or delete `e` in the folder `parent`. */
+/* Check that we will be able to rename `e` into the folder `parent`. */
 static void check_parent(const struct writing *w, const struct folder_entry *e,
                          int parent)
 {
@@ -298,8 +298,7 @@ static void check_parent(const struct writing *w, const struct folder_entry *e,
 
     if (faccessat(parent, ".", W_OK, 0) < 0) {
         add_problem(w, e, err_str(-errno));
-    } else if (e->is_wanted && fstat(parent, &st) == 0 &&
-               st.st_dev != w->top.st_dev) {
+    } else if (fstat(parent, &st) == 0 && st.st_dev != w->top.st_dev) {
         add_problem(w, e,
                     "it is on another volume: export that subfolder by itself");
     }

@@ -115,14 +115,13 @@ void folder_tree_check(struct folder_tree *t)
         as_file.len--;
         if (e->is_folder && folder_tree_find(t, as_file) != NULL) {
             struct buf why = {0};
-
-            buf_append_str(&why, "it is also a folder, with keys such as ");
-            /* We added the folder for the first file that follows it. */
             size_t first = i;
 
+            /* We added the folder for the first file that follows it. */
             while (t->entries[first]->is_folder) {
                 first++;
             }
+            buf_append_str(&why, "it is also a folder, with keys such as ");
             text_put_shown(&why, text_bytes(t->prefix));
             text_put_shown(&why, name_of(t->entries[first]));
             folder_tree_add_problem(t, t->prefix, as_file, buf_cstr(&why));

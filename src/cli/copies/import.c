@@ -191,10 +191,6 @@ static int check_input(const struct import *im, struct errmsg *em)
 
 static void print_notes(const struct import_notes *n)
 {
-    if (n->unknown[0] != '\0') {
-        (void)fprintf(stderr, "warning: unknown fields are ignored: %s\n",
-                      n->unknown);
-    }
     if (n->n_flags > 0) {
         (void)fprintf(stderr,
                       "warning: %" PRIu64

@@ -27,9 +27,6 @@ struct import_notes {
     /* None of the etcd keys has a value. Either the export used --keys-only or
      * all values are empty; we cannot tell which. */
     bool lacks_values;
-    /* Names of the first few unknown fields, formatted by
-     * change_text_add_name. */
-    char unknown[200];
 };
 
 /* Call `cb` for each key in `text`. Returns 0, an error from `cb`, or
