@@ -15,7 +15,7 @@ import unittest
 from cluster import BINARY, PATIENCE, Cluster
 from test_changes import run
 from test_history import revision_of
-from test_import import as_lines
+from test_import import as_lines, b64
 from test_import_prune import TTL, WithFolder, lines_of, undo, undo_commands
 
 WRITE = "/v3/kv/large-txn"
@@ -31,6 +31,8 @@ class Relay(http.server.BaseHTTPRequestHandler):
             s.before(s.n_writes)
         fields = {name: v for name, v in self.headers.items() if name.startswith(("X-", "Accept"))}
         path = "/v3/none" if s.is_old and self.path.startswith(WRITE) else self.path
+        if not s.node.is_running():
+            return
         r = s.node.http(self.command, path, body or None, fields)
         if is_write and s.after(s.n_writes) == "lose":
             return
@@ -223,6 +225,19 @@ class Checks(WithFolder):
             self.assertEqual(r.returncode, 1, r.stderr)
             self.assertIn("permission denied", r.stderr)
         self.assertEqual(c[1].get("/app/000").status, 404)
+
+        def put(key, size=1, **more):
+            return {"requestPut": {"key": b64(key), "value": b64(b"x" * size), **more}}
+
+        # The call that writes does not rely on a check before it.
+        for operations, reason in (([put(b"/z")], b"permission denied"),
+                                   ([put(b"/app/b", 1025)], b"too large"),
+                                   ([put(b"/app/%d" % i, 1000) for i in range(6)], b"too large"),
+                                   ([put(b"/app/b", prev_kv=True)], b"cannot be decoded"),
+                                   ([{"requestRange": {"key": b64(b"/app/b")}}], b"cannot be decoded")):
+            body = json.dumps({"success": [put(b"/app/a"), *operations]}).encode()
+            self.assertIn(reason, c[1].http("POST", WRITE, body, {"Authorization": "Bearer deploy"}).body)
+        self.assertEqual(c[1].get("/app/a").status, 404)
 
 
 class Showing(WithFolder):

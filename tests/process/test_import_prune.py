@@ -22,7 +22,7 @@ def lines_of(pairs):
 
 def undo_commands(text):
     """Return the commands that an import has printed for its undo."""
-    return [line for line in text.splitlines() if " --until " in line]
+    return [line for line in text.splitlines() if " undo " in line and " --to " in line]
 
 
 def undo(text, **variables):

@@ -226,22 +226,22 @@ static int make_plan(struct import *im, struct errmsg *em)
     if (rc < 0) {
         return errmsg_prefix(em, rc, "nothing was changed");
     }
-    if (im->plan.is_blind) {
-        (void)fputs("warning: you may not read these keys, so they are "
-                    "overwritten without a comparison\n",
-                    stderr);
-    }
     return import_plan_check(&im->plan, em);
 }
 
-/* Check that the cluster would accept the plan, and warn if it takes several
- * transactions. */
+/* Check that the cluster would accept the plan, and warn of the promises that
+ * it cannot keep. */
 static int make_parts(struct import *im, struct errmsg *em)
 {
     int rc = import_parts_make(&im->plan, &im->parts, em);
 
     if (rc < 0) {
         return errmsg_prefix(em, rc, "nothing was changed");
+    }
+    if (im->plan.is_blind) {
+        (void)fputs("warning: you may not read these keys, so they are "
+                    "overwritten without a comparison\n",
+                    stderr);
     }
     if (im->parts.n > 1) {
         (void)fprintf(stderr,

@@ -126,6 +126,15 @@ def operations_that_write(stage, n):
 
 
 @row()
+def operations_of_an_import(stage, n):
+    txn = {1: [{1: 3, 3: key(i), 4: 1 << 30} for i in range(n)], 2: [put(key(i)) for i in range(n)]}
+    with stage.measured():
+        stage.etcd.many("KV/CheckLargeTxn", [txn] * REPEATS, at_once=1)
+        answers = stage.etcd.many("KV/LargeTxn", [txn] * REPEATS, at_once=1)
+    assert all(len(a.strings[3]) == n for a in answers)
+
+
+@row()
 def operations_that_read(stage, n):
     fill(stage, n)
     repeat_txn(stage, {2: [{1: {1: key(i)}} for i in range(n)]}, n)

@@ -20,6 +20,7 @@ import unittest
 from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, wait_for
 from secret import SecretCluster
 from test_import import b64
+from test_import_plan import WithRelay
 from test_import_prune import undo, undo_commands
 
 DEPLOYMENTS = int(os.environ.get("DEPLOYMENTS", 200))
@@ -144,6 +145,26 @@ class Deployments(unittest.TestCase):
         self.assertEqual(watcher.mixtures, [])
         self.assertGreater(n_undone, DEPLOYMENTS // 3)
         self.assertGreater(watcher.n_seen, 2 * n_undone)
+
+
+class LostCluster(WithRelay):
+    def test_undo_after_an_unknown_outcome(self):
+        """The only node dies after it has written the second part, and the import gives up."""
+        self.start(max_value_size="1KiB")
+        old = {"/app/%d" % i: "o" * 500 for i in range(30)}
+        self.fill(old)
+
+        def die(n):
+            if n == 2:
+                self.node.kill()
+                return "lose"
+
+        said = self.deploy(dict.fromkeys(old, "n" * 500), status=1, after=die)
+        self.node.start()
+        wait_for(self.node.is_ready, "the node")
+        self.assertIn("more may have been", said)
+        undo(said)
+        self.assertEqual(self.pairs(), old)
 
 
 if __name__ == "__main__":
