@@ -30,6 +30,13 @@ class NoGuessing(unittest.TestCase):
         self.command("put", "/a", "")
         self.assertEqual(self.node.get("/a").body, b"")
 
+    def test_url_with_an_empty_name(self):
+        now = self.command("put", "/b", "1").stdout.split()[-1]
+        r = run("undo", self.url + "/", "--to", now, "--yes")
+        self.assertEqual(r.returncode, 2, r)
+        self.assertIn("the name is empty", r.stderr)
+        self.assertEqual(run("undo", self.url + "/", "/", "--to", now, "--dry-run").returncode, 0)
+
     def test_pages_win_over_keys(self):
         for path in ("/health", "/health?serializable=true", "/livez", "/readyz", "/readyz/non_learner",
                      "/metrics", "/version", "/debug/vars", "/times"):

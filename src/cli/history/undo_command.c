@@ -7,15 +7,26 @@
 #include "src/cli/history/backup_undo.h"
 #include "src/cli/history/cluster_undo.h"
 
+/* Return whether the name is empty, which usually comes from an unset shell
+ * variable. In "$url/$folder", that leaves only the slash after the host. */
+static bool lacks_name(const struct command_line *c)
+{
+    for (size_t i = 0; i < c->n_urls; i++) {
+        if (c->prefix == endpoint_path(c->urls[i])) {
+            return strcmp(c->prefix, "/") == 0;
+        }
+    }
+    return c->prefix[0] == '\0';
+}
+
 int undo_run(const struct command_line *c, struct errmsg *em)
 {
     struct source s;
 
-    /* An empty name usually comes from an unset shell variable. */
-    if (c->prefix[0] == '\0') {
+    if (lacks_name(c)) {
         return errmsg_text(em, ERR_USAGE,
                            "the name is empty: give a key or a folder, or / "
-                           "for all keys");
+                           "as a separate word for all keys");
     }
     if (c->is_exact && c->is_prefix) {
         return errmsg_text(em, ERR_USAGE,
