@@ -302,14 +302,15 @@ class Archive(unittest.TestCase):
                 self.assertEqual(c[1].stop(), 0)
 
     def check_young_cluster(self, c):
-        """A restored cluster lists the changes that it has, unless the user asks for
-        more. That refusal has the time zone of the request."""
+        """A restored cluster lists the changes that it has. If the user asks for more, it says where
+        they begin, in the time zone of the request."""
         c[1].put("/a", b"young")
         self.assertIn("bad -> young", command("changes", client_url(c[1])))
         for since, zone in (("2h", "+09:00"), ("2020-01-01 10:00-03:30", "-03:30")):
-            said = command("changes", client_url(c[1]), "--since", since, status=1,
-                           env={"TZ": "JST-9"})
-            self.assertIn(zone + " or revision", said)
+            r = subprocess.run([BINARY, "changes", client_url(c[1]), "--since", since], check=True,
+                               capture_output=True, text=True, env={**os.environ, "TZ": "JST-9"})
+            self.assertIn("bad -> young", r.stdout)
+            self.assertIn(zone + " or revision", r.stderr)
 
     def test_undo_without_all_values(self):
         """The member runs for a while without --archive, at first and later again. An undo

@@ -180,7 +180,7 @@ class Keys:
         self.assertEqual(self.request("PUT", "/1", "a").status, 204)
         r = self.request("DELETE", "/1")
         self.assertEqual(r.status, 409)
-        self.assertIn(b"X-TTL: 0s", r.body)
+        self.assertRegex(r.body, b"raftexample del URL /1.*raftexample member remove URL 1")
         self.assertEqual(self.request("GET", "/1").body, b"a")
         self.assertEqual(self.request("PUT", "/1", "", X_TTL="0s").status, 204)
         self.assertEqual(self.request("GET", "/1").status, 404)

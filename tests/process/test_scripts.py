@@ -94,7 +94,7 @@ class Scripts(unittest.TestCase):
             for name, *flags in (["put"], ["del", "--prefix", "--yes"]):
                 with self.subTest(name, key=key):
                     run("put", self.url, "--", key, "good")
-                    loss = run(name, self.url, *flags, "--", key)
+                    loss = run(name, self.url, *flags, "--", key, *([""] if name == "put" else []))
                     self.assertEqual("--exact" in loss.stderr, name == "put")
                     run("put", self.url, "--", key + "later", name)
                     self.follow_advice(loss)
@@ -111,11 +111,11 @@ class Scripts(unittest.TestCase):
         self.assertIn("--env-file", loss.stderr)
         self.follow_advice(loss)
         self.assertEqual(stored(self.node), {b"/a": b"1"})
-        self.assertIn("--token TOKEN ", run("put", self.url, "/a", "--token", "secret").stderr)
+        self.assertIn("--token TOKEN ", run("put", self.url, "/a", "", "--token", "secret").stderr)
 
     def test_empty_value_that_destroys_nothing(self):
         for _ in range(2):
-            self.assertEqual(run("put", self.url, "/new").stderr, "")
+            self.assertEqual(run("put", self.url, "/new", "").stderr, "")
 
 
 @unittest.skipIf(MISSING, MISSING)

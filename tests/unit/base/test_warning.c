@@ -40,6 +40,7 @@ static const struct {
     {"SnapshotFails", WARNING_SNAPSHOTS_FAIL, true},
     {"Unhealthy", WARNING_ALARM_CORRUPT, false},
     {"Unhealthy", WARNING_ALARM_NOSPACE, false},
+    {NULL, WARNING_ACCESS_FILE_INVALID, false},
     {NULL, WARNING_ACCESS_RULES_DIFFER, false},
     {NULL, WARNING_ACCESS_RULES_MISSING, false},
     {NULL, WARNING_ARCHIVE_NOT_ENCRYPTED, false},
