@@ -100,14 +100,14 @@ static void ask_about(const struct seat_report *r,
     }
     /* Only a person can give up writes that the other node lacks. */
     if (has_parted && w.n > 0 && report_may_yield(r, other)) {
-        ASSERT(r->is_founding || report_has_seen(other, r));
+        ASSERT(r->is_founding || report_was_chosen(other, r));
     }
 }
 
 static void judge(const struct seat_report *a, const struct seat_report *b)
 {
-    struct side x = {a, a, &a->members, a->n_present};
-    struct side y = {b, b, &b->members, b->n_present};
+    struct side x = {a, a, &a->members, a->n_present, report_is_empty(a)};
+    struct side y = {b, b, &b->members, b->n_present, report_is_empty(b)};
     struct verdict of_x = verdict_of(&x, &y);
     struct verdict of_y = verdict_of(&y, &x);
 
