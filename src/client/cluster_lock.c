@@ -15,6 +15,7 @@
 
 #include "src/base/alloc.h"
 #include "src/client/key_calls.h"
+#include "src/client/lease_calls.h"
 #include "src/os/platform.h"
 
 /* If we may not wait for the lock at all, we still give the cluster this long
@@ -89,11 +90,12 @@ static int try_grant(void *ctx, struct errmsg *em)
 {
     struct cluster_lock *l = ctx;
     uint64_t sent_ms = platform_uptime_ms();
-    uint64_t ttl_s = l->o.ttl_s;
-    int rc = lock_call_grant(&l->cluster->to, &l->keys, &ttl_s, em);
+    struct granted_lease lease;
+    int rc = lease_call_grant(&l->cluster->to, l->o.ttl_s, &lease, em);
 
     if (rc == 0) {
-        l->ttl_ms = ttl_s * 1000;
+        lock_keys_set_lease(&l->keys, lease.id);
+        l->ttl_ms = lease.ttl_s * 1000;
         l->renewed_ms = sent_ms;
         l->is_in_queue = false;
         l->is_view_current = false;
@@ -105,7 +107,7 @@ static int try_renewal(void *ctx, struct errmsg *em)
 {
     struct cluster_lock *l = ctx;
     uint64_t sent_ms = platform_uptime_ms();
-    int rc = lock_call_renew(&l->cluster->to, &l->keys, em);
+    int rc = lease_call_renew(&l->cluster->to, l->keys.lease, em);
 
     if (rc < 0) {
         return note_lease(rc);
@@ -149,7 +151,7 @@ static int try_revoke(void *ctx, struct errmsg *em)
 {
     struct cluster_lock *l = ctx;
 
-    return note_lease(lock_call_revoke(&l->cluster->to, &l->keys, em));
+    return note_lease(lease_call_revoke(&l->cluster->to, l->keys.lease, em));
 }
 
 /* Returns 0, LEASE_IS_GONE, or an error of roaming_repeat. */

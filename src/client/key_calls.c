@@ -12,6 +12,7 @@
 #include "src/client/json_field.h"
 #include "src/client/line_splitter.h"
 #include "src/client/real_etcd.h"
+#include "src/client/lease_calls.h"
 #include "src/kv/kvstore.h"
 
 /* Longest key that we send as a URL path. A request line is limited to 8
@@ -318,28 +319,6 @@ static int send_change(const struct endpoint *to, struct buf *txn,
     return rc;
 }
 
-int key_grant_lease(const struct endpoint *to, uint64_t ttl_s,
-                    struct key_lease *out, struct errmsg *em)
-{
-    Etcd__LeaseGrantResponse *r;
-    char body[40];
-
-    (void)snprintf(body, sizeof(body), "{\"TTL\":\"%" PRIu64 "\"}", ttl_s);
-    int rc = cluster_post(to, "/v3/lease/grant", body,
-                          &etcd__lease_grant_response__descriptor, &r, em);
-
-    if (rc < 0) {
-        return rc;
-    }
-    if (r->id == 0 || r->ttl <= 0) {
-        rc = errmsg_text(em, ERR_MALFORMED, CLUSTER_NOT_A_MEMBER, to->url);
-    } else {
-        *out = (struct key_lease){.id = r->id, .ttl_s = (uint64_t)r->ttl};
-    }
-    cluster_free(r);
-    return rc;
-}
-
 int key_lease_ttl(const struct endpoint *to, int64_t id, uint64_t *ttl_s,
                   struct errmsg *em)
 {
@@ -360,9 +339,9 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
                        struct bytes key, struct key_change *out,
                        struct errmsg *em)
 {
-    struct key_lease lease = {0};
+    struct granted_lease lease = {0};
     struct buf b = {0};
-    int rc = w->ttl_s > 0 ? key_grant_lease(to, w->ttl_s, &lease, em) : 0;
+    int rc = w->ttl_s > 0 ? lease_call_grant(to, w->ttl_s, &lease, em) : 0;
 
     if (rc < 0) {
         return rc;

@@ -56,14 +56,6 @@ MUST_CHECK int key_write_to_path(const struct endpoint *to,
                                  const struct key_write *w,
                                  struct key_change *out, struct errmsg *em);
 
-struct key_lease {
-    int64_t id;
-    uint64_t ttl_s; /* the cluster may grant more than we ask for */
-};
-
-MUST_CHECK int key_grant_lease(const struct endpoint *to, uint64_t ttl_s,
-                               struct key_lease *out, struct errmsg *em);
-
 /* Get the TTL that a lease was originally granted, or 0 if the lease has
  * ended. */
 MUST_CHECK int key_lease_ttl(const struct endpoint *to, int64_t id,

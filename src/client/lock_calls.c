@@ -5,9 +5,9 @@
 #include <inttypes.h>
 
 #include "src/base/text.h"
-#include "src/client/error_text.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
+#include "src/client/lease_calls.h"
 #include "src/kv/kvstore.h"
 
 #define QUEUE_MAX  10000 /* we read at most this many keys under NAME/ */
@@ -17,86 +17,12 @@
  * that has been silent for this long, and our caller begins a new one. */
 #define WATCH_SILENCE_MS 60000
 
-/* Send a request that uses our lease. The only thing that such a request can
- * fail to find is that lease. */
-static int post_with_lease(const struct endpoint *to, const char *target,
-                           const char *body, struct http_answer *a,
-                           struct errmsg *em)
+void lock_keys_set_lease(struct lock_keys *k, int64_t lease)
 {
-    const struct http_call call = {
-        .method = "POST", .target = target, .body = body};
-    int rc = cluster_call(to, &call, a, em);
-
-    return rc < 0 && a->refusal == REFUSAL_NO_LEASE ? ERR_LEASE_NOT_FOUND : rc;
-}
-
-/* --- the lease --- */
-
-int lock_call_grant(const struct endpoint *to, struct lock_keys *k,
-                    uint64_t *ttl_s, struct errmsg *em)
-{
-    struct key_lease lease;
-    int rc = key_grant_lease(to, *ttl_s, &lease, em);
-
-    if (rc < 0) {
-        return rc;
-    }
-    k->lease = lease.id;
-    *ttl_s = lease.ttl_s;
+    k->lease = lease;
     buf_reset(&k->ticket);
     buf_append(&k->ticket, k->queue.data, k->queue.len);
-    buf_printf(&k->ticket, "%" PRIx64, (uint64_t)k->lease);
-    return 0;
-}
-
-static int post_lease_id(const struct endpoint *to, const char *target,
-                         int64_t lease, struct http_answer *a,
-                         struct errmsg *em)
-{
-    char body[40];
-
-    (void)snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\"}", lease);
-    return post_with_lease(to, target, body, a, em);
-}
-
-/* A renewal is a stream, so even a failure can come with the status 200. */
-static int judge_renewal(const struct endpoint *to, struct bytes response,
-                         struct errmsg *em)
-{
-    struct bytes result = json_field(response, "result");
-
-    if (result.len == 0) {
-        return errmsg_text(em, ERR_NO_LEADER, "%s cannot renew the lease: %s",
-                           to->url,
-                           error_text_quote(to->long_text, response).text);
-    }
-    if (json_field_u64(result, "TTL") == 0) {
-        return errmsg_text(em, ERR_LEASE_NOT_FOUND, "its lease has ended");
-    }
-    return 0;
-}
-
-int lock_call_renew(const struct endpoint *to, const struct lock_keys *k,
-                    struct errmsg *em)
-{
-    struct http_answer a;
-    int rc = post_lease_id(to, "/v3/lease/keepalive", k->lease, &a, em);
-
-    if (rc == 0) {
-        rc = judge_renewal(to, buf_bytes(&a.body), em);
-    }
-    http_answer_release(&a);
-    return rc;
-}
-
-int lock_call_revoke(const struct endpoint *to, const struct lock_keys *k,
-                     struct errmsg *em)
-{
-    struct http_answer a;
-    int rc = post_lease_id(to, "/v3/lease/revoke", k->lease, &a, em);
-
-    http_answer_release(&a);
-    return rc;
+    buf_printf(&k->ticket, "%" PRIx64, (uint64_t)lease);
 }
 
 /* --- the transaction that looks at a lock --- */
@@ -288,7 +214,7 @@ int lock_call_look(const struct endpoint *to, const struct lock_keys *k,
     struct buf txn = {0};
 
     put_transaction(&txn, k, write);
-    int rc = post_with_lease(to, "/v3/kv/txn", buf_cstr(&txn), &a, em);
+    int rc = lease_call_post(to, "/v3/kv/txn", buf_cstr(&txn), &a, em);
 
     if (rc == 0) {
         rc = cluster_read_answer(to, buf_bytes(&a.body),

@@ -38,16 +38,8 @@ enum lock_write {
     LOCK_WRITE_NAME,   /* unless it exists, or our ticket is gone */
 };
 
-/* Get a lease, and set k->lease and k->ticket. The cluster may raise *ttl_s. */
-MUST_CHECK int lock_call_grant(const struct endpoint *to, struct lock_keys *k,
-                               uint64_t *ttl_s, struct errmsg *em);
-
-MUST_CHECK int lock_call_renew(const struct endpoint *to,
-                               const struct lock_keys *k, struct errmsg *em);
-
-/* End the lease, which deletes our keys. */
-MUST_CHECK int lock_call_revoke(const struct endpoint *to,
-                                const struct lock_keys *k, struct errmsg *em);
+/* Set k->lease, and k->ticket, which is named after it. */
+void lock_keys_set_lease(struct lock_keys *k, int64_t lease);
 
 /* Write one of our keys, and read the resulting state into *view, in one
  * transaction. The buffers of *view are reused. */

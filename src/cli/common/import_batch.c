@@ -17,6 +17,7 @@
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/real_etcd.h"
+#include "src/client/lease_calls.h"
 
 /* The most that we put into one transaction. By default, members accept 128
  * operations and 1.5 MiB. */
@@ -352,8 +353,8 @@ static int find_lease(struct import_batch *b, struct import_op *op,
             return 0;
         }
     }
-    struct key_lease lease = {0};
-    int rc = key_grant_lease(b->to, op->line.ttl, &lease, em);
+    struct granted_lease lease = {0};
+    int rc = lease_call_grant(b->to, op->line.ttl, &lease, em);
 
     op->lease.id = lease.id;
     return rc;

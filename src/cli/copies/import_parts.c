@@ -15,6 +15,7 @@
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/real_etcd.h"
+#include "src/client/lease_calls.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/space.h"
 
@@ -174,10 +175,10 @@ int import_parts_encode(const struct import_parts *parts,
 
     for (size_t i = 0; i < part->n_keys && rc == 0; i++) {
         uint64_t ttl_s = part->keys[i]->ttl_s;
-        struct key_lease lease = {0};
+        struct granted_lease lease = {0};
 
         if (ttl_s > 0 && find_lease(&e, ttl_s) == 0) {
-            rc = key_grant_lease(to, ttl_s, &lease, em);
+            rc = lease_call_grant(to, ttl_s, &lease, em);
             e.leases = xgrow(e.leases, &e.leases_cap, e.n_leases + 1,
                              sizeof(*e.leases));
             e.leases[e.n_leases++] = (struct granted){ttl_s, lease.id};

@@ -1,0 +1,34 @@
+/* The requests for a lease, which deletes its keys unless somebody renews it.
+ *
+ * Each request is safe to repeat: a second grant only leaves a lease without
+ * keys behind, which ends by itself. They fail like cluster_call, or return
+ * ERR_LEASE_NOT_FOUND if the lease has ended. */
+
+#ifndef SRC_CLIENT_LEASE_CALLS_H
+#define SRC_CLIENT_LEASE_CALLS_H
+
+#include "src/client/cluster_calls.h"
+
+struct granted_lease {
+    int64_t id;
+    uint64_t ttl_s; /* the cluster may grant more than we ask for */
+};
+
+MUST_CHECK int lease_call_grant(const struct endpoint *to, uint64_t ttl_s,
+                                struct granted_lease *out, struct errmsg *em);
+
+/* Let the lease begin its TTL again. This creates no revision. */
+MUST_CHECK int lease_call_renew(const struct endpoint *to, int64_t id,
+                                struct errmsg *em);
+
+/* End the lease, which deletes its keys. */
+MUST_CHECK int lease_call_revoke(const struct endpoint *to, int64_t id,
+                                 struct errmsg *em);
+
+/* POST the JSON `body` of a request that uses a lease, such as a transaction
+ * that attaches a key to it. Release *a in any case. */
+MUST_CHECK int lease_call_post(const struct endpoint *to, const char *target,
+                               const char *body, struct http_answer *a,
+                               struct errmsg *em);
+
+#endif /* SRC_CLIENT_LEASE_CALLS_H */
