@@ -15,11 +15,11 @@ from guides import Guide, blocks, follows
 
 # Pages of which a test reads all blocks by other means than guides.follows.
 READ_BY = {"tutorial.md": "tests/process/test_readme.py",
-           "keys.md": "tests/process/test_docs.py",
+           "keys.md": "tests/process/test_docs.py",  # and test_recipes.py
            "history.md": "tests/process/test_docs.py",
            "import.md": "tests/process/test_docs.py",
            "etcd-api.md": "tests/process/test_docs.py",
-           "locks.md": "tests/process/test_lock.py",  # and test_recipes.py
+           "locks.md": "tests/process/test_lock.py",
            "kubernetes.md": "tests/foreign/kubelet/test_kubernetes_page.py"}
 
 # The numbers of blocks below the headings that no test declares with guides.follows.

@@ -346,8 +346,7 @@ class Access(unittest.TestCase):
 
 class Manual(Locks):
     def test_blocks(self):
-        """test_recipes.py runs the blocks of the recipes."""
-        commands, _ = printed.page("docs/locks.md").split("\n## Recipes for curl\n")
+        commands = printed.page("docs/locks.md")
         export, report, cleanup, watch = printed.blocks(commands, "shell")
         for port in ("12380", "22380", "32380"):
             export = export.replace(port, str(self.node.port))

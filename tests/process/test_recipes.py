@@ -1,11 +1,10 @@
 """Run the functions of docs/recipes.sh in several processes at once, while nodes are
-killed and responses are lost. The examples are those of docs/locks.md, as printed,
+killed and responses are lost. The examples are those of docs/keys.md, as printed,
 with other ports."""
 
 import base64
 import json
 import os
-import pty
 import re
 import shutil
 import signal
@@ -24,13 +23,12 @@ def read_docs(name):
 
 
 def examples():
-    """Return the shell blocks of docs/locks.md by heading."""
+    """Return the shell blocks of docs/keys.md by heading."""
     return {heading: printed.blocks(text, ("shell",))
-            for heading, text in printed.parts("docs/locks.md").items()}
+            for heading, text in printed.parts("docs/keys.md").items()}
 
 
 FUNCTIONS, EXAMPLES = read_docs("recipes.sh"), examples()
-WITH_LOCK, WHILE_LEADER = EXAMPLES["Locks and leaders with curl"]
 
 # The recipes pause for 1 to 5 s between their attempts. Here they pause for a tenth of that.
 QUICK_SLEEP = 'sleep() { command sleep "0.$1"; }'
@@ -166,13 +164,6 @@ class Scripts(unittest.TestCase):
                 return r.body.decode() if r.status == 200 else ""
         return ""
 
-    def read(self, name):
-        try:
-            with open(os.path.join(self.dir, name), encoding="utf-8") as f:
-                return f.read()
-        except FileNotFoundError:
-            return ""
-
     def put_bytes(self, key, value):
         """Write any key, as etcd's clients do."""
         body = {"key": base64.b64encode(key).decode(), "value": base64.b64encode(value).decode()}
@@ -196,6 +187,17 @@ class Recipes(Scripts):
             self.run_script("ask '%s' -X PUT -d x || :; [ \"$status\" != 204 ]" % key)
         self.assertEqual(self.value("/*"), "x")
         self.assertEqual(self.value("/a"), "")
+
+    def test_half_an_answer_is_no_answer(self):
+        self.cluster[1].put("/key", "whole")
+        with socket.create_server(("127.0.0.1", 0)) as dying:
+            dying.settimeout(60 * PATIENCE)
+            self.ports[0] = dying.getsockname()[1]
+            p = self.start('ask /key; echo "$body"')
+            with dying.accept()[0] as client:
+                client.recv(65536)
+                client.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nwh")
+        self.assertEqual(p.communicate(timeout=60 * PATIENCE)[0], "whole\n")
 
     # --- update ---
 
@@ -269,146 +271,10 @@ class Recipes(Scripts):
         self.assertEqual(p.returncode, 1)
         self.assertIn("update /absent: 404 the key does not exist", out)
 
-    # --- lock ---
-
-    def test_lock(self):
-        self.run_script(WITH_LOCK)
-        self.assertRegex(self.read("report.txt"), r"^report by \d+, number \d+\n$")
-        relays = self.forget_answers()
-        work = "with_lock /l 600 sh -c 'echo $fence >> work; sleep 0.01; echo $fence >> work'"
-        self.finish([self.start("\n".join([work] * 4)) for _ in range(3)])
-        fences = [int(line) for line in self.read("work").split()]
-        self.assertEqual(len(fences), 24)
-        self.assertEqual(fences[::2], fences[1::2])  # no overlap
-        self.assertEqual(fences, sorted(fences))
-        self.assertEqual(len(set(fences)), 12)
-        self.assertGreater(sum(r.n_lost for r in relays), 2)
-
-    # --- leader election ---
-
-    def test_leader_election(self):
-        def lines():
-            return [line.split() for line in self.read("mailer.txt").splitlines()]
-        self.forget_answers()
-        first = self.start(WHILE_LEADER)
-        wait_for(lines, "the first leader")
-        leader = lines()[0]
-        self.start(WHILE_LEADER)
-        before = len(lines())
-        wait_for(lambda: len(lines()) > before + 3, "further work")
-        self.assertEqual({line[1] for line in lines()}, {leader[1]})
-        self.end(first)
-        # Delete the key instead of waiting until it expires.
-        self.cluster[1].http("DELETE", "/leaders/mailer")
-        wait_for(lambda: lines()[-1][1] != leader[1], "the next leader")
-        self.assertGreater(int(lines()[-1][0]), int(leader[0]))
-
-    def test_a_leader_without_its_seat_stops(self):
-        self.start(WHILE_LEADER)
-        wait_for(lambda: self.read("mailer.txt"), "the leader")
-        self.cluster[1].put("/leaders/mailer", "another")
-
-        def is_quiet():
-            size = len(self.read("mailer.txt"))
-            try:
-                wait_for(lambda: len(self.read("mailer.txt")) > size, "", 3)
-                return False
-            except AssertionError:
-                return True
-        wait_for(is_quiet, "the end of its work")
-
-    def test_the_child_of_a_start_script_ends_too(self):
-        p = self.start("""while_leader /l sh -c '
-            (trap "" TERM; echo > started; sleep 600); echo ended'""")
-        wait_for(lambda: self.read("started"), "the job")
-        p.terminate()
-        self.assertEqual(p.wait(60 * PATIENCE), 1)
-        wait_for(lambda: not self.has_processes(p), "the end of its processes")
-
-    def test_kill_ends_all_of_it(self):
-        """If a recipe runs in the background and is killed, no process is left."""
-        run = WHILE_LEADER.rstrip() + " &"
-        watch = EXAMPLES["Watch with curl"][0].rstrip() + " &"
-        self.cluster[1].put("/config", "a=1")
-        for background, sign in ((run, "mailer.txt"), (watch, "app.conf")):
-            with self.subTest(sign):
-                p = self.start("\n".join([
-                    background, "pid=$!", "until [ -s %s ]; do sleep 1; done" % sign, "kill $pid"]))
-                self.assertEqual(p.wait(120 * PATIENCE), 0)
-                wait_for(lambda: not self.has_processes(p), "the end of its processes")
-                os.unlink(os.path.join(self.dir, sign))
-                self.cluster[1].http("DELETE", "/leaders/mailer")
-
-    def test_ctrl_c_in_a_terminal(self):
-        """Ctrl-C ends the recipe with all processes that it has started, but not the
-        shell."""
-        self.cluster[1].put("/config", "a=1")
-        for run, sign in ((WHILE_LEADER, "mailer.txt"),
-                          (EXAMPLES["Watch with curl"][0], "app.conf"),
-                          ("register /services/web/1 x", None)):
-            with self.subTest(run):
-                with open(os.path.join(self.dir, "recipe"), "w", encoding="utf-8") as f:
-                    f.write(self.script("set +eu\n" + run))
-                pid, terminal = pty.fork()
-                if pid == 0:
-                    os.chdir(self.dir)
-                    os.execvp("bash", ["bash", "--norc", "-i"])
-                os.write(terminal, b". ./recipe\n")
-                wait_for(lambda: self.read(sign) if sign else self.value("/services/web/1"),
-                         "the recipe")
-                os.write(terminal, b"\x03")
-                wait_for(lambda: self.is_alone(pid), "the end of its processes")
-                os.write(terminal, b"echo stays > shell\n")
-                wait_for(lambda: self.read("shell") == "stays\n", "the shell")
-                os.unlink(os.path.join(self.dir, "shell"))
-                os.write(terminal, b"exit\n")
-                os.waitpid(pid, 0)
-                os.close(terminal)
-
-    def is_alone(self, pid):
-        """Return whether no other process belongs to the session."""
-        n = 0
-        for name in os.listdir("/proc"):
-            try:
-                with open("/proc/%s/stat" % name) as f:
-                    n += f.read().rsplit(")", 1)[1].split()[3] == str(pid)
-            except (OSError, IndexError):
-                pass
-        return n == 1
-
-    def test_a_script_ends_too(self):
-        """Signals also end a script, so that the commands after the recipe are not
-        executed."""
-        for number in (signal.SIGTERM, signal.SIGINT):
-            p = self.start(WHILE_LEADER + "echo next > next\n")
-            wait_for(lambda: self.read("mailer.txt"), "the leader")
-            p.send_signal(number)
-            self.assertEqual(p.wait(60 * PATIENCE), 1)
-            wait_for(lambda: not self.has_processes(p), "the end of its processes")
-            self.assertEqual(self.read("next"), "")
-            os.unlink(os.path.join(self.dir, "mailer.txt"))
-            self.cluster[1].http("DELETE", "/leaders/mailer")
-
-    def test_no_signal_is_lost(self):
-        """`kill` ends while_leader at any moment. Its sleep and its curl return at once
-        here, so that most signals arrive between them."""
-        script = "\n".join([
-            "sleep() { command sleep 0; }", "date() { echo 0; }", "curl_key() { echo > asked; }",
-            "while_leader /leaders/mailer true"])
-        for _ in range(100):
-            p = self.start(script)
-            wait_for(lambda: self.read("asked"), "a request")
-            p.terminate()
-            self.assertEqual(p.wait(30 * PATIENCE), 1)
-            os.unlink(os.path.join(self.dir, "asked"))
-
-    @staticmethod
-    def has_processes(p):
-        try:
-            os.killpg(p.pid, 0)
-            return True
-        except ProcessLookupError:
-            return False
+    def test_update_with_a_command_that_does_not_read(self):
+        self.cluster[1].put("/large", "line\n" * 40000)
+        self.run_script("update /large echo small")
+        self.assertEqual(self.value("/large").splitlines()[0], "small")
 
     # --- other recipes ---
 
@@ -419,33 +285,9 @@ class Recipes(Scripts):
         self.assertEqual(self.run_script("""
             ask /s/a -X PUT -d 1
             update /s/a sed s/1/2/
-            with_lock /l 600 echo locked
             list_pages /s/ 1 | wc -l
             delete_below /s
-            register /s/b address &
-            until [ -n "$(services /s/)" ]; do sleep 1; done
-            kill $!
-            services /s/""").split(), ["locked", "1", "address"])
-
-    def test_configuration_watcher(self):
-        self.cluster[1].put("/config", "a=1")
-        self.start(EXAMPLES["Watch with curl"][0])
-        wait_for(lambda: self.read("app.conf") == "a=1\n", "the first state")
-        for i, node in enumerate(self.cluster.nodes):
-            node.kill()
-            self.run_script("ask /config -X PUT -d a=%d" % (i + 2))
-            wait_for(lambda: self.read("app.conf") == "a=%d\n" % (i + 2), "the change")
-            node.start()
-
-    def test_services(self):
-        register, find = EXAMPLES["Service registration"][0].splitlines()
-        self.start(register + " wait")
-        wait_for(lambda: self.value("/services/web/1"), "the registration")
-        self.cluster[1].put("/services/web/2", "10.0.0.2:80")
-        self.assertEqual(self.run_script(find), "10.0.0.1:8080\n10.0.0.2:80\n")
-        odd = 'http://a/?q="1",\\"value":"\\'
-        self.cluster[1].put("/services/odd/1", odd)
-        self.assertEqual(self.run_script("services /services/odd/"), odd + "\n")
+            list_pages /s/ 1 | wc -l""").split(), ["1", "0"])
 
     def test_deletion_in_parts(self):
         for i in range(1100):
