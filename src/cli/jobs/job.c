@@ -155,9 +155,10 @@ int job_start(struct job *j, const struct job_options *o, struct errmsg *em)
     if (pid > 0) {
         j->guard = pid;
         job_hears_terminal = plan.place == PLACE_OUR_GROUP;
-        close_end(&j->orders[0]);
-        close_end(&j->outcome[1]);
+    } else {
+        close_end(&j->outcome[0]);
     }
+    close_end(&j->outcome[1]);
     (void)sigprocmask(SIG_SETMASK, &plan.mask, NULL);
     return rc;
 }
@@ -168,11 +169,45 @@ void job_move_deadline(struct job *j, uint64_t deadline_ms)
     send_order(ORDER_DEADLINE, deadline_ms);
 }
 
-void job_abort(struct job *j)
+static void order_end(const struct job *j, enum order_kind kind)
 {
     ASSERT(j->guard != 0);
-    send_order(ORDER_ABORT, 0);
+    send_order(kind, 0);
     (void)kill(j->guard, SIGCONT); /* in case somebody has stopped it */
+}
+
+void job_abort(struct job *j)
+{
+    order_end(j, ORDER_ABORT);
+}
+
+void job_kill(struct job *j)
+{
+    order_end(j, ORDER_KILL);
+}
+
+bool job_has_ended(const struct job *j)
+{
+    struct pollfd outcome = {.fd = j->outcome[0], .events = POLLIN};
+
+    ASSERT(j->guard != 0);
+    return poll(&outcome, 1, 0) > 0;
+}
+
+/* Return to the state before job_start. Orders that the guard has not read must
+ * not reach the next one, but a signal must still wake our caller. */
+static void forget_guard(struct job *j)
+{
+    struct order unread;
+
+    j->guard = 0;
+    job_hears_terminal = false;
+    close_end(&j->outcome[0]);
+    while (read(j->orders[0], &unread, sizeof(unread)) > 0) {
+    }
+    if (caught_signal != 0) {
+        send_order(ORDER_SIGNAL, (uint64_t)caught_signal);
+    }
 }
 
 /* Collect the processes that we have adopted and that have ended since. */
@@ -194,7 +229,10 @@ int job_wait(struct job *j, struct job_outcome *out, struct errmsg *em)
     while (waitpid(j->guard, NULL, 0) < 0 && errno == EINTR) {
     }
     reap_orphans();
-    if (read(j->outcome[0], out, sizeof(*out)) == sizeof(*out)) {
+    bool has_outcome = read(j->outcome[0], out, sizeof(*out)) == sizeof(*out);
+
+    forget_guard(j);
+    if (has_outcome) {
         return out->start_error < 0
                    ? errmsg_set(em, out->start_error, "start a process")
                    : 0;

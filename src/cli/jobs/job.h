@@ -1,4 +1,5 @@
-/* Runs the user's COMMAND for `lock` and `watch`, and can end all of it.
+/* Runs the user's COMMAND for `lock`, `watch` and `register`, and can end all
+ * of it.
  *
  * A job is the command together with every process that it starts. Under a
  * lock, the job must end by a deadline, whatever happens to us: we may hang in
@@ -9,7 +10,13 @@
  *               <-outcome--
  *
  * Between job_init and job_release we catch the signals that people send to
- * programs, and pass them on to the job. Only one job can exist at a time.
+ * programs, and pass them on to the job. Only one struct job can exist at a
+ * time, but it can run one command after another.
+ *
+ * To run a command with a time limit while you do other work, set deadline_ms
+ * and ends_leftovers, and leave the other times at 0. Include job_wake_fd in
+ * your waits, and call job_wait once job_has_ended. If the command hangs, the
+ * guard kills all of it, and reports was_cut_short.
  *
  * All times are those of platform_uptime_ms. */
 
@@ -25,6 +32,10 @@
 
 struct job_options {
     char *const *argv; /* the command and its arguments; borrowed */
+    /* The job gets the environment that we were given. Unless this is NULL, we
+     * add it, in the form NAME=VALUE. It is borrowed until job_start returns.
+     */
+    char *variable;
     /* No process of the job may live after this time. */
     uint64_t deadline_ms;
     /* When we end the job, we send SIGTERM this long before SIGKILL. */
@@ -33,11 +44,14 @@ struct job_options {
     uint64_t shutdown_ms;
     /* If the command exits and leaves processes behind, end those too. */
     bool ends_leftovers;
+    /* End the job even if we and the guard are killed together. This costs
+     * another process, and needs ends_leftovers. */
+    bool is_exclusive;
 };
 
 struct job_outcome {
     int wait_status;    /* of the command, as waitpid reports it */
-    bool was_cut_short; /* the command ran into its deadline, or job_abort */
+    bool was_cut_short; /* by its deadline, by job_abort or by job_kill */
     bool had_leftovers; /* we have ended processes that it left behind */
     int start_error;    /* -errno if there were no resources to start it */
 };
@@ -46,7 +60,7 @@ struct job_outcome {
 struct job {
     int orders[2];  /* a pipe to the guard */
     int outcome[2]; /* a pipe from the guard */
-    pid_t guard;    /* 0 before the start */
+    pid_t guard;    /* 0 except between job_start and job_wait */
     bool adopts_orphans;
     struct sigaction earlier[JOB_N_SIGNALS];
 };
@@ -56,8 +70,9 @@ MUST_CHECK int job_init(struct job *j, struct errmsg *em);
 void job_release(struct job *j);
 
 /* Return a file that becomes readable when the caller should stop waiting for
- * other things. Before job_start, that is when a signal arrives. Afterwards it
- * is another file, which becomes readable when the job has ended. */
+ * other things. Between job_start and job_wait, that is when the job has ended.
+ * At other times it is another file, which is readable once we have caught a
+ * signal. */
 int job_wake_fd(const struct job *j);
 
 /* Start the job. If the command cannot be executed, the job prints the reason
@@ -70,8 +85,16 @@ void job_move_deadline(struct job *j, uint64_t deadline_ms);
 /* Begin to end the job, first gently and then by force. */
 void job_abort(struct job *j);
 
-/* Wait until the job has ended. ERR_STOPPED means that somebody has killed the
- * guard, so we cannot be sure that all of the job is gone. */
+/* Have all processes of the job killed at once, without SIGTERM or any grace.
+ * This does not wait for them. */
+void job_kill(struct job *j);
+
+/* Return whether job_wait would return without waiting for the job. */
+bool job_has_ended(const struct job *j);
+
+/* Wait until the job has ended. After that you may start another one.
+ * ERR_STOPPED means that somebody has killed the guard, so we cannot be sure
+ * that all of the job is gone. */
 MUST_CHECK int job_wait(struct job *j, struct job_outcome *out,
                         struct errmsg *em);
 

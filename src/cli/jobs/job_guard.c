@@ -96,7 +96,9 @@ static _Noreturn void execute(const struct guard_plan *plan, int lifeline)
     (void)signal(SIGPIPE, SIG_DFL);
     (void)signal(SIGCHLD, SIG_DFL);
     (void)sigprocmask(SIG_SETMASK, &plan->mask, NULL);
-    (void)execvp(argv[0], argv);
+    if (plan->o.variable == NULL || putenv(plan->o.variable) == 0) {
+        (void)execvp(argv[0], argv);
+    }
 
     int error = errno;
 
@@ -172,6 +174,10 @@ static void take_orders(struct guard *g)
             pass_signal(g, (int)order.value);
             break;
         case ORDER_ABORT:
+            cut_short(g);
+            break;
+        case ORDER_KILL:
+            g->kill_ms = 0; /* check_times sends the signal */
             cut_short(g);
             break;
         }

@@ -24,6 +24,7 @@ enum order_kind {
     ORDER_DEADLINE, /* `value` is the new deadline */
     ORDER_SIGNAL,   /* `value` is a signal to pass on */
     ORDER_ABORT,
+    ORDER_KILL,
 };
 
 struct order {

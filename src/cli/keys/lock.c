@@ -58,19 +58,19 @@ static void on_renewed(void *ctx)
 
 static int start_job(struct locking *l, struct errmsg *em)
 {
+    char fence[48];
     const struct job_options o = {
         .argv = l->c->program,
+        .variable = fence,
         .deadline_ms = cluster_lock_deadline_ms(&l->lock),
         .grace_ms = cluster_lock_grace_ms(&l->lock),
         .shutdown_ms = l->lock.ttl_ms,
         .ends_leftovers = true,
+        .is_exclusive = true,
     };
-    char fence[24];
 
-    (void)snprintf(fence, sizeof(fence), "%" PRIu64, l->lock.view.fence);
-    if (setenv("RAFTEXAMPLE_FENCE", fence, true) < 0) {
-        return errmsg_text(em, ERR_INVALID, "cannot set RAFTEXAMPLE_FENCE");
-    }
+    (void)snprintf(fence, sizeof(fence), "RAFTEXAMPLE_FENCE=%" PRIu64,
+                   l->lock.view.fence);
     return job_start(&l->job, &o, em);
 }
 
