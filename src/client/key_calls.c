@@ -319,27 +319,12 @@ static int send_change(const struct endpoint *to, struct buf *txn,
     return rc;
 }
 
-int key_lease_ttl(const struct endpoint *to, int64_t id, uint64_t *ttl_s,
-                  struct errmsg *em)
-{
-    Etcd__LeaseTimeToLiveResponse *r;
-    char body[40];
-    int rc;
-
-    (void)snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\"}", id);
-    rc = cluster_post(to, "/v3/lease/timetolive", body,
-                      &etcd__lease_time_to_live_response__descriptor, &r, em);
-    *ttl_s = rc == 0 && r->ttl >= 0 ? (uint64_t)r->grantedttl : 0;
-    cluster_free(r);
-    return rc;
-}
-
 /* Write or delete the key with exactly the name `key`. */
 static int write_exact(const struct endpoint *to, const struct key_write *w,
                        struct bytes key, struct key_change *out,
                        struct errmsg *em)
 {
-    struct granted_lease lease = {0};
+    struct granted_lease lease = {.id = w->lease};
     struct buf b = {0};
     int rc = w->ttl_s > 0 ? lease_call_grant(to, w->ttl_s, &lease, em) : 0;
 
@@ -377,7 +362,7 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
 static bool should_try_path(const struct endpoint *to,
                             const struct key_write *w)
 {
-    return !w->is_deletion && is_own_path(w->key) &&
+    return !w->is_deletion && w->lease == 0 && is_own_path(w->key) &&
            (w->value.len < LARGE_BODY_BYTES || !real_etcd_is_at(to));
 }
 

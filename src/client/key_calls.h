@@ -30,6 +30,7 @@ struct key_write {
     struct bytes value;
     bool is_deletion;
     uint64_t ttl_s; /* 0 if the key does not expire */
+    int64_t lease;  /* in place of ttl_s, an existing lease for the key, or 0 */
     /* If has_condition is set, we write only if the key was last changed at
      * `if_revision`. A revision of 0 means that the key must not exist. */
     bool has_condition;
@@ -55,11 +56,6 @@ bool key_path_may_be_refused(struct bytes path);
 MUST_CHECK int key_write_to_path(const struct endpoint *to,
                                  const struct key_write *w,
                                  struct key_change *out, struct errmsg *em);
-
-/* Get the TTL that a lease was originally granted, or 0 if the lease has
- * ended. */
-MUST_CHECK int key_lease_ttl(const struct endpoint *to, int64_t id,
-                             uint64_t *ttl_s, struct errmsg *em);
 
 struct key_count {
     uint64_t n_keys;

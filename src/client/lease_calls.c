@@ -85,3 +85,23 @@ int lease_call_revoke(const struct endpoint *to, int64_t id, struct errmsg *em)
     http_answer_release(&a);
     return rc;
 }
+
+int lease_call_times(const struct endpoint *to, int64_t id,
+                     struct lease_times *out, struct errmsg *em)
+{
+    Etcd__LeaseTimeToLiveResponse *r;
+    char body[40];
+
+    (void)snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\"}", id);
+    int rc =
+        cluster_post(to, "/v3/lease/timetolive", body,
+                     &etcd__lease_time_to_live_response__descriptor, &r, em);
+
+    *out = (struct lease_times){0};
+    if (rc == 0 && r->ttl >= 0) {
+        out->granted_s = (uint64_t)r->grantedttl;
+        out->left_s = (uint64_t)r->ttl;
+    }
+    cluster_free(r);
+    return rc;
+}

@@ -25,6 +25,15 @@ MUST_CHECK int lease_call_renew(const struct endpoint *to, int64_t id,
 MUST_CHECK int lease_call_revoke(const struct endpoint *to, int64_t id,
                                  struct errmsg *em);
 
+struct lease_times {
+    uint64_t granted_s; /* the TTL */
+    uint64_t left_s;    /* rounded down */
+};
+
+/* Ask about any client's lease. If it has ended, both times are 0. */
+MUST_CHECK int lease_call_times(const struct endpoint *to, int64_t id,
+                                struct lease_times *out, struct errmsg *em);
+
 /* POST the JSON `body` of a request that uses a lease, such as a transaction
  * that attaches a key to it. Release *a in any case. */
 MUST_CHECK int lease_call_post(const struct endpoint *to, const char *target,

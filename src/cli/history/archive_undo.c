@@ -22,6 +22,7 @@
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
+#include "src/client/lease_calls.h"
 #include "src/kv/difference.h"
 #include "src/kv/revision_times.h"
 
@@ -336,9 +337,12 @@ static int check_lease(const struct archive_undo *u, struct version *v,
     if (v->ttl == 0 || kvstore_lease_ttl(u->state.store, v->lease, &v->ttl)) {
         return 0;
     }
-    v->ttl = 0;
-    return v->lease < 0 ? 0
-                        : key_lease_ttl(&u->undo.c->to, v->lease, &v->ttl, em);
+    struct lease_times t = {0};
+    int rc =
+        v->lease < 0 ? 0 : lease_call_times(&u->undo.c->to, v->lease, &t, em);
+
+    v->ttl = t.granted_s;
+    return rc;
 }
 
 /* Decide what the undo does with the key `k`, and print it. If the key must be
