@@ -36,6 +36,9 @@ struct job_options {
      * add it, in the form NAME=VALUE. It is borrowed until job_start returns.
      */
     char *variable;
+    /* Unless this is 0, it is a file for the job's stdout and stderr, and the
+     * job gets no stdin. */
+    int output;
     /* No process of the job may live after this time. */
     uint64_t deadline_ms;
     /* When we end the job, we send SIGTERM this long before SIGKILL. */

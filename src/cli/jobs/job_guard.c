@@ -83,6 +83,15 @@ static void hold_lifeline(const struct guard_plan *plan, int lifeline)
     }
 }
 
+static void redirect(int output)
+{
+    int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+
+    (void)dup2(output, STDOUT_FILENO);
+    (void)dup2(output, STDERR_FILENO);
+    (void)dup2(nothing, STDIN_FILENO);
+}
+
 /* Become the command, with the settings that the main process has inherited. */
 static _Noreturn void execute(const struct guard_plan *plan, int lifeline)
 {
@@ -91,6 +100,9 @@ static _Noreturn void execute(const struct guard_plan *plan, int lifeline)
     enter_place(plan);
     if (plan->o.ends_leftovers) {
         hold_lifeline(plan, lifeline);
+    }
+    if (plan->o.output != 0) {
+        redirect(plan->o.output);
     }
     vfs_posix_restore_umask();
     (void)signal(SIGPIPE, SIG_DFL);
