@@ -149,6 +149,13 @@ class Examples(unittest.TestCase):
             finally:
                 proc.kill()
 
+    def run_register(self):
+        with self.start("register") as proc:
+            try:
+                self.assertIn("is registered", proc.stderr.readline())
+            finally:
+                proc.terminate()
+
     def run_view(self):
         self.serve("view", "12390")
 

@@ -38,7 +38,7 @@ WORKING = {
     "put": "test_keys", "get": "test_keys", "del": "test_keys", "import": "test_import",
     "backup": "test_backup", "health": "test_members", "member list": "test_members",
     "move-leader": "test_members", "lock": "test_lock", "init": "test_init",
-    "user remove": "test_user_remove",
+    "user remove": "test_user_remove", "register": "test_register",
 }
 
 
@@ -116,6 +116,15 @@ class OnEtcd(unittest.TestCase):
         text = self.typed("lock", "/l", "--", os.path.abspath(BINARY), "lock", self.url, "/l",
                           "--timeout", "100ms", "--", "true", status=124)
         self.assertIn("/l is taken", text)
+        self.assertEqual(self.pairs(), {})
+
+    def test_register(self):
+        with subprocess.Popen([BINARY, "register", self.url, "/s/1", "a"], stderr=subprocess.PIPE, text=True) as command:
+            try:
+                self.assertIn("is registered", command.stderr.readline())
+                self.assertEqual(self.pairs(), {"/s/1": "a"})
+            finally:
+                command.terminate()
         self.assertEqual(self.pairs(), {})
 
     def test_keys(self):

@@ -1,0 +1,213 @@
+/* See registration.h. Each attempt starts from what the cluster says now: we
+ * renew the lease, read the key, and write it only if it is still as we have
+ * read it. So a lost response, a deletion and a restore need no code of their
+ * own. */
+
+#include "src/client/registration.h"
+
+#include "src/client/key_calls.h"
+#include "src/client/lease_calls.h"
+#include "src/os/platform.h"
+
+/* --- reading the key --- */
+
+static bool has_our_value(const struct registration *r,
+                          const Etcd__KeyValue *kv)
+{
+    return bytes_equal((struct bytes){kv->value.data, kv->value.len}, r->value);
+}
+
+/* `kv` is NULL if the key does not exist. */
+static enum registration_state state_of(const struct registration *r,
+                                        const Etcd__KeyValue *kv)
+{
+    if (kv == NULL) {
+        return REGISTRATION_FREE;
+    }
+    if (kv->lease == 0) {
+        return REGISTRATION_DATA;
+    }
+    if (kv->lease != r->lease) {
+        return REGISTRATION_TAKEN;
+    }
+    return has_our_value(r, kv) ? REGISTRATION_OURS : REGISTRATION_FREE;
+}
+
+static void set_state(struct registration *r, enum registration_state state)
+{
+    if (r->state == REGISTRATION_OURS && state != REGISTRATION_OURS) {
+        r->loss = r->lease == 0 ? "its lease had ended"
+                                : "it had been deleted or overwritten";
+    }
+    r->has_used_lease |= state == REGISTRATION_OURS;
+    r->state = state;
+}
+
+/* Read the key like key_get, and update r->state. */
+static int look(struct registration *r, Etcd__RangeResponse **found,
+                struct errmsg *em)
+{
+    int rc = key_get(&r->cluster->to, r->key, found, em);
+
+    if (rc == 0) {
+        set_state(r, state_of(r, *found == NULL ? NULL : (*found)->kvs[0]));
+    }
+    return rc;
+}
+
+static int try_look(void *ctx, struct errmsg *em)
+{
+    Etcd__RangeResponse *found;
+    int rc = look(ctx, &found, em);
+
+    cluster_free(found);
+    return rc;
+}
+
+int registration_look(struct registration *r, uint64_t until_ms,
+                      struct errmsg *em)
+{
+    return roaming_repeat(r->cluster, until_ms, try_look, r, em);
+}
+
+/* --- the lease --- */
+
+static void forget_lease(struct registration *r)
+{
+    r->lease = 0;
+    r->has_used_lease = false;
+}
+
+/* Renew our lease if we have one, and forget it if it has ended. */
+static int renew(struct registration *r, struct errmsg *em)
+{
+    int rc =
+        r->lease == 0 ? 0 : lease_call_renew(&r->cluster->to, r->lease, em);
+
+    if (rc == ERR_LEASE_NOT_FOUND) {
+        forget_lease(r);
+        return 0;
+    }
+    return rc;
+}
+
+static int need_lease(struct registration *r, struct errmsg *em)
+{
+    struct granted_lease granted = {.id = r->lease};
+    int rc = r->lease != 0
+                 ? 0
+                 : lease_call_grant(&r->cluster->to, r->ttl_s, &granted, em);
+
+    if (rc == 0) {
+        r->lease = granted.id;
+    }
+    return rc;
+}
+
+/* --- writing the key --- */
+
+/* Decide whether we may replace a key that has another lease. Returns 1, 0 or
+ * an error.
+ *
+ * A living owner renews its lease long before only a third of it is left. A key
+ * with a long TTL may also be data, such as a session, so we wait for the last
+ * third of our own TTL as well. */
+static int may_take_over(const struct registration *r, const Etcd__KeyValue *kv,
+                         struct errmsg *em)
+{
+    struct lease_times t;
+
+    if (has_our_value(r, kv) && !r->has_used_lease) {
+        return 1;
+    }
+    int rc = lease_call_times(&r->cluster->to, kv->lease, &t, em);
+
+    /* left_s is rounded down. */
+    return rc < 0 ? rc : t.left_s + 1 <= min_u64(t.granted_s, r->ttl_s) / 3;
+}
+
+/* Write the key, unless it has changed since we read it as `kv`. */
+static int write_key(struct registration *r, const Etcd__KeyValue *kv,
+                     struct errmsg *em)
+{
+    struct key_change change;
+    int rc = need_lease(r, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (platform_uptime_ms() > r->checked_ms + r->ttl_s * 1000) {
+        return errmsg_text(em, ERR_STOPPED, "the last check is too old");
+    }
+    const struct key_write w = {
+        .key = r->key,
+        .value = r->value,
+        .lease = r->lease,
+        .has_condition = true,
+        .if_revision = kv == NULL ? 0 : (uint64_t)kv->mod_revision};
+
+    r->has_taken_over = r->state == REGISTRATION_TAKEN;
+    rc = key_write(&r->cluster->to, &w, &change, em);
+    if (rc == 0) {
+        set_state(r, REGISTRATION_OURS);
+    }
+    return rc == ERR_CHANGED ? try_look(r, em) : rc;
+}
+
+static int write_if_allowed(struct registration *r, const Etcd__KeyValue *kv,
+                            struct errmsg *em)
+{
+    int is_allowed = r->state == REGISTRATION_TAKEN
+                         ? may_take_over(r, kv, em)
+                         : r->state == REGISTRATION_FREE;
+
+    return is_allowed > 0 ? write_key(r, kv, em) : is_allowed;
+}
+
+static int try_keep(void *ctx, struct errmsg *em)
+{
+    struct registration *r = ctx;
+    Etcd__RangeResponse *found = NULL;
+    int rc = renew(r, em);
+
+    if (rc == 0) {
+        rc = look(r, &found, em);
+    }
+    if (rc == 0) {
+        rc = write_if_allowed(r, found == NULL ? NULL : found->kvs[0], em);
+    }
+    cluster_free(found);
+    return rc;
+}
+
+int registration_keep(struct registration *r, uint64_t checked_ms,
+                      uint64_t until_ms, struct errmsg *em)
+{
+    r->checked_ms = checked_ms;
+    return roaming_repeat(r->cluster, until_ms, try_keep, r, em);
+}
+
+/* --- removing the key --- */
+
+static int try_revoke(void *ctx, struct errmsg *em)
+{
+    struct registration *r = ctx;
+    int rc = lease_call_revoke(&r->cluster->to, r->lease, em);
+
+    return rc == ERR_LEASE_NOT_FOUND ? 0 : rc;
+}
+
+int registration_withdraw(struct registration *r, uint64_t until_ms,
+                          struct errmsg *em)
+{
+    int rc = r->lease == 0
+                 ? 0
+                 : roaming_repeat(r->cluster, until_ms, try_revoke, r, em);
+
+    if (rc == 0) {
+        forget_lease(r);
+        r->state = REGISTRATION_FREE;
+        r->loss = NULL;
+    }
+    return rc;
+}
