@@ -8,6 +8,8 @@
 
 #include "src/base/text.h"
 #include "src/cli/commands.h"
+#include "src/cli/common/interruption.h"
+#include "src/cli/jobs/job.h"
 #include "src/cli/local_time.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
@@ -182,6 +184,8 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
 
     (void)snprintf(title, sizeof(title), "raftexample %s", c->name);
     memory_guard_start(title);
+    interruption_init();
+    job_reap_all_children();
     int rc = command_line_parse(c, argc, argv, options_environment, NULL, &line,
                                 &em);
 

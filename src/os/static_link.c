@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "src/base/common.h"
+#include "src/os/inherited.h"
 
 void *refuse_dlopen(const char *file, int mode) __asm__("__wrap_dlopen");
 
@@ -25,9 +26,11 @@ void *refuse_dlopen(const char *file, int mode)
 
 /* Make OpenSSL ignore the host's openssl.cnf, unless the user sets
  * OPENSSL_CONF. That file may take all algorithms from a module, as it does for
- * FIPS. We cannot load modules, so we would have no algorithms at all. */
+ * FIPS. We cannot load modules, so we would have no algorithms at all. The
+ * programs that we run must not get this variable. */
 __attribute__((constructor)) static void use_built_in_algorithms(void)
 {
+    inherited_save();
     int rc = setenv("OPENSSL_CONF", "/dev/null", false);
 
     ASSERT(rc == 0);

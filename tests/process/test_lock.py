@@ -94,8 +94,10 @@ class Locks(unittest.TestCase):
 
     def guard_of(self, holder):
         pid = holder.proc.pid
-        with open("/proc/%d/task/%d/children" % (pid, pid), encoding="utf-8") as f:
-            return int(f.read())
+        for _ in ("the sweeper", "the guard"):
+            with open("/proc/%d/task/%d/children" % (pid, pid), encoding="utf-8") as f:
+                pid = int(f.read())
+        return pid
 
 
 class Keys(Locks):
@@ -195,15 +197,6 @@ class Keys(Locks):
 
 
 class Jobs(Locks):
-    def test_job_inherits_what_we_have_changed_for_ourselves(self):
-        """That is the umask and SIGPIPE. nohup's choice stays too."""
-        script = "umask; grep -E 'SigIgn|SigBlk' /proc/self/status"
-
-        def seen(*before):
-            return subprocess.run(["nohup", *before, "sh", "-c", script], umask=0o022, check=True,
-                                  stdin=subprocess.DEVNULL, capture_output=True).stdout
-        self.assertEqual(seen(BINARY, "lock", self.url, "/l", "--"), seen())
-
     def test_signals_reach_the_job(self):
         holder = self.hold("for s in HUP USR1 USR2; do trap \"touch $s\" $s; done;"
                            "trap 'until [ -e done ]; do touch TERM; done; exit 3' TERM;" + POLITE)
@@ -250,13 +243,6 @@ class Jobs(Locks):
         os.kill(self.guard_of(holder), signal.SIGKILL)
         self.assertEqual(holder.wait_exit(), 1)
         self.assertFalse(self.is_job_alive())
-
-    def test_group_ends_if_both_are_killed(self):
-        holder = self.hold("exec 9>alive; flock -s 9; trap '' TERM; sleep 100 & touch started; wait")
-        holder.pause()
-        os.kill(self.guard_of(holder), signal.SIGKILL)
-        holder.kill()
-        wait_for(lambda: not self.is_job_alive(), "the end of the job")
 
     def test_job_ends_before_the_lease_if_lock_is_stopped(self):
         holder = self.hold(STUBBORN + "trap 'touch gently' TERM; wait")

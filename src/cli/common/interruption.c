@@ -1,45 +1,73 @@
-/* Defers SIGINT and SIGTERM (see interruption.h). */
+/* Ends a command after a signal, at once or later (see interruption.h). */
 
 #include "src/cli/common/interruption.h"
 
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static volatile sig_atomic_t caught_signal;
 
-static void on_signal(int number)
+/* Set the handler of a signal, unless it is ignored, as under nohup. */
+static void handle(int number, void (*handler)(int))
 {
-    caught_signal = number;
-}
-
-/* Set the handler of SIGINT and SIGTERM, unless they are ignored. */
-static void handle_signals(void (*handler)(int))
-{
-    static const int numbers[] = {SIGINT, SIGTERM};
-    struct sigaction next = {.sa_handler = handler,
-                             .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
+    const struct sigaction next = {.sa_handler = handler,
+                                   .sa_flags = SA_RESTART};
     struct sigaction now;
 
-    for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
-        if (sigaction(numbers[i], NULL, &now) == 0 &&
-            now.sa_handler != SIG_IGN) {
-            (void)sigaction(numbers[i], &next, NULL);
-        }
+    if (sigaction(number, NULL, &now) == 0 && now.sa_handler != SIG_IGN) {
+        (void)sigaction(number, &next, NULL);
     }
 }
 
-/* Raise the signal that we caught earlier. A shell only stops a loop or a
- * script if the command was really killed by the signal. */
-static void end_by_signal(void)
+static void make_fatal(int number)
+{
+    handle(number, getpid() == 1 ? interruption_end_by : SIG_DFL);
+}
+
+void interruption_init(void)
+{
+    make_fatal(SIGHUP);
+    make_fatal(SIGINT);
+    make_fatal(SIGQUIT);
+    make_fatal(SIGTERM);
+}
+
+void interruption_end_by(int number)
+{
+    sigset_t just_this;
+
+    (void)signal(number, SIG_DFL);
+    (void)sigemptyset(&just_this);
+    (void)sigaddset(&just_this, number);
+    (void)pthread_sigmask(SIG_UNBLOCK, &just_this, NULL);
+    (void)raise(number);
+    _exit(128 + number);
+}
+
+/* --- deferring --- */
+
+static void take_note(int number)
+{
+    if (caught_signal != 0) {
+        interruption_end_by(number);
+    }
+    caught_signal = number;
+}
+
+/* A shell only stops a loop or a script if the command was really killed by the
+ * signal. */
+static void end_by_caught_signal(void)
 {
     (void)fflush(stdout);
-    (void)raise((int)caught_signal);
+    interruption_end_by((int)caught_signal);
 }
 
 void interruption_defer(void)
 {
-    handle_signals(on_signal);
+    handle(SIGINT, take_note);
+    handle(SIGTERM, take_note);
 }
 
 bool interruption_is_pending(void)
@@ -49,8 +77,9 @@ bool interruption_is_pending(void)
 
 void interruption_allow(void)
 {
-    handle_signals(SIG_DFL);
+    make_fatal(SIGINT);
+    make_fatal(SIGTERM);
     if (caught_signal != 0) {
-        (void)atexit(end_by_signal);
+        (void)atexit(end_by_caught_signal);
     }
 }

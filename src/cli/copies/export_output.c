@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "src/base/buf.h"
+#include "src/cli/common/interruption.h"
 
 /* The handlers for signals and for the exit need these, so they are global. */
 static struct buf pending; /* lines that we have not written yet */
@@ -67,7 +68,7 @@ static void on_signal(int number)
     if (poll(&out, 1, 0) > 0) {
         print_broken_line();
     }
-    (void)raise(number);
+    interruption_end_by(number);
 }
 
 void export_output_begin(void)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "src/cli/common/interruption.h"
 #include "src/cli/jobs/job_guard.h"
 #include "src/os/platform.h"
 
@@ -39,10 +40,9 @@ static void on_signal(int number, siginfo_t *info, void *unused)
 
     (void)unused;
     caught_signal = number;
-    /* Many programs take a second Ctrl-C as a demand to skip their cleanup. */
-    if (!(is_from_keyboard && job_hears_terminal)) {
-        send_order(ORDER_SIGNAL, (uint64_t)number);
-    }
+    send_order(is_from_keyboard && job_hears_terminal ? ORDER_TYPED_SIGNAL
+                                                      : ORDER_SIGNAL,
+               (uint64_t)number);
     errno = saved;
 }
 
@@ -73,6 +73,16 @@ static void close_end(int *fd)
     if (*fd >= 0) {
         (void)close(*fd);
         *fd = -1;
+    }
+}
+
+void job_reap_all_children(void)
+{
+    /* The kernel then reaps them for us, whatever we are busy with. We need no
+     * exit status, because the guard sends its outcome through a pipe. */
+    (void)signal(SIGCHLD, SIG_IGN);
+    /* A script that has executed us may have left us some zombies already. */
+    while (waitpid(-1, NULL, WNOHANG) > 0) {
     }
 }
 
@@ -128,6 +138,7 @@ static enum job_place choose_place(const struct job *j)
 int job_start(struct job *j, const struct job_options *o, struct errmsg *em)
 {
     sigset_t all;
+    sigset_t earlier;
 
     ASSERT(j->guard == 0);
     if (platform_pipe(j->outcome) < 0) {
@@ -142,12 +153,11 @@ int job_start(struct job *j, const struct job_options *o, struct errmsg *em)
                               .outcome = j->outcome[1]};
 
     (void)sigfillset(&all);
-    (void)sigprocmask(SIG_BLOCK, &all, &plan.mask);
+    (void)sigprocmask(SIG_BLOCK, &all, &earlier);
     pid_t pid = fork();
     int rc = pid < 0 ? errmsg_set(em, -errno, "start a process") : 0;
 
     if (pid == 0) {
-        restore_signals(j);
         close_end(&j->orders[1]);
         close_end(&j->outcome[0]);
         job_guard_run(&plan);
@@ -159,7 +169,7 @@ int job_start(struct job *j, const struct job_options *o, struct errmsg *em)
         close_end(&j->outcome[0]);
     }
     close_end(&j->outcome[1]);
-    (void)sigprocmask(SIG_SETMASK, &plan.mask, NULL);
+    (void)sigprocmask(SIG_SETMASK, &earlier, NULL);
     return rc;
 }
 
@@ -173,7 +183,7 @@ static void order_end(const struct job *j, enum order_kind kind)
 {
     ASSERT(j->guard != 0);
     send_order(kind, 0);
-    (void)kill(j->guard, SIGCONT); /* in case somebody has stopped it */
+    (void)kill(-j->guard, SIGCONT); /* in case somebody has stopped it */
 }
 
 void job_abort(struct job *j)
@@ -210,13 +220,6 @@ static void forget_guard(struct job *j)
     }
 }
 
-/* Collect the processes that we have adopted and that have ended since. */
-static void reap_orphans(void)
-{
-    while (waitpid(-1, NULL, WNOHANG) > 0) {
-    }
-}
-
 int job_wait(struct job *j, struct job_outcome *out, struct errmsg *em)
 {
     struct pollfd outcome = {.fd = j->outcome[0], .events = POLLIN};
@@ -226,11 +229,12 @@ int job_wait(struct job *j, struct job_outcome *out, struct errmsg *em)
      * our signal handler for as long as waitpid blocks. */
     while (poll(&outcome, 1, -1) < 0 && errno == EINTR) {
     }
-    while (waitpid(j->guard, NULL, 0) < 0 && errno == EINTR) {
-    }
-    reap_orphans();
     bool has_outcome = read(j->outcome[0], out, sizeof(*out)) == sizeof(*out);
 
+    /* Our child is about to exit. Do not leave it to a process 1 that might
+     * never reap it. */
+    while (has_outcome && waitpid(j->guard, NULL, 0) < 0 && errno == EINTR) {
+    }
     forget_guard(j);
     if (has_outcome) {
         return out->start_error < 0
@@ -258,9 +262,6 @@ int job_caught_signal(void)
 
 void job_die_by_signal(void)
 {
-    int number = job_caught_signal();
-
-    ASSERT(number != 0);
-    (void)raise(number);
-    _exit(128 + number); /* process 1 of a container survives `raise` */
+    ASSERT(caught_signal != 0);
+    interruption_end_by((int)caught_signal);
 }

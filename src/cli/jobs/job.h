@@ -9,6 +9,12 @@
  *   raftexample --orders--> guard --signals--> COMMAND --> its children
  *               <-outcome--
  *
+ * Under a lock, a third process stands by in case somebody kills both us and
+ * the guard (job_sweeper.h).
+ *
+ * The command starts with the environment, the signals, the umask and the open
+ * files that we were started with, whatever we have changed since.
+ *
  * Between job_init and job_release we catch the signals that people send to
  * programs, and pass them on to the job. Only one struct job can exist at a
  * time, but it can run one command after another.
@@ -32,9 +38,7 @@
 
 struct job_options {
     char *const *argv; /* the command and its arguments; borrowed */
-    /* The job gets the environment that we were given. Unless this is NULL, we
-     * add it, in the form NAME=VALUE. It is borrowed until job_start returns.
-     */
+    /* NAME=VALUE to add to the environment, or NULL; borrowed. */
     char *variable;
     /* Unless this is 0, it is a file for the job's stdout and stderr, and the
      * job gets no stdin. */
@@ -63,10 +67,17 @@ struct job_outcome {
 struct job {
     int orders[2];  /* a pipe to the guard */
     int outcome[2]; /* a pipe from the guard */
-    pid_t guard;    /* 0 except between job_start and job_wait */
+    /* The process group of the guard and the sweeper, whose leader is our
+     * child. It is 0 except between job_start and job_wait. */
+    pid_t guard;
     bool adopts_orphans;
     struct sigaction earlier[JOB_N_SIGNALS];
 };
+
+/* From now on, let no child of this process stay a zombie. We adopt the daemons
+ * that jobs leave behind, and process 1 of a container adopts all orphans. A
+ * script that waits for one of them to disappear would otherwise hang. */
+void job_reap_all_children(void);
 
 /* Begin to catch signals. Release *j only after a success. */
 MUST_CHECK int job_init(struct job *j, struct errmsg *em);
@@ -107,8 +118,7 @@ int job_exit_status(const struct job_outcome *outcome);
 /* Return the last signal that we have caught, or 0. */
 int job_caught_signal(void);
 
-/* End this process by that signal, so that a shell or a service manager sees
- * why it has ended. Call job_release first. */
+/* End this process by that signal, as interruption_end_by does. */
 _Noreturn void job_die_by_signal(void);
 
 #endif /* SRC_CLI_JOBS_JOB_H */

@@ -10,6 +10,7 @@
  *   the command has left processes behind      check_times
  *   the main process has got SIGTERM           pass_signal
  *   the main process aborts it, or is dead     take_orders
+ *   the main process wants it killed at once   take_orders
  *
  * A process can leave its group, and timeout(1) and setsid(1) do. On Linux we
  * still find it, because all orphans of the job become our children. */
@@ -19,11 +20,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "src/cli/jobs/job_sweeper.h"
+#include "src/os/inherited.h"
 #include "src/os/platform.h"
-#include "src/os/vfs.h"
 
 /* What a command leaves behind is often about to end anyway, like the `tee` of
  * its output. We give it this long before we send a signal. */
@@ -35,8 +38,8 @@
 #define RUNNING_SLEEP_MS 250
 #define ENDING_SLEEP_MS  20
 
-/* The job inherits one file of ours. Scripts use the low numbers themselves. */
-#define INHERITED_FD_MIN 64
+/* The main process opens few files, and each gets the lowest free number. */
+#define OWN_FD_END 1024
 
 #define NEVER UINT64_MAX
 
@@ -70,17 +73,14 @@ static void enter_place(const struct guard_plan *plan)
     }
 }
 
-/* Somebody may kill the guard together with the main process, since they have
- * the same name. Only the kernel can end the job then. It does so when the pipe
- * `lifeline` loses its writer, which is the guard. */
-static void hold_lifeline(const struct guard_plan *plan, int lifeline)
+/* The guard may be killed while nobody else is left to end the job, for example
+ * on a system without a shell for the sweeper. The kernel can then still kill
+ * the job's group, or at least the command. It does so when the guard's pipe
+ * `lifeline` is closed. */
+static void tie_lifeline(const struct guard_plan *plan, const int lifeline[2])
 {
-    int inherited = fcntl(lifeline, F_DUPFD, INHERITED_FD_MIN);
-
-    if (inherited >= 0) {
-        platform_kill_on_hangup(
-            inherited, plan->place == PLACE_OUR_GROUP ? getpid() : -getpid());
-    }
+    platform_kill_on_close(
+        lifeline, plan->place == PLACE_OUR_GROUP ? getpid() : -getpid());
 }
 
 static void redirect(int output)
@@ -93,21 +93,19 @@ static void redirect(int output)
 }
 
 /* Become the command, with the settings that the main process has inherited. */
-static _Noreturn void execute(const struct guard_plan *plan, int lifeline)
+static _Noreturn void execute(const struct guard_plan *plan,
+                              const int lifeline[2])
 {
     char *const *argv = plan->o.argv;
 
     enter_place(plan);
     if (plan->o.ends_leftovers) {
-        hold_lifeline(plan, lifeline);
+        tie_lifeline(plan, lifeline);
     }
     if (plan->o.output != 0) {
         redirect(plan->o.output);
     }
-    vfs_posix_restore_umask();
-    (void)signal(SIGPIPE, SIG_DFL);
-    (void)signal(SIGCHLD, SIG_DFL);
-    (void)sigprocmask(SIG_SETMASK, &plan->mask, NULL);
+    inherited_restore();
     if (plan->o.variable == NULL || putenv(plan->o.variable) == 0) {
         (void)execvp(argv[0], argv);
     }
@@ -170,6 +168,18 @@ static void pass_signal(struct guard *g, int number)
     }
 }
 
+/* The terminal has sent a signal to the group of the main process. We pass it
+ * on only to processes that have left that group, as timeout(1) does, because
+ * many programs take a second Ctrl-C as a demand to skip their cleanup. */
+static void pass_typed_signal(const struct guard *g, int number)
+{
+    if (g->adopts_orphans) {
+        (void)platform_signal_descendants(number, g->plan->our_group);
+        /* They are stopped if they have tried to read the terminal. */
+        (void)platform_signal_descendants(SIGCONT, g->plan->our_group);
+    }
+}
+
 /* --- the loop --- */
 
 static void take_orders(struct guard *g)
@@ -184,6 +194,9 @@ static void take_orders(struct guard *g)
             break;
         case ORDER_SIGNAL:
             pass_signal(g, (int)order.value);
+            break;
+        case ORDER_TYPED_SIGNAL:
+            pass_typed_signal(g, (int)order.value);
             break;
         case ORDER_ABORT:
             cut_short(g);
@@ -320,13 +333,29 @@ static bool start_command(struct guard *g, int bell[2])
     listen_to_children(bell);
     g->command = fork();
     if (g->command == 0) {
-        execute(g->plan, lifeline[0]);
+        execute(g->plan, lifeline);
     }
     g->group = g->plan->place == PLACE_OUR_GROUP ? 0 : g->command;
     return g->command > 0;
 }
 
-void job_guard_run(const struct guard_plan *plan)
+/* We have copies of all files of the main process, so a connection that it
+ * closes would stay open for as long as the job runs. Sockets that survive exec
+ * were given to it, and belong to the job too. We must leave its pipes alone,
+ * because libuv closes one of them again after each fork. */
+static void close_connections(void)
+{
+    for (int fd = STDERR_FILENO + 1; fd < OWN_FD_END; fd++) {
+        struct stat file;
+
+        if (fstat(fd, &file) == 0 && S_ISSOCK(file.st_mode) &&
+            (fcntl(fd, F_GETFD) & FD_CLOEXEC) != 0) {
+            (void)close(fd);
+        }
+    }
+}
+
+static struct job_outcome run_job(const struct guard_plan *plan)
 {
     struct guard g = {.plan = plan,
                       .orders = plan->orders,
@@ -335,7 +364,6 @@ void job_guard_run(const struct guard_plan *plan)
                       .kill_ms = NEVER};
     int bell[2];
 
-    (void)setpgid(0, 0);
     if (platform_uptime_ms() >= gentle_end_ms(&g)) {
         g.outcome.was_cut_short = true; /* we were paused before the start */
     } else if (start_command(&g, bell)) {
@@ -343,7 +371,30 @@ void job_guard_run(const struct guard_plan *plan)
     } else {
         g.outcome.start_error = -errno;
     }
-    ssize_t n = write(plan->outcome, &g.outcome, sizeof(g.outcome));
+    return g.outcome;
+}
+
+static struct job_outcome run_job_below_sweeper(const struct guard_plan *plan)
+{
+    int sweeper = job_sweeper_start();
+
+    if (sweeper < 0) {
+        return (struct job_outcome){.start_error = sweeper};
+    }
+    struct job_outcome outcome = run_job(plan);
+
+    job_sweeper_dismiss(sweeper);
+    return outcome;
+}
+
+void job_guard_run(const struct guard_plan *plan)
+{
+    (void)setpgid(0, 0);
+    close_connections();
+    bool has_sweeper = plan->o.is_exclusive && platform_adopt_orphans();
+    struct job_outcome outcome =
+        has_sweeper ? run_job_below_sweeper(plan) : run_job(plan);
+    ssize_t n = write(plan->outcome, &outcome, sizeof(outcome));
 
     _exit(n < 0 ? 1 : 0);
 }

@@ -23,6 +23,8 @@ enum job_place {
 enum order_kind {
     ORDER_DEADLINE, /* `value` is the new deadline */
     ORDER_SIGNAL,   /* `value` is a signal to pass on */
+    /* The same, but the terminal has sent it to the main process's group. */
+    ORDER_TYPED_SIGNAL,
     ORDER_ABORT,
     ORDER_KILL,
 };
@@ -36,7 +38,6 @@ struct guard_plan {
     struct job_options o;
     enum job_place place;
     pid_t our_group; /* the group of the main process */
-    sigset_t mask;   /* the signals that the command starts with blocked */
     int orders;      /* we read struct order from here, without blocking */
     int outcome;     /* we write one struct job_outcome here */
 };
