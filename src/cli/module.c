@@ -183,12 +183,14 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     char title[64];
 
     (void)snprintf(title, sizeof(title), "raftexample %s", c->name);
-    memory_guard_start(title);
     interruption_init();
     job_reap_all_children();
     int rc = command_line_parse(c, argc, argv, options_environment, NULL, &line,
                                 &em);
 
+    if (!c->runs_for_long && !line.follow) {
+        memory_guard_start(title);
+    }
     if (c->prepare != NULL) {
         c->prepare(&line);
     }

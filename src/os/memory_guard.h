@@ -8,6 +8,10 @@
  * status 1. Commands already cope with being killed at any point, so there is
  * nothing to undo.
  *
+ * We cannot tell who has filled a tmpfs or shared memory, and blame the command
+ * for all that appears there while it runs. So the guard does not suit commands
+ * that run for long, or that run other programs.
+ *
  * If no control group limits our memory, the guard does nothing. */
 
 #ifndef SRC_OS_MEMORY_GUARD_H

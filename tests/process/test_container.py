@@ -14,7 +14,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import BINARY, ROOT, Cluster, KeepAlive, request_bytes, wait_for
+from cluster import BINARY, ROOT, Cluster, KeepAlive, Process, request_bytes, wait_for
 from test_volume import SmallCluster, can_mount
 
 sys.path.append(os.path.join(ROOT, "tests", "faults", "greedy"))
@@ -149,6 +149,28 @@ class Container(unittest.TestCase):
         self.assertLess(write_keys(node, 2 * MEMORY), 0.5)
         node.kill()
         self.assertEqual(len(self.start(node, **flags).get("/k/0").body), VALUE_BYTES)
+
+    def test_long_commands_ignore_the_memory_of_others(self):
+        """A neighbour fills the container with heap and shared memory, as a database does."""
+        node = self.stack.enter_context(Cluster(1))[1]
+        url = "127.0.0.1:%d" % node.port
+        node.put("/k/first", b"1")
+        followers = []
+        for i, words in enumerate((["watch", url, "/k/"], ["changes", url, "/k/", "--follow"])):
+            followers.append(Process("%s/log%d" % (self.disk, i)).spawn(self.inside(BINARY, *words)))
+            self.stack.callback(followers[-1].kill)
+        wait_for(lambda: node.put("/k/first", b"2") and all(f.said("/k/first") for f in followers), "their start")
+        neighbour = self.stack.enter_context(subprocess.Popen(self.inside(sys.executable, "-Sc", """if True:
+            import mmap, sys
+            heap, shared = b"x" * (16 << 20), mmap.mmap(-1, 92 << 20, mmap.MAP_SHARED | mmap.MAP_POPULATE)
+            print(flush=True)
+            sys.stdin.read()"""), stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        neighbour.stdout.readline()
+        node.put("/k/large", b"x" * 400000)
+        node.put("/k/last", b"1")
+        for follower in followers:
+            follower.wait(lambda f=follower: f.said("/k/last"), "the last change")
+        self.assertIsNone(neighbour.poll())
 
     def test_commands_beside_the_node(self):
         archive, backup = self.disk + "/archive", self.disk + "/backup"
