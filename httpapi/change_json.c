@@ -45,7 +45,7 @@ void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
         if (after->ttl > 0) {
             buf_printf(b, ",\"ttl\":%" PRIu64, after->ttl);
         }
-    } else if (origin.ends_lease) {
+    } else if (origin.is_expiry) {
         buf_append_str(b, ",\"expired\":true");
     }
     change_json_put_author(b, &origin);

@@ -79,7 +79,7 @@ struct origin_row {
     uint64_t revision;
     uint32_t second; /* earliest possible time in Unix seconds, or 0 */
     uint32_t latest; /* latest possible time */
-    bool ends_lease; /* true if a lease ended and took its keys with it */
+    bool is_expiry;  /* true if a lease expired and took its keys with it */
     struct origin_author *author; /* NULL if unknown */
 };
 
@@ -132,7 +132,7 @@ void revision_times_corrections(const struct revision_times *o,
 /* Add the next revision, made at the current time. `author` is empty if it is
  * unknown. */
 void revision_times_add(struct revision_times *o, uint64_t revision,
-                        struct bytes author, bool ends_lease);
+                        struct bytes author, bool is_expiry);
 
 /* Forget when, and by whom, the revisions before `revision` were made. */
 void revision_times_forget(struct revision_times *o, uint64_t revision);

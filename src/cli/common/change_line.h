@@ -17,7 +17,7 @@ struct change_line {
     bool has_value;
     bool has_before;
     bool has_base64; /* at least one field was base64-encoded */
-    bool is_expiry;  /* the key was deleted because its lease ended */
+    bool is_expiry;  /* the key was deleted because its lease expired */
     bool is_kept;    /* undo leaves this key unchanged */
     uint64_t revision;
     uint64_t version;

@@ -56,7 +56,7 @@ static void print_change(void *arg, const struct kv_change *c, int64_t second,
     struct printing *p = arg;
     const struct revision_origin origin = {.second = second,
                                            .author = by,
-                                           .ends_lease =
+                                           .is_expiry =
                                                p->source.state.is_expired};
 
     if (p->rc == 0 && key_prefix_covers(&p->prefix, c->pair.key)) {

@@ -354,7 +354,7 @@ static int undo_key(struct archive_undo *u, struct changed_key *k,
     struct version *v = k->ends_selected && k->has_other ? &k->other : &k->then;
     const struct revision_origin origin = {.second = k->second,
                                            .author = {k->by, k->by_len},
-                                           .ends_lease = k->is_expired};
+                                           .is_expiry = k->is_expired};
     struct kv_change c = {.revision = k->revision,
                           .has_before = v->exists,
                           .before.value = {v->value, v->len},

@@ -71,7 +71,7 @@ static bool on_event(void *arg, const struct watch_event *e)
     add_line(f, &(struct line){
                     .kind = is_deletion ? LINE_DELETION : LINE_PUT,
                     .is_followed = e->id == 0,
-                    .is_expired = is_deletion && origin.ends_lease,
+                    .is_expired = is_deletion && origin.is_expiry,
                     .revision = revision,
                     .sum = f->sum + change_sum(revision, is_deletion, e->pair),
                     .second = origin.second,

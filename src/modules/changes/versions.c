@@ -76,7 +76,7 @@ static void put_version(const struct versions *v, const struct kv_change *c,
     change_json_put_author(out, &origin);
     if (c->is_deletion) {
         buf_append_str(out, ",\"deleted\":true");
-        buf_append_str(out, origin.ends_lease ? ",\"expired\":true" : "");
+        buf_append_str(out, origin.is_expiry ? ",\"expired\":true" : "");
     } else {
         buf_printf(out, ",\"version\":%" PRIu64 ",\"size\":%zu",
                    c->pair.numbers.version, c->pair.value.len);

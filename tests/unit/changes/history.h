@@ -119,6 +119,15 @@ static inline void end_lease(int64_t id)
                               .revoke = {.ids = &id, .n = 1}});
 }
 
+/* End a lease as the leader does when its time is over. */
+static inline void expire_lease(int64_t id)
+{
+    uint64_t term = raftnode_leading_term(r->c->nodes[1].node);
+
+    command(&(struct command){.kind = COMMAND_REVOKE,
+                              .revoke = {.ids = &id, .n = 1, .term = term}});
+}
+
 static inline const struct kvstore *store_of(void)
 {
     return machine_store(r->c->nodes[1].node);

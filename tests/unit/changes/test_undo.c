@@ -188,16 +188,17 @@ TEST(test_somebody_writes_meanwhile)
     expect_pair("/p/2", "b", 0);
 }
 
-/* Keys that were deleted with their lease are marked, unlike those that a
- * client has deleted. */
+/* Keys whose lease has expired are marked, unlike those that a client has
+ * deleted, or whose lease it has revoked. */
 TEST(test_expired_keys)
 {
     r->c->nodes[1].wall_s = T0;
     grant(7, 70);
     put_leased("/p/lock", "a", 7);
-    put("/p/other", "b");
-    end_lease(7);
-    delete_all("/p/", "/q");
+    grant(8, 70);
+    put_leased("/p/other", "b", 8);
+    expire_lease(7);
+    end_lease(8);
     expect(GET "X-Since: 3\r\n" E, 200,
            "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":4,\"key\":\"/p/"
            "lock\",\"before\":\"a\","
@@ -388,7 +389,7 @@ TEST(test_undo_of_an_author_and_leases)
     put("/p/1", "a"); /* revision 2 */
     put("/p/2", "a"); /* revision 3 */
     put_leased("/p/1", "bad", 7);
-    end_lease(7);
+    expire_lease(7);
     put_as("ben", "/p/2", "b");
     expect(UNDO BY "-\r\n" E, 200,
            "{\"time\":\"2025-12-22T12:03:20Z\",\"revision\":5,\"key\":\"/p/1\","
