@@ -103,6 +103,7 @@ struct command_line {
     uint64_t lifetime_s; /* --for */
     uint64_t keep;
     uint64_t ttl_s;
+    uint64_t at_least_s;
     uint64_t if_revision;
     uint64_t timeout_ms;
     struct patience patience; /* --timeout of lock */

@@ -11,10 +11,13 @@
 
 #include "src/client/cluster_lock.h"
 
+#include <inttypes.h>
+#include <poll.h>
+#include <time.h>
 #include <uv.h>
 
 #include "src/base/alloc.h"
-#include "src/client/key_calls.h"
+#include "src/base/text.h"
 #include "src/client/lease_calls.h"
 #include "src/os/platform.h"
 
@@ -25,6 +28,18 @@
 /* The pause after a watch has failed, in case the next one fails too. */
 #define WATCH_PAUSE_MS 100
 
+/* We cannot watch for the end of a lease without keys, so we ask this often. */
+#define NAP_MS 200
+
+/* After a restore we wait for one TTL, but at most this long. A holder that can
+ * reach the cluster needs far less to learn of it, and there is nothing that an
+ * operator could delete to end this wait. */
+#define RESTORE_WAIT_MAX_MS 15000
+
+/* A revision can put a restore up to 17 s too late, and clocks differ. If it is
+ * further ahead of our clock than this, it tells us nothing. */
+#define RESTORE_AHEAD_MAX_S 60
+
 /* What an attempt returns if our lease has ended. For roaming_repeat this is a
  * success, because no other member would tell us anything else. */
 #define LEASE_IS_GONE 1
@@ -33,19 +48,16 @@ void cluster_lock_init(struct cluster_lock *l, struct roaming *cluster,
                        const struct cluster_lock_options *o)
 {
     *l = (struct cluster_lock){.cluster = cluster, .o = *o};
-    l->keys.owner = o->owner;
-    key_put_name_for_curl(&l->keys.name, o->name);
-    buf_append(&l->keys.queue, o->name.data, o->name.len);
-    buf_append_byte(&l->keys.queue, '/');
+    lock_keys_init(&l->keys, o->name);
     /* With a short TTL, a member that hangs must not use up all our time. */
     cluster->patience_ms = min_u64(cluster->patience_ms, o->ttl_s * 1000 / 8);
 }
 
 void cluster_lock_release(struct cluster_lock *l)
 {
-    buf_release(&l->keys.name);
-    buf_release(&l->keys.queue);
-    buf_release(&l->keys.ticket);
+    lock_keys_release(&l->keys);
+    buf_release(&l->holder);
+    buf_release(&l->predecessor.owner);
     buf_release(&l->view.obstacle);
     buf_release(&l->view.holder);
 }
@@ -77,6 +89,33 @@ uint64_t cluster_lock_deadline_ms(const struct cluster_lock *l)
 {
     ASSERT(l->is_held);
     return patience_ends_ms(l) + cluster_lock_grace_ms(l);
+}
+
+/* --- restores --- */
+
+/* A restored cluster continues at a revision that is the time of the restore in
+ * microseconds (src/machine/restored_revision.c). Return that time in seconds.
+ * For a cluster that was never restored, we get a time in 1970. */
+static int64_t restored_at_s(uint64_t revision)
+{
+    return (int64_t)(revision / 1000000);
+}
+
+/* Begin a wait if our new view shows that the cluster may have forgotten a
+ * holder. `before` is the revision of our previous view, or 0. A cluster whose
+ * machines were set back to older images only shows by a lower revision. */
+static void note_restore(struct cluster_lock *l, uint64_t before)
+{
+    uint64_t wait_ms = min_u64(l->ttl_ms, RESTORE_WAIT_MAX_MS);
+    int64_t at_s = restored_at_s(l->view.revision);
+    int64_t age_s = (int64_t)time(NULL) - at_s;
+    bool is_recent =
+        age_s >= -RESTORE_AHEAD_MAX_S && age_s <= (int64_t)(wait_ms / 1000);
+
+    if ((is_recent && at_s != restored_at_s(before)) ||
+        l->view.revision < before) {
+        l->not_before_ms = platform_uptime_ms() + wait_ms;
+    }
 }
 
 /* --- attempts, which roaming_repeat sends to one member after another --- */
@@ -133,6 +172,7 @@ static enum lock_write choose_write(const struct cluster_lock *l)
 static int try_look(void *ctx, struct errmsg *em)
 {
     struct cluster_lock *l = ctx;
+    uint64_t before = l->view.revision;
     int rc = is_renewal_due(l) ? try_renewal(l, em) : 0;
 
     if (rc != 0) {
@@ -141,10 +181,65 @@ static int try_look(void *ctx, struct errmsg *em)
     rc = lock_call_look(&l->cluster->to, &l->keys, choose_write(l), &l->view,
                         em);
     if (rc == 0) {
+        note_restore(l, before);
         l->is_in_queue = true;
         l->is_view_current = true;
     }
     return note_lease(rc);
+}
+
+/* Leave l->predecessor.lease set only if the lock was deleted under a holder
+ * whose lease still exists. */
+static int try_predecessor(void *ctx, struct errmsg *em)
+{
+    struct cluster_lock *l = ctx;
+    struct lock_predecessor *p = &l->predecessor;
+    int rc = is_renewal_due(l) ? try_renewal(l, em) : 0;
+    struct lease_times times;
+
+    if (rc == 0 && p->lease == 0) {
+        rc = lock_call_find_predecessor(&l->cluster->to, &l->keys, p, em);
+    }
+    if (rc != 0 || p->lease == 0) {
+        return rc;
+    }
+    rc = lease_call_times(&l->cluster->to, p->lease, &times, em);
+    if (rc == 0 && times.granted_s == 0) {
+        p->lease = 0;
+    }
+    return rc;
+}
+
+static int try_grant_reservation(void *ctx, struct errmsg *em)
+{
+    struct cluster_lock *l = ctx;
+    struct granted_lease lease;
+    int rc = lease_call_grant(&l->cluster->to, l->o.at_least_s, &lease, em);
+
+    if (rc == 0) {
+        l->keys.reservation = lease.id;
+    }
+    return rc;
+}
+
+static int try_restart_reservation(void *ctx, struct errmsg *em)
+{
+    struct cluster_lock *l = ctx;
+
+    return note_lease(
+        lease_call_renew(&l->cluster->to, l->keys.reservation, em));
+}
+
+/* If we have held the lock, our reservation takes over. Otherwise no job has
+ * run, and we cancel it. */
+static int try_leave_reservation(void *ctx, struct errmsg *em)
+{
+    struct cluster_lock *l = ctx;
+    const struct endpoint *to = &l->cluster->to;
+
+    return note_lease(l->is_held
+                          ? lock_call_hand_to_reservation(to, &l->keys, em)
+                          : lease_call_revoke(to, l->keys.reservation, em));
 }
 
 static int try_revoke(void *ctx, struct errmsg *em)
@@ -212,25 +307,117 @@ static int watch(struct cluster_lock *l, struct errmsg *em)
     return rc == ERR_STOPPED ? rc : 0;
 }
 
-/* --- taking the lock --- */
+/* --- waiting for our turn --- */
+
+static void announce(struct cluster_lock *l, enum lock_wait reason,
+                     const char *why, const char *whom)
+{
+    if (l->announced != reason) {
+        l->announced = reason;
+        l->o.on_wait(l->o.ctx, why, whom);
+    }
+}
+
+/* Prepare to wait for l->holder. Returns false if our time is over. */
+static bool may_wait(struct cluster_lock *l, enum lock_wait reason,
+                     uint64_t until_ms)
+{
+    if (platform_uptime_ms() >= until_ms) {
+        return false;
+    }
+    announce(l, reason, "is taken: waiting for ", buf_cstr(&l->holder));
+    l->has_waited = true;
+    l->give_up_ms = until_ms;
+    return true;
+}
+
+/* Sleep for a moment, after which we look again. Returns 0 or ERR_STOPPED. */
+static int nap(struct cluster_lock *l, struct errmsg *em)
+{
+    struct pollfd wake = {.fd = l->cluster->limit.wake_fd, .events = POLLIN};
+
+    l->is_view_current = false;
+    return poll(&wake, 1, NAP_MS) > 0
+               ? errmsg_text(em, ERR_STOPPED, "the wait was interrupted")
+               : 0;
+}
 
 static int wait_for_obstacle(struct cluster_lock *l, uint64_t until_ms,
                              struct errmsg *em)
 {
-    const char *holder = buf_cstr(&l->view.holder);
-
-    if (platform_uptime_ms() >= until_ms) {
-        return ERR_CHANGED;
-    }
-    if (!l->has_waited) {
-        l->has_waited = true;
-        l->o.on_wait(l->o.ctx, holder);
-    }
-    l->give_up_ms = until_ms;
-    return watch(l, em);
+    buf_reset(&l->holder);
+    buf_append_str(&l->holder, buf_cstr(&l->view.holder));
+    return may_wait(l, LOCK_WAIT_HOLDER, until_ms) ? watch(l, em) : ERR_CHANGED;
 }
 
-/* Take one step towards the lock. Returns 0, LEASE_IS_GONE or an error. */
+static int wait_for_predecessor(struct cluster_lock *l, uint64_t until_ms,
+                                struct errmsg *em)
+{
+    buf_reset(&l->holder);
+    buf_printf(&l->holder,
+               "%s, whose lock was deleted, but whose job may run until its "
+               "lease %" PRIx64 " ends",
+               buf_cstr(&l->predecessor.owner), (uint64_t)l->predecessor.lease);
+    return may_wait(l, LOCK_WAIT_PREDECESSOR, until_ms) ? nap(l, em)
+                                                        : ERR_CHANGED;
+}
+
+static int wait_after_restore(struct cluster_lock *l, struct errmsg *em)
+{
+    announce(l, LOCK_WAIT_RESTORE, "may still be in use: waiting for ",
+             "the end of any job from before the restore of the cluster");
+    l->give_up_ms = max_u64(l->give_up_ms, l->not_before_ms + ANSWER_MS);
+    return nap(l, em);
+}
+
+/* --- taking the lock --- */
+
+static int refuse_data(const struct cluster_lock *l, struct errmsg *em)
+{
+    struct buf name = {0};
+
+    text_put_shown(&name, buf_bytes(&l->keys.name));
+    (void)errmsg_text(em, 0, "%s holds data that never expires",
+                      buf_cstr(&name));
+    buf_release(&name);
+    return errmsg_add_advice(em, ERR_REFUSED,
+                             ": give the lock another name, or delete the key "
+                             "if it is a lock that was taken without a TTL");
+}
+
+/* No key is in our way. Write NAME, unless an earlier job may still run. */
+static int claim(struct cluster_lock *l, uint64_t until_ms, struct errmsg *em)
+{
+    if (platform_uptime_ms() < l->not_before_ms) {
+        return wait_after_restore(l, em);
+    }
+    int rc = repeat(l, try_predecessor, em);
+
+    if (rc == 0 && l->predecessor.lease != 0) {
+        return wait_for_predecessor(l, until_ms, em);
+    }
+    if (rc == 0 && l->o.at_least_s > 0 && l->keys.reservation == 0) {
+        rc = repeat(l, try_grant_reservation, em);
+    }
+    return rc == 0 ? repeat(l, try_look, em) : rc;
+}
+
+/* NAME is ours, but writing it may have taken long. The reservation counts from
+ * the start of the job, which should also have most of the TTL ahead of it. */
+static int begin_holding(struct cluster_lock *l, struct errmsg *em)
+{
+    int rc =
+        l->keys.reservation != 0 ? repeat(l, try_restart_reservation, em) : 0;
+
+    if (rc == 0 && is_renewal_due(l)) {
+        rc = repeat(l, try_renewal, em);
+    }
+    l->is_held = rc == 0;
+    return rc;
+}
+
+/* Take one step towards the lock. Returns 0 or an error, or LEASE_IS_GONE if we
+ * have lost a lease or our ticket. */
 static int advance(struct cluster_lock *l, uint64_t until_ms, struct errmsg *em)
 {
     if (l->keys.lease == 0) {
@@ -240,11 +427,10 @@ static int advance(struct cluster_lock *l, uint64_t until_ms, struct errmsg *em)
         return repeat(l, try_look, em);
     }
     if (!l->view.has_ticket) {
-        /* Somebody has deleted our ticket. Revoke the lease, so that it does
-         * not keep NAME for us. */
-        int rc = repeat(l, try_revoke, em);
-
-        return rc < 0 ? rc : LEASE_IS_GONE;
+        return LEASE_IS_GONE;
+    }
+    if (l->view.is_data) {
+        return refuse_data(l, em);
     }
     if (l->view.is_incomplete) {
         return errmsg_text(em, ERR_TOO_LARGE,
@@ -254,15 +440,29 @@ static int advance(struct cluster_lock *l, uint64_t until_ms, struct errmsg *em)
     if (l->view.obstacle.len > 0) {
         return wait_for_obstacle(l, until_ms, em);
     }
-    if (l->view.fence == 0) {
-        return repeat(l, try_look, em);
-    }
-    /* The answer may have taken long, and the job should start with most of the
-     * TTL ahead of it. */
-    int rc = is_renewal_due(l) ? repeat(l, try_renewal, em) : 0;
+    return l->view.fence == 0 ? claim(l, until_ms, em) : begin_holding(l, em);
+}
 
-    l->is_held = rc == 0;
-    return rc;
+/* Give up our leases, so that no key of ours is in anybody's way. */
+static int give_up_leases(struct cluster_lock *l, uint64_t until_ms,
+                          struct errmsg *em)
+{
+    int rc;
+
+    /* We go on if this fails, because a reservation ends by itself. */
+    if (l->keys.reservation != 0) {
+        rc = roaming_repeat(l->cluster, until_ms, try_leave_reservation, l, em);
+        if (rc == ERR_STOPPED) {
+            return rc;
+        }
+    }
+    rc = roaming_repeat(l->cluster, until_ms, try_revoke, l, em);
+    if (rc < 0) {
+        return rc;
+    }
+    l->keys.lease = 0;
+    l->keys.reservation = 0;
+    return 0;
 }
 
 int cluster_lock_take(struct cluster_lock *l, uint64_t until_ms,
@@ -273,8 +473,10 @@ int cluster_lock_take(struct cluster_lock *l, uint64_t until_ms,
         int rc = advance(l, until_ms, em);
 
         if (rc == LEASE_IS_GONE) {
-            l->keys.lease = 0; /* start again, at the end of the queue */
-        } else if (rc < 0) {
+            /* We start again, at the end of the queue. */
+            rc = give_up_leases(l, l->give_up_ms, em);
+        }
+        if (rc < 0) {
             /* If the last read has failed, we rely on the previous view. */
             bool is_late = l->has_waited && platform_uptime_ms() >= until_ms;
 
@@ -333,9 +535,8 @@ int cluster_lock_leave(struct cluster_lock *l, struct errmsg *em)
     /* Once the lease has run out, there is nothing left to gain. */
     uint64_t until_ms =
         min_u64(platform_uptime_ms() + ANSWER_MS, l->renewed_ms + l->ttl_ms);
-    int rc = roaming_repeat(l->cluster, until_ms, try_revoke, l, em);
+    int rc = give_up_leases(l, until_ms, em);
 
-    l->keys.lease = 0;
     l->is_held = false;
-    return rc < 0 ? rc : 0;
+    return rc;
 }

@@ -14,6 +14,20 @@
  * know when the leader saw a renewal, so we count from the moment that we sent
  * it. That needs no agreement between clocks, only similar speeds.
  *
+ * A lock can also vanish under its holder, who then kills its job. But the
+ * holder may be cut off, and learn nothing until its time is over. So before we
+ * create NAME, we make sure that no earlier job is left:
+ *
+ *   - Deleting the keys does not end their lease. We find that lease in the
+ *     history, and wait until the holder has revoked it, or it has expired. To
+ *     revoke somebody else's lease is thus to vouch that its job has ended.
+ *   - A restore can take away the keys, the lease and the history. We recognize
+ *     a recent restore by the revision, and wait for a while.
+ *
+ * A *reservation* keeps the lock for a minimum time, whatever happens to its
+ * holder. It is a second ticket, which we write together with NAME. It has a
+ * lease of its own, whose TTL is that time, and which simply runs out.
+ *
  * All times are those of platform_uptime_ms.
  *
  * Counterpart: etcd client/v3/concurrency mutex.go and session.go. */
@@ -25,14 +39,22 @@
 #include "src/client/roaming.h"
 
 struct cluster_lock_options {
-    struct bytes name;  /* copied */
-    struct bytes owner; /* what waiting clients see of us; borrowed */
+    struct bytes name; /* copied */
     uint64_t ttl_s;
-    /* Called the first time that we have to wait for somebody. */
-    void (*on_wait)(void *ctx, const char *holder);
+    uint64_t at_least_s; /* the time of the reservation, or 0 for none */
+    /* Called when we begin to wait, and when the reason changes. `why`
+     * continues a sentence that begins with the name of the lock. */
+    void (*on_wait)(void *ctx, const char *why, const char *whom);
     /* Called after each renewal while we hold the lock. */
     void (*on_renewed)(void *ctx);
     void *ctx;
+};
+
+enum lock_wait {
+    LOCK_WAIT_NONE,
+    LOCK_WAIT_HOLDER,
+    LOCK_WAIT_PREDECESSOR,
+    LOCK_WAIT_RESTORE,
 };
 
 struct cluster_lock {
@@ -42,13 +64,17 @@ struct cluster_lock {
     struct lock_view view; /* the lock's state when we last read it */
     uint64_t ttl_ms;       /* the TTL that the cluster has granted */
     uint64_t renewed_ms;   /* when we sent the last renewal that succeeded */
+    struct buf holder;     /* who was last in our way, safe for a terminal */
 
     /* Private to cluster_lock.c. */
-    uint64_t give_up_ms;   /* when a waiting client stops waiting */
-    uint64_t watched_move; /* cluster->n_moves when the current watch began */
-    bool is_in_queue;      /* we have seen our ticket */
-    bool is_view_current;  /* nothing has told us that `view` is out of date */
-    bool has_waited;
+    uint64_t give_up_ms;    /* when a waiting client stops waiting */
+    uint64_t watched_move;  /* cluster->n_moves when the current watch began */
+    bool is_in_queue;       /* we have seen our ticket */
+    bool is_view_current;   /* nothing has told us that `view` is out of date */
+    uint64_t not_before_ms; /* when our wait after a restore ends */
+    struct lock_predecessor predecessor; /* kept until its lease has ended */
+    enum lock_wait announced;            /* what we last told on_wait */
+    bool has_waited;                     /* for another client */
     bool is_held;
 };
 
@@ -60,12 +86,14 @@ void cluster_lock_release(struct cluster_lock *l);
 
 /* Wait until we hold the lock. We always make one attempt, even if `until_ms`
  * has passed. Returns ERR_CHANGED if somebody else still has the lock at that
- * time. Otherwise it fails like roaming_repeat. */
+ * time. The wait after a restore can go on beyond it, because nobody may have
+ * the lock then. Other errors have a message in `em`. */
 MUST_CHECK int cluster_lock_take(struct cluster_lock *l, uint64_t until_ms,
                                  struct errmsg *em);
 
 /* Renew the lock until the cluster's limit.wake_fd becomes readable, and then
- * return 0. An error means that we have lost the lock, or are about to. */
+ * return 0. ERR_CHANGED means that the lock is gone, so all work must stop at
+ * once. After any other error it is still ours until the deadline. */
 MUST_CHECK int cluster_lock_keep(struct cluster_lock *l, struct errmsg *em);
 
 /* Return the time by which a holder must have stopped all its work, unless a
@@ -74,7 +102,8 @@ MUST_CHECK int cluster_lock_keep(struct cluster_lock *l, struct errmsg *em);
 uint64_t cluster_lock_deadline_ms(const struct cluster_lock *l);
 uint64_t cluster_lock_grace_ms(const struct cluster_lock *l);
 
-/* Free the lock, or leave its queue. If that fails, the lease will do it. */
+/* Free the lock, or leave its queue. If that fails, the lease will do it. If we
+ * have held the lock, our reservation keeps it for the rest of its time. */
 MUST_CHECK int cluster_lock_leave(struct cluster_lock *l, struct errmsg *em);
 
 #endif /* SRC_CLIENT_CLUSTER_LOCK_H */

@@ -3,6 +3,7 @@
 #include "src/client/lock_calls.h"
 
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "src/base/text.h"
 #include "src/client/json_field.h"
@@ -13,16 +14,93 @@
 #define QUEUE_MAX  10000 /* we read at most this many keys under NAME/ */
 #define HOLDER_MAX 100   /* we truncate the holder's name to this length */
 
+/* Our keys have the value "HOST, process PID". That of a reservation ends with
+ * RESERVED. */
+#define PROCESS  " process "
+#define RESERVED " (--at-least)"
+
 /* A firewall may drop an idle connection without telling us. So we end a watch
  * that has been silent for this long, and our caller begins a new one. */
 #define WATCH_SILENCE_MS 60000
 
+/* --- our keys and values --- */
+
+/* The value leaves out our command, because its arguments may be secret. */
+void lock_keys_init(struct lock_keys *k, struct bytes name)
+{
+    char host[256] = "";
+
+    *k = (struct lock_keys){0};
+    key_put_name_for_curl(&k->name, name);
+    buf_append(&k->queue, name.data, name.len);
+    buf_append_byte(&k->queue, '/');
+    (void)gethostname(host, sizeof(host) - 1);
+    buf_printf(&k->owner, "%s," PROCESS "%ld", host, (long)getpid());
+}
+
+void lock_keys_release(struct lock_keys *k)
+{
+    buf_release(&k->name);
+    buf_release(&k->queue);
+    buf_release(&k->ticket);
+    buf_release(&k->owner);
+}
+
+static void set_ticket(struct buf *ticket, const struct lock_keys *k,
+                       int64_t lease)
+{
+    buf_reset(ticket);
+    buf_append(ticket, k->queue.data, k->queue.len);
+    buf_printf(ticket, "%" PRIx64, (uint64_t)lease);
+}
+
 void lock_keys_set_lease(struct lock_keys *k, int64_t lease)
 {
     k->lease = lease;
-    buf_reset(&k->ticket);
-    buf_append(&k->ticket, k->queue.data, k->queue.len);
-    buf_printf(&k->ticket, "%" PRIx64, (uint64_t)lease);
+    set_ticket(&k->ticket, k, lease);
+}
+
+enum writer {
+    WRITER_OTHER, /* not the command `lock`, so the value may be a secret */
+    WRITER_LOCK,
+    WRITER_RESERVATION,
+};
+
+/* Tell from its value who has written a key. */
+static enum writer writer_of(const Etcd__KeyValue *kv)
+{
+    struct bytes rest = {kv->value.data, kv->value.len};
+    uint64_t pid;
+
+    (void)text_cut(&rest, ',');
+    if (kv->lease == 0 || !text_starts_with(rest, PROCESS)) {
+        return WRITER_OTHER;
+    }
+    rest.data += strlen(PROCESS);
+    rest.len -= strlen(PROCESS);
+    if (!text_take_u64(&rest, INT64_MAX, &pid)) {
+        return WRITER_OTHER;
+    }
+    if (text_is(rest, RESERVED)) {
+        return WRITER_RESERVATION;
+    }
+    return rest.len == 0 ? WRITER_LOCK : WRITER_OTHER;
+}
+
+/* Set `out` to a description of the client that has written `kv`. */
+static void describe_writer(struct buf *out, const Etcd__KeyValue *kv)
+{
+    struct bytes value = {kv->value.data, min_size(kv->value.len, HOLDER_MAX)};
+
+    buf_reset(out);
+    if (writer_of(kv) != WRITER_OTHER) {
+        text_put_shown(out, value);
+    } else if (kv->lease > 0) {
+        buf_printf(out, "the client with the lease %" PRIx64,
+                   (uint64_t)kv->lease);
+    } else {
+        buf_append_str(out, "a client that has written this key with a TTL");
+    }
 }
 
 /* --- the transaction that looks at a lock --- */
@@ -60,6 +138,29 @@ static void put_condition(struct buf *b, const struct buf *key, bool exists)
                exists ? "GREATER" : "EQUAL");
 }
 
+/* Append a write of `key` with `lease`, which is one of our two leases. */
+static void put_write(struct buf *b, const struct lock_keys *k,
+                      const struct buf *key, int64_t lease)
+{
+    struct buf value = {0};
+
+    buf_append(&value, k->owner.data, k->owner.len);
+    buf_append_str(&value, lease == k->reservation ? RESERVED : "");
+    json_field_put_base64(b, "{\"requestPut\":{", "key", buf_bytes(key));
+    json_field_put_base64(b, ",", "value", buf_bytes(&value));
+    buf_printf(b, ",\"lease\":\"%" PRId64 "\"}}", lease);
+    buf_release(&value);
+}
+
+static void put_reservation(struct buf *b, const struct lock_keys *k)
+{
+    struct buf ticket = {0};
+
+    set_ticket(&ticket, k, k->reservation);
+    put_write(b, k, &ticket, k->reservation);
+    buf_release(&ticket);
+}
+
 static void put_transaction(struct buf *b, const struct lock_keys *k,
                             enum lock_write write)
 {
@@ -77,10 +178,13 @@ static void put_transaction(struct buf *b, const struct lock_keys *k,
         buf_append_byte(b, ',');
         put_condition(b, &k->ticket, true);
     }
-    json_field_put_base64(b, "],\"success\":[{\"requestPut\":{", "key",
-                          buf_bytes(key));
-    json_field_put_base64(b, ",", "value", k->owner);
-    buf_printf(b, ",\"lease\":\"%" PRId64 "\"}},", k->lease);
+    buf_append_str(b, "],\"success\":[");
+    put_write(b, k, key, k->lease);
+    buf_append_byte(b, ',');
+    if (write == LOCK_WRITE_NAME && k->reservation != 0) {
+        put_reservation(b, k);
+        buf_append_byte(b, ',');
+    }
     put_reads(b, k);
     buf_append_str(b, "],\"failure\":[");
     put_reads(b, k);
@@ -115,39 +219,33 @@ static void set_obstacle(struct lock_view *view, const Etcd__KeyValue *kv)
     buf_append(&view->obstacle, kv->key.data, kv->key.len);
 }
 
-/* We and curl write who we are into the value, but etcdctl leaves it empty. */
-static void set_holder(struct lock_view *view, const Etcd__KeyValue *kv)
+/* Return whether a key in the queue comes before our ticket `ours`. Somebody
+ * else's reservation does, even if we were waiting before it was written. */
+static bool is_ahead(const struct lock_keys *k, const Etcd__KeyValue *kv,
+                     const Etcd__KeyValue *ours)
 {
-    struct bytes value = {kv->value.data, min_size(kv->value.len, HOLDER_MAX)};
-
-    buf_reset(&view->holder);
-    if (value.len > 0) {
-        text_put_shown(&view->holder, value);
-    } else if (kv->lease != 0) {
-        buf_printf(&view->holder, "the client with the lease %" PRIx64,
-                   (uint64_t)kv->lease);
-    } else {
-        buf_append_str(&view->holder, "a client without a name");
-    }
+    return is_ticket(k, kv) && kv->lease != k->reservation &&
+           (kv->create_revision < ours->create_revision ||
+            writer_of(kv) == WRITER_RESERVATION);
 }
 
-/* Look at the tickets that are older than ours. The oldest one has the lock, or
+/* Look at the tickets that are ahead of ours. The oldest one has the lock, or
  * is about to get it. We wait for the newest one, so that a release wakes only
  * the next client in line. */
 static void read_queue(const struct lock_keys *k,
                        const Etcd__RangeResponse *queue,
                        const Etcd__KeyValue *ours, struct lock_view *view)
 {
-    const Etcd__KeyValue *oldest = ours;
+    const Etcd__KeyValue *oldest = NULL;
     const Etcd__KeyValue *newest = NULL;
 
     for (size_t i = 0; i < queue->n_kvs; i++) {
         const Etcd__KeyValue *kv = queue->kvs[i];
 
-        if (!is_ticket(k, kv) || kv->create_revision >= ours->create_revision) {
+        if (!is_ahead(k, kv, ours)) {
             continue;
         }
-        if (kv->create_revision < oldest->create_revision) {
+        if (oldest == NULL || kv->create_revision < oldest->create_revision) {
             oldest = kv;
         }
         if (newest == NULL || kv->create_revision > newest->create_revision) {
@@ -155,7 +253,7 @@ static void read_queue(const struct lock_keys *k,
         }
     }
     if (newest != NULL) {
-        set_holder(view, oldest);
+        describe_writer(&view->holder, oldest);
         set_obstacle(view, newest);
     }
 }
@@ -167,7 +265,8 @@ static void read_name(const struct lock_keys *k, const Etcd__KeyValue *name,
         view->fence = (uint64_t)name->create_revision;
         return;
     }
-    set_holder(view, name);
+    view->is_data = name->lease == 0;
+    describe_writer(&view->holder, name);
     if (view->obstacle.len == 0) {
         set_obstacle(view, name);
     }
@@ -193,6 +292,7 @@ static bool read_view(const struct lock_keys *k, const Etcd__TxnResponse *r,
     view->revision = (uint64_t)r->header->revision;
     view->has_ticket = reads[READ_TICKET]->n_kvs > 0;
     view->is_incomplete = reads[READ_QUEUE]->more;
+    view->is_data = false;
     view->fence = 0;
     buf_reset(&view->obstacle);
     buf_reset(&view->holder);
@@ -227,6 +327,92 @@ int lock_call_look(const struct endpoint *to, const struct lock_keys *k,
     http_answer_release(&a);
     buf_release(&txn);
     return rc;
+}
+
+int lock_call_hand_to_reservation(const struct endpoint *to,
+                                  const struct lock_keys *k, struct errmsg *em)
+{
+    struct http_answer a;
+    struct buf ticket = {0};
+    struct buf txn = {0};
+
+    set_ticket(&ticket, k, k->reservation);
+    json_field_put_base64(&txn, "{\"compare\":[{", "key", buf_bytes(&k->name));
+    buf_printf(&txn, ",\"target\":\"LEASE\",\"lease\":\"%" PRId64 "\"},",
+               k->lease);
+    put_condition(&txn, &ticket, true);
+    buf_append_str(&txn, "],\"success\":[");
+    put_write(&txn, k, &k->name, k->reservation);
+    buf_append_str(&txn, "]}");
+    int rc = lease_call_post(to, "/v3/kv/txn", buf_cstr(&txn), &a, em);
+
+    http_answer_release(&a);
+    buf_release(&txn);
+    buf_release(&ticket);
+    return rc;
+}
+
+/* --- finding the last holder in the history --- */
+
+/* Get the revision at which a client has deleted `name`. It is 0 if the key
+ * exists, or has expired. Only our own HTTP API can tell us this. */
+static int find_deletion(const struct endpoint *to, const struct lock_keys *k,
+                         uint64_t *revision, struct errmsg *em)
+{
+    struct http_answer a;
+    struct buf fields = {0};
+
+    buf_append_str(&fields, "Accept: application/x-ndjson\r\n"
+                            "X-Versions: 1\r\n");
+    key_put_prefix_field(&fields, buf_bytes(&k->name));
+    const struct http_call call = {
+        .method = "GET", .target = "/", .fields = buf_cstr(&fields)};
+    int rc = cluster_call(to, &call, &a, em);
+    struct bytes newest = buf_bytes(&a.body);
+    bool is_deleted = rc == 0 && json_field_is_true(newest, "deleted") &&
+                      !json_field_is_true(newest, "expired");
+
+    *revision = is_deleted ? json_field_u64(newest, "revision") : 0;
+    http_answer_release(&a);
+    buf_release(&fields);
+    return rc;
+}
+
+/* Fill *out if another command `lock` had the key `name` at `revision`. */
+static int read_old_name(const struct endpoint *to, const struct lock_keys *k,
+                         uint64_t revision, struct lock_predecessor *out,
+                         struct errmsg *em)
+{
+    Etcd__RangeResponse *r;
+    struct buf body = {0};
+
+    json_field_put_base64(&body, "{", "key", buf_bytes(&k->name));
+    buf_printf(&body, ",\"revision\":\"%" PRIu64 "\"}", revision);
+    int rc = cluster_post(to, "/v3/kv/range", buf_cstr(&body),
+                          &etcd__range_response__descriptor, &r, em);
+
+    if (rc == 0 && r->n_kvs > 0 && writer_of(r->kvs[0]) == WRITER_LOCK &&
+        r->kvs[0]->lease != k->lease) {
+        out->lease = r->kvs[0]->lease;
+        describe_writer(&out->owner, r->kvs[0]);
+    }
+    cluster_free(r);
+    buf_release(&body);
+    return rc;
+}
+
+int lock_call_find_predecessor(const struct endpoint *to,
+                               const struct lock_keys *k,
+                               struct lock_predecessor *out, struct errmsg *em)
+{
+    uint64_t deleted_at;
+    int rc = find_deletion(to, k, &deleted_at, em);
+
+    out->lease = 0;
+    if (rc == 0 && deleted_at > 1) {
+        rc = read_old_name(to, k, deleted_at - 1, out, em);
+    }
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 /* --- waiting for a change --- */

@@ -6,6 +6,7 @@ nodes take longer, and are in tests/faults."""
 
 import fcntl
 import hashlib
+import json
 import os
 import pty
 import select
@@ -66,14 +67,21 @@ class Locks(unittest.TestCase):
         self.addCleanup(process.kill)
         return process
 
-    def lock(self, script, key="/l"):
+    def lock(self, script, key="/l", flags=()):
         """With ten times the default TTL, a slow machine does not run into a deadline."""
-        return self.spawn(BINARY, "lock", self.url, key, "--ttl", "150s", "--", "sh", "-c", script)
+        return self.spawn(BINARY, "lock", self.url, key, "--ttl", "150s", *flags, "--", "sh", "-c", script)
 
     def hold(self, script=POLITE, **more):
         holder = self.lock(script, **more)
         self.wait_file("started")
         return holder
+
+    def skips(self):
+        """Assert that somebody else has the lock, and that we hear nothing of it."""
+        self.assertEqual(run("lock", self.url, "/l", "--timeout", "0", "--", "true", status=124), "")
+
+    def lease_of(self, key):
+        return self.node.call("kv/range", key=key)["kvs"][0]["lease"]
 
     def is_job_alive(self):
         with open(self.path("alive"), encoding="utf-8") as f:
@@ -125,9 +133,9 @@ class Keys(Locks):
         holder = self.hold()
         name = "%s, process %d" % (socket.gethostname(), holder.proc.pid)
         self.assertEqual(self.node.get("/l").body.decode(), name)
-        for limit in ("0", "50ms"):
-            self.assertIn("held by " + name, run("lock", self.url, "/l", "--timeout", limit,
-                                                 "--", "false", status=124))
+        self.skips()
+        self.assertIn("held by " + name, run("lock", self.url, "/l", "--timeout", "50ms",
+                                             "--", "false", status=124))
         waiters = []
         for i in range(5):
             waiters.append(self.lock("echo %d >>order" % i))
@@ -142,9 +150,10 @@ class Keys(Locks):
     def test_lock_of_curl(self):
         """curl writes a name with percent-escapes as plain text."""
         take = {"If-None-Match": "*", "X-TTL": "10m"}
-        self.assertEqual(self.node.put("/a%20b", "anna\x1b", headers=take).status, 204)
+        self.assertEqual(self.node.put("/a%20b", "anna", headers=take).status, 204)
         waiter = self.lock(POLITE, key="/a%20b")
-        waiter.wait_said("waiting for anna\\x1b")
+        waiter.wait_said("waiting for a client that has written this key with a TTL")
+        self.assertNotIn("anna", waiter.log())
         self.assertFalse(os.path.exists(self.path("started")))
         self.node.http("DELETE", "/a%20b")
         self.wait_file("started")
@@ -174,15 +183,20 @@ class Keys(Locks):
         self.hold(key="/l/1")
         run("lock", self.url, "/l", "--timeout", "0", "--", "true")
 
-    def test_holder_notices_that_its_keys_are_gone(self):
-        for damage in (lambda keys: run("del", self.url, keys[0]),
-                       lambda keys: run("del", self.url, keys[1]),
-                       lambda keys: run("put", self.url, keys[0], "mine")):
-            holder = self.hold()
-            damage(sorted(stored(self.node)))
-            self.assertEqual(holder.wait_exit(), 125)
-            self.assertTrue(holder.said("deleted or overwritten"))
-            os.remove(self.path("started"))
+    def test_key_with_data_is_no_lock(self):
+        self.node.put("/l", "hunter2")
+        for flags in ((), ("--timeout", "0")):
+            said = run("lock", self.url, "/l", *flags, "--", "true", status=1)
+            self.assertIn("/l holds data", said)
+            self.assertNotIn("hunter2", said)
+        self.assertEqual(stored(self.node), {b"/l": b"hunter2"})
+
+    def test_freed_lock_has_not_expired(self):
+        run("lock", self.url, "/l", "--", "true")
+        self.assertRegex(run("changes", self.url, "/l", "--since", "1").decode(), "deleted")
+        for headers in ({"X-Since": "1"}, {"X-Versions": "5"}):
+            r = self.node.get("/l", headers={"Accept": "application/x-ndjson", **headers})
+            self.assertEqual({line.get("expired") for line in map(json.loads, r.body.splitlines())}, {None})
 
     def test_waiter_whose_ticket_is_deleted_queues_again(self):
         self.hold()
@@ -194,6 +208,166 @@ class Keys(Locks):
         wait_for(lambda: set(stored(self.node)) - before, "a new ticket")
         self.touch("done")
         self.assertEqual(waiter.wait_exit(), 0)
+
+
+class Losses(Locks):
+    """The job ignores SIGTERM, and the grace would be 30 s. So the job only ends in time
+    if it gets none."""
+
+    DEAF = "exec 9>alive; flock -s 9; trap '' TERM; touch started; while :; do sleep 0.05; done"
+    NEXT = "flock -n alive touch next"
+
+    def assert_killed(self, holder, why):
+        self.assertEqual(holder.wait_exit(end=10), 125)
+        self.assertFalse(self.is_job_alive())
+        self.assertIn(why, holder.log())
+        os.remove(self.path("started"))
+
+    def restore(self, backup):
+        self.node.kill()
+        shutil.rmtree(self.c.data)
+        run("restore", backup, "--id", 1, "--cluster", self.node.url, "--data-dir", self.c.data)
+        self.node.start()
+        self.c.wait_ready()
+
+    def test_holder_kills_its_job_when_its_lock_is_gone(self):
+        for damage in (lambda keys: run("del", self.url, keys[0]),
+                       lambda keys: run("del", self.url, keys[1]),
+                       lambda keys: run("del", self.url, "/l", "--prefix", "--yes"),
+                       lambda keys: self.node.call("lease/revoke", ID=self.lease_of(keys[0])),
+                       lambda keys: run("put", self.url, keys[0], "mine")):
+            holder = self.hold(self.DEAF)
+            damage(sorted(stored(self.node)))
+            self.assert_killed(holder, "deleted or overwritten")
+
+    def test_undo_and_prune_leave_a_lock_alone(self):
+        self.node.put("/a", "1")
+        self.hold()
+        self.node.put("/b", "1")
+        keys = set(stored(self.node)) - {b"/b"}
+        run("undo", self.url, "/", "--to", "2", "--yes")
+        run("import", self.url, "-", "--prune", "/", "--yes", stdin=b'{"key":"/a","value":"2"}\n')
+        self.assertEqual(set(stored(self.node)), keys)
+
+    def test_next_holder_waits_for_one_that_does_not_know_of_the_deletion(self):
+        holder = self.hold(self.DEAF)
+        waiter = self.lock(self.NEXT)
+        waiter.wait_said("waiting for")
+        holder.pause()
+        command, = printed.blocks(printed.section("docs/locks.md", "Break a stuck lock"), "bash")
+        run(*command.replace("/locks/report", "/l").split()[1:], "--yes", env={"RAFTEXAMPLE_URL": self.url})
+        waiter.wait_said("process %d, whose lock was deleted" % holder.proc.pid)
+
+        # A client that has never seen the holder must wait too.
+        self.assertEqual(waiter.stop(), -signal.SIGTERM)
+        self.skips()
+        newcomer = self.lock(self.NEXT)
+        newcomer.wait_said("whose lock was deleted")
+        holder.resume()
+        self.assert_killed(holder, "deleted or overwritten")
+        self.assertEqual(newcomer.wait_exit(), 0)
+
+    def test_revocation_ends_the_wait_for_a_dead_holder(self):
+        self.hold().kill()
+        run("del", self.url, "/l", "--prefix", "--yes")
+        waiter = self.lock("true")
+        said, = waiter.wait_said("whose lock was deleted")
+        self.node.call("lease/revoke", ID=str(int(said.split()[-2], 16)))
+        self.assertEqual(waiter.wait_exit(), 0)
+
+    def test_restore_of_a_backup_without_the_lock(self):
+        run("backup", self.url, self.path("backup"))
+        holder = self.hold("echo $RAFTEXAMPLE_FENCE >old;" + self.DEAF)
+        holder.pause()
+        self.restore(self.path("backup"))
+        newcomer = self.lock("echo $RAFTEXAMPLE_FENCE >new;" + self.NEXT, flags=["--timeout", "0"])
+        newcomer.wait_said("from before the restore")
+        holder.resume()
+        self.assert_killed(holder, "was lost")
+        self.pass_time(15)
+        self.assertEqual(newcomer.wait_exit(), 0)
+        self.assertGreater(int(self.read("new")), int(self.read("old")))
+
+    def test_cluster_that_is_set_back(self):
+        """The cluster keeps its id, and repeats its revisions."""
+        self.node.stop()
+        shutil.copytree(self.c.data, self.path("image"))
+        self.node.start()
+        self.c.wait_ready()
+        holder = self.hold(self.DEAF)
+        waiter = self.lock(self.NEXT)
+        waiter.wait_said("waiting for")
+        self.node.kill()
+        shutil.rmtree(self.c.data)
+        os.rename(self.path("image"), self.c.data)
+        self.node.start()
+        self.assert_killed(holder, "was lost")
+        waiter.wait_said("from before the restore")
+        self.pass_time(15)
+        self.assertEqual(waiter.wait_exit(), 0)
+
+
+class AtLeast(Locks):
+    LONG = ["--at-least", "1h"]
+
+    def test_lock_outlasts_a_job_that_has_failed(self):
+        self.assertEqual(self.lock("exit 3", flags=self.LONG).wait_exit(), 3)
+        self.skips()
+        self.assertEqual(self.node.put("/l", "curl", headers={"If-None-Match": "*"}).status, 412)
+        lease = self.node.call("lease/timetolive", ID=self.lease_of(b"/l"))
+        self.assertEqual(lease["grantedTTL"], "3600")
+        run("del", self.url, "/l", "--prefix", "--yes")
+        run("lock", self.url, "/l", "--timeout", "0", "--", "true")
+
+    def test_lock_outlasts_a_dead_holder(self):
+        holder = self.hold(flags=self.LONG)
+        waiter = self.lock("true", flags=["--at-least", "2h"])
+        waiter.wait_said("waiting for")
+        lease = self.lease_of(b"/l")
+        holder.kill()
+        waiter.pause()
+        self.node.call("lease/revoke", ID=lease)  # in place of its expiry
+        waiter.resume()
+        self.skips()
+        self.assertNotIn(b"/l", stored(self.node))
+        self.assertEqual(waiter.stop(), -signal.SIGTERM)
+        self.skips()
+        self.assertEqual(len(self.node.call("lease/leases")["leases"]), 1)
+
+    def test_long_job_keeps_the_lock_until_it_ends(self):
+        holder = self.hold(flags=self.LONG)
+        reservation, = (key for key, value in stored(self.node).items() if b"--at-least" in value)
+        self.node.call("lease/revoke", ID=self.lease_of(reservation))  # in place of its expiry
+        self.skips()
+        self.touch("done")
+        self.assertEqual(holder.wait_exit(), 0)
+        self.assertEqual(stored(self.node), {})
+
+    def test_cron_line_runs_a_short_job_once(self):
+        crontab, = printed.blocks(printed.page("docs/locks.md"), "crontab")
+        words = crontab.splitlines()[1].split()[6:-1]
+        script = ["sh", "-c", "echo ran >>runs"]
+        at_once = [self.spawn(BINARY, words[0], self.url, *words[1:], *script) for _ in range(3)]
+        self.assertEqual(sorted(p.wait_exit() for p in at_once), [0, 124, 124])
+        late = self.spawn(BINARY, words[0], self.url, *words[1:], *script)
+        self.assertEqual(late.wait_exit(), 124)
+        self.assertEqual([p.log() for p in [*at_once, late]], [""] * 4)
+        self.assertEqual(self.read("runs"), "ran\n")
+
+
+class FullStore(unittest.TestCase):
+    def test_cleanup_job_gets_its_lock(self):
+        with Cluster(1, {"max_data": "2MiB"}) as c:
+            for size in (100000, 5000, 200, 1):
+                n = 0
+                while c[1].put("/f/%d/%d" % (size, n), "x" * size).status == 204:
+                    n += 1
+            url = url_of(c[1])
+            run("lock", url, "/locks/other", "--at-least", "1h", "--", "true")
+            self.assertIn(b"--at-least", c[1].get("/locks/other").body)
+            self.assertEqual(c[1].put("/ttl", "x", headers={"X-TTL": "1h"}).status, 507)
+            run("lock", url, "/locks/cleanup", "--", BINARY, "del", url, "/f/", "--prefix", "--yes")
+            self.assertEqual(c[1].put("/new", "x").status, 204)
 
 
 class Jobs(Locks):
@@ -333,20 +507,19 @@ class Access(unittest.TestCase):
 class Manual(Locks):
     def test_blocks(self):
         commands = printed.page("docs/locks.md")
-        export, report, cleanup, watch = printed.blocks(commands, "shell")
+        export, report, watch = printed.blocks(commands, "shell")
         for port in ("12380", "22380", "32380"):
             export = export.replace(port, str(self.node.port))
-        script = ["PATH=%s:$PATH" % os.path.dirname(BINARY), "set -e", export, report, cleanup, "exec " + watch]
+        script = ["PATH=%s:$PATH" % os.path.dirname(BINARY), "set -e", export, report, "exec " + watch]
         shell = self.spawn("sh", "-c", "\n".join(script))
         self.wait_file("app.jsonl")
         self.node.put("/config/size", "large")
         shell.wait(lambda: "large" in self.read("app.jsonl"), "the new value")
-        for name in ("report.txt", "cleanup.txt"):
-            self.assertTrue(os.path.exists(self.path(name)), name)
+        self.assertTrue(os.path.exists(self.path("report.txt")))
 
     def test_unit_needs_only_its_login_file(self):
         unit, = printed.blocks(printed.section("docs/locks.md", "Elect a leader"), "ini")
-        lines = dict(line.split("=", 1) for line in unit.splitlines()[1:])
+        lines = dict(line.split("=", 1) for line in unit.splitlines() if "=" in line)
         variable, path = lines["Environment"].split("=")
         words = lines["ExecStart"].replace("/usr/local/bin/mailer", "echo mailed").split()[1:]
         with SecretCluster(1) as c:

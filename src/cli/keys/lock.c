@@ -6,10 +6,8 @@
  * gone. */
 
 #include <inttypes.h>
-#include <unistd.h>
 
 #include "src/base/alloc.h"
-#include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/jobs/job.h"
@@ -44,9 +42,9 @@ static void say(struct locking *l, const char *what, const char *detail)
     xfree(text);
 }
 
-static void on_wait(void *ctx, const char *holder)
+static void on_wait(void *ctx, const char *why, const char *whom)
 {
-    say(ctx, "is taken: waiting for ", holder);
+    say(ctx, why, whom);
 }
 
 static void on_renewed(void *ctx)
@@ -85,9 +83,12 @@ static int run_job(struct locking *l, struct errmsg *em)
         return rc;
     }
     l->cluster.limit.wake_fd = job_wake_fd(&l->job);
-    bool is_lost = cluster_lock_keep(&l->lock, &why) < 0;
+    rc = cluster_lock_keep(&l->lock, &why);
+    bool is_lost = rc < 0;
 
-    if (is_lost) {
+    if (rc == ERR_CHANGED) {
+        job_kill(&l->job); /* the next job may be about to start */
+    } else if (is_lost) {
         job_abort(&l->job);
     }
     rc = job_wait(&l->job, &outcome, em);
@@ -125,8 +126,12 @@ static int take_and_run(struct locking *l, struct errmsg *em)
         return STATUS_SIGNAL;
     }
     if (rc == ERR_CHANGED) {
-        say(l, "is taken, so the command was not run: it is held by ",
-            buf_cstr(&l->lock.view.holder));
+        /* Without any wait, to skip the command is the usual outcome. cron
+         * would send a mail for each message. */
+        if (p->ms > 0) {
+            say(l, "is taken, so the command was not run: it is held by ",
+                buf_cstr(&l->lock.holder));
+        }
         return STATUS_TIMED_OUT;
     }
     return rc < 0 ? rc : run_job(l, em);
@@ -155,28 +160,17 @@ static int use_lock(struct locking *l, struct errmsg *em)
     return rc;
 }
 
-/* Return how waiting clients see us. The command is left out, because its
- * arguments may be secret. The caller owns the result. */
-static char *describe_self(void)
-{
-    char host[256] = "";
-
-    (void)gethostname(host, sizeof(host) - 1);
-    return xasprintf("%s, process %ld", host, (long)getpid());
-}
-
 int lock_run(const struct command_line *c, struct errmsg *em)
 {
     struct locking l = {.c = c};
     struct buf name = {0};
-    char *owner = describe_self();
 
     key_text_get(&name, c->prefix);
     key_text_put(&l.shown, buf_bytes(&name));
     const struct cluster_lock_options o = {
         .name = buf_bytes(&name),
-        .owner = text_bytes(owner),
         .ttl_s = c->ttl_s > 0 ? c->ttl_s : DEFAULT_TTL_S,
+        .at_least_s = c->at_least_s,
         .on_wait = on_wait,
         .on_renewed = on_renewed,
         .ctx = &l,
@@ -193,7 +187,6 @@ int lock_run(const struct command_line *c, struct errmsg *em)
     roaming_release(&l.cluster);
     buf_release(&l.shown);
     buf_release(&name);
-    xfree(owner);
     if (rc == STATUS_SIGNAL) {
         job_die_by_signal();
     }
