@@ -166,7 +166,8 @@ class Container(unittest.TestCase):
             print(flush=True)
             sys.stdin.read()"""), stdin=subprocess.PIPE, stdout=subprocess.PIPE))
         neighbour.stdout.readline()
-        node.put("/k/large", b"x" * 400000)
+        for _ in range(10):  # a guard would measure again after so many bytes
+            node.put("/k/large", b"x" * MiB)
         node.put("/k/last", b"1")
         for follower in followers:
             follower.wait(lambda f=follower: f.said("/k/last"), "the last change")

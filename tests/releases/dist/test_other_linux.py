@@ -123,6 +123,11 @@ class OtherLinux(unittest.TestCase):
         getent = self.network.command(*self.inside("/getent", "hosts", "in-dns.test"))
         self.assertEqual(subprocess.run(getent, timeout=60).returncode, LOADED)
 
+    def test_job_does_not_get_our_setting_for_openssl(self):
+        self.await_health(self.start_node(), "http")
+        seen = self.network.run("env", "-i", BINARY, "lock", "http://127.0.0.1:9121", "/l", "--", shutil.which("env"))
+        self.assertRegex(seen.strip(), r"\ARAFTEXAMPLE_FENCE=[0-9]+\Z")
+
     def check_names(self, services):
         """Start a node during an outage of DNS. Then end the outage, and use the node."""
         self.set_services(services)
