@@ -223,8 +223,9 @@ static void forget_guard(struct job *j)
 int job_wait(struct job *j, struct job_outcome *out, struct errmsg *em)
 {
     struct pollfd outcome = {.fd = j->outcome[0], .events = POLLIN};
+    pid_t guard = j->guard;
 
-    ASSERT(j->guard != 0);
+    ASSERT(guard != 0);
     /* We spend the long wait in poll, because ThreadSanitizer would hold back
      * our signal handler for as long as waitpid blocks. */
     while (poll(&outcome, 1, -1) < 0 && errno == EINTR) {
@@ -233,7 +234,7 @@ int job_wait(struct job *j, struct job_outcome *out, struct errmsg *em)
 
     /* Our child is about to exit. Do not leave it to a process 1 that might
      * never reap it. */
-    while (has_outcome && waitpid(j->guard, NULL, 0) < 0 && errno == EINTR) {
+    while (has_outcome && waitpid(guard, NULL, 0) < 0 && errno == EINTR) {
     }
     forget_guard(j);
     if (has_outcome) {
@@ -241,7 +242,10 @@ int job_wait(struct job *j, struct job_outcome *out, struct errmsg *em)
                    ? errmsg_set(em, out->start_error, "start a process")
                    : 0;
     }
-    while (j->adopts_orphans && platform_signal_descendants(SIGKILL, 0) > 0) {
+    /* Spare the sweeper, because whoever has killed the guard may kill us next.
+     */
+    while (j->adopts_orphans &&
+           platform_signal_descendants(SIGKILL, guard) > 0) {
         uv_sleep(10);
     }
     return errmsg_text(em, ERR_STOPPED,
