@@ -21,11 +21,17 @@
  * is long enough to try six search domains with two dead name servers. */
 #define HANGS_MS 90000
 
+/* If we have kept an answer, we wait only this long for a new one. Without a
+ * connection that needs it, a kept answer is due again after DUE_MS. */
+#define NEW_ANSWER_MS 100
+#define DUE_MS        60000
+
 struct known_name {
     struct known_name *older;
     char host[ADDR_HOST_MAX];
-    struct address_list addresses;
-    uint64_t until_ms;
+    struct address_list addresses; /* empty if no lookup has succeeded yet */
+    uint64_t until_ms; /* until when we need not ask; 0 for a kept answer */
+    uint64_t asked_ms; /* when the last lookup began; only for a kept answer */
 };
 
 struct lookup {
@@ -95,6 +101,54 @@ const struct address_list *lookup_recall(const struct http_net *net,
         }
     }
     return NULL;
+}
+
+/* --- answers that we keep --- */
+
+static struct known_name *find_kept(const struct known_names *names,
+                                    const char *host)
+{
+    struct known_name *name = names->keeps_answers ? names->newest : NULL;
+
+    while (name != NULL && strcmp(name->host, host) != 0) {
+        name = name->older;
+    }
+    return name;
+}
+
+static struct known_name *find_or_add_kept(struct known_names *names,
+                                           const struct lookup *l)
+{
+    struct known_name *name = find_kept(names, l->host);
+
+    if (name == NULL) {
+        name = xcalloc(1, sizeof(*name));
+        memcpy(name->host, l->host, sizeof(name->host));
+        name->older = names->newest;
+        names->newest = name;
+    }
+    return name;
+}
+
+const struct address_list *lookup_last_answer(const struct http_net *net,
+                                              const char *host)
+{
+    const struct known_name *name = find_kept(net->names, host);
+
+    return name != NULL && name->addresses.n > 0 ? &name->addresses : NULL;
+}
+
+bool lookup_is_due(const struct known_names *names, const struct addr *addr)
+{
+    const struct known_name *name = find_kept(names, addr->host);
+    union ip_address literal;
+
+    ASSERT(names->keeps_answers);
+    if (addr->is_unix || uv_ip4_addr(addr->host, 0, &literal.v4) == 0 ||
+        uv_ip6_addr(addr->host, 0, &literal.v6) == 0) {
+        return false;
+    }
+    return name == NULL || precise_ms() >= name->asked_ms + DUE_MS;
 }
 
 /* --- code that runs on a worker thread --- */
@@ -184,7 +238,9 @@ static void on_looked_up(void *arg)
     uint64_t took_ms = precise_ms() - l->begun_ms;
     struct list *it;
 
-    if (l->rc == 0 && took_ms >= LATE_MS) {
+    if (l->rc == 0 && l->net->names->keeps_answers) {
+        find_or_add_kept(l->net->names, l)->addresses = l->found;
+    } else if (l->rc == 0 && took_ms >= LATE_MS) {
         remember_answer(l->net->names, l);
         http_net_warn(l->net, &l->net->late_answer_limit,
                       "looking up %s took %.1f s: check that the first name "
@@ -218,9 +274,32 @@ static struct lookup *find_or_begin_lookup(struct http_net *net,
     list_init(&l->waiters);
     (void)snprintf(l->host, sizeof(l->host), "%s", host);
     l->begun_ms = precise_ms();
+    if (net->names->keeps_answers) {
+        find_or_add_kept(net->names, l)->asked_ms = l->begun_ms;
+    }
     l->job = (struct pool_job){.work = look_up, .done = on_looked_up, .arg = l};
     job_pool_add(net->lookup_pool, &l->job);
     return l;
+}
+
+void lookup_begin(struct http_net *net, const char *host)
+{
+    (void)find_or_begin_lookup(net, host);
+}
+
+bool lookup_is_running(const struct http_net *net)
+{
+    return !list_is_empty(&net->lookups);
+}
+
+bool lookup_is_awaited(const struct http_net *net)
+{
+    list_for_each (it, &net->lookups) {
+        if (!list_is_empty(&container_of(it, struct lookup, link)->waiters)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 uint64_t lookup_join(struct http_net *net, const char *host,
@@ -229,7 +308,8 @@ uint64_t lookup_join(struct http_net *net, const char *host,
     ASSERT(w->lookup == NULL);
     w->lookup = find_or_begin_lookup(net, host);
     list_push_back(&w->lookup->waiters, &w->link);
-    return w->lookup->begun_ms + HANGS_MS;
+    return w->lookup->begun_ms +
+           (lookup_last_answer(net, host) != NULL ? NEW_ANSWER_MS : HANGS_MS);
 }
 
 void lookup_leave(struct lookup_waiter *w)

@@ -4,7 +4,12 @@
  * server is down, it waits 5 s before it asks the second, and it repeats that
  * for each search domain. So we leave the timeouts to the resolver, and try to
  * make few connections wait for it. Connections to the same host share one
- * lookup, and if an answer was slow, we cache it for a while. */
+ * lookup, and if an answer was slow, we cache it for a while.
+ *
+ * A command that holds a lock cannot wait for seconds at all. It lets us keep
+ * the last answer for each host. We still ask for each new connection, so that
+ * we notice when a host has moved. But if the resolver fails or takes long, we
+ * use the old answer [RFC 8767]. */
 
 #ifndef SRC_NET_LOOKUPS_H
 #define SRC_NET_LOOKUPS_H
@@ -15,6 +20,7 @@
 #include "src/base/common.h"
 #include "src/base/list.h"
 
+struct addr;
 struct http_net;
 struct known_name; /* opaque */
 struct lookup;     /* opaque */
@@ -36,6 +42,7 @@ struct address_list {
 /* A cache of DNS answers that were slow to arrive. Initialize it with zeros. */
 struct known_names {
     struct known_name *newest;
+    bool keeps_answers; /* keep the last answer for each host instead */
 };
 
 void known_names_release(struct known_names *names);
@@ -57,12 +64,29 @@ struct lookup_waiter {
 const struct address_list *lookup_recall(const struct http_net *net,
                                          const char *host);
 
+/* Return the last addresses that we have got for `host`, however old they are.
+ * Returns NULL if there are none, or unless the cache keeps answers. The result
+ * is valid until the loop runs again. */
+const struct address_list *lookup_last_answer(const struct http_net *net,
+                                              const char *host);
+
+/* Return whether `addr` has a host name that has not been looked up lately.
+ * `names` must keep answers. */
+bool lookup_is_due(const struct known_names *names, const struct addr *addr);
+
+/* Look up `host` only to have its answer in the cache. */
+void lookup_begin(struct http_net *net, const char *host);
+
+/* Return whether any lookup is running, or one that somebody waits for. */
+bool lookup_is_running(const struct http_net *net);
+bool lookup_is_awaited(const struct http_net *net);
+
 /* Look up `host` and call w->on_answer with the result. If a lookup for `host`
  * is already running, we join it.
  *
  * Returns the loop time at which the caller should give up, because the
- * resolver must have hung. If we have joined an old lookup, that time may
- * already have passed. */
+ * resolver must have hung, or because lookup_last_answer will do. If we have
+ * joined an old lookup, that time may already have passed. */
 uint64_t lookup_join(struct http_net *net, const char *host,
                      struct lookup_waiter *w);
 
