@@ -23,6 +23,11 @@
 
 /* --- running a command --- */
 
+static bool runs_for_long(const struct command_line *line)
+{
+    return line->command->runs_for_long || line->follow;
+}
+
 /* Choose the first healthy member in the list of URLs or, if there is none, the
  * first one that responds. */
 static void choose_member(struct command_line *line)
@@ -86,29 +91,6 @@ static int read_keys(struct command_line *line, struct errmsg *em)
     return age_keys_read(path, &line->keys, em);
 }
 
-/* Refuse a member whose release is too old. It would ignore the header fields
- * that it does not know, so we might list, export or undo the wrong keys.
- *
- * If the server does not tell us its release, we carry on, because the
- * command's own request will show what is wrong. We only give up if it does not
- * respond, so that the user does not wait for two timeouts. */
-static int check_release(const struct endpoint *to, struct errmsg *em)
-{
-    struct survey s;
-    struct errmsg why;
-    int rc = survey_take(to, 0, &s, &why);
-
-    if (rc == 0) {
-        rc = node_status_check_release(s.own, to->url, em);
-    } else if (rc == ERR_TIMED_OUT || rc == UV_ETIMEDOUT) {
-        *em = why;
-    } else {
-        rc = 0;
-    }
-    survey_release(&s);
-    return rc;
-}
-
 /* Run a command against a URL. Some commands need our own HTTP API. Against a
  * real etcd they fail with confusing errors about the URL or the key, so we
  * replace those with a clear message. */
@@ -119,8 +101,9 @@ static int run_with_url(struct command_line *line, struct errmsg *em)
                  ? member_find_id(&line->to, line->words[1], &line->ids[1], em)
                  : 0;
 
-    if (rc == 0 && c->checks_release) {
-        rc = check_release(&line->to, em);
+    /* A command that waits for the cluster checks the release afterwards. */
+    if (rc == 0 && c->checks_release && !runs_for_long(line)) {
+        rc = survey_check_release(&line->to, em);
     }
     rc = rc < 0 ? rc : c->with_url(line, em);
     if (c->on_etcd != NULL && real_etcd_has_refused(&line->to, rc)) {
@@ -141,7 +124,7 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    if (line->n_urls > 1 && !c->tries_all) {
+    if (line->n_urls > 1 && !c->tries_all && !runs_for_long(line)) {
         choose_member(line);
     }
     if (c->names_cluster) {
@@ -188,7 +171,7 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     int rc = command_line_parse(c, argc, argv, options_environment, NULL, &line,
                                 &em);
 
-    if (!c->runs_for_long && !line.follow) {
+    if (!runs_for_long(&line)) {
         memory_guard_start(title);
     }
     if (c->prepare != NULL) {

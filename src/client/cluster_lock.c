@@ -12,21 +12,16 @@
 #include "src/client/cluster_lock.h"
 
 #include <inttypes.h>
-#include <poll.h>
 #include <time.h>
-#include <uv.h>
 
-#include "src/base/alloc.h"
 #include "src/base/text.h"
+#include "src/client/follow.h"
 #include "src/client/lease_calls.h"
 #include "src/os/platform.h"
 
 /* If we may not wait for the lock at all, we still give the cluster this long
  * to answer. It also limits how long we try to free a lock. */
 #define ANSWER_MS 5000
-
-/* The pause after a watch has failed, in case the next one fails too. */
-#define WATCH_PAUSE_MS 100
 
 /* We cannot watch for the end of a lease without keys, so we ask this often. */
 #define NAP_MS 200
@@ -258,52 +253,46 @@ static int repeat(struct cluster_lock *l, roaming_attempt *attempt,
 
 /* --- watching --- */
 
-/* Return how long a watch may go on before we have something else to do. */
-static uint64_t time_to_next_duty(const struct cluster_lock *l)
+/* Return when we have something else to do than to watch. */
+static uint64_t next_duty_ms(const struct cluster_lock *l)
 {
-    uint64_t due_ms = min_u64(renewal_due_ms(l), patience_ends_ms(l));
-    uint64_t now_ms = platform_uptime_ms();
-
-    return due_ms > now_ms ? due_ms - now_ms : 1;
+    return min_u64(renewal_due_ms(l), patience_ends_ms(l));
 }
 
-/* Implements call_limit.extend. If the renewal had to go to another member, we
- * end the watch, because its member has failed. We also end it if the renewal
- * fails altogether. The next step then tries again, and reports the error. */
-static uint64_t renew_during_watch(void *ctx)
+/* Implements follow.on_due. If the renewal fails, we end the watch. The next
+ * step then tries again, and reports the error. */
+static int renew_during_watch(void *ctx, uint64_t *due_ms, struct errmsg *em)
 {
     struct cluster_lock *l = ctx;
-    struct errmsg ignored;
 
     if (platform_uptime_ms() >= patience_ends_ms(l) ||
-        repeat(l, try_renewal, &ignored) != 0 ||
-        l->cluster->n_moves != l->watched_move) {
-        return 0;
+        repeat(l, try_renewal, em) != 0) {
+        return FOLLOW_STOP;
     }
-    return time_to_next_duty(l);
+    *due_ms = next_duty_ms(l);
+    return 0;
 }
 
-/* Wait until the view may be out of date. A watch that fails is no error,
+/* Wait until the view may be out of date: our ticket changes, or the obstacle
+ * does, or NAME if there is no obstacle. A watch that fails is no error,
  * because the next look shows what we have missed. Returns 0 or ERR_STOPPED. */
 static int watch(struct cluster_lock *l, struct errmsg *em)
 {
-    const struct call_limit limit = {.time_ms = time_to_next_duty(l),
-                                     .wake_fd = l->cluster->limit.wake_fd,
-                                     .extend = renew_during_watch,
-                                     .ctx = l};
-    struct endpoint to = l->cluster->to;
-    char *url = xstrdup(to.url); /* a renewal may move on, and free to.url */
+    const struct buf *obstacle = &l->view.obstacle;
+    const struct bytes keys[] = {
+        buf_bytes(obstacle->len > 0 ? obstacle : &l->keys.name),
+        buf_bytes(&l->keys.ticket)};
+    struct follow f = {.cluster = l->cluster,
+                       .source = follow_keys,
+                       .keys = keys,
+                       .n_keys = ARRAY_LEN(keys),
+                       .revision = l->view.revision,
+                       .due_ms = next_duty_ms(l),
+                       .on_due = renew_during_watch,
+                       .ctx = l};
+    int rc = follow_run(&f, em);
 
-    to.url = url;
-    to.limit = &limit;
-    l->watched_move = l->cluster->n_moves;
-    int rc = lock_call_watch(&to, &l->keys, &l->view, em);
-
-    xfree(url);
     l->is_view_current = false;
-    if (rc < 0 && rc != ERR_STOPPED && rc != ERR_TIMED_OUT) {
-        uv_sleep(WATCH_PAUSE_MS);
-    }
     return rc == ERR_STOPPED ? rc : 0;
 }
 
@@ -334,12 +323,8 @@ static bool may_wait(struct cluster_lock *l, enum lock_wait reason,
 /* Sleep for a moment, after which we look again. Returns 0 or ERR_STOPPED. */
 static int nap(struct cluster_lock *l, struct errmsg *em)
 {
-    struct pollfd wake = {.fd = l->cluster->limit.wake_fd, .events = POLLIN};
-
     l->is_view_current = false;
-    return poll(&wake, 1, NAP_MS) > 0
-               ? errmsg_text(em, ERR_STOPPED, "the wait was interrupted")
-               : 0;
+    return roaming_sleep(l->cluster, NAP_MS, em);
 }
 
 static int wait_for_obstacle(struct cluster_lock *l, uint64_t until_ms,
@@ -472,11 +457,16 @@ int cluster_lock_take(struct cluster_lock *l, uint64_t until_ms,
     while (!l->is_held) {
         int rc = advance(l, until_ms, em);
 
+        if (rc == ERR_NEW_CLUSTER) {
+            /* A backup may have our leases, which we no longer rely on. */
+            roaming_accept_new_cluster(l->cluster);
+            rc = LEASE_IS_GONE;
+        }
         if (rc == LEASE_IS_GONE) {
             /* We start again, at the end of the queue. */
             rc = give_up_leases(l, l->give_up_ms, em);
         }
-        if (rc < 0) {
+        if (rc < 0 && rc != ERR_NEW_CLUSTER) {
             /* If the last read has failed, we rely on the previous view. */
             bool is_late = l->has_waited && platform_uptime_ms() >= until_ms;
 
@@ -499,13 +489,21 @@ static int hold(struct cluster_lock *l, struct errmsg *em)
         return rc;
     }
     if (platform_uptime_ms() >= patience_ends_ms(l)) {
-        return errmsg_text(em, ERR_TIMED_OUT, "it was not renewed in time");
+        const char *why = l->cluster->trouble.why.text;
+
+        return errmsg_text(em, ERR_TIMED_OUT, "it was not renewed in time%s%s",
+                           *why == '\0' ? "" : ": ", why);
     }
     /* A refusal is no reason to end the job early. The members may be busy. */
     do {
         rc = repeat(l, try_look, em);
-    } while (rc < 0 && rc != ERR_STOPPED &&
+    } while (rc < 0 && rc != ERR_STOPPED && rc != ERR_NEW_CLUSTER &&
              platform_uptime_ms() < patience_ends_ms(l));
+    if (rc == ERR_NEW_CLUSTER) {
+        roaming_accept_new_cluster(l->cluster);
+        return errmsg_text(em, ERR_CHANGED,
+                           "the cluster has been restored or replaced");
+    }
     if (rc < 0) {
         return errmsg_prefix(em, rc, "it was not renewed in time");
     }

@@ -68,7 +68,6 @@ struct cluster_lock {
 
     /* Private to cluster_lock.c. */
     uint64_t give_up_ms;    /* when a waiting client stops waiting */
-    uint64_t watched_move;  /* cluster->n_moves when the current watch began */
     bool is_in_queue;       /* we have seen our ticket */
     bool is_view_current;   /* nothing has told us that `view` is out of date */
     uint64_t not_before_ms; /* when our wait after a restore ends */

@@ -3,6 +3,8 @@
 
 #include "src/client/credentials.h"
 
+#include <sys/stat.h>
+
 #include "src/modules/tls/tls.h"
 
 /* Check that a token has only visible ASCII characters. We send it in an HTTP
@@ -49,6 +51,36 @@ static bool has_credentials(const struct credentials *c,
            to->tls.cert != NULL || to->token != NULL || to->login != NULL;
 }
 
+/* Get all variables. An empty one counts as missing. */
+static void get_variables(options_getenv *env, void *ctx,
+                          const char *values[CLIENT_N_VARIABLES])
+{
+    for (size_t i = 0; i < CLIENT_N_VARIABLES; i++) {
+        values[i] = env(ctx, client_variables[i]);
+        if (values[i] != NULL && *values[i] == '\0') {
+            values[i] = NULL;
+        }
+    }
+}
+
+/* Let `to` use the token in `values`, or else their user, who goes into
+ * *login. */
+static int take_user(struct login *login, struct endpoint *to,
+                     const char *const *values, struct errmsg *em)
+{
+    to->token = values[CLIENT_TOKEN];
+    if (values[CLIENT_USER] == NULL && values[CLIENT_PASSWORD] == NULL) {
+        return 0;
+    }
+    if (to->token != NULL) {
+        return errmsg_text(em, ERR_INVALID,
+                           "RAFTEXAMPLE_TOKEN and RAFTEXAMPLE_USER are both "
+                           "set: remove one of them");
+    }
+    to->login = login;
+    return login_init(login, values[CLIENT_USER], values[CLIENT_PASSWORD], em);
+}
+
 /* Fill in the missing settings from the variables that `env` returns. We never
  * mix sources within a pair: a password comes from the same place as its user,
  * and a key from the same place as its certificate. */
@@ -57,12 +89,7 @@ static int take_variables(struct credentials *c, struct endpoint *to,
 {
     const char *values[CLIENT_N_VARIABLES];
 
-    for (size_t i = 0; i < CLIENT_N_VARIABLES; i++) {
-        values[i] = env(ctx, client_variables[i]);
-        if (values[i] != NULL && *values[i] == '\0') {
-            values[i] = NULL;
-        }
-    }
+    get_variables(env, ctx, values);
     /* If --env-file sets an empty URL, we must not fall back to the URL in the
      * environment, which may be another cluster. */
     if (c->url == NULL && !c->has_empty_url) {
@@ -92,18 +119,7 @@ static int take_variables(struct credentials *c, struct endpoint *to,
     if (to->token != NULL || to->login != NULL) {
         return 0;
     }
-    to->token = values[CLIENT_TOKEN];
-    if (values[CLIENT_USER] == NULL && values[CLIENT_PASSWORD] == NULL) {
-        return 0;
-    }
-    if (to->token != NULL) {
-        return errmsg_text(em, ERR_INVALID,
-                           "RAFTEXAMPLE_TOKEN and RAFTEXAMPLE_USER are both "
-                           "set: remove one of them");
-    }
-    to->login = &c->login;
-    return login_init(&c->login, values[CLIENT_USER], values[CLIENT_PASSWORD],
-                      em);
+    return take_user(&c->login, to, values, em);
 }
 
 static int use_login_file(struct credentials *c, struct endpoint *to,
@@ -138,13 +154,18 @@ int credentials_find(struct credentials *c, struct endpoint *to,
 {
     int rc = 0;
 
+    to->credentials = c;
     to->loaded = &c->tls;
     to->names = &c->names;
     to->long_text = &c->long_text;
     if (c->env_path != NULL) {
+        bool has_flag = to->token != NULL;
+
         rc = env_file_read(c->env_path, c->env_kind, &c->env_file, em);
         rc = rc < 0 ? rc
                     : take_variables(c, to, read_env_file, &c->env_file, em);
+        c->has_user_of_file =
+            !has_flag && (to->token != NULL || to->login != NULL);
     }
     rc = rc < 0 ? rc : take_variables(c, to, env, env_ctx, em);
     if (rc == 0 && c->login_path != NULL) {
@@ -156,9 +177,89 @@ int credentials_find(struct credentials *c, struct endpoint *to,
 void credentials_release(struct credentials *c)
 {
     env_file_release(&c->env_file);
+    env_file_release(&c->renewed);
     login_release(&c->login);
     login_file_release(&c->login_file);
     tls_free(c->tls);
     known_names_release(&c->names);
     buf_release(&c->long_text);
+}
+
+/* --- reading a login again --- */
+
+/* --env-file may be a pipe, which we can read only once. */
+static bool can_read_user_again(const struct credentials *c)
+{
+    struct stat st;
+
+    return c->has_user_of_file &&
+           (stat(c->env_path, &st) < 0 || S_ISREG(st.st_mode));
+}
+
+bool credentials_are_in_files(const struct endpoint *to)
+{
+    return to->tls.cert != NULL || to->tls.secret != NULL ||
+           (to->credentials != NULL && can_read_user_again(to->credentials));
+}
+
+static bool is_same_user(const struct login *a, const struct login *b)
+{
+    return bytes_equal(a->user, b->user) &&
+           bytes_equal(a->password, b->password);
+}
+
+static void read_user_again(struct credentials *c, struct endpoint *to)
+{
+    const char *values[CLIENT_N_VARIABLES];
+    struct endpoint found = {0};
+    struct login login = {0};
+    struct env_file file;
+    int rc = env_file_read(c->env_path, c->env_kind, &file, NULL);
+
+    if (rc == 0) {
+        get_variables(read_env_file, &file, values);
+        rc = take_user(&login, &found, values, NULL);
+    }
+    bool is_new = found.token != NULL ? is_token(found.token)
+                                      : found.login != NULL &&
+                                            (to->login == NULL ||
+                                             !is_same_user(&login, to->login));
+
+    if (rc < 0 || !is_new) {
+        env_file_release(&file);
+        return;
+    }
+    login_release(&c->login);
+    env_file_release(&c->renewed);
+    c->login = login;
+    c->renewed = file;
+    to->token = found.token;
+    to->login = found.login == NULL ? NULL : &c->login;
+}
+
+static void read_login_file_again(struct credentials *c)
+{
+    struct login_file file;
+
+    if (login_file_read(c->login_path, &file, NULL) < 0) {
+        login_file_release(&file);
+        return;
+    }
+    login_file_release(&c->login_file);
+    c->login_file = file;
+    if (c->has_url_of_login) {
+        c->url = buf_cstr(&c->login_file.urls);
+    }
+}
+
+void credentials_read_again(struct endpoint *to)
+{
+    struct credentials *c = to->credentials;
+
+    if (c != NULL && to->login_file != NULL) {
+        read_login_file_again(c);
+    }
+    if (c != NULL && can_read_user_again(c)) {
+        read_user_again(c, to);
+    }
 }

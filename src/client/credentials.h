@@ -25,6 +25,8 @@ struct credentials {
     struct login_file login_file; /* the parsed file */
     bool has_url_of_login;        /* `url` comes from that file */
     struct env_file env_file;     /* the parsed file */
+    bool has_user_of_file;        /* it gave us the token or the user */
+    struct env_file renewed;      /* that file, when we last read it again */
     struct login login;       /* user and password, if endpoint.login is set */
     const char *url;          /* RAFTEXAMPLE_URL, or NULL */
     bool has_empty_url;       /* RAFTEXAMPLE_URL is set, but empty */
@@ -39,5 +41,15 @@ MUST_CHECK int credentials_find(struct credentials *c, struct endpoint *to,
                                 options_getenv *env, void *env_ctx,
                                 struct errmsg *em);
 void credentials_release(struct credentials *c);
+
+/* Return whether the login of `to` is in files, which somebody can replace
+ * while we run. */
+bool credentials_are_in_files(const struct endpoint *to);
+
+/* Read the login file again, and the token or the user in --env-file. We keep
+ * what we have if a file is unusable, because it may be half written. Other
+ * copies of *to must not be used for new requests afterwards. Certificates need
+ * no such call, because http_exchange notices when their files change. */
+void credentials_read_again(struct endpoint *to);
 
 #endif /* SRC_CLIENT_CREDENTIALS_H */

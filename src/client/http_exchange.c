@@ -1,5 +1,5 @@
-/* Each exchange opens a new connection, and runs an event loop until the
- * connection is closed (see http_exchange.h). */
+/* Each exchange takes a connection (connections.h), and runs its event loop
+ * until the response is complete (see http_exchange.h). */
 
 #include "src/client/http_exchange.h"
 
@@ -8,11 +8,13 @@
 #include "src/base/bounds.h"
 #include "src/base/flag_names.h"
 #include "src/base/text.h"
+#include "src/client/connections.h"
 #include "src/client/line_splitter.h"
 #include "src/client/login_file.h"
 #include "src/modules/tls/tls.h"
 #include "src/net/addr.h"
 #include "src/net/http.h"
+#include "src/net/lookups.h"
 
 #define CONNECT_MS 5000
 #define SILENCE_MS 10000 /* longer than the default --request-timeout */
@@ -29,23 +31,27 @@ struct running_call {
     int rc;
     bool is_foreign;            /* the response does not match c->success */
     struct line_splitter lines; /* for c->on_line */
-    uv_loop_t loop;
-    uv_prepare_t prepare;
+    struct connection *conn;
     uv_timer_t timer; /* for to->limit->time_ms */
     uv_poll_t waker;  /* for to->limit->wake_fd, if has_waker is set */
     bool has_waker;
-    struct http_net *net;
-    struct http_client *client;
 };
 
-/* End the call with the result `rc`. Closes the connection, so that the event
- * loop ends. */
+/* Return the call that is using the connection `ctx`. */
+static struct running_call *call_on(void *ctx)
+{
+    return ((struct connection *)ctx)->user;
+}
+
+/* End the call with the result `rc`. After an error, more of the response may
+ * still arrive, so the connection is of no use to the next call. */
 static void finish_call(struct running_call *r, int rc)
 {
     r->rc = rc;
-    http_client_close(r->client);
-    r->client = NULL;
-    uv_close((uv_handle_t *)&r->prepare, NULL);
+    if (rc < 0) {
+        connection_drop(r->conn);
+    }
+    uv_stop(&r->conn->loop);
     uv_close((uv_handle_t *)&r->timer, NULL);
     if (r->has_waker) {
         uv_close((uv_handle_t *)&r->waker, NULL);
@@ -60,10 +66,14 @@ static void on_time_over(uv_timer_t *h)
 
     if (more_ms == 0) {
         finish_call(r, errmsg_text(r->em, ERR_TIMED_OUT,
-                                   "%s has not answered in time", r->to->url));
+                                   "%s%s has not answered in time",
+                                   lookup_is_awaited(r->conn->net)
+                                       ? "the name server for "
+                                       : "",
+                                   r->to->url));
         return;
     }
-    uv_update_time(&r->loop); /* `extend` may have taken long */
+    uv_update_time(h->loop); /* `extend` may have taken long */
     (void)uv_timer_start(&r->timer, on_time_over, more_ms, 0);
 }
 
@@ -83,7 +93,7 @@ static void apply_limit(struct running_call *r, const struct call_limit *limit)
         (void)uv_timer_start(&r->timer, on_time_over, limit->time_ms, 0);
     }
     if (limit->wake_fd >= 0) {
-        int rc = uv_poll_init(&r->loop, &r->waker, limit->wake_fd);
+        int rc = uv_poll_init(&r->conn->loop, &r->waker, limit->wake_fd);
 
         ASSERT(rc == 0);
         r->has_waker = true;
@@ -94,7 +104,7 @@ static void apply_limit(struct running_call *r, const struct call_limit *limit)
 
 static void on_response(void *ctx, const struct http_head *head)
 {
-    struct running_call *r = ctx;
+    struct running_call *r = call_on(ctx);
     bool is_list = text_starts_with(http_head_field(head, "Content-Type"),
                                     "application/x-ndjson");
 
@@ -152,7 +162,7 @@ static int take_piece(struct running_call *r, struct bytes piece)
 
 static void on_body(void *ctx, struct bytes piece)
 {
-    struct running_call *r = ctx;
+    struct running_call *r = call_on(ctx);
     int rc = take_piece(r, piece);
 
     if (rc < 0) {
@@ -180,7 +190,7 @@ static const char *find_remedy(int rc)
 
 static void on_end(void *ctx, int rc, const char *why)
 {
-    struct running_call *r = ctx;
+    struct running_call *r = call_on(ctx);
     /* With the secret, `why` already has the advice that fits. */
     bool is_explained = r->to->tls.covers_http ||
                         (r->to->tls.secret != NULL && r->to->tls.cert == NULL &&
@@ -200,11 +210,6 @@ static void on_end(void *ctx, int rc, const char *why)
         login_file_explain_failure(r->to->login_file, r->to->url, rc, r->em);
     }
     finish_call(r, rc < 0 ? rc : refuse_foreign(r));
-}
-
-static void on_prepare(uv_prepare_t *h)
-{
-    http_net_flush(((struct running_call *)h->data)->net);
 }
 
 /* Append the Authorization header if we have a token. For etcd's API we omit
@@ -230,56 +235,48 @@ static void send_request(struct running_call *r, const struct addr *addr,
     uint64_t silence_ms = r->c->silence_ms == 0 ? SILENCE_MS : r->c->silence_ms;
     struct buf fields = {0};
 
-    r->client = http_client_new(
-        r->net, &(struct http_client_options){
-                    .addr = *addr,
-                    .filter = tls_filter(tls),
-                    .connect_timeout_ms = min_u64(CONNECT_MS, silence_ms),
-                    .head_max = HEAD_MAX,
-                    .ops = &ops,
-                    .ctx = r});
+    connection_aim(r->conn,
+                   &(struct http_client_options){
+                       .addr = *addr,
+                       .filter = tls_filter(tls),
+                       .connect_timeout_ms = min_u64(CONNECT_MS, silence_ms),
+                       .head_max = HEAD_MAX,
+                       .ops = &ops,
+                       .ctx = r->conn});
     put_authorization(&fields, r->to, r->c->target);
     if (r->c->fields != NULL) {
         buf_append_str(&fields, r->c->fields);
     }
-    http_client_request(r->client, &(struct http_request){
-                                       .method = r->c->method,
-                                       .target = r->c->target,
-                                       .fields = buf_cstr(&fields),
-                                       .body = {(const uint8_t *)body, len},
-                                       .has_body = r->c->body != NULL,
-                                       .read_timeout_ms = silence_ms,
-                                   });
+    http_client_request(r->conn->client,
+                        &(struct http_request){
+                            .method = r->c->method,
+                            .target = r->c->target,
+                            .fields = buf_cstr(&fields),
+                            .body = {(const uint8_t *)body, len},
+                            .has_body = r->c->body != NULL,
+                            .read_timeout_ms = silence_ms,
+                        });
     buf_release(&fields);
 }
 
 static int run_request(struct running_call *r, const struct addr *addr,
                        struct tls *tls)
 {
-    const struct logger silent = {.level = LOG_NONE};
-    int rc = uv_loop_init(&r->loop);
+    int rc =
+        connection_take(r->to->pool, r->to->names, addr, r, &r->conn, r->em);
 
     if (rc < 0) {
-        return errmsg_set(r->em, rc, "set up the event loop");
+        return rc;
     }
-    (void)uv_prepare_init(&r->loop, &r->prepare);
-    r->prepare.data = r;
-    (void)uv_prepare_start(&r->prepare, on_prepare);
-    (void)uv_timer_init(&r->loop, &r->timer);
+    (void)uv_timer_init(&r->conn->loop, &r->timer);
     r->timer.data = r;
     if (r->to->limit != NULL) {
         apply_limit(r, r->to->limit);
     }
-    r->net = http_net_new(&r->loop, &silent);
-    if (r->to->names != NULL) {
-        http_net_share_names(r->net, r->to->names);
-    }
     line_splitter_init(&r->lines, r->c->on_line, r->c->ctx);
     send_request(r, addr, tls);
-    (void)uv_run(&r->loop, UV_RUN_DEFAULT);
-    http_net_free(r->net);
-    (void)uv_run(&r->loop, UV_RUN_DEFAULT); /* let r->net close its timer */
-    (void)uv_loop_close(&r->loop);
+    (void)uv_run(&r->conn->loop, UV_RUN_DEFAULT); /* until finish_call */
+    connection_give_back(r->conn);
     rc = r->rc < 0 ? r->rc : line_splitter_end(&r->lines, r->em);
     line_splitter_release(&r->lines);
     return rc;
@@ -343,6 +340,7 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
     struct addr addr;
     int rc;
 
+    ASSERT(to->pool == NULL || to->loaded != NULL);
     *out = (struct http_answer){0};
     buf_init(&out->body, BODY_MAX);
     buf_init(&out->field, HEAD_MAX);
@@ -357,12 +355,14 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
                            to->url);
     }
     /* A watch can run for longer than a certificate is valid, so pick up
-     * renewed files. */
+     * renewed files, and renew what we have issued with the secret. */
     (void)tls_refresh(*tls);
+    tls_renew(*tls);
     bool needs_tls = addr.is_tls || to->tls.covers_http;
 
-    if (needs_tls && *tls == NULL) {
-        rc = tls_new(&to_tls, tls, em);
+    /* Callers take an error of the system for one of the network. */
+    if (needs_tls && *tls == NULL && tls_new(&to_tls, tls, em) < 0) {
+        rc = ERR_INVALID;
     }
     if (rc == 0) {
         rc = run_request(&r, &addr, needs_tls ? *tls : NULL);

@@ -12,6 +12,8 @@
 #include "src/client/refusal.h"
 #include "src/server/options.h"
 
+struct connection_pool;
+struct credentials;
 struct known_names;
 struct login;
 struct login_file;
@@ -57,6 +59,12 @@ struct endpoint {
     /* A cache for slow DNS lookups (src/net/lookups.h). If this is NULL, every
      * call looks up the host again. */
     struct known_names *names;
+    /* Keeps connections and addresses between calls (connections.h), and needs
+     * `loaded`. Only set it if you can cope with a request that is lost because
+     * the server was just closing the connection. May be NULL. */
+    struct connection_pool *pool;
+    /* Where the login came from, for credentials_read_again. May be NULL. */
+    struct credentials *credentials;
     struct buf *long_text;          /* see error_text.h; may be NULL */
     const struct call_limit *limit; /* applies to each call; may be NULL */
     /* If the connection is refused, http_call tries the spare URLs. It does so

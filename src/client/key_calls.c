@@ -10,7 +10,6 @@
 #include "httpapi/spellings.h"
 #include "src/base/text.h"
 #include "src/client/json_field.h"
-#include "src/client/line_splitter.h"
 #include "src/client/real_etcd.h"
 #include "src/client/lease_calls.h"
 #include "src/kv/kvstore.h"
@@ -185,38 +184,6 @@ int key_revision(const struct endpoint *to, struct bytes prefix,
     }
     http_answer_release(&a);
     return rc;
-}
-
-/* --- watching keys --- */
-
-/* Members send a line at least every 15 s, even if no key changes. */
-#define WATCH_SILENCE_MS 20000
-
-int key_watch(const struct endpoint *to, struct bytes prefix, uint64_t revision,
-              int (*take)(void *ctx, struct bytes line, struct errmsg *em),
-              void *ctx, struct errmsg *em)
-{
-    struct line_splitter lines; /* on_line would get a line that is cut off */
-    struct http_answer a;
-    char fields[80];
-
-    (void)snprintf(fields, sizeof(fields),
-                   "Accept: text/event-stream\r\nLast-Event-ID: %" PRIu64
-                   "\r\n",
-                   revision);
-    line_splitter_init(&lines, take, ctx);
-    int rc = key_call_prefix(to, prefix,
-                             (struct http_call){.method = "GET",
-                                                .fields = fields,
-                                                .silence_ms = WATCH_SILENCE_MS,
-                                                .on_body = line_splitter_add,
-                                                .ctx = &lines},
-                             &a, em);
-
-    http_answer_release(&a);
-    line_splitter_release(&lines);
-    return rc < 0 ? rc
-                  : errmsg_text(em, ERR_EOF, "%s has ended the watch", to->url);
 }
 
 /* --- writing a key --- */

@@ -93,13 +93,4 @@ MUST_CHECK int key_call_prefix(const struct endpoint *to, struct bytes prefix,
 MUST_CHECK int key_revision(const struct endpoint *to, struct bytes prefix,
                             uint64_t *revision, struct errmsg *em);
 
-/* Ask one member for the changes of the keys with `prefix` after `revision`,
- * and pass each complete line of its Server-sent events to `take`. A watch has
- * no regular end, so this always returns an error, which may be that of `take`.
- */
-MUST_CHECK int
-key_watch(const struct endpoint *to, struct bytes prefix, uint64_t revision,
-          int (*take)(void *ctx, struct bytes line, struct errmsg *em),
-          void *ctx, struct errmsg *em);
-
 #endif /* SRC_CLIENT_KEY_CALLS_H */

@@ -19,10 +19,6 @@
 #define PROCESS  " process "
 #define RESERVED " (--at-least)"
 
-/* A firewall may drop an idle connection without telling us. So we end a watch
- * that has been silent for this long, and our caller begins a new one. */
-#define WATCH_SILENCE_MS 60000
-
 /* --- our keys and values --- */
 
 /* The value leaves out our command, because its arguments may be secret. */
@@ -413,53 +409,4 @@ int lock_call_find_predecessor(const struct endpoint *to,
         rc = read_old_name(to, k, deleted_at - 1, out, em);
     }
     return rc == ERR_NOT_FOUND ? 0 : rc;
-}
-
-/* --- waiting for a change --- */
-
-static void put_watch(struct buf *b, const struct buf *key, uint64_t after)
-{
-    json_field_put_base64(b, "{\"create_request\":{", "key", buf_bytes(key));
-    buf_printf(b, ",\"start_revision\":\"%" PRIu64 "\"}}\n", after + 1);
-}
-
-/* End the watch at its first event. We also end it if the member cancels it or
- * reports an error, because we may then miss events. */
-static int take_watch_line(void *ctx, struct bytes line, struct errmsg *em)
-{
-    struct bytes result = json_field(line, "result");
-
-    (void)ctx;
-    if (json_field(result, "events").len > 0) {
-        return ERR_CHANGED;
-    }
-    if (line.len > 0 &&
-        (result.len == 0 || json_field_is_true(result, "canceled"))) {
-        return errmsg_text(em, ERR_EOF, "the member has ended the watch");
-    }
-    return 0;
-}
-
-int lock_call_watch(const struct endpoint *to, const struct lock_keys *k,
-                    const struct lock_view *view, struct errmsg *em)
-{
-    struct http_answer a;
-    struct buf body = {0};
-
-    put_watch(&body, view->obstacle.len > 0 ? &view->obstacle : &k->name,
-              view->revision);
-    put_watch(&body, &k->ticket, view->revision);
-    const struct http_call call = {.method = "POST",
-                                   .target = "/v3/watch",
-                                   .body = buf_cstr(&body),
-                                   .silence_ms = WATCH_SILENCE_MS,
-                                   .on_line = take_watch_line};
-    int rc = cluster_call(to, &call, &a, em);
-
-    http_answer_release(&a);
-    buf_release(&body);
-    if (rc == 0) {
-        return errmsg_text(em, ERR_EOF, "%s has ended the watch", to->url);
-    }
-    return rc == ERR_CHANGED ? 0 : rc;
 }

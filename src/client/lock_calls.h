@@ -76,10 +76,4 @@ MUST_CHECK int lock_call_hand_to_reservation(const struct endpoint *to,
                                              const struct lock_keys *k,
                                              struct errmsg *em);
 
-/* Wait until `view` is out of date: our ticket changes, or the obstacle does,
- * or `name` if there is no obstacle. */
-MUST_CHECK int lock_call_watch(const struct endpoint *to,
-                               const struct lock_keys *k,
-                               const struct lock_view *view, struct errmsg *em);
-
 #endif /* SRC_CLIENT_LOCK_CALLS_H */

@@ -55,8 +55,10 @@ static int process_refusal(struct login *l, const struct endpoint *to,
         l->is_off = true;
         return 0;
     }
+    bool may_pass = a->status / 100 == 5 || a->status == 429;
+
     return errmsg_text(
-        em, a->status == 503 ? ERR_NO_LEADER : ERR_REFUSED,
+        em, may_pass ? ERR_NO_LEADER : ERR_AUTH_FAILED,
         "%s refuses to log in the user %.*s: %s", to->url,
         (int)min_size(l->user.len, 64), (const char *)l->user.data,
         error_text_quote(to->long_text, buf_bytes(&a->body)).text);

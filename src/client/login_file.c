@@ -115,7 +115,7 @@ static bool has_expired(const struct login_file *f)
 
 static int advise(const struct login_file *f, struct errmsg *em)
 {
-    return errmsg_add_advice(em, ERR_REFUSED,
+    return errmsg_add_advice(em, ERR_AUTH_FAILED,
                              ": ask an administrator for a new file from "
                              "raftexample user add %.*s",
                              (int)f->pem.holder.len,

@@ -41,7 +41,7 @@ void login_file_release(struct login_file *f);
 void login_file_explain_failure(const struct login_file *f, const char *url,
                                 int rc, struct errmsg *em);
 
-/* Explain why the member at `url` has answered 401. Returns ERR_REFUSED. */
+/* Explain why the member at `url` has answered 401. Returns ERR_AUTH_FAILED. */
 int login_file_explain_refusal(const struct login_file *f, const char *url,
                                struct errmsg *em);
 

@@ -9,6 +9,19 @@
 #include "src/client/lease_calls.h"
 #include "src/os/platform.h"
 
+/* Like roaming_repeat, but go on in a cluster that has replaced ours. */
+static int repeat(struct registration *r, uint64_t until_ms,
+                  roaming_attempt *attempt, struct errmsg *em)
+{
+    int rc;
+
+    while ((rc = roaming_repeat(r->cluster, until_ms, attempt, r, em)) ==
+           ERR_NEW_CLUSTER) {
+        roaming_accept_new_cluster(r->cluster);
+    }
+    return rc;
+}
+
 /* --- reading the key --- */
 
 static bool has_our_value(const struct registration *r,
@@ -67,7 +80,7 @@ static int try_look(void *ctx, struct errmsg *em)
 int registration_look(struct registration *r, uint64_t until_ms,
                       struct errmsg *em)
 {
-    return roaming_repeat(r->cluster, until_ms, try_look, r, em);
+    return repeat(r, until_ms, try_look, em);
 }
 
 /* --- the lease --- */
@@ -184,7 +197,7 @@ int registration_keep(struct registration *r, uint64_t checked_ms,
                       uint64_t until_ms, struct errmsg *em)
 {
     r->checked_ms = checked_ms;
-    return roaming_repeat(r->cluster, until_ms, try_keep, r, em);
+    return repeat(r, until_ms, try_keep, em);
 }
 
 /* --- removing the key --- */
@@ -200,9 +213,7 @@ static int try_revoke(void *ctx, struct errmsg *em)
 int registration_withdraw(struct registration *r, uint64_t until_ms,
                           struct errmsg *em)
 {
-    int rc = r->lease == 0
-                 ? 0
-                 : roaming_repeat(r->cluster, until_ms, try_revoke, r, em);
+    int rc = r->lease == 0 ? 0 : repeat(r, until_ms, try_revoke, em);
 
     if (rc == 0) {
         forget_lease(r);

@@ -1,19 +1,50 @@
 /* Keeps a long-running command in touch with its cluster.
  *
- * Most commands talk to one member, and fail if that member fails. `watch` and
- * `lock` must outlive any member, even if they were given only one URL. So we
- * ask the cluster for the client URLs of its members, and move on to the next
- * URL whenever a request fails or hangs.
+ * Most commands talk to one member, and fail if that member fails. Commands
+ * such as `lock` and `watch` must outlive any member, even if they were given
+ * only one URL, and may start before the cluster does. So we ask the cluster
+ * for the client URLs of its members, and move on to the next URL whenever a
+ * request fails or hangs. We keep our connection and the members' addresses
+ * (connections.h), and read the login again if it is refused (credentials.h).
  *
  * An announced URL such as localhost:12380 can lead to another cluster from
- * here. So we check the cluster's id each time that we move on. */
+ * here. So we check the cluster's id each time that we move on.
+ *
+ * A restored cluster has a new id, too. If no URL leads to our cluster any
+ * more, and one that we trust leads to another, then our cluster has been
+ * replaced. Its revisions and leases mean nothing in the new one, so all
+ * requests fail until the caller has agreed to start over.
+ *
+ * All times are those of platform_uptime_ms. */
 
 #ifndef SRC_CLIENT_ROAMING_H
 #define SRC_CLIENT_ROAMING_H
 
 #include "src/client/cluster_calls.h"
+#include "src/client/url_ring.h"
 
 #define ROAMING_NO_END UINT64_MAX
+
+/* The cluster has been replaced; see roaming_accept_new_cluster. The code has
+ * no message of its own, so use it only with errmsg_text. */
+#define ERR_NEW_CLUSTER (-20100)
+
+/* The failures since the last success. All fields are 0 if there are none. */
+struct roaming_trouble {
+    /* The error that explains them best. A member that refuses our login tells
+     * us more than the next one, which may simply be down. */
+    int rc;
+    struct errmsg why;
+
+    /* Private to roaming.c. */
+    int weight;      /* how much `why` tells us */
+    size_t noted_at; /* n_failures when we stored it */
+    size_t n_failures;
+    unsigned n_refusals; /* how many of the failures were refusals */
+    uint64_t began_ms;   /* time of the first failure */
+    uint64_t refused_ms; /* time of the first refusal */
+    bool is_said;        /* we have told the user that we wait */
+};
 
 /* The struct points into itself, so it must not move. */
 struct roaming {
@@ -26,43 +57,73 @@ struct roaming {
     uint64_t patience_ms;
     uint64_t n_moves; /* how often we have left a member */
     uint64_t cluster; /* the cluster's id, or NO_CLUSTER_ID */
+    struct roaming_trouble trouble;
 
     /* Private to roaming.c. */
-    char *const *given; /* the URLs that the user gave us; borrowed */
-    size_t n_given;
-    Etcd__MemberListResponse *members;
-    uint64_t listed_ms; /* when we last asked for `members` */
-    size_t position;    /* in `given`, followed by `members` */
-    char *url;          /* the text of to.url; owned */
-    char *last_good;    /* the last URL that led to our cluster; owned */
-    bool is_checked;    /* `url` has led to our cluster since we moved there */
-    unsigned n_refusals;
+    const char *title;
+    struct url_ring ring;
+    bool has_urls_of_login; /* the user's URLs are those of the login file */
+    char *last_good; /* the last URL that led to our cluster, or NULL; owned */
+    uint64_t listed_ms; /* when we last asked for the members */
+    uint64_t slow_ms;   /* what a request may take if the network is slow */
+    size_t n_missed;    /* checks in a row that have not found our cluster */
+    bool is_checked;    /* to.url has led to our cluster since we moved there */
+    bool is_replaced;
+    bool has_worked; /* a request has succeeded */
 };
 
-/* Ask the member `first` for the other members. `given` are the user's URLs,
- * and must outlive `r`. If this first request fails, we do not try again,
- * because the URL or the login may simply be wrong. Release *r in any case. */
-MUST_CHECK int roaming_init(struct roaming *r, const struct endpoint *first,
-                            char *const *given, size_t n_given,
-                            struct errmsg *em);
+/* Begin at the member `first`, which is one of the user's URLs `given`. This
+ * sends nothing yet. While we wait for the cluster, we say so once on stderr,
+ * after `title`, such as "raftexample lock". It is borrowed, and NULL keeps us
+ * silent. */
+void roaming_init(struct roaming *r, const char *title,
+                  const struct endpoint *first, char *const *given,
+                  size_t n_given);
 void roaming_release(struct roaming *r);
 
 /* Sends requests to r->to. It must be safe to repeat after any error. */
 typedef int roaming_attempt(void *ctx, struct errmsg *em);
 
 /* Call `attempt` until it succeeds, with another member after each failure, and
- * return its result. We give up, and return the last error, if
+ * return its result. We give up if
  *
- *   - platform_uptime_ms has reached `until_ms`,
+ *   - the time has reached `until_ms` (we return r->trouble),
+ *   - members keep refusing the request, for example for lack of a right (we
+ *     return r->trouble, too),
  *   - limit.wake_fd has become readable (ERR_STOPPED), or
- *   - members keep refusing the request, for example for lack of a right. */
+ *   - the cluster has been replaced (ERR_NEW_CLUSTER). */
 MUST_CHECK int roaming_repeat(struct roaming *r, uint64_t until_ms,
                               roaming_attempt *attempt, void *ctx,
                               struct errmsg *em);
 
+/* After ERR_NEW_CLUSTER, go on with the new cluster. The caller must forget all
+ * revisions and leases of the old one. */
+void roaming_accept_new_cluster(struct roaming *r);
+
+/* Sleep for `ms`. Returns ERR_STOPPED as soon as limit.wake_fd is readable. */
+MUST_CHECK int roaming_sleep(const struct roaming *r, uint64_t ms,
+                             struct errmsg *em);
+
+/* --- the steps of roaming_repeat, for requests that last (follow.h) --- */
+
+/* Make sure that r->to leads to our cluster, unless we know that already. This
+ * also sets r->limit, so that a request does not take us far past `until_ms`.
+ */
+MUST_CHECK int roaming_check(struct roaming *r, uint64_t until_ms,
+                             struct errmsg *em);
+
+/* Like roaming_check, but ask in any case. */
+MUST_CHECK int roaming_check_again(struct roaming *r, uint64_t until_ms,
+                                   struct errmsg *em);
+
 /* Record that the current member works, and now and then ask it for the members
- * again. roaming_repeat does this after a success. An attempt that lasts for a
- * long time, such as a watch, must do it whenever it makes progress. */
+ * again. */
 void roaming_note_progress(struct roaming *r);
+
+/* Record that a check or a request has failed with `rc` and the message in
+ * `em`, move to the next member, and pause. Returns 0 if the caller should try
+ * again, and otherwise gives up like roaming_repeat. */
+MUST_CHECK int roaming_move_on(struct roaming *r, int rc, uint64_t until_ms,
+                               struct errmsg *em);
 
 #endif /* SRC_CLIENT_ROAMING_H */

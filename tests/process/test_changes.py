@@ -411,7 +411,7 @@ class Follow(unittest.TestCase):
             follow.wait_said("/old")
             if sees_outage:
                 c[1].stop()
-                follow.wait_said("continuing")
+                follow.wait_said("waiting for the cluster")
                 follow.pause()
             else:
                 follow.pause()

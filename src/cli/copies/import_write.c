@@ -129,8 +129,9 @@ static int find_lost_write(const struct writer *w, const struct endpoint *to,
 /* Return whether the member has clearly refused a request. */
 static bool is_refusal(int rc)
 {
-    return rc == ERR_REFUSED || rc == ERR_PERMISSION_DENIED ||
-           rc == ERR_TOO_LARGE || rc == ERR_NOT_FOUND || rc == ERR_CHANGED;
+    return rc == ERR_REFUSED || rc == ERR_AUTH_FAILED || rc == ERR_OVERLOADED ||
+           rc == ERR_PERMISSION_DENIED || rc == ERR_TOO_LARGE ||
+           rc == ERR_NOT_FOUND || rc == ERR_CHANGED;
 }
 
 static int send_part(struct writer *w, const struct endpoint *to,
@@ -373,16 +374,14 @@ int import_write(struct import_plan *plan, const struct import_parts *parts,
 {
     const struct command_line *c = plan->c;
     struct writer w = {.plan = plan, .parts = parts};
-    struct errmsg ignored;
 
     if (parts->n == 0) {
         return 0;
     }
-    /* Without conditions, a repeated part could be applied twice. */
-    w.can_repeat =
-        roaming_init(&w.roaming, &c->to, c->urls, c->n_urls, &ignored) == 0 &&
-        !plan->is_blind;
+    roaming_init(&w.roaming, NULL, &c->to, c->urls, c->n_urls);
     w.roaming.to.limit = NULL; /* a large part may take long on a slow link */
+    /* Without conditions, a repeated part could be applied twice. */
+    w.can_repeat = !plan->is_blind;
     w.revisions = xcalloc(parts->n, sizeof(*w.revisions));
     interruption_defer();
     int rc = write_parts(&w, em);

@@ -10,8 +10,6 @@
 #include <inttypes.h>
 #include <time.h>
 
-#include <uv.h>
-
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
@@ -22,9 +20,10 @@
 #include "src/cli/common/key_text.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/health.h"
+#include "src/client/follow.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
+#include "src/client/survey.h"
 
 #define DAY       86400 /* seconds */
 #define FOLLOW_MS 250   /* pause between the requests of --follow */
@@ -220,16 +219,10 @@ static bool is_selected(const struct history_printer *p)
                               buf_bytes(&p->line.by));
 }
 
-static int check_source(struct history_printer *p, struct errmsg *em)
-{
-    return p->source == NULL ? 0
-                             : cluster_check_same(p->source, &p->cluster, em);
-}
-
 int history_print(void *printer, struct bytes line, struct errmsg *em)
 {
     struct history_printer *p = printer;
-    int rc = p->n_received == 0 ? check_source(p, em) : 0;
+    int rc = p->follow != NULL ? follow_confirm(p->follow, em) : 0;
 
     if (rc < 0) {
         return rc;
@@ -434,61 +427,6 @@ int history_list(const struct command_line *c, struct history_period *period,
 
 /* --- the command "changes" --- */
 
-/* Return whether a failed request might succeed later, or on another member. */
-static bool is_temporary(int rc)
-{
-    return !ferror(stdout) && rc != ERR_REFUSED && rc != ERR_NOT_FOUND &&
-           rc != ERR_PERMISSION_DENIED;
-}
-
-/* Return the cluster id, or NO_CLUSTER_ID if we cannot get it from `to`. */
-static uint64_t ask_cluster(const struct endpoint *to)
-{
-    uint64_t id = NO_CLUSTER_ID;
-
-    return cluster_check_same(to, &id, NULL) < 0 ? NO_CLUSTER_ID : id;
-}
-
-/* Keep printing the changes after `revision`, each exactly once, until we get a
- * permanent error. We poll instead of using a watch, because watch events have
- * no authors and no old values. */
-static int follow(const struct command_line *c, struct history_period *period,
-                  struct history_printer *p, uint64_t revision,
-                  struct errmsg *em)
-{
-    struct command_line at = *c;
-    size_t n_failed = 0;
-    int rc = 0;
-
-    p->source = p->cluster == NO_CLUSTER_ID ? NULL : &at.to;
-    while (rc == 0 || is_temporary(rc)) {
-        if (rc == 0) {
-            n_failed = 0;
-            p->n_repeated = 0;
-        } else {
-            if (n_failed == 0) {
-                (void)fprintf(stderr,
-                              "%s; continuing as soon as a member answers\n",
-                              em->text);
-            }
-            do {
-                at.to.url = c->urls[n_failed++ % c->n_urls];
-            } while (n_failed < c->n_urls && health_is_silent(&at.to));
-            p->n_repeated = max_u64(p->n_repeated, p->n_received);
-        }
-        uv_sleep(FOLLOW_MS);
-        (void)snprintf(period->since, sizeof(period->since), "%" PRIu64,
-                       revision);
-        /* After a failure, check that we are still talking to the same cluster.
-         * history_print only checks when a line arrives, and a different
-         * cluster might refuse the request before that. */
-        rc = rc < 0 ? check_source(p, em) : 0;
-        rc = rc < 0 ? rc : history_list(&at, period, p, &revision, em);
-    }
-    p->source = NULL;
-    return rc;
-}
-
 /* The request for the period has failed with `rc`. If the history is shorter
  * than the period, we list all of it. For a view of an old archive, we first
  * try its own last ten minutes, unless the user gave --since.
@@ -526,33 +464,114 @@ static int list_from_oldest(const struct command_line *c, int rc,
     return rc;
 }
 
-int changes_run(const struct command_line *c, struct errmsg *em)
+/* Print the changes of the period that the user has asked for. */
+static int list_period(const struct command_line *c,
+                       struct history_period *period, struct history_printer *p,
+                       uint64_t *revision, struct errmsg *em)
 {
-    struct history_period period;
-    struct history_printer p;
-    uint64_t revision = 0;
-    int rc =
-        c->follow && c->until != NULL
-            ? errmsg_text(em, ERR_USAGE,
-                          "--follow has no end: leave out --follow or --until")
-            : history_period(c, &period, em);
+    int rc = history_list(c, period, p, revision, em);
 
-    if (rc < 0) {
-        return rc;
+    if (rc < 0 && p->n_received == 0) {
+        rc = list_from_oldest(c, rc, period, p, revision, em);
     }
-    history_printer_init(&p, c->json, UINT64_MAX);
-    p.cluster = c->follow ? ask_cluster(&c->to) : NO_CLUSTER_ID;
-    rc = history_list(c, &period, &p, &revision, em);
-    if (rc < 0 && p.n_received == 0) {
-        rc = list_from_oldest(c, rc, &period, &p, &revision, em);
-    }
-    if (rc == 0 && p.n == 0) {
-        history_explain_empty(&period.filter, history_prefix(c),
+    if (rc == 0 && p->n == 0) {
+        history_explain_empty(&period->filter, history_prefix(c),
                               history_has_keys(c));
     }
-    if (rc == 0 && c->follow) {
-        rc = follow(c, &period, &p, revision, em);
+    return rc;
+}
+
+static int list_once(const struct command_line *c, struct history_printer *p,
+                     struct errmsg *em)
+{
+    struct history_period period;
+    uint64_t revision = 0;
+    int rc = history_period(c, &period, em);
+
+    return rc < 0 ? rc : list_period(c, &period, p, &revision, em);
+}
+
+/* --- the flag --follow --- */
+
+struct following {
+    struct command_line at; /* the command, with the member that we ask now */
+    struct roaming cluster;
+    struct history_period period;
+    struct history_printer *printer;
+    bool has_listed; /* the period that the user has asked for is printed */
+};
+
+/* Implements roaming_attempt. */
+static int try_period(void *ctx, struct errmsg *em)
+{
+    struct following *w = ctx;
+    int rc = survey_check_release(&w->cluster.to, em);
+
+    w->at.to = w->cluster.to;
+    return rc < 0 ? rc : history_period(&w->at, &w->period, em);
+}
+
+/* Implements follow_source. We poll instead of using a watch, because watch
+ * events have no authors and no old values. */
+static int poll_changes(struct follow *f, const struct endpoint *to,
+                        struct errmsg *em)
+{
+    struct following *w = f->ctx;
+    struct history_printer *p = w->printer;
+
+    w->at.to = *to;
+    int rc = (w->has_listed ? history_list : list_period)(&w->at, &w->period, p,
+                                                          &f->revision, em);
+
+    if (rc == ERR_NOT_FOUND || (rc < 0 && ferror(stdout))) {
+        return follow_end(f, rc, em); /* no other member can help */
     }
+    if (rc < 0) {
+        p->n_repeated = max_u64(p->n_repeated, p->n_received);
+        return rc;
+    }
+    w->has_listed = true;
+    p->n_repeated = 0;
+    (void)snprintf(w->period.since, sizeof(w->period.since), "%" PRIu64,
+                   f->revision);
+    rc = follow_report(f, FOLLOW_REACHED, (struct bytes){0}, em);
+    return rc < 0 ? rc : roaming_sleep(f->cluster, FOLLOW_MS, em);
+}
+
+/* Print the period, and then each further change exactly once. */
+static int list_and_follow(const struct command_line *c,
+                           struct history_printer *p, struct errmsg *em)
+{
+    struct following w = {.at = *c, .printer = p};
+    struct follow f = {.cluster = &w.cluster,
+                       .source = poll_changes,
+                       .due_ms = ROAMING_NO_END,
+                       .ctx = &w};
+
+    roaming_init(&w.cluster, "raftexample changes", &c->to, c->urls, c->n_urls);
+    int rc = roaming_repeat(&w.cluster, ROAMING_NO_END, try_period, &w, em);
+
+    if (rc == 0) {
+        p->follow = &f;
+        rc = follow_run(&f, em);
+        p->follow = NULL;
+    }
+    roaming_release(&w.cluster);
+    return rc;
+}
+
+int changes_run(const struct command_line *c, struct errmsg *em)
+{
+    struct history_printer p;
+
+    if (c->follow && c->until != NULL) {
+        return errmsg_text(
+            em, ERR_USAGE,
+            "--follow has no end: leave out --follow or --until");
+    }
+    history_printer_init(&p, c->json, UINT64_MAX);
+    int rc = c->follow ? list_and_follow(c, &p, em) : list_once(c, &p, em);
+
     history_printer_release(&p);
     return terminal_allow_closed_pipe(rc);
 }

@@ -14,6 +14,7 @@
 
 struct command_line;
 struct endpoint;
+struct follow;
 struct http_answer;
 struct http_call;
 
@@ -101,10 +102,8 @@ struct history_printer {
      * response, and n_repeated is how many of them to skip. */
     uint64_t n_received;
     uint64_t n_repeated;
-    /* If `source` is set, we check at the start of each response that this
-     * member still belongs to the cluster with the id `cluster`. */
-    const struct endpoint *source;
-    uint64_t cluster;
+    /* With --follow, we confirm each response here before we print it. */
+    struct follow *follow;
     /* An undo leaves a key alone if its last change is not being undone. We
      * count those keys in n_kept, and collect their text in `kept` to print at
      * the end. We skip keys that were last written at or before revision

@@ -175,16 +175,16 @@ int lock_run(const struct command_line *c, struct errmsg *em)
         .on_renewed = on_renewed,
         .ctx = &l,
     };
-    int rc = name.len == 0
-                 ? errmsg_text(em, ERR_USAGE, "/KEY is empty")
-                 : roaming_init(&l.cluster, &c->to, c->urls, c->n_urls, em);
+    int rc = name.len == 0 ? errmsg_text(em, ERR_USAGE, "/KEY is empty") : 0;
 
     if (rc == 0) {
+        roaming_init(&l.cluster, "raftexample lock", &c->to, c->urls,
+                     c->n_urls);
         cluster_lock_init(&l.lock, &l.cluster, &o);
         rc = use_lock(&l, em);
         cluster_lock_release(&l.lock);
+        roaming_release(&l.cluster);
     }
-    roaming_release(&l.cluster);
     buf_release(&l.shown);
     buf_release(&name);
     if (rc == STATUS_SIGNAL) {

@@ -228,13 +228,12 @@ static int run_round(struct service *s, struct errmsg *em)
 static int begin(struct service *s, struct errmsg *em)
 {
     const struct command_line *c = s->c;
-    int rc = roaming_init(&s->cluster, &c->to, c->urls, c->n_urls, em);
 
-    if (rc < 0) {
-        return rc;
-    }
+    roaming_init(&s->cluster, "raftexample register", &c->to, c->urls,
+                 c->n_urls);
     s->cluster.limit.wake_fd = job_wake_fd(&s->job);
-    rc = registration_look(&s->key, ROAMING_NO_END, em);
+    int rc = registration_look(&s->key, ROAMING_NO_END, em);
+
     if (rc == 0 && s->key.state == REGISTRATION_DATA) {
         return errmsg_text(em, ERR_REFUSED,
                            "%s holds data, which would be lost: choose another "

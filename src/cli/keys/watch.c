@@ -1,9 +1,8 @@
 /* `raftexample watch` prints the changes of keys as they happen.
  *
- * The member sends Server-sent events (docs/http-api.md). The last event of
- * each revision has an id, from which any member can continue. Events are held
- * back until this id has arrived, so that none is printed twice if the
- * connection breaks in the middle of a revision. */
+ * If a member fails in the middle of a revision, the next one sends the whole
+ * revision again. So we hold the changes back until their revision is complete,
+ * and none is printed twice. */
 
 #include <inttypes.h>
 
@@ -13,34 +12,25 @@
 #include "src/cli/common/key_text.h"
 #include "src/cli/keys/watch_command.h"
 #include "src/cli/terminal.h"
-#include "src/client/key_calls.h"
-#include "src/client/roaming.h"
+#include "src/client/follow.h"
 
 struct watch {
     const struct command_line *c;
-    struct roaming cluster;
-    struct buf prefix;
-    uint64_t revision; /* all changes up to this revision are printed */
-    bool is_connected; /* the current connection has delivered a line */
-    const char *event; /* "put" or "delete" if the current event is a change */
-    uint64_t id;       /* of the current event, or 0 */
+    struct follow follow;
     struct change_line change;
-    struct buf held; /* output that waits for an id */
-    int failure;     /* an error that no other member can help with, or 0 */
+    struct buf held; /* output for the current revision */
 };
 
-/* --- events of a watch --- */
-
-static void hold_change(struct watch *w, struct bytes json)
+static void hold_change(struct watch *w, const char *event, struct bytes json)
 {
     struct buf *b = &w->held;
 
     if (w->c->json) {
-        buf_printf(b, "{\"event\":\"%s\",", w->event);
+        buf_printf(b, "{\"event\":\"%s\",", event);
         key_text_put_json(b, (struct bytes){json.data + 1, json.len - 1});
         return;
     }
-    buf_printf(b, "%" PRIu64 "  %-6s  ", w->change.revision, w->event);
+    buf_printf(b, "%" PRIu64 "  %-6s  ", w->change.revision, event);
     key_text_put(b, buf_bytes(&w->change.key));
     if (w->change.has_value) {
         buf_append_str(b, "  ");
@@ -49,94 +39,30 @@ static void hold_change(struct watch *w, struct bytes json)
     buf_append_byte(b, '\n');
 }
 
-/* Remove `name` from the front of *line, if it is there. */
-static bool take_name(struct bytes *line, const char *name)
+/* Implements follow.on_event. */
+static int take_event(void *ctx, enum follow_kind kind, struct bytes json,
+                      struct errmsg *em)
 {
-    size_t len = text_starts_with(*line, name) ? strlen(name) : 0;
+    struct watch *w = ctx;
 
-    *line = (struct bytes){line->data + len, line->len - len};
-    return len > 0;
-}
-
-static int take_event_line(struct watch *w, struct bytes line,
-                           struct errmsg *em)
-{
-    if (line.len == 0) { /* the event is complete */
-        w->event = NULL;
-        w->revision = max_u64(w->revision, w->id);
-        int rc = w->id == 0 ? 0 : key_text_print(&w->held, em);
-
-        roaming_note_progress(&w->cluster);
-        return rc;
-    }
-    if (text_is(line, "event: reset")) {
-        return errmsg_text(em, ERR_REFUSED,
-                           "the changes after revision %" PRIu64 " are not "
-                           "stored: read the keys again, and start a new watch",
-                           w->revision);
-    }
-    if (take_name(&line, "event: ")) {
-        w->id = 0;
-        w->event = text_is(line, "put")      ? "put"
-                   : text_is(line, "delete") ? "delete"
-                                             : NULL;
-    } else if (take_name(&line, "id: ")) {
-        (void)text_get_u64(line, UINT64_MAX, &w->id);
-    } else if (w->event != NULL && take_name(&line, "data: ")) {
-        if (!change_line_read(&w->change, line)) {
+    switch (kind) {
+    case FOLLOW_PUT:
+    case FOLLOW_RENEWAL:
+    case FOLLOW_DELETE:
+        if (!change_line_read(&w->change, json)) {
             return errmsg_text(em, ERR_MALFORMED, "an event has no key");
         }
-        hold_change(w, line);
-    }
-    return 0;
-}
-
-/* --- connections of a watch --- */
-
-/* Check the cluster again at the first line of a connection, because it may
- * have been replaced just before we connected. */
-static int take_line(void *ctx, struct bytes line, struct errmsg *em)
-{
-    struct watch *w = ctx;
-
-    if (!w->is_connected) {
-        int rc = cluster_check_same(&w->cluster.to, &w->cluster.cluster, em);
-
-        w->failure = rc == ERR_REFUSED ? rc : 0;
-        if (rc < 0) {
-            return rc;
-        }
-        w->is_connected = true;
-    }
-    w->failure = take_event_line(w, line, em);
-    return w->failure;
-}
-
-/* Print the changes that the current member sends. Returns 0 if we should not
- * try another member, and w->failure then has the reason. */
-static int follow(void *ctx, struct errmsg *em)
-{
-    struct watch *w = ctx;
-    struct endpoint to = w->cluster.to;
-
-    to.limit = NULL;
-    w->is_connected = false;
-    w->event = NULL;
-    w->id = 0;
-    buf_reset(&w->held);
-    int rc =
-        key_watch(&to, buf_bytes(&w->prefix), w->revision, take_line, w, em);
-
-    if (w->failure < 0) {
+        hold_change(w, kind == FOLLOW_DELETE ? "delete" : "put", json);
+        return 0;
+    case FOLLOW_REACHED:
+        return key_text_print(&w->held, em);
+    case FOLLOW_BROKEN:
+        buf_reset(&w->held);
+        (void)fprintf(stderr, "%s; continuing after revision %" PRIu64 "\n",
+                      em->text, w->follow.revision);
         return 0;
     }
-    if (w->is_connected) {
-        (void)fprintf(stderr,
-                      "%s; continuing after revision %" PRIu64
-                      " as soon as a member answers\n",
-                      em->text, w->revision);
-    }
-    return rc;
+    UNREACHABLE();
 }
 
 /* Without a prefix before it, a word after "--" is the prefix. Whoever meant it
@@ -151,27 +77,51 @@ static void warn_of_missing_prefix(const struct command_line *c)
     }
 }
 
+static int follow_from_now(struct follow *f, struct errmsg *em)
+{
+    int rc = follow_prefix_from_now(f, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    (void)fprintf(stderr, "watching for changes after revision %" PRIu64 "\n",
+                  f->revision);
+    rc = follow_run(f, em);
+    if (rc == FOLLOW_LOST) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "the changes after revision %" PRIu64 " are not "
+                           "stored: read the keys again, and start a new watch",
+                           f->revision);
+    }
+    return rc;
+}
+
 static int print_changes(const struct command_line *c, struct errmsg *em)
 {
     struct watch w = {.c = c};
-    int rc;
+    struct roaming cluster;
+    struct buf name = {0};
 
     warn_of_missing_prefix(c);
     change_line_init(&w.change);
-    key_text_get(&w.prefix, c->prefix != NULL ? c->prefix : "");
-    rc = key_revision(&c->to, buf_bytes(&w.prefix), &w.revision, em);
-    rc = rc < 0 ? rc : roaming_init(&w.cluster, &c->to, c->urls, c->n_urls, em);
-    if (rc == 0) {
-        (void)fprintf(stderr,
-                      "watching for changes after revision %" PRIu64 "\n",
-                      w.revision);
-        rc = roaming_repeat(&w.cluster, ROAMING_NO_END, follow, &w, em);
-    }
-    roaming_release(&w.cluster);
+    key_text_get(&name, c->prefix != NULL ? c->prefix : "");
+    const struct bytes prefix = buf_bytes(&name);
+
+    roaming_init(&cluster, "raftexample watch", &c->to, c->urls, c->n_urls);
+    w.follow = (struct follow){.cluster = &cluster,
+                               .source = follow_prefix,
+                               .keys = &prefix,
+                               .n_keys = 1,
+                               .on_event = take_event,
+                               .due_ms = ROAMING_NO_END,
+                               .ctx = &w};
+    int rc = follow_from_now(&w.follow, em);
+
+    roaming_release(&cluster);
     change_line_release(&w.change);
     buf_release(&w.held);
-    buf_release(&w.prefix);
-    return terminal_allow_closed_pipe(rc < 0 ? rc : w.failure);
+    buf_release(&name);
+    return terminal_allow_closed_pipe(rc);
 }
 
 int watch_run(const struct command_line *c, struct errmsg *em)

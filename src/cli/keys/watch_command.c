@@ -6,17 +6,16 @@
  * cause only one more run.
  *
  * We need not know what has changed. So if the cluster has forgotten the
- * changes since our revision, we simply run the command. */
+ * changes since our revision, or has been restored, we simply run the command.
+ * A write that only renews a key with a TTL is no change. */
 
 #include "src/cli/keys/watch_command.h"
 
 #include <inttypes.h>
 
-#include "src/base/text.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/jobs/job.h"
-#include "src/client/key_calls.h"
-#include "src/client/roaming.h"
+#include "src/client/follow.h"
 #include "src/os/platform.h"
 
 /* A command may fail only because a member was restarting, and no later change
@@ -30,67 +29,12 @@
 struct follower {
     const struct command_line *c;
     struct roaming cluster;
-    struct buf prefix;
-    uint64_t revision; /* the last run has seen all changes up to here */
-    uint64_t
-        pause_ms; /* between a failed run and the next; 0 after a success */
-    uint64_t retry_ms; /* when that pause ends, or ROAMING_NO_END */
+    /* The last run has seen all changes up to its revision. It is due when a
+     * failed run should be repeated. */
+    struct follow follow;
+    uint64_t pause_ms; /* after a failed run; 0 after a success */
     bool has_run;
-    bool has_change;
 };
-
-static int try_revision(void *ctx, struct errmsg *em)
-{
-    struct follower *f = ctx;
-
-    return key_revision(&f->cluster.to, buf_bytes(&f->prefix), &f->revision,
-                        em);
-}
-
-/* --- waiting for a change --- */
-
-/* Look at one line of the stream of events. An id that comes without a change
- * lets us resume from a later revision. */
-static int take_line(void *ctx, struct bytes line, struct errmsg *em)
-{
-    struct follower *f = ctx;
-
-    (void)em;
-    if (text_starts_with(line, "event: ") && !text_is(line, "event: synced")) {
-        f->has_change = true;
-        return ERR_CHANGED;
-    }
-    if (text_starts_with(line, "id: ")) {
-        (void)text_cut(&line, ' ');
-        (void)text_get_u64(line, UINT64_MAX, &f->revision);
-        roaming_note_progress(&f->cluster);
-    }
-    return 0;
-}
-
-static int try_waiting(void *ctx, struct errmsg *em)
-{
-    struct follower *f = ctx;
-    uint64_t now_ms = platform_uptime_ms();
-    struct call_limit limit = {.wake_fd = -1};
-    struct endpoint to = f->cluster.to;
-
-    if (now_ms >= f->retry_ms) {
-        return 0;
-    }
-    if (f->retry_ms != ROAMING_NO_END) {
-        limit.time_ms = f->retry_ms - now_ms;
-    }
-    to.limit = &limit;
-    f->has_change = false;
-    int rc =
-        key_watch(&to, buf_bytes(&f->prefix), f->revision, take_line, f, em);
-    bool is_retry_due = rc == ERR_TIMED_OUT && limit.time_ms > 0;
-
-    return f->has_change || is_retry_due ? 0 : rc;
-}
-
-/* --- running the command --- */
 
 /* Run the command once, and return its exit status or an error. */
 static int run_once(const struct follower *f, struct errmsg *em)
@@ -121,11 +65,11 @@ static void plan_retry(struct follower *f, int status)
 {
     if (status == 0) {
         f->pause_ms = 0;
-        f->retry_ms = ROAMING_NO_END;
+        f->follow.due_ms = ROAMING_NO_END;
         return;
     }
     f->pause_ms = min_u64(max_u64(2 * f->pause_ms, RETRY_MIN_MS), RETRY_MAX_MS);
-    f->retry_ms = platform_uptime_ms() + f->pause_ms;
+    f->follow.due_ms = platform_uptime_ms() + f->pause_ms;
     (void)fprintf(stderr,
                   "raftexample watch: the command has ended with status %d, "
                   "and will run again within %" PRIu64 " s\n",
@@ -135,7 +79,7 @@ static void plan_retry(struct follower *f, int status)
 /* Go round once. Returns 0 to go on, and else an exit status or an error. */
 static int run_and_wait(struct follower *f, struct errmsg *em)
 {
-    int rc = roaming_repeat(&f->cluster, ROAMING_NO_END, try_revision, f, em);
+    int rc = follow_prefix_from_now(&f->follow, em);
 
     if (rc < 0) {
         return rc;
@@ -148,25 +92,40 @@ static int run_and_wait(struct follower *f, struct errmsg *em)
     }
     f->has_run = true;
     plan_retry(f, status);
-    return roaming_repeat(&f->cluster, ROAMING_NO_END, try_waiting, f, em);
+    rc = follow_run(&f->follow, em);
+    return rc < 0 ? rc : 0;
 }
 
 int watch_and_run(const struct command_line *c, struct errmsg *em)
 {
     struct follower f = {.c = c};
-    int rc;
+    struct buf name = {0};
+    int rc = 0;
 
     if (c->json) {
         return errmsg_text(em, ERR_USAGE,
                            "--json has no effect, because with a COMMAND the "
                            "changes are not printed");
     }
-    key_text_get(&f.prefix, c->prefix);
-    rc = roaming_init(&f.cluster, &c->to, c->urls, c->n_urls, em);
+    key_text_get(&name, c->prefix);
+    const struct bytes prefix = buf_bytes(&name);
+
+    roaming_init(&f.cluster, "raftexample watch", &c->to, c->urls, c->n_urls);
+    f.follow = (struct follow){.cluster = &f.cluster,
+                               .source = follow_prefix,
+                               .keys = &prefix,
+                               .n_keys = 1};
     while (rc == 0) {
         rc = run_and_wait(&f, em);
+        if (rc == ERR_NEW_CLUSTER) {
+            (void)fputs("raftexample watch: the cluster has been restored or "
+                        "replaced, so the command runs again\n",
+                        stderr);
+            roaming_accept_new_cluster(&f.cluster);
+            rc = 0;
+        }
     }
     roaming_release(&f.cluster);
-    buf_release(&f.prefix);
+    buf_release(&name);
     return rc;
 }

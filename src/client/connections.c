@@ -1,0 +1,196 @@
+/* See connections.h. Nothing runs the loop of an idle connection. So before
+ * each request we run it once, which tells us whether the server has closed the
+ * connection, and collects the answers of name servers.
+ *
+ * The server can still close a connection just as we send a request, or vanish
+ * without a word. The request then fails like any other. We never send it again
+ * ourselves, because only the caller knows whether that is safe. */
+
+#include "src/client/connections.h"
+
+#include "src/base/alloc.h"
+#include "src/net/filter.h"
+#include "src/net/lookups.h"
+
+struct connection_pool {
+    /* There are only as many as there have been requests at one time. */
+    struct connection *first;
+    struct known_names names;
+};
+
+/* --- one connection --- */
+
+static void on_prepare(uv_prepare_t *h)
+{
+    http_net_flush(((struct connection *)h->data)->net);
+}
+
+static int open_connection(struct known_names *names, struct connection **out,
+                           struct errmsg *em)
+{
+    static const struct logger silent = {.level = LOG_NONE};
+    struct connection *c = xcalloc(1, sizeof(*c));
+    int rc = uv_loop_init(&c->loop);
+
+    if (rc < 0) {
+        xfree(c);
+        return errmsg_set(em, rc, "set up the event loop");
+    }
+    c->net = http_net_new(&c->loop, &silent);
+    if (names != NULL) {
+        http_net_share_names(c->net, names);
+    }
+    (void)uv_prepare_init(&c->loop, &c->flusher);
+    c->flusher.data = c;
+    (void)uv_prepare_start(&c->flusher, on_prepare);
+    uv_unref((uv_handle_t *)&c->flusher);
+    *out = c;
+    return 0;
+}
+
+/* This waits for any lookups, because they cannot be cancelled. */
+static void free_connection(struct connection *c)
+{
+    connection_drop(c);
+    uv_close((uv_handle_t *)&c->flusher, NULL);
+    (void)uv_run(&c->loop, UV_RUN_DEFAULT);
+    http_net_free(c->net);
+    (void)uv_run(&c->loop, UV_RUN_DEFAULT); /* let c->net close its timer */
+    (void)uv_loop_close(&c->loop);
+    xfree(c);
+}
+
+static bool is_open_to(const struct connection *c, const struct addr *addr)
+{
+    return c->client != NULL && http_client_is_ready(c->client) &&
+           addr_equal(&c->addr, addr) && c->addr.is_tls == addr->is_tls;
+}
+
+void connection_aim(struct connection *c, const struct http_client_options *o)
+{
+    uint64_t n_reloads = o->filter == NULL ? 0 : o->filter->n_reloads;
+
+    if (is_open_to(c, &o->addr) && c->n_reloads == n_reloads) {
+        return;
+    }
+    connection_drop(c);
+    c->client = http_client_new(c->net, o);
+    c->addr = o->addr;
+    c->n_reloads = n_reloads;
+}
+
+void connection_drop(struct connection *c)
+{
+    http_client_close(c->client);
+    c->client = NULL;
+}
+
+/* --- taking and giving back --- */
+
+/* Return an idle connection, or NULL. We prefer one that is open to `addr`. */
+static struct connection *find_idle(struct connection_pool *pool,
+                                    const struct addr *addr)
+{
+    struct connection *found = NULL;
+
+    for (struct connection *c = pool->first; c != NULL; c = c->next) {
+        if (c->user != NULL) {
+            continue;
+        }
+        (void)uv_run(&c->loop, UV_RUN_NOWAIT);
+        if (found == NULL || is_open_to(c, addr)) {
+            found = c;
+        }
+    }
+    return found;
+}
+
+int connection_take(struct connection_pool *pool, struct known_names *names,
+                    const struct addr *addr, void *user,
+                    struct connection **out, struct errmsg *em)
+{
+    struct connection *c = pool == NULL ? NULL : find_idle(pool, addr);
+
+    if (c == NULL) {
+        int rc = open_connection(pool == NULL ? names : &pool->names, &c, em);
+
+        if (rc < 0) {
+            return rc;
+        }
+        if (pool != NULL) {
+            c->pool = pool;
+            c->next = pool->first;
+            pool->first = c;
+        }
+    }
+    uv_update_time(&c->loop);
+    c->user = user;
+    *out = c;
+    return 0;
+}
+
+void connection_give_back(struct connection *c)
+{
+    if (c->pool == NULL) {
+        free_connection(c);
+        return;
+    }
+    (void)uv_run(&c->loop, UV_RUN_NOWAIT);
+    c->user = NULL;
+}
+
+/* --- the pool --- */
+
+struct connection_pool *connection_pool_new(void)
+{
+    struct connection_pool *pool = xcalloc(1, sizeof(*pool));
+
+    pool->names.keeps_answers = true;
+    return pool;
+}
+
+void connection_pool_prepare(struct connection_pool *pool,
+                             const struct addr *addr)
+{
+    struct connection *c;
+
+    if (lookup_is_due(&pool->names, addr) &&
+        connection_take(pool, NULL, addr, pool, &c, NULL) == 0) {
+        lookup_begin(c->net, addr->host);
+        connection_give_back(c);
+    }
+}
+
+bool connection_pool_is_resolving(const struct connection_pool *pool)
+{
+    for (const struct connection *c = pool->first; c != NULL; c = c->next) {
+        if (lookup_is_running(c->net)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void connection_pool_free(struct connection_pool *pool)
+{
+    if (pool == NULL) {
+        return;
+    }
+    for (struct connection *c = pool->first; c != NULL; c = c->next) {
+        ASSERT(c->user == NULL);
+        connection_drop(c);
+        (void)uv_run(&c->loop, UV_RUN_NOWAIT);
+    }
+    /* The thread of a lookup still uses this memory, and may take a minute. */
+    if (connection_pool_is_resolving(pool)) {
+        return;
+    }
+    while (pool->first != NULL) {
+        struct connection *c = pool->first;
+
+        pool->first = c->next;
+        free_connection(c);
+    }
+    known_names_release(&pool->names);
+    xfree(pool);
+}

@@ -1,0 +1,198 @@
+/* The two kinds of watches that members offer, as sources for follow.h. Our own
+ * knows the spellings of keys and their TTLs. etcd's works on etcd, too. */
+
+#include <inttypes.h>
+
+#include "src/base/text.h"
+#include "src/client/error_text.h"
+#include "src/client/follow.h"
+#include "src/client/json_field.h"
+#include "src/client/key_calls.h"
+#include "src/client/line_splitter.h"
+#include "src/client/survey.h"
+
+/* Our watches have a line at least every 15 s, even if no key changes. */
+#define PREFIX_SILENCE_MS 20000
+
+/* etcd's watches are silent while nothing changes, and so is a connection that
+ * a firewall has dropped. So we trust one only for this long. */
+#define KEYS_SILENCE_MS 60000
+
+/* The pause after such a watch has broken, in case the next one breaks too. */
+#define BROKEN_MS 100
+
+static int report_end(const struct endpoint *to, int rc, struct errmsg *em)
+{
+    return rc < 0 ? rc
+                  : errmsg_text(em, ERR_EOF, "%s has ended the watch", to->url);
+}
+
+/* --- Server-sent events for a prefix (docs/http-api.md) --- */
+
+/* The event that we are reading. Only the last event of a revision has an id,
+ * from which any member can continue. */
+struct event {
+    struct follow *f;
+    bool is_change;
+    enum follow_kind kind; /* if is_change is set */
+    uint64_t id;           /* or 0 */
+};
+
+/* Remove `name` from the front of *line, if it is there. */
+static bool take_name(struct bytes *line, const char *name)
+{
+    size_t len = text_starts_with(*line, name) ? strlen(name) : 0;
+
+    *line = (struct bytes){line->data + len, line->len - len};
+    return len > 0;
+}
+
+static int end_event(struct event *e, struct errmsg *em)
+{
+    uint64_t id = e->id;
+
+    *e = (struct event){.f = e->f};
+    if (id == 0) {
+        return 0;
+    }
+    e->f->revision = max_u64(e->f->revision, id);
+    return follow_report(e->f, FOLLOW_REACHED, (struct bytes){0}, em);
+}
+
+static int take_event_line(void *ctx, struct bytes line, struct errmsg *em)
+{
+    struct event *e = ctx;
+    int rc = follow_confirm(e->f, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (line.len == 0) {
+        return end_event(e, em);
+    }
+    if (text_is(line, "event: reset")) {
+        return follow_end(e->f, FOLLOW_LOST, em);
+    }
+    if (take_name(&line, "event: ")) {
+        e->is_change = text_is(line, "put") || text_is(line, "delete");
+        e->kind = text_is(line, "put") ? FOLLOW_PUT : FOLLOW_DELETE;
+    } else if (take_name(&line, "id: ")) {
+        (void)text_get_u64(line, UINT64_MAX, &e->id);
+    } else if (e->is_change && take_name(&line, "data: ")) {
+        bool is_renewal = json_field_is_true(line, "renewed");
+
+        rc = follow_report(e->f, is_renewal ? FOLLOW_RENEWAL : e->kind, line,
+                           em);
+    }
+    return rc;
+}
+
+int follow_prefix(struct follow *f, const struct endpoint *to,
+                  struct errmsg *em)
+{
+    struct event event = {.f = f};
+    struct line_splitter lines; /* on_line would get a line that is cut off */
+    struct http_answer a;
+    char fields[80];
+    const struct http_call call = {.method = "GET",
+                                   .fields = fields,
+                                   .silence_ms = PREFIX_SILENCE_MS,
+                                   .on_body = line_splitter_add,
+                                   .ctx = &lines};
+
+    ASSERT(f->n_keys == 1);
+    (void)snprintf(fields, sizeof(fields),
+                   "Accept: text/event-stream\r\nLast-Event-ID: %" PRIu64
+                   "\r\n",
+                   f->revision);
+    line_splitter_init(&lines, take_event_line, &event);
+    int rc = key_call_prefix(to, f->keys[0], call, &a, em);
+
+    http_answer_release(&a);
+    line_splitter_release(&lines);
+    return report_end(to, rc, em);
+}
+
+static int try_revision(void *ctx, struct errmsg *em)
+{
+    struct follow *f = ctx;
+    const struct endpoint *to = &f->cluster->to;
+    int rc = f->revision == 0 ? survey_check_release(to, em) : 0;
+
+    return rc < 0 ? rc : key_revision(to, f->keys[0], &f->revision, em);
+}
+
+int follow_prefix_from_now(struct follow *f, struct errmsg *em)
+{
+    return roaming_repeat(f->cluster, ROAMING_NO_END, try_revision, f, em);
+}
+
+/* --- etcd's watch for single keys --- */
+
+struct key_watch {
+    struct follow *f;
+    const struct endpoint *to;
+    uint64_t n_lines;
+};
+
+static int take_watch_line(void *ctx, struct bytes line, struct errmsg *em)
+{
+    struct key_watch *w = ctx;
+    struct bytes result = json_field(line, "result");
+
+    if (line.len == 0) {
+        return 0;
+    }
+    int rc = follow_confirm(w->f, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (json_field(result, "events").len > 0) {
+        return follow_end(w->f, FOLLOW_STOP, em);
+    }
+    if (json_field_u64(result, "compact_revision") > 0) {
+        return follow_end(w->f, FOLLOW_LOST, em);
+    }
+    if (result.len == 0 || json_field_is_true(result, "canceled")) {
+        return errmsg_text(em, ERR_EOF, "%s has ended the watch: %s",
+                           w->to->url,
+                           error_text_quote(w->to->long_text, line).text);
+    }
+    /* The member confirms each key with one line. */
+    if (++w->n_lines == w->f->n_keys) {
+        return follow_report(w->f, FOLLOW_REACHED, (struct bytes){0}, em);
+    }
+    return 0;
+}
+
+int follow_keys(struct follow *f, const struct endpoint *to, struct errmsg *em)
+{
+    struct key_watch w = {.f = f, .to = to};
+    struct http_answer a;
+    struct buf body = {0};
+
+    for (size_t i = 0; i < f->n_keys; i++) {
+        json_field_put_base64(&body, "{\"create_request\":{", "key",
+                              f->keys[i]);
+        buf_printf(&body, ",\"start_revision\":\"%" PRIu64 "\"}}\n",
+                   f->revision + 1);
+    }
+    const struct http_call call = {.method = "POST",
+                                   .target = "/v3/watch",
+                                   .body = buf_cstr(&body),
+                                   .silence_ms = KEYS_SILENCE_MS,
+                                   .on_line = take_watch_line,
+                                   .ctx = &w};
+    int rc = cluster_call(to, &call, &a, em);
+
+    http_answer_release(&a);
+    buf_release(&body);
+    if (w.n_lines > 0 && rc != ERR_STOPPED && f->result == 0) {
+        /* The member may have been set back to an older state meanwhile, which
+         * a new watch would not show. */
+        rc = rc == ERR_TIMED_OUT ? 0 : roaming_sleep(f->cluster, BROKEN_MS, em);
+        return rc < 0 ? rc : follow_end(f, FOLLOW_LOST, em);
+    }
+    return report_end(to, rc, em);
+}

@@ -1,0 +1,112 @@
+/* See url_ring.h. No URL is in the ring twice, so the current one tells us
+ * where we are. */
+
+#include "src/client/url_ring.h"
+
+#include "src/base/alloc.h"
+#include "src/base/buf.h"
+#include "src/base/text.h"
+
+/* Return the position of `url`, or ring->n if it has none. */
+static size_t find(const struct url_ring *ring, struct bytes url)
+{
+    size_t i = 0;
+
+    while (i < ring->n && !text_is(url, ring->urls[i])) {
+        i++;
+    }
+    return i;
+}
+
+static void add(struct url_ring *ring, struct bytes url)
+{
+    if (find(ring, url) == ring->n) {
+        ring->urls =
+            xrealloc_array(ring->urls, ring->n + 1, sizeof(*ring->urls));
+        ring->urls[ring->n++] =
+            xasprintf("%.*s", (int)url.len, (const char *)url.data);
+    }
+}
+
+static void keep_first(struct url_ring *ring, size_t n)
+{
+    while (ring->n > n) {
+        xfree(ring->urls[--ring->n]);
+    }
+}
+
+void url_ring_init(struct url_ring *ring, char *const *given, size_t n_given,
+                   const char *first)
+{
+    ASSERT(n_given > 0);
+    *ring = (struct url_ring){.current = xstrdup(first)};
+    for (size_t i = 0; i < n_given; i++) {
+        add(ring, text_bytes(given[i]));
+    }
+    ring->n_given = ring->n;
+}
+
+void url_ring_release(struct url_ring *ring)
+{
+    keep_first(ring, 0);
+    xfree(ring->urls);
+    xfree(ring->current);
+}
+
+bool url_ring_has_given(const struct url_ring *ring, struct bytes list)
+{
+    size_t i = 0;
+
+    while (i < ring->n_given && text_is(text_cut(&list, ','), ring->urls[i])) {
+        i++;
+    }
+    return i == ring->n_given && list.len == 0;
+}
+
+void url_ring_set_given(struct url_ring *ring, struct bytes list)
+{
+    struct url_ring old = *ring;
+
+    ASSERT(list.len > 0);
+    *ring = (struct url_ring){.current = xstrdup(old.current)};
+    while (list.len > 0) {
+        add(ring, text_cut(&list, ','));
+    }
+    ring->n_given = ring->n;
+    for (size_t i = old.n_given; i < old.n; i++) {
+        add(ring, text_bytes(old.urls[i]));
+    }
+    url_ring_release(&old);
+}
+
+static void add_member(struct url_ring *ring, const Etcd__Member *m)
+{
+    for (size_t i = 0; i < m->n_clienturls; i++) {
+        if (strncmp(m->clienturls[i], ring->urls[0], strlen("https")) == 0) {
+            add(ring, text_bytes(m->clienturls[i]));
+            return;
+        }
+    }
+}
+
+void url_ring_set_members(struct url_ring *ring,
+                          const Etcd__MemberListResponse *list)
+{
+    keep_first(ring, ring->n_given);
+    for (size_t i = 0; i < list->n_members; i++) {
+        add_member(ring, list->members[i]);
+    }
+}
+
+bool url_ring_is_at_given(const struct url_ring *ring)
+{
+    return find(ring, text_bytes(ring->current)) < ring->n_given;
+}
+
+void url_ring_advance(struct url_ring *ring)
+{
+    size_t next = find(ring, text_bytes(ring->current)) + 1;
+
+    xfree(ring->current);
+    ring->current = xstrdup(ring->urls[next < ring->n ? next : 0]);
+}

@@ -1,0 +1,43 @@
+/* The URLs at which a command may find its cluster, in the order in which it
+ * tries them: first those that the user gave us, then those that the members
+ * have announced, and then the first again. */
+
+#ifndef SRC_CLIENT_URL_RING_H
+#define SRC_CLIENT_URL_RING_H
+
+#include "proto/etcd.pb-c.h"
+#include "src/base/common.h"
+
+/* All strings are owned. */
+struct url_ring {
+    char **urls;
+    size_t n;
+    size_t n_given; /* how many of `urls` come from the user; at least 1 */
+    /* The URL that we are using. It stays valid until url_ring_advance, even if
+     * it is no longer among `urls`. */
+    char *current;
+};
+
+/* Begin with the user's URLs, at the one that equals `first`. */
+void url_ring_init(struct url_ring *ring, char *const *given, size_t n_given,
+                   const char *first);
+void url_ring_release(struct url_ring *ring);
+
+/* Return whether the user's URLs are exactly those in `list`, which has commas
+ * between them. */
+bool url_ring_has_given(const struct url_ring *ring, struct bytes list);
+
+/* Replace the user's URLs with those in `list`, which must not be empty. */
+void url_ring_set_given(struct url_ring *ring, struct bytes list);
+
+/* Replace the announced URLs. We only take those that have the user's scheme,
+ * so that a token is never sent in the clear. */
+void url_ring_set_members(struct url_ring *ring,
+                          const Etcd__MemberListResponse *list);
+
+/* Return whether the current URL is one of the user's. */
+bool url_ring_is_at_given(const struct url_ring *ring);
+
+void url_ring_advance(struct url_ring *ring);
+
+#endif /* SRC_CLIENT_URL_RING_H */
