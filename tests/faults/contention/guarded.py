@@ -9,11 +9,13 @@ import collections
 import contextlib
 import hashlib
 import os
+import shutil
+import subprocess
 import sys
 import threading
 
-from cluster import (BINARY, NO_SYSTEM_CAS, ROOT, Closed, Process, free_port, preloaded_library,
-                     preloading, wait_for)
+from cluster import (BINARY, NO_SYSTEM_CAS, PATIENCE, ROOT, Closed, Process, free_port,
+                     preloaded_library, preloading, wait_for)
 
 sys.path.append(os.path.join(ROOT, "tests", "faults", "torture"))
 from nodes import Control, TortureCluster  # noqa: E402
@@ -33,11 +35,13 @@ def shim():
 
 
 def client_urls(nodes):
-    return ",".join("https://127.0.0.1:%d" % node.port for node in nodes)
+    return ",".join("https://%s:%d" % (node.cluster.host, node.port) for node in nodes)
 
 
 class GuardedCluster(TortureCluster):
     """Three nodes, for a with statement, which starts them."""
+
+    host = "127.0.0.1"  # in the URLs that clients are given
 
     def __init__(self, flags):
         super().__init__(3, flags, certs="certs")
@@ -91,6 +95,32 @@ class GuardedCluster(TortureCluster):
                         return r
             return None
         return wait_for(attempt, "an answer to %s %s" % (method, key))
+
+    def run_as_admin(self, *words):
+        env = {**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_TOKEN": ADMIN_TOKEN,
+               "RAFTEXAMPLE_CACERT": os.path.join(self.certs, "ca.pem")}
+        r = subprocess.run([BINARY, *map(str, words)], env=env, capture_output=True, check=False,
+                           stdin=subprocess.DEVNULL, timeout=60 * PATIENCE)
+        assert r.returncode == 0, r
+
+    def prepare_restore(self):
+        """Take a backup, and restore it into a spare directory for each node."""
+        backup = self.path("backup")
+        members = ",".join("%d=%s" % (node.id, node.url) for node in self.nodes)
+        self.run_as_admin("backup", "https://127.0.0.1:%d" % self.wait_leader().port, backup)
+        for node in self.nodes:
+            self.run_as_admin("restore", backup, "--id", node.id, "--cluster", members,
+                              "--data-dir", node.data + ".restored")
+        os.remove(backup)
+
+    def switch_to_restored(self):
+        """Replace the cluster, far more quickly than a person could."""
+        for node in self.nodes:
+            node.kill()
+        for node in self.nodes:
+            shutil.rmtree(node.data)
+            os.rename(node.data + ".restored", node.data)
+        self.start()
 
     @contextlib.contextmanager
     def cut_off(self, party, rule="block"):

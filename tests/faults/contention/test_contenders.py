@@ -1,14 +1,17 @@
-"""Eight contenders run jobs under one lock, while nodes, links and the command `lock` fail.
+"""Eight contenders run jobs under one lock, while nodes, links, name servers and the command
+`lock` fail, and while an operator deletes the lock and restores the cluster.
 
 FAULTS is the number of faults (200, which take about four minutes). SEED chooses the faults
 and the jobs, but cannot repeat their exact timing.
 """
 
+import base64
 import collections
 import concurrent.futures
 import contextlib
 import glob
 import itertools
+import json
 import os
 import pathlib
 import random
@@ -20,6 +23,7 @@ import unittest
 import record
 from cluster import PATIENCE, SEED, wait_for
 from guarded import PREFIX, Client, GuardedCluster, shim
+from named import SERVERS, NamedCluster, NameServers
 
 prepare = shim
 
@@ -27,6 +31,11 @@ FAULTS = int(os.environ.get("FAULTS") or "200")
 FAULTS_PER_ROUND = 25
 FAULTS_AT_ONCE = 3
 N_CONTENDERS = 8
+KEY = PREFIX + "lock"
+
+# A restore takes its revisions from the clock, and adds up to 17 s. The fence only rises if
+# two restores are further apart than that.
+RESTORES_APART_S = 30
 
 TTL_S = round(2 * PATIENCE)
 TIMERS = {"tick_ms": round(30 * PATIENCE), "election_ticks": 10}
@@ -36,7 +45,6 @@ MANNERS = ("plain", "deaf", "timeout", "timeout-deaf", "setsid", "setsid-deaf", 
 
 # The statuses of `lock`.
 JOB_DONE = 7
-NO_MEMBER = 1
 LOCK_LOST = 125
 
 
@@ -73,9 +81,6 @@ class Contender(Client):
 
     def note(self, status, manners):
         expected = {JOB_DONE, LOCK_LOST}
-        # Once `lock` has reached the cluster, it must outlast every fault.
-        if status == NO_MEMBER and not self.has_reached_cluster():
-            expected.add(NO_MEMBER)
         with self.mutex:
             for number in self.signals:
                 expected |= {-number, 128 + number}
@@ -85,11 +90,6 @@ class Contender(Client):
         if status not in expected:
             self.surprises.append("%s: status %d: %s" % (self.job, status, self.log()))
         self.statuses[status] += 1
-        if status == NO_MEMBER:
-            time.sleep(0.2)  # as a service manager does before a restart
-
-    def has_reached_cluster(self):
-        return self.said("waiting for") or " %s " % self.job in self.record.read_text()
 
     def send(self, number):
         """Send a signal to the current `lock`, but not to its job. Returns the process."""
@@ -165,14 +165,17 @@ class Faults:
     """The kinds of faults. Each is a method that returns when its fault is over, and
     several of them run at a time."""
 
-    def __init__(self, contest):
+    def __init__(self, contest, name_servers):
         self.contest = contest
+        self.name_servers = name_servers
+        self.next_restore = 0
         self.cluster = contest.cluster
         self.counts = collections.Counter()
         self.node_mutexes = {node: threading.Lock() for node in self.cluster.nodes}
         self.holder_mutex = threading.Lock()
         self.weights = {self.node_fault: 12, self.majority_fault: 1,
-                        self.holder_fault: 4, self.contender_fault: 3}
+                        self.holder_fault: 4, self.contender_fault: 3,
+                        self.deletion: 4, self.restore: 2, self.name_server_fault: 2}
 
     def run(self, rng, n):
         """Begin `n` faults, about one a second, and wait until all of them are over."""
@@ -248,13 +251,60 @@ class Faults:
     def contender_fault(self, rng):
         return self.hit(rng.choice(self.contest.contenders), rng) + " of any contender"
 
+    @contextlib.contextmanager
+    def robbed_holder(self, rng):
+        """Keep the current job running while its lock is taken away. Half of the holders are
+        cut off, and cannot learn of it. Yields the words that say so."""
+        holder, job = self.contest.holder()
+        stay = pathlib.Path(self.cluster.path(job + ".stay"))
+        stay.touch()
+        is_cut_off = rng.random() < 0.5
+        with self.cluster.cut_off(holder) if is_cut_off else contextlib.nullcontext():
+            yield " with the holder cut off" if is_cut_off else ""
+            time.sleep(TTL_S)
+        stay.unlink()
+
+    def delete(self, first, end):
+        body = json.dumps({"key": base64.b64encode(first.encode()).decode(),
+                           "range_end": base64.b64encode(end.encode()).decode()})
+        self.cluster.insist("POST", "/v3/kv/deleterange", body)
+
+    def deletion(self, rng):
+        what, first, end = rng.choice((("all keys", KEY, KEY + "0"), ("all keys", KEY, KEY + "0"),
+                                       ("the name", KEY, ""), ("the queue", KEY + "/", KEY + "0")))
+        with self.holder_mutex, self.robbed_holder(rng) as how:
+            self.delete(first, end)
+        return "deletion of " + what + how
+
+    def restore(self, rng):
+        if time.monotonic() < self.next_restore:
+            return self.deletion(rng)
+        self.next_restore = float("inf")
+        with self.holder_mutex, contextlib.ExitStack() as stack:
+            for node in self.cluster.nodes:
+                stack.enter_context(self.node_mutexes[node])
+            self.cluster.prepare_restore()
+            # The backup must not know the holder, not even as a waiting client.
+            self.delete(KEY + "/", KEY + "0")
+            self.contest.wait_turns(1)
+            with self.robbed_holder(rng) as how:
+                self.cluster.switch_to_restored()
+        self.next_restore = time.monotonic() + RESTORES_APART_S
+        return "restore" + how
+
+    def name_server_fault(self, rng):
+        servers = rng.choice((SERVERS[:1], SERVERS))
+        with self.name_servers.down(servers):
+            time.sleep(rng.uniform(1, 4) * TTL_S)
+        return "death of %d of 2 name servers" % len(servers)
+
 
 class Contenders(unittest.TestCase):
     def test_jobs_never_overlap(self):
         rng = random.Random(SEED)
-        with GuardedCluster(TIMERS) as cluster:
-            with Contest(cluster, [PREFIX + "lock"] * N_CONTENDERS) as contest:
-                faults = Faults(contest)
+        with NameServers() as name_servers, NamedCluster(TIMERS) as cluster:
+            with Contest(cluster, [KEY] * N_CONTENDERS) as contest:
+                faults = Faults(contest, name_servers)
                 for done in range(0, FAULTS, FAULTS_PER_ROUND):
                     faults.run(rng, min(FAULTS_PER_ROUND, FAULTS - done))
                     self.assertEqual(record.violations(contest.lines())[:5], [])
@@ -264,6 +314,7 @@ class Contenders(unittest.TestCase):
             lines = contest.lines()
             self.assertEqual(record.violations(lines)[:5], [])
             self.assertEqual([text for c in contest.contenders for text in c.surprises], [])
+            self.assertTrue(name_servers.asked)
 
         statuses = sum((c.statuses for c in contest.contenders), collections.Counter())
         print("    SEED=%d: %d faults, %d jobs, %d lines, no overlap"
@@ -274,7 +325,7 @@ class Contenders(unittest.TestCase):
     def test_holder_that_is_cut_off_loses_the_lock(self):
         """The partitions above would prove nothing if `lock` found a way around the relays."""
         with GuardedCluster(TIMERS) as cluster, \
-                Contest(cluster, [PREFIX + "lock"] * 2) as contest:
+                Contest(cluster, [KEY] * 2) as contest:
             stay = pathlib.Path(cluster.path("every.stay"))
             stay.touch()
             holder, _ = contest.holder()
