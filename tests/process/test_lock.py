@@ -462,10 +462,12 @@ class Terminal(Locks):
             shown += os.read(self.mine, 4096)
 
     def test_job_reads_the_terminal_and_can_be_suspended(self):
-        self.type("$LOCK sh -c 'touch started; read -r word </dev/tty; echo \"<$word>\"'\n")
+        self.type("$LOCK sh -c 'echo $$ >pid; touch started; read -r word </dev/tty; echo \"<$word>\"'\n")
         self.wait_file("started")
         self.type("\x1a")
         self.expect("Stopped")
+        # The shell only knows of `lock`. Until the job has stopped too, it could read our keys.
+        wait_for(lambda: ") T " in self.read("/proc/%d/stat" % int(self.read("pid"))), "the job to stop")
         self.type("fg\n")
         self.expect("touch started")
         self.type("tea\n")
