@@ -3,6 +3,7 @@ killed and responses are lost. The examples are those of docs/keys.md, as printe
 with other ports."""
 
 import base64
+import hashlib
 import json
 import os
 import re
@@ -16,6 +17,8 @@ import unittest
 
 import printed
 from cluster import PATIENCE, ROOT, Cluster, Conn, wait_for
+from secret import SecretCluster
+
 
 def read_docs(name):
     with open(os.path.join(ROOT, "docs", name), encoding="utf-8") as f:
@@ -95,18 +98,20 @@ class Forgetful(threading.Thread):
 
 
 class Scripts(unittest.TestCase):
-    """Runs strict scripts that use the recipes, beside a cluster of three nodes."""
+    """Runs strict scripts that use the recipes. `preamble` says where the nodes are."""
 
     shell = ["sh"]
+    has_applets = False
 
     def setUp(self):
         self.dir = tempfile.mkdtemp(prefix="raftexample-recipes-")
         self.addCleanup(shutil.rmtree, self.dir, ignore_errors=True)
-        self.env = dict(os.environ)
-        self.cluster = Cluster(3)
-        self.cluster.__enter__()
-        self.addCleanup(self.cluster.__exit__, None, None, None)
-        self.ports = [n.port for n in self.cluster.nodes]
+        self.env = {"PATH": os.environ["PATH"], "HOME": self.dir}
+        if self.has_applets:
+            self.use_applets()
+
+    def preamble(self):
+        return ""
 
     def use_applets(self):
         """Let the commands of BusyBox replace those of the system."""
@@ -115,19 +120,8 @@ class Scripts(unittest.TestCase):
         subprocess.run(["busybox", "--install", "-s", applets], check=True)
         self.env["PATH"] = applets + ":" + self.env["PATH"]
 
-    def forget_answers(self):
-        """Put relays that lose responses between the clients and the nodes."""
-        relays = [Forgetful(n) for n in self.cluster.nodes]
-        for r in relays:
-            self.addCleanup(r.close)
-        self.ports = [r.port for r in relays]
-        return relays
-
     def script(self, text):
-        text = "%s\n%s\n%s\n%s\n" % (STRICT, QUICK_SLEEP, FUNCTIONS, text)
-        for i, port in enumerate(self.ports):
-            text = text.replace("127.0.0.1:%d2380" % (i + 1), "127.0.0.1:%d" % port)
-        return text
+        return "\n".join([STRICT, QUICK_SLEEP, FUNCTIONS, self.preamble(), text, ""])
 
     def start(self, text):
         p = subprocess.Popen([*self.shell, "-c", self.script(text)], cwd=self.dir, env=self.env,
@@ -151,11 +145,31 @@ class Scripts(unittest.TestCase):
             out, _ = p.communicate(timeout=300 * PATIENCE)
             self.assertEqual((p.returncode, out), (0, out), out[-2000:])
 
-    def run_script(self, text):
+    def run_script(self, text, status=0):
         p = self.start(text)
         out, _ = p.communicate(timeout=120 * PATIENCE)
-        self.assertEqual(p.returncode, 0, out[-2000:])
+        self.assertEqual(p.returncode, status, out[-2000:])
         return out
+
+
+class Recipes(Scripts):
+    """The scripts set `nodes`, as those for release 0.8 do."""
+
+    def setUp(self):
+        super().setUp()
+        self.cluster = self.enterContext(Cluster(3))
+        self.ports = [n.port for n in self.cluster.nodes]
+
+    def preamble(self):
+        return "nodes='%s'" % " ".join("http://127.0.0.1:%d" % port for port in self.ports)
+
+    def forget_answers(self):
+        """Put relays that lose responses between the clients and the nodes."""
+        relays = [Forgetful(n) for n in self.cluster.nodes]
+        for r in relays:
+            self.addCleanup(r.close)
+        self.ports = [r.port for r in relays]
+        return relays
 
     def value(self, key):
         for node in self.cluster.running():
@@ -169,8 +183,6 @@ class Scripts(unittest.TestCase):
         body = {"key": base64.b64encode(key).decode(), "value": base64.b64encode(value).decode()}
         self.assertEqual(self.cluster[1].http("POST", "/v3/kv/put", json.dumps(body)).status, 200)
 
-
-class Recipes(Scripts):
     # --- ask ---
 
     def test_keys_that_mean_something_to_curl(self):
@@ -276,6 +288,18 @@ class Recipes(Scripts):
         self.run_script("update /large echo small")
         self.assertEqual(self.value("/large").splitlines()[0], "small")
 
+    def test_update_of_a_value_that_is_too_long_for_an_argument(self):
+        self.cluster[1].put("/large", "line\n" * 40000)
+        self.run_script("update /large sed s/line/row/")
+        self.assertEqual(self.value("/large").count("row\n"), 40000)
+
+    def test_update_says_that_it_may_have_written(self):
+        self.cluster[1].put("/a", "1")
+        out = self.run_script("""
+            curl_key() { case $* in *PUT*) return 28 ;; *) curl -si "$1$2" ;; esac; }
+            update /a cat""", status=1)
+        self.assertRegex(out, "/a: no answer \nupdate /a: the change may have happened")
+
     # --- other recipes ---
 
     def test_a_strict_script_goes_on_without_a_node(self):
@@ -321,3 +345,130 @@ class Recipes(Scripts):
                      for line in self.run_script("list_pages /p/ %d" % n).splitlines()]
             self.assertEqual([p["key"].encode() if "key" in p else base64.b64decode(p["key_base64"])
                               for p in pairs], keys)
+
+
+class Logins(Scripts):
+    EVERY_FUNCTION = ("ask /shop/a -X PUT -d 1", "update /shop/a sed s/1/2/", "list_pages /shop/ 1",
+                      "delete_below /shop")
+
+    def use_every_function(self, preamble=""):
+        out = self.run_script("\n".join([preamble, *self.EVERY_FUNCTION, "ask /shop/a; echo $status"]))
+        self.assertRegex(out, r'\A\{"key":"/shop/a","value":"2\\n.*\n404\n\Z')
+
+    def record_curl(self):
+        """Let curl append its arguments to the file `arguments`, and its configuration to `settings`."""
+        path = os.path.join(self.dir, "recorder", "curl")
+        os.mkdir(os.path.dirname(path))
+        with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o755), "w", encoding="utf-8") as f:
+            f.write('#!/bin/sh\necho "$*" >>arguments\nexec 4<&0\n'
+                    'tee -a settings <&3 | %s "$@" 3<&0 <&4\n' % shutil.which("curl"))
+        self.env["PATH"] = os.path.dirname(path) + ":" + self.env["PATH"]
+
+    def read(self, name):
+        with open(os.path.join(self.dir, name), encoding="utf-8") as f:
+            return f.read()
+
+    def secret_cluster(self, n):
+        """Return a cluster with the user shop, whose login file is in our directory."""
+        c = self.enterContext(SecretCluster(n))
+        self.assertEqual(c[1].run("user", "add", "shop", "--write", "/shop/", "--read", "/config/").returncode, 0)
+        shutil.copy(os.path.join(c.dir, "shop.pem"), self.dir)
+        return c
+
+    def test_login_file_is_all_that_a_script_needs(self):
+        c = self.secret_cluster(3)
+        c.followers()[0].kill()
+        beginning, = EXAMPLES["Recipes for curl"]
+        shutil.copy(os.path.join(ROOT, "docs/recipes.sh"), self.dir)
+        self.use_every_function(beginning)
+
+        # The file counts instead of other logins, and its path may mean something to curl.
+        self.env.update(RAFTEXAMPLE_LOGIN='a:b "c\\.pem', RAFTEXAMPLE_TOKEN="wrong", RAFTEXAMPLE_CACERT="/absent")
+        os.rename(os.path.join(self.dir, "shop.pem"), os.path.join(self.dir, self.env["RAFTEXAMPLE_LOGIN"]))
+        self.use_every_function()
+
+        self.env["RAFTEXAMPLE_URL"] = "127.0.0.1:%d" % c.wait_leader().port
+        self.assertEqual(self.run_script("ask /shop/a; echo $node"), "https://%s\n" % self.env["RAFTEXAMPLE_URL"])
+
+    def test_refusal_stops_each_function(self):
+        c = self.secret_cluster(1)
+        c[1].put("/config/a", "1")
+        self.env["RAFTEXAMPLE_LOGIN"] = "shop.pem"
+        for line in ("ask /config/a -X PUT -d 2", "update /config/a cat", "update /other cat", "list_pages / 1",
+                     "delete_below /config", "delete_below /other"):
+            with self.subTest(line):
+                self.assertRegex(self.run_script(line, status=1), r"\Ahttps://\S+: 403 .*shop may not .*\n\Z")
+        self.assertRegex(self.run_script("ask /shop/a -X PUT -H 'X-TTL: soon'", status=1), ": 400 .*X-TTL")
+
+        self.assertEqual(c[1].run("user", "remove", "shop").returncode, 0)
+        self.record_curl()
+        for line in self.EVERY_FUNCTION:
+            with self.subTest(line):
+                self.assertRegex(self.run_script(line, status=1), ": 401 .*has been removed")
+        self.assertEqual(self.read("arguments").count("\n"), len(self.EVERY_FUNCTION))
+
+    def test_password_and_certificate(self):
+        c = self.secret_cluster(1)
+        c[1].call("auth/user/add", name="ann", password='hush "a:b"')
+        c[1].call("auth/user/grant", user="ann", role="user:shop")
+        self.env["RAFTEXAMPLE_URL"] = c[1].client_url + "/"
+        self.assertIn("SSL certificate problem", self.run_script("ask /shop/a", status=1))
+        self.env["RAFTEXAMPLE_CACERT"] = c.secret.ca
+        self.assertRegex(self.run_script("ask /shop/a", status=1), ": 401 .*login")
+        self.record_curl()
+        self.use_every_function("RAFTEXAMPLE_CLIENT_CERT=shop.pem RAFTEXAMPLE_CLIENT_KEY=shop.pem")
+        self.use_every_function("""RAFTEXAMPLE_USER='ann:hush "a:b"' """)
+        self.use_every_function("""RAFTEXAMPLE_USER=ann RAFTEXAMPLE_PASSWORD='hush "a:b"' """)
+        self.assertNotIn("hush", self.read("arguments"))
+
+    def token_cluster(self):
+        c = self.enterContext(Cluster(1, start=False))
+        self.env["RAFTEXAMPLE_TOKEN"] = 'hush"\\$x'
+        c.flags["tokens"] = os.path.join(c.dir, "tokens")
+        with open(c.flags["tokens"], "w", encoding="utf-8") as f:
+            print(hashlib.sha256(self.env["RAFTEXAMPLE_TOKEN"].encode()).hexdigest(), "read,write /shop/", file=f)
+            print("- read /public/", file=f)
+        c.start()
+        self.env["RAFTEXAMPLE_URL"] = "127.0.0.1:%d" % c[1].port
+        return c
+
+    def test_token_is_shown_to_nobody(self):
+        self.token_cluster()
+        self.record_curl()
+        with socket.socket() as no_proxy:
+            no_proxy.bind(("127.0.0.1", 0))
+            self.env["http_proxy"] = "http://127.0.0.1:%d" % no_proxy.getsockname()[1]
+            self.use_every_function()
+        del self.env["http_proxy"]
+        self.run_script("echo 1 | ask /shop/a -X PUT --data-binary @-; update /shop/a echo hush")
+        self.assertNotIn("hush", self.read("arguments"))
+        self.assertNotIn("hush", self.run_script("set -x; ask /shop/b"))
+
+    def test_own_header_replaces_the_token(self):
+        self.token_cluster()
+        self.run_script('own=$RAFTEXAMPLE_TOKEN RAFTEXAMPLE_TOKEN=wrong\n'
+                        'ask /shop/a -X PUT -H "Authorization: Bearer $own"')
+
+    def test_token_does_not_leave_the_machine_in_the_clear(self):
+        """The other machines are only names, because curl connects to our node in their place."""
+        c = self.token_cluster()
+        self.record_curl()
+        to_our_node = " --connect-to ::127.0.0.1:%d" % c[1].port
+        for url in ("http://db1:1", "db1:1", "http://127.0.0.1.example:1", "http://localhost:1@db1:1"):
+            with self.subTest(url):
+                out = self.run_script("nodes=%s; ask /shop/a%s" % (url, to_our_node), status=1)
+                self.assertIn("was not sent, because %s has no TLS" % url, out)
+        self.run_script("nodes=http://db1:1; ask /public/a" + to_our_node)
+        self.assertIn("must begin with a slash", self.run_script("ask @db1/a" + to_our_node, status=1))
+        self.assertNotIn("hush", self.read("settings"))
+        self.assertEqual(self.run_script("RAFTEXAMPLE_URL=db1:1,localhost:2; find_nodes").split(),
+                         ["https://db1:1", "http://localhost:2"])
+
+    def test_mistakes_in_the_variables(self):
+        for variables, text in (("", "no node is known"),
+                                ("RAFTEXAMPLE_LOGIN=/dev/null", "no node is known"),
+                                ("RAFTEXAMPLE_LOGIN=absent.pem", "not the path of a file"),
+                                ("RAFTEXAMPLE_USER=a", "NAME:PASSWORD"),
+                                ("RAFTEXAMPLE_TOKEN=a RAFTEXAMPLE_USER=b:c", "both set")):
+            with self.subTest(variables):
+                self.assertRegex(self.run_script(variables + "\nupdate /a cat", status=1), r"\A.*%s.*\n\Z" % text)

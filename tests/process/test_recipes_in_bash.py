@@ -6,3 +6,7 @@ import test_recipes
 class Recipes(test_recipes.Recipes):
     shell = ["bash"]
     test_counter_while_nodes_die = test_configuration_with_several_writers = None
+
+
+class Logins(test_recipes.Logins):
+    shell = ["bash"]

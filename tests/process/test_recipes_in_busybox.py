@@ -10,7 +10,10 @@ import test_recipes_in_bash
 @unittest.skipUnless(shutil.which("busybox"), "no busybox")
 class Recipes(test_recipes_in_bash.Recipes):
     shell = ["busybox", "sh"]
+    has_applets = True
 
-    def setUp(self):
-        super().setUp()
-        self.use_applets()
+
+@unittest.skipUnless(shutil.which("busybox"), "no busybox")
+class Logins(test_recipes_in_bash.Logins):
+    shell = ["busybox", "sh"]
+    has_applets = True
