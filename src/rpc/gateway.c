@@ -8,7 +8,11 @@
  * Methods with `sends_many` respond with a stream, and each message is one HTTP
  * chunk. For other methods, we collect the response and send it with a
  * Content-Length. But if it arrives in pieces and grows beyond rpc_piece(), we
- * stream it too. */
+ * stream it too.
+ *
+ * The two kinds of methods report errors in different forms. A stream uses its
+ * own form even if it fails before its first message, because clients read both
+ * cases with the same code. */
 
 #include "src/rpc/gateway.h"
 
@@ -35,7 +39,8 @@ struct gateway_call {
     size_t left;        /* protobuf bytes left in the current message */
     bool may_send_part; /* we may flush before the message is complete */
     bool is_streaming;
-    bool is_taking; /* take_requests is running, so do not free us yet */
+    bool is_malformed; /* the request is not valid JSON for this method */
+    bool is_taking;    /* take_requests is running, so do not free us yet */
     bool is_over;
 };
 
@@ -155,6 +160,16 @@ static int http_status(enum rpc_status status)
     return statuses[status];
 }
 
+/* End an error object. If access was denied, `reason` explains why. */
+static void end_error(struct buf *b, const char *reason)
+{
+    if (reason != NULL) {
+        buf_append_str(b, ",\"refusal\":");
+        (void)json_put_text(b, reason);
+    }
+    buf_append_byte(b, '}');
+}
+
 static void put_error(struct buf *b, enum rpc_status status, const char *text,
                       const char *reason)
 {
@@ -163,11 +178,7 @@ static void put_error(struct buf *b, enum rpc_status status, const char *text,
     buf_append_str(b, ",\"message\":");
     (void)json_put_text(b, text);
     buf_printf(b, ",\"code\":%d", (int)status);
-    if (reason != NULL) {
-        buf_append_str(b, ",\"refusal\":");
-        (void)json_put_text(b, reason);
-    }
-    buf_append_byte(b, '}');
+    end_error(b, reason);
 }
 
 static void respond(struct http_exchange *x, int status, struct bytes body)
@@ -187,26 +198,50 @@ void gateway_reset_buf(struct buf *b)
     buf_reset(b);
 }
 
+/* etcd 3.4 sends `grpc_code` and `http_code`, and etcd 3.7 only `code`. We send
+ * all three, so that the clients of either release find theirs. */
 void gateway_put_stream_error(struct buf *b, enum rpc_status status,
-                              const char *text)
+                              const char *text, const char *reason)
 {
     buf_printf(b,
-               "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,"
+               "{\"error\":{\"code\":%d,\"grpc_code\":%d,\"http_code\":%d,"
                "\"message\":",
-               (int)status, http_status(status));
+               (int)status, (int)status, http_status(status));
     (void)json_put_text(b, text);
-    buf_append_str(b, "}}");
+    buf_append_byte(b, '}');
+    end_error(b, reason);
+}
+
+static void put_error_line(struct gateway_call *gc, enum rpc_status status,
+                           const char *text)
+{
+    gateway_put_stream_error(&gc->out, status, text, gc->call.reason);
+    buf_append_byte(&gc->out, '\n');
 }
 
 static void end_stream(struct gateway_call *gc, enum rpc_status status,
                        const char *text)
 {
     if (status != RPC_OK) {
-        gateway_put_stream_error(&gc->out, status, text);
-        buf_append_byte(&gc->out, '\n');
+        put_error_line(gc, status, text);
     }
     send_out(gc);
     http_stream_end(gc->x, HTTP_NO_LIMIT);
+}
+
+/* Respond with an error to a call for which we have sent nothing yet. etcd
+ * parses the request before it opens a stream, so it refuses malformed JSON in
+ * the same form for all methods. */
+static void refuse(struct gateway_call *gc, enum rpc_status status,
+                   const char *text)
+{
+    buf_reset(&gc->out);
+    if (gc->call.method->sends_many && !gc->is_malformed) {
+        put_error_line(gc, status, text);
+    } else {
+        put_error(&gc->out, status, text, gc->call.reason);
+    }
+    respond(gc->x, http_status(status), buf_bytes(&gc->out));
 }
 
 static void free_call(struct gateway_call *gc)
@@ -233,12 +268,10 @@ static void gateway_end_call(struct rpc_call *call, enum rpc_status status,
         http_stream_abort(gc->x);
     } else if (gc->is_streaming) {
         end_stream(gc, status, text);
+    } else if (status != RPC_OK) {
+        refuse(gc, status, text);
     } else {
-        if (status != RPC_OK) {
-            buf_reset(&gc->out);
-            put_error(&gc->out, status, text, call->reason);
-        }
-        respond(gc->x, http_status(status), buf_bytes(&gc->out));
+        respond(gc->x, 200, buf_bytes(&gc->out));
     }
     free_call(gc);
 }
@@ -319,6 +352,7 @@ static void run_call(struct gateway_call *gc, struct bytes body)
         free_call(gc);
     } else if (rc < 0) {
         rpc_cancel(&gc->call);
+        gc->is_malformed = true;
         gateway_end_call(&gc->call, RPC_INVALID_ARGUMENT, em.text);
     }
 }
@@ -395,6 +429,15 @@ static struct bytes path_of(struct bytes target)
 bool gateway_serves(const struct http_head *head)
 {
     return text_is(head->method, "POST") && path_of(head->target).data != NULL;
+}
+
+bool gateway_asks_for_stream(const struct http_head *head)
+{
+    struct bytes path = path_of(head->target);
+
+    return text_is(path, "watch") || text_is(path, "lease/keepalive") ||
+           text_is(path, "election/observe") ||
+           text_is(path, "maintenance/snapshot");
 }
 
 /* Return whether the request comes from one of our command-line tools, such as

@@ -20,6 +20,11 @@ struct http_head;
 /* Return whether the gateway serves this request. */
 bool gateway_serves(const struct http_head *head);
 
+/* Return whether the request's path is that of a stream in etcd's API. This is
+ * for a port that has no services yet, and must still refuse in the right
+ * form. */
+bool gateway_asks_for_stream(const struct http_head *head);
+
 /* Find the method that matches the request's path, and set *service to the name
  * of its service. Returns NULL if there is no such method. */
 const struct rpc_method *
@@ -33,9 +38,10 @@ gateway_find_method(const struct rpc_services *services,
 MUST_CHECK int gateway_receive(struct rpc_call *call, struct bytes text,
                                const bool *is_over, struct errmsg *em);
 
-/* Append the JSON error object that we send when a stream fails. */
+/* Append the JSON error object that we send when a stream fails or is
+ * refused. `reason` is that of struct rpc_call, and may be NULL. */
 void gateway_put_stream_error(struct buf *b, enum rpc_status status,
-                              const char *text);
+                              const char *text, const char *reason);
 
 /* Take over an HTTP request for which gateway_serves returned true. Call this
  * from the listener's on_request callback. `services` must stay valid until the

@@ -237,7 +237,7 @@ static void ws_end_call(struct rpc_call *call, enum rpc_status status,
         return;
     }
     if (status != RPC_OK) {
-        gateway_put_stream_error(&ws->out, status, text);
+        gateway_put_stream_error(&ws->out, status, text, call->reason);
         send_text(ws);
     }
     close_with(ws, status == RPC_OK            ? CLOSE_NORMAL

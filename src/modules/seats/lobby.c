@@ -13,6 +13,7 @@
 #include "src/modules/pages/health.h"
 #include "src/modules/pages/metrics_page.h"
 #include "src/modules/pages/pages.h"
+#include "src/rpc/gateway.h"
 #include "src/rpc/http2.h"
 #include "src/server/metric_text.h"
 #include "transport/headers.h"
@@ -150,6 +151,10 @@ static void on_request(void *ctx, struct http_exchange *x,
     } else if (reads &&
                text_is(http_head_field(h, "Accept"), CLUSTER_PAGE_TYPE)) {
         put_cluster_page(g, &b);
+        type = "application/json";
+    } else if (gateway_asks_for_stream(h)) {
+        gateway_put_stream_error(&b, RPC_UNAVAILABLE, g->status->reason, NULL);
+        buf_append_byte(&b, '\n');
         type = "application/json";
     } else if (text_is(path, "/status") || text_is(path, "/health") ||
                text_starts_with(h->target, "/v3")) {

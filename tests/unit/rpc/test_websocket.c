@@ -301,8 +301,8 @@ TEST(test_end_of_the_call)
     rpc_end(held, RPC_UNAVAILABLE, "stopped");
     expect_close(fd, 1001);
     assert_contains(buf_cstr(&site.got),
-                    "{\"error\":{\"grpc_code\":14,\"http_code\":503,"
-                    "\"message\":\"stopped\"}}");
+                    "{\"error\":{\"code\":14,\"grpc_code\":14,"
+                    "\"http_code\":503,\"message\":\"stopped\"}}");
 
     fd = open_client("watch");
     send_frame(fd, 0x81, "{\"ID\":1,\"ID\":2}");
