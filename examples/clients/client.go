@@ -1,7 +1,8 @@
 // This program writes a key, increments a counter by compare-and-swap, works
 // under a lock, and then watches the key until you press Ctrl-C. It carries on
-// if a node fails at any point, and needs rights only for the prefix /app/.
-// docs/etcd-api.md lists the environment variables that it reads.
+// if a node or the whole cluster fails at any point, and needs rights only for
+// the prefix /app/. docs/etcd-api.md lists the environment variables that it
+// reads.
 //
 //	raftexample user add app --write /app/
 //	go mod init client && go mod tidy && RAFTEXAMPLE_LOGIN=app.pem go run .
@@ -31,6 +32,8 @@ import (
 // If we die, our lock is released after this many seconds. The client needs up
 // to 13 seconds to leave a node that hangs, so the time must be longer than that.
 const lockTTL = 20
+
+var errPlaceLost = errors.New("lost our place in the queue for the lock")
 
 // readLogin returns the URLs and the settings for TLS from a file that
 // `raftexample user add` has written.
@@ -103,7 +106,8 @@ func isTemporary(err error) bool {
 		code = s.Code()
 	}
 	return code == codes.Unavailable || code == codes.Unknown || code == codes.DeadlineExceeded ||
-		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, rpctypes.ErrCompacted)
+		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, rpctypes.ErrCompacted) ||
+		errors.Is(err, rpctypes.ErrTooManyRequests)
 }
 
 // retry repeats a request until the cluster answers or refuses it. A write that
@@ -165,12 +169,25 @@ func increment(client *clientv3.Client, key string) (int, error) {
 	}
 }
 
-// withLock waits for a lock, calls work, and releases the lock.
+// withLock waits for a lock, calls work, and releases the lock. If a long outage
+// costs us our place in the queue, we join it again.
 //
 // A process can lose its lock without noticing, for example while it is paused.
 // So work gets a comparison that is true only while we hold the lock, and must
 // make it the condition of each write.
 func withLock(client *clientv3.Client, name string, work func(isHeld clientv3.Cmp) error) error {
+	for {
+		err := queueOnce(client, name, work)
+		if !errors.Is(err, errPlaceLost) {
+			return err
+		}
+		log.Print(err, ", and joining it again")
+	}
+}
+
+// queueOnce does the work of withLock with one lease. It returns errPlaceLost if
+// that lease ends before it is our turn.
+func queueOnce(client *clientv3.Client, name string, work func(isHeld clientv3.Cmp) error) error {
 	lease, err := retry(func(ctx context.Context) (*clientv3.LeaseGrantResponse, error) {
 		return client.Grant(ctx, lockTTL)
 	})
@@ -195,8 +212,12 @@ func withLock(client *clientv3.Client, name string, work func(isHeld clientv3.Cm
 	_, err = retry(func(context.Context) (any, error) {
 		return nil, mutex.Lock(clientv3.WithRequireLeader(session.Ctx()))
 	})
+	if session.Ctx().Err() != nil || errors.Is(err, concurrency.ErrSessionExpired) ||
+		errors.Is(err, rpctypes.ErrLeaseNotFound) {
+		return errPlaceLost
+	}
 	if err != nil {
-		return fmt.Errorf("lost our place in the queue for the lock: %w", err)
+		return err
 	}
 	return work(mutex.IsOwner())
 }

@@ -1,7 +1,7 @@
 """This program writes a key, increments a counter by compare-and-swap, works under a lock,
-and then watches the key until you press Ctrl-C. It carries on if a node fails at any point,
-and needs rights only for the prefix /app/. docs/etcd-api.md lists the environment
-variables that it reads.
+and then watches the key until you press Ctrl-C. It carries on if a node or the whole cluster
+fails at any point, and needs rights only for the prefix /app/. docs/etcd-api.md lists the
+environment variables that it reads.
 
     raftexample user add app --write /app/
     pip install etcd3gw && RAFTEXAMPLE_LOGIN=app.pem python3 client.py
@@ -24,8 +24,8 @@ from typing import Any
 
 import requests
 from etcd3gw.client import Etcd3Client
-from etcd3gw.exceptions import (ConnectionFailedError, ConnectionTimeoutError, Etcd3Exception,
-                                InternalServerError)
+from etcd3gw.exceptions import ConnectionFailedError, ConnectionTimeoutError, Etcd3Exception
+from etcd3gw.lease import Lease
 
 # If we die, our lock is released after this many seconds.
 LOCK_TTL = 20
@@ -33,9 +33,10 @@ LOCK_TTL = 20
 # The file of `raftexample user add`. It has the URLs, our certificate and key, and the CA.
 LOGIN = os.getenv("RAFTEXAMPLE_LOGIN")
 
-# After these errors, a request may succeed if we send it again.
-TEMPORARY = (ConnectionFailedError, ConnectionTimeoutError, InternalServerError,
-             requests.ConnectionError, requests.exceptions.ChunkedEncodingError)
+# After these errors, a request may succeed if we send it again. The last two mean that a response
+# was cut off.
+TEMPORARY = (ConnectionFailedError, ConnectionTimeoutError, requests.ConnectionError,
+             requests.Timeout, requests.exceptions.ChunkedEncodingError, json.JSONDecodeError)
 
 
 def encode(text: str) -> str:
@@ -51,6 +52,17 @@ def find_urls() -> list[str]:
     return re.findall(r"^url: (\S+)", pathlib.Path(LOGIN).read_text(), re.M)
 
 
+def check_status(response: requests.Response, **_: Any) -> None:
+    """Raise an error for a failed request or stream. We go by the status, because the form of the
+    body differs between streams and other calls, between releases, and behind a proxy. A busy
+    node sends 429, but so does a full store, where waiting does not help."""
+    status = response.status_code
+    if status in (408, 499) or status >= 500 or status == 429 and "too many" in response.text:
+        raise ConnectionFailedError(response.text.strip())
+    if status != 200:
+        raise Etcd3Exception(response.text.strip())
+
+
 def connect(url: str) -> Etcd3Client:
     address = urllib.parse.urlsplit(url if "://" in url else "https://" + url)
     client = Etcd3Client(address.hostname or "", address.port or 443, address.scheme,
@@ -60,6 +72,7 @@ def connect(url: str) -> Etcd3Client:
                          timeout=5, api_path="/v3/")
     # Otherwise a variable such as REQUESTS_CA_BUNDLE would replace our CA.
     client.session.trust_env = False
+    client.session.hooks["response"].append(check_status)
     if token := os.getenv("RAFTEXAMPLE_TOKEN"):
         client.session.headers["Authorization"] = "Bearer " + token
     elif login := os.getenv("RAFTEXAMPLE_USER"):
@@ -134,12 +147,11 @@ def changes(cluster: Cluster, key: str, revision: int) -> Iterator[dict[str, Any
         try:
             with client.session.post(client.get_url("/watch"), json={"create_request": request},
                                      stream=True, timeout=(5, 20)) as stream:
-                if 400 <= stream.status_code < 500:
-                    raise Etcd3Exception(stream.text)
                 for line in stream.iter_lines(chunk_size=1 << 20):
                     message = json.loads(line)
-                    if "error" in message and message["error"]["http_code"] < 500:
-                        raise Etcd3Exception(message["error"]["message"])
+                    if "error" in message:
+                        # If the error is permanent, our next attempt will be refused.
+                        raise ConnectionFailedError(str(message["error"]))
                     result = message.get("result", {})
                     if "compact_revision" in result:
                         return
@@ -149,7 +161,7 @@ def changes(cluster: Cluster, key: str, revision: int) -> Iterator[dict[str, Any
                         yield event
                         revision = int(event["kv"]["mod_revision"])
             cluster.change_node("the node has ended the watch")
-        except (*TEMPORARY, requests.Timeout) as error:
+        except TEMPORARY as error:
             cluster.change_node(error)
 
 
@@ -174,9 +186,30 @@ def keep_alive(lease_id: int, is_released: threading.Event) -> None:
             cluster.change_node(response)
 
 
-def wait_for_turn(cluster: Cluster, name: str, key: str) -> int:
-    """Wait until our key is the oldest in the queue of a lock. Returns the revision at which
-    the key was created."""
+@contextlib.contextmanager
+def renewed_lease(cluster: Cluster) -> Iterator[Lease]:
+    """Keep a new lease alive during a with statement, and then delete it with its keys."""
+    lease = cluster.retry(lambda client: client.lease(LOCK_TTL))
+    is_released = threading.Event()
+    threading.Thread(target=keep_alive, args=(lease.id, is_released), daemon=True).start()
+    try:
+        yield lease
+    finally:
+        is_released.set()
+        # If this is refused, the lease has already ended, or will expire.
+        with contextlib.suppress(Etcd3Exception):
+            cluster.post("/lease/revoke", {"ID": lease.id})
+
+
+def wait_for_turn(cluster: Cluster, name: str, key: str, lease: Lease) -> int | None:
+    """Add our key to the queue of a lock, and wait until it is the oldest there. Returns the
+    revision at which the key was created, or None if the lease has ended."""
+    try:
+        cluster.retry(lambda client: client.create(key.encode(), "", lease))
+    except Etcd3Exception as refusal:
+        if "lease not found" in str(refusal.detail_text):
+            return None
+        raise
     while True:
         # The range ends at "0", because that is the character after "/".
         queue = cluster.post("/kv/range", {"key": encode(name + "/"),
@@ -184,7 +217,7 @@ def wait_for_turn(cluster: Cluster, name: str, key: str) -> int:
                                            "sort_target": "CREATE", "sort_order": "ASCEND"})
         keys = [base64.b64decode(kv["key"]).decode() for kv in queue.get("kvs", [])]
         if key not in keys:
-            raise RuntimeError("lost our place in the queue for the lock")
+            return None
         if keys[0] == key:
             return int(queue["kvs"][0]["create_revision"])
         # We look again when the key before ours changes.
@@ -194,25 +227,19 @@ def wait_for_turn(cluster: Cluster, name: str, key: str) -> int:
 @contextlib.contextmanager
 def lock(cluster: Cluster, name: str) -> Iterator[dict[str, Any]]:
     """Hold a lock during a with statement. We join the same queue as Go's client and etcdctl
-    do. etcd3gw's own Lock would not exclude them, and neither waits nor renews its lease.
+    do. etcd3gw's own Lock would not exclude them, and neither waits nor renews its lease. If a
+    long outage costs us our place in the queue, we join it again.
 
     A process can lose its lock without noticing, for example while it is paused. So we yield
     a comparison that is true only while we hold the lock. Make it the condition of each
     write."""
-    lease = cluster.retry(lambda client: client.lease(LOCK_TTL))
-    is_released = threading.Event()
-    threading.Thread(target=keep_alive, args=(lease.id, is_released), daemon=True).start()
-    try:
-        key = f"{name}/{lease.id:x}"
-        cluster.retry(lambda client: client.create(key.encode(), "", lease))
-        created = wait_for_turn(cluster, name, key)
-        yield {"key": encode(key), "target": "CREATE", "create_revision": created}
-    finally:
-        is_released.set()
-        # Revoking the lease releases the lock. If that is refused, the lease has already
-        # ended, or will expire.
-        with contextlib.suppress(Etcd3Exception):
-            cluster.post("/lease/revoke", {"ID": lease.id})
+    while True:
+        with renewed_lease(cluster) as lease:
+            key = f"{name}/{lease.id:x}"
+            if created := wait_for_turn(cluster, name, key, lease):
+                yield {"key": encode(key), "target": "CREATE", "create_revision": created}
+                return
+        print("lost our place in the queue for the lock, and joining it again", file=sys.stderr)
 
 
 def run_job(cluster: Cluster, is_held: dict[str, Any]) -> None:

@@ -6,11 +6,13 @@ import base64
 import contextlib
 import functools
 import hashlib
+import http.server
 import os
 import socket
 import subprocess
 import sys
 import threading
+import time
 import unittest
 
 import etcd
@@ -156,9 +158,9 @@ class Example:
         self.relays = Relays(self.cluster)
         self.addCleanup(self.relays.close)
 
-    def start_program(self):
+    def start_program(self, log="program.log"):
         flags = self.cluster.flags
-        program = Program(os.path.join(self.cluster.dir, "program.log")).spawn(self.command, env={
+        program = Program(os.path.join(self.cluster.dir, log)).spawn(self.command, env={
             "RAFTEXAMPLE_URL": self.relays.urls, "RAFTEXAMPLE_CACERT": flags["client_ca"],
             "RAFTEXAMPLE_CLIENT_CERT": flags["cert"], "RAFTEXAMPLE_CLIENT_KEY": flags["key"],
             "PYTHONPATH": PYTHON_PACKAGES, "no_proxy": "127.0.0.1", **self.login})
@@ -288,6 +290,44 @@ class Example:
     def test_lock_through_silent_connections(self):
         self.wait_for_lock_through(self.relays.silence_connections)
 
+    def test_outage_that_outlasts_the_lease(self):
+        """One program watches and another waits for the lock, while the majority is away."""
+        watcher = self.start_program()
+        watcher.wait_line("the greeting is 'hello'")
+        holder = self.call("lease/grant", TTL=600)["ID"]
+        self.call("lock/lock", name=b"/app/lock", lease=holder)
+        waiter = self.start_program("waiter.log")
+        waiter.wait(lambda: len(self.find("/app/lock/")) == 2, "the program to join the queue")
+        for node in self.cluster.nodes[1:]:
+            node.kill()
+        time.sleep(LOCK_TTL + 5)
+        for node in self.cluster.nodes[1:]:
+            node.start()
+        self.cluster.wait_ready()
+        self.call("lease/revoke", ID=holder)
+        self.put("/app/greeting", "after")
+        for program in (watcher, waiter):
+            program.wait_line("the greeting is 'after'")
+
+    def test_waiter_whose_lease_ends_queues_again(self):
+        """The first lease ends before the program has joined the queue, and the second after."""
+        holder = self.call("lease/grant", TTL=600)["ID"]
+        self.call("lock/lock", name=b"/app/lock", lease=holder)
+        revoked = []
+
+        def revoke_first_lease():
+            for lease in self.call("lease/leases").get("leases", []):
+                if not revoked and lease["ID"] != holder:
+                    revoked.append(self.call("lease/revoke", ID=lease["ID"]))
+
+        self.relays.before_response = revoke_first_lease
+        program = self.start_program()
+        program.wait(lambda: len(self.find("/app/lock/")) == 2, "the program to join the queue")
+        self.call("lease/revoke", ID=self.find("/app/lock/")[1]["lease"])
+        self.call("lease/revoke", ID=holder)
+        program.wait_line("released the lock")
+        self.assertEqual(len(program.said("joining it again")), 2)
+
     def test_no_write_after_the_lock_is_lost(self):
         def revoke():
             if self.find("/app/job/1") and (queue := self.find("/app/lock/")):
@@ -378,3 +418,36 @@ class Go(Example, unittest.TestCase):
 class Python(Example, unittest.TestCase):
     command = [sys.executable, "-u", os.path.join(EXAMPLES, "client.py")]
     why_missing = staticmethod(install_etcd3gw)
+
+    def test_every_form_of_a_failed_stream(self):
+        """A server in front of a node fails the first watches, in the forms of several releases and
+        of a proxy, and passes on all other requests."""
+        failures = [(503, b'{"error":"no leader","message":"no leader","code":14}'),
+                    (503, b'{"error":{"grpc_code":14,"http_code":503,"message":"no leader"}}'),
+                    (200, b'{"error":{"code":14,"message":"no leader"}}\n'),
+                    (429, b'{"error":{"code":8,"message":"etcdserver: too many requests"}}\n'),
+                    (502, b"<html>Bad Gateway</html>"),
+                    (200, b'{"result":{"hea'),
+                    (403, b'{"error":{"code":7,"message":"the last refusal"}}\n')]
+        plain = self.enterContext(Cluster(1))
+
+        class Front(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                request = self.rfile.read(int(self.headers["Content-Length"]))
+                if self.path == "/v3/watch":
+                    status, body = failures.pop(0)
+                else:
+                    r = plain[1].http("POST", self.path, request)
+                    status, body = r.status, r.body
+                self.send_response_only(status)
+                self.end_headers()
+                self.wfile.write(body)
+
+        front = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), Front))
+        threading.Thread(target=front.serve_forever, daemon=True).start()
+        self.addCleanup(front.shutdown)
+        self.login = {"RAFTEXAMPLE_URL": "http://127.0.0.1:%d" % front.server_port}
+        program = self.start_program()
+        self.assertEqual((program.wait_exit(), failures), (1, []))
+        self.assertIn("the last refusal", program.log().splitlines()[-1])
+        self.assertFalse(program.said("Traceback"))
