@@ -14,6 +14,7 @@ import shlex
 import shutil
 import socket
 
+import booted
 import printed
 from cluster import BINARY, ROOT, Process, wait_for
 
@@ -234,3 +235,29 @@ class Computer:
     def journalctl(self, unit_option, name, *options):
         self.test.assertEqual(unit_option, "-u")
         return self.service(name).journal(*options)
+
+
+class BootedComputer(Computer):
+    """A computer that runs the real systemd (booted.py)."""
+
+    PLAYED = ("ssh", "scp")
+    JOURNAL = ()  # the arguments of journalctl that select what we show if the test fails
+
+    def __init__(self, test, namespace, address):
+        self.test, self.address = test, address
+        self.root = os.path.join(test.dir, address)
+        os.mkdir(self.root)
+        self.container = test.enterContext(booted.Booted(namespace, test.dir))
+        self.terminal = printed.Terminal(test, self.root, prefix=self.container.command("env", "-C", self.root))
+        # The runner keeps the output of each Process if the test fails.
+        journal = Process(self.root + "-journal.log")
+        journal.spawn(self.container.command("journalctl", "-f", *self.JOURNAL), self.root)
+        test.addCleanup(journal.kill)
+
+    def own(self, text):
+        return text
+
+    def write(self, path, text, mode="w"):
+        if path.startswith("/"):
+            path = "/proc/%s/root%s" % (self.container.pid, path)
+        super().write(path, text, mode)

@@ -9,6 +9,7 @@ import pathlib
 import re
 import unittest
 
+import job_lines
 import printed
 from cluster import BINARY, ROOT, wait_for
 from guides import Guide, blocks, follows
@@ -60,6 +61,10 @@ class EveryBlock(unittest.TestCase):
                          "type the new blocks in a test with @follows")
         for page, test in READ_BY.items():
             self.assertIn(page, printed.page(test))
+
+    def test_every_unit_cron_line_and_container_line_is_run(self):
+        self.assertCountEqual([place for place, _ in job_lines.found()], job_lines.RUN + job_lines.OF_NODES,
+                              "run the new lines in tests/faults/supervised")
 
     def test_three_machines_take_at_most_15_steps(self):
         """A step is a command, or the edit of a file. One that is repeated on each machine is

@@ -15,8 +15,8 @@ import unittest
 
 import booted
 import printed
-from cluster import ROOT, Process, wait_for
-from computers import Computer
+from cluster import ROOT, wait_for
+from computers import BootedComputer
 from guides import Guide, blocks, follows
 from released import OLD_COMMIT
 
@@ -45,27 +45,8 @@ def old_blocks(heading):
     return printed.blocks(page.split("\n## %s\n" % heading)[1].split("\n## ")[0], None)
 
 
-class BootedComputer(Computer):
-    PLAYED = ("ssh", "scp")
-
-    def __init__(self, test, namespace, address):
-        self.test, self.address = test, address
-        self.root = os.path.join(test.dir, address)
-        os.mkdir(self.root)
-        self.container = test.enterContext(booted.Booted(namespace, test.dir))
-        self.terminal = printed.Terminal(test, self.root, prefix=self.container.command("env", "-C", self.root))
-        # The runner keeps the output of each Process if the test fails.
-        journal = Process(self.root + "-journal.log")
-        journal.spawn(self.container.command("journalctl", "-f", "-u", "raftexample", "-u", "raftexample-backup"), self.root)
-        test.addCleanup(journal.kill)
-
-    def own(self, text):
-        return text
-
-    def write(self, path, text, mode="w"):
-        if path.startswith("/"):
-            path = "/proc/%s/root%s" % (self.container.pid, path)
-        super().write(path, text, mode)
+class PackagedComputer(BootedComputer):
+    JOURNAL = ("-u", "raftexample", "-u", "raftexample-backup")
 
     def install(self, package):
         self.type("apt-get install -y --no-install-recommends %s/%s.deb" % (self.test.dir, package))
@@ -84,7 +65,7 @@ class BootedComputer(Computer):
 @unittest.skipIf(booted.MISSING, booted.MISSING)
 @unittest.skipUnless("NEW_PACKAGE" in os.environ, "no packages: make check-systemd builds them")
 class Systemd(Guide):
-    COMPUTER = BootedComputer
+    COMPUTER = PackagedComputer
 
     def setUp(self):
         super().setUp()
