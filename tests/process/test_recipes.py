@@ -304,7 +304,7 @@ class Recipes(Scripts):
 
     def test_a_strict_script_goes_on_without_a_node(self):
         if self.shell == ["sh"]:
-            self.shell = ["bash"]  # the gate runs only this class, and dash may lack pipefail
+            self.shell = ["bash"]  # dash may lack pipefail
         self.cluster.nodes[0].kill()
         self.assertEqual(self.run_script("""
             ask /s/a -X PUT -d 1

@@ -1,6 +1,6 @@
 """Counters that several clients increment, and a watcher that must see each change.
 
-A counter is incremented as docs/locks.md describes: read, write with If-Match, and
+A counter is incremented as docs/keys.md describes: read, write with If-Match, and
 repeat the same write after a lost response. So each increment happens once, and the last
 value is their number. The watcher must have received every write exactly once, at the
 same revision.
