@@ -450,6 +450,20 @@ static int give_up_leases(struct cluster_lock *l, uint64_t until_ms,
     return 0;
 }
 
+/* Leave the queue after a step has returned `rc`, so that we join it again at
+ * its end. A restored cluster may have our leases too, so we revoke them there.
+ */
+static int start_over(struct cluster_lock *l, int rc, struct errmsg *em)
+{
+    do {
+        if (rc == ERR_NEW_CLUSTER) {
+            roaming_accept_new_cluster(l->cluster);
+        }
+        rc = l->keys.lease != 0 ? give_up_leases(l, l->give_up_ms, em) : 0;
+    } while (rc == ERR_NEW_CLUSTER);
+    return rc;
+}
+
 int cluster_lock_take(struct cluster_lock *l, uint64_t until_ms,
                       struct errmsg *em)
 {
@@ -457,16 +471,10 @@ int cluster_lock_take(struct cluster_lock *l, uint64_t until_ms,
     while (!l->is_held) {
         int rc = advance(l, until_ms, em);
 
-        if (rc == ERR_NEW_CLUSTER) {
-            /* A backup may have our leases, which we no longer rely on. */
-            roaming_accept_new_cluster(l->cluster);
-            rc = LEASE_IS_GONE;
+        if (rc == LEASE_IS_GONE || rc == ERR_NEW_CLUSTER) {
+            rc = start_over(l, rc, em);
         }
-        if (rc == LEASE_IS_GONE) {
-            /* We start again, at the end of the queue. */
-            rc = give_up_leases(l, l->give_up_ms, em);
-        }
-        if (rc < 0 && rc != ERR_NEW_CLUSTER) {
+        if (rc < 0) {
             /* If the last read has failed, we rely on the previous view. */
             bool is_late = l->has_waited && platform_uptime_ms() >= until_ms;
 

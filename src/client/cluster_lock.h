@@ -42,8 +42,8 @@ struct cluster_lock_options {
     struct bytes name; /* copied */
     uint64_t ttl_s;
     uint64_t at_least_s; /* the time of the reservation, or 0 for none */
-    /* Called when we begin to wait, and when the reason changes. `why`
-     * continues a sentence that begins with the name of the lock. */
+    /* Called when we begin to wait, and when the reason changes. The name of
+     * the lock, `why` and `whom` together make a sentence. */
     void (*on_wait)(void *ctx, const char *why, const char *whom);
     /* Called after each renewal while we hold the lock. */
     void (*on_renewed)(void *ctx);
@@ -68,12 +68,14 @@ struct cluster_lock {
 
     /* Private to cluster_lock.c. */
     uint64_t give_up_ms;    /* when a waiting client stops waiting */
-    bool is_in_queue;       /* we have seen our ticket */
-    bool is_view_current;   /* nothing has told us that `view` is out of date */
     uint64_t not_before_ms; /* when our wait after a restore ends */
-    struct lock_predecessor predecessor; /* kept until its lease has ended */
-    enum lock_wait announced;            /* what we last told on_wait */
-    bool has_waited;                     /* for another client */
+    /* We remember it until its lease has ended, in case the history does not.
+     */
+    struct lock_predecessor predecessor;
+    enum lock_wait announced; /* what we last told on_wait */
+    bool is_in_queue;         /* we have seen our ticket */
+    bool is_view_current; /* nothing has told us that `view` is out of date */
+    bool has_waited;      /* for another client */
     bool is_held;
 };
 
