@@ -105,7 +105,7 @@ const struct address_list *lookup_recall(const struct http_net *net,
 
 /* --- answers that we keep --- */
 
-static struct known_name *find_kept(const struct known_names *names,
+static struct known_name *find_name(const struct known_names *names,
                                     const char *host)
 {
     struct known_name *name = names->keeps_answers ? names->newest : NULL;
@@ -116,10 +116,10 @@ static struct known_name *find_kept(const struct known_names *names,
     return name;
 }
 
-static struct known_name *find_or_add_kept(struct known_names *names,
+static struct known_name *find_or_add_name(struct known_names *names,
                                            const struct lookup *l)
 {
-    struct known_name *name = find_kept(names, l->host);
+    struct known_name *name = find_name(names, l->host);
 
     if (name == NULL) {
         name = xcalloc(1, sizeof(*name));
@@ -133,14 +133,14 @@ static struct known_name *find_or_add_kept(struct known_names *names,
 const struct address_list *lookup_last_answer(const struct http_net *net,
                                               const char *host)
 {
-    const struct known_name *name = find_kept(net->names, host);
+    const struct known_name *name = find_name(net->names, host);
 
     return name != NULL && name->addresses.n > 0 ? &name->addresses : NULL;
 }
 
 bool lookup_is_due(const struct known_names *names, const struct addr *addr)
 {
-    const struct known_name *name = find_kept(names, addr->host);
+    const struct known_name *name = find_name(names, addr->host);
     union ip_address literal;
 
     ASSERT(names->keeps_answers);
@@ -239,7 +239,7 @@ static void on_looked_up(void *arg)
     struct list *it;
 
     if (l->rc == 0 && l->net->names->keeps_answers) {
-        find_or_add_kept(l->net->names, l)->addresses = l->found;
+        find_or_add_name(l->net->names, l)->addresses = l->found;
     } else if (l->rc == 0 && took_ms >= LATE_MS) {
         remember_answer(l->net->names, l);
         http_net_warn(l->net, &l->net->late_answer_limit,
@@ -275,7 +275,7 @@ static struct lookup *find_or_begin_lookup(struct http_net *net,
     (void)snprintf(l->host, sizeof(l->host), "%s", host);
     l->begun_ms = precise_ms();
     if (net->names->keeps_answers) {
-        find_or_add_kept(net->names, l)->asked_ms = l->begun_ms;
+        find_or_add_name(net->names, l)->asked_ms = l->begun_ms;
     }
     l->job = (struct pool_job){.work = look_up, .done = on_looked_up, .arg = l};
     job_pool_add(net->lookup_pool, &l->job);
