@@ -47,6 +47,10 @@
  * caller is in a hurry. */
 #define FIRST_LOOKUP_MS 11000
 
+/* The longest that we sleep at a time. A timeout of poll stands still while the
+ * machine is suspended, but a lease does not. */
+#define SLEEP_MS 1000
+
 void roaming_init(struct roaming *r, const char *title,
                   const struct endpoint *first, char *const *given,
                   size_t n_given)
@@ -89,7 +93,7 @@ int roaming_sleep(const struct roaming *r, uint64_t ms, struct errmsg *em)
     uint64_t until_ms = now_ms + ms;
 
     do {
-        if (poll(&waker, 1, (int)min_u64(until_ms - now_ms, INT32_MAX)) > 0) {
+        if (poll(&waker, 1, (int)min_u64(until_ms - now_ms, SLEEP_MS)) > 0) {
             return errmsg_text(em, ERR_STOPPED, "the wait was cancelled");
         }
         now_ms = platform_uptime_ms();
