@@ -1,7 +1,6 @@
 /* See registration.h. Each attempt starts from what the cluster says now: we
  * renew the lease, read the key, and write it only if it is still as we have
- * read it. So a lost response, a deletion and a restore need no code of their
- * own. */
+ * read it. So a lost response or a deletion needs no code of its own. */
 
 #include "src/client/registration.h"
 
@@ -9,7 +8,19 @@
 #include "src/client/lease_calls.h"
 #include "src/os/platform.h"
 
-/* Like roaming_repeat, but go on in a cluster that has replaced ours. */
+void registration_release(struct registration *r)
+{
+    buf_release(&r->stored);
+}
+
+static void forget_lease(struct registration *r)
+{
+    r->lease = 0;
+    r->has_used_lease = false;
+}
+
+/* A restored cluster may still have our key. We then take it over, as if it
+ * were our predecessor's. */
 static int repeat(struct registration *r, uint64_t until_ms,
                   roaming_attempt *attempt, struct errmsg *em)
 {
@@ -18,6 +29,11 @@ static int repeat(struct registration *r, uint64_t until_ms,
     while ((rc = roaming_repeat(r->cluster, until_ms, attempt, r, em)) ==
            ERR_NEW_CLUSTER) {
         roaming_accept_new_cluster(r->cluster);
+        forget_lease(r);
+        if (r->state == REGISTRATION_OURS) {
+            r->loss = "the cluster had been restored or replaced";
+        }
+        r->state = REGISTRATION_FREE;
     }
     return rc;
 }
@@ -62,10 +78,20 @@ static int look(struct registration *r, Etcd__RangeResponse **found,
 {
     int rc = key_get(&r->cluster->to, r->key, found, em);
 
-    if (rc == 0) {
-        set_state(r, state_of(r, *found == NULL ? NULL : (*found)->kvs[0]));
+    if (rc < 0) {
+        return rc;
     }
-    return rc;
+    const Etcd__KeyValue *kv = *found == NULL ? NULL : (*found)->kvs[0];
+    struct bytes name =
+        kv == NULL ? r->key : (struct bytes){kv->key.data, kv->key.len};
+
+    set_state(r, state_of(r, kv));
+    buf_reset(&r->stored);
+    buf_append(&r->stored, name.data, name.len);
+    if (kv != NULL && (*found)->header != NULL) {
+        r->revision = (uint64_t)(*found)->header->revision;
+    }
+    return 0;
 }
 
 static int try_look(void *ctx, struct errmsg *em)
@@ -84,12 +110,6 @@ int registration_look(struct registration *r, uint64_t until_ms,
 }
 
 /* --- the lease --- */
-
-static void forget_lease(struct registration *r)
-{
-    r->lease = 0;
-    r->has_used_lease = false;
-}
 
 /* Renew our lease if we have one, and forget it if it has ended. */
 static int renew(struct registration *r, struct errmsg *em)
@@ -163,6 +183,7 @@ static int write_key(struct registration *r, const Etcd__KeyValue *kv,
     rc = key_write(&r->cluster->to, &w, &change, em);
     if (rc == 0) {
         set_state(r, REGISTRATION_OURS);
+        r->revision = change.revision;
     }
     return rc == ERR_CHANGED ? try_look(r, em) : rc;
 }
@@ -205,7 +226,8 @@ int registration_keep(struct registration *r, uint64_t checked_ms,
 static int try_revoke(void *ctx, struct errmsg *em)
 {
     struct registration *r = ctx;
-    int rc = lease_call_revoke(&r->cluster->to, r->lease, em);
+    int rc =
+        r->lease == 0 ? 0 : lease_call_revoke(&r->cluster->to, r->lease, em);
 
     return rc == ERR_LEASE_NOT_FOUND ? 0 : rc;
 }
@@ -220,5 +242,27 @@ int registration_withdraw(struct registration *r, uint64_t until_ms,
         r->state = REGISTRATION_FREE;
         r->loss = NULL;
     }
+    return rc;
+}
+
+/* --- waiting for a change --- */
+
+int registration_follow(struct registration *r, struct follow f,
+                        struct errmsg *em)
+{
+    struct buf name = {0}; /* the appointment may change r->stored */
+
+    ASSERT(r->state != REGISTRATION_FREE);
+    buf_append(&name, r->stored.data, r->stored.len);
+    const struct bytes key = buf_bytes(&name);
+
+    f.cluster = r->cluster;
+    f.source = follow_keys;
+    f.keys = &key;
+    f.n_keys = 1;
+    f.revision = r->revision;
+    int rc = follow_run(&f, em);
+
+    buf_release(&name);
     return rc;
 }

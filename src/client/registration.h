@@ -19,7 +19,7 @@
 #ifndef SRC_CLIENT_REGISTRATION_H
 #define SRC_CLIENT_REGISTRATION_H
 
-#include "src/client/roaming.h"
+#include "src/client/follow.h"
 
 /* What the key was like when we last saw it. */
 enum registration_state {
@@ -46,10 +46,16 @@ struct registration {
     int64_t lease;       /* 0 if we have none */
     bool has_used_lease; /* the key has been ours with this lease */
     uint64_t checked_ms; /* the argument of registration_keep */
+    struct buf stored;   /* the key, in the spelling that the cluster has */
+    uint64_t revision;   /* at which we have seen `state` */
 };
 
+/* Free the memory. The key stays in the cluster until its lease ends. */
+void registration_release(struct registration *r);
+
 /* These functions try until `until_ms`, update r->state, and fail like
- * roaming_repeat. You can call any of them after any error. */
+ * roaming_repeat. You can call any of them after any error. If the cluster has
+ * been restored, they go on with the new one. */
 
 /* Only read the key. */
 MUST_CHECK int registration_look(struct registration *r, uint64_t until_ms,
@@ -64,5 +70,11 @@ MUST_CHECK int registration_keep(struct registration *r, uint64_t checked_ms,
 /* Remove the key if it is ours. Without a lease, this sends no request. */
 MUST_CHECK int registration_withdraw(struct registration *r, uint64_t until_ms,
                                      struct errmsg *em);
+
+/* Wait until the key is no longer as we have seen it, which must not be
+ * REGISTRATION_FREE. The caller sets the appointment in `f`, and we set the
+ * rest. Returns like follow_run. */
+MUST_CHECK int registration_follow(struct registration *r, struct follow f,
+                                   struct errmsg *em);
 
 #endif /* SRC_CLIENT_REGISTRATION_H */

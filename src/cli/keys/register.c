@@ -9,10 +9,11 @@
  * A service may fail just after a slow check has looked at it, and the next
  * check may hang. Even then we remove the key 13 s later, within the TTL.
  *
+ * During the pause we watch the key. If somebody deletes or writes it, we begin
+ * the next round early.
+ *
  * We renew the lease only after a check has passed. So if we hang, or cannot
  * reach the cluster, the key of a failed service still expires. */
-
-#include <poll.h>
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -28,9 +29,9 @@
 /* How long we try to remove the key when we end. Docker waits for 10 s. */
 #define FAREWELL_MS 5000
 
-/* The longest that we sleep. A timeout of poll stands still while the machine
- * is suspended, but the lease does not. */
-#define SLEEP_MS 1000
+/* The pause after a change of the key. Without it, a client that keeps writing
+ * the key would make us run the check without a break. */
+#define REACTION_MS 100
 
 /* We print a line whenever we go from one of these to another. */
 enum standing {
@@ -53,6 +54,10 @@ struct service {
     struct check check;
     uint64_t ttl_ms;
     enum standing standing;
+    uint64_t due_ms;   /* when the next round begins */
+    bool may_watch;    /* the last round was healthy, and has seen the key */
+    int failure;       /* an error that ends the command, or 0 */
+    struct errmsg *em; /* receives the message of `failure`; borrowed */
     bool has_checked;
     bool has_registered;
 };
@@ -130,48 +135,33 @@ static void report_failure(struct service *s, int rc, const struct errmsg *why)
 
 /* --- a round --- */
 
-static void pause_until(const struct service *s, uint64_t until_ms)
-{
-    struct pollfd wake = {.fd = job_wake_fd(&s->job), .events = POLLIN};
-    uint64_t now_ms;
-
-    while (job_caught_signal() == 0 &&
-           (now_ms = platform_uptime_ms()) < until_ms &&
-           poll(&wake, 1, (int)min_u64(until_ms - now_ms, SLEEP_MS)) <= 0) {
-    }
-}
-
-/* Keep the key after a check has passed. Returns an error only if it shows that
+/* Keep the key after a check has passed. We give up only if an error shows that
  * the command was wrong from the start. Later, the same error may come from a
  * change of rights or from a restore, which somebody will repair. */
-static int keep(struct service *s, uint64_t checked_ms, uint64_t until_ms,
-                struct errmsg *em)
+static void keep(struct service *s, uint64_t checked_ms)
 {
     bool was_ours = s->key.state == REGISTRATION_OURS;
-    int rc = registration_keep(&s->key, checked_ms, until_ms, em);
+    int rc = registration_keep(&s->key, checked_ms, s->due_ms, s->em);
 
-    if (rc == ERR_STOPPED) {
-        return 0; /* we have caught a signal, or must check again at once */
-    }
-    if (!s->has_registered &&
-        (rc == ERR_PERMISSION_DENIED || rc == ERR_TOO_LARGE)) {
-        return rc;
-    }
     if (rc == 0) {
         report_state(s, was_ours);
+        s->may_watch = s->key.state != REGISTRATION_FREE;
+    } else if (rc == ERR_STOPPED) {
+        s->due_ms = 0; /* we have caught a signal, or must check again */
+    } else if (!s->has_registered &&
+               (rc == ERR_PERMISSION_DENIED || rc == ERR_TOO_LARGE)) {
+        s->failure = rc;
     } else {
-        report_failure(s, rc, em);
+        report_failure(s, rc, s->em);
     }
-    pause_until(s, until_ms);
-    return 0;
 }
 
-static void withdraw(struct service *s, uint64_t until_ms, const char *why)
+static void withdraw(struct service *s, const char *why)
 {
     bool was_ours = s->key.state == REGISTRATION_OURS;
     struct errmsg ignored;
 
-    if (registration_withdraw(&s->key, until_ms, &ignored) < 0 && was_ours) {
+    if (registration_withdraw(&s->key, s->due_ms, &ignored) < 0 && was_ours) {
         enter(s, UNHEALTHY_BUT_LISTED,
               "cannot be removed yet, but is no longer renewed, because ", why);
     } else {
@@ -180,45 +170,77 @@ static void withdraw(struct service *s, uint64_t until_ms, const char *why)
                        : "is not registered, because ",
               why);
     }
-    pause_until(s, until_ms);
 }
 
-/* Act on the result of a check that began at `checked_ms`, and wait until the
- * next one is due. */
-static int follow_check(struct service *s, enum check_result result,
-                        uint64_t checked_ms, const char *why, struct errmsg *em)
+static void refuse_check(struct service *s, const char *why)
 {
-    uint64_t until_ms = platform_uptime_ms() + s->ttl_ms / 5;
-
-    if (result == CHECK_CANNOT_RUN && !s->has_checked) {
-        say(s, "is not registered, because ", why);
-        return errmsg_text(em, ERR_INVALID,
-                           "--check needs /bin/sh, and programs that exist");
-    }
-    s->has_checked = true;
-    if (result == CHECK_PASSED) {
-        return keep(s, checked_ms, until_ms, em);
-    }
-    withdraw(s, until_ms, why);
-    return 0;
+    say(s, "is not registered, because ", why);
+    s->failure = errmsg_text(s->em, ERR_INVALID,
+                             "the command in --check cannot be run: it needs "
+                             "/bin/sh, and programs that are installed");
 }
 
-static int run_round(struct service *s, struct errmsg *em)
+static void run_round(struct service *s)
 {
     uint64_t began_ms = platform_uptime_ms();
     struct buf why = {0};
     enum check_result result = s->c->check == NULL
                                    ? CHECK_PASSED
                                    : check_run(&s->check, s->ttl_ms / 3, &why);
-    int rc = 0;
 
-    /* After a signal, the check has failed only because we have killed it. */
-    if (job_caught_signal() == 0) {
-        s->cluster.limit.wake_fd = job_wake_fd(&s->job);
-        rc = follow_check(s, result, began_ms, buf_cstr(&why), em);
+    s->cluster.limit.wake_fd = job_wake_fd(&s->job);
+    s->due_ms = platform_uptime_ms() + s->ttl_ms / 5;
+    s->may_watch = false;
+    if (job_caught_signal() != 0) {
+        s->due_ms = 0; /* we have killed the check, so it tells us nothing */
+    } else if (result == CHECK_PASSED) {
+        keep(s, began_ms);
+    } else if (result == CHECK_CANNOT_RUN && !s->has_checked) {
+        refuse_check(s, buf_cstr(&why));
+    } else {
+        withdraw(s, buf_cstr(&why));
     }
+    s->has_checked = true;
     buf_release(&why);
-    return rc;
+}
+
+/* --- between rounds --- */
+
+/* Implements follow.on_due. As long as all is well, the rounds run from here,
+ * so that the watch stays open. */
+static int run_round_in_watch(void *ctx, uint64_t *due_ms, struct errmsg *em)
+{
+    struct service *s = ctx;
+
+    (void)em;
+    run_round(s);
+    *due_ms = s->due_ms;
+    return s->may_watch ? 0 : FOLLOW_DUE;
+}
+
+/* A watch that fails is no error, because each round reads the key anyway. */
+static void watch_key(struct service *s)
+{
+    const struct follow f = {
+        .due_ms = s->due_ms, .on_due = run_round_in_watch, .ctx = s};
+    struct errmsg ignored;
+    int rc = registration_follow(&s->key, f, &ignored);
+
+    if (rc == FOLLOW_STOP || rc == FOLLOW_LOST || rc == ERR_NEW_CLUSTER) {
+        s->due_ms = min_u64(s->due_ms, platform_uptime_ms() + REACTION_MS);
+    }
+}
+
+/* Besides a signal, the end of a check that we could not kill also wakes us. */
+static void await_round(struct service *s)
+{
+    uint64_t now_ms = platform_uptime_ms();
+    struct errmsg ignored;
+
+    if (s->failure == 0 && now_ms < s->due_ms &&
+        roaming_sleep(&s->cluster, s->due_ms - now_ms, &ignored) < 0) {
+        s->due_ms = 0;
+    }
 }
 
 /* --- the start and the end --- */
@@ -231,6 +253,8 @@ static int begin(struct service *s, struct errmsg *em)
 
     roaming_init(&s->cluster, "raftexample register", &c->to, c->urls,
                  c->n_urls);
+    /* With a short TTL, a member that hangs must not use up all our time. */
+    s->cluster.patience_ms = min_u64(s->cluster.patience_ms, s->ttl_ms / 8);
     s->cluster.limit.wake_fd = job_wake_fd(&s->job);
     int rc = registration_look(&s->key, ROAMING_NO_END, em);
 
@@ -267,20 +291,25 @@ static int serve(struct service *s, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    rc = begin(s, em);
-    while (rc == 0 && job_caught_signal() == 0) {
-        rc = run_round(s, em);
+    s->failure = begin(s, em);
+    while (s->failure == 0 && job_caught_signal() == 0) {
+        run_round(s);
+        if (s->may_watch) {
+            watch_key(s);
+        }
+        await_round(s);
     }
     end(s);
+    registration_release(&s->key);
     roaming_release(&s->cluster);
     job_release(&s->job);
-    return rc;
+    return s->failure;
 }
 
 int register_run(const struct command_line *c, struct errmsg *em)
 {
     uint64_t ttl_s = c->ttl_s > 0 ? c->ttl_s : DEFAULT_TTL_S;
-    struct service s = {.c = c, .ttl_ms = ttl_s * 1000};
+    struct service s = {.c = c, .ttl_ms = ttl_s * 1000, .em = em};
     struct buf key = {0};
 
     key_text_get(&key, c->prefix);
