@@ -21,6 +21,7 @@ READ_BY = {"tutorial.md": "tests/process/test_readme.py",
            "import.md": "tests/process/test_docs.py",
            "etcd-api.md": "tests/process/test_docs.py",
            "locks.md": "tests/process/test_lock.py",
+           "services.md": "tests/lib/python/services_page.py",
            "kubernetes.md": "tests/foreign/kubelet/test_kubernetes_page.py"}
 
 # The numbers of blocks below the headings that no test declares with guides.follows.
