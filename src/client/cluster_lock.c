@@ -486,6 +486,14 @@ int cluster_lock_take(struct cluster_lock *l, uint64_t until_ms,
 
 /* --- keeping and leaving the lock --- */
 
+int cluster_lock_explain_delay(const struct cluster_lock *l, struct errmsg *em)
+{
+    const char *why = l->cluster->trouble.why.text;
+
+    return errmsg_text(em, ERR_TIMED_OUT, "it was not renewed in time%s%s",
+                       *why == '\0' ? "" : ": ", why);
+}
+
 /* Watch our keys until something happens, and check that they are still ours.
  * Returns 0 if they are. */
 static int hold(struct cluster_lock *l, struct errmsg *em)
@@ -497,10 +505,7 @@ static int hold(struct cluster_lock *l, struct errmsg *em)
         return rc;
     }
     if (platform_uptime_ms() >= patience_ends_ms(l)) {
-        const char *why = l->cluster->trouble.why.text;
-
-        return errmsg_text(em, ERR_TIMED_OUT, "it was not renewed in time%s%s",
-                           *why == '\0' ? "" : ": ", why);
+        return cluster_lock_explain_delay(l, em);
     }
     /* A refusal is no reason to end the job early. The members may be busy. */
     do {

@@ -97,6 +97,10 @@ MUST_CHECK int cluster_lock_take(struct cluster_lock *l, uint64_t until_ms,
  * once. After any other error it is still ours until the deadline. */
 MUST_CHECK int cluster_lock_keep(struct cluster_lock *l, struct errmsg *em);
 
+/* Say that the lock was not renewed in time, and what the members have answered
+ * if they are to blame. Returns ERR_TIMED_OUT. */
+int cluster_lock_explain_delay(const struct cluster_lock *l, struct errmsg *em);
+
 /* Return the time by which a holder must have stopped all its work, unless a
  * renewal succeeds before. It should begin to stop cluster_lock_grace_ms
  * earlier, which is when cluster_lock_keep gives up. */

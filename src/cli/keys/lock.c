@@ -97,8 +97,10 @@ static int run_job(struct locking *l, struct errmsg *em)
         return rc;
     }
     if (outcome.was_cut_short) {
-        say(l, "was lost, so the command was ended: ",
-            is_lost ? why.text : "it was not renewed in time");
+        if (!is_lost) {
+            (void)cluster_lock_explain_delay(&l->lock, &why);
+        }
+        say(l, "was lost, so the command was ended: ", why.text);
         return STATUS_LOCK_LOST;
     }
     if (outcome.had_leftovers) {
