@@ -177,9 +177,10 @@ int credentials_find(struct credentials *c, struct endpoint *to,
 void credentials_release(struct credentials *c)
 {
     env_file_release(&c->env_file);
-    env_file_release(&c->renewed);
+    env_file_release(&c->renewed_env);
     login_release(&c->login);
     login_file_release(&c->login_file);
+    login_file_release(&c->renewed_login);
     tls_free(c->tls);
     known_names_release(&c->names);
     buf_release(&c->long_text);
@@ -230,14 +231,14 @@ static void read_user_again(struct credentials *c, struct endpoint *to)
         return;
     }
     login_release(&c->login);
-    env_file_release(&c->renewed);
+    env_file_release(&c->renewed_env);
     c->login = login;
-    c->renewed = file;
+    c->renewed_env = file;
     to->token = found.token;
     to->login = found.login == NULL ? NULL : &c->login;
 }
 
-static void read_login_file_again(struct credentials *c)
+static void read_login_file_again(struct credentials *c, struct endpoint *to)
 {
     struct login_file file;
 
@@ -245,11 +246,9 @@ static void read_login_file_again(struct credentials *c)
         login_file_release(&file);
         return;
     }
-    login_file_release(&c->login_file);
-    c->login_file = file;
-    if (c->has_url_of_login) {
-        c->url = buf_cstr(&c->login_file.urls);
-    }
+    login_file_release(&c->renewed_login);
+    c->renewed_login = file;
+    to->login_file = &c->renewed_login;
 }
 
 void credentials_read_again(struct endpoint *to)
@@ -257,7 +256,7 @@ void credentials_read_again(struct endpoint *to)
     struct credentials *c = to->credentials;
 
     if (c != NULL && to->login_file != NULL) {
-        read_login_file_again(c);
+        read_login_file_again(c, to);
     }
     if (c != NULL && can_read_user_again(c)) {
         read_user_again(c, to);

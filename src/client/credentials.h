@@ -26,13 +26,16 @@ struct credentials {
     bool has_url_of_login;        /* `url` comes from that file */
     struct env_file env_file;     /* the parsed file */
     bool has_user_of_file;        /* it gave us the token or the user */
-    struct env_file renewed;      /* that file, when we last read it again */
     struct login login;       /* user and password, if endpoint.login is set */
     const char *url;          /* RAFTEXAMPLE_URL, or NULL */
     bool has_empty_url;       /* RAFTEXAMPLE_URL is set, but empty */
     struct tls *tls;          /* see endpoint.loaded */
     struct known_names names; /* see endpoint.names */
     struct buf long_text;     /* see endpoint.long_text */
+    /* What credentials_read_again has read last. We keep the first versions as
+     * well, because the command line points into them. */
+    struct env_file renewed_env;
+    struct login_file renewed_login;
 };
 
 /* Fill in the credentials and TLS files that are not yet set in *to. Afterwards

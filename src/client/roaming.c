@@ -61,6 +61,7 @@ void roaming_init(struct roaming *r, const char *title,
         .patience_ms = PATIENCE_MS,
         .cluster = NO_CLUSTER_ID,
         .title = title,
+        .began_ms = platform_uptime_ms(),
         .slow_ms = n_given == 1 ? PATIENCE_ALONE_MS : PATIENCE_MS,
     };
     url_ring_init(&r->ring, given, n_given, first->url);
@@ -312,8 +313,7 @@ static bool is_starting(const struct roaming *r)
     return r->last_good == NULL && !r->has_worked &&
            (r->trouble.n_failures < r->ring.n_given ||
             (connection_pool_is_resolving(r->to.pool) &&
-             platform_uptime_ms() <
-                 r->trouble.began_ms + FIRST_LOOKUP_MS - r->limit.time_ms));
+             platform_uptime_ms() < r->began_ms + FIRST_LOOKUP_MS));
 }
 
 static bool should_give_up(const struct roaming *r, uint64_t until_ms)

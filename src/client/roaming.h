@@ -61,6 +61,7 @@ struct roaming {
 
     /* Private to roaming.c. */
     const char *title;
+    uint64_t began_ms; /* when the command started */
     struct url_ring ring;
     bool has_urls_of_login; /* the user's URLs are those of the login file */
     char *last_good; /* the last URL that led to our cluster, or NULL; owned */
