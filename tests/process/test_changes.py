@@ -358,16 +358,16 @@ class Script(FakeMember):
     """A member that sends prepared responses: a revision, the revisions of its changes, and
     whether the response breaks off."""
 
-    responses = []
+    prepared = []
 
     def do_GET(self):
         if "cluster+json" in self.headers.get("Accept", ""):
             self.answer(404, "there is no page with the release\n")
             return
-        if not self.responses:
+        if not self.prepared:
             self.answer(410, "the history does not go back to this moment\n")
             return
-        revision, changes, breaks_off = self.responses.pop(0)
+        revision, changes, breaks_off = self.prepared.pop(0)
         body = "".join('{"revision":%d,"key":"/%s","value":""}\n' % change for change in changes)
         self.send_response(200)
         self.send_header("Content-Type", "application/x-ndjson")
@@ -379,7 +379,7 @@ class Script(FakeMember):
 
 class Follow(unittest.TestCase):
     def with_script(self, responses, *flags):
-        Script.responses = responses
+        Script.prepared = responses
         server = HTTPServer(("127.0.0.1", free_port()), Script)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.server_close)

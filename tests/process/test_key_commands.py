@@ -300,16 +300,22 @@ class OneMember(unittest.TestCase):
         self.assertFalse(watch.said("put"))
 
     def test_watch_does_not_begin_in_another_cluster(self):
-        """The cluster is replaced after the watch has asked for its members."""
-        def replace(request, _):
-            if b"member/list" in request:
+        """Its URL leads elsewhere after it has read the revision. The member announces another."""
+        def replace(request, response):
+            if b"X-Limit" in request and b'"old"' in response:
                 proxy.node = other[1]
+                return response
+            return None
         with Cluster(1) as other:
             self.node.put("/a", "old")
-            for value in "123":
+            for value in ("foreign", "foreign", "foreign"):
                 other[1].put("/a", value)
             proxy = Proxy(self, self.node, replace)
-            self.assertIn("another cluster", run("watch", proxy.url, "/a", status=1))
+            watch = start_watch(self, self.c, proxy.url, "/a")
+            self.node.put("/a", "ours")
+            watch.wait_said("ours")
+            self.assertIs(proxy.node, other[1])
+            self.assertFalse(watch.said("foreign"))
 
     def test_watch_does_not_continue_in_another_cluster(self):
         """Its revisions have the same numbers, but belong to other changes."""

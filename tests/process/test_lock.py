@@ -127,7 +127,6 @@ class Keys(Locks):
             self.assertIn(text, run("lock", self.url, *args, status=2))
         self.assertEqual(run("lock", self.url, "/l", "--", "echo", "--ttl", "--", "-h"),
                          b"--ttl -- -h\n")
-        self.assertIn("refused", run("lock", "127.0.0.1:1", "/l", "--timeout", "0", "--", "true", status=1))
 
     def test_waiters_see_the_holder_and_come_in_order(self):
         holder = self.hold()

@@ -1,6 +1,7 @@
 """`watch PREFIX -- COMMAND`. The command appends the value of /w/a to the file `seen`."""
 
 import os
+import shutil
 import signal
 import unittest
 
@@ -45,6 +46,49 @@ class Watch(Locks):
         self.node.call("kv/compaction", revision=revision, physical=True)
         watch.resume()
         self.wait_seen("start", "3")
+
+    def test_renewals_are_no_changes(self):
+        """Each run records the revision of /w/a, so we see any run too many."""
+        def put(value, ttl=None):
+            return self.node.put("/w/a", value, headers={"X-TTL": ttl} if ttl else {}).headers["etag"]
+        self.watch("%s get $0 /w/a --json | grep -o '\"revision\":[0-9]*' | cut -d: -f2 >>seen" % BINARY)
+        plain = self.spawn(BINARY, "watch", self.url, "/w/", "--json")
+        plain.wait_said("watching for changes")
+        wait_for(lambda: self.read("seen"), "the first run")
+        runs = self.read("seen").split()
+        for value, ttl in (("start", "1h"), ("other", "1h"), ("other", None), ("other", None)):
+            runs.append(put(value, ttl).strip('"'))
+            self.wait_seen(*runs)
+            if ttl:
+                n_renewed = len(plain.said('"renewed":true'))
+                put(value, "1h")
+                put(value, "2h")
+                wait_for(lambda n=n_renewed: len(plain.said('"renewed":true')) == n + 2, "the renewals")
+
+    def test_change_between_renewals_during_an_outage(self):
+        self.node.put("/w/a", "start", headers={"X-TTL": "1h"})
+        watch = self.watch(RECORD)
+        self.wait_seen("start")
+        watch.pause()
+        self.node.stop()
+        self.node.start()
+        for value in ("start", "next", "next"):
+            self.node.put("/w/a", value, headers={"X-TTL": "1h"})
+        watch.resume()
+        self.wait_seen("start", "next")
+
+    def test_restore_causes_a_run(self):
+        run("backup", self.url, self.path("backup.db"))
+        self.node.put("/w/a", "lost")
+        self.watch(RECORD)
+        self.wait_seen("lost")
+        self.node.kill()
+        shutil.rmtree(self.c.data)
+        run("restore", self.path("backup.db"), "--id", 1, "--cluster", self.node.url, "--data-dir", self.c.data)
+        self.node.start()
+        self.wait_seen("lost", "start")
+        self.node.put("/w/a", "next")
+        self.wait_seen("lost", "start", "next")
 
     def test_failed_command_is_repeated_without_a_change(self):
         watch = self.watch("test -e mended || exit 9; " + RECORD)

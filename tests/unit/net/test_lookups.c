@@ -27,6 +27,7 @@ static struct {
     const char *addresses[8]; /* the answer of the resolver */
     uv_sem_t may_answer;      /* each lookup takes one count */
     size_t n_lookups;
+    struct known_names kept;
 
     bool has_ended;
     int rc;
@@ -48,6 +49,9 @@ int getaddrinfo(const char *name, const char *service,
     ASSERT(strcmp(name, HOST) == 0);
     uv_sem_wait(&t.may_answer);
     t.n_lookups++;
+    if (t.addresses[0] == NULL) {
+        return EAI_AGAIN;
+    }
     for (const char **text = t.addresses; *text != NULL; text++) {
         struct answer *a = xcalloc(1, sizeof(*a));
         bool is_v4 = uv_ip4_addr(*text, 0, &a->address.v4) == 0;
@@ -91,6 +95,7 @@ static void teardown(void **state)
     http_fixture_release(&t.f);
     (void)close(t.listener);
     uv_sem_destroy(&t.may_answer);
+    known_names_release(&t.kept);
 }
 
 FIXTURE(setup, teardown);
@@ -146,6 +151,32 @@ static bool is_remembered(void *ctx)
     return lookup_recall(t.f.net, HOST) != NULL;
 }
 
+static bool is_quiet(void *ctx)
+{
+    (void)ctx;
+    return !lookup_is_running(t.f.net);
+}
+
+/* Let one lookup end, and wait for that. */
+static void answer(void)
+{
+    uv_sem_post(&t.may_answer);
+    http_fixture_until(&t.f, is_quiet, NULL);
+}
+
+/* Keep answers, and get the first one without a client. */
+static void keep_first_answer(void)
+{
+    const struct addr addr = {.host = HOST};
+
+    t.kept.keeps_answers = true;
+    http_net_share_names(t.f.net, &t.kept);
+    assert_true(lookup_is_due(&t.kept, &addr));
+    lookup_begin(t.f.net, HOST);
+    answer();
+    assert_false(lookup_is_due(&t.kept, &addr));
+}
+
 /* --- tests --- */
 
 TEST(test_lookup_does_not_count_as_connecting)
@@ -180,6 +211,32 @@ TEST(test_late_answer_serves_the_next_client)
     assert_contains(buf_cstr(&t.f.log), "looking up " HOST " took");
     expect_request(ask(0));
     assert_int_equal(t.n_lookups, 1);
+}
+
+TEST(test_kept_answer_outlives_the_resolver)
+{
+    keep_first_answer();
+    t.addresses[0] = NULL;
+    expect_request(ask(0)); /* the resolver hangs */
+    answer();
+    uv_sem_post(&t.may_answer);
+    expect_request(ask(0)); /* the resolver fails */
+    http_fixture_until(&t.f, is_quiet, NULL);
+}
+
+TEST(test_late_answer_replaces_a_kept_one)
+{
+    t.addresses[0] = UNUSABLE;
+    keep_first_answer();
+    t.addresses[0] = "127.0.0.1";
+    struct http_client *client = ask(0);
+
+    http_fixture_until_set(&t.f, &t.has_ended);
+    http_client_close(client);
+    t.has_ended = false;
+    answer();
+    expect_request(ask(0));
+    answer();
 }
 
 TEST(test_unusable_address_is_skipped)

@@ -1,0 +1,356 @@
+"""How the commands that run for long stay in touch with their cluster: at the start, across
+lost connections and name servers, and when their login is replaced."""
+
+import contextlib
+import hashlib
+import os
+import select
+import socket
+import threading
+import unittest
+
+import cluster
+from clock import TimedCluster
+from cluster import BINARY, NO_SYSTEM_CAS, Cluster, Process, free_port, wait_for
+from secret import SecretCluster
+from test_key_commands import run, url_of
+from test_lock import POLITE
+
+DAY_S = 24 * 3600
+
+
+def prepare():
+    return cluster.preloaded_library("tests/lib/python/names.c")
+
+
+class Relay:
+    """Passes TCP connections on to a port, and counts them and their requests."""
+
+    def __init__(self, test, to, host="127.0.0.1", port=None):
+        self.to, self.port = to, port or free_port()
+        self.server = socket.create_server((host, self.port))
+        self.clients = []
+        self.n_deaf = 0  # the first connections, whose bytes vanish
+        self.n_requests = 0
+        test.addCleanup(self.close)
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self):
+        with contextlib.suppress(OSError):
+            while True:
+                self.clients.append(self.server.accept()[0])
+                threading.Thread(target=self.relay, args=[len(self.clients) - 1], daemon=True).start()
+
+    def relay(self, number):
+        client = self.clients[number]
+        with contextlib.suppress(OSError), client, socket.create_connection(("127.0.0.1", self.to)) as node:
+            while data := (ready := select.select([client, node], [], [])[0][0]).recv(65536):
+                if number >= self.n_deaf:
+                    self.n_requests += ready is client
+                    (node if ready is client else client).sendall(data)
+
+    def hang_up(self):
+        for client in self.clients:
+            with contextlib.suppress(OSError):
+                client.shutdown(socket.SHUT_RDWR)
+
+    def close(self):
+        with contextlib.suppress(OSError), self.server:
+            self.server.shutdown(socket.SHUT_RDWR)
+        self.hang_up()
+
+
+class Commands(unittest.TestCase):
+    """The commands have a clock that tests can move. Each test sets self.c to its cluster."""
+
+    def setUp(self):
+        self.clock = self.enterContext(TimedCluster(0, start=False))
+        self.env = {**NO_SYSTEM_CAS, **self.clock.clock_env()}
+        self.n_started = 0
+
+    def path(self, name):
+        return os.path.join(self.c.dir, name)
+
+    def write(self, name, text):
+        with open(os.open(self.path("new"), os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as f:
+            f.write(text)
+        os.rename(self.path("new"), self.path(name))
+
+    def spawn(self, *args):
+        self.n_started += 1
+        process = Process(self.path("command%d.log" % self.n_started))
+        process.spawn(["setsid", BINARY, *args], self.c.dir, self.env)
+        self.addCleanup(process.kill)
+        return process
+
+    def watch(self, *args):
+        watch = self.spawn("watch", *args)
+        watch.wait_said("watching for changes")
+        return watch
+
+    def hold(self, *args):
+        """Start a job whose lock is renewed every 200 s."""
+        holder = self.spawn("lock", *args, "/l", "--ttl", "1000s", "--", "sh", "-c", POLITE)
+        holder.wait(lambda: os.path.exists(self.path("started")), "the job")
+        return holder
+
+    def assert_job_ends_well(self, holder):
+        self.write("done", "")
+        self.assertEqual(holder.wait_exit(), 0, holder.log())
+
+    def pass_time(self, seconds):
+        self.clock.pass_time(seconds, round(1000 * seconds))
+
+    def pass_time_until(self, condition, step_s=1):
+        wait_for(lambda: condition() or self.pass_time(step_s), "the effect of the time")
+
+    def wait_end(self, process, step_s=1):
+        self.pass_time_until(lambda: not process.is_running(), step_s)
+        return process.wait_exit()
+
+
+class Start(Commands):
+    def test_commands_wait_for_the_cluster(self):
+        self.c = self.enterContext(Cluster(1, start=False))
+        urls = "127.0.0.1:%d,%s" % (free_port(), url_of(self.c[1]))
+        commands = [self.spawn("lock", urls, "/l", "--", "sh", "-c", "echo locked; " + POLITE),
+                    self.spawn("watch", urls, "/k"),
+                    self.spawn("watch", urls, "/k", "--", "echo", "has run"),
+                    self.spawn("changes", urls, "/k", "--follow", "--since", "1"),
+                    self.spawn("register", urls, "/s", "here")]
+        for command in commands:
+            self.assertIn("refused", command.wait_said("waiting for the cluster")[0])
+        self.pass_time(3600)
+        self.c.start()
+        commands[1].wait_said("watching for changes")
+        self.c[1].put("/key", "v")
+        for command, text in zip(commands, ("locked", "/key", "has run", "/key", "is registered")):
+            command.wait_said(text)
+            self.assertEqual(len(command.said("waiting for the cluster")), 1)
+        self.assert_job_ends_well(commands[0])
+
+    def test_timeout_ends_the_wait(self):
+        """One URL refuses connections, and the other never answers."""
+        self.c = self.enterContext(Cluster(1, start=False))
+        mute = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        for url, why in ((url_of(self.c[1]), "refused"),
+                         ("127.0.0.1:%d" % mute.getsockname()[1], "not answered in time")):
+            for timeout in ("0", "30s"):
+                lock = self.spawn("lock", url, "/l", "--timeout", timeout, "--", "touch", "started")
+                self.assertEqual(self.wait_end(lock, 5), 1)
+                self.assertRegex(lock.log().splitlines()[-1], "the cluster is not available: .*" + why)
+        self.assertFalse(os.path.exists(self.path("started")))
+
+    def test_mistakes_do_not_wait(self):
+        self.c = self.enterContext(Cluster(1))
+        https = "https://127.0.0.1:%d" % self.c[1].port
+        for args, text in (([self.c[1].url], "not the peer URL"), ([https], "does not use TLS"),
+                           ([https, "--cacert", "/none"], "/none")):
+            for name, *rest in (("lock", "--", "true"), ("changes", "--follow")):
+                said = run(name, *args, "/l", *rest, status=1)
+                self.assertIn(text, said)
+                self.assertNotIn("waiting", said)
+
+
+class Connections(Commands):
+    def renew(self, relay):
+        """Let a holder renew its lock."""
+        before = relay.n_requests
+        self.pass_time_until(lambda: relay.n_requests > before, 20)
+
+    def test_follower_keeps_its_tls_connection(self):
+        self.c = self.enterContext(Cluster(1, certs="certs"))
+        relay = Relay(self, self.c[1].port)
+        follow = self.spawn("changes", "https://127.0.0.1:%d" % relay.port, "--follow",
+                            "--cacert", self.c.certs + "/ca.pem")
+        follow.wait_said("no changes")
+        before = len(relay.clients), relay.n_requests
+        self.pass_time_until(lambda: relay.n_requests > before[1] + 4, 0.25)
+        self.assertEqual(len(relay.clients), before[0])
+
+    def test_holder_outlives_closed_and_dead_connections(self):
+        """The member announces the relay, so there is no other way to it."""
+        self.c = self.enterContext(Cluster(1, start=False))
+        relay = Relay(self, self.c[1].port)
+        url = "http://127.0.0.1:%d" % relay.port
+        self.c[1].start(client_url=url)
+        holder = self.hold(url)
+        relay.hang_up()
+        self.renew(relay)
+        relay.n_deaf = len(relay.clients)
+        self.renew(relay)
+        self.assert_job_ends_well(holder)
+        self.assertEqual(self.c[1].get("/l").status, 404)
+
+
+class Names(Commands):
+    """The commands ask the name servers of tests/lib/python/names.c."""
+
+    def start(self, n):
+        self.c = self.enterContext(Cluster(n, start=False))
+        self.env = cluster.preloading(prepare(), {**self.env, "TEST_NAMES": self.c.dir})
+        self.write("answered", "")
+        for node in self.c.nodes:
+            self.write("db%d.test" % node.id, "127.0.0.1")
+            node.start(client_url=self.url(node), wait=False)
+        self.c.wait_ready()
+        wait_for(lambda: run("member", "list", url_of(self.c[1])).count(b".test:") == n, "the URLs")
+
+    def url(self, node):
+        return "http://db%d.test:%d" % (node.id, node.port)
+
+    def answered(self):
+        with open(self.path("answered"), encoding="utf-8") as f:
+            return set(f.read().split())
+
+    def test_commands_move_to_another_member_without_name_servers(self):
+        self.start(3)
+        first, second = self.c.followers()
+        watch = self.watch(self.url(first), "/k")
+        wait_for(lambda: len(self.answered()) == 3, "the lookups of the watch")
+        self.write("answered", "")
+        holder = self.hold(self.url(first))
+        wait_for(lambda: len(self.answered()) == 3, "the lookups of the holder")
+        self.write("silent", "")
+        first.kill()
+        second.put("/key", "v")
+        watch.wait_said("/key")
+        self.assert_job_ends_well(holder)
+        self.assertEqual(second.get("/l").status, 404)
+
+    def test_name_that_fails_and_then_moves(self):
+        self.start(1)
+        node = self.c[1]
+        old = Relay(self, node.port, "127.0.0.2")
+        self.write("db1.test", "127.0.0.2")
+        watch = self.watch("http://db1.test:%d" % old.port, "/k")
+        os.remove(self.path("db1.test"))
+        old.hang_up()
+        node.put("/k1", "v")
+        watch.wait_said("/k1")
+        Relay(self, node.port, "127.0.0.3", old.port)
+        old.close()
+        self.write("db1.test", "127.0.0.3")
+        node.put("/k2", "v")
+        watch.wait_said("/k2")
+
+    def test_silent_name_server_at_the_start_is_named(self):
+        self.start(1)
+        self.write("silent", "")
+        lock = self.spawn("lock", self.url(self.c[1]), "/l", "--timeout", "0", "--", "true")
+        self.assertEqual(self.wait_end(lock, 2), 1)
+        self.assertTrue(lock.said("the name server for"), lock.log())
+
+
+class Logins(Commands):
+    def accept(self, token):
+        self.write("tokens", "%s read,write\n" % hashlib.sha256(token.encode()).hexdigest())
+
+    def start_with_token(self):
+        self.c = self.enterContext(Cluster(1, start=False))
+        self.accept("old")
+        self.c[1].start(tokens=self.path("tokens"))
+        self.write("env", "RAFTEXAMPLE_URL=%s\nRAFTEXAMPLE_TOKEN=old\n" % url_of(self.c[1]))
+
+    def put(self, key, token):
+        wait_for(lambda: self.c[1].put(key, "v", headers={"Authorization": "Bearer " + token}).status == 204,
+                 "the token " + token)
+
+    def require_password(self, node):
+        node.call("auth/user/add", name="root", password="old")
+        node.call("auth/role/add", name="root")
+        node.call("auth/user/grant", user="root", role="root")
+        node.call("auth/enable")
+
+    def test_token_is_read_again(self):
+        self.start_with_token()
+        watch, holder = self.watch("--env-file", "env", "/k"), self.hold("--env-file", "env")
+        self.accept("new")
+        self.put("/key", "new")
+        self.pass_time_until(lambda: watch.said("waiting for a new login"), 0.25)
+        self.write("env", "RAFTEXAMPLE_TOKEN=new\n")
+        watch.wait_said("/key")
+        self.assert_job_ends_well(holder)
+        self.assertFalse(holder.said("could not be freed"))
+
+    def test_refused_token_is_named_although_other_members_are_down(self):
+        self.start_with_token()
+        urls = "%s,127.0.0.1:%d" % (url_of(self.c[1]), free_port())
+        watch, holder = self.watch(urls, "--env-file", "env", "/k"), self.hold(urls, "--token", "old")
+        self.accept("new")
+        self.put("/key", "new")
+        self.assertEqual(self.wait_end(watch, 5), 1)
+        self.assertEqual(self.wait_end(holder, 50), 125)
+        for command in watch, holder:
+            self.assertIn("does not accept the token", command.log().splitlines()[-1])
+
+    def test_password_is_read_again(self):
+        self.c = self.enterContext(Cluster(1))
+        node = self.c[1]
+        self.require_password(node)
+        self.write("env", "RAFTEXAMPLE_USER=root:old\n")
+        watch = self.watch(url_of(node), "--env-file", "env", "/k")
+        holder = self.hold(url_of(node), "--env-file", "env")
+        self.write("env", "RAFTEXAMPLE_USER=root:new\n")
+        token = node.call("auth/authenticate", name="root", password="old")["token"]
+        node.call("auth/user/changepw", {"Authorization": token}, name="root", password="new")
+        node.stop()
+        node.start()
+        self.c.wait_ready()
+        run("put", url_of(node), "/key", "v", env={"RAFTEXAMPLE_USER": "root:new"})
+        watch.wait_said("/key")
+        self.assert_job_ends_well(holder)
+        self.assertFalse(holder.said("could not be freed"))
+
+    def test_holder_logs_in_again_when_its_token_has_expired(self):
+        self.c = self.clock = self.enterContext(TimedCluster(1))
+        node = self.c[1]
+        self.require_password(node)
+        self.env.update(self.c.clock_env(), RAFTEXAMPLE_USER="root:old")
+        holder = self.hold(url_of(node))
+        self.pass_time(400)
+        node.wait_said("has expired")
+        login = {"Authorization": node.call("auth/authenticate", name="root", password="old")["token"]}
+        lease = node.call("kv/range", login, key=b"/l")["kvs"][0]["lease"]
+        wait_for(lambda: int(node.call("lease/timetolive", login, ID=lease)["TTL"]) > 900, "a renewal")
+        self.assert_job_ends_well(holder)
+
+    def test_login_file_is_read_again_with_its_urls(self):
+        self.c = self.enterContext(SecretCluster(1, start=False))
+        node = self.c[1]
+        old, new = Relay(self, node.port), Relay(self, node.port)
+        self.c.flags["client_url"] = "https://127.0.0.1:%d" % old.port
+        self.c.start()
+
+        def issue(url):
+            self.assertEqual(node.run("user", "add", "shop", "--write", "/k/").returncode, 0)
+            with open(self.path("shop.pem"), encoding="utf-8") as f:
+                lines = [line for line in f if not line.startswith("url:")]
+            os.remove(self.path("shop.pem"))
+            self.write("login", "url: %s\n%s" % (url, "".join(lines)))
+        issue("https://127.0.0.1:%d" % old.port)
+        watch = self.watch("--login", "login", "/k/")
+        watch.pause()
+        self.assertEqual(node.run("user", "remove", "shop").returncode, 0)
+        issue("https://127.0.0.1:%d" % new.port)
+        old.close()
+        node.put("/k/1", "v")
+        watch.resume()
+        watch.wait_said("/k/1")
+
+    def test_secret_works_for_more_than_a_day(self):
+        """The certificate that a command issues to itself does not."""
+        self.c = self.enterContext(SecretCluster(1))
+        node = self.c[1]
+        self.env.update(self.c.clock_env())
+        watch = self.watch(node.client_url, "--secret", self.c.secret.path, "/k")
+        node.kill()
+        self.c.pass_time(2 * DAY_S, 2000 * DAY_S)
+        node.start()
+        self.c.wait_ready()
+        node.put("/key", "v")
+        watch.wait_said("/key")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,80 @@
+/* Goal: a command tries each URL once in a round, whatever happens to the lists
+ * meanwhile. Method: change a ring, and write down its next round. */
+
+#include "src/client/url_ring.h"
+
+#include "src/base/buf.h"
+#include "src/base/text.h"
+#include "tests/lib/test.h"
+
+static char url_a[] = "https://a:1";
+static char url_b[] = "https://b:1";
+static char url_c[] = "https://c:1";
+static char plain_d[] = "http://d:1";
+
+/* `hosts` has one letter for each URL, a capital if it is one of the user's. */
+static void expect_round(struct url_ring *ring, const char *hosts)
+{
+    struct buf seen = {0};
+
+    for (size_t i = 0; i < ring->n; i++) {
+        url_ring_advance(ring);
+        char host = ring->current[strlen("https://")];
+
+        buf_printf(&seen, "%c",
+                   url_ring_is_at_given(ring) ? host - 'a' + 'A' : host);
+    }
+    assert_string_equal(buf_cstr(&seen), hosts);
+    buf_release(&seen);
+}
+
+static void announce(struct url_ring *ring, char *first, char *second)
+{
+    Etcd__Member members[] = {{.n_clienturls = 1, .clienturls = &first},
+                              {.n_clienturls = 1, .clienturls = &second}};
+    Etcd__Member *items[] = {&members[0], &members[1]};
+
+    url_ring_set_members(
+        ring, &(Etcd__MemberListResponse){.n_members = 2, .members = items});
+}
+
+TEST(test_announced_urls_follow_the_given_ones)
+{
+    char *const given[] = {url_a, url_b};
+    struct url_ring ring;
+
+    url_ring_init(&ring, given, 2, url_b);
+    expect_round(&ring, "AB");
+    announce(&ring, url_c, url_a);
+    expect_round(&ring, "cAB");
+    url_ring_release(&ring);
+}
+
+TEST(test_current_url_may_leave_the_ring)
+{
+    char *const given[] = {url_a};
+    struct url_ring ring;
+
+    url_ring_init(&ring, given, 1, url_a);
+    announce(&ring, url_b, url_c);
+    url_ring_advance(&ring);
+    announce(&ring, url_c, plain_d);
+    assert_string_equal(ring.current, url_b);
+    expect_round(&ring, "Ac");
+    url_ring_release(&ring);
+}
+
+TEST(test_given_urls_are_replaced)
+{
+    char *const given[] = {url_a};
+    const struct bytes list = text_bytes("https://c:1,https://e:1");
+    struct url_ring ring;
+
+    url_ring_init(&ring, given, 1, url_a);
+    announce(&ring, url_b, url_c);
+    assert_false(url_ring_has_given(&ring, list));
+    url_ring_set_given(&ring, list);
+    assert_true(url_ring_has_given(&ring, list));
+    expect_round(&ring, "CEb");
+    url_ring_release(&ring);
+}
