@@ -8,6 +8,7 @@
 #include "src/archive/reading.h"
 #include "src/archive/walk.h"
 #include "src/base/alloc.h"
+#include "src/kv/revision_times.h"
 
 struct change_list {
     struct reading *r;
@@ -32,10 +33,11 @@ static void pass(struct change_list *list, const struct kv_change *c,
 
     r->has_passed = true;
     r->lacks_base |= list->walk.replay.playback.is_partial;
-    r->out->is_expired = l->is_expired;
+    r->out->is_expired = l->is_expired && l->by.len == 0;
+    r->out->is_revoked = l->is_expired && l->by.len > 0;
     r->out->may_be_expired =
         l->is_old && c->is_deletion && c->before.numbers.lease != 0;
-    r->q->cb(r->q->arg, c, l->second, l->by);
+    r->q->cb(r->q->arg, c, l->second, author_from_stored(l->by, l->is_expired));
 }
 
 /* Save a change in list->held. It takes two packed lines: one with the key's

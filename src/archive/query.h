@@ -120,8 +120,9 @@ struct archive_state {
      * archive_query.own.point yet. This can be set even if the query fails. */
     bool is_behind;
     /* Only valid inside archive_query.cb. True if the current change deletes a
-     * key because its lease has ended. */
+     * key because its lease has expired, or because a client has revoked it. */
     bool is_expired;
+    bool is_revoked;
     /* The old format does not record why a key was deleted. So for those files
      * we set this flag instead of is_expired, whenever the deleted key had a
      * lease. */

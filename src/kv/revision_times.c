@@ -7,6 +7,7 @@
 #include "src/kv/revision_times.h"
 
 #include "src/base/alloc.h"
+#include "src/base/text.h"
 #include "src/kv/records.h"
 
 /* We save at most this many rows in a snapshot. They take about 1 MB if the
@@ -343,17 +344,29 @@ static void add_row(struct revision_times *o, const struct origin_row *row)
     o->rows[o->end++] = *row;
 }
 
-void revision_times_add(struct revision_times *o, uint64_t revision,
-                        struct bytes author, bool is_expiry)
+#define NAMELESS "-"
+
+struct bytes author_to_stored(struct bytes author, bool is_revocation)
 {
-    struct origin_row row = {revision, o->second, o->latest, is_expiry,
+    return is_revocation && author.len == 0 ? text_bytes(NAMELESS) : author;
+}
+
+struct bytes author_from_stored(struct bytes stored, bool ends_lease)
+{
+    return ends_lease && text_is(stored, NAMELESS) ? (struct bytes){0} : stored;
+}
+
+void revision_times_add(struct revision_times *o, uint64_t revision,
+                        struct bytes author, bool ends_lease)
+{
+    struct origin_row row = {revision, o->second, o->latest, ends_lease,
                              ref_author(o, author)};
     if (o->first < o->end) {
         const struct origin_row *last = &o->rows[o->end - 1];
 
         ASSERT(last->revision < revision);
         if (last->second == row.second && last->latest == row.latest &&
-            last->author == row.author && last->is_expiry == is_expiry) {
+            last->author == row.author && last->ends_lease == ends_lease) {
             unref_author(o, row.author);
             return;
         }
@@ -464,7 +477,7 @@ struct revision_times_moment revision_times_at(const struct revision_times *o,
  *
  *   revision - revision of the previous row
  *   second - second of the previous row
- *   2 * author + is_expiry   authors are numbered from 1; 0: unknown
+ *   2 * author + ends_lease   authors are numbered from 1; 0: unknown
  *   name of the author        only in the author's first row
  *
  * revision_times_encode_doubts writes `latest`, `doubt`, `since`, `is_behind`
@@ -503,7 +516,7 @@ static void encode_rows(const struct revision_times *o, size_t begin,
         }
         record_put_varint(b, row->revision - before.revision);
         record_put_varint(b, row->second - before.second);
-        record_put_varint(b, 2 * (a == NULL ? 0 : a->number) + row->is_expiry);
+        record_put_varint(b, 2 * (a == NULL ? 0 : a->number) + row->ends_lease);
         if (is_new) {
             record_put_bytes(b, name_of_author(a));
         }
@@ -581,7 +594,7 @@ struct numbered {
 };
 
 static bool take_author(struct numbered *authors, struct bytes *in,
-                        struct bytes *out, bool *is_expiry)
+                        struct bytes *out, bool *ends_lease)
 {
     uint64_t number;
 
@@ -589,7 +602,7 @@ static bool take_author(struct numbered *authors, struct bytes *in,
     if (!record_take_varint(in, &number) || number / 2 > authors->n + 1) {
         return false;
     }
-    *is_expiry = number % 2 != 0;
+    *ends_lease = number % 2 != 0;
     number /= 2;
     if (number == 0) {
         return true;
@@ -621,7 +634,7 @@ static bool take_row(struct revision_times *o, struct numbered *authors,
     if (!record_take_varint(in, &more) || more == 0 ||
         more > INT64_MAX - row.revision || !record_take_varint(in, &later) ||
         later > o->second - row.second ||
-        !take_author(authors, in, &author, &row.is_expiry)) {
+        !take_author(authors, in, &author, &row.ends_lease)) {
         return false;
     }
     row.revision += more;

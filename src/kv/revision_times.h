@@ -26,6 +26,13 @@ struct buf;
 /* Longer author names are cut off. */
 #define AUTHOR_MAX 64
 
+/* Snapshots and archives have one mark for the keys of a lease that has ended.
+ * The lease has expired if there is no author, and otherwise a client has
+ * revoked it. So for a revocation by a client without a name, we store "-".
+ * These two functions convert an author to its stored form, and back. */
+struct bytes author_to_stored(struct bytes author, bool is_revocation);
+struct bytes author_from_stored(struct bytes stored, bool ends_lease);
+
 /* Tells how far we can trust the leader's time. CLOCK_USUAL is the normal case:
  * the clock has not jumped, and we know of no wrong time in the past. */
 enum clock_kind {
@@ -79,7 +86,7 @@ struct origin_row {
     uint64_t revision;
     uint32_t second; /* earliest possible time in Unix seconds, or 0 */
     uint32_t latest; /* latest possible time */
-    bool is_expiry;  /* true if a lease expired and took its keys with it */
+    bool ends_lease; /* true if a lease ended and took its keys with it */
     struct origin_author *author; /* NULL if unknown */
 };
 
@@ -132,7 +139,7 @@ void revision_times_corrections(const struct revision_times *o,
 /* Add the next revision, made at the current time. `author` is empty if it is
  * unknown. */
 void revision_times_add(struct revision_times *o, uint64_t revision,
-                        struct bytes author, bool is_expiry);
+                        struct bytes author, bool ends_lease);
 
 /* Forget when, and by whom, the revisions before `revision` were made. */
 void revision_times_forget(struct revision_times *o, uint64_t revision);

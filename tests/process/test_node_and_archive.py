@@ -120,6 +120,17 @@ class History(unittest.TestCase):
             "/same": ("old", leases["/same"]), "/detached": ("old", leases["/detached"]),
             "/ended": ("new", "0"), "/reused": ("new", leases["/reused"])})
 
+    def test_keys_of_a_revoked_lease_have_not_expired(self):
+        for author in ("ben", "-"):
+            lease = self.grant()
+            self.put("/lock", "mine", lease)
+            self.call(author, "lease/revoke", ID=lease)
+        wait_for(lambda: self.node.status()["archive"]["revision"] == self.revision, "archive")
+        for source in (self.url, self.archive):
+            _, lines = self.lines("changes", source, "--since", 1, "--json")
+            self.assertEqual([(line.get("by"), line.get("expired")) for line in lines if "value" not in line],
+                             [("ben", None), (None, None)])
+
     def test_undo_with_leases_at_the_node(self):
         self.check_undo_with_leases()
 

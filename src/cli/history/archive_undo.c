@@ -147,7 +147,7 @@ static void take_change(void *arg, const struct kv_change *c, int64_t second,
         set_version(&k->other, c->is_deletion ? NULL : &c->pair);
         k->has_other = true;
     }
-    if (u->state.is_expired || u->state.may_be_expired) {
+    if (u->state.is_expired || u->state.is_revoked || u->state.may_be_expired) {
         end_lease(k, c->before.numbers.lease);
     }
     k->is_expired = u->state.is_expired;

@@ -5,6 +5,7 @@
 
 #include "src/modules/archive/feed.h"
 
+#include "src/kv/revision_times.h"
 #include "src/machine/machine.h"
 #include "src/machine/steps.h"
 #include "src/machine/times.h"
@@ -71,12 +72,13 @@ static bool on_event(void *arg, const struct watch_event *e)
     add_line(f, &(struct line){
                     .kind = is_deletion ? LINE_DELETION : LINE_PUT,
                     .is_followed = e->id == 0,
-                    .is_expired = is_deletion && origin.is_expiry,
+                    .is_expired = is_deletion &&
+                                  (origin.is_expiry || origin.is_revocation),
                     .revision = revision,
                     .sum = f->sum + change_sum(revision, is_deletion, e->pair),
                     .second = origin.second,
                     .latest = origin.latest,
-                    .by = origin.author,
+                    .by = author_to_stored(origin.author, origin.is_revocation),
                     .pair = pair,
                 });
     return !is_full(f);

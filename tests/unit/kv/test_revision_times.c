@@ -70,10 +70,10 @@ TEST(test_ends_of_leases)
     revision_times_add(&o, 4, (struct bytes){0}, true);
     revision_times_encode(&o, &b);
     assert_true(revision_times_decode(&o, buf_bytes(&b), NOTHING));
-    assert_false(revision_times_find(&o, 2)->is_expiry);
-    assert_true(revision_times_find(&o, 3)->is_expiry);
+    assert_false(revision_times_find(&o, 2)->ends_lease);
+    assert_true(revision_times_find(&o, 3)->ends_lease);
     expect(&o, 3, 100, "anna");
-    assert_true(revision_times_find(&o, 4)->is_expiry);
+    assert_true(revision_times_find(&o, 4)->ends_lease);
     expect(&o, 4, 100, "");
     buf_release(&b);
     revision_times_release(&o);
