@@ -111,12 +111,14 @@ static void report_state(struct service *s, bool was_ours)
         s->has_registered = true;
         break;
     case REGISTRATION_TAKEN:
-        enter(s, TAKEN, "is kept by somebody else, so we wait until it is free",
-              ": give each instance of a service a key of its own");
+        enter(s, TAKEN,
+              "is kept by somebody else, so we wait until it is free: ",
+              "give each instance of a service a key of its own");
         break;
     case REGISTRATION_DATA:
-        enter(s, HOLDS_DATA, "has been written without a TTL, so we leave it",
-              " alone: to register the service again, delete the key");
+        enter(s, HOLDS_DATA,
+              "has been written without a TTL, so we leave it alone: ",
+              "to register the service again, delete the key");
         break;
     }
     s->key.loss = NULL;
