@@ -187,8 +187,7 @@ struct cli_command {
      * command's requests without reporting an error. */
     bool checks_release;
     /* The command may run or wait for a long time, and needs little memory. We
-     * do not guard that, because others in its container may grow meanwhile. It
-     * finds a member by itself (src/client/roaming.h). */
+     * do not guard that, because others in its container may grow meanwhile. */
     bool runs_for_long;
     bool needs_secret;       /* always logs in with the cluster's secret */
     bool prints_times;       /* prints local times, except with --json */

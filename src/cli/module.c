@@ -23,11 +23,6 @@
 
 /* --- running a command --- */
 
-static bool runs_for_long(const struct command_line *line)
-{
-    return line->command->runs_for_long || line->follow;
-}
-
 /* Choose the first healthy member in the list of URLs or, if there is none, the
  * first one that responds. */
 static void choose_member(struct command_line *line)
@@ -101,8 +96,8 @@ static int run_with_url(struct command_line *line, struct errmsg *em)
                  ? member_find_id(&line->to, line->words[1], &line->ids[1], em)
                  : 0;
 
-    /* A command that waits for the cluster checks the release afterwards. */
-    if (rc == 0 && c->checks_release && !runs_for_long(line)) {
+    /* With --follow, a command waits for a member, and checks that one. */
+    if (rc == 0 && c->checks_release && !line->follow) {
         rc = survey_check_release(&line->to, em);
     }
     rc = rc < 0 ? rc : c->with_url(line, em);
@@ -124,7 +119,7 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    if (line->n_urls > 1 && !c->tries_all && !runs_for_long(line)) {
+    if (line->n_urls > 1 && !c->tries_all && !line->follow) {
         choose_member(line);
     }
     if (c->names_cluster) {
@@ -171,7 +166,7 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     int rc = command_line_parse(c, argc, argv, options_environment, NULL, &line,
                                 &em);
 
-    if (!runs_for_long(&line)) {
+    if (!c->runs_for_long && !line.follow) {
         memory_guard_start(title);
     }
     if (c->prepare != NULL) {
