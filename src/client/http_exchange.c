@@ -355,9 +355,8 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
                            to->url);
     }
     /* A watch can run for longer than a certificate is valid, so pick up
-     * renewed files, and renew what we have issued with the secret. */
+     * renewed files. */
     (void)tls_refresh(*tls);
-    tls_renew(*tls);
     bool needs_tls = addr.is_tls || to->tls.covers_http;
 
     /* Callers take an error of the system for one of the network. */

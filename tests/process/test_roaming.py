@@ -339,7 +339,7 @@ class Logins(Commands):
         watch.wait_said("/k/1")
 
     def test_secret_works_for_more_than_a_day(self):
-        """The certificate that a command issues to itself does not."""
+        """The certificate that a command issues to itself has expired by then."""
         self.c = self.enterContext(SecretCluster(1))
         node = self.c[1]
         self.env.update(self.c.clock_env())
