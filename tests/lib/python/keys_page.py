@@ -1,6 +1,10 @@
 """Helpers for tests that open the web page for browsing keys in Chromium.
 
-Page is the base class of these tests. Proxy lets them put an HTTP proxy in front of the node.
+Page is the base class of these tests. A test runs on an open cluster at the loopback address. If its
+name ends with _with_secret, it runs on a cluster with a secret instead, and the browser is logged in
+as the administrator ADMIN. The decorator on_both_clusters makes one test of each kind.
+
+Proxy lets a test put an HTTP proxy in front of the node.
 """
 
 import hashlib
@@ -15,6 +19,23 @@ import unittest
 import browser
 from clock import TimedCluster
 from cluster import free_port, wait_for
+from secret import SecretCluster
+
+ADMIN, PASSWORD = "admin", "the password"
+WITH_SECRET = "_with_secret"
+# Passwords are quick to check, and a login survives when a test moves the clock.
+QUICK_LOGINS = {"bcrypt_cost": 4, "auth_token_ttl": "1000h"}
+
+
+class on_both_clusters:
+    """Decorate test_NAME of a Page, so that there is also test_NAME_with_secret."""
+
+    def __init__(self, test):
+        self.test = test
+
+    def __set_name__(self, owner, name):
+        setattr(owner, name, self.test)
+        setattr(owner, name + WITH_SECRET, self.test)
 
 
 class Proxy(http.server.BaseHTTPRequestHandler):
@@ -57,17 +78,47 @@ class Page(unittest.TestCase):
     def setUpClass(cls):
         cls.browser = cls.enterClassContext(browser.Browser(flags=browser.ONE_PROCESS))
 
+    @property
+    def has_secret(self):
+        return self.id().endswith(WITH_SECRET)
+
     def make_cluster(self):
-        return TimedCluster(self.n_nodes)
+        return SecretCluster(self.n_nodes, QUICK_LOGINS) if self.has_secret else TimedCluster(self.n_nodes)
 
     def setUp(self):
         self.cluster = self.enterContext(self.make_cluster())
-        self.node = self.cluster[1]
+        self.node = self.cluster.nodes[0]
         self.browser.new_tab()
         self.addCleanup(self.browser.call, "Page.close")
+        if self.has_secret:
+            self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
+            self.add_user(ADMIN)
+            self.node.call("auth/user/grant", user=ADMIN, role="root")
+            self.browser.call("Network.enable")
+            self.browser.call("Network.setExtraHTTPHeaders", headers={"Authorization": "Bearer " + self.token_of(ADMIN)})
 
-    def open(self):
-        self.browser.open("http://127.0.0.1:%d/" % self.node.port)
+    def add_user(self, name, *keys, right="READWRITE"):
+        """Add a user with PASSWORD, who has the right for `keys`. Those that end with / are folders."""
+        self.node.call("auth/user/add", name=name, password=PASSWORD)
+        if keys:
+            self.node.call("auth/role/add", name=name)
+            self.node.call("auth/user/grant", user=name, role=name)
+        for key in map(str.encode, keys):
+            end = key[:-1] + b"0" if key.endswith(b"/") else b""
+            self.node.call("auth/role/grant", name=name, perm={"permType": right, "key": key, "range_end": end})
+
+    def token_of(self, user):
+        """Log in as a user. We wait until the leader has enabled users."""
+        login = json.dumps({"name": user, "password": PASSWORD})
+        return wait_for(lambda: json.loads(self.node.http("POST", "/v3/auth/authenticate", login).body).get("token"),
+                        "a token for " + user)
+
+    def url(self, place="", node=None):
+        """Return the address of a page. `place` is, for example, "#key=/k" or "?cluster"."""
+        return "%s://127.0.0.1:%d/%s" % ("https" if self.cluster.tls else "http", (node or self.node).port, place)
+
+    def open(self, place="", node=None):
+        self.browser.open(self.url(place, node))
 
     def next_second(self):
         """Move the clocks of the node and of the open page to the next second, and return

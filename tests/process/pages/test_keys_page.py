@@ -11,7 +11,7 @@ import unittest
 
 import clock
 from cluster import Cluster, http as ask, wait_for
-from keys_page import Page, Proxy
+from keys_page import Page, Proxy, on_both_clusters
 
 prepare = clock.prepare
 
@@ -52,6 +52,7 @@ class Fields(unittest.TestCase):
 
 
 class Keys(Page):
+    @on_both_clusters
     def test_tree_follows_changes(self):
         for key in ("/app/a", "/app/b/c", "/z"):
             self.node.put(key, "v")
