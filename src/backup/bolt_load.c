@@ -13,6 +13,7 @@
 #include "src/backup/etcd_database.h"
 #include "src/backup/revision_key.h"
 #include "src/base/bounds.h"
+#include "src/base/size_text.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
@@ -107,8 +108,9 @@ static int take_version(void *arg, struct bytes key, struct bytes value)
         c.pair.value.len > VALUE_SIZE_LIMIT) {
         return errmsg_text(l->em, ERR_TOO_LARGE,
                            "the key or value of revision %" PRIu64
-                           " is too large: %zu and %zu bytes",
-                           c.revision, c.pair.key.len, c.pair.value.len);
+                           " is too large: %s and %s",
+                           c.revision, size_text_of(c.pair.key.len).text,
+                           size_text_of(c.pair.value.len).text);
     }
     drop_missing_lease(l, &c.pair.numbers);
     kvstore_load(l->store, &c);

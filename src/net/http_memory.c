@@ -3,6 +3,7 @@
  * spite of all other measures (see src/base/account.h), we close
  * connections. */
 
+#include "src/base/size_text.h"
 #include "src/net/http_conn.h"
 
 /* --- buffers for reuse --- */
@@ -172,11 +173,12 @@ void http_net_balance(struct http_net *net)
 
     while ((c = next_to_end(net)) != NULL) {
         http_net_warn(net, &net->ended_limit,
-                      "client %s: closing the connection, which holds %zu "
-                      "bytes, because all clients together may hold %zu bytes "
-                      "of memory. The client should read its responses, and "
-                      "close what it no longer needs",
-                      http_conn_peer(c), http_conn_held(c), net->account.limit);
+                      "client %s: closing the connection, which holds %s, "
+                      "because all clients together may hold %s of memory. The "
+                      "client should read its responses, and close what it no "
+                      "longer needs",
+                      http_conn_peer(c), size_text_of(http_conn_held(c)).text,
+                      size_text_of(net->account.limit).text);
         net->account.n_ended++;
         if (c->state == HTTP_CONN_OPEN && c->ops->on_no_memory != NULL) {
             c->ops->on_no_memory(c);

@@ -6,6 +6,7 @@
  * if the body exceeds its limit, and with 503 if we do not even have memory for
  * its first bytes. */
 
+#include "src/base/size_text.h"
 #include "src/net/http_server.h"
 
 /* --- memory of a body --- */
@@ -51,8 +52,8 @@ static void refuse_body(struct server_conn *sc)
     char text[100];
 
     (void)snprintf(text, sizeof(text),
-                   "the body is too large: the limit is %zu bytes%s%s%s",
-                   x->body_limit, has_flag ? " (" : "",
+                   "the body is too large: the limit is %s%s%s%s",
+                   size_text_of(x->body_limit).text, has_flag ? " (" : "",
                    has_flag ? x->limit_flag : "", has_flag ? ")" : "");
     server_conn_refuse(sc, 413, text);
 }

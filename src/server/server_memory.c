@@ -5,6 +5,7 @@
 #include "src/base/account.h"
 #include "src/base/bounds.h"
 #include "src/base/flag_names.h"
+#include "src/base/size_text.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/machine/resize.h"
@@ -81,11 +82,12 @@ int server_memory_check(const struct options *o, struct errmsg *em)
         return 0;
     }
     return errmsg_text(em, ERR_INVALID,
-                       "%s: values of %" PRIu64 " bytes need %" PRIu64
+                       "%s: values of %s need %" PRIu64
                        " MiB of memory, but this node has %" PRIu64
                        " MiB%s: lower the flag, or give the node more memory",
                        flag_names_in("--max-value-size").text,
-                       o->max_value_size, least / MiB, limit.bytes / MiB,
+                       size_text_of(o->max_value_size).text, least / MiB,
+                       limit.bytes / MiB,
                        limit.files > 0 ? " beside its files on a tmpfs" : "");
 }
 
@@ -114,9 +116,9 @@ void server_memory_init(struct server *s)
     if (s->dir_in_memory != NULL) {
         log_info(s->lg,
                  "%s is on a tmpfs or ramfs, whose files count as memory of "
-                 "the container: they get %" PRIu64
-                 " bytes of it, and the node the other half",
-                 s->dir_in_memory, s->memory_limit.files);
+                 "the container: they get %s of it, and the node the other "
+                 "half",
+                 s->dir_in_memory, size_text_of(s->memory_limit.files).text);
     }
     s->gauge = (struct gauge){
         .system = {.ctx = s, .resident = resident, .trim = return_free_pages},
@@ -156,10 +158,9 @@ static void follow_limit(struct server *s)
     if (limit.bytes == s->budget.memory) {
         return;
     }
-    log_info(s->lg,
-             "the memory limit has changed from %" PRIu64 " to %" PRIu64
-             " bytes",
-             s->budget.memory, limit.bytes);
+    log_info(s->lg, "the memory limit has changed from %s to %s",
+             size_text_of(s->budget.memory).text,
+             size_text_of(limit.bytes).text);
     make_budget(s);
     struct machine_config cfg = server_machine_config(s->o, &s->budget);
 

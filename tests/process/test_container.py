@@ -130,7 +130,7 @@ class Container(unittest.TestCase):
         with Cluster(1, start=False) as c:
             refusal = self.run_inside(*c[1].command(data_dir=self.disk, **flags))
         self.assertEqual(refusal.returncode, 1)
-        need = re.search(r"--max-value-size: values of 10485760 bytes need (\d+) MiB", refusal.stderr)
+        need = re.search(r"--max-value-size: values of 10.0 MiB need (\d+) MiB", refusal.stderr)
 
         self.group = self.new_group("larger", int(need[1]) * MiB)
         node, value = self.start(self.new_node(), **flags), os.urandom(10 * MiB)

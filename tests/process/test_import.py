@@ -212,8 +212,8 @@ class Limits(WithNode):
     def test_too_large(self):
         self.start(max_value_size="1KiB")
         for key in ("/big", "big"):
-            for size in (1025, 3000000):
-                self.assertIn("%s, with a value of %d bytes, needs a larger --max-value-size" % (key, size),
+            for size, shown in ((1025, "1.0 KiB"), (3000000, "2.9 MiB")):
+                self.assertIn("%s, with a value of %s, needs a larger --max-value-size" % (key, shown),
                               self.load(as_lines([{"key": key, "value": "x" * size}]), status=1).stderr)
 
     def test_large_current_values(self):

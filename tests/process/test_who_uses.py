@@ -102,7 +102,7 @@ class Names(unittest.TestCase):
                 for i in range(8):
                     self.assertEqual(c[1].put("/registry/events/%d/e" % i, b"x" * 90000).status, 204)
                 self.assertRegex(c[2].wait_said("largest prefixes")[0],
-                                 r'"/registry/events/" \(\d+ bytes\), "/registry/pods/".* 1 leases, '
+                                 r'"/registry/events/" \(704\.\d KiB\), "/registry/pods/".* 1 leases, '
                                  r"2 watches; largest clients: 127.0.0.1 \(2 connections")
                 size = 8 * (90000 + len("/registry/events/0/e"))
                 events = {"prefix": "/registry/events/", "keys": 8, "bytes": size + 8 * 192}

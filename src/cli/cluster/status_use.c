@@ -6,9 +6,9 @@
 
 #include <inttypes.h>
 
+#include "src/base/size_text.h"
 #include "src/base/text.h"
 #include "src/cli/common/key_text.h"
-#include "src/cli/common/size_text.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
 

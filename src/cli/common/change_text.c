@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "src/base/size_text.h"
 #include "src/base/text.h"
 #include "src/cli/common/change_line.h"
 #include "src/cli/common/line_diff.h"
@@ -93,7 +94,7 @@ static void put_cut(struct buf *b, struct bytes line, bool is_whole)
     }
     text_put_shown(b, (struct bytes){line.data, len});
     if (len < line.len) {
-        buf_printf(b, "... (%zu bytes)", line.len);
+        buf_printf(b, "... (%s)", size_text_of(line.len).text);
     }
 }
 

@@ -11,6 +11,7 @@
 #include "httpapi/aliases.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/size_text.h"
 #include "src/base/text.h"
 #include "src/cli/common/interruption.h"
 #include "src/cli/common/key_prefix.h"
@@ -294,10 +295,10 @@ static int send_alone(struct import_batch *b, struct import_op *op,
         return rc;
     }
     text_put_shown(&key, buf_bytes(&op->line.key));
-    (void)errmsg_prefix(
-        em, rc, "%.200s, with a value of %zu bytes, needs a larger %s",
-        buf_cstr(&key), op->line.value.len,
-        real_etcd_is_at(b->to) ? "--max-request-bytes" : "--max-value-size");
+    (void)errmsg_prefix(em, rc, "%.200s, with a value of %s, needs a larger %s",
+                        buf_cstr(&key), size_text_of(op->line.value.len).text,
+                        real_etcd_is_at(b->to) ? "--max-request-bytes"
+                                               : "--max-value-size");
     buf_release(&key);
     return rc;
 }

@@ -11,9 +11,9 @@
 #include "src/archive/spans.h"
 #include "src/base/alloc.h"
 #include "src/base/json.h"
+#include "src/base/size_text.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
-#include "src/cli/common/size_text.h"
 #include "src/os/vfs.h"
 
 #define LOCAL ((struct time_zone){.is_local = true})

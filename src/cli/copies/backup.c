@@ -6,6 +6,7 @@
  * If we cannot have a temporary file, we stream the backup to its destination
  * and compute the checksum on the way. */
 
+#include "src/base/size_text.h"
 #include "src/cli/commands.h"
 
 #include <inttypes.h>
@@ -18,7 +19,6 @@
 #include "src/base/endian.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/cli/common/size_text.h"
 #include "src/cli/copies/backup_target.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"

@@ -9,9 +9,9 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/size_text.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
-#include "src/cli/common/size_text.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/real_etcd.h"
@@ -272,8 +272,8 @@ static int refuse_large_key(const struct import_plan *p,
 
     key_text_put(&shown, k->name);
     (void)errmsg_text(em, ERR_TOO_LARGE,
-                      "%.200s, with a value of %zu bytes, needs a larger %s",
-                      buf_cstr(&shown), k->value.len,
+                      "%.200s, with a value of %s, needs a larger %s",
+                      buf_cstr(&shown), size_text_of(k->value.len).text,
                       real_etcd_is_at(&p->c->to) ? "--max-request-bytes"
                                                  : "--max-value-size");
     buf_release(&shown);

@@ -3,6 +3,7 @@
  * writes. */
 
 #include "src/base/log.h"
+#include "src/base/size_text.h"
 #include "src/lib/core/store_internal.h"
 #include "src/node/storage/persist.h"
 
@@ -24,12 +25,12 @@ static int check_write(const struct raft_store *st,
     }
     for (size_t i = 0; i < w->n_entries; i++) {
         if (w->entries[i]->len > ENTRY_SIZE_MAX) {
-            return errmsg_text(em, ERR_TOO_LARGE,
-                               "entry %" PRIu64
-                               " has %zu bytes, but the maximum is %zu: do not "
-                               "propose such entries",
-                               w->entries[i]->index, w->entries[i]->len,
-                               (size_t)ENTRY_SIZE_MAX);
+            return errmsg_text(
+                em, ERR_TOO_LARGE,
+                "entry %" PRIu64 " has %s, but the maximum is %s: do not "
+                "propose such entries",
+                w->entries[i]->index, size_text_of(w->entries[i]->len).text,
+                size_text_of(ENTRY_SIZE_MAX).text);
         }
     }
     return 0;

@@ -10,6 +10,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/crc32c.h"
+#include "src/base/size_text.h"
 #include "src/lib/member/entry.h"
 #include "src/lib/member/program.h"
 #include "src/node/services.h"
@@ -339,9 +340,9 @@ static int check_loaded(const struct etcdraft_member_stream *s, bool ok,
     }
     if (etcdraft_member_left(s) > 0) {
         return errmsg_text(em, ERR_MALFORMED,
-                           "the program has not read the last %" PRIu64
-                           " bytes of the saved state",
-                           etcdraft_member_left(s));
+                           "the program has not read the last %s of the "
+                           "saved state",
+                           size_text_of(etcdraft_member_left(s)).text);
     }
     return 0;
 }

@@ -38,6 +38,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/size_text.h"
 #include "src/node/loop/early_snapshot.h"
 #include "src/node/loop/snapshot_send.h"
 #include "src/node/members/hooks.h"
@@ -217,8 +218,8 @@ void snapshot_take_marked(struct raftnode *rn)
     bool is_for_format = rn->newest.index == 0 && take->is_wanted &&
                          take->snap->index <= rn->cfg.snapshot_count;
     LOG_IF(rn->lg, is_for_format ? LOG_DEBUG : LOG_INFO,
-           "snapshot saved at index %" PRIu64 ", %zu bytes", take->snap->index,
-           take->bytes);
+           "snapshot saved at index %" PRIu64 ", %s", take->snap->index,
+           size_text_of(take->bytes).text);
     rn->newest.index = take->snap->index;
     rn->newest.bytes = take->bytes;
     rn->compaction.lacks_snapshot = false;

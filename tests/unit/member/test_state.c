@@ -298,7 +298,7 @@ TEST(test_load_that_reads_too_little)
     reads_too_little = true;
     m = OPEN(0);
     assert_int_equal(etcdraft_member_run(m, -1), ETCDRAFT_MEMBER_FAILED);
-    assert_non_null(strstr(etcdraft_member_why(m), "the last 1 bytes"));
+    assert_non_null(strstr(etcdraft_member_why(m), "the last 1 byte "));
     etcdraft_member_close(m);
 }
 

@@ -1,7 +1,7 @@
 /* Formats sizes (see size_text.h). We use binary units, to match the examples
  * for --max-data and other flags. */
 
-#include "src/cli/common/size_text.h"
+#include "src/base/size_text.h"
 
 #include <stdio.h>
 
