@@ -333,6 +333,7 @@ void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
     char why[MOMENT_ERROR_SIZE]; /* room for an error message */
 
     static_assert(sizeof(why) >= LEVEL_TEXT_MAX &&
+                      sizeof(why) >= SPACE_TEXT_MAX &&
                       sizeof(why) >= FOREIGN_WHY_SIZE,
                   "room for all texts");
     ASSERT(call->state == CALL_SUBMITTED || call->state == CALL_FEEDING);

@@ -90,6 +90,9 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
         .remedy = "when all clients have their logins, restart each node "
                   "without --insecure",
     },
+    [WARNING_LARGE_WRITE_REFUSED] = {
+        .code = "large_write_refused",
+    },
     [WARNING_LEADER_CHANGES] = {
         .code = "leader_changes",
         .remedy = "unless you have restarted members, check the disks and the "

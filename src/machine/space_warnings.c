@@ -5,6 +5,7 @@
 #include "src/machine/space_warnings.h"
 
 #include "src/base/flag_names.h"
+#include "src/base/size_text.h"
 #include "src/kv/alarms.h"
 #include "src/machine/state.h"
 
@@ -67,10 +68,22 @@ static void add_near_limit(const struct raftnode *rn,
 {
     warning_add_with_remedy(
         list, WARNING_DATA_NEAR_LIMIT, remedy_for_limit(rn, d).text,
-        "the keys%s take %.0f %% of the %" PRIu64 " bytes that %s allows, and "
-        "writes that add data are refused beyond this limit",
+        "the keys%s take %.0f %% of the %s that %s allows",
         has_many_leases(d) ? " and leases" : "", 100 * share_of_limit(d),
-        d->limit, source_of_limit(rn).text);
+        size_text_of(d->limit).text, source_of_limit(rn).text);
+}
+
+static void add_large_write_refused(const struct raftnode *rn,
+                                    const struct machine_data *d,
+                                    struct warning_list *list)
+{
+    ASSERT(d->bytes < d->limit);
+    warning_add_with_remedy(
+        list, WARNING_LARGE_WRITE_REFUSED, remedy_for_limit(rn, d).text,
+        "no room for a large write, but small writes still work: %s of %s are "
+        "free, by %s",
+        size_text_of(d->limit - d->bytes).text, size_text_of(d->limit).text,
+        source_of_limit(rn).text);
 }
 
 static void add_store_full(const struct raftnode *rn,
@@ -80,16 +93,18 @@ static void add_store_full(const struct raftnode *rn,
     struct errmsg remedy = remedy_for_limit(rn, d);
 
     if (has_many_leases(d)) {
-        warning_add_with_remedy(
-            list, WARNING_STORE_FULL, remedy.text,
-            "no room: %zu leases take %" PRIu64 " of %" PRIu64 " bytes, by %s",
-            kvstore_n_leases(machine_of(rn)->store), d->lease_bytes, d->limit,
-            source_of_limit(rn).text);
+        warning_add_with_remedy(list, WARNING_STORE_FULL, remedy.text,
+                                "no room: %zu leases take %s of %s, by %s",
+                                kvstore_n_leases(machine_of(rn)->store),
+                                size_text_of(d->lease_bytes).text,
+                                size_text_of(d->limit).text,
+                                source_of_limit(rn).text);
     } else {
         warning_add_with_remedy(list, WARNING_STORE_FULL, remedy.text,
-                                "no room: the keys take %" PRIu64 " of %" PRIu64
-                                " bytes, by %s",
-                                d->bytes, d->limit, source_of_limit(rn).text);
+                                "no room: the keys take %s of %s, by %s",
+                                size_text_of(d->bytes).text,
+                                size_text_of(d->limit).text,
+                                source_of_limit(rn).text);
     }
 }
 
@@ -135,26 +150,29 @@ void space_add_warnings(const struct raftnode *rn, struct warning_list *list)
     }
     if (d.is_short) {
         add_memory_full(rn, list);
+    } else if (d.has_refused && !d.is_full) {
+        add_large_write_refused(rn, &d, list);
     }
 }
 
-void machine_explain_space(const struct raftnode *rn, char out[LEVEL_TEXT_MAX])
+void machine_explain_space(const struct raftnode *rn, char out[SPACE_TEXT_MAX])
 {
     struct warning_list list = {0};
     struct machine_data d;
 
-    /* A large write can be refused even though the store is not nearly full. So
-     * we always give a reason here, whatever the warning thresholds say. */
+    /* The client needs a reason, even if no warning applies at this moment. */
     machine_get_data(rn, &d);
     if (!add_alarm_and_disk(rn, &list)) {
         if (!d.is_full && space_is_short(machine_of(rn))) {
             add_memory_full(rn, &list);
+        } else if (d.has_refused && !d.is_full) {
+            add_large_write_refused(rn, &d, &list);
         } else {
             add_store_full(rn, &d, &list);
         }
     }
     ASSERT(list.n > 0);
-    (void)snprintf(out, LEVEL_TEXT_MAX, "%s; %s", list.items[0].cause,
+    (void)snprintf(out, SPACE_TEXT_MAX, "%s; %s", list.items[0].cause,
                    list.items[0].remedy);
     warning_list_release(&list);
 }

@@ -144,6 +144,7 @@ class Volume(unittest.TestCase):
             self.assertEqual([a.status for a in answers], [204] * 17 + [507] * 7)
             self.assertIn(b"by the disk of member 1", answers[-1].body)
             node.wait_said("enlarge the disk")
+            self.assertEqual([node.put("/small%d" % i, bytes(50000)).status for i in range(12)][-1], 507)
             self.assert_blames_the_disk(node, "store_full")
             put = {"key": base64.b64encode(b"/e").decode(),
                    "value": base64.b64encode(bytes(MB // 2)).decode()}

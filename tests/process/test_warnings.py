@@ -47,14 +47,23 @@ class Warnings(unittest.TestCase):
                 c[1].put("/%d" % i, value)
             c.wait_caught_up()
             near = details_of(c[1])["data_near_limit"]
-            self.assertRegex(near["cause"], r"take 85 % of the \d+ bytes that --max-data of member 1 allows")
+            self.assertRegex(near["cause"], r"take 85 % of the 3\.3 MiB that --max-data of member 1 allows")
             self.assertEqual(near["remedy"], "delete keys, or raise --max-data")
             self.assertEqual(c[1].status()["warnings"], [line_of(near)])
             self.assertEqual(json.loads(run("status", url, "--json"))["warnings"],
                              ["members 1, 2, 3: " + line_of(near)])
             c[1].wait_said(near["remedy"])
 
-            refused = [c[1].put("/%d" % i, value) for i in range(17, 22)][-1]
+            refused = c[1].put("/large", value * 4)
+            large = details_of(c[1])["large_write_refused"]
+            self.assertIn("small writes still work", large["cause"])
+            self.assertIn("%(cause)s; %(remedy)s" % large, refused.body.decode())
+            self.assertEqual((c[1].status()["full"], c[1].status()["warning"]), (False, ""))
+            self.assertEqual([a["alarm"] for a in c[1].call("maintenance/alarm")["alarms"]], ["NOSPACE"])
+            self.assertEqual(c[1].put("/small", "v").status, 204)
+
+            refused = [c[1].put("/%d" % i, value[:20000]) for i in range(17, 47)][-1]
+            self.assertTrue(c[1].status()["full"])
             full = details_of(c[1])
             self.assertEqual(list(full), ["store_full"])
             self.assertIn("%(cause)s; %(remedy)s" % full["store_full"], refused.body.decode())

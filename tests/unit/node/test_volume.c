@@ -161,7 +161,7 @@ static void overwrite(uint64_t at, int n)
 
 static void assert_explains(uint64_t id, const char *text)
 {
-    char why[LEVEL_TEXT_MAX];
+    char why[SPACE_TEXT_MAX];
 
     machine_explain_space(c->nodes[id].node, why);
     assert_contains(why, text);
