@@ -117,24 +117,10 @@ async function pollEach() {
 
 let listedNodes; /* the `listed` field from the last readCluster */
 
-let hasAskedForLogin = false;
-
-/* This page has no login form. So we send one request without X-Requested-With, which makes the browser
- * ask for a user and a password. It then adds them to our later requests. */
-function askForLogin() {
-    if (!hasAskedForLogin) {
-        hasAskedForLogin = true;
-        void fetch(`${root}/`, {cache: 'no-store', headers: CLUSTER_FIELDS}).catch(() => {});
-    }
-}
-
 /* Like pollEach, but sends requests only to the node that served the page. */
 async function pollRelay() {
     const cluster = await readCluster().catch((error) => {
         showStale([LoggedOut, NeedsLogin, NodeWaits].some((kind) => error instanceof kind) ? error.message : 'This node does not answer');
-        if (error instanceof NeedsLogin) {
-            askForLogin();
-        }
         if (error instanceof NodeWaits) {
             showWarnings([], linesOfWaiting(error.listed));
         }
@@ -459,6 +445,7 @@ async function update() {
 }
 
 if (isRelayed) {
+    keepLogin();
     Object.assign($('keys'), {hidden: false, href: `./${location.hash}`});
 }
 $('pause').addEventListener('click', () => {

@@ -125,18 +125,22 @@ class Browser:
     def open(self, url):
         self.call("Page.navigate", url=url)
 
-    def leave(self, script):
-        """Run a script that leaves the page, and wait until the next page has replaced
-        it. The browser refuses a script that arrives between the two."""
-        def has_arrived():
+    def wait_across_pages(self, condition, what):
+        """Wait until a JavaScript expression is true, while one page may replace another. The browser
+        refuses a script that arrives between the two."""
+        def is_true():
             try:
-                return self.run("!window.isLeft && document.readyState === 'complete'")
+                return self.run(condition)
             except AssertionError as error:
                 if "navigated" not in str(error):
                     raise
                 return False
+        wait_for(is_true, what)
+
+    def leave(self, script):
+        """Run a script that leaves the page, and wait until the next page has replaced it."""
         self.run("window.isLeft = true; " + script)
-        wait_for(has_arrived, "the page after " + script)
+        self.wait_across_pages("!window.isLeft && document.readyState === 'complete'", "the page after " + script)
 
     def follow(self, selector):
         """Click a link, and wait for its page."""

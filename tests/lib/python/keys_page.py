@@ -73,6 +73,7 @@ class Proxy(http.server.BaseHTTPRequestHandler):
 @unittest.skipIf(browser.PROGRAM is None, "what a browser shows: there is no Chromium")
 class Page(unittest.TestCase):
     n_nodes = 1
+    is_logged_in = True  # the first tab begins with the login of ADMIN, if there is a secret
 
     @classmethod
     def setUpClass(cls):
@@ -82,20 +83,52 @@ class Page(unittest.TestCase):
     def has_secret(self):
         return self.id().endswith(WITH_SECRET)
 
-    def make_cluster(self):
-        return SecretCluster(self.n_nodes, QUICK_LOGINS) if self.has_secret else TimedCluster(self.n_nodes)
+    def make_cluster(self, **options):
+        return (SecretCluster if self.has_secret else TimedCluster)(self.n_nodes, QUICK_LOGINS, **options)
 
     def setUp(self):
         self.cluster = self.enterContext(self.make_cluster())
         self.node = self.cluster.nodes[0]
-        self.browser.new_tab()
-        self.addCleanup(self.browser.call, "Page.close")
+        self.token = None
         if self.has_secret:
-            self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
             self.add_user(ADMIN)
             self.node.call("auth/user/grant", user=ADMIN, role="root")
-            self.browser.call("Network.enable")
-            self.browser.call("Network.setExtraHTTPHeaders", headers={"Authorization": "Bearer " + self.token_of(ADMIN)})
+            self.token = self.token_of(ADMIN)
+        self.new_tab(self.is_logged_in)
+        self.addCleanup(self.browser.call, "Page.close")
+
+    def new_tab(self, is_logged_in=True):
+        """Open another tab. On a cluster with a secret, it begins with the login of ADMIN at each node."""
+        self.browser.new_tab()
+        self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
+        if is_logged_in and self.token is not None:
+            self.browser.before_page("""
+                if (sessionStorage.hasBegun === undefined) {
+                    sessionStorage.hasBegun = true;
+                    sessionStorage[`login at ${location.origin}`] = JSON.stringify(%s);
+                }""" % json.dumps({"token": self.token, "user": ADMIN, "person": "user " + ADMIN}))
+
+    def is_shown(self, selector):
+        return self.browser.run("document.querySelector('%s')?.checkVisibility() === true" % selector)
+
+    def fill_login(self, user, password=PASSWORD):
+        wait_for(lambda: self.is_shown("#password"), "the form of the login")
+        self.fill("#user", user)
+        self.fill("#password", password)
+
+    def log_in(self, user, password=PASSWORD):
+        """Log in with the form, and wait until the page has been loaded anew."""
+        self.fill_login(user, password)
+        self.browser.follow("#submit")
+
+    def try_login(self, user, password=PASSWORD):
+        """Submit the form, for a login after which the page stays."""
+        self.fill_login(user, password)
+        self.click("#submit")
+
+    def log_out(self):
+        wait_for(lambda: self.is_shown("#log-out"), "the button that logs out")
+        self.browser.follow("#log-out")
 
     def add_user(self, name, *keys, right="READWRITE"):
         """Add a user with PASSWORD, who has the right for `keys`. Those that end with / are folders."""

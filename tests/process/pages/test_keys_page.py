@@ -441,7 +441,7 @@ class Keys(Page):
         call("user/grant", {"user": "root", "role": "root"})
         call("enable", {})
         self.open()
-        self.log_in("root", "wrong")
+        self.try_login("root", "wrong")
         wait_for(lambda: self.text("#refused"), "a refusal")
         self.log_in("root", "secret")
         self.wait_rows("/k")
@@ -452,7 +452,7 @@ class Keys(Page):
             "POST", "/v3/auth/user/changepw", json.dumps({"name": "root", "password": "new"}),
             {"Authorization": token}).status, 200)
         self.choose("/k")
-        self.log_in("root", "new")
+        self.try_login("root", "new")
         wait_for(lambda: self.browser.run("document.querySelector('#login').hidden"), "the page")
         self.choose("/k")
         self.wait_value("v")
@@ -486,13 +486,6 @@ class Keys(Page):
         command = self.text("#command")
         self.assertTrue(command.endswith(" -u 'ann'"), command)
 
-    def log_in(self, user, password):
-        wait_for(lambda: self.browser.run("document.querySelector('#login')?.hidden === false"),
-                 "the login")
-        self.fill("#user", user)
-        self.fill("#password", password)
-        self.click("#login button")
-
     def test_tokens(self):
         """Tokens work with any user name."""
         self.node.put("/k", "v")
@@ -509,16 +502,16 @@ class Keys(Page):
         self.open()
         self.log_in("x", "web")
         self.wait_rows("/web/a")
-        self.open()
+        self.log_out()
         self.log_in("x", "deep")
         self.choose("/a/ü b/c")
         self.wait_text("#title", "/a/ü b/c")
         self.click("#curl")
         self.assertTrue(self.text("#command").endswith(" -u 'x'"), self.text("#command"))
-        self.open()
+        self.log_out()
         self.log_in("x", "two")
         self.wait_rows("/a/", "/web/")
-        self.open()
+        self.log_out()
         self.log_in("x", "admin")
         self.choose("/k")
         self.wait_value("v")

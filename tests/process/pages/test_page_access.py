@@ -111,12 +111,6 @@ class DroppingProxy(Proxy):
 
 
 class Access(Page):
-    def log_in(self, user, password="secret"):
-        wait_for(lambda: self.browser.run("document.querySelector('#login')?.hidden === false"), "the login")
-        self.fill("#user", user)
-        self.fill("#password", password)
-        self.click("#login button")
-
     def open_behind_password(self, login, passes_on=True):
         """Log in at a new proxy, as the dialog of the browser would, and open the page."""
         server = self.start_proxy(PasswordProxy)
@@ -133,9 +127,9 @@ class Access(Page):
         self.wait_text("#refused", "A proxy seems to be in the way")
         # If the node does not see the password of the proxy, only the login shows the conflict.
         self.open_behind_password("office:word", passes_on=False)
-        self.log_in("root", "wrong")
+        self.try_login("root", "wrong")
         self.wait_text("#refused", "invalid user ID or password")
-        self.log_in("root")
+        self.try_login("root", "secret")
         self.wait_text("#refused", "A proxy seems to be in the way")
         # The message recommends this.
         self.open_behind_password("root:secret")
@@ -144,7 +138,7 @@ class Access(Page):
     def test_proxy_that_drops_the_token(self):
         enable_users(self.node)
         self.browser.open("http://127.0.0.1:%d/" % self.start_proxy(DroppingProxy).server_port)
-        self.log_in("root")
+        self.try_login("root", "secret")
         self.wait_text("#refused", "A proxy seems to be in the way")
 
     def test_proxy_with_cookies(self):
@@ -163,7 +157,7 @@ class Access(Page):
         add_user(self.node, "ann", "/jobs/", "/single", "/web/")
         enable_users(self.node)
         self.open()
-        self.log_in("ann")
+        self.log_in("ann", "secret")
         self.wait_rows("/jobs/", "/single", "/web/")
         self.wait_text("#latest", "/web/a")
         self.choose("/web/")

@@ -1,0 +1,389 @@
+/* Shows who is logged in, and lets people log in and out. Both pages include this file.
+ *
+ * A page only ever holds the data of one person. When the person changes, we load the page anew. That
+ * also ends its requests and its watch. When a login expires, we hide the page instead, so that the same
+ * person can log in again and still has their unsaved edits.
+ *
+ * We exchange the password for a token, and keep only the token. It is in sessionStorage, which ends
+ * with the window. A cookie would not do, because the browser sends it by itself, also to other ports.
+ * The open windows of a node pass the token to each other. A window that shows another site misses those
+ * messages, so localStorage has the id of the current login, and a token with another id is dropped. */
+
+/* --- where the login is kept --- */
+
+const LOGIN_ITEM = `login at ${root}`;
+
+/* Both functions use `storage`, which is 'sessionStorage' or 'localStorage'. Browsers may forbid them. */
+function readItem(storage) {
+    try {
+        return JSON.parse(window[storage].getItem(LOGIN_ITEM));
+    } catch {
+        return null;
+    }
+}
+
+function writeItem(storage, value) {
+    try {
+        value === null ? window[storage].removeItem(LOGIN_ITEM) : window[storage].setItem(LOGIN_ITEM, JSON.stringify(value));
+    } catch {
+        /* takeLogin notices that the login is not kept. */
+    }
+}
+
+function keptLogin() {
+    const kept = readItem('sessionStorage');
+
+    return kept?.id === undefined || kept.id === readItem('localStorage') ? kept : null;
+}
+
+const withoutPlace = () => location.pathname + location.search;
+
+/* `raftexample view` prints a link with its token. We take the token out of the address, so that a copied
+ * link does not give it away. Any site can make such a link, so its login gets no id, and does not reach
+ * other windows. */
+function loginOfLink() {
+    const token = /^#token=([0-9a-f]+)$/.exec(location.hash)?.[1];
+
+    if (token === undefined) {
+        return null;
+    }
+    history.replaceState(null, '', withoutPlace());
+    return {token, user: 'view', person: 'view'};
+}
+
+/* The login that we send, as {id, token, user, person}, or null. `user` is the name that was typed.
+ * `person` is the same for two logins of the same user or token. */
+let login = loginOfLink() ?? keptLogin();
+writeItem('sessionStorage', login);
+
+const loginFields = (token = login?.token) => (token === undefined ? {} : {Authorization: `Bearer ${token}`});
+
+/* Who the node takes us for (src/modules/auth/identity.h), or null until it has said so. */
+let identity = null;
+
+/* Why the form is shown, or null if it is not:
+ *
+ *    offered   the user has asked for it
+ *    needed    the page has nothing to show without a login
+ *    ended     the node no longer accepts `login` */
+let formReason = null;
+const hasLoginEnded = () => formReason === 'ended';
+
+/* --- keys in the browser's history ---
+ *
+ * The address has the name of the chosen key, and a page cannot delete entries of the history. So each
+ * entry records whose it is. If somebody else goes back to it, we take the key out of the address. */
+
+/* Returns whose the entries are that we make now. Visitors own none, so that a link survives their login.
+ * A login that the browser sends by itself needs no name, because it is always the same. */
+function placeOwner() {
+    if (login !== null) {
+        return hasLoginEnded() ? undefined : login.person;
+    }
+    return identity?.kind === 'none' ? undefined : 'browser';
+}
+
+function guardPlace() {
+    const {owner, hash = location.hash} = history.state ?? {};
+
+    if (owner !== undefined) {
+        const isOwn = owner === placeOwner();
+        history.replaceState(isOwn ? {owner} : {owner, hash}, '', withoutPlace() + (isOwn ? hash : ''));
+    }
+}
+
+function claimPlace() {
+    if (identity?.isAccepted && placeOwner() !== undefined && history.state?.owner !== placeOwner()) {
+        history.replaceState({owner: placeOwner()}, '');
+    }
+}
+
+guardPlace();
+addEventListener('popstate', () => {
+    guardPlace();
+    claimPlace();
+});
+
+/* --- elements of the login --- */
+
+const loginStyle = new CSSStyleSheet();
+loginStyle.replaceSync(`
+    #account { display: flex; align-items: center; gap: 10px; margin-left: auto; overflow-wrap: anywhere; }
+    #account b { color: var(--text); font-weight: 650; }
+    #account button { flex: none; }
+    #login { max-width: 440px; margin: 24px auto; padding: 20px; background: var(--card); border: 1px solid var(--line); border-radius: 12px; }
+    #login h2 { font-size: 18px; }
+    #login p:not(:empty), #login label { display: block; margin-top: 10px; }
+    #login input { display: block; width: 100%; min-height: 44px; padding: 6px 10px; font: inherit; font-size: 16px;
+                   color: inherit; background: none; border: 1px solid var(--line); border-radius: 8px; }
+    #login button { margin: 8px 10px 0 0; }
+    #submit:enabled { background: var(--accent); border-color: var(--accent); color: var(--card); font-weight: 650; }
+    [data-login=needed] main, [data-login=ended] > :not(#login) { display: none; }`);
+document.adoptedStyleSheets = [loginStyle];
+
+const makeWith = (name, properties, ...content) => Object.assign(make(name, '', ...content), properties);
+
+document.querySelector('.top').append(makeWith('div', {id: 'account', className: 'small', hidden: true},
+    makeWith('span', {id: 'identity', className: 'muted'}),
+    makeWith('button', {id: 'log-in'}, 'Log in'),
+    makeWith('button', {id: 'log-out'}, 'Log out')));
+document.querySelector('main').before(makeWith('form', {id: 'login', hidden: true},
+    makeWith('h2', {id: 'login-title'}),
+    makeWith('p', {id: 'login-reason'}),
+    makeWith('div', {id: 'login-fields'},
+        make('label', 'small', 'User', makeWith('input', {id: 'user', autocomplete: 'username', autocapitalize: 'none'})),
+        make('label', 'small', 'Password or token', makeWith('input', {id: 'password', type: 'password', autocomplete: 'current-password', required: true})),
+        make('p', 'small muted', 'A token needs no user. You stay logged in until you log out, or close all windows of this page.')),
+    makeWith('p', {id: 'refused', className: 'bad', role: 'alert'}),
+    make('p', '', makeWith('button', {id: 'submit'}, 'Log in'), makeWith('button', {id: 'dismiss', type: 'button'}))));
+
+function identityWords({kind, name, can_log_in: canLogIn}) {
+    if (kind === 'none') {
+        return [canLogIn ? 'Not logged in' : 'No login needed'];
+    }
+    if (name === '') {
+        return [`Logged in with a ${kind}`];
+    }
+    return [{user: 'Logged in as ', token: 'Logged in with the token ', certificate: 'Logged in with the certificate '}[kind], make('b', '', name)];
+}
+
+function drawAccount() {
+    $('account').hidden = identity?.isAccepted !== true;
+    if (!$('account').hidden) {
+        setChildren($('identity'), [make('span', '', ...identityWords(identity))]);
+        $('log-in').hidden = identity.kind !== 'none' || !identity.can_log_in || formReason !== null;
+        $('log-out').hidden = identity.kind === 'none';
+    }
+}
+
+/* Returns whether the page has unsaved edits. It then objects when the user leaves. */
+const hasEdits = () => !dispatchEvent(new Event('beforeunload', {cancelable: true}));
+
+/* Returns the title of the form, its explanation, and the label of the button that dismisses it. */
+function formWords() {
+    if (hasLoginEnded()) {
+        return ['Your login has ended', hasEdits() ? 'Log in again to get your unsaved edits back. If somebody else logs in, they are discarded.'
+            : 'It has expired, or an administrator has changed it.', 'Log out'];
+    }
+    if (formReason === 'needed') {
+        return ['This cluster requires a login', identity?.kind === 'certificate' ? 'The certificate of this browser does not give you access.' : '', ''];
+    }
+    if (identity.kind === 'none') {
+        return ['Log in', '', 'Cancel'];
+    }
+    const [what, how] = identity.kind === 'certificate' ? ['certificate', 'remove the certificate in its settings, and restart it'] : ['password', 'quit it'];
+    return ['Only the browser can log you out', `It sends your ${what} by itself, and a page cannot stop that. To log out, ${how}.` +
+            (identity.can_log_in ? ` You can also log in as somebody else here. When they log out, your ${what} counts again.` : ''), 'Close'];
+}
+
+function showForm(reason) {
+    formReason = reason;
+    document.body.dataset.login = reason ?? '';
+    $('login').hidden = reason === null;
+    $('password').value = '';
+    setText($('refused'), '');
+    drawAccount();
+    if (reason !== null) {
+        const [title, explanation, label] = formWords();
+        setText($('login-title'), title);
+        setText($('login-reason'), explanation);
+        Object.assign($('dismiss'), {textContent: label, hidden: label === ''});
+        $('login-fields').hidden = $('submit').hidden = reason === 'offered' && !identity.can_log_in;
+        $('user').value = login?.user ?? '';
+        document.querySelector('dialog[open]')?.close(); /* it would block the form */
+        $($('user').value === '' ? 'user' : 'password').focus();
+    }
+}
+
+/* --- changing the login --- */
+
+let isLeaving = false;
+
+/* Drops all that the page holds. */
+function loadAnew() {
+    isLeaving = true;
+    document.documentElement.hidden = true;
+    location.reload();
+}
+/* This listener comes first, so no question about unsaved edits can keep the old page alive. */
+addEventListener('beforeunload', (event) => { if (isLeaving) { event.stopImmediatePropagation(); } });
+
+/* Switches this window to the login `next`, or logs it out if that is null. The page can stay if it
+ * belongs to the same person. A visitor's page has no secrets, so it also stays if a reload would lose
+ * an edit or the login. We then send the event "login" to the window. */
+function takeLogin(next) {
+    writeItem('sessionStorage', next);
+    const isVisitor = login === null && identity?.kind === 'none';
+
+    if (next === null || !(next.person === login?.person || (isVisitor && (hasEdits() || keptLogin() === null)))) {
+        loadAnew();
+        return;
+    }
+    login = next;
+    showForm(null);
+    guardPlace();
+    void checkLogin();
+    dispatchEvent(new Event('login'));
+}
+
+/* The messages between the windows are {login}, and {wanted} with the id of a login. */
+const otherWindows = new BroadcastChannel(LOGIN_ITEM);
+
+otherWindows.addEventListener('message', ({data: {wanted, login: next}}) => {
+    if (wanted === undefined) {
+        if (next === null ? login !== null : next.id !== login?.id) {
+            takeLogin(next);
+        }
+    } else if (wanted === login?.id && !hasLoginEnded()) {
+        otherWindows.postMessage({login});
+    }
+});
+
+/* Switches all windows to the login `next`, or logs them out. */
+function shareLogin(next) {
+    writeItem('localStorage', next?.id ?? null);
+    otherWindows.postMessage({login: next});
+    takeLogin(next);
+}
+
+/* The browser may keep a page for its Back button, and show it again after the login has changed. */
+addEventListener('pageshow', ({persisted}) => {
+    if (persisted && keptLogin()?.token !== login?.token) {
+        loadAnew();
+    }
+});
+
+/* --- asking the node who we are --- */
+
+const PROXY_IN_THE_WAY = 'A proxy seems to be in the way. It uses the header Authorization for its own login, so yours cannot reach the cluster. ' +
+    'Open the node without the proxy, or log in at the proxy with a user and password of the cluster.';
+const HINT_MS = 3000;
+const CHECK_MS = 10000;
+
+async function readIdentity(token) {
+    const answer = await fetchPlain('/', {
+        headers: {Accept: 'application/vnd.raftexample.identity+json', ...loginFields(token)}, signal: AbortSignal.timeout(CHECK_MS),
+    });
+
+    if (!answer.ok && answer.status !== 401) {
+        throw new Error('This node cannot check logins yet. Try again.');
+    }
+    return {...await answer.json(), isAccepted: answer.ok};
+}
+
+const isOfHeader = ({kind}) => kind === 'user' || kind === 'token';
+
+/* Shows the form in place of the page, which has nothing to show without a login. */
+function requireLogin() {
+    if (formReason !== 'needed' && !hasLoginEnded()) {
+        showForm('needed');
+        /* We have sent no token, so one that the node has seen must be the password of a proxy. */
+        setText($('refused'), isOfHeader(identity) && !identity.isAccepted ? PROXY_IN_THE_WAY : '');
+    }
+}
+
+/* Updates who is logged in, and shows the form if the login is missing or has ended. In the latter case,
+ * we send the event "loginended" to the window. If the node does not respond, nothing changes. */
+async function checkLogin() {
+    const asked = login;
+    const found = formReason === 'needed' || hasLoginEnded() ? null : await readIdentity().catch(() => null);
+
+    if (found === null || asked !== login || hasLoginEnded() || isLeaving) {
+        return;
+    }
+    if (login === null && identity?.isAccepted && identity.kind !== 'none' && found.name !== identity.name) {
+        loadAnew(); /* the login that the browser sends by itself has changed or ended */
+        return;
+    }
+    identity = found;
+    drawAccount();
+    if (login !== null && !(found.isAccepted && isOfHeader(found))) {
+        writeItem('sessionStorage', null);
+        showForm('ended');
+        guardPlace();
+        dispatchEvent(new Event('loginended'));
+    } else if (found.isAccepted) {
+        claimPlace();
+    } else {
+        requireLogin();
+    }
+}
+
+/* Starts the login on a page that came from the client port. The regular check also keeps the token
+ * valid, which would expire some minutes after its last use. */
+function keepLogin() {
+    const wanted = readItem('localStorage');
+
+    if (login === null && wanted !== null) {
+        otherWindows.postMessage({wanted});
+    }
+    void checkLogin();
+    setInterval(checkLogin, CHECK_MS);
+}
+
+/* --- logging in and out --- */
+
+/* Asks who a new token belongs to. It travels in the Authorization header, which a proxy with its own
+ * login may refuse, replace or drop. So if the node does not accept the token, we blame the proxy. The
+ * browser may stall the request while it asks for the proxy's password again, so we show the hint after
+ * HINT_MS even without a response. */
+async function identityOfNew(token) {
+    const hint = setTimeout(() => setText($('refused'), PROXY_IN_THE_WAY), HINT_MS);
+
+    try {
+        const found = await readIdentity(token);
+        if (!found.isAccepted || !isOfHeader(found)) {
+            throw new LoggedOut();
+        }
+        return found;
+    } catch (error) {
+        throw error instanceof LoggedOut || error.name === 'TimeoutError' ? new Error(PROXY_IN_THE_WAY) : error;
+    } finally {
+        clearTimeout(hint);
+    }
+}
+
+async function logIn(user, password) {
+    const answer = await fetchPlain('/v3/auth/authenticate', {
+        method: 'POST', body: JSON.stringify({name: user, password}), signal: AbortSignal.timeout(60000),
+    });
+    const {token, message = `the answer is ${answer.status}`} = await answer.json().catch(() => ({}));
+
+    if (token === undefined) {
+        throw new Error(`${capital(message.replace('etcdserver: ', ''))}.`);
+    }
+    const {kind, name} = await identityOfNew(token);
+    const id = crypto.getRandomValues(new Uint32Array(2)).join('-');
+
+    shareLogin({id, token, user, person: token === login?.token ? login.person : `${kind} ${kind === 'user' ? user : name || id}`});
+}
+
+function logOut() {
+    history.replaceState(null, '', withoutPlace());
+    shareLogin(null);
+}
+
+$('login').addEventListener('submit', async (event) => {
+    event.preventDefault();
+    setText($('refused'), '');
+    $('submit').disabled = true;
+    await logIn($('user').value, $('password').value).catch((error) => {
+        setText($('refused'), error instanceof TypeError || error.name === 'TimeoutError' ? 'This node does not answer.' : error.message);
+    });
+    $('submit').disabled = false;
+});
+$('log-in').addEventListener('click', () => showForm('offered'));
+$('dismiss').addEventListener('click', () => (hasLoginEnded() ? logOut() : showForm(null)));
+
+const DISCARD = 'Discard edits and log out';
+
+$('log-out').addEventListener('click', ({target, detail: nClicks}) => {
+    if (login === null) {
+        showForm('offered');
+    } else if (hasEdits() && (target.textContent !== DISCARD || nClicks > 1)) {
+        target.textContent = DISCARD;
+    } else {
+        logOut();
+    }
+});
+$('log-out').addEventListener('blur', ({target}) => { target.textContent = 'Log out'; });

@@ -1,0 +1,320 @@
+"""Logins on both tabs of the web page: who is logged in, and that nobody sees what the person before saw."""
+
+import hashlib
+import json
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+import browser
+import clock
+from cluster import http, wait_for
+from keys_page import PASSWORD, Page, on_both_clusters
+
+prepare = clock.prepare
+
+KEY, VALUE = "/anna/salary", "top-4711"
+
+
+class LoggedOut(Page):
+    is_logged_in = False
+
+    def wait_identity(self, text):
+        wait_for(lambda: self.is_shown("#identity") and self.text("#identity") == text, text)
+
+
+class Logins(LoggedOut):
+    """Anna and Ben each have a folder. On the open cluster, they also need a login for it."""
+
+    def setUp(self):
+        super().setUp()
+        self.node.put(KEY, VALUE)
+        self.node.put("/ben/note", "hello")
+        self.as_admin = {}
+
+    def add_people(self):
+        for name in ("anna", "ben"):
+            self.add_user(name, "/%s/" % name)
+        if not self.has_secret:
+            self.add_user("root")
+            self.node.call("auth/user/grant", user="root", role="root")
+            self.node.call("auth/enable")
+            self.as_admin = {"Authorization": self.token_of("root")}
+
+    def wait_form(self, title):
+        self.browser.wait_across_pages("document.querySelector('#login')?.checkVisibility() && "
+                                       "document.querySelector('#login-title').textContent === %r" % title, title)
+
+    def wait_handed_over(self):
+        """Wait until a new window has got the login from another one."""
+        self.browser.wait_across_pages("document.querySelector('#identity')?.textContent === 'Logged in as anna'", "the login")
+
+    def open_as_anna(self):
+        self.add_people()
+        self.open("#key=" + KEY)
+        self.log_in("anna")
+        self.wait_value(VALUE)
+        self.wait_identity("Logged in as anna")
+
+    def end_login_of_anna(self):
+        self.node.call("auth/user/changepw", self.as_admin, name="anna", password="another")
+
+    def assert_nothing_of_anna(self):
+        held = self.browser.run("""JSON.stringify([
+            location.href, document.title, {...sessionStorage}, {...localStorage},
+            [...document.body.children].filter((part) => !part.matches('script')).map((part) => part.outerHTML),
+            [...document.querySelectorAll('input, textarea')].map((field) => field.value)])""")
+        self.assertNotRegex(held, "anna|salary|4711")
+
+    @on_both_clusters
+    def test_second_login_sees_nothing_of_the_first(self):
+        self.open_as_anna()
+        self.click("#history")
+        self.wait_text("#lines", VALUE)
+        self.click("#history")
+        wait_for(lambda: self.is_shown("#value"), "the editor")
+        self.fill("#value", "draft-4711")
+        self.fill("#search", "salary")
+        self.click("#log-out")
+        self.assertEqual(self.text("#log-out"), "Discard edits and log out")
+        self.log_out()
+        self.wait_form("This cluster requires a login")
+        self.assert_nothing_of_anna()
+        self.log_in("ben")
+        self.wait_rows("/ben/note")
+        self.wait_identity("Logged in as ben")
+        self.assert_nothing_of_anna()
+        self.browser.run("new Promise((done) => { onpopstate = () => setTimeout(done); history.back(); })")
+        self.assert_nothing_of_anna()
+
+    @on_both_clusters
+    def test_login_lasts_across_tabs_and_reloads(self):
+        self.open_as_anna()
+        self.assertNotIn(PASSWORD, self.browser.run("JSON.stringify([{...sessionStorage}, {...localStorage}])"))
+        self.assertEqual(self.browser.call("Network.getCookies")["cookies"], [])
+        self.browser.leave("location.reload()")
+        self.wait_value(VALUE)
+        wait_for(lambda: self.is_shown("#members-page"), "the link to the tab Cluster")
+        self.browser.follow("#members-page")
+        self.wait_identity("Logged in as anna")
+        self.wait_text("#verdict", "The only member is up")
+        self.log_out()
+        self.browser.run("history.back()")
+        self.browser.wait_across_pages("location.search === ''", "the tab Keys")
+        self.wait_form("This cluster requires a login")
+        self.assert_nothing_of_anna()
+
+    @on_both_clusters
+    def test_login_at_the_tab_cluster(self):
+        self.add_people()
+        self.open("?cluster")
+        if not self.has_secret:  # here, the state of the cluster needs no login
+            self.wait_identity("Not logged in")
+            self.click("#log-in")
+        self.try_login("ben", "wrong")
+        self.wait_text("#refused", "invalid user ID or password")
+        self.log_in("ben")
+        self.wait_text("#verdict", "The only member is up")
+        self.browser.follow("#keys")
+        self.wait_rows("/ben/note")
+
+    @on_both_clusters
+    def test_windows_share_the_login(self):
+        self.open_as_anna()
+        first = self.browser.session
+        self.fill("#value", "draft-4711")
+        self.new_tab(is_logged_in=False)
+        self.open("?cluster")
+        self.wait_handed_over()
+        self.log_out()
+        self.browser.call("Page.close")
+        self.browser.session = first
+        self.wait_form("This cluster requires a login")
+        self.assert_nothing_of_anna()
+
+    @on_both_clusters
+    def test_window_that_misses_the_logout(self):
+        self.open_as_anna()
+        first = self.browser.session
+        self.new_tab(is_logged_in=False)
+        self.open("#key=" + KEY)
+        self.wait_handed_over()
+        self.wait_value(VALUE)
+        self.browser.leave("location = '/livez'")
+        second, self.browser.session = self.browser.session, first
+        self.log_out()
+        self.browser.call("Page.close")
+        self.browser.session = second
+        self.browser.run("history.back()")
+        self.wait_form("This cluster requires a login")
+        self.assert_nothing_of_anna()
+
+    @on_both_clusters
+    def test_ended_login_keeps_the_edit(self):
+        self.open_as_anna()
+        self.fill("#value", "draft-4711")
+        self.end_login_of_anna()
+        self.click("#save")
+        self.wait_form("Your login has ended")
+        self.assertNotRegex(self.browser.run("location.href + document.body.innerText"), "salary|4711")
+        self.try_login("anna", "another")
+        wait_for(lambda: self.is_shown("#value"), "the editor")
+        self.assertEqual(self.value(), "draft-4711")
+        self.assertEqual(self.browser.run("location.hash"), "#key=" + KEY)
+        self.click("#save")
+        self.wait_text("#message", "Saved.")
+        self.node.put("/anna/new", "v", headers=self.as_admin)
+        self.wait_rows("/anna/new", KEY)
+
+    @on_both_clusters
+    def test_somebody_else_after_an_ended_login(self):
+        self.open_as_anna()
+        self.fill("#value", "draft-4711")
+        self.end_login_of_anna()
+        self.wait_form("Your login has ended")
+        self.log_in("ben")
+        self.wait_rows("/ben/note")
+        self.assert_nothing_of_anna()
+
+    @on_both_clusters
+    def test_expired_login(self):
+        self.open_as_anna()
+        self.browser.leave("location = '/livez'")
+        self.cluster.pass_time(1001 * 3600, 1001 * 3600 * 1000)
+        self.browser.run("history.back()")
+        self.wait_form("Your login has ended")
+        self.try_login("anna")
+        wait_for(lambda: self.is_shown("#value"), "the editor")
+        self.wait_value(VALUE)
+
+    @on_both_clusters
+    def test_refusal_names_the_key(self):
+        self.open_as_anna()
+        self.browser.run("location.hash = 'key=/ben/note'")
+        self.wait_text("#message", "anna may not read /ben/note")
+        self.click("#new")
+        self.fill("#name", "/ben/other")
+        self.click("#save")
+        wait_for(lambda: "anna may not " in self.text("#message") and "/ben/other" in self.text("#message"), "the refusal")
+        self.assertFalse(self.is_shown("#login"))
+
+    @on_both_clusters
+    def test_user_without_rights_can_log_out(self):
+        self.add_user("carl")
+        self.add_people()
+        self.open()
+        self.log_in("carl")
+        self.wait_text("#count", "carl may not read all keys")
+        self.log_out()
+        self.wait_form("This cluster requires a login")
+
+    def test_open_cluster_offers_no_login(self):
+        for place in ("", "?cluster"):
+            self.browser.leave("location = %r" % self.url(place))
+            self.wait_identity("No login needed")
+            self.assertFalse(any(map(self.is_shown, ("#log-in", "#log-out", "#login"))))
+
+
+class Visitors(LoggedOut):
+    """A token file lets everybody read some keys."""
+
+    def write_tokens(self, *lines):
+        with open(self.tokens + ".new", "w", encoding="utf-8") as f:
+            f.write("".join(line + "\n" for line in ("- read /public/ /public/inner/ /motd", *lines)))
+        os.replace(self.tokens + ".new", self.tokens)
+
+    def setUp(self):
+        """Users would replace the token file, so we do not let the base class add its administrator."""
+        self.cluster = self.enterContext(self.make_cluster(start=False))
+        self.node, self.token = self.cluster.nodes[0], None
+        self.tokens = self.cluster.flags["tokens"] = os.path.join(self.cluster.dir, "tokens")
+        self.write_tokens("deploy:%s read,write" % hashlib.sha256(b"word").hexdigest())
+        self.cluster.start()
+        for key in (KEY, "/motd", "/public/news"):
+            self.node.put(key, VALUE if key == KEY else "sunny", headers={"Authorization": "Bearer word"})
+        self.new_tab()
+        self.addCleanup(self.browser.call, "Page.close")
+
+    @on_both_clusters
+    def test_visitor_reads_and_logs_in(self):
+        self.open("#key=" + KEY)
+        self.wait_rows("/motd", "/public/")
+        self.wait_identity("Not logged in")
+        self.wait_text("#message", "may not read " + KEY)
+        self.click("#log-in")
+        self.log_in("", "word")
+        self.wait_identity("Logged in with the token deploy")
+        self.wait_value(VALUE)
+        self.log_out()
+        self.wait_rows("/motd", "/public/")
+        self.assertNotIn("salary", self.browser.run("location.href + document.body.innerText"))
+
+    @on_both_clusters
+    def test_edit_of_a_visitor_survives_the_login(self):
+        self.open("#key=/motd")
+        self.wait_value("sunny")
+        self.fill("#value", "rainy")
+        self.click("#save")
+        self.wait_text("#message", "may not write /motd")
+        self.click("#log-in")
+        self.try_login("", "word")
+        self.wait_rows("/anna/", "/motd", "/public/")
+        self.click("#save")
+        self.wait_text("#message", "Saved.")
+        self.assertEqual(self.node.get("/motd").body, b"rainy")
+
+    @on_both_clusters
+    def test_removed_token(self):
+        """The node would go on serving the public keys, but the page must not claim to be logged in."""
+        self.open()
+        self.wait_identity("Not logged in")
+        self.click("#log-in")
+        self.log_in("", "word")
+        self.wait_rows("/anna/", "/motd", "/public/")
+        self.write_tokens()
+        self.cluster.hurry_until(lambda: self.text("#login-title") == "Your login has ended", "the form")
+        self.browser.follow("#dismiss")
+        self.wait_rows("/motd", "/public/")
+
+
+class Certificates(LoggedOut):
+    def start_browser_with(self, pem):
+        """Start a browser that presents this certificate to our node without asking."""
+        home = tempfile.mkdtemp(dir=self.cluster.dir)
+        store, bundle = "sql:%s/.pki/nssdb" % home, home + "/login.p12"
+        for folder in (".pki/nssdb", "Default"):
+            os.makedirs(os.path.join(home, folder))
+        for command in (["openssl", "pkcs12", "-export", "-in", pem, "-out", bundle, "-passout", "pass:"],
+                        ["certutil", "-d", store, "-N", "--empty-password"], ["pk12util", "-d", store, "-i", bundle, "-W", ""]):
+            subprocess.run(command, check=True, capture_output=True)
+        with open(home + "/Default/Preferences", "w", encoding="utf-8") as f:
+            json.dump({"profile": {"content_settings": {"exceptions": {"auto_select_certificate": {
+                self.url().rstrip("/") + ",*": {"setting": {"filters": [{}]}}}}}}}, f)
+        self.browser = self.enterContext(browser.Browser(flags=browser.ONE_PROCESS, profile=home))
+        self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
+
+    @unittest.skipUnless(shutil.which("pk12util"), "there is no pk12util")
+    def test_certificate_with_secret(self):
+        self.node.put(KEY, VALUE)
+        self.node.put("/ben/note", "hello")
+        self.add_user("ben", "/ben/")
+        self.start_browser_with(self.cluster.secret.issue("root"))
+        self.open("#key=" + KEY)
+        self.wait_identity("Logged in with the certificate root")
+        self.wait_value(VALUE)
+        self.click("#log-out")
+        self.wait_text("#login", "It sends your certificate by itself")
+        self.log_in("ben")
+        self.wait_identity("Logged in as ben")
+        self.wait_rows("/ben/note")
+        self.assertNotRegex(self.browser.run("location.href + document.body.innerText") + self.value(), "salary|4711")
+        self.log_out()
+        self.wait_identity("Logged in with the certificate root")
+
+    def test_stranger_learns_nothing_with_secret(self):
+        for token, kind in ((None, "none"), ("1.2.3", "user")):
+            headers = {"Accept": "application/vnd.raftexample.identity+json", **({"Authorization": token} if token else {})}
+            answer = http(self.node.port, "GET", "/", None, headers, tls=self.cluster.secret.context())
+            self.assertEqual((answer.status, json.loads(answer.body)), (401, {"kind": kind}))
