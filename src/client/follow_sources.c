@@ -5,6 +5,7 @@
 
 #include "src/base/text.h"
 #include "src/client/error_text.h"
+#include "src/client/event_stream.h"
 #include "src/client/follow.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
@@ -29,68 +30,43 @@ static int report_end(const struct endpoint *to, int rc, struct errmsg *em)
 
 /* --- Server-sent events for a prefix (docs/http-api.md) --- */
 
-/* The event that we are reading. Only the last event of a revision has an id,
- * from which any member can continue. */
-struct event {
+struct prefix_watch {
     struct follow *f;
-    bool is_change;
-    enum follow_kind kind; /* if is_change is set */
-    uint64_t id;           /* or 0 */
+    struct event_stream stream;
 };
-
-/* Remove `name` from the front of *line, if it is there. */
-static bool take_name(struct bytes *line, const char *name)
-{
-    size_t len = text_starts_with(*line, name) ? strlen(name) : 0;
-
-    *line = (struct bytes){line->data + len, line->len - len};
-    return len > 0;
-}
-
-static int end_event(struct event *e, struct errmsg *em)
-{
-    uint64_t id = e->id;
-
-    *e = (struct event){.f = e->f};
-    if (id == 0) {
-        return 0;
-    }
-    e->f->revision = max_u64(e->f->revision, id);
-    return follow_report(e->f, FOLLOW_REACHED, (struct bytes){0}, em);
-}
 
 static int take_event_line(void *ctx, struct bytes line, struct errmsg *em)
 {
-    struct event *e = ctx;
-    int rc = follow_confirm(e->f, em);
+    struct prefix_watch *w = ctx;
+    int rc = follow_confirm(w->f, em);
 
     if (rc < 0) {
         return rc;
     }
-    if (line.len == 0) {
-        return end_event(e, em);
-    }
-    if (text_is(line, "event: reset")) {
-        return follow_end(e->f, FOLLOW_LOST, em);
-    }
-    if (take_name(&line, "event: ")) {
-        e->is_change = text_is(line, "put") || text_is(line, "delete");
-        e->kind = text_is(line, "put") ? FOLLOW_PUT : FOLLOW_DELETE;
-    } else if (take_name(&line, "id: ")) {
-        (void)text_get_u64(line, UINT64_MAX, &e->id);
-    } else if (e->is_change && take_name(&line, "data: ")) {
-        bool is_renewal = json_field_is_true(line, "renewed");
+    struct stream_item item = event_stream_take(&w->stream, line);
 
-        rc = follow_report(e->f, is_renewal ? FOLLOW_RENEWAL : e->kind, line,
-                           em);
+    switch (item.news) {
+    case STREAM_NOTHING:
+        return 0;
+    case STREAM_PUT:
+        return follow_report(w->f, FOLLOW_PUT, item.json, em);
+    case STREAM_RENEWAL:
+        return follow_report(w->f, FOLLOW_RENEWAL, item.json, em);
+    case STREAM_DELETE:
+        return follow_report(w->f, FOLLOW_DELETE, item.json, em);
+    case STREAM_REACHED:
+        w->f->revision = max_u64(w->f->revision, item.revision);
+        return follow_report(w->f, FOLLOW_REACHED, (struct bytes){0}, em);
+    case STREAM_RESET:
+        return follow_end(w->f, FOLLOW_LOST, em);
     }
-    return rc;
+    UNREACHABLE();
 }
 
 int follow_prefix(struct follow *f, const struct endpoint *to,
                   struct errmsg *em)
 {
-    struct event event = {.f = f};
+    struct prefix_watch w = {.f = f};
     struct line_splitter lines; /* on_line would get a line that is cut off */
     struct http_answer a;
     char fields[80];
@@ -105,7 +81,7 @@ int follow_prefix(struct follow *f, const struct endpoint *to,
                    "Accept: text/event-stream\r\nLast-Event-ID: %" PRIu64
                    "\r\n",
                    f->revision);
-    line_splitter_init(&lines, take_event_line, &event);
+    line_splitter_init(&lines, take_event_line, &w);
     int rc = key_call_prefix(to, f->keys[0], call, &a, em);
 
     http_answer_release(&a);
