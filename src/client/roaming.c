@@ -82,7 +82,7 @@ void roaming_release(struct roaming *r)
 
 static void say(const struct roaming *r, const char *text)
 {
-    if (r->title != NULL) {
+    if (r->title != NULL && !r->is_silent) {
         error_text_print(r->to.long_text, r->title, text);
     }
 }

@@ -58,6 +58,7 @@ struct roaming {
     uint64_t n_moves; /* how often we have left a member */
     uint64_t cluster; /* the cluster's id, or NO_CLUSTER_ID */
     struct roaming_trouble trouble;
+    bool is_silent; /* set this if you report outages yourself */
 
     /* Private to roaming.c. */
     const char *title;

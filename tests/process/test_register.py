@@ -219,6 +219,12 @@ class Outages(Registrations):
         self.pass_time_until(lambda: command.said("is still registered"), "a renewal")
         self.assertEqual(self.pair(), before)
 
+    def test_outage_is_said_once_with_a_long_ttl(self):
+        command = self.registered("--ttl", "40")
+        self.node.stop()
+        self.pass_time_until(lambda: command.said("cannot be renewed"), "a complaint")
+        self.assertFalse(command.said("waiting for the cluster"))
+
     def test_check_fails_during_an_outage(self):
         self.touch("healthy")
         command = self.registered("--check", CHECK)

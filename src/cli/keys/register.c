@@ -260,6 +260,7 @@ static int begin(struct service *s, struct errmsg *em)
     s->cluster.limit.wake_fd = job_wake_fd(&s->job);
     int rc = registration_look(&s->key, ROAMING_NO_END, em);
 
+    s->cluster.is_silent = true; /* from now on, report_failure speaks */
     if (rc == 0 && s->key.state == REGISTRATION_DATA) {
         return errmsg_text(em, ERR_REFUSED,
                            "%s holds data, which would be lost: choose another "
