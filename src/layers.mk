@@ -48,7 +48,7 @@ USES_browser   := base node net transport httpapi server
 USES_etcdapi   := base proto os node kv machine transport host httpapi server auth backup rpc
 USES_changes   := base proto node kv machine net httpapi server
 USES_pages     := base proto raft node kv machine net transport httpapi server \
-                  src/modules/etcdapi/version.h
+                  src/os/time_text.h src/modules/etcdapi/version.h
 USES_etcdflags := base proto os wal snap node kv machine net server backup client \
                   src/modules/etcdapi/version.h
 USES_archiver  := base proto os node kv machine host server archive backup depot

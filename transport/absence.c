@@ -56,6 +56,15 @@ static const char *advice_for(int rc)
     }
 }
 
+/* Attempts to reach a lost machine now time out, and now find it unreachable.
+ * Errors that need the same advice therefore count as one reason. */
+static uint32_t sum_of_reason(int rc, const char *why)
+{
+    const char *text = *advice_for(rc) != '\0' ? advice_for(rc) : why;
+
+    return crc32c(0, text, strlen(text));
+}
+
 /* Return whether the peer seems to have crashed: its streams were cut off, and
  * its port now refuses connections. A clean shutdown would have ended the
  * streams properly, and a network failure would not close the port. */
@@ -71,7 +80,7 @@ void absence_explain(struct peer *p, int rc, const char *why)
 
     uint64_t away_ms = p->t->now_ms - p->absence.since_ms;
     enum log_level level = away_ms < LASTING_MS ? LOG_INFO : LOG_WARN;
-    uint32_t reason = crc32c(0, why, strlen(why));
+    uint32_t reason = sum_of_reason(rc, why);
     char url[ADDR_URL_MAX];
 
     if (level == LOG_INFO && has_crashed(p, rc)) {

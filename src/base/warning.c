@@ -6,6 +6,7 @@
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
 #include "src/base/flag_names.h"
+#include "src/base/log.h"
 
 /* The text of a cause can be this long. It may quote a whole error message, or
  * a list of members. */
@@ -68,6 +69,7 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
         .code = "copy_not_listed",
         .remedy = "add it to --members on all machines, or switch it off if it "
                   "was replaced",
+        .weight = WARNING_ALSO_PLANNED,
     },
     [WARNING_COPY_TOO_SMALL] = {
         .code = "copy_too_small",
@@ -80,6 +82,7 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
     [WARNING_DISK_FULL] = {
         .code = "disk_full",
         .remedy = "free space on it, enlarge it, or delete keys",
+        .weight = WARNING_GRAVE,
     },
     [WARNING_ERRORS_LOGGED] = {
         .code = "errors_logged",
@@ -98,6 +101,7 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
         .remedy = "unless you have restarted members, check the disks and the "
                   "network",
         .harmless = 3,
+        .weight = WARNING_ALSO_PLANNED,
     },
     [WARNING_LOGIN_EXPIRES] = {
         .code = "login_expires",
@@ -106,8 +110,8 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
     },
     [WARNING_MEMBER_DISCONNECTED] = {
         .code = "member_disconnected",
-        .remedy = "start it, check the network between the peer ports, or "
-                  "replace it if its machine is lost",
+        .remedy = "check the network between the peer ports, start it if it is "
+                  "down, or replace it if its machine is lost",
     },
     [WARNING_MEMORY_FULL] = {
         .code = "memory_full",
@@ -214,6 +218,39 @@ const char *warning_put(const struct warning *w, struct buf *line)
 {
     buf_printf(line, "%s: %s", w->cause, w->remedy);
     return buf_cstr(line);
+}
+
+void warning_log(const struct warning *w, const struct logger *lg)
+{
+    static const enum log_level levels[] = {
+        [WARNING_ORDINARY] = LOG_WARN,
+        [WARNING_ALSO_PLANNED] = LOG_INFO,
+        [WARNING_GRAVE] = LOG_ERROR,
+    };
+    struct buf line = {0};
+
+    log_at(lg, levels[warning_kind_of(w->code)->weight], "%s",
+           warning_put(w, &line));
+    buf_release(&line);
+}
+
+void warning_keep_first(struct warning_list *list, enum warning_code code,
+                        size_t n)
+{
+    size_t n_seen = 0;
+    size_t n_kept = 0;
+
+    for (size_t i = 0; i < list->n; i++) {
+        struct warning w = list->items[i];
+
+        if (w.code == code && ++n_seen > n) {
+            xfree(w.cause);
+            xfree(w.remedy);
+        } else {
+            list->items[n_kept++] = w;
+        }
+    }
+    list->n = n_kept;
 }
 
 void warning_list_release(struct warning_list *list)

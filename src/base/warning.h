@@ -12,6 +12,7 @@
 #include "src/base/common.h"
 
 struct buf;
+struct logger;
 
 enum warning_code {
     WARNING_ACCESS_FILE_INVALID,
@@ -48,6 +49,13 @@ enum warning_code {
     N_WARNING_CODES,
 };
 
+/* Decides at which level we log a warning. */
+enum warning_weight {
+    WARNING_ORDINARY,
+    WARNING_ALSO_PLANNED, /* info, because planned work causes it too */
+    WARNING_GRAVE,        /* error */
+};
+
 /* Describes one kind of warning. The table of all kinds is in warning.c. */
 struct warning_kind {
     const char *code; /* programs rely on it, so it never changes */
@@ -57,6 +65,7 @@ struct warning_kind {
      * seconds. This is the highest value that needs no warning. The alert rules
      * use the same threshold. */
     double harmless;
+    enum warning_weight weight;
 };
 
 const struct warning_kind *warning_kind_of(enum warning_code code);
@@ -93,6 +102,13 @@ const struct warning *warning_find(const struct warning_list *list,
 /* Append the warning to `line` as "CAUSE: REMEDY", and return `line` as a C
  * string. */
 const char *warning_put(const struct warning *w, struct buf *line);
+
+/* Log the warning in the form of warning_put. */
+void warning_log(const struct warning *w, const struct logger *lg);
+
+/* Remove the warnings with this code from the list, except the first `n`. */
+void warning_keep_first(struct warning_list *list, enum warning_code code,
+                        size_t n);
 
 void warning_list_release(struct warning_list *list);
 

@@ -74,34 +74,10 @@ static bool is_fresh(const struct member_clock *c, uint64_t steady)
     return steady - c->at < MEASURED_MS;
 }
 
-/* Log a warning when a member's clock drifts away from ours, and a note when
- * they agree again. */
-static void log_difference(struct kv_machine *m, struct member_clock *c,
-                           int64_t ahead)
-{
-    int64_t ms = distance(ahead, 0);
-
-    if (!c->differs && ms > CLOCKS_AGREE_MS) {
-        c->differs = true;
-        log_warn(
-            raftnode_logger(m->rn),
-            "the clock of member %s is %" PRIi64 ".%" PRIi64
-            " s %s the clock of this member: check the time on both machines",
-            raftnode_name(m->rn, c->id).text, ms / 1000, ms % 1000 / 100,
-            ahead > 0 ? "ahead of" : "behind");
-    } else if (c->differs && ms < CLOCKS_AGREE_MS / 2) {
-        c->differs = false;
-        log_info(raftnode_logger(m->rn),
-                 "the clocks of member %s and this member agree again",
-                 raftnode_name(m->rn, c->id).text);
-    }
-}
-
 void machine_report_clock(struct raftnode *rn, uint64_t id, uint64_t wall_ms,
                           uint64_t age_ms)
 {
     struct kv_machine *m = machine_of(rn);
-    int64_t ahead;
 
     if (m->times.steady_ms == NULL || wall_ms == 0) {
         return;
@@ -111,9 +87,6 @@ void machine_report_clock(struct raftnode *rn, uint64_t id, uint64_t wall_ms,
     clock->is_measured = true;
     clock->at = m->times.steady_ms(m->times.ctx);
     clock->offset = (int64_t)(wall_ms + age_ms - clock->at);
-    if (machine_clock_ahead(rn, id, &ahead)) {
-        log_difference(m, clock, ahead);
-    }
 }
 
 void machine_confirm_clock(struct raftnode *rn, uint64_t id)

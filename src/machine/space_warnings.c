@@ -9,10 +9,6 @@
 #include "src/kv/alarms.h"
 #include "src/machine/state.h"
 
-/* Once we have warned that the data is near its limit, we do not warn again
- * until it has dropped below this fraction of the limit. */
-#define AGAIN_SHARE 0.7
-
 static double share_of_limit(const struct machine_data *d)
 {
     return d->limit == 0 ? 0 : (double)d->bytes / (double)d->limit;
@@ -129,11 +125,7 @@ static bool add_alarm_and_disk(const struct raftnode *rn,
                     "an operator has activated the alarm NOSPACE, so writes "
                     "that add data are refused");
     }
-    if (raftnode_volume(rn)->plan.is_full) {
-        warning_add(list, WARNING_DISK_FULL,
-                    "no room: the disk of member %s is full",
-                    raftnode_name(rn, raftnode_id(rn)).text);
-    }
+    raftnode_warn_of_full_disk(rn, list);
     return list->n > n_before;
 }
 
@@ -175,45 +167,4 @@ void machine_explain_space(const struct raftnode *rn, char out[SPACE_TEXT_MAX])
     (void)snprintf(out, SPACE_TEXT_MAX, "%s; %s", list.items[0].cause,
                    list.items[0].remedy);
     warning_list_release(&list);
-}
-
-/* Log a warning, followed by a summary of who is using the space. The summary
- * names key prefixes and clients, so it only goes to the log. The status pages
- * can be read without a login. */
-static void log_with_use(const struct kv_machine *m, const struct warning *w)
-{
-    struct buf line = {0};
-
-    (void)warning_put(w, &line);
-    if (m->put_use != NULL) {
-        m->put_use(m->use_ctx, &line);
-    }
-    log_warn(raftnode_logger(m->rn), "%s", buf_cstr(&line));
-    buf_release(&line);
-}
-
-void space_log_warnings(struct raftnode *rn)
-{
-    struct kv_machine *m = machine_of(rn);
-    struct warning_list begun = {0};
-    struct machine_data d;
-
-    machine_get_data(rn, &d);
-    if (share_of_limit(&d) < AGAIN_SHARE) {
-        m->space.is_warned = m->space.are_leases_named = false;
-        return;
-    }
-    if (is_near_limit(&d) && !m->space.is_warned) {
-        m->space.is_warned = true;
-        add_near_limit(rn, &d, &begun);
-    }
-    if (d.is_full && !raftnode_volume(rn)->plan.is_full &&
-        has_many_leases(&d) && !m->space.are_leases_named) {
-        m->space.are_leases_named = true;
-        add_store_full(rn, &d, &begun);
-    }
-    for (size_t i = 0; i < begun.n; i++) {
-        log_with_use(m, &begun.items[i]);
-    }
-    warning_list_release(&begun);
 }

@@ -16,8 +16,4 @@ void space_add_warnings(const struct raftnode *rn, struct warning_list *list);
 /* Return advice on how to raise the data limit, such as "enlarge the disk". */
 struct errmsg space_way_to_room(const struct raftnode *rn);
 
-/* Log a warning if the data has just come close to its limit, or if leases have
- * just filled the store. */
-void space_log_warnings(struct raftnode *rn);
-
 #endif /* SRC_MACHINE_SPACE_WARNINGS_H */

@@ -18,6 +18,7 @@ enum event_kind {
     EVENT_BACK,     /* a lost member is connected again */
     EVENT_MEMBERS,  /* a member was added or removed, or its vote has changed */
     EVENT_WRITES,   /* writes had to wait */
+    EVENT_OUTAGE,   /* this node was down, or there was no majority */
     EVENT_WARNING,  /* a warning has begun */
     EVENT_RESOLVED, /* a warning has ended */
 };

@@ -43,6 +43,19 @@ bool raftnode_peer_hello(const struct raftnode *rn, uint64_t id,
 /* Return whether the member `id` is this node, or is connected to it. */
 bool raftnode_is_connected(const struct raftnode *rn, uint64_t id);
 
+/* Return whether we are connected to too few voters to elect a leader. We
+ * cannot tell whether the others are down, or whether we are cut off. So the
+ * words for this state blame nobody. */
+bool raftnode_lacks_majority(const struct raftnode *rn);
+#define NO_MAJORITY_CAUSE "this node reaches no majority of the voters"
+#define NO_MAJORITY_REMEDY                                                     \
+    "check its network, and start any members that are down"
+
+/* Add a warning to `list` if our disk is full (src/base/warning.h). */
+struct warning_list;
+void raftnode_warn_of_full_disk(const struct raftnode *rn,
+                                struct warning_list *list);
+
 /* Return the name to use for member `id` in messages. The member need not be
  * running. We forget the name when a member is removed, so get it before
  * that. */

@@ -225,6 +225,14 @@ static void explain_silent(struct waiting *w, const struct census *s,
     buf_release(&others);
 }
 
+/* Return whether our node runs, and too few voters answer. Those that do not
+ * may well be running, so we must not ask the operator to start one of them. */
+static bool is_cut_off(const struct waiting *w, const struct census *s)
+{
+    return w->rn != NULL && s->silent != NULL && s->n_voters > 0 &&
+           2 * s->n_with_data <= s->n_voters;
+}
+
 static bool has_data(const struct census *s)
 {
     return s->best != NULL &&
@@ -253,6 +261,8 @@ static void explain_no_leader(struct waiting *w, const struct census *s)
             w->all.self->name);
     } else if (needs_recovery(s)) {
         advise_recovery(w, s);
+    } else if (is_cut_off(w, s)) {
+        waiting_lack_majority(w);
     } else if (s->silent != NULL) {
         explain_silent(w, s, own);
     } else if (w->phase == PHASE_AWAY && s->n_voters == 0) {

@@ -26,6 +26,7 @@
 
 #include "proto/hello.h"
 #include "src/base/alloc.h"
+#include "src/base/crc32c.h"
 #include "src/base/flag_names.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
@@ -136,6 +137,7 @@ static void set_reason(struct waiting *w, enum waiting_cause cause,
     buf_append_str(&w->reason, text);
     if (cause == CAUSE_NONE) {
         w->waits_since = w->all.now;
+        w->n_logged = 0;
     }
     w->st.cause = cause;
     w->st.reason = buf_cstr(&w->reason);
@@ -147,6 +149,7 @@ static void reset_status(struct waiting *w, enum waiting_cause cause,
                          const char *text)
 {
     w->st = (struct waiting_status){.order = phases[w->phase].order};
+    w->n_logged = 0;
     set_reason(w, cause, text);
 }
 
@@ -166,13 +169,30 @@ static bool differ_in_words(const char *a, const char *b)
     }
 }
 
+static uint32_t sum_of(const char *text)
+{
+    return crc32c(0, text, strlen(text));
+}
+
+/* A reason can alternate between a few texts for as long as we wait. For
+ * example, a lost machine is now unreachable, and now does not answer. */
+static bool was_logged_lately(const struct waiting *w, const char *text)
+{
+    for (size_t i = 0; i < min_size(w->n_logged, LOGGED_REASONS); i++) {
+        if (w->logged[i] == sum_of(text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_news(const struct waiting *w, enum waiting_cause cause,
                     const char *text)
 {
     if (cause == CAUSE_CONFLICT) {
         return differ_in_words(w->st.reason, text);
     }
-    return strcmp(w->st.reason, text) != 0;
+    return strcmp(w->st.reason, text) != 0 && !was_logged_lately(w, text);
 }
 
 /* Log --restart-hint if the members need different settings. A rolling update
@@ -212,10 +232,21 @@ void waiting_say(struct waiting *w, enum waiting_cause cause, const char *fmt,
     xfree(text);
     if (must_log) {
         log_at(w->cfg.lg, level, "%s", w->st.reason);
+        if (!was_logged_lately(w, w->st.reason)) {
+            w->logged[w->n_logged++ % LOGGED_REASONS] = sum_of(w->st.reason);
+        }
         w->logged_level = level;
         maybe_log_restart_hint(w);
         w->log_at = w->all.now + LOG_AGAIN_MS / w->cfg.tick_ms;
     }
+}
+
+void waiting_lack_majority(struct waiting *w)
+{
+    set_reason(w, CAUSE_LEADER, NO_MAJORITY_CAUSE ": " NO_MAJORITY_REMEDY);
+    /* When the others are back, we wait briefly for their leader. That is no
+     * reason for a warning, however long the outage has lasted. */
+    w->waits_since = w->all.now;
 }
 
 /* --- this node and its directory --- */

@@ -7,7 +7,8 @@
 #include "src/server/gauge.h"
 
 #include "src/base/bounds.h"
-#include "src/base/log.h"
+#include "src/base/size_text.h"
+#include "src/base/warning.h"
 
 /* We assume that memory use grows no faster than this, and measure again before
  * it could reach the limit. */
@@ -21,8 +22,8 @@
 #define TRIM_GAIN        8
 #define TRIM_INTERVAL_MS 1000
 
-/* Memory use can cross a threshold many times a second. To keep the log quiet,
- * we only report an improvement once it has lasted this long. */
+/* Memory use can cross a threshold many times a second. So we keep warning
+ * until there has been enough memory for this long. */
 #define CALM_MS 3000
 
 /* Clients must leave this much memory free, or 1/HEADROOM_SHARE of the total if
@@ -90,37 +91,29 @@ static void set_limits(struct gauge *g, struct gauge_counts counts)
     }
 }
 
-static void report_level(const struct gauge *g, struct gauge_counts counts)
-{
-    if (g->level == GAUGE_ENOUGH) {
-        log_info(g->lg, "there is enough memory again");
-        return;
-    }
-    log_warn(g->lg,
-             "memory is short, so %s: of %" PRIu64
-             " bytes, the store takes %" PRIu64 ", the log %" PRIu64
-             ", clients %" PRIu64 ", and buffers or other processes %" PRIu64
-             "; if this lasts, give the node more memory",
-             g->level == GAUGE_SHORT ? "the largest clients wait"
-                                     : "writes that add data are refused",
-             g->budget->memory, counts.store, counts.log, counts.clients,
-             g->uncounted);
-}
-
 void gauge_update(struct gauge *g, struct gauge_counts counts, uint64_t now_ms)
 {
     if (now_ms >= g->measure_ms) {
         measure_and_trim(g, counts.store + counts.log + counts.clients, now_ms);
     }
     set_limits(g, counts);
-    bool has_calmed =
-        g->level < g->logged && now_ms >= g->logged_seen_ms + CALM_MS;
-
-    if (g->level > g->logged || has_calmed) {
-        g->logged = g->level;
-        report_level(g, counts);
+    g->counts = counts;
+    if (g->level != GAUGE_ENOUGH) {
+        g->short_until_ms = now_ms + CALM_MS;
     }
-    if (g->level == g->logged) {
-        g->logged_seen_ms = now_ms;
+    g->is_warning = now_ms < g->short_until_ms;
+}
+
+void gauge_add_warning(const struct gauge *g, struct warning_list *list)
+{
+    if (g->is_warning) {
+        warning_add(list, WARNING_MEMORY_SHORT,
+                    "memory is short (of %s, the store takes %s, the log %s, "
+                    "clients %s, and buffers or other processes %s)",
+                    size_text_of(g->budget->memory).text,
+                    size_text_of(g->counts.store).text,
+                    size_text_of(g->counts.log).text,
+                    size_text_of(g->counts.clients).text,
+                    size_text_of(g->uncounted).text);
     }
 }

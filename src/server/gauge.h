@@ -21,7 +21,7 @@
 
 #include "src/server/budget.h"
 
-struct logger;
+struct warning_list;
 
 /* Clients and the store stop growing when this much of the memory is in use. We
  * leave the rest for the program's code, the page cache, and any growth between
@@ -48,20 +48,20 @@ enum gauge_level {
     GAUGE_EXHAUSTED, /* the store must not grow */
 };
 
-/* To initialize a gauge, set the first three fields and zero the rest. All
+/* To initialize a gauge, set the first two fields and zero the rest. All
  * sizes are in bytes. */
 struct gauge {
     struct gauge_system system;
     const struct budget *budget; /* borrowed; may change between updates */
-    const struct logger *lg;
 
-    uint64_t resident;        /* result of the last measurement */
-    uint64_t uncounted;       /* the part of `resident` that nobody counted */
-    uint64_t measure_ms;      /* time of the next measurement */
-    uint64_t trimmed_ms;      /* when we last called system.trim */
-    uint64_t least_uncounted; /* lowest `uncounted` since the last trim */
-    enum gauge_level logged;  /* the last level that we logged */
-    uint64_t logged_seen_ms;  /* when we were last at the level `logged` */
+    uint64_t resident;          /* result of the last measurement */
+    uint64_t uncounted;         /* the part of `resident` that nobody counted */
+    uint64_t measure_ms;        /* time of the next measurement */
+    uint64_t trimmed_ms;        /* when we last called system.trim */
+    uint64_t least_uncounted;   /* lowest `uncounted` since the last trim */
+    struct gauge_counts counts; /* as of the last update */
+    uint64_t short_until_ms;    /* until when we warn that memory is short */
+    bool is_warning;
 
     /* The results of gauge_update. */
     enum gauge_level level;
@@ -72,5 +72,8 @@ struct gauge {
 /* Recompute the limits, and measure the memory first if a measurement is due.
  * Call this in every turn of the event loop. */
 void gauge_update(struct gauge *g, struct gauge_counts counts, uint64_t now_ms);
+
+/* Add a warning to `list` if memory is short, or was so a moment ago. */
+void gauge_add_warning(const struct gauge *g, struct warning_list *list);
 
 #endif /* SRC_SERVER_GAUGE_H */

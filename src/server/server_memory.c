@@ -123,7 +123,6 @@ void server_memory_init(struct server *s)
     s->gauge = (struct gauge){
         .system = {.ctx = s, .resident = resident, .trim = return_free_pages},
         .budget = &s->budget,
-        .lg = s->lg,
     };
 }
 

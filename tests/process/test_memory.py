@@ -53,7 +53,7 @@ class Memory(unittest.TestCase):
                 node.wait(lambda: metric(node, "resident_bytes") > leaked, "the leak to show")
             self.assertGreater(metric(node, "uncounted_bytes"), 100 * MiB)
             self.assertLess(metric(node, "resident_bytes"), 123 * MiB)
-            node.wait_said("memory is short, so writes that add data are refused")
+            node.wait_said("memory is short (of 128.0 MiB, the store takes ")
             refusal = node.put("/new", b"1")
             self.assertEqual(refusal.status, 507)
             self.assertIn(b"memory", refusal.body)

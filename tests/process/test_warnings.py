@@ -8,8 +8,13 @@ import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
+import clock
 from cluster import Cluster, wait_for
 from test_key_commands import run, url_of
+
+
+def prepare():
+    clock.prepare()
 
 
 def details_of(node):
@@ -52,7 +57,8 @@ class Warnings(unittest.TestCase):
             self.assertEqual(c[1].status()["warnings"], [line_of(near)])
             self.assertEqual(json.loads(run("status", url, "--json"))["warnings"],
                              ["members 1, 2, 3: " + line_of(near)])
-            c[1].wait_said(near["remedy"])
+            c[1].wait_said(line_of(near))
+            self.assertIn(("warning", near["cause"]), events_of(c[1]))
 
             refused = c[1].put("/large", value * 4)
             large = details_of(c[1])["large_write_refused"]
@@ -91,6 +97,26 @@ class Events(unittest.TestCase):
             page = json.loads(witness.get("/", headers=accept).body)
             self.assertIn(lost[1], [event["text"] for event in page["events"]])
             self.assertIsInstance(json.loads(witness.page("/status?minutes").body)["minutes"], list)
+
+    def test_outage_is_among_the_events_of_every_node(self):
+        def outages(node):
+            return [text.split(" for ")[0] for kind, text in events_of(node) if kind == "outage"]
+
+        with clock.TimedCluster(3) as c:
+            c.wait_ready()
+            c.pass_time(1)
+            c[1].kill()
+            c[2].kill()
+            c.hurry_until(lambda: c[3].said("reaches no majority"), "the survivor to notice")
+            c.pass_time(30)
+            c[1].start(wait=False)
+            c[2].start(wait=False)
+            c.hurry_until(c.leader, "a leader")
+            for node in c[1], c[2]:
+                wait_for(lambda: outages(node)[-2:] == ["this node was down or unreachable", "the cluster had no majority"],
+                         "the outage at a node that was down")
+            wait_for(lambda: outages(c[3])[-1] == "this node reached no majority", "the outage at the survivor")
+            self.assertEqual(len(c[3].said("reaches no majority")), 1)
 
 
 class FakeNode(BaseHTTPRequestHandler):

@@ -19,6 +19,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/fatal.h"
+#include "src/base/warning.h"
 #include "src/host/fence.h"
 #include "src/lib/member/future.h"
 #include "src/net/http.h"
@@ -287,10 +288,26 @@ static void on_broken(struct host *h, const char *why)
     (void)uv_async_send(&m->wake);
 }
 
+/* A member has no status page, so only its log can show this warning. */
+static void log_full_disk(struct etcdraft_member *m)
+{
+    struct warning_list list = {0};
+
+    raftnode_warn_of_full_disk(m->host.node, &list);
+    if (list.n > 0 && !m->is_disk_full) {
+        warning_log(&list.items[0], &m->lg);
+    } else if (list.n == 0 && m->is_disk_full) {
+        log_info(&m->lg, "the disk has space again, and writes continue");
+    }
+    m->is_disk_full = list.n > 0;
+    warning_list_release(&list);
+}
+
 static void on_upkeep(struct host *h)
 {
     struct etcdraft_member *m = member_of(h);
 
+    log_full_disk(m);
     if (m->tls != NULL && uv_now(h->loop) >= m->refresh_at_ms) {
         m->refresh_at_ms = uv_now(h->loop) + REFRESH_MS;
         m->tls->refresh(m->tls_ctx, h->net);

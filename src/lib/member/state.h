@@ -81,6 +81,7 @@ struct etcdraft_member {
      * only valid during etcdraft_member_open. */
     struct etcdraft_member_options o;
     struct logger lg;
+    bool is_disk_full; /* we have logged that it is */
 
     /* These fields are derived from the options. The URLs start with http:// or
      * https://. */

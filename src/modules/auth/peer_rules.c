@@ -149,7 +149,6 @@ static void decide(struct peer_rules *p)
     char *why = xasprintf("%s: %s", p->cause.text, p->remedy.text);
 
     access_suspend(p->o.access, why);
-    log_warn(lg, "%s", why);
     xfree(why);
     if (!was_suspended) {
         /* We have let in the requests that wait for a leader. */
@@ -257,10 +256,6 @@ static void compare(struct peer_rules *p, uint64_t now_ms)
     } else if (p->agreed_ms == 0) {
         p->agreed_ms = now_ms; /* this is the first tick */
     } else if (now_ms - p->agreed_ms >= PATIENCE_MS) {
-        if (p->difference.text[0] == '\0') {
-            log_warn(raftnode_logger(p->o.node), "%s: %s", found.text,
-                     warning_kind_of(WARNING_ACCESS_RULES_DIFFER)->remedy);
-        }
         p->difference = found;
     }
 }

@@ -6,11 +6,10 @@
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
 #include "src/base/member_name.h"
+#include "src/modules/pages/absences.h"
 #include "src/node/events.h"
 #include "src/node/roster.h"
 #include "src/node/services.h"
-
-/* --- the leader and the members --- */
 
 enum seen_contact {
     SEEN_NEVER, /* not connected since this node started */
@@ -25,6 +24,8 @@ struct seen_member {
     struct member_name name;
     bool votes;
     enum seen_contact contact;
+    bool was_lost;
+    struct period absence; /* the last one, if was_lost is set */
 };
 
 static void tell_of_leader(struct chronicle *c, const struct raftnode *rn)
@@ -81,12 +82,15 @@ static struct seen_member *meet_member(struct chronicle *c,
 }
 
 static void tell_of_member(struct chronicle *c, const struct raftnode *rn,
-                           uint64_t id)
+                           uint64_t id, int64_t now_ms)
 {
     struct seen_member *m = meet_member(c, rn, id);
     bool votes = id_list_contains(raftnode_voters(rn), id);
     bool is_connected = raftnode_is_connected(rn, id);
 
+    if (m->contact == SEEN_LOST) {
+        m->absence.end_ms = now_ms;
+    }
     if (votes == m->votes && is_connected == (m->contact == SEEN_CONNECTED)) {
         return;
     }
@@ -105,65 +109,39 @@ static void tell_of_member(struct chronicle *c, const struct raftnode *rn,
         events_record(rn, EVENT_LOST, "lost the connection with member %s",
                       m->name.text);
         m->contact = SEEN_LOST;
+        m->was_lost = true;
+        m->absence = (struct period){now_ms, now_ms};
     }
 }
 
-void chronicle_look_at_members(struct chronicle *c, const struct raftnode *rn)
+void chronicle_look_at_members(struct chronicle *c, const struct raftnode *rn,
+                               int64_t now_ms)
 {
     const struct roster *roster = raftnode_roster(rn);
     const char *why;
 
     tell_of_removals(c, rn);
     for (size_t i = 0; i < roster_size(roster); i++) {
-        tell_of_member(c, rn, roster_at(roster, i).id);
+        tell_of_member(c, rn, roster_at(roster, i).id, now_ms);
     }
     tell_of_leader(c, rn);
     c->is_settled = c->is_settled || raftnode_healthy(rn, &why);
 }
 
-/* --- the warnings --- */
-
-/* Return whether we have to log this warning ourselves. Most warnings are
- * logged where they arise, or summarize earlier log lines. These three are only
- * detected when we poll for them. */
-static bool is_news_to_the_log(enum warning_code code)
+void chronicle_put_absences(const struct chronicle *c, int64_t now_ms,
+                            struct buf *b)
 {
-    return code == WARNING_BACKUP_OLD ||
-           code == WARNING_CONNECTIONS_NEAR_LIMIT ||
-           code == WARNING_WRITES_PENDING;
-}
+    for (size_t i = 0; i < c->n_members; i++) {
+        const struct seen_member *m = &c->members[i];
 
-static void tell_of_warning(const struct raftnode *rn, const struct warning *w)
-{
-    struct buf line = {0};
-
-    events_record(rn, EVENT_WARNING, "%s", w->cause);
-    if (is_news_to_the_log(w->code)) {
-        log_warn(raftnode_logger(rn), "%s", warning_put(w, &line));
-    }
-    buf_release(&line);
-}
-
-void chronicle_look_at_warnings(struct chronicle *c, const struct raftnode *rn,
-                                struct warning_list now)
-{
-    for (enum warning_code code = 0; code < N_WARNING_CODES; code++) {
-        const struct warning *was = warning_find(&c->warnings, code);
-        const struct warning *is = warning_find(&now, code);
-
-        if (is != NULL && was == NULL) {
-            tell_of_warning(rn, is);
-        } else if (is == NULL && was != NULL) {
-            events_record(rn, EVENT_RESOLVED, "no longer reported: %s",
-                          was->cause);
+        if (m->was_lost) {
+            buf_append_byte(b, ',');
+            absence_put(b, m->id, m->absence, now_ms);
         }
     }
-    warning_list_release(&c->warnings);
-    c->warnings = now;
 }
 
 void chronicle_release(struct chronicle *c)
 {
     xfree(c->members);
-    warning_list_release(&c->warnings);
 }

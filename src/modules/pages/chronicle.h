@@ -1,7 +1,7 @@
 /* Watches the node's state, and records its changes as events
  * (src/node/events.h).
  *
- * We remember the leader, the members and the warnings from our last check, and
+ * We remember the leader and the members from our last check, and
  * record an event for each difference. That way, the code that causes a change
  * does not have to report it. If a state comes and goes between two checks, we
  * record nothing. */
@@ -9,7 +9,7 @@
 #ifndef SRC_MODULES_PAGES_CHRONICLE_H
 #define SRC_MODULES_PAGES_CHRONICLE_H
 
-#include "src/base/warning.h"
+#include "src/base/buf.h"
 
 struct raftnode;
 
@@ -22,18 +22,17 @@ struct chronicle {
     struct seen_member *members; /* owned */
     size_t n_members;
     size_t members_cap;
-    struct warning_list warnings;
 };
 
 /* Record an event for each change to the leader or the members since the last
- * call. */
-void chronicle_look_at_members(struct chronicle *c, const struct raftnode *rn);
+ * call. `now_ms` comes from a monotonic clock. */
+void chronicle_look_at_members(struct chronicle *c, const struct raftnode *rn,
+                               int64_t now_ms);
 
-/* Record an event for each kind of warning that has appeared or cleared since
- * the last call. We also log new warnings that are not logged anywhere else.
- * Takes ownership of `now`. */
-void chronicle_look_at_warnings(struct chronicle *c, const struct raftnode *rn,
-                                struct warning_list now);
+/* Append the last absence of each member that we have ever lost (absences.h).
+ * Each begins with a comma. */
+void chronicle_put_absences(const struct chronicle *c, int64_t now_ms,
+                            struct buf *b);
 
 void chronicle_release(struct chronicle *c);
 

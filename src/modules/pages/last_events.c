@@ -10,6 +10,7 @@ static const char *const kind_names[] = {
     [EVENT_LOST] = "lost",       [EVENT_BACK] = "back",
     [EVENT_MEMBERS] = "members", [EVENT_WRITES] = "writes",
     [EVENT_WARNING] = "warning", [EVENT_RESOLVED] = "resolved",
+    [EVENT_OUTAGE] = "outage",
 };
 
 void last_events_add(struct last_events *all, uint64_t now_ms,

@@ -59,9 +59,6 @@ static void add_lasting(const struct warning_facts *before,
                     "there is no connection with member %s",
                     now->disconnected_name.text);
     }
-    if (now->is_memory_short && before->is_memory_short) {
-        warning_add(list, WARNING_MEMORY_SHORT, "memory is short");
-    }
     if (is_harmful(WARNING_WRITES_PENDING, (double)pending)) {
         warning_add(list, WARNING_WRITES_PENDING,
                     "%" PRIu64 " writes are waiting", now->pending_writes);

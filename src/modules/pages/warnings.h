@@ -31,7 +31,6 @@ struct warning_facts {
     uint64_t pending_writes;
     uint64_t disconnected; /* id of a member that we cannot reach, or 0 */
     struct member_name disconnected_name;
-    bool is_memory_short;
     bool is_corrupt; /* this member has a CORRUPT alarm */
 };
 

@@ -26,7 +26,10 @@
 #include "src/node/policy/hung_disk.h"
 
 #include "src/base/bounds.h"
+#include "src/base/size_text.h"
+#include "src/base/warning.h"
 #include "src/node/propose.h"
+#include "src/node/services.h"
 #include "src/node/state.h"
 
 /* A disk that writes fewer bytes per second counts as hanging. */
@@ -129,18 +132,18 @@ static void log_hung_disk(struct raftnode *rn, bool is_hung)
     }
 }
 
-static void log_full_disk(struct raftnode *rn)
+void raftnode_warn_of_full_disk(const struct raftnode *rn,
+                                struct warning_list *list)
 {
-    const struct volume_use *use = &rn->disk.volume->use;
+    const struct volume *v = rn->disk.volume;
 
-    if (rn->writer.is_full) {
-        log_error(rn->lg,
-                  "the disk is full, so writes are refused or wait: the log "
-                  "takes %" PRIu64 " bytes, and the snapshots %" PRIu64
-                  "; free space on the volume, or delete keys",
-                  use->log, use->snapshots);
-    } else {
-        log_info(rn->lg, "the disk has space again, and writes continue");
+    if (v->plan.is_full) {
+        warning_add(list, WARNING_DISK_FULL,
+                    "no room: the disk is full on member %s (its log takes "
+                    "%s, and its snapshots %s)",
+                    raftnode_name(rn, rn->id).text,
+                    size_text_of(v->use.log).text,
+                    size_text_of(v->use.snapshots).text);
     }
 }
 
@@ -150,10 +153,6 @@ void hung_disk_tick(struct raftnode *rn)
 
     if (rn->disk.is_in_place != NULL) {
         rn->writer.is_gone = !rn->disk.is_in_place(rn->disk.ctx);
-    }
-    if (rn->writer.is_full != rn->disk.volume->plan.is_full) {
-        rn->writer.is_full = !rn->writer.is_full;
-        log_full_disk(rn);
     }
     is_hung = is_slow(rn) && !rn->writer.is_gone;
     if (is_hung != rn->writer.is_hung) {

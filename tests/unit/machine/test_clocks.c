@@ -184,7 +184,7 @@ TEST(test_retention)
     assert_int_equal(clocks_slowest(machine_of(n->node)), T0 + 600);
 }
 
-TEST(test_warnings)
+TEST(test_difference_to_another_member)
 {
     struct sim_node *n = start(2);
     uint64_t other = sim_other(n->id);
@@ -192,18 +192,12 @@ TEST(test_warnings)
 
     assert_false(machine_clock_ahead(n->node, other, &ahead));
     report(n, (const int64_t[]){0});
-    assert_string_equal(n->last_error, "");
     report(n, (const int64_t[]){-3});
-    assert_contains(n->last_error, "is 3.0 s behind the clock of this member");
     assert_true(machine_clock_ahead(n->node, other, &ahead));
     assert_int_equal(ahead, -3000);
-    n->last_error[0] = '\0';
-    report(n, (const int64_t[]){-3});
-    assert_string_equal(n->last_error, "");
-    report(n, (const int64_t[]){0});
     report(n, (const int64_t[]){4});
-    assert_contains(n->last_error,
-                    "is 4.0 s ahead of the clock of this member");
+    assert_true(machine_clock_ahead(n->node, other, &ahead));
+    assert_int_equal(ahead, 4000);
     pass(61); /* no probe was answered for a minute */
     assert_false(machine_clock_ahead(n->node, other, &ahead));
 }

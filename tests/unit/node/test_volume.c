@@ -248,10 +248,9 @@ TEST(test_volume_that_another_program_fills_and_frees)
     assert_int_equal(put(1, 0, 100), 0);
     fill_volume(1);
     sim_run(c, 2);
-    assert_contains(c->nodes[1].last_error, "the disk is full");
     assert_true(status_of(1).is_disk_full);
     assert_int_equal(put(1, 0, 1), ERR_NO_SPACE);
-    assert_explains(1, "the disk of member 1 is full");
+    assert_explains(1, "the disk is full on member 1");
     sim_expect(c, 1, "/k0", value_of(100));
     assert_int_equal(delete_all(1), 0);
     set_volume(1, VOLUME);

@@ -30,7 +30,6 @@ TEST(test_thresholds)
         {{.connections = 91, .connection_limit = 100},
          "91 % of the connections"},
         {{.is_corrupt = true}, "CORRUPT"},
-        {{.is_memory_short = true}, "memory is short"},
         {{.disconnected = 2, .disconnected_name = {"db2"}},
          "no connection with member db2"},
         {{.pending_writes = 1000}, NULL},
@@ -58,8 +57,7 @@ TEST(test_thresholds)
 
 TEST(test_brief_states_are_harmless)
 {
-    struct warning_facts now = {
-        .disconnected = 2, .pending_writes = 5000, .is_memory_short = true};
+    struct warning_facts now = {.disconnected = 2, .pending_writes = 5000};
     struct warnings w = {0};
 
     warnings_sample(&w, &now, 1);

@@ -22,6 +22,15 @@ TEST(test_node_with_a_leader_asks_the_others_only_at_its_start)
     expect(WAITING_OPEN, "", "");
 }
 
+TEST(test_node_that_is_cut_off_names_nobody)
+{
+    start_running(false);
+    others[1].state = others[3].state = 0;
+    run(10 * TIMEOUT);
+    expect(WAITING_OPEN, "leader", "this node reaches no majority");
+    assert_null(strstr(st->reason, "db"));
+}
+
 TEST(test_failing_disk_ends_the_process)
 {
     put_data(2, URL(2));
