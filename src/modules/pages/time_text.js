@@ -1,7 +1,7 @@
 /* Parses the times that users type. We accept the same forms as the command line does
  * (src/os/time_text.h):
  *
- *    14:02  14:02:30  14:02+01:00       today, or yesterday if it is not that late yet
+ *    9:30  14:02:30  14:02+01:00        today, or yesterday if it is not that late yet
  *    2026-12-21  2026-12-21 14:02       also 2026-12-21T14:02:30Z
  *    10m  1h30m  2d  10m ago            a time before now
  *    13:40 to 13:50                     a time range
@@ -36,7 +36,7 @@ function parseAge(text, now) {
 function parseTime(text, now) {
     const [, date, time = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[Tt ](.+))?$/.exec(text) ?? [text, undefined, text];
     const [found, hours, minutes, seconds = 0, zone, sign, zoneHours = 0, zoneMinutes = 0] =
-        /^(\d\d):(\d\d)(?::(\d\d)(?:[.,]\d+)?)?(?: ?([Zz]|([+-])(\d\d):?(\d\d)?))?$/.exec(time) ?? [];
+        /^(\d\d?):(\d\d)(?::(\d\d)(?:[.,]\d+)?)?(?: ?([Zz]|([+-])(\d\d):?(\d\d)?))?$/.exec(time) ?? [];
     const ofDay = 3600 * hours + 60 * minutes + Number(seconds);
     const east = (sign === '-' ? -60 : 60) * (60 * zoneHours + Number(zoneMinutes));
 
@@ -66,8 +66,9 @@ function parseTime(text, now) {
 function parseStretch(text, now) {
     const [from, to = 'now'] = text.trim().split(/ +(?:to|-|–) +/);
     const begin = parseTime(from, now);
-    const end = to === 'now' ? null : parseTime(to, /^\d\d:/.test(to) ? begin + DAY - 1 : now);
+    const end = to === 'now' ? null : parseTime(to, /^\d\d?:/.test(to) ? begin + DAY - 1 : now);
+    const padded = (time) => time.replace(/^(?=\d:)/, '0');
 
     /* Refuse "13:50 to 13:40" if its end, on the next day, is still in the future. */
-    return end === null || (end > begin && !(end > now && to < from)) ? [begin, end] : [NaN, null];
+    return end === null || (end > begin && !(end > now && padded(to) < padded(from))) ? [begin, end] : [NaN, null];
 }
