@@ -98,16 +98,33 @@ static void put_cut(struct buf *b, struct bytes line, bool is_whole)
     }
 }
 
+/* Like put_cut, but if the line ends with a blank, we escape that blank. It
+ * could be all that has changed. */
+static void put_to_end(struct buf *b, struct bytes line, bool is_whole)
+{
+    put_cut(b, line, is_whole);
+    if (line.len > 0 && b->data[b->len - 1] == ' ') {
+        b->len--;
+        buf_append_str(b, "\\x20");
+    }
+}
+
+static bool ends_line(struct bytes v)
+{
+    return v.len > 0 && v.data[v.len - 1] == '\n';
+}
+
 struct diff {
     struct buf *out;
     size_t n;
     bool is_whole;
+    bool has_both; /* neither value is empty */
 };
 
 static void put_line(void *arg, enum line_diff_kind kind, struct bytes line)
 {
     struct diff *d = arg;
-    bool has_end = line.len > 0 && line.data[line.len - 1] == '\n';
+    bool has_end = ends_line(line);
 
     if (!d->is_whole && d->n++ >= DIFF_LINES) {
         return;
@@ -117,16 +134,41 @@ static void put_line(void *arg, enum line_diff_kind kind, struct bytes line)
         return;
     }
     buf_printf(d->out, "    %c ", (char)kind);
-    put_cut(d->out, (struct bytes){line.data, line.len - has_end}, d->is_whole);
+    line.len -= has_end;
+    if (kind == LINE_SAME) {
+        put_cut(d->out, line, d->is_whole);
+    } else {
+        put_to_end(d->out, line, d->is_whole);
+    }
     buf_append_byte(d->out, '\n');
+    if (!has_end && d->has_both) {
+        buf_append_str(d->out, "    \\ no line feed at the end\n");
+    }
+}
+
+static struct bytes with_line_feed(struct buf *b, struct bytes v)
+{
+    buf_append(b, v.data, v.len);
+    buf_append_byte(b, '\n');
+    return buf_bytes(b);
 }
 
 static void put_diff(struct buf *b, struct bytes before, struct bytes after,
                      bool is_whole)
 {
-    struct diff d = {.out = b, .is_whole = is_whole};
+    struct diff d = {.out = b,
+                     .is_whole = is_whole,
+                     .has_both = before.len > 0 && after.len > 0};
+    struct buf copies[2] = {{0}};
 
+    /* A missing last line feed is only worth a remark if it has changed. */
+    if (d.has_both && !ends_line(before) && !ends_line(after)) {
+        before = with_line_feed(&copies[0], before);
+        after = with_line_feed(&copies[1], after);
+    }
     line_diff(before, after, CONTEXT, put_line, &d);
+    buf_release(&copies[0]);
+    buf_release(&copies[1]);
     if (d.n > DIFF_LINES) {
         buf_printf(b, "    ... %zu more lines; --json has all\n",
                    d.n - DIFF_LINES);
@@ -149,8 +191,14 @@ static void put_difference(struct buf *b, struct bytes v, size_t first,
         to++;
     }
     buf_append_str(b, from > 0 ? "..." : "");
-    put_cut(b, (struct bytes){v.data + from, to - from}, is_whole);
-    buf_append_str(b, to < v.len ? "..." : "");
+    struct bytes part = {v.data + from, to - from};
+
+    if (to < v.len) {
+        put_cut(b, part, is_whole);
+        buf_append_str(b, "...");
+    } else {
+        put_to_end(b, part, is_whole);
+    }
 }
 
 static void put_long_lines(struct buf *b, struct bytes before,
@@ -180,7 +228,7 @@ static void put_short(struct buf *b, struct bytes v, bool is_whole)
     if (v.len == 0) {
         buf_append_str(b, "(empty)");
     }
-    put_cut(b, v, is_whole);
+    put_to_end(b, v, is_whole);
 }
 
 static void put_bytes_changed(struct buf *b, const struct change_line *l)

@@ -63,6 +63,22 @@ TEST(test_changes_as_text)
           T "-       /a  deleted:\n    - a\n    - b\n");
 }
 
+#define CHANGE(before, after)                                                  \
+    J "\"key\":\"/a\",\"before\":\"" before "\",\"value\":\"" after "\"}"
+#define NO_END "    \\ no line feed at the end\n"
+
+TEST(test_changes_that_are_hard_to_see)
+{
+    check(CHANGE("a\\n", "a"), T "-       /a\n    - a\n    + a\n" NO_END);
+    check(CHANGE("a\\nb", "a\\nb\\n"),
+          T "-       /a\n      a\n    - b\n" NO_END "    + b\n");
+    check(CHANGE("a", "a\\nb"), T "-       /a\n      a\n    + b\n");
+    check(CHANGE("a\\r\\n", "a\\n"), T "-       /a\n    - a\\r\n    + a\n");
+    check(CHANGE("a\\nb \\n", "a  \\nb \\n"),
+          T "-       /a\n    - a\n    + a \\x20\n      b \n");
+    check(CHANGE("1", "1 "), T "-       /a  1 -> 1\\x20\n");
+}
+
 TEST(test_keys_that_an_undo_keeps)
 {
     check(J "\"by\":\"ben\",\"key\":\"/a\",\"value\":\"1\",\"kept\":true}",
