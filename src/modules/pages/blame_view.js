@@ -62,6 +62,15 @@ function pairAt(versions, i) {
 }
 const linesOfPair = async (pair) => (pair === undefined ? '' : (await readable(pair.value, true)).text);
 
+/* Returns the texts of two pairs. Formatting or unpacking can hide all that differs between the values.
+ * We then return them as they are stored. */
+async function textsToCompare(before, after) {
+    const texts = await Promise.all([before, after].map(linesOfPair));
+
+    return texts[0] !== texts[1] || before === undefined || after === undefined || before.value === after.value ? texts
+        : [before, after].map(({value}) => textOf(value) ?? hexOf(value, 16));
+}
+
 /* Finds out which version wrote each line of version `i`. Lines that are older than all readable
  * versions get {before} instead. We redraw as soon as we know which lines version `i` wrote itself. */
 async function findWriters(versions, i) {
@@ -256,7 +265,7 @@ async function showDifference() {
     const isShown = () => chosen === shownPair && past === moment && chosen.selected === selected;
     const compared = await findCompared();
     const {versions, newest, before, after} = compared;
-    const texts = await Promise.all([before, after].map(linesOfPair));
+    const texts = await textsToCompare(before, after);
     const isMoment = selected === null && moment.last === null;
     const present = isMoment ? after : (await read(shownPair.key)).pair;
 
@@ -270,7 +279,7 @@ async function showDifference() {
     /* We do not offer to restore a key that has a lease. If it is a lock, it would come back without
      * the lease and be held forever. */
     const expires = [before, after].some((pair) => (pair?.lease ?? '0') !== '0');
-    const hunks = isSame || isUnknown ? [] : hunksOf(diffLines(...texts));
+    const hunks = isSame || isUnknown ? [] : hunksOf(visibleDiff(...texts));
     const draw = () => {
         drawLines($('difference'), hunks, versions.writers.get(newest) ?? []);
         if ($('blame').open) {

@@ -36,13 +36,14 @@ function keptLogin() {
     return kept?.id === undefined || kept.id === readItem('localStorage') ? kept : null;
 }
 
+const LINK_WITH_TOKEN = /^#token=([0-9a-f]+)$/;
 const withoutPlace = () => location.pathname + location.search;
 
 /* `raftexample view` prints a link with its token. We take the token out of the address, so that a copied
  * link does not give it away. Any site can make such a link, so its login gets no id, and does not reach
  * other windows. */
 function loginOfLink() {
-    const token = /^#token=([0-9a-f]+)$/.exec(location.hash)?.[1];
+    const token = LINK_WITH_TOKEN.exec(location.hash)?.[1];
 
     if (token === undefined) {
         return null;

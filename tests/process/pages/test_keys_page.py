@@ -53,6 +53,19 @@ class Fields(unittest.TestCase):
 
 class Keys(Page):
     @on_both_clusters
+    def test_more_keeps_the_previews(self):
+        for first in range(0, 300, 100):
+            self.node.call("kv/txn", success=[{"request_put": {"key": b"/%03d" % i, "value": b"v"}} for i in range(first, first + 100)])
+        self.open()
+        n_previews = "[...document.querySelectorAll('#tree .note')].filter((note) => note.textContent === 'v').length"
+        wait_for(lambda: self.browser.run(n_previews) == 200, "the first previews")
+        self.browser.run("window.fewest = 200; new MutationObserver(() => { fewest = Math.min(fewest, %s); })"
+                         ".observe(document.querySelector('#tree'), {subtree: true, childList: true})" % n_previews)
+        self.choose("more")
+        wait_for(lambda: self.browser.run(n_previews) == 300, "all previews")
+        self.assertEqual(self.browser.run("fewest"), 200)
+
+    @on_both_clusters
     def test_tree_follows_changes(self):
         for key in ("/app/a", "/app/b/c", "/z"):
             self.node.put(key, "v")

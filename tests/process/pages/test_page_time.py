@@ -8,7 +8,7 @@ import time
 
 import clock
 from cluster import ROOT, wait_for
-from keys_page import Page
+from keys_page import Page, on_both_clusters
 
 prepare = clock.prepare
 
@@ -166,6 +166,58 @@ class Stretch(Page):
         wait_for(lambda: self.browser.run("location.hash") == "#key=/a", "the URL of the value")
         self.browser.run("location.hash += '&version=999'")
         self.wait_text("#message", "This node has no version of this key with revision 999.")
+
+    def write_twice(self):
+        """Return the second between two values of /a."""
+        self.node.put("/a", "old")
+        second = self.next_second()
+        self.node.put("/a", "new")
+        return second
+
+    @on_both_clusters
+    def test_hour_with_one_digit(self):
+        second = self.write_twice()
+        self.open()
+        self.wait_rows("/a")
+        self.go("9:%s%+03d:00" % (time.strftime("%M:%S", time.gmtime(second)), 9 - time.gmtime(second).tm_hour))
+        self.wait_changes("/a|%s|old → new" % ("root" if self.has_secret else ""))
+
+    @on_both_clusters
+    def test_link_that_was_escaped(self):
+        self.open("#key=%2Fa&at=" + link_time(self.write_twice()).replace(":", "%3A").replace("Z", "%2B00%3A00"))
+        self.wait_text("#moment", "As it was at ")
+        self.wait_value("old")
+        self.assertEqual(self.text("#message"), "")
+
+    @on_both_clusters
+    def test_link_that_cannot_be_read(self):
+        at = link_time(self.write_twice())
+        for part, why in (("at=noon", "it is not a time"), ("at=1", "it is not a time"), ("at=2999-01-01", "it is in the future"),
+                          ("version=3x", "it is not a revision"), ("at=%s&until=soon" % at, "it is not a time"),
+                          ("until=" + at, "the link has no earlier time"), ("time=" + at, "it does not know that part")):
+            with self.subTest(part):
+                self.open("#key=/a&" + part)
+                self.wait_text("#message", 'ignores "%s" in the link, because %s' % (part.split("&")[-1], why))
+
+    @on_both_clusters
+    def test_changes_that_are_hard_to_see(self):
+        end = "(the line feed at the end)"
+        cases = (("a\nb\n", "a\nb", ["-" + end]), ("1", "1\n", ["+" + end]), ('{"a":1}', '{"a":1}\n', ["+" + end]),
+                 ("a\r\nb\n", "a\nb\n", ["-a\\r", "+a"]), ("a\nb\n", "a \nb\t\n", ["-a", "+a\u2423", "-b", "+b\\t"]),
+                 ('{"a":1}', '{"a": 1}', ['-{"a":1}', '+{"a": 1}']), ("a b", "a\u00a0b", ["-a b", "+a\\u{a0}b"]))
+        for i, (before, after, _) in enumerate(cases):
+            self.node.put("/%d" % i, before)
+            self.node.put("/%d" % i, after)
+        changed = ("[...document.querySelectorAll('#difference :is(.minus, .plus)')]"
+                   ".map((row) => row.querySelector('.sign').textContent + row.querySelector('.text').textContent)")
+        for i, (_, after, rows) in enumerate(cases):
+            with self.subTest(after):
+                self.open("#key=/%d&version=latest" % i)
+                self.wait_text("#title", "/%d" % i)
+                wait_for(lambda want=rows: self.is_shown("#difference") and self.browser.run(changed) == want, rows)
+        self.node.put("/1", "1")
+        self.open("#")
+        self.wait_text("#latest", "only the line end")
 
     def mouse(self, kind, place):
         self.browser.call("Input.dispatchMouseEvent", type=kind, x=place[0], y=place[1], button="left", clickCount=1)
@@ -330,6 +382,9 @@ class Stretch(Page):
         tables["UTC"] += [["13:40 to 13:50", defined["NOW"], "2026-12-23T13:40:00Z to 2026-12-23T13:50:00Z"],
                           ["23:50 to 00:10", defined["NOW"], "2026-12-22T23:50:00Z to 2026-12-23T00:10:00Z"],
                           ["2026-12-21 13:40 to 13:50", defined["NOW"], "2026-12-21T13:40:00Z to 2026-12-21T13:50:00Z"],
+                          ["9:30 to 15:00", defined["NOW"], "2026-12-23T09:30:00Z to 2026-12-23T15:00:00Z"],
+                          ["23:50 to 0:10", defined["NOW"], "2026-12-22T23:50:00Z to 2026-12-23T00:10:00Z"],
+                          ["13:50 to 9:30", defined["NOW"], "no moment"],
                           ["13:50 to 13:40", defined["NOW"], "no moment"], ["10m to 20m", defined["NOW"], "no moment"]]
         self.assertGreater(sum(map(len, tables.values())), 70)
         for zone, rows in tables.items():
