@@ -115,11 +115,14 @@ loginStyle.replaceSync(`
     #login { max-width: 440px; margin: 24px auto; padding: 20px; background: var(--card); border: 1px solid var(--line); border-radius: 12px; }
     #login h2 { font-size: 18px; }
     #login p:not(:empty), #login label { display: block; margin-top: 10px; }
-    #login input { display: block; width: 100%; min-height: 44px; padding: 6px 10px; font: inherit; font-size: 16px;
-                   color: inherit; background: none; border: 1px solid var(--line); border-radius: 8px; }
+    #login input { display: block; width: 100%; min-height: 44px; margin-top: 3px; padding: 6px 10px; font: inherit; font-size: 16px;
+                   outline-offset: -1px; color: inherit; background: none; border: 1px solid var(--line); border-radius: 8px; }
     #login button { margin: 8px 10px 0 0; }
     #submit:enabled { background: var(--accent); border-color: var(--accent); color: var(--card); font-weight: 650; }
-    [data-login=needed] main, [data-login=ended] > :not(#login) { display: none; }`);
+    [data-login=needed] :is(main, #pause), [data-login=ended] > :not(#login) { display: none; }
+    @media (max-width: 760px) {
+        #account { order: -1; flex-basis: 100%; justify-content: space-between; }
+    }`);
 document.adoptedStyleSheets = [loginStyle];
 
 const makeWith = (name, properties, ...content) => Object.assign(make(name, '', ...content), properties);
