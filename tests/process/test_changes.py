@@ -287,6 +287,18 @@ class Periods(WithArchive):
         pairs = map(json.loads, self.command("export", self.url, "/p/").stdout.splitlines())
         self.assertEqual({p["key"]: p["value"] for p in pairs}, {"/p/a": "1", "/p/b": "3", "/p/d": "3"})
 
+    def test_same_undo_after_it_was_taken_back(self):
+        for source in self.undo_sources:
+            undo = ("undo", self.url, "/p/", "--to", self.since, "--until", self.last, "--yes", *source)
+            for _ in range(2):
+                out = self.command(*undo).stdout
+                self.assertIn("1 key was changed, 0 created and 1 deleted", out)
+                self.assertIn("kept: /p/b was written by anna", out)
+                back = self.command("undo", self.url, "/p/", "--to", out.split()[-1], "--yes")
+                self.assertIn("1 key was changed, 1 created and 0 deleted", back.stdout)
+                self.revision = self.put("/tick", "")
+                self.wait_archived()
+
     def test_until_an_uncertain_time(self):
         """The copy of the archive records that the clock was wrong for all changes."""
         copy = shutil.copytree(self.archive, self.archive + "-copy",

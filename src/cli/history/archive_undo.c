@@ -2,9 +2,9 @@
  *
  * We read the cluster's archive to find the keys that have changed and their
  * old values. We then decide what to do with each key by the same rules as a
- * node (kv_undo_of). A month of changes may not fit in memory, so we keep only
- * two old versions of each key. We never overwrite a change that is missing
- * from the archive. */
+ * node (kv_undo_of). A month of changes may not fit in memory, so we keep at
+ * most three old versions of each key. We never overwrite a change that is
+ * missing from the archive. */
 
 #include "src/cli/history/archive_undo.h"
 
@@ -40,11 +40,18 @@ struct version {
 };
 
 struct changed_key {
-    struct version then;  /* version at the time of --to */
-    struct version other; /* newest version that we are not undoing */
+    struct version then; /* version at the time of --to */
+    /* The newest version that we are not undoing, before one that we are. */
+    struct version other;
     bool has_other;
-    bool has_selected;  /* we are undoing at least one of its changes */
-    bool ends_selected; /* we are undoing its last change */
+    bool has_selected; /* we are undoing at least one of its changes */
+
+    /* How many changes follow the last one that we are undoing. */
+    uint64_t n_later;
+    /* These changes only switch between the version that we would restore and
+     * `selected`, which is the version that we are undoing. */
+    bool is_switching;
+    struct version selected;
 
     uint64_t revision; /* revision of the key's last change */
     int64_t second;
@@ -86,6 +93,30 @@ static void set_version(struct version *v, const struct kv_pair *pair)
     }
 }
 
+/* Return whether `v` has the value and lease of `pair`, which is NULL for a key
+ * that does not exist. */
+static bool is_version(const struct version *v, const struct kv_pair *pair)
+{
+    if (!v->exists || pair == NULL) {
+        return v->exists == (pair != NULL);
+    }
+    return v->lease == pair->numbers.lease &&
+           bytes_equal((struct bytes){v->value, v->len}, pair->value);
+}
+
+/* Return the version that an undo of the selected changes would restore. */
+static struct version *restored_version(struct changed_key *k)
+{
+    return k->has_other ? &k->other : &k->then;
+}
+
+/* Return whether we are undoing the key's last change. Like a node, we ignore
+ * an earlier undo that was taken back (kv_difference_ends_with_other). */
+static bool ends_selected(const struct changed_key *k)
+{
+    return k->n_later == 0 || (k->is_switching && k->n_later % 2 == 0);
+}
+
 /* --- finding the changed keys in an archive --- */
 
 static struct changed_key *find_key(struct archive_undo *u,
@@ -125,6 +156,29 @@ static void end_lease(struct changed_key *k, int64_t lease)
     k->other.ttl = k->other.lease == lease ? 0 : k->other.ttl;
 }
 
+static void take_selected(struct changed_key *k, const struct kv_change *c)
+{
+    if (k->n_later > 0) {
+        set_version(&k->other, c->has_before ? &c->before : NULL);
+        k->has_other = true;
+    }
+    k->has_selected = true;
+    k->n_later = 0;
+}
+
+static void take_unselected(struct changed_key *k, const struct kv_change *c)
+{
+    bool is_first = ++k->n_later == 1;
+
+    k->is_switching =
+        (is_first ? k->has_selected : k->is_switching) &&
+        is_version(k->n_later % 2 == 1 ? restored_version(k) : &k->selected,
+                   c->is_deletion ? NULL : &c->pair);
+    if (is_first && k->is_switching) {
+        set_version(&k->selected, c->has_before ? &c->before : NULL);
+    }
+}
+
 static void take_change(void *arg, const struct kv_change *c, int64_t second,
                         struct bytes by)
 {
@@ -141,11 +195,10 @@ static void take_change(void *arg, const struct kv_change *c, int64_t second,
         u->unknown = c->revision;
     }
     k = find_key(u, c);
-    k->ends_selected = is_selected(u, k, c->revision, second, by);
-    k->has_selected |= k->ends_selected;
-    if (!k->ends_selected) {
-        set_version(&k->other, c->is_deletion ? NULL : &c->pair);
-        k->has_other = true;
+    if (is_selected(u, k, c->revision, second, by)) {
+        take_selected(k, c);
+    } else {
+        take_unselected(k, c);
     }
     if (u->state.is_expired || u->state.is_revoked || u->state.may_be_expired) {
         end_lease(k, c->before.numbers.lease);
@@ -166,6 +219,7 @@ static void forget(struct archive_undo *u)
     for (size_t i = 0; i < u->n; i++) {
         xfree(u->keys[i]->then.value);
         xfree(u->keys[i]->other.value);
+        xfree(u->keys[i]->selected.value);
         xfree(u->keys[i]);
     }
     u->n = 0;
@@ -351,7 +405,7 @@ static int undo_key(struct archive_undo *u, struct changed_key *k,
                     struct history_printer *p, struct import_batch *b,
                     struct errmsg *em)
 {
-    struct version *v = k->ends_selected && k->has_other ? &k->other : &k->then;
+    struct version *v = ends_selected(k) ? restored_version(k) : &k->then;
     const struct revision_origin origin = {.second = k->second,
                                            .author = {k->by, k->by_len},
                                            .is_expiry = k->is_expired};
@@ -362,10 +416,10 @@ static int undo_key(struct archive_undo *u, struct changed_key *k,
 
     c.is_deletion = !kvstore_get_pair(u->state.store, key_of(k), &c.pair);
     c.pair.key = key_of(k);
-    int rc = k->ends_selected && !c.is_deletion ? check_lease(u, v, em) : 0;
+    int rc = ends_selected(k) && !c.is_deletion ? check_lease(u, v, em) : 0;
 
     c.before.ttl = v->ttl;
-    enum kv_undo t = kv_undo_of(&c, !k->ends_selected);
+    enum kv_undo t = kv_undo_of(&c, !ends_selected(k));
 
     if (rc == 0 && t != KV_UNDO_IGNORE) {
         rc = history_print_change(

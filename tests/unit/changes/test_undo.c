@@ -381,6 +381,53 @@ TEST(test_undo_of_a_period)
     expect_pair("/p/4", "good", 0);
 }
 
+/* An undo that was taken back does not count as a later change, however often
+ * that happens. */
+TEST(test_undo_after_it_was_taken_back)
+{
+    r->c->nodes[1].wall_s = T0;
+    put("/p/changed", "a");
+    put("/p/deleted", "a"); /* revision 3 */
+    put_as("anna", "/p/changed", "bad");
+    put_as("ben", "/p/changed", "good");
+    put_as("anna", "/p/changed", "bad");
+    delete_as("anna", "/p/deleted");
+    put_as("anna", "/p/new", "bad"); /* revision 8 */
+    for (int i = 0; i < 3; i++) {
+        char back[128];
+
+        (void)snprintf(back, sizeof(back), UNDO "X-Undo-To: %d\r\n" E,
+                       8 + 2 * i);
+        assert_int_equal(api_ask(UNDO BY "anna\r\n" E)->status, 200);
+        expect_pair("/p/changed", "good", 0);
+        expect_pair("/p/deleted", "a", 0);
+        expect_pair("/p/new", NULL, 0);
+        assert_int_equal(api_ask(back)->status, 200);
+        expect_pair("/p/changed", "bad", 0);
+        expect_pair("/p/deleted", NULL, 0);
+        expect_pair("/p/new", "bad", 0);
+    }
+}
+
+/* Other ways back to the author's value are decisions of somebody else. */
+TEST(test_same_value_by_somebody_else_is_kept)
+{
+    static const char *const later[] = {"b", "bb", "cb", "abb", "cbab", "acab"};
+
+    r->c->nodes[1].wall_s = T0;
+    put("/q", "a");
+    put("/q", "a"); /* revision 3 */
+    for (size_t i = 0; i < ARRAY_LEN(later); i++) {
+        put_as("ben", "/p/1", "a");
+        put_as("anna", "/p/1", "b");
+        for (const char *c = later[i]; *c != '\0'; c++) {
+            put_as("ben", "/p/1", (char[]){*c, '\0'});
+        }
+        assert_int_equal(api_ask(UNDO BY "anna\r\n" E)->status, 200);
+        expect_pair("/p/1", "b", 0);
+    }
+}
+
 /* A key that has expired is restored if the author had given it its TTL. */
 TEST(test_undo_of_an_author_and_leases)
 {
