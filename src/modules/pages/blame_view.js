@@ -193,6 +193,14 @@ function drawLines(element, lines, writers) {
         ...lines.length > LINES_SHOWN ? [make('p', 'muted', `${count(lines.length - LINES_SHOWN)} more lines`)] : []);
 }
 
+/* Builds an element with the lines that differ between two pairs. */
+async function differenceElement(before, after) {
+    const element = make('div', 'lines');
+
+    drawLines(element, hunksOf(visibleDiff(...await Promise.all([before, after].map(linesOfPair)))), []);
+    return element;
+}
+
 /* --- what one or several versions have changed --- */
 
 /* Works out what to compare, and returns {versions, newest, oldest, before, after}. `before` and
@@ -239,8 +247,10 @@ function outcomeText({versions, newest, before, after}, texts, isToNow) {
         : isOldest({versions, newest}) ? 'The oldest value that this node has' : `New${since}`;
 }
 
+const hasLease = (...pairs) => pairs.some((pair) => (pair?.lease ?? '0') !== '0');
+
 /* Returns a short description of the change. */
-function comparedText(compared, texts, expires) {
+function comparedText(compared, texts) {
     const {versions, newest, oldest, before, after} = compared;
     const isToNow = chosen.selected === null && past.last === null;
     const isSame = before?.value === after?.value;
@@ -250,7 +260,7 @@ function comparedText(compared, texts, expires) {
     return [
         outcomeText(compared, texts, isToNow),
         ...isSame || authors.size === 0 || chosen.selected !== null ? [] : [`by ${[...authors].join(', ')}${others}`],
-        ...!isSame && expires ? ['it expires, so only its client can restore it'] : [],
+        ...!isSame && hasLease(before, after) ? ['it expires, so only its client can restore it'] : [],
     ].join(' · ');
 }
 
@@ -276,9 +286,6 @@ async function showDifference() {
     const isUnknown = isOldest(compared);
     /* For a past moment, we show the value that the key had then. For a change, we show the new value. */
     const [whole, wholePair, wholeText] = isMoment ? [compared.oldest, before, texts[0]] : [newest, after, texts[1]];
-    /* We do not offer to restore a key that has a lease. If it is a lock, it would come back without
-     * the lease and be held forever. */
-    const expires = [before, after].some((pair) => (pair?.lease ?? '0') !== '0');
     const hunks = isSame || isUnknown ? [] : hunksOf(visibleDiff(...texts));
     const draw = () => {
         drawLines($('difference'), hunks, versions.writers.get(newest) ?? []);
@@ -287,18 +294,15 @@ async function showDifference() {
         }
     };
 
-    chosen.compared = {...compared, present};
+    chosen.compared = {...compared, present, isVersion: selected !== null, isUnknown};
     drawVersions(compared);
-    setText($('about'), comparedText(compared, texts, expires));
+    setText($('about'), comparedText(compared, texts));
     $('difference').hidden = hunks.length === 0;
     $('editor').hidden = true;
     $('blame').hidden = wholePair === undefined;
     setText($('blame').firstElementChild, `The whole value${isMoment ? ` at ${timeText(moment.second)}` : ''}, with who wrote each line`);
     $('facts').hidden = !isSame;
-    const label = isMoment ? `Restore the state of ${timeText(moment.second)}` : 'Undo this change';
-    $('save').disabled = isSame || before?.value === present?.value;
-    $('save').textContent = $('save').disabled ? label : undoLabel(label, before, present);
-    $('save').hidden = expires || isUnknown;
+    offerRestoring(chosen.key, chosen.compared);
     chosen.drawLines = draw;
     draw();
     for (const [i, pair] of [[newest, after], [whole, wholePair]]) {
@@ -309,71 +313,53 @@ async function showDifference() {
 }
 $('blame').addEventListener('toggle', () => { chosen?.drawLines?.(); });
 
-/* --- undoing a change --- */
+/* --- restoring an old value --- */
 
-/* Reverts the change from `before` to `after` in the text `present`, and returns the result. Returns
- * null if the same lines have been changed again since. */
-function withoutChange(before, after, present) {
-    const places = [0]; /* maps line numbers in `after` to those in `present`, counting from 1 */
-    const lines = linesIn(present);
-    let number = 0;
+/* Returns a plan that replaces the pair `present` with the value of the pair `old`. Returns null if the
+ * key has that value already. */
+function restoringPlan(key, present, old) {
+    const write = replacement(key, present, old?.value);
 
-    for (const [sign, place] of diffLines(after, present)) {
-        if (sign !== '+') {
-            places[++number] = sign === ' ' ? place : null;
-        }
-    }
-    places.push(lines.length + 1);
-    const edits = []; /* each is [first line in `after`, number of lines, replacement lines] */
-    number = 1;
-    for (const [sign, , text] of diffLines(after, before)) {
-        const edit = edits.at(-1);
-        if (sign === ' ') {
-            number++;
-        } else if (edit === undefined || edit[0] + edit[1] !== number) {
-            edits.push(sign === '-' ? [number++, 1, []] : [number, 0, [text]]);
-        } else if (sign === '-') {
-            edit[1]++;
-            number++;
-        } else {
-            edit[2].push(text);
-        }
-    }
-    for (const [first, n, old] of edits.reverse()) {
-        /* If the change only removed lines, we put them back between their neighbours, which must still
-         * be adjacent. */
-        const kept = n > 0 ? places.slice(first, first + n) : places.slice(first - 1, first + 1);
-        if (kept.some((place, k) => place === null || place !== kept[0] + k)) {
-            return null;
-        }
-        lines.splice(kept[0] - (n > 0 ? 1 : 0), n, ...old);
-    }
-    return lines.join('\n') + (present.endsWith('\n') ? '\n' : '');
-}
-
-/* Undoes the change on display, and keeps any later changes to other lines. We write only if the key
- * still matches `present`, so the button never does more than its label says. */
-async function undoShown() {
-    const {key, compared: {before, after, present}} = chosen;
-    const write = (value) => change(key, async () => {
-        const revision = await writeIf(key, present, value);
-        if (revision > 0 && past !== null && chosen?.key === key) {
+    return write.then === write.today ? null : keyPlan(write, async ({last}) => {
+        if (past !== null && chosen?.key === key) {
             await backToNow(); /* return to the present, where the result is visible */
         }
-        return revision;
-    }, present, value === undefined ? 'Deleted.' : 'Restored only this key.');
+        showWritten(write, present, last, old === undefined ? 'Deleted.' : 'Restored only this key.');
+    });
+}
 
-    if (present?.value === after?.value) {
-        await write(before?.value);
+/* Returns a plan that restores an older version. The present value is not on the screen, so we show in
+ * a question what would be lost. */
+function versionPlan(key, present, old) {
+    const plan = restoringPlan(key, present, old);
+
+    return plan && {prepare: async () => ({...plan, question: {
+        title: 'Restore this version?', label: capital(effectText(plan.writes)), preview: [await differenceElement(present, old)],
+        text: `${shown(key)} will be exactly as it was in this version. This is how that differs from the present:`,
+    }})};
+}
+
+/* Draws the buttons for a change from `before` to `after`. `present` is the key's current pair. Each
+ * button writes a whole value that the key once had.
+ *
+ * We do not offer to restore a key that has a lease. If it is a lock, it would come back without the
+ * lease and be held forever. */
+function offerRestoring(key, {versions, before, after, present, isVersion, isUnknown}) {
+    const labelOf = (label, plan) => (plan === null ? label : undoLabel(label, before, present));
+
+    withdraw('restore', 'revert');
+    if (hasLease(before, after) || (isVersion && versions.all.length === 0)) {
         return;
     }
-    const texts = [before, after, present].map((pair) => (pair === undefined ? null : textOf(pair.value)));
-    const value = texts.includes(null) ? null : withoutChange(...texts);
-    if (value === null) {
-        confirmFirst('Restore the whole value?', 'The same lines have changed again since, so the later changes will be lost, too.',
-                     previewList([{key, then: before?.value, today: present?.value}]),
-                     capital(effectText([{then: before, today: present}])), () => write(before?.value));
+    if (isVersion) {
+        /* If the key has changed again since, an undo would also revert that later change. */
+        const plan = isUnknown || present?.value !== after?.value ? null : restoringPlan(key, present, before);
+        offer('restore-version', $('restore'), 'Restore this version', versionPlan(key, present, after));
+        offer('undo-version', $('revert'), labelOf('Undo this change', plan), plan);
+    } else if (past.last === null && only === null) {
+        const plan = restoringPlan(key, present, before);
+        offer('restore-key', $('restore'), labelOf(`Restore the state of ${timeText(past.second)}`, plan), plan);
     } else {
-        await write(fromText(value));
+        offer('undo-key', $('revert'), selectedLabel(), undoOfSelected({key}));
     }
 }

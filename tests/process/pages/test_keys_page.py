@@ -96,6 +96,8 @@ class Keys(Page):
         self.node.put("/k", "theirs")
         self.wait_text("#message", "Somebody has changed this key")
         self.click("#save")
+        self.wait_text("#question", "Replace the new value?")
+        self.click("#question button + button")
         self.wait_text("#message", "Nothing was written")
         self.assertEqual(self.node.get("/k").body, b"theirs")
         self.assertEqual(self.value(), "mine")
@@ -265,9 +267,9 @@ class Keys(Page):
         self.wait_value('{"a": 1}')
         self.fill("#value", '{"a": 1')
         self.click("#save")
-        self.wait_text("#message", "this is not valid JSON")
+        self.wait_text("#question", "Your text is not valid JSON")
         self.assertEqual(self.node.get("/k").body, b'{"a": 1}')
-        self.click("#save")
+        self.click("#question button")
         self.wait_text("#message", "Saved.")
         self.assertEqual(self.node.get("/k").body, b'{"a": 1')
 
@@ -391,7 +393,7 @@ class Keys(Page):
                 self.assertEqual(self.value(), re.sub("\r\n?", "\n", value.decode()))
                 self.fill("#value", typed)
                 self.click("#save")
-                self.wait_text("#message", "Saved.")
+                self.wait_text("#message", "There is nothing to save" if saved == value else "Saved.")
                 self.assertEqual(self.node.get(key).body, saved)
 
     def test_refused_writes(self):

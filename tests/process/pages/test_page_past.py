@@ -74,7 +74,7 @@ class Time(Page):
         self.wait_text("#title", "/config/b")
         self.wait_value("2")
         self.wait_text("#about", "Deleted since then")
-        self.click("#save")
+        self.click("#restore")
         wait_for(lambda: self.node.get("/config/b").body == b"2", "the key")
 
     def test_typed_moments(self):
@@ -112,8 +112,8 @@ class Time(Page):
                 wait_for(lambda: key in str(self.changes()), "the change")
                 self.open_change(key)
                 wait_for(lambda: not self.browser.run("document.querySelector('#difference').hidden"), "lines")
-                self.wait_text("#save", "(%s 1 key)" % effect)
-                self.click("#save")
+                self.wait_text("#restore", "(%s 1 key)" % effect)
+                self.click("#restore")
                 self.wait_text("#message", "Undo (%s 1 key)" % reverse)
                 wait_key(then)
                 self.assertEqual((self.text("#moment"), self.value()), ("Now", (then or b"").decode()))
@@ -132,14 +132,14 @@ class Time(Page):
         self.wait_changes("/lock: me\u00a0\u2192 deleted")
         self.open_change("/lock")
         self.wait_text("#about", "only its client can restore it")
-        self.assertTrue(self.browser.run("document.querySelector('#save').hidden"))
+        self.assertTrue(self.browser.run("document.querySelector('#restore').hidden"))
 
     def test_folder_is_put_back(self):
         self.go_back()
         self.click("#view")
         self.choose("/config/")
         self.wait_text("#about", "2 keys changed since then")
-        self.click("#save")
+        self.click("#restore")
         self.wait_text("#question", "2 keys below /config/ will be as they were at ")
         self.wait_text("#question", "This changes 1 key, deletes 1 key.")
         self.assertEqual(self.text("#question button"), "Change 1 key, delete 1 key")

@@ -93,7 +93,7 @@ class Stretch(Page):
         self.wait_changes("/new|ben|new: x", "/a|ben|2 → 3", "/a|ben|1 → 2")
         self.press("Undo the changes of ben")
         self.wait_text("#question h2", "Undo the changes of ben?")
-        self.wait_text("#question", "1 key that was written later will stay as it is.")
+        self.wait_text("#question", "1 key that was written later stays as it is.")
         self.press("Delete 1 key")
         self.wait_text("#message", "Deleted 1 key.")
         self.assertEqual([self.node.get(key).status for key in ("/a", "/gone", "/new")], [200, 404, 404])
@@ -306,6 +306,9 @@ class Stretch(Page):
             const ask = window.fetch;
             window.fetch = async (path, options) => {
                 const answer = await ask(path, options);
+                if (path.endsWith('/large-txn/check')) {
+                    return new Response('request is too large', {status: 400});
+                }
                 if (options.method !== 'POST' || path.includes('/v3/')) {
                     return answer;
                 }

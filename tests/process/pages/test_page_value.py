@@ -121,10 +121,13 @@ class Value(Page):
         self.press("ArrowLeft")
         self.wait_lines("#difference", "|-|timeout: 30", "anna|+|timeout: 1", "anna||replicas: 4", "anna||region: eu")
 
-        # An undo keeps the later change of another line.
-        self.click("#save")
+        # The key has changed again since, so we can only go back to this version as a whole.
+        self.assertTrue(self.browser.run("document.querySelector('#revert').disabled"))
+        self.click("#restore")
+        self.wait_lines("#question", "||timeout: 1", "|-|replicas: 5", "|+|replicas: 4", "||region: eu")
+        self.click("#question button")
         self.wait_text("#message", "Restored only this key.")
-        self.assertEqual(self.node.get("/k").body, b"timeout: 30\nreplicas: 5\nregion: eu\n")
+        self.assertEqual(self.node.get("/k").body, b"timeout: 1\nreplicas: 4\nregion: eu\n")
         self.click("#message button")
         self.wait_text("#message", "Undone.")
         wait_for(lambda: len(self.versions()) == 5, "the new versions")
@@ -138,18 +141,13 @@ class Value(Page):
 
     def test_undo_of_the_first_version_deletes_the_key(self):
         self.write("anna", "one")
-        self.write("ben", "two")
-        self.browser.open("http://127.0.0.1:%d/#key=/k" % self.node.port)
-        self.wait_value("two\n")
+        self.open("#key=/k")
+        self.wait_value("one\n")
         self.click("#history")
-        self.wait_text("#save", "Undo this change (changes 1 key)")
-        self.click("#versions button")
-        self.wait_text("#save", "Undo this change (deletes 1 key)")
-        self.click("#save")
-        self.wait_text("#question button", "Delete 1 key")
-        self.click("#question button")
+        self.wait_text("#revert", "Undo this change (deletes 1 key)")
+        self.click("#revert")
         self.wait_text("#message", "Deleted. Undo (creates 1 key)")
-        wait_for(lambda: self.browser.run("document.querySelector('#save').disabled"), "nothing left to undo")
+        wait_for(lambda: self.browser.run("document.querySelector('#revert').disabled"), "nothing left to undo")
 
     def test_key_without_versions(self):
         self.browser.open("http://127.0.0.1:%d/#key=/none" % self.node.port)
