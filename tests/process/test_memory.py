@@ -53,7 +53,6 @@ class Memory(unittest.TestCase):
                 node.wait(lambda: metric(node, "resident_bytes") > leaked, "the leak to show")
             self.assertGreater(metric(node, "uncounted_bytes"), 100 * MiB)
             self.assertLess(metric(node, "resident_bytes"), 123 * MiB)
-            node.wait_said("memory is short (of 128.0 MiB, the store takes ")
             refusal = node.put("/new", b"1")
             self.assertEqual(refusal.status, 507)
             self.assertIn(b"memory", refusal.body)
@@ -62,6 +61,7 @@ class Memory(unittest.TestCase):
             grants = [node.http("POST", "/v3/lease/grant", b'{"TTL":600}').status
                       for _ in range(400)]
             self.assertEqual((grants[0], grants[-1]), (200, 429))
+            node.wait_said("memory is short (of 128.0 MiB, the store takes ")
 
             node.signal(signal.SIGRTMAX)
             node.wait(lambda: node.put("/new", b"1").status == 204, "writes to work again")

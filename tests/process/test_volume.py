@@ -238,4 +238,4 @@ class Volume(unittest.TestCase):
             self.assertEqual(node.get("/kept").body, b"v")
             os.unlink(c.other)
             wait_for(lambda: node.put("/k", bytes(MB)).status == 204, "a write")
-            node.wait_said("no longer reported: no room: the disk is full")
+            self.assertEqual(metric(node, "raftexample_disk_full"), 0)
