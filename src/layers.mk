@@ -40,6 +40,7 @@ USES_seats     := base proto os wal node kv machine net archive backup depot src
 USES_client    := base proto os kv net rpc tls httpapi/spellings.h \
                   httpapi/foreign_paths.h httpapi/page_paths.h \
                   $(patsubst %,src/server/%.h,flag options text_file)
+USES_verdict   := base client src/os/time_text.h src/archive/survivor.h src/seats/list.h
 
 # Modules of the server.
 USES_tls       := base os net host server
@@ -47,7 +48,7 @@ USES_auth      := base proto os node kv machine net host server
 USES_browser   := base node net transport httpapi server
 USES_etcdapi   := base proto os node kv machine transport host httpapi server auth backup rpc
 USES_changes   := base proto node kv machine net httpapi server
-USES_pages     := base proto raft node kv machine net transport httpapi server \
+USES_pages     := base proto raft node kv machine net transport httpapi server verdict \
                   src/os/time_text.h src/modules/etcdapi/version.h
 USES_etcdflags := base proto os wal snap node kv machine net server backup client \
                   src/modules/etcdapi/version.h
@@ -60,7 +61,7 @@ USES_compress  := base server
 USES_join      := base proto os wal node server client
 
 # The commands.
-USES_cli       := base proto os wal node kv net httpapi server archive backup client depot \
+USES_cli       := base proto os wal node kv net httpapi server archive backup client depot verdict \
                   src/seats/directory.h src/seats/list.h $(patsubst %,src/modules/tls/%.h,pem_text secret tls)
 
 # raftexample-dump, libetcdraft and libetcdraft-member.
@@ -76,4 +77,4 @@ DIR_member   := src/lib/member
 
 # What `make MODULES=` leaves out. The server calls its modules in this order.
 OPTIONAL := tls auth browser etcdapi changes init seating pages etcdflags archiver protection \
-            join compress cli rpc backup archive depot seats client dump library member
+            join compress cli rpc backup archive depot seats client verdict dump library member

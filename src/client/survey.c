@@ -1,20 +1,20 @@
-/* Takes a survey by polling one member until it has a fresh status from all
- * others (see survey.h). If a member is disconnected, we wait for it only while
- * the page has the flag "asking". survey_read evaluates each page from
- * scratch. */
+/* Works out the state of each member from a cluster page (see survey.h). This
+ * code does no I/O. */
 
 #include "src/client/survey.h"
 
-#include <uv.h>
+#include <inttypes.h>
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
-#include "src/client/cluster_calls.h"
-#include "src/client/login.h"
 #include "src/client/json_field.h"
 
-#define POLL_MS 100
+/* The parts of a page that we need for each member. */
+struct page_parts {
+    struct bytes items; /* the array "members" */
+    bool is_asking;     /* the first answers of some members may still come */
+};
 
 const char *survey_role_word(const char *role)
 {
@@ -31,6 +31,7 @@ const char *survey_state_name(enum survey_state state)
         [SURVEY_WAITING] = "waiting",
         [SURVEY_NOT_STARTED] = "not-started",
         [SURVEY_DOWN] = "down",
+        [SURVEY_UNKNOWN] = "unknown",
     };
 
     return names[state];
@@ -38,11 +39,24 @@ const char *survey_state_name(enum survey_state state)
 
 /* --- statuses in a page --- */
 
+/* Return whether the status in `item`, which is that of the peer `id`, is too
+ * old to rely on. */
+static bool is_stale(struct bytes first, struct bytes ages, struct bytes item,
+                     uint64_t id)
+{
+    char name[24];
+
+    (void)snprintf(name, sizeof(name), "%" PRIu64, id);
+    return json_field_u64(ages, name) >= SURVEY_OVERDUE_MS ||
+           memmem(first.data, first.len, item.data, item.len) != NULL;
+}
+
 static void read_statuses(struct bytes first, struct bytes page,
                           struct survey *s)
 {
     uint64_t own = json_field_u64(page, "id");
     struct bytes items = json_field(page, "members");
+    struct bytes ages = json_field(page, "ages_ms");
     struct bytes item;
     struct buf text = {0};
     size_t cap = 0;
@@ -52,8 +66,7 @@ static void read_statuses(struct bytes first, struct bytes page,
         struct node_status st;
 
         buf_reset(&text);
-        if (id == own ||
-            memmem(first.data, first.len, item.data, item.len) == NULL) {
+        if (id == own || !is_stale(first, ages, item, id)) {
             (void)json_field_string(item, "status", &text);
         }
         if (client_read_status(buf_bytes(&text), &st) && st.id == id) {
@@ -101,30 +114,107 @@ static uint64_t latest_leader(const struct survey *s)
     return latest->leader;
 }
 
-/* --- the nodes of --members --- */
+/* Return whether the members have changed since the leader wrote its status.
+ * That status can be a second older than the asked member's. */
+static bool has_changed_since_leader(const struct survey *s)
+{
+    if (s->leader == NULL || s->own->commit <= s->leader->commit) {
+        return false;
+    }
+    for (size_t i = 0; i < s->own->n_members; i++) {
+        if (node_status_find(s->leader, s->own->members[i].id) == NULL) {
+            return true;
+        }
+    }
+    return s->own->n_members != s->leader->n_members;
+}
+
+/* --- nodes that wait --- */
+
+static enum survey_cause read_cause(struct bytes object)
+{
+    static const char *const words[] = {
+        [SURVEY_FOR_SEAT] = "\"seat\"",
+        [SURVEY_FOR_DATA] = "\"data\"",
+        [SURVEY_FOR_LEADER] = "\"leader\"",
+        [SURVEY_FOR_VOTE] = "\"vote\"",
+    };
+    struct bytes word = json_field(object, "cause");
+
+    for (size_t i = SURVEY_FOR_SEAT; i < ARRAY_LEN(words); i++) {
+        if (text_is(word, words[i])) {
+            return (enum survey_cause)i;
+        }
+    }
+    return SURVEY_FOR_OTHER;
+}
+
+/* `reason` is the name of the field that has the node's explanation. */
+static struct survey_wait read_wait(struct bytes object, const char *reason)
+{
+    uint64_t total = json_field_u64(object, "transfer_bytes");
+
+    return (struct survey_wait){
+        .reason = json_field_text(object, reason),
+        .cause = read_cause(object),
+        .progress = {min_u64(json_field_u64(object, "transferred"), total),
+                     total},
+    };
+}
+
+static struct survey_wait copy_wait(struct survey_wait wait)
+{
+    wait.reason = xstrdup(wait.reason);
+    return wait;
+}
+
+static void add_listed(struct survey *s, struct survey_node node)
+{
+    s->listed = xrealloc_array(s->listed, s->n_listed + 1, sizeof(node));
+    s->listed[s->n_listed++] = node;
+}
 
 static void read_listed(struct bytes page, struct survey *s)
 {
     struct bytes items = json_field(page, "listed");
     struct bytes item;
-    size_t cap = 0;
 
     while (s->n_listed < MEMBERS_MAX && json_field_take_item(&items, &item)) {
-        s->listed = xgrow(s->listed, &cap, s->n_listed + 1, sizeof(*s->listed));
-        s->listed[s->n_listed++] = (struct survey_node){
-            .name = json_field_text(item, "name"),
-            .url = json_field_text(item, "url"),
-            .waits_for = json_field_text(item, "waits_for"),
-        };
+        add_listed(s, (struct survey_node){json_field_text(item, "name"),
+                                           json_field_text(item, "url"),
+                                           read_wait(item, "waits_for")});
+    }
+}
+
+const struct survey_node *survey_find_listed(const struct survey *s,
+                                             const char *url)
+{
+    for (size_t i = 0; i < s->n_listed; i++) {
+        if (strcmp(s->listed[i].url, url) == 0) {
+            return &s->listed[i];
+        }
+    }
+    return NULL;
+}
+
+void survey_add_listed(struct survey *s, const struct survey *other)
+{
+    for (size_t i = 0; i < other->n_listed; i++) {
+        const struct survey_node *node = &other->listed[i];
+
+        if (survey_find_listed(s, node->url) == NULL) {
+            add_listed(s, (struct survey_node){xstrdup(node->name),
+                                               xstrdup(node->url),
+                                               copy_wait(node->wait)});
+        }
     }
 }
 
 /* --- state of each member --- */
 
-/* Return the JSON object for member `id` in `page`, or an empty value. */
-static struct bytes find_item(struct bytes page, uint64_t id)
+/* Return the JSON object for member `id` in `items`, or an empty value. */
+static struct bytes find_item(struct bytes items, uint64_t id)
 {
-    struct bytes items = json_field(page, "members");
     struct bytes item;
 
     while (json_field_take_item(&items, &item)) {
@@ -135,22 +225,94 @@ static struct bytes find_item(struct bytes page, uint64_t id)
     return text_bytes("");
 }
 
-static enum survey_state state_of(const struct survey *s,
-                                  const struct survey_member *m)
+/* Return whether the member gets a vote as soon as it has caught up. */
+static bool is_new(const struct survey_member *m)
+{
+    return strcmp(m->role, "learner") == 0;
+}
+
+/* Return what the member says that it waits for. `item` is its object in the
+ * page. */
+static struct survey_wait wait_of(const struct survey *s,
+                                  const struct survey_member *m,
+                                  struct bytes item)
+{
+    const struct survey_node *node = survey_find_listed(s, m->listed.url);
+
+    if (m->status != NULL) {
+        return read_wait(buf_bytes(&m->status->json), "waits_for");
+    }
+    /* The asked member may not have polled a member that was just added. But it
+     * has been asking that node all along if --members lists it. */
+    if (is_new(m) && node != NULL && json_field(item, "waits_for").len == 0) {
+        return copy_wait(node->wait);
+    }
+    return read_wait(item, "waits_for");
+}
+
+/* Return whether a member without a status is on its way to getting the data.
+ * A node with an empty disk asks for a new id, opens its files, connects to the
+ * leader, and receives a snapshot. To the operator, these steps are one. */
+static bool is_joining(const struct survey *s, const struct survey_member *m)
+{
+    const struct listed_member *here = node_status_find(s->own, m->listed.id);
+    enum survey_cause cause = m->wait.cause;
+
+    if (s->leader == NULL || m->status != NULL) {
+        return false;
+    }
+    if (cause == SURVEY_FOR_SEAT || cause == SURVEY_FOR_VOTE) {
+        return true;
+    }
+    if (!is_new(m)) {
+        return false;
+    }
+    /* With --members, the leader has only added it because it could reach
+     * it. */
+    return m->listed.is_connected ||
+           (s->own->has_seat && (cause != SURVEY_FOR_OTHER ||
+                                 (here != NULL && here->is_connected)));
+}
+
+/* Return whether the page has a status of this member that we did not read,
+ * because it is stale. */
+static bool has_stale_status(const struct survey *s, uint64_t id,
+                             struct bytes item)
+{
+    for (size_t i = 0; i < s->n_statuses; i++) {
+        if (s->statuses[i].id == id) {
+            return false;
+        }
+    }
+    return text_starts_with(json_field(item, "status"), "\"");
+}
+
+/* Return the state of a member for which we have no current status. */
+static enum survey_state state_of_silent(const struct survey_member *m,
+                                         bool has_old_status, bool is_asking)
+{
+    if (m->wait.reason[0] != '\0') {
+        return m->listed.is_behind ? SURVEY_CATCHING_UP : SURVEY_WAITING;
+    }
+    if (is_asking || (has_old_status && !m->listed.is_cut_off)) {
+        return SURVEY_UNKNOWN;
+    }
+    if (m->listed.is_connected) {
+        return SURVEY_UNREACHABLE;
+    }
+    return m->listed.is_awaited ? SURVEY_NOT_STARTED : SURVEY_DOWN;
+}
+
+static enum survey_state state_of_answering(const struct survey *s,
+                                            const struct survey_member *m)
 {
     const struct listed_member *here = node_status_find(s->own, m->listed.id);
 
-    if (m->status == NULL && m->waits_for[0] != '\0') {
-        return m->listed.is_behind ? SURVEY_CATCHING_UP : SURVEY_WAITING;
-    }
-    if (m->status == NULL && m->listed.is_connected) {
-        return SURVEY_UNREACHABLE;
-    }
-    if (m->status == NULL) {
-        return m->listed.is_awaited ? SURVEY_NOT_STARTED : SURVEY_DOWN;
-    }
     if (m->listed.is_cut_off || here == NULL || here->is_cut_off) {
         return SURVEY_UNREACHABLE;
+    }
+    if (m->is_corrupt) {
+        return SURVEY_UNHEALTHY;
     }
     if (m->listed.is_behind) {
         return SURVEY_CATCHING_UP;
@@ -158,56 +320,108 @@ static enum survey_state state_of(const struct survey *s,
     return m->status->is_healthy ? SURVEY_UP : SURVEY_UNHEALTHY;
 }
 
-static void add_member(struct survey *s, struct bytes page,
+static void add_member(struct survey *s, const struct page_parts *page,
                        const struct listed_member *listed, uint64_t leader)
 {
     struct survey_member *m = &s->members[s->n_members++];
+    struct bytes item = find_item(page->items, listed->id);
+    bool is_old = has_stale_status(s, listed->id, item);
 
     m->listed = *listed;
     m->status = status_of(s, listed->id);
-    m->waits_for =
-        json_field_text(m->status != NULL ? buf_bytes(&m->status->json)
-                                          : find_item(page, listed->id),
-                        "waits_for");
     m->is_voter = strcmp(listed->role, "voter") == 0;
     m->role = listed->id == leader ? "leader"
               : listed->is_copy    ? "copy"
                                    : listed->role;
-    m->state = state_of(s, m);
+    m->is_corrupt = node_status_warns(m->status, WARNING_ALARM_CORRUPT);
+    m->wait = wait_of(s, m, item);
+    m->state = is_joining(s, m)    ? SURVEY_CATCHING_UP
+               : m->status == NULL ? state_of_silent(m, is_old, page->is_asking)
+                                   : state_of_answering(s, m);
     s->n_voters += m->is_voter;
     s->spare += m->is_voter && m->state == SURVEY_UP;
     s->is_complete &=
-        m->status != NULL ||
-        (listed->is_cut_off && !json_field_is_true(page, "asking"));
+        m->status != NULL || (listed->is_cut_off && !page->is_asking);
 }
+
+/* Fill in s->members. We take the details of each from the leader if we can,
+ * because only the leader knows who has caught up. */
+static void add_members(struct survey *s, struct bytes page, uint64_t leader)
+{
+    const struct page_parts parts = {json_field(page, "members"),
+                                     json_field_is_true(page, "asking")};
+    const struct node_status *newest =
+        s->leader == NULL || s->is_changing ? s->own : s->leader;
+
+    s->members = xcalloc(newest->n_members, sizeof(*s->members));
+    for (size_t i = 0; i < newest->n_members; i++) {
+        const struct listed_member *listed = &newest->members[i];
+        const struct listed_member *better =
+            s->is_changing ? node_status_find(s->leader, listed->id) : NULL;
+
+        add_member(s, &parts, better != NULL ? better : listed, leader);
+    }
+    s->spare -= s->n_voters / 2 + 1;
+}
+
+/* --- who may be restarted --- */
+
+static bool has_unknown_voter(const struct survey *s)
+{
+    for (size_t i = 0; i < s->n_members; i++) {
+        if (s->members[i].is_voter && s->members[i].state == SURVEY_UNKNOWN) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum survey_restart restart_of(const struct survey *s,
+                                      const struct survey_member *m)
+{
+    bool is_allowed = s->leader != NULL && m->listed.is_safe &&
+                      !s->is_changing && m->state != SURVEY_UNKNOWN;
+
+    /* A restart does not mend corrupt data, so nothing should suggest one. */
+    if (m->is_corrupt || (m->status != NULL && m->listed.is_unsafe)) {
+        return SURVEY_RESTART_UNSAFE;
+    }
+    if (is_allowed && s->spare >= (m->is_voter && m->state == SURVEY_UP)) {
+        return SURVEY_RESTART_SAFE;
+    }
+    /* The leader counts on a voter that we know is not up. */
+    if (is_allowed && m->status != NULL && !has_unknown_voter(s)) {
+        return SURVEY_RESTART_UNSAFE;
+    }
+    return SURVEY_RESTART_UNKNOWN;
+}
+
+/* --- the whole survey --- */
 
 bool survey_read(struct bytes first, struct bytes page, struct survey *s)
 {
-    const struct node_status *best;
-    uint64_t leader;
-
-    *s = (struct survey){.is_complete =
-                             !json_field_is_true(page, "asking_listed")};
+    *s = (struct survey){
+        .wait = read_wait(page, "message"),
+        .is_complete = !json_field_is_true(page, "asking_listed"),
+    };
     read_listed(page, s);
     read_statuses(first, page, s);
     s->own = status_of(s, json_field_u64(page, "id"));
     if (s->own == NULL) {
         return false;
     }
-    leader = latest_leader(s);
-    best = status_of(s, leader);
-    s->leader = best != NULL && best->leader == leader ? best : NULL;
-    best = s->leader != NULL ? s->leader : s->own;
-    s->members = xcalloc(best->n_members, sizeof(*s->members));
-    for (size_t i = 0; i < best->n_members; i++) {
-        add_member(s, page, &best->members[i], leader);
-    }
-    s->spare -= s->n_voters / 2 + 1;
-    for (size_t i = 0; i < s->n_members; i++) {
-        struct survey_member *m = &s->members[i];
+    uint64_t leader = latest_leader(s);
+    const struct node_status *named = status_of(s, leader);
 
-        m->may_restart = s->leader != NULL && m->listed.is_safe &&
-                         s->spare >= (m->is_voter && m->state == SURVEY_UP);
+    s->leader = named != NULL && named->leader == leader ? named : NULL;
+    s->is_changing = has_changed_since_leader(s);
+    s->is_complete &= !s->is_changing;
+    if (json_field(page, "protection").len > 0) {
+        s->port_flags = json_field_text(page, "protection");
+    }
+    add_members(s, page, leader);
+    for (size_t i = 0; i < s->n_members; i++) {
+        s->members[i].restart = restart_of(s, &s->members[i]);
     }
     return true;
 }
@@ -228,137 +442,17 @@ void survey_release(struct survey *s)
         node_status_release(&s->statuses[i]);
     }
     for (size_t i = 0; i < s->n_members; i++) {
-        xfree(s->members[i].waits_for);
+        xfree(s->members[i].wait.reason);
     }
     for (size_t i = 0; i < s->n_listed; i++) {
         xfree(s->listed[i].name);
         xfree(s->listed[i].url);
-        xfree(s->listed[i].waits_for);
+        xfree(s->listed[i].wait.reason);
     }
+    xfree(s->wait.reason);
+    xfree(s->port_flags);
     xfree(s->listed);
     xfree(s->statuses);
     xfree(s->members);
     *s = (struct survey){0};
-}
-
-/* --- requests for the page --- */
-
-/* Return whether a request with this result has a body worth parsing. A waiting
- * node sends its page with status 503. We also accept 404, so that we can tell
- * the operator that this is not a member's client URL. */
-static bool has_page(int rc)
-{
-    return rc == 0 || rc == ERR_NO_LEADER || rc == ERR_NOT_FOUND;
-}
-
-#define ACCEPT "Accept: application/vnd.raftexample.cluster+json\r\n"
-
-/* Fetch the page with a user's password. We do not ask for a token first as
- * other requests do, because that would fail without a leader. */
-static int fetch_with_password(const struct endpoint *to,
-                               const struct login *login, struct http_answer *a,
-                               struct errmsg *em)
-{
-    struct http_call c = {.method = "GET", .target = "/"};
-    struct buf both = {0};
-    struct buf fields = {0};
-
-    buf_append(&both, login->user.data, login->user.len);
-    buf_append_byte(&both, ':');
-    buf_append(&both, login->password.data, login->password.len);
-    buf_append_str(&fields, ACCEPT "Authorization: Basic ");
-    text_put_base64(&fields, buf_bytes(&both));
-    buf_append_str(&fields, "\r\n");
-    c.fields = buf_cstr(&fields);
-    int rc = cluster_call(to, &c, a, em);
-
-    if (a->status == 401) {
-        (void)errmsg_text(
-            em, rc,
-            "%s does not accept the user and password in RAFTEXAMPLE_USER",
-            to->url);
-    }
-    buf_release(&both);
-    buf_release(&fields);
-    return rc;
-}
-
-/* Fetch the page. Only some ports need a login for it, and these have TLS. */
-static int fetch(const struct endpoint *to, struct http_answer *a,
-                 struct errmsg *em)
-{
-    static const struct http_call c = {
-        .method = "GET", .target = "/", .fields = ACCEPT};
-    struct endpoint anonymous = *to;
-
-    anonymous.login = NULL;
-    int rc = cluster_call(&anonymous, &c, a, em);
-
-    if (a->status != 401 || to->login == NULL ||
-        !text_starts_with(text_bytes(to->url), "https://")) {
-        return rc;
-    }
-    http_answer_release(a);
-    return fetch_with_password(&anonymous, to->login, a, em);
-}
-
-int survey_take(const struct endpoint *to, uint64_t patience_ms,
-                struct survey *out, struct errmsg *em)
-{
-    struct http_answer first;
-    struct http_answer page = {0};
-    struct bytes latest;
-    int rc;
-
-    *out = (struct survey){0};
-    rc = fetch(to, &first, em);
-    latest = buf_bytes(&first.body);
-    for (uint64_t ms = 0; has_page(rc); ms += POLL_MS) {
-        bool has_own = survey_read(buf_bytes(&first.body), latest, out);
-        bool is_waiting = rc == ERR_NO_LEADER;
-
-        /* A new node appears in its own member list only after it has applied
-         * its first log entries. */
-        if (!has_own && json_field_u64(latest, "id") != 0) {
-            rc = errmsg_text(
-                em, ERR_PENDING,
-                "%s is starting, and does not list its members yet", to->url);
-            break;
-        }
-        if (!has_own && !is_waiting) {
-            rc = errmsg_text(em, ERR_MALFORMED,
-                             "%s does not report the state of its "
-                             "cluster: " CLUSTER_OTHER_URL,
-                             to->url);
-            break;
-        }
-        if (out->is_complete || ms >= patience_ms) {
-            break;
-        }
-        survey_release(out);
-        http_answer_release(&page);
-        uv_sleep(POLL_MS);
-        rc = fetch(to, &page, em);
-        latest = buf_bytes(&page.body);
-    }
-    http_answer_release(&first);
-    http_answer_release(&page);
-    return rc;
-}
-
-int survey_check_release(const struct endpoint *to, struct errmsg *em)
-{
-    struct survey s;
-    struct errmsg why;
-    int rc = survey_take(to, 0, &s, &why);
-
-    if (rc == 0) {
-        rc = node_status_check_release(s.own, to->url, em);
-    } else if (rc == ERR_TIMED_OUT || rc == UV_ETIMEDOUT) {
-        *em = why;
-    } else {
-        rc = 0;
-    }
-    survey_release(&s);
-    return rc;
 }

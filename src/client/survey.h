@@ -2,10 +2,15 @@
  * its client port.
  *
  * That member polls its peers for /status once per second, and serves their
- * latest responses in one page (src/modules/pages/module.c). The first page
- * that we get may be stale: a member in it may have stopped a moment ago. So we
- * keep fetching the page, and trust a peer's status only once it has changed. A
- * fresh status always differs, because it contains the uptime. */
+ * latest responses in one page (src/modules/pages/cluster_page.h). survey_read
+ * works out the state of each member from that page. It does no I/O, so the
+ * node runs it too, for its web pages (src/verdict/verdict.h).
+ *
+ * A status in the page may be stale: its member may have stopped a moment ago.
+ * We never use one that the page shows to be overdue. A command can be
+ * stricter, because it can wait. It keeps fetching the page, and trusts a
+ * peer's status only once it has changed. A fresh status always differs,
+ * because it contains the uptime. */
 
 #ifndef SRC_CLIENT_SURVEY_H
 #define SRC_CLIENT_SURVEY_H
@@ -20,6 +25,7 @@ enum survey_state {
     SURVEY_WAITING,     /* its process runs, but cannot take part yet */
     SURVEY_NOT_STARTED,
     SURVEY_DOWN,
+    SURVEY_UNKNOWN, /* its answer may still come */
 };
 
 /* Return the word for a state, such as "catching-up". */
@@ -28,6 +34,38 @@ const char *survey_state_name(enum survey_state state);
 /* Translate a role into the word that we show to users. The JSON says "learner"
  * where we say "copy". */
 const char *survey_role_word(const char *role);
+
+/* How much of a snapshot has arrived. `total` is 0 if none is in transit. */
+struct survey_progress {
+    uint64_t done;
+    uint64_t total;
+};
+
+/* Why a node waits, in the cases that mean more to us than its explanation. */
+enum survey_cause {
+    SURVEY_FOR_OTHER,  /* also if it does not wait, or does not tell us */
+    SURVEY_FOR_SEAT,   /* it has no data, and asks the leader for an id */
+    SURVEY_FOR_DATA,   /* it is loading its files */
+    SURVEY_FOR_LEADER, /* it has not heard from a leader */
+    SURVEY_FOR_VOTE,   /* it has joined, and receives the data */
+};
+
+/* What a node says about not taking part in the cluster yet. */
+struct survey_wait {
+    char *reason; /* its explanation, or "" if it does not wait; owned */
+    enum survey_cause cause;
+    struct survey_progress progress;
+};
+
+enum survey_restart {
+    SURVEY_RESTART_UNKNOWN,
+    /* The leader considers a restart safe, and a majority of the voters would
+     * still be up without this member. */
+    SURVEY_RESTART_SAFE,
+    /* We never say this about a member that is down, because starting it may be
+     * just what the cluster needs. */
+    SURVEY_RESTART_UNSAFE,
+};
 
 struct survey_member {
     /* The leader's view of this member, or the asked member's view if no leader
@@ -38,25 +76,26 @@ struct survey_member {
     const char *role; /* leader, voter, learner, copy or leaving */
     bool is_voter;
     enum survey_state state;
-    /* The member's explanation of what it is waiting for, or ""; owned. */
-    char *waits_for;
-    /* True if the leader considers a restart safe, and a majority of the voters
-     * would still be up without this member. */
-    bool may_restart;
+    bool is_corrupt; /* it has the alarm CORRUPT, and so it is not up */
+    struct survey_wait wait;
+    enum survey_restart restart;
 };
 
 /* A node from --members that responds, but is not connected to the node that we
  * asked. The asked node appears in this form, too. All strings are owned. */
 struct survey_node {
     char *name;
-    char *url;       /* peer URL */
-    char *waits_for; /* empty if it does not wait */
+    char *url; /* peer URL */
+    struct survey_wait wait;
 };
 
 struct survey {
     struct node_status *statuses; /* one per member that responds; owned */
     size_t n_statuses;
-    const struct node_status *own;    /* status of the member that we asked */
+    /* The status of the member that we asked. If it is NULL, there are no
+     * members, and `wait` may say why. */
+    const struct node_status *own;
+    struct survey_wait wait;
     const struct node_status *leader; /* NULL if no leader responds */
     struct survey_member *members;    /* owned */
     size_t n_members;
@@ -66,6 +105,11 @@ struct survey {
     /* How many more voters are up than a majority needs. Negative if there is
      * no majority. */
     int spare;
+    /* The members have changed since the leader wrote its status. */
+    bool is_changing;
+    /* The flags that protect the ports of the asked member, each after a space.
+     * NULL if the page does not tell us; owned. */
+    char *port_flags;
     bool is_complete; /* we are not waiting for any more statuses */
 };
 
@@ -73,13 +117,17 @@ struct survey {
  * second, and waits up to 2 s for their responses. */
 #define SURVEY_MS 3500
 
+/* A status is overdue at this age, because the next one should have come a
+ * second ago. */
+#define SURVEY_OVERDUE_MS 2000
+
 /* Ask the member at `to`, and wait up to `patience_ms` for fresh statuses from
  * the others. If that is 0, only the roles are reliable. Release *out even
  * after an error.
  *
  * Returns ERR_PENDING if the member is still starting, and otherwise fails like
  * cluster_call. A node that is still waiting for the others in --members also
- * gives an error, but we fill in out->listed. */
+ * gives an error, but we fill in out->wait and out->listed. */
 MUST_CHECK int survey_take(const struct endpoint *to, uint64_t patience_ms,
                            struct survey *out, struct errmsg *em);
 
@@ -93,12 +141,19 @@ MUST_CHECK int survey_check_release(const struct endpoint *to,
                                     struct errmsg *em);
 
 /* Build a survey from `page`. We ignore any peer status that already appeared
- * in the earlier page `first`, because it may be stale. Returns false if `page`
+ * in the earlier page `first`, which may be empty. Returns false if `page`
  * lacks the asked member's status. Release *out in either case. */
 bool survey_read(struct bytes first, struct bytes page, struct survey *out);
 
 /* Return the member with this id, or NULL. */
 const struct survey_member *survey_find(const struct survey *s, uint64_t id);
+
+/* Return the node of s->listed that has this peer URL, or NULL. */
+const struct survey_node *survey_find_listed(const struct survey *s,
+                                             const char *url);
+
+/* Add the listed nodes of `other` that `s` lacks. */
+void survey_add_listed(struct survey *s, const struct survey *other);
 
 void survey_release(struct survey *s);
 

@@ -50,6 +50,8 @@
 
 #include "src/base/buf.h"
 
+struct verdict;
+
 /* Judge the cluster page `page` (src/modules/pages/cluster_page.h), and append
  * the verdict to `b`, which must not contain `page`.
  *
@@ -57,5 +59,8 @@
  * directly. We then leave out what these say about themselves, such as their
  * warnings and versions. */
 void verdict_put_json(struct buf *b, struct bytes page, bool is_for_stranger);
+
+/* Append a comma and the field "advice". */
+void verdict_put_advice(struct buf *b, const struct verdict *v);
 
 #endif /* SRC_VERDICT_VERDICT_JSON_H */

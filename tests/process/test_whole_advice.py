@@ -1,6 +1,7 @@
 """The message about two histories reaches the operator whole, wherever they look. The machines
 have long names and paths, so that it is larger than any fixed buffer on its way."""
 
+import html
 import json
 import os
 import socket
@@ -72,7 +73,9 @@ class WholeAdvice(strays.Strays):
         old.wait_said(message)
         self.assertEqual(json.loads(old.get("/health").body)["reason"], message)
         self.assertEqual(old.get("/readyz").body.decode(), "[-]seat failed: %s\n" % message)
-        self.assertEqual(old.get("/", headers={"Accept": "text/html"}).body.decode(), message + "\n")
+        self.assertEqual(old.get("/").body.decode(), message + "\n")
+        page = old.get("/", headers={"Accept": "text/html"}).body.decode()
+        self.assertIn("<noscript>%s</noscript>" % html.escape(message, quote=False).replace("&gt;", ">"), page)
         for command, *words in (["get", "/k"], ["put", "/k", "v"], ["health"], ["backup", self.c.dir + "/b"]):
             self.assertIn(message, self.refused(command, url_of(old), *words))
         self.assertIn(message, self.refused("member", "list", url_of(old)))

@@ -18,7 +18,7 @@
 #include <uv.h>
 
 #include "src/base/text.h"
-#include "src/cli/cluster/member_lists.h"
+#include "src/verdict/member_lists.h"
 #include "src/cli/commands.h"
 #include "src/client/cluster_calls.h"
 

@@ -1,12 +1,7 @@
 /* `raftexample status` shows whether the members are up, and which of them may
- * be restarted. It is based on a survey, in which one member collects the
- * status of all the others (src/client/survey.h).
- *
- * Other files add the remaining sections of the report:
- * - status_protection.c: how the data is protected
- * - status_use.c: who uses the store
- * - status_warnings.c: the warnings
- * - status_waiting.c: nodes that are still waiting to serve */
+ * be restarted. It takes a survey, in which one member collects the status of
+ * all the others (src/client/survey.h), and prints the verdict on it
+ * (src/verdict/verdict.h). status_use.c adds who uses the store. */
 
 #include <inttypes.h>
 
@@ -14,123 +9,46 @@
 
 #include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/cli/cluster/member_lists.h"
-#include "src/cli/cluster/status_protection.h"
 #include "src/cli/cluster/status_use.h"
-#include "src/cli/cluster/status_waiting.h"
-#include "src/cli/cluster/status_warnings.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
 #include "src/client/health.h"
-#include "src/client/survey.h"
+#include "src/os/time_text.h"
+#include "src/verdict/verdict.h"
+#include "src/verdict/verdict_json.h"
 
 #define PAUSE_MS 300 /* pause between polls with --wait */
 
 struct report {
-    struct survey s;
-    struct endpoint asked;        /* the member that ran the survey for us */
-    struct waiting_nodes waiting; /* collected from every node that we asked */
-    struct errmsg summary;
-    struct buf warnings; /* one warning per line */
-    const char *fault;   /* why we exit with status 1, or NULL */
+    bool has_survey; /* if not, the other fields are empty */
+    struct survey s; /* has the listed nodes from every node that we asked */
+    struct endpoint asked; /* the member that ran the survey for us */
+    struct verdict v;
 };
 
-/* --- sentences about the cluster --- */
+/* --- asking the members --- */
 
-static void summarize(struct report *r)
+static void release_report(struct report *r)
 {
-    const struct survey *s = &r->s;
-    const struct survey_member *ill = NULL;
-    uint64_t n_vacant = member_lists_count_vacant(s);
-    size_t n_ill = 0;
-    int n_live = 0;
-    char who[LABEL_SIZE + 80];
-    char spare[32] = "one fails";
-
-    for (size_t i = 0; i < s->n_members; i++) {
-        const struct survey_member *m = &s->members[i];
-
-        ill = m->state != SURVEY_UP ? m : ill;
-        n_ill += m->state != SURVEY_UP;
-        n_live += m->is_voter && m->status != NULL;
-    }
-    r->fault = s->leader == NULL           ? "no leader answers"
-               : n_ill > 0 || n_vacant > 0 ? "not all members are up"
-                                           : NULL;
-    if (s->leader == NULL && n_live <= s->n_voters / 2) {
-        (void)errmsg_text(&r->summary, 0,
-                          "No majority: member %s reaches %d of %d voters. "
-                          "Nothing can be written until %d answer.",
-                          s->own->label, n_live, s->n_voters,
-                          s->n_voters / 2 + 1);
-        return;
-    }
-    if (s->leader == NULL) {
-        (void)errmsg_text(&r->summary, 0,
-                          "No leader answers. Requests wait until one does.");
-        return;
-    }
-    if (n_ill == 1) {
-        char state[16];
-
-        (void)snprintf(state, sizeof(state), "%s",
-                       survey_state_name(ill->state));
-        for (char *dash; (dash = strchr(state, '-')) != NULL;) {
-            *dash = ' ';
-        }
-        (void)snprintf(who, sizeof(who), "Member %s is %s.", ill->listed.label,
-                       state);
-    } else if (n_ill > 1) {
-        (void)snprintf(who, sizeof(who), "%zu of %zu members are not up.",
-                       n_ill, s->n_members);
-    } else if (n_vacant > 0) {
-        (void)snprintf(who, sizeof(who), "%" PRIu64 " listed %s yet.", n_vacant,
-                       n_vacant == 1 ? "node is not a member"
-                                     : "nodes are not members");
-    } else if (s->n_members > 1) {
-        (void)snprintf(who, sizeof(who), "All %zu members are up.",
-                       s->n_members);
-    } else {
-        (void)snprintf(who, sizeof(who), "The only member is up.");
-    }
-    if (s->spare > 1) {
-        (void)snprintf(spare, sizeof(spare), "%d fail", s->spare);
-    }
-    (void)errmsg_text(&r->summary, 0, "%s Writes %s%s.", who,
-                      s->spare > 0    ? "continue if "
-                      : s->spare == 0 ? "stop if a voter fails"
-                                      : "may wait until more voters are up",
-                      s->spare <= 0                ? ""
-                      : s->spare == 1 && n_ill > 0 ? "one more fails"
-                                                   : spare);
+    survey_release(&r->s);
+    verdict_release(&r->v);
+    r->has_survey = false;
 }
 
-/* Add any alarms to the report. They are only available through etcd's API, so
- * this request may need a token even though the survey does not. */
-static void check_alarms(struct report *r, const struct endpoint *to)
+/* Return whether the survey `s`, which ended with `rc`, tells us more than the
+ * one that we have. */
+static bool tells_more(const struct report *r, const struct survey *s, int rc)
 {
-    Etcd__StatusResponse *st;
-    struct errmsg why;
-    int rc = cluster_status(to, &st, &why);
+    if (rc == 0) {
+        return r->s.own == NULL || s->leader != NULL;
+    }
+    bool is_waiting =
+        s->n_listed > 0 || (rc == ERR_NO_LEADER && s->wait.reason[0] != '\0');
 
-    if (rc < 0) {
-        buf_printf(&r->warnings, "alarms are not shown: %s\n", why.text);
-        return;
-    }
-    for (size_t i = 0; i < st->n_errors; i++) {
-        r->fault = "an alarm is on";
-        /* NOSPACE does not say what has run out. The member has a warning of
-         * its own with the cause and the remedy, so we print only that. */
-        if (strstr(st->errors[i], "alarm:NOSPACE") != NULL) {
-            continue;
-        }
-        text_put_shown(&r->warnings, text_trim(text_bytes(st->errors[i])));
-        buf_append_byte(&r->warnings, '\n');
-    }
-    cluster_free(st);
+    return !r->has_survey && s->own == NULL && is_waiting;
 }
 
 /* Ask each URL in turn for a survey, and stop at the first that reaches a
@@ -142,8 +60,7 @@ static int survey_any(const struct command_line *c, bool skips_silent,
     struct endpoint to = c->to;
     int rc = 0;
 
-    survey_release(&r->s);
-    waiting_nodes_release(&r->waiting);
+    release_report(r);
     for (size_t i = 0; i < c->n_urls && r->s.leader == NULL; i++) {
         struct survey s;
 
@@ -153,12 +70,14 @@ static int survey_any(const struct command_line *c, bool skips_silent,
         }
         rc = survey_take(&to, SURVEY_MS, &s, em);
         rc = rc < 0 ? rc : node_status_check_release(s.own, to.url, em);
-        waiting_nodes_add(&r->waiting, &s);
-        if (rc == 0 && (r->s.own == NULL || s.leader != NULL)) {
+        if (tells_more(r, &s, rc)) {
+            survey_add_listed(&s, &r->s);
             survey_release(&r->s);
+            r->has_survey = true;
             r->s = s;
             r->asked = to;
         } else {
+            survey_add_listed(&r->s, &s);
             survey_release(&s);
         }
     }
@@ -174,63 +93,67 @@ static int make_report(const struct command_line *c, struct report *r,
     if (r->s.own == NULL && has_choice) {
         rc = survey_any(c, false, r, em); /* retry the slow ones too */
     }
-    buf_reset(&r->warnings);
-    if (r->s.own == NULL && r->waiting.n > 0) {
-        r->fault = "no node that was asked serves clients";
-        waiting_nodes_summarize(&r->waiting, &r->summary);
-        waiting_nodes_put_warnings(&r->waiting, &r->s, &r->warnings);
-        /* Until it finishes, --wait prints only error messages. So in that case
-         * we keep the original error, which says why the node is waiting. */
-        return c->wait ? rc : errmsg_text(em, ERR_PENDING, "%s", r->fault);
-    }
-    if (r->s.own == NULL) {
+    if (!r->has_survey) {
         return rc;
     }
-    summarize(r);
-    for (size_t i = 0; i < r->s.n_statuses; i++) {
-        if (r->s.statuses[i].is_full) {
-            r->fault = "the store is full";
-        }
+    verdict_judge(&r->s, r->asked.url, &r->v);
+    if (r->s.own != NULL) {
+        return 0;
     }
-    status_put_warnings(&r->warnings, &r->s, r->asked.url);
-    waiting_nodes_put_warnings(&r->waiting, &r->s, &r->warnings);
-    if (r->s.leader != NULL) {
-        check_alarms(r, &r->asked);
-    }
-    return 0;
+    /* Until it finishes, --wait prints only error messages. So in that case we
+     * keep the original error, which says why the node is waiting. */
+    return c->wait || r->s.n_listed == 0
+               ? rc
+               : errmsg_text(em, ERR_PENDING, "%s", r->v.fault);
 }
 
-/* --- printing the report --- */
+/* --- parts of both forms of the report --- */
 
 /* Format how many committed entries the member is behind the leader. Returns
  * `out`, or the string `unknown` if we cannot tell. */
-static const char *print_lag(const struct survey *s,
-                             const struct survey_member *m, const char *unknown,
-                             char out[24])
+static const char *print_lag(const struct verdict_member *m,
+                             const char *unknown, char out[24])
 {
-    if (s->leader == NULL || m->status == NULL) {
+    if (!m->has_lag) {
         return unknown;
     }
-    (void)snprintf(out, 24, "%" PRIu64,
-                   s->leader->commit -
-                       min_u64(s->leader->commit, m->listed.match));
+    (void)snprintf(out, 24, "%" PRIu64, m->lag);
     return out;
 }
 
 /* Return `yes`, `no` or `unknown`, depending on whether it is safe to restart
- * the member. We never say no for a member that is down, because starting it
- * may be just what the cluster needs. */
+ * the member. */
 static const char *choose_safety(const struct survey_member *m, const char *yes,
                                  const char *no, const char *unknown)
 {
-    return m->may_restart                             ? yes
-           : m->listed.is_unsafe && m->status != NULL ? no
-                                                      : unknown;
+    return m->restart == SURVEY_RESTART_SAFE     ? yes
+           : m->restart == SURVEY_RESTART_UNSAFE ? no
+                                                 : unknown;
 }
+
+static void put_summary(struct buf *b, struct verdict *v)
+{
+    buf_printf(b, "%s.%s%s", buf_cstr(&v->headline),
+               v->detail.len > 0 ? " " : "", buf_cstr(&v->detail));
+}
+
+static void put_warning(struct buf *b, struct verdict_warning *w)
+{
+    buf_printf(b, "%s%s%s", buf_cstr(&w->text), w->remedy.len > 0 ? ": " : "",
+               buf_cstr(&w->remedy));
+}
+
+/* --- the report for people --- */
 
 static void put_table(struct buf *b, const struct report *r)
 {
     static const char row[] = "%-*s  %-7s  %s%-11s%s  %-7s  %-8s  %-15s  %s\n";
+    static const char *const colors[] = {
+        [VERDICT_GOOD] = "\033[32m",
+        [VERDICT_WARN] = "\033[33m",
+        [VERDICT_BAD] = "\033[31m",
+        [VERDICT_UNKNOWN] = "",
+    };
     bool has_color = terminal_has_color();
     const struct survey *s = &r->s;
     const char *title = s->own->has_seat ? "NAME" : "ID";
@@ -247,23 +170,48 @@ static void put_table(struct buf *b, const struct report *r)
                "SAFE TO RESTART", "PEER URL");
     for (size_t i = 0; i < s->n_members; i++) {
         const struct survey_member *m = &s->members[i];
-        const char *color = m->state == SURVEY_UP ? "\033[32m"
-                            : m->status != NULL   ? "\033[33m"
-                                                  : "\033[31m";
+        const struct verdict_member *judged = &r->v.members[i];
+        const char *color = colors[judged->severity];
 
         buf_printf(b, row, width, m->listed.label, survey_role_word(m->role),
                    has_color ? color : "", survey_state_name(m->state),
-                   has_color ? "\033[0m" : "", print_lag(s, m, "-", lag),
+                   has_color ? "\033[0m" : "", print_lag(judged, "-", lag),
                    m->status != NULL ? m->status->version : "-",
                    choose_safety(m, "yes", "no", "unknown"), m->listed.url);
     }
 }
 
-static void put_json(struct buf *b, const struct report *r)
+static void put_text(struct buf *b, struct report *r)
 {
-    buf_printf(b,
-               "{\"ok\":%s,\"summary\":", r->fault == NULL ? "true" : "false");
-    (void)json_put_text(b, r->summary.text);
+    struct verdict *v = &r->v;
+
+    put_summary(b, v);
+    buf_append_byte(b, '\n');
+    if (r->s.own != NULL) {
+        put_table(b, r);
+        buf_printf(b, "\nProtection: %s\n", buf_cstr(&v->protection.text));
+        status_put_use(b, &r->s, &r->asked, false);
+    }
+    for (size_t i = 0; i < v->n_warnings; i++) {
+        buf_append_str(b, i == 0 ? "\nwarning: " : "warning: ");
+        put_warning(b, &v->warnings[i]);
+        buf_append_byte(b, '\n');
+    }
+    for (size_t i = 0; i < v->n_advice; i++) {
+        struct verdict_advice *a = &v->advice[i];
+
+        buf_printf(b, "%s  %s\n", i == 0 ? "\nWhat to do:\n" : "",
+                   buf_cstr(&a->text));
+        if (a->command.len > 0) {
+            buf_printf(b, "    %s\n", buf_cstr(&a->command));
+        }
+    }
+}
+
+/* --- the report of --json --- */
+
+static void put_members(struct buf *b, const struct report *r)
+{
     buf_append_str(b, ",\"members\":[");
     for (size_t i = 0; i < r->s.n_members; i++) {
         const struct survey_member *m = &r->s.members[i];
@@ -275,7 +223,7 @@ static void put_json(struct buf *b, const struct report *r)
         (void)json_put_text(b, m->role);
         buf_printf(b, ",\"state\":\"%s\",\"lag\":%s,\"safe_to_restart\":%s",
                    survey_state_name(m->state),
-                   print_lag(&r->s, m, "null", lag),
+                   print_lag(&r->v.members[i], "null", lag),
                    choose_safety(m, "true", "false", "null"));
         if (m->status != NULL) {
             buf_append_str(b, ",\"version\":");
@@ -293,37 +241,68 @@ static void put_json(struct buf *b, const struct report *r)
     buf_append_byte(b, ']');
 }
 
+static void put_time(struct buf *b, const char *name, int64_t second)
+{
+    char time[TIME_TEXT_SIZE];
+
+    if (second == 0) {
+        buf_printf(b, ",\"%s\":null", name);
+        return;
+    }
+    time_text_print(second, time);
+    buf_printf(b, ",\"%s\":\"%s\"", name, time);
+}
+
+static void put_protection(struct buf *b, const struct verdict_protection *p)
+{
+    buf_printf(b, ",\"protection\":{\"archive\":\"%s\",\"encrypted\":%s",
+               !p->has_archive ? "none"
+               : p->is_failing ? "failing"
+                               : "ok",
+               p->is_encrypted ? "true" : "false");
+    put_time(b, "archived_until", p->archived_until);
+    put_time(b, "last_backup", p->last_backup);
+    buf_append_byte(b, '}');
+}
+
+static void put_json(struct buf *b, struct report *r)
+{
+    struct verdict *v = &r->v;
+    struct buf line = {0};
+
+    buf_printf(b, "{\"ok\":%s,\"severity\":\"%s\",\"summary\":",
+               v->fault == NULL ? "true" : "false",
+               verdict_severity_name(v->severity));
+    put_summary(&line, v);
+    (void)json_put_bytes(b, buf_bytes(&line));
+    put_members(b, r);
+    if (r->s.own != NULL) {
+        put_protection(b, &v->protection);
+        status_put_use(b, &r->s, &r->asked, true);
+    }
+    buf_append_str(b, ",\"warnings\":[");
+    for (size_t i = 0; i < v->n_warnings; i++) {
+        buf_reset(&line);
+        put_warning(&line, &v->warnings[i]);
+        buf_append_str(b, i == 0 ? "" : ",");
+        (void)json_put_bytes(b, buf_bytes(&line));
+    }
+    buf_append_byte(b, ']');
+    verdict_put_advice(b, v);
+    buf_append_str(b, "}\n");
+    buf_release(&line);
+}
+
 static int print_report(struct report *r, bool is_json, struct errmsg *em)
 {
-    const char *all = buf_cstr(&r->warnings);
     struct buf b = {0};
     int rc;
 
     if (is_json) {
         put_json(&b, r);
     } else {
-        buf_printf(&b, "%s\n", r->summary.text);
+        put_text(&b, r);
     }
-    if (r->s.own != NULL && !is_json) {
-        put_table(&b, r);
-    }
-    if (r->s.own != NULL) {
-        status_put_protection(&b, &r->s, is_json);
-        status_put_use(&b, &r->s, &r->asked, is_json);
-    }
-    buf_append_str(&b, is_json ? ",\"warnings\":[" : "");
-    for (const char *at = all; *at != '\0'; at = strchr(at, '\n') + 1) {
-        size_t len = strcspn(at, "\n");
-
-        if (is_json) {
-            buf_append_str(&b, at == all ? "" : ",");
-            (void)json_put_bytes(&b, (struct bytes){(const uint8_t *)at, len});
-        } else {
-            buf_printf(&b, "%swarning: %.*s\n", at == all ? "\n" : "", (int)len,
-                       at);
-        }
-    }
-    buf_append_str(&b, is_json ? "]}\n" : "");
     rc = key_text_print(&b, em);
     buf_release(&b);
     return rc;
@@ -342,8 +321,14 @@ static int check_restart(const struct survey *s, uint64_t id, struct errmsg *em)
         return errmsg_text(em, s->leader == NULL ? ERR_PENDING : ERR_REFUSED,
                            "there is no member %" PRI_MEMBER, id);
     }
-    if (m->may_restart) {
+    if (m->restart == SURVEY_RESTART_SAFE) {
         return 0;
+    }
+    if (m->is_corrupt) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "member %s has the alarm CORRUPT, which a restart "
+                           "does not end: give it a fresh copy of the data",
+                           m->listed.label);
     }
     for (size_t i = 0; i < s->n_members; i++) {
         n_voters += !s->members[i].listed.is_copy;
@@ -371,7 +356,7 @@ static bool may_change(int rc)
 int status_run(const struct command_line *c, struct errmsg *em)
 {
     uint64_t begin_ms = uv_hrtime() / 1000000;
-    struct report r = {.fault = NULL};
+    struct report r = {.has_survey = false};
     struct errmsg last = {{0}};
     uint64_t id = 0;
     int rc;
@@ -385,8 +370,8 @@ int status_run(const struct command_line *c, struct errmsg *em)
         if (rc == 0 && c->may_restart != NULL) {
             rc = member_find_id(&r.asked, c->may_restart, &id, em);
             rc = rc < 0 ? rc : check_restart(&r.s, id, em);
-        } else if (rc == 0 && r.fault != NULL) {
-            rc = errmsg_text(em, ERR_PENDING, "%s", r.fault);
+        } else if (rc == 0 && r.v.fault != NULL) {
+            rc = errmsg_text(em, ERR_PENDING, "%s", r.v.fault);
         }
         if (!c->wait || !may_change(rc) ||
             (c->timeout_ms > 0 &&
@@ -399,16 +384,12 @@ int status_run(const struct command_line *c, struct errmsg *em)
         }
         uv_sleep(PAUSE_MS);
     }
-    bool has_report = r.s.own != NULL || r.waiting.n > 0;
-
-    if (has_report && print_report(&r, c->json, &last) < 0 && rc == 0) {
+    if (r.has_survey && print_report(&r, c->json, &last) < 0 && rc == 0) {
         rc = errmsg_text(em, ERR_REFUSED, "%s", last.text);
     } else if (rc == 0 && id != 0 && !c->json) {
         (void)printf("\nMember %s may be restarted now.\n",
                      survey_find(&r.s, id)->listed.label);
     }
-    survey_release(&r.s);
-    waiting_nodes_release(&r.waiting);
-    buf_release(&r.warnings);
+    release_report(&r);
     return rc;
 }

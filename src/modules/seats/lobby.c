@@ -12,7 +12,7 @@
 #include "src/modules/init/request.h"
 #include "src/modules/pages/health.h"
 #include "src/modules/pages/metrics_page.h"
-#include "src/modules/pages/pages.h"
+#include "src/modules/pages/waiting_page.h"
 #include "src/rpc/gateway.h"
 #include "src/rpc/http2.h"
 #include "src/server/metric_text.h"
@@ -29,8 +29,9 @@ void seating_put_status(void *own, struct buf *body)
     buf_release(&list);
     buf_append_str(body, ",\"seat\":");
     (void)json_put_text(body, g->url);
-    buf_printf(body,
-               ",\"vacant\":%zu,\"waits_for\":", waiting_vacant(g->waiting));
+    buf_printf(body, ",\"vacant\":%zu,\"cause\":\"%s\",\"waits_for\":",
+               waiting_vacant(g->waiting),
+               waiting_cause_word(g->status->cause));
     (void)json_put_text(body, g->status->reason);
 }
 
@@ -66,16 +67,6 @@ static void put_unhealthy(struct seating *g, struct buf *b)
     buf_printf(b, ",\"code\":%d,\"message\":", RPC_UNAVAILABLE);
     (void)json_put_text(b, g->status->reason);
     seating_put_status(g, b);
-    buf_append_str(b, "}\n");
-}
-
-/* Append the JSON for `raftexample status`. We repeat our reason for waiting in
- * `message`, because the commands take the text of an error from that field. */
-static void put_cluster_page(struct seating *g, struct buf *b)
-{
-    buf_append_str(b, "{\"message\":");
-    (void)json_put_text(b, g->status->reason);
-    roll_call_put(g, b);
     buf_append_str(b, "}\n");
 }
 
@@ -126,14 +117,13 @@ static const char *reason_for(const struct seating *g, struct bytes path)
 
 /* Answer liveness checks and /metrics. All other requests get a 503 that
  * explains what we are waiting for, except that /readyz?ordered can succeed. */
-static void on_request(void *ctx, struct http_exchange *x,
-                       const struct http_head *h)
+static void answer(struct seating *g, struct http_exchange *x,
+                   const struct http_head *h)
 {
     bool reads = text_is(h->method, "GET") || text_is(h->method, "HEAD");
     struct bytes query = reads ? h->target : text_bytes("");
     struct bytes path = text_cut(&query, '?');
     const char *type = "text/plain; charset=utf-8";
-    struct seating *g = ctx;
     struct buf b = {0};
     int code = 503;
 
@@ -148,10 +138,6 @@ static void on_request(void *ctx, struct http_exchange *x,
         seating_put_metrics(g, &b);
         type = METRICS_TYPE;
         code = 200;
-    } else if (reads &&
-               text_is(http_head_field(h, "Accept"), CLUSTER_PAGE_TYPE)) {
-        put_cluster_page(g, &b);
-        type = "application/json";
     } else if (gateway_asks_for_stream(h)) {
         gateway_put_stream_error(&b, RPC_UNAVAILABLE, g->status->reason, NULL);
         buf_append_byte(&b, '\n');
@@ -165,6 +151,28 @@ static void on_request(void *ctx, struct http_exchange *x,
     }
     http_respond(x, &(struct http_response){code, type, .body = buf_bytes(&b)});
     buf_release(&b);
+}
+
+/* Answer the requests of web pages and of `raftexample status`. */
+static bool take_page(struct seating *g, bool is_client_port,
+                      struct http_exchange *x, const struct http_head *h)
+{
+    const struct waiting_page page = {
+        .reason = g->status->reason,
+        .cause = waiting_cause_word(g->status->cause),
+        .put_listed = roll_call_put,
+        .ctx = g,
+    };
+
+    return waiting_page_take(&page, is_client_port, x, h);
+}
+
+static void on_request(void *ctx, struct http_exchange *x,
+                       const struct http_head *h)
+{
+    if (!take_page(ctx, false, x, h)) {
+        answer(ctx, x, h);
+    }
 }
 
 bool seating_take_init(void *own, struct http_exchange *x,
@@ -185,8 +193,8 @@ bool seating_take_init(void *own, struct http_exchange *x,
 static void on_client_request(void *ctx, struct http_exchange *x,
                               const struct http_head *h)
 {
-    if (!seating_take_init(ctx, x, h)) {
-        on_request(ctx, x, h);
+    if (!seating_take_init(ctx, x, h) && !take_page(ctx, true, x, h)) {
+        answer(ctx, x, h);
     }
 }
 

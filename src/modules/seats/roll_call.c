@@ -30,6 +30,7 @@ struct roll_entry {
     struct roll_call *of;
     bool has_answered;
     struct buf reason; /* empty if the node is not waiting */
+    struct buf cause;  /* as in the metric raftexample_waiting */
 };
 
 static uint64_t now_ms(void)
@@ -41,6 +42,7 @@ static void forget(struct roll_entry *e)
 {
     e->has_answered = false;
     buf_reset(&e->reason);
+    buf_reset(&e->cause);
 }
 
 static void on_status(void *ctx, int status, struct bytes body)
@@ -50,6 +52,7 @@ static void on_status(void *ctx, int status, struct bytes body)
     forget(e);
     if (status != 0) {
         e->has_answered = json_field_string(body, "waits_for", &e->reason);
+        (void)json_field_string(body, "cause", &e->cause);
     }
     ASSERT(e->of->n_awaited > 0);
     e->of->n_awaited--;
@@ -101,7 +104,7 @@ static void maybe_begin_round(struct seating *g)
 }
 
 static void put_node(struct buf *b, const char *name, const char *url,
-                     struct bytes reason)
+                     struct bytes reason, struct bytes cause)
 {
     buf_append_str(b, "{\"name\":");
     (void)json_put_text(b, name);
@@ -109,6 +112,8 @@ static void put_node(struct buf *b, const char *name, const char *url,
     (void)json_put_text(b, url);
     buf_append_str(b, ",\"waits_for\":");
     (void)json_put_bytes(b, reason);
+    buf_append_str(b, ",\"cause\":");
+    (void)json_put_bytes(b, cause);
     buf_append_byte(b, '}');
 }
 
@@ -134,14 +139,16 @@ void roll_call_put(void *ctx, struct buf *b)
     }
     buf_append_str(b, ",\"listed\":[");
     put_node(b, seat_list_name(&g->list, g->url), g->url,
-             text_bytes(g->status->reason));
+             text_bytes(g->status->reason),
+             text_bytes(waiting_cause_word(g->status->cause)));
     for (size_t i = 0; i < g->list.n && may_call; i++) {
         const struct roll_entry *e = &g->roll_call.entries[i];
         const struct seat *seat = &g->list.items[i];
 
         if (e->has_answered && !is_in_touch(g, seat->url)) {
             buf_append_byte(b, ',');
-            put_node(b, seat->name, seat->url, buf_bytes(&e->reason));
+            put_node(b, seat->name, seat->url, buf_bytes(&e->reason),
+                     buf_bytes(&e->cause));
         }
     }
     buf_printf(b, "],\"asking_listed\":%s",

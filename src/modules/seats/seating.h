@@ -82,9 +82,9 @@ void calls_get(struct seating *g, const char *url, const char *target,
                uint64_t ticks,
                void (*cb)(void *ctx, int status, struct bytes body), void *ctx);
 
-/* The cluster's status page (src/modules/pages/module.c) shows what each node
- * in --members is waiting for. roll_call_put appends the fields `listed` and
- * `asking_listed` for that. `ctx` is the struct seating. */
+/* The cluster's status page (src/modules/pages/cluster_page.h) shows what each
+ * node in --members is waiting for. roll_call_put appends the fields `listed`
+ * and `asking_listed` for that. `ctx` is the struct seating. */
 void roll_call_init(struct seating *g);
 void roll_call_put(void *ctx, struct buf *b);
 

@@ -63,7 +63,7 @@ TEST(test_restart_of_the_asked_member)
         {{LEADS, FOLLOWS, FOLLOWS}, 0, "up", true},
         {{LEADS, FOLLOWS, FOLLOWS}, 2, "up", true},
         {{LEADS, FOLLOWS, FOLLOWS}, 1, "up", false},
-        {{LEADS, FOLLOWS, FOLLOWS}, 3, "unreachable", false},
+        {{LEADS, FOLLOWS, FOLLOWS}, 3, "unknown", false},
         {{LEADS, FOLLOWS, NULL}, 0, "unreachable", false},
         {{LEADS, FOLLOWS, "\"leader\":1,\"term\":5"}, 0, "unhealthy", false},
         {{LEADS, FOLLOWS, FOLLOWS ",\"cluster\":\"other\""},
@@ -97,7 +97,8 @@ TEST(test_restart_of_the_asked_member)
         survey_of(cases[i].own, cases[i].stale, &s);
         assert_string_equal(survey_state_name(survey_find(&s, 3)->state),
                             cases[i].state_of_3);
-        assert_int_equal(survey_find(&s, 2)->may_restart, cases[i].may_restart);
+        assert_int_equal(survey_find(&s, 2)->restart == SURVEY_RESTART_SAFE,
+                         cases[i].may_restart);
         survey_release(&s);
     }
 }
@@ -128,7 +129,7 @@ TEST(test_member_without_a_status)
         const char *shown;
         bool is_complete;
     } cases[] = {
-        {"connection", "null", "true", "down", "", false},
+        {"connection", "null", "true", "unknown", "", false},
         {"connection", "null", "false", "down", "", true},
         {"connection", "\"a\\u001b\"", "false", "waiting", "a\\x1b", true},
         {"snapshot", "\"data\"", "false", "catching-up", "data", false},
@@ -153,7 +154,7 @@ TEST(test_member_without_a_status)
         const struct survey_member *m = survey_find(&s, 3);
 
         assert_string_equal(survey_state_name(m->state), cases[i].state);
-        assert_string_equal(m->waits_for, cases[i].shown);
+        assert_string_equal(m->wait.reason, cases[i].shown);
         assert_int_equal(s.is_complete, cases[i].is_complete);
         survey_release(&s);
         buf_release(&page);

@@ -3,8 +3,8 @@
  * (src/client/survey.h) with each other and with the cluster's actual
  * members. */
 
-#ifndef SRC_CLI_CLUSTER_MEMBER_LISTS_H
-#define SRC_CLI_CLUSTER_MEMBER_LISTS_H
+#ifndef SRC_VERDICT_MEMBER_LISTS_H
+#define SRC_VERDICT_MEMBER_LISTS_H
 
 #include "src/client/survey.h"
 #include "src/seats/list.h"
@@ -27,4 +27,4 @@ uint64_t member_lists_count_vacant(const struct survey *s);
  * update. */
 void member_lists_put_warnings(struct buf *b, const struct survey *s);
 
-#endif /* SRC_CLI_CLUSTER_MEMBER_LISTS_H */
+#endif /* SRC_VERDICT_MEMBER_LISTS_H */

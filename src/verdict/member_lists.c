@@ -1,7 +1,7 @@
 /* Compares --members lists (see member_lists.h). Like the nodes themselves, we
  * treat two lists as equal if they have the same URLs. */
 
-#include "src/cli/cluster/member_lists.h"
+#include "src/verdict/member_lists.h"
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"

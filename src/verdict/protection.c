@@ -1,8 +1,8 @@
 /* Each member reports the state of its own archive, how far the archive
  * reaches, and when the last backup was made. We combine the reports from all
- * members that respond. See status_protection.h. */
+ * members that respond. See parts.h. */
 
-#include "src/cli/cluster/status_protection.h"
+#include "src/verdict/parts.h"
 
 #include <inttypes.h>
 
@@ -62,7 +62,7 @@ static void add_member(struct protection_report *r, struct bytes status)
     }
 }
 
-/* --- the line --- */
+/* --- the sentence --- */
 
 static void put_age(struct buf *b, const struct reported_time *t)
 {
@@ -112,67 +112,36 @@ static void put_archive(struct buf *b, const struct protection_report *r)
     }
 }
 
-static void put_line(struct buf *b, const struct survey *s,
-                     const struct protection_report *r)
+static void put_backup(struct buf *b, const struct protection_report *r)
 {
-    buf_append_str(b, "\nProtection: ");
-    put_archive(b, r);
-    if (r->backup.second != 0) {
-        buf_append_str(b, "; the last backup was made ");
-        put_age(b, &r->backup);
-    } else {
-        buf_append_str(b, ", and no backup");
-    }
-    if (r->n_archives == 0 && s->n_statuses < s->n_members) {
-        buf_append_str(b, ", as far as the responding members know");
-    }
-    buf_append_str(b, ".\n");
-}
-
-/* --- the field of --json --- */
-
-static void put_time_field(struct buf *b, const char *name,
-                           const struct reported_time *t)
-{
-    char time[TIME_TEXT_SIZE];
-
-    if (t->second == 0) {
-        buf_printf(b, ",\"%s\":null", name);
+    if (r->backup.second == 0) {
+        buf_append_str(b, "no backup");
         return;
     }
-    time_text_print(t->second, time);
-    buf_printf(b, ",\"%s\":\"%s\"", name, time);
+    buf_append_str(b, "the last backup was made ");
+    put_age(b, &r->backup);
 }
 
-static const char *archive_state_word(const struct protection_report *r)
-{
-    if (r->n_archives == 0) {
-        return "none";
-    }
-    return r->n_failing > 0 ? "failing" : "ok";
-}
-
-static void put_field(struct buf *b, const struct protection_report *r)
-{
-    bool is_encrypted = r->n_archives > 0 && r->n_encrypted == r->n_archives;
-
-    buf_printf(b, ",\"protection\":{\"archive\":\"%s\",\"encrypted\":%s",
-               archive_state_word(r), is_encrypted ? "true" : "false");
-    put_time_field(b, "archived_until", &r->archived);
-    put_time_field(b, "last_backup", &r->backup);
-    buf_append_byte(b, '}');
-}
-
-void status_put_protection(struct buf *b, const struct survey *s, bool is_json)
+void verdict_judge_protection(const struct survey *s,
+                              struct verdict_protection *p)
 {
     struct protection_report r = {0};
 
-    for (size_t i = 0; i < s->n_statuses; i++) {
-        add_member(&r, buf_bytes(&s->statuses[i].json));
+    for (size_t i = 0; i < s->n_members; i++) {
+        if (s->members[i].status != NULL) {
+            add_member(&r, buf_bytes(&s->members[i].status->json));
+        }
     }
-    if (is_json) {
-        put_field(b, &r);
-    } else {
-        put_line(b, s, &r);
-    }
+    p->has_archive = r.n_archives > 0;
+    p->is_failing = r.n_failing > 0;
+    p->is_encrypted = p->has_archive && r.n_encrypted == r.n_archives;
+    p->archived_until = r.archived.second;
+    p->last_backup = r.backup.second;
+    put_archive(&p->archive, &r);
+    put_backup(&p->backup, &r);
+    buf_printf(&p->text, "%s%s%s%s.", buf_cstr(&p->archive),
+               p->last_backup != 0 ? "; " : ", and ", buf_cstr(&p->backup),
+               !p->has_archive && s->n_statuses < s->n_members
+                   ? ", as far as the responding members know"
+                   : "");
 }

@@ -1,0 +1,133 @@
+/* Takes a survey by polling one member until it has a fresh status from all
+ * others (see survey.h). survey_read evaluates each page from scratch. */
+
+#include "src/client/survey.h"
+
+#include <uv.h>
+
+#include "src/base/text.h"
+#include "src/client/cluster_calls.h"
+#include "src/client/json_field.h"
+#include "src/client/login.h"
+
+#define POLL_MS 100
+
+/* Return whether a request with this result has a body worth parsing. A waiting
+ * node sends its page with status 503. We also accept 404, so that we can tell
+ * the operator that this is not a member's client URL. */
+static bool has_page(int rc)
+{
+    return rc == 0 || rc == ERR_NO_LEADER || rc == ERR_NOT_FOUND;
+}
+
+#define ACCEPT "Accept: application/vnd.raftexample.cluster+json\r\n"
+
+/* Fetch the page with a user's password. We do not ask for a token first as
+ * other requests do, because that would fail without a leader. */
+static int fetch_with_password(const struct endpoint *to,
+                               const struct login *login, struct http_answer *a,
+                               struct errmsg *em)
+{
+    struct http_call c = {.method = "GET", .target = "/"};
+    struct buf both = {0};
+    struct buf fields = {0};
+
+    buf_append(&both, login->user.data, login->user.len);
+    buf_append_byte(&both, ':');
+    buf_append(&both, login->password.data, login->password.len);
+    buf_append_str(&fields, ACCEPT "Authorization: Basic ");
+    text_put_base64(&fields, buf_bytes(&both));
+    buf_append_str(&fields, "\r\n");
+    c.fields = buf_cstr(&fields);
+    int rc = cluster_call(to, &c, a, em);
+
+    if (a->status == 401) {
+        (void)errmsg_text(
+            em, rc,
+            "%s does not accept the user and password in RAFTEXAMPLE_USER",
+            to->url);
+    }
+    buf_release(&both);
+    buf_release(&fields);
+    return rc;
+}
+
+/* Fetch the page. Only some ports need a login for it, and these have TLS. */
+static int fetch(const struct endpoint *to, struct http_answer *a,
+                 struct errmsg *em)
+{
+    static const struct http_call c = {
+        .method = "GET", .target = "/", .fields = ACCEPT};
+    struct endpoint anonymous = *to;
+
+    anonymous.login = NULL;
+    int rc = cluster_call(&anonymous, &c, a, em);
+
+    if (a->status != 401 || to->login == NULL ||
+        !text_starts_with(text_bytes(to->url), "https://")) {
+        return rc;
+    }
+    http_answer_release(a);
+    return fetch_with_password(&anonymous, to->login, a, em);
+}
+
+int survey_take(const struct endpoint *to, uint64_t patience_ms,
+                struct survey *out, struct errmsg *em)
+{
+    struct http_answer first;
+    struct http_answer page = {0};
+    struct bytes latest;
+    int rc;
+
+    *out = (struct survey){0};
+    rc = fetch(to, &first, em);
+    latest = buf_bytes(&first.body);
+    for (uint64_t ms = 0; has_page(rc); ms += POLL_MS) {
+        bool has_own = survey_read(buf_bytes(&first.body), latest, out);
+        bool is_waiting = rc == ERR_NO_LEADER;
+
+        /* A new node appears in its own member list only after it has applied
+         * its first log entries. */
+        if (!has_own && json_field_u64(latest, "id") != 0) {
+            rc = errmsg_text(
+                em, ERR_PENDING,
+                "%s is starting, and does not list its members yet", to->url);
+            break;
+        }
+        if (!has_own && !is_waiting) {
+            rc = errmsg_text(em, ERR_MALFORMED,
+                             "%s does not report the state of its "
+                             "cluster: " CLUSTER_OTHER_URL,
+                             to->url);
+            break;
+        }
+        if (out->is_complete || ms >= patience_ms) {
+            break;
+        }
+        survey_release(out);
+        http_answer_release(&page);
+        uv_sleep(POLL_MS);
+        rc = fetch(to, &page, em);
+        latest = buf_bytes(&page.body);
+    }
+    http_answer_release(&first);
+    http_answer_release(&page);
+    return rc;
+}
+
+int survey_check_release(const struct endpoint *to, struct errmsg *em)
+{
+    struct survey s;
+    struct errmsg why;
+    int rc = survey_take(to, 0, &s, &why);
+
+    if (rc == 0) {
+        rc = node_status_check_release(s.own, to->url, em);
+    } else if (rc == ERR_TIMED_OUT || rc == UV_ETIMEDOUT) {
+        *em = why;
+    } else {
+        rc = 0;
+    }
+    survey_release(&s);
+    return rc;
+}

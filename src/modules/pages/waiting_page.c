@@ -1,0 +1,71 @@
+/* Answers browsers and commands while the node waits (see waiting_page.h). */
+
+#include "src/modules/pages/waiting_page.h"
+
+#include <inttypes.h>
+
+#include "src/base/json.h"
+#include "src/modules/pages/cluster_page.h"
+#include "src/modules/pages/pages.h"
+
+void waiting_page_put(const struct waiting_page *w, struct buf *b)
+{
+    buf_append_str(b, "{\"message\":");
+    (void)json_put_text(b, w->reason);
+    buf_printf(b,
+               ",\"cause\":\"%s\",\"transfer_bytes\":%" PRIu64
+               ",\"transferred\":%" PRIu64,
+               w->cause, w->transfers.bytes, w->transfers.done_bytes);
+    if (w->put_listed != NULL) {
+        w->put_listed(w->ctx, b);
+    }
+    cluster_page_end(b);
+}
+
+/* Append a web page. We add the reason for clients that run no scripts, because
+ * every 503 of a waiting node has it. */
+static void put_html(struct buf *b, struct bytes html, const char *reason)
+{
+    buf_append(b, html.data, html.len);
+    buf_append_str(b, "<noscript>");
+    for (const char *c = reason; *c != '\0'; c++) {
+        if (*c == '<' || *c == '&') {
+            buf_append_str(b, *c == '<' ? "&lt;" : "&amp;");
+        } else {
+            buf_append_byte(b, (uint8_t)*c);
+        }
+    }
+    buf_append_str(b, "</noscript>\n");
+}
+
+bool waiting_page_take(const struct waiting_page *w, bool is_client_port,
+                       struct http_exchange *x, const struct http_head *h)
+{
+    struct bytes accept = http_head_field(h, "Accept");
+    bool is_root = text_is(h->target, "/");
+    const char *type = "application/json";
+    struct buf b = {0};
+
+    if (!text_is(h->method, "GET")) {
+        return false;
+    }
+    if ((is_root && text_is(accept, CLUSTER_PAGE_TYPE)) ||
+        (!is_client_port && text_is(h->target, TRANSPORT_VERDICT))) {
+        waiting_page_put(w, &b);
+    } else if ((is_root || text_is(h->target, "/?cluster")) &&
+               page_is_for_browser(accept)) {
+        type = "text/html; charset=utf-8";
+        put_html(&b, is_root && is_client_port ? keys_page() : live_page(),
+                 w->reason);
+    } else {
+        return false;
+    }
+    http_respond(x, &(struct http_response){
+                        .status = 503,
+                        .content_type = type,
+                        .fields = PAGE_FIELDS,
+                        .body = buf_bytes(&b),
+                    });
+    buf_release(&b);
+    return true;
+}

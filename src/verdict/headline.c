@@ -1,0 +1,235 @@
+/* Chooses the headline (see parts.h). It names the most urgent thing that we
+ * know for certain, in this order:
+ *
+ * 1. There is no majority, or no leader.
+ * 2. A member has corrupt data.
+ * 3. Members are not up, or listed nodes are not members.
+ * 4. Answers are outstanding.
+ *
+ * If none of these applies, all members are up. store.c may then still find
+ * that writes lack room. */
+
+#include "src/verdict/parts.h"
+
+#include <inttypes.h>
+
+#include "src/base/size_text.h"
+#include "src/verdict/member_lists.h"
+
+#define NO_LEADER  "no leader answers"
+#define NOT_ALL_UP "not all members are up"
+#define FETCHING   "fetching its data"
+
+/* Which members are not up. */
+struct tally {
+    size_t n_ill;    /* we know that they are not up */
+    size_t last_ill; /* index of one of them */
+    size_t n_unknown;
+    int n_unknown_voters;
+    const struct survey_member *corrupt; /* one such member, or NULL */
+};
+
+static struct tally count_members(const struct survey *s)
+{
+    struct tally t = {0};
+
+    for (size_t i = 0; i < s->n_members; i++) {
+        const struct survey_member *m = &s->members[i];
+
+        if (m->state == SURVEY_UNKNOWN) {
+            t.n_unknown++;
+            t.n_unknown_voters += m->is_voter;
+        } else if (m->state != SURVEY_UP) {
+            t.n_ill++;
+            t.last_ill = i;
+        }
+        t.corrupt = m->is_corrupt ? m : t.corrupt;
+    }
+    return t;
+}
+
+/* Return how many voters are running, as far as we can see. */
+static int count_live_voters(const struct survey *s)
+{
+    int n = 0;
+
+    for (size_t i = 0; i < s->n_members; i++) {
+        const struct survey_member *m = &s->members[i];
+        bool answers_leader = s->leader != NULL && m->listed.is_connected &&
+                              m->state != SURVEY_UNKNOWN;
+
+        n += m->is_voter && (m->status != NULL || answers_leader);
+    }
+    return n;
+}
+
+/* --- sentences of the detail --- */
+
+static void explain_progress(struct verdict *v, struct survey_progress p)
+{
+    v->progress = p;
+    if (p.total > 0) {
+        verdict_explain(v, "It has %s of %s.", size_text_of(p.done).text,
+                        size_text_of(p.total).text);
+    }
+}
+
+/* Say what happens to writes if voters fail. */
+static void explain_safety(const struct survey *s, const struct tally *t,
+                           struct verdict *v)
+{
+    if (t->n_unknown_voters > 0 || s->is_changing) {
+        return;
+    }
+    if (s->spare > 1) {
+        verdict_explain(v, "Writes continue if %d fail.", s->spare);
+    } else if (s->spare == 1) {
+        verdict_explain(v, "Writes continue if one %sfails.",
+                        t->n_ill > 0 ? "more " : "");
+    } else if (s->spare == 0) {
+        verdict_explain(v, "Writes stop if a voter fails.");
+    } else {
+        verdict_explain(v, "Writes may wait until more voters are up.");
+    }
+}
+
+/* --- headlines --- */
+
+static void announce_unknown(struct verdict *v)
+{
+    verdict_announce(v, VERDICT_UNKNOWN, "not all members have answered",
+                     "Waiting for the members to answer");
+}
+
+static void announce_ill(const struct survey *s, const struct tally *t,
+                         struct verdict *v)
+{
+    const struct survey_member *m = &s->members[t->last_ill];
+    enum verdict_severity severity =
+        s->spare + t->n_unknown_voters < 0 ? VERDICT_BAD : VERDICT_WARN;
+
+    if (t->n_ill > 1) {
+        verdict_announce(v, severity, NOT_ALL_UP,
+                         "%zu of %zu members are not up", t->n_ill,
+                         s->n_members);
+    } else if (m->listed.is_too_small && m->state != SURVEY_DOWN) {
+        verdict_announce(v, severity, NOT_ALL_UP,
+                         "Member %s has too little memory for the data",
+                         m->listed.label);
+    } else {
+        verdict_announce(
+            v, severity, NOT_ALL_UP, "Member %s is %s", m->listed.label,
+            verdict_is_fetching(m)           ? FETCHING
+            : m->state == SURVEY_NOT_STARTED ? "not started"
+                                             : survey_state_name(m->state));
+        explain_progress(v, v->members[t->last_ill].progress);
+    }
+}
+
+/* Return a listed node that is between its old and its new member id, or
+ * NULL. */
+static const struct survey_node *find_rejoining(const struct survey *s)
+{
+    for (size_t i = 0; i < s->n_listed; i++) {
+        const struct survey_node *node = &s->listed[i];
+
+        if (node->wait.cause == SURVEY_FOR_SEAT &&
+            member_lists_holder(s, node->url) == NULL) {
+            return node;
+        }
+    }
+    return NULL;
+}
+
+/* Judge a cluster that has a leader, and enough running voters. */
+static void judge_working(const struct survey *s, const struct tally *t,
+                          struct verdict *v)
+{
+    const struct survey_node *rejoining = find_rejoining(s);
+    uint64_t n_vacant = member_lists_count_vacant(s);
+
+    if (t->corrupt != NULL) {
+        verdict_announce(v, VERDICT_BAD, "an alarm is on",
+                         "Member %s has corrupt data",
+                         t->corrupt->listed.label);
+    } else if (t->n_ill > 0) {
+        announce_ill(s, t, v);
+    } else if (rejoining != NULL && (n_vacant == 1 || s->is_changing)) {
+        verdict_announce(v, VERDICT_WARN, NOT_ALL_UP, "Member %s is " FETCHING,
+                         rejoining->name);
+    } else if (t->n_unknown > 0 || s->is_changing) {
+        announce_unknown(v);
+    } else if (n_vacant > 0) {
+        verdict_announce(
+            v, VERDICT_WARN, NOT_ALL_UP, "%" PRIu64 " listed %s yet", n_vacant,
+            n_vacant == 1 ? "node is not a member" : "nodes are not members");
+    } else if (s->n_members > 1) {
+        verdict_announce(v, VERDICT_GOOD, NULL, "All %zu members are up",
+                         s->n_members);
+    } else {
+        verdict_announce(v, VERDICT_GOOD, NULL, "The only member is up");
+    }
+    explain_safety(s, t, v);
+}
+
+void verdict_judge_members(const struct survey *s, struct verdict *v)
+{
+    struct tally t = count_members(s);
+    int n_live = count_live_voters(s);
+    int majority = s->n_voters / 2 + 1;
+
+    if (n_live + t.n_unknown_voters < majority) {
+        verdict_announce(v, VERDICT_BAD,
+                         s->leader == NULL ? NO_LEADER : NOT_ALL_UP,
+                         "No majority");
+        verdict_explain(v, "Member %s reaches %d of %d voters.", s->own->label,
+                        n_live, s->n_voters);
+        verdict_explain(v, "Nothing can be written until %d answer.", majority);
+    } else if (s->leader != NULL) {
+        judge_working(s, &t, v);
+    } else if (t.n_unknown_voters > 0) {
+        announce_unknown(v);
+    } else {
+        verdict_announce(v, VERDICT_BAD, NO_LEADER, "No leader answers");
+        verdict_explain(v, "Requests wait until one does.");
+    }
+}
+
+/* --- a node that waits --- */
+
+/* Return a listed node that does not wait, or NULL. */
+static const struct survey_node *find_serving(const struct survey *s)
+{
+    for (size_t i = 0; i < s->n_listed; i++) {
+        if (s->listed[i].wait.reason[0] == '\0') {
+            return &s->listed[i];
+        }
+    }
+    return NULL;
+}
+
+void verdict_judge_waiting(const struct survey *s, struct verdict *v)
+{
+    static const char fault[] = "no node that was asked serves clients";
+    const struct survey_node *serving = find_serving(s);
+
+    if (s->wait.reason[0] == '\0') {
+        verdict_announce(v, VERDICT_UNKNOWN, fault, "This node is starting");
+        return;
+    }
+    if (s->wait.cause == SURVEY_FOR_SEAT || s->wait.cause == SURVEY_FOR_VOTE) {
+        verdict_announce(v, VERDICT_WARN, fault, "This node is " FETCHING);
+        explain_progress(v, s->wait.progress);
+    } else if (serving != NULL || s->n_listed == 0) {
+        verdict_announce(v, VERDICT_WARN, fault, "This node is waiting");
+    } else if (s->n_listed == 1) {
+        verdict_announce(v, VERDICT_WARN, fault,
+                         "The only node that answers is waiting");
+    } else {
+        verdict_announce(v, VERDICT_WARN, fault,
+                         "All %zu nodes that answer are waiting", s->n_listed);
+    }
+    if (serving != NULL) {
+        verdict_explain(v, "To see the members, ask %s.", serving->name);
+    }
+}
