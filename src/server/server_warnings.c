@@ -5,9 +5,9 @@
 #include "src/kv/prefixes.h"
 #include "src/kv/watch.h"
 #include "src/machine/machine.h"
+#include "src/machine/member_warnings.h"
 #include "src/machine/space_warnings.h"
 #include "src/net/http_clients.h"
-#include "src/server/member_warnings.h"
 #include "src/server/modules.h"
 #include "src/server/server.h"
 

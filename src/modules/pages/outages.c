@@ -4,13 +4,14 @@
 #include "src/modules/pages/outages.h"
 
 #include <inttypes.h>
+#include <uv.h>
 
 #include "src/base/alloc.h"
 #include "src/modules/pages/downtime.h"
 #include "src/node/events.h"
 #include "src/node/services.h"
 #include "src/os/time_text.h"
-#include "src/server/server.h"
+#include "transport/transport.h"
 
 /* How long we wait for the reports of all voters, once we have a leader. */
 #define ASKING_MS 5000
@@ -18,16 +19,6 @@
 /* We know the times of other members only roughly, so a shorter period may be
  * no outage at all. */
 #define OUTAGE_MIN_MS 1500
-
-static int64_t monotonic_ms(const struct outages *o)
-{
-    return (int64_t)uv_now(&o->s->loop);
-}
-
-static int64_t wall_ms(void)
-{
-    return (int64_t)(server_wall_us(NULL) / 1000);
-}
 
 static int64_t length_of(struct period p)
 {
@@ -49,10 +40,9 @@ static void tell_of_period(const struct outages *o, const char *what,
         amount = (amount + 59) / 60;
         unit = "minutes";
     }
-    time_text_print((wall_ms() - (monotonic_ms(o) - p.begin_ms)) / 1000, since);
-    events_record(o->s->host.node, EVENT_OUTAGE,
-                  "%s for %s %" PRIi64 " %s, since %s%s", what,
-                  is_exact ? "about" : "at most", amount, unit, since,
+    time_text_print((o->now.wall_ms - (o->now.ms - p.begin_ms)) / 1000, since);
+    events_record(o->rn, EVENT_OUTAGE, "%s for %s %" PRIi64 " %s, since %s%s",
+                  what, is_exact ? "about" : "at most", amount, unit, since,
                   is_exact ? "" : " or later");
 }
 
@@ -76,7 +66,7 @@ static int64_t written_ms(const char *dir, const char *name)
 
 /* Return how long ago the log in `dir` was last written. Returns 0 if there is
  * no log, or if the clock has been set back to before that write. */
-static int64_t age_of_log_ms(const char *dir)
+static int64_t age_of_log_ms(const char *dir, int64_t wall_ms)
 {
     int64_t newest_ms = 0;
     uv_dirent_t file;
@@ -90,16 +80,16 @@ static int64_t age_of_log_ms(const char *dir)
         }
     }
     uv_fs_req_cleanup(&req);
-    return newest_ms == 0 || newest_ms > wall_ms() ? 0 : wall_ms() - newest_ms;
+    return newest_ms == 0 || newest_ms > wall_ms ? 0 : wall_ms - newest_ms;
 }
 
-void outages_init(struct outages *o, struct server *s)
+void outages_init(struct outages *o, const char *wal_dir,
+                  struct outages_time now)
 {
-    int64_t now_ms = (int64_t)uv_now(&s->loop);
-    int64_t age_ms = s->o->fixed != NULL ? 0 : age_of_log_ms(s->o->wal_dir);
+    int64_t now_ms = now.ms;
+    int64_t age_ms = wal_dir == NULL ? 0 : age_of_log_ms(wal_dir, now.wall_ms);
 
     *o = (struct outages){
-        .s = s,
         .down = {now_ms - age_ms, now_ms},
         .alone = {now_ms - age_ms, now_ms},
         .led_ms = now_ms,
@@ -111,20 +101,18 @@ void outages_init(struct outages *o, struct server *s)
 /* Add the reports of the other voters to `d`. Returns how many are missing. */
 static size_t hear_voters(const struct outages *o, struct downtime *d)
 {
-    const struct id_list *voters = raftnode_voters(o->s->host.node);
-    uint64_t own_id = raftnode_id(o->s->host.node);
+    const struct id_list *voters = raftnode_voters(o->rn);
+    uint64_t own_id = raftnode_id(o->rn);
     size_t n_missing = 0;
 
     for (size_t i = 0; i < voters->n; i++) {
         uint64_t id = voters->ids[i];
 
         if (id != own_id) {
-            struct transport_page page =
-                transport_peer_page(o->s->host.transport, id);
+            struct transport_page page = transport_peer_page(o->transport, id);
 
-            n_missing +=
-                page.status != 200 ||
-                !downtime_hear(d, own_id, id, page.body, monotonic_ms(o));
+            n_missing += page.status != 200 ||
+                         !downtime_hear(d, own_id, id, page.body, o->now.ms);
         }
     }
     return n_missing;
@@ -132,11 +120,11 @@ static size_t hear_voters(const struct outages *o, struct downtime *d)
 
 static void maybe_tell_of_downtime(struct outages *o)
 {
-    size_t n_voters = raftnode_voters(o->s->host.node)->n;
+    size_t n_voters = raftnode_voters(o->rn)->n;
     struct downtime d = downtime_of(o->down, o->first_led_ms);
     size_t n_missing = hear_voters(o, &d);
 
-    if (n_missing > 0 && monotonic_ms(o) < o->first_led_ms + ASKING_MS) {
+    if (n_missing > 0 && o->now.ms < o->first_led_ms + ASKING_MS) {
         return;
     }
     o->is_asking = false;
@@ -156,7 +144,7 @@ static void maybe_tell_of_downtime(struct outages *o)
 
 static void tell_of_beginning(struct outages *o)
 {
-    const struct raftnode *rn = o->s->host.node;
+    const struct raftnode *rn = o->rn;
 
     o->is_told = true;
     /* When a whole cluster starts, one node has to be the first. */
@@ -167,7 +155,7 @@ static void tell_of_beginning(struct outages *o)
 
 static void tick_without_leader(struct outages *o, int64_t now_ms)
 {
-    const struct raftnode *rn = o->s->host.node;
+    const struct raftnode *rn = o->rn;
     bool lacks_majority = raftnode_lacks_majority(rn);
 
     if (lacks_majority && !o->is_alone) {
@@ -199,11 +187,15 @@ static void tick_with_leader(struct outages *o, int64_t now_ms)
     }
 }
 
-void outages_tick(struct outages *o)
+void outages_tick(struct outages *o, const struct raftnode *rn,
+                  struct transport *transport, struct outages_time now)
 {
-    if (raftnode_leader(o->s->host.node) == RAFT_NONE) {
-        tick_without_leader(o, monotonic_ms(o));
+    o->rn = rn;
+    o->transport = transport;
+    o->now = now;
+    if (raftnode_leader(o->rn) == RAFT_NONE) {
+        tick_without_leader(o, o->now.ms);
     } else {
-        tick_with_leader(o, monotonic_ms(o));
+        tick_with_leader(o, o->now.ms);
     }
 }

@@ -12,11 +12,21 @@
 
 #include "src/modules/pages/absences.h"
 
-struct server;
+struct raftnode;
+struct transport;
 
-/* All times are on the monotonic clock of the event loop. */
+/* The same moment on two clocks. */
+struct outages_time {
+    int64_t ms;      /* monotonic */
+    int64_t wall_ms; /* since 1970 */
+};
+
+/* All times are on the monotonic clock. */
 struct outages {
-    struct server *s;
+    /* The arguments of the current call to outages_tick. */
+    const struct raftnode *rn;
+    struct transport *transport;
+    struct outages_time now;
     /* From the last write to our log until our start. If we have no log yet, it
      * is only the moment of the start. */
     struct period down;
@@ -30,9 +40,12 @@ struct outages {
     bool is_asking; /* we have not told of our downtime yet */
 };
 
-/* Call this before the node opens its log. */
-void outages_init(struct outages *o, struct server *s);
+/* Call this before the node opens its log in `wal_dir`. That is NULL if the
+ * node stores nothing. */
+void outages_init(struct outages *o, const char *wal_dir,
+                  struct outages_time now);
 
-void outages_tick(struct outages *o);
+void outages_tick(struct outages *o, const struct raftnode *rn,
+                  struct transport *transport, struct outages_time now);
 
 #endif /* SRC_MODULES_PAGES_OUTAGES_H */

@@ -1,7 +1,7 @@
 /* Checks each member for problems (see member_warnings.h). Only the leader
  * warns about copies, because it decides whether they get data and a vote. */
 
-#include "src/server/member_warnings.h"
+#include "src/machine/member_warnings.h"
 
 #include "src/base/buf.h"
 #include "src/base/text.h"

@@ -1,8 +1,8 @@
 /* Produces warnings about the other members, based on what this node currently
  * knows about them. */
 
-#ifndef SRC_SERVER_MEMBER_WARNINGS_H
-#define SRC_SERVER_MEMBER_WARNINGS_H
+#ifndef SRC_MACHINE_MEMBER_WARNINGS_H
+#define SRC_MACHINE_MEMBER_WARNINGS_H
 
 #include "src/base/warning.h"
 
@@ -13,4 +13,4 @@ struct raftnode;
  * room for the data. */
 void member_warnings_add(const struct raftnode *rn, struct warning_list *list);
 
-#endif /* SRC_SERVER_MEMBER_WARNINGS_H */
+#endif /* SRC_MACHINE_MEMBER_WARNINGS_H */
