@@ -242,9 +242,10 @@ static struct survey_wait wait_of(const struct survey *s,
     if (m->status != NULL) {
         return read_wait(buf_bytes(&m->status->json), "waits_for");
     }
-    /* The asked member may not have polled a member that was just added. But it
-     * has been asking that node all along if --members lists it. */
-    if (is_new(m) && node != NULL && json_field(item, "waits_for").len == 0) {
+    /* The asked member may not have polled a node that has just started, or was
+     * just added. It may still have heard from it as a node of --members. */
+    if (node != NULL && (is_new(m) || node->wait.cause == SURVEY_FOR_SEAT) &&
+        json_field(item, "waits_for").len == 0) {
         return copy_wait(node->wait);
     }
     return read_wait(item, "waits_for");

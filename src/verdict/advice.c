@@ -34,7 +34,7 @@ static bool is_stopped(const struct survey_member *m)
  * answer either. */
 static void add_absent_nodes(const struct survey *s, struct names *names)
 {
-    if (!s->is_complete || member_lists_count_vacant(s) == 0) {
+    if (member_lists_count_vacant(s) == 0) {
         return;
     }
     struct seat_list list = member_lists_read(s->leader);

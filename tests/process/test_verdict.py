@@ -104,6 +104,7 @@ class Verdicts(unittest.TestCase):
             wait_for(is_healed, "the new member")
             self.assertEqual(seen[-1]["headline"], ALL_UP)
             self.assertNotIn("two voters", str(seen))
+            self.assertNotIn("joins a cluster, and waits until", str(seen))
 
     def test_node_that_waits_serves_its_pages(self):
         with Cluster(3, start=False) as c:
