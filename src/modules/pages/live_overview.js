@@ -3,7 +3,14 @@
 
 const ANNOUNCE_MS = 5000; /* minimum time between announcements to screen readers */
 
-const highest = (list, key) => list.reduce((a, b) => (a && a[key] >= b[key] ? a : b), null);
+/* Gives `list` a copy of `template` for each member, and calls `fill` with the row and the member. We
+ * reuse the rows, so that the focus and a selection survive an update. */
+function showRows(list, template, members, fill) {
+    const rows = members.map((member, i) => list.children[i] ?? template.content.firstElementChild.cloneNode(true));
+
+    members.forEach((member, i) => fill(rows[i], member));
+    placeChildren(list, rows);
+}
 
 /* Formats a duration in the same way as `raftexample status`. */
 function ageText(seconds) {
@@ -11,54 +18,27 @@ function ageText(seconds) {
         : seconds < 48 * 3600 ? `${(seconds / 3600).toFixed(1)} hours` : `${(seconds / 86400).toFixed(1)} days`;
 }
 
-/* --- the store --- */
+/* --- the store, and its protection --- */
 
-function showStore({keys, data_bytes: bytes = 0, data_limit: limit = 0, full: isFull}) {
-    const percent = limit > 0 ? 100 * bytes / limit : 0;
-    const share = percent > 0 && percent < 1 ? 'less than 1' : Math.round(percent);
+function showStore(store) {
+    const {severity, bytes, limit, text} = store ?? {severity: 'unknown', limit: 0, text: 'Unknown'};
 
-    setText($('used'), sizeText(bytes));
+    setText($('used'), store === null ? '–' : sizeText(bytes));
     setText($('limit'), limit > 0 ? `of ${sizeText(limit)}` : '');
-    setText($('share'), `${plural(keys, 'key')}${limit > 0 ? `, ${share} % of the limit` : ''}.${isFull ? ' Writes that add data are refused.' : ''}`);
-    $('filled').style.width = `${Math.min(100, percent)}%`;
-    $('filled').classList.toggle('full', isFull === true);
+    setText($('share'), text);
+    $('store').dataset.severity = severity;
+    $('meter').hidden = limit === 0;
+    $('filled').style.width = `${limit > 0 ? Math.min(100, 100 * bytes / limit) : 0}%`;
 }
 
-/* --- archives and backups ---
- *
- * We combine the reports of the members as `raftexample status` does (status_protection.c). */
-
-/* Returns how long ago the latest time in `protection[field]` was, as text, or null if no member
- * reports one. We compare with the member's own clock, because the browser's clock may be wrong. */
-function agoText(statuses, field) {
-    const ages = statuses.flatMap(({protection: times}) => (times?.[field] > 0 ? [times.now - times[field]] : []));
-    const [age] = ages.sort((a, b) => Math.abs(a) - Math.abs(b));
-
-    return age === undefined ? null : age < -60 ? 'at a future time, by a wrong clock' : `${ageText(age)} ago`;
+function showProtection(protection) {
+    setText($('protected'), capital(protection?.text ?? 'unknown'));
+    $('protection').dataset.severity = protection?.severity ?? 'unknown';
 }
 
-function archiveText(archives, statuses) {
-    const [nEncrypted, nPlain] = [true, false].map((wanted) => archives.filter(({encrypted}) => encrypted === wanted).length);
-    const name = nEncrypted === archives.length ? 'An encrypted archive' : nPlain === archives.length ? 'An unencrypted archive'
-        : nEncrypted > 0 && nPlain > 0 ? 'A partly encrypted archive' : 'An archive';
-    const until = agoText(statuses, 'archived_until');
+/* --- events, which the node keeps --- */
 
-    return archives.some(({ok}) => !ok) ? `${name} that has a problem` : until === null ? name : `${name}, complete until ${until}`;
-}
-
-function showProtection(statuses, nMembers) {
-    const archives = statuses.flatMap(({archive}) => archive ?? []);
-    const backup = agoText(statuses, 'last_backup');
-
-    setText($('archive'), archives.length > 0 ? archiveText(archives, statuses) : 'No archive');
-    $('archive').classList.toggle('warn', archives.some(({ok}) => !ok));
-    setText($('backup'), backup !== null ? `The last backup was made ${backup}` : 'No backup');
-    $('unsure').hidden = archives.length > 0 || statuses.length === nMembers;
-}
-
-/* --- events, which the nodes keep --- */
-
-const EVENT_ICONS = {leader: 'leader', lost: 'bad', back: 'good', warning: 'warn', resolved: 'good'};
+const EVENT_ICONS = {leader: 'leader', lost: 'bad', outage: 'bad', back: 'good', warning: 'warn', resolved: 'good'};
 
 let eventItems = new Map(); /* the list's elements, keyed by each event's time and text */
 let announced = -Infinity;
@@ -87,13 +67,18 @@ function announce(now) {
     }
 }
 
-/* Shows the events from one member's status, newest first. */
-function showEvents({id, uptime_seconds: uptime, events}, now) {
+/* Shows the node's events, newest first. `self` is its member in the verdict. `events` is undefined at
+ * the metrics port. */
+function showEvents(events, self, {uptime_seconds: uptime}, now) {
+    if (events === undefined) {
+        setText($('witness'), 'This port does not show the events. Open the page at the client port.');
+        return;
+    }
     eventItems = new Map(events.map((event) => {
         const key = `${event.time} ${event.text}`;
         return [key, eventItems.get(key) ?? eventItem(event)];
     }));
     placeChildren($('events'), [...eventItems.values()].reverse());
-    setText($('witness'), `As seen by ${nameOf(id)}, which has been running for ${ageText(uptime)}.`);
+    setText($('witness'), `As seen by ${nameOf(self)}, which has been running for ${ageText(uptime)}.`);
     announce(now);
 }

@@ -38,6 +38,15 @@ class on_both_clusters:
         setattr(owner, name + WITH_SECRET, self.test)
 
 
+def begin_logged_in(chromium, token):
+    """Let the current tab begin with the login of ADMIN at each node."""
+    chromium.before_page("""
+        if (sessionStorage.hasBegun === undefined) {
+            sessionStorage.hasBegun = true;
+            sessionStorage[`login at ${location.origin}`] = JSON.stringify(%s);
+        }""" % json.dumps({"token": token, "user": ADMIN, "person": "user " + ADMIN}))
+
+
 class Proxy(http.server.BaseHTTPRequestHandler):
     """A proxy that forwards requests to self.server.node."""
 
@@ -102,11 +111,7 @@ class Page(unittest.TestCase):
         self.browser.new_tab()
         self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
         if is_logged_in and self.token is not None:
-            self.browser.before_page("""
-                if (sessionStorage.hasBegun === undefined) {
-                    sessionStorage.hasBegun = true;
-                    sessionStorage[`login at ${location.origin}`] = JSON.stringify(%s);
-                }""" % json.dumps({"token": self.token, "user": ADMIN, "person": "user " + ADMIN}))
+            begin_logged_in(self.browser, self.token)
 
     def is_shown(self, selector):
         return self.browser.run("document.querySelector('%s')?.checkVisibility() === true" % selector)

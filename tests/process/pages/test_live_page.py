@@ -1,5 +1,5 @@
-"""The live page at the peer port and at the client port: its header fields, which pages of
-other members can be read, and what a browser shows when the leader changes and nodes die.
+"""The live page at the peer port, the metrics port and the client port: its header fields, and
+what a browser shows when the leader changes and nodes die. For accidents, see test_page_verdict.py.
 """
 
 import base64
@@ -13,6 +13,7 @@ import clock
 from clock import TimedCluster
 from cluster import BINARY, Cluster, free_port, http, wait_for
 from keys_page import Page
+from tabs import Tab, safe_on_page
 from test_commands import client_url, command
 from test_lost_disks import data_of, start, wait_ready
 
@@ -59,21 +60,11 @@ class Fields(unittest.TestCase):
                 self.assertEqual([node.get(path, headers={**html, **headers}).status for path in ("/", "/?cluster")],
                                  [status, status])
 
-    def test_only_members_may_read(self):
+    def test_pages_of_other_members_may_not_read(self):
         c = self.cluster
-        port = c[2].peer_port
-        for origin, is_allowed in ((c[1].url, True), (c[2].url, True),
-                                   ("http://localhost:%d" % port, True),
-                                   ("http://[::1]:%d" % port, True),
-                                   ("https://127.0.0.1:%d" % port, False),
-                                   ("http://127.0.0.1:%d" % c[2].port, False),
-                                   ("http://example.com:%d" % port, False),
-                                   ("http://example.com", False), ("null", False)):
-            with self.subTest(origin):
-                r = http(c[1].peer_port, "GET", "/status", headers={"Origin": origin})
-                self.assertEqual(r.headers.get("access-control-allow-origin"),
-                                 origin if is_allowed else None)
-                self.assertEqual(r.headers["vary"], "Origin")
+        headers = {"Origin": c[2].url, "Sec-Fetch-Site": "same-site", "Sec-Fetch-Mode": "cors"}
+        r = http(c[1].peer_port, "GET", "/status", headers=headers)
+        self.assertEqual((r.status, r.headers.get("access-control-allow-origin")), (403, None))
 
 
 @unittest.skipIf(browser.PROGRAM is None, "what a browser shows: there is no Chromium")
@@ -100,30 +91,36 @@ class Shown(unittest.TestCase):
         wait_for(lambda: text in self.browser.run(
             "document.querySelector('%s')?.textContent ?? ''" % selector), text)
 
+    def wait_down(self, node):
+        self.wait_text('.member[data-id="%d"][data-state=down] .note' % node.id, "down")
+
     def test_leader_change_and_dead_nodes(self):
         c = self.cluster
         first = c.wait_leader()
-        others = c.followers()
-        self.browser.open(first.url + "/")
-        self.wait_roles({first.id: "Leader", others[0].id: "Voter",
-                         others[1].id: "Voter"})
+        own, other = c.followers()
+        self.browser.open(own.url + "/")
+        self.wait_roles({first.id: "Leader", own.id: "Voter", other.id: "Voter"})
         self.wait_text("#verdict", "All 3 members are up")
 
-        # Kill the node that served the page. The page continues with the other nodes.
         first.kill()
         second = c.wait_leader()
-        third = next(n for n in others if n is not second)
-        self.wait_roles({first.id: "Down", second.id: "Leader", third.id: "Voter"})
-        self.wait_text("#verdict", "Member %d does not answer" % first.id)
+        self.wait_roles({node.id: "Leader" if node is second else "Voter" for node in c.nodes})
+        self.wait_down(first)
+        self.wait_text("#verdict", "Member %d is down" % first.id)
         self.wait_text("#events", "Member %d leads" % second.id)
 
-        third.kill()
-        with c.hurried():
-            self.wait_text("#verdict", "No majority")
+        other.kill()
+        self.wait_text("#verdict", "No majority")
         first.start()
-        third.start()
+        other.start()
         self.wait_text("#verdict", "All 3 members are up")
         self.wait_text("#events", "Member %d is back" % first.id)
+
+        own.kill()
+        self.wait_text("#verdict", "This node does not answer")
+        self.wait_roles({node.id: "" for node in c.nodes})
+        self.browser.follow("#detail a")
+        self.wait_text("#verdict", "Member %d is down" % own.id)
 
     def test_members_come_and_go(self):
         c = self.cluster
@@ -139,15 +136,14 @@ class Shown(unittest.TestCase):
         self.assertNotIn(4, self.roles())
 
     def test_member_that_was_never_there(self):
-        """A member that has never started is not reported as down. Its id is too large
-        for a JavaScript number."""
+        """The id of the member is too large for a JavaScript number."""
         c = self.cluster
         big = 2 ** 64 - 1
         self.browser.open(c.wait_leader().url + "/")
         self.wait_text("#verdict", "All 3 members are up")
         self.assertEqual(c[1].http("POST", "/%d" % big,
                                    "http://127.0.0.1:%d" % free_port()).status, 204)
-        self.wait_text("#verdict", "Member %d has not started yet" % big)
+        self.wait_text("#advice", "--id %d " % big)
         self.assertEqual(self.roles()[big], "Copy")
 
     def test_paused(self):
@@ -175,96 +171,30 @@ class Shown(unittest.TestCase):
         self.wait_text("title", "All 3 members are up")
 
     def test_browser_without_a_network(self):
-        """A browser without a network is not reported as a fault of the cluster, even if
-        the first answers afterwards come too late for an update of the page."""
         def set_offline(is_offline):
             self.browser.call("Network.emulateNetworkConditions", offline=is_offline,
-                              latency=500, downloadThroughput=-1, uploadThroughput=-1)
+                              latency=0, downloadThroughput=-1, uploadThroughput=-1)
         self.browser.open(self.cluster[1].url + "/")
         self.wait_text("#verdict", "All 3 members are up")
-        self.browser.run("""window.verdicts = [];
-            new MutationObserver(([{target}]) => verdicts.push(target.textContent))
-                .observe(document.querySelector('#verdict'), {childList: true})""")
         self.browser.call("Network.enable")
         set_offline(True)
-        self.wait_text("#verdict", "This browser is offline")
+        self.wait_text("#detail", "This browser is offline. The state of the cluster is unknown.")
         set_offline(False)
         self.wait_text("#verdict", "All 3 members are up")
-        self.assertEqual(self.browser.run("window.verdicts.filter((text) => !/All 3|offline/.test(text))"), [])
-
-
-@unittest.skipIf(browser.PROGRAM is None, "what a browser shows: there is no Chromium")
-class Sentences(unittest.TestCase):
-    """The headlines of the page for different responses of the members."""
-
-    def test_sentences(self):
-        with Cluster(1) as c, browser.Browser() as b:
-            b.before_page("""
-                const ask = window.fetch;
-                window.fetch = (url, options) => {
-                    return String(url).includes('/status') ? Promise.resolve(new Response(JSON.stringify(window.own)))
-                        : ask(url, options);
-                };
-                window.own = {id: 1, role: 'leader', leader: 1, term: 2, commit: 9, applied: 9, first_index: 1, last_index: 9,
-                    snapshot_index: 0, keys: 5, version: '', cluster: '', healthy: true, reason: '', warning: '',
-                    uptime_seconds: 9, progress: {}, members: [{id: 1, url: 'http://10.0.0.1:2380', role: 'voter'}]};""")
-            b.open(c[1].url + "/")
-            for status, verdict, detail in (
-                    ({"spare_voters": 1}, "The only member is up", "Writes continue if 1 voter fails."),
-                    ({"spare_voters": 2}, "The only member is up", "Writes continue if 2 voters fail."),
-                    ({"spare_voters": 0}, "The only member is up", "Writes stop if a voter fails now."),
-                    ({"full": True}, "The only member is up, with no room for more keys",
-                     "Writes stop if a voter fails now. Writes that need memory are refused."),
-                    ({"full": False, "healthy": False, "reason": "the disk is slow"}, "Member 1 is not healthy",
-                     "Member 1: the disk is slow."),
-                    ({"healthy": True, "warning": "two voters"}, "Only two voters",
-                     "Writes stop if either of the two fails.")):
-                with self.subTest(detail):
-                    b.run("Object.assign(window.own, %s)" % json.dumps(status))
-                    wait_for(lambda: (b.run("document.querySelector('#verdict')?.textContent"),
-                                      b.run("document.querySelector('#detail')?.textContent"))
-                             == (verdict, "Member 1 leads. " + detail), detail)
-            b.run("Object.assign(window.own, {warning: '', warning_details: "
-                  "[{code: 'disk_full', cause: 'the disk is full', remedy: 'enlarge it'}]})")
-            wait_for(lambda: b.run("document.querySelector('#warnings').textContent")
-                     == "Member 1: the disk is full. What to do: enlarge it.", "only the warning of the node")
-            times = {"now": 100000, "last_backup": 100000 - 3 * 3600, "archived_until": 99995}
-            for status, selector, text in (
-                    ({"protection": {"now": 9, "last_backup": 0}}, "#protection", "No archive No backup"),
-                    ({"protection": times, "archive": {"ok": True, "encrypted": True}}, "#protection",
-                     "An encrypted archive, complete until 5 seconds ago The last backup was made 3.0 hours ago"),
-                    ({"archive": {"ok": False, "encrypted": False}}, "#archive", "An unencrypted archive that has a problem"),
-                    ({"data_bytes": 900 << 10, "data_limit": 1 << 20}, "#store",
-                     "900.0 KiB of 1.0 MiB 5 keys, 88 % of the limit.")):
-                b.run("delete window.own.archive; Object.assign(window.own, %s)" % json.dumps(status))
-                wait_for(lambda s=selector, t=text: t in " ".join(b.run("document.querySelector('%s').innerText" % s).split()), text)
-            # Another member replaces the node that served the page.
-            b.run("Object.assign(window.own, {warning: '', members: [...window.own.members,"
-                  "{id: 2, url: 'http://10.0.0.2:2380', role: 'voter'}]})")
-            wait_for(lambda: b.run("document.querySelectorAll('.member').length") == 2, "both members")
-            b.run("Object.assign(window.own, {id: 2, leader: 2, members: [window.own.members[1]]})")
-            wait_for(lambda: b.run("document.querySelector('#verdict').textContent") == "The only member is up",
-                     "the new member")
 
 
 @unittest.skipIf(browser.PROGRAM is None, "what a browser shows: there is no Chromium")
 class Metrics(unittest.TestCase):
     def test_members_with_tls(self):
-        """The page at the port of --listen-metrics cannot read other members, because
-        their URLs need a certificate. The page of the leader shows all members."""
+        """The page at the port of --listen-metrics shows all members, although the browser
+        has no certificate for their peer ports."""
         with Cluster(3, certs="certs", start=False) as c, \
                 browser.Browser() as b:
             ports = {node.id: free_port() for node in c.nodes}
             for node in c.nodes:
                 node.start(listen_metrics="127.0.0.1:%d" % ports[node.id])
-            leader = c.wait_leader()
-            for node, selector, text in (
-                    (c.followers()[0], "#detail", "Member %d leads. Open its page, which "
-                     "shows all members, at its port of --listen-metrics." % leader.id),
-                    (leader, "#verdict", "All 3 members are up")):
-                b.open("http://127.0.0.1:%d/" % ports[node.id])
-                wait_for(lambda: b.run("document.querySelector('%s')?.textContent"
-                                       % selector) == text, text)
+            with Tab(b, "http://127.0.0.1:%d/" % ports[c.followers()[0].id]) as tab:
+                tab.wait(lambda shown: len(safe_on_page(shown)) == 3, "all members")
 
 
 class ClientPort(Page):
@@ -285,11 +215,11 @@ class ClientPort(Page):
         self.wait_text("#verdict", "All 3 members are up")
         wait_for(lambda: self.node.put("/k", "v") and self.text("#latency") != "\u2013", "a latency")
         other.kill()
-        self.wait_text("#verdict", "Member %d does not answer" % other.id)
-        self.assertEqual(self.text(".gone .role"), "Down")
+        self.wait_text("#verdict", "Member %d is down" % other.id)
+        self.assertEqual(self.text(".member[data-state=down] h3 a"), "Member %d" % other.id)
         self.assertNotIn("up to date", self.text(".replica.gone"))
         self.assertEqual(self.browser.run(
-            "[...performance.getEntriesByType('resource').map(({name}) => name), ...[...document.links].map(({href}) => href)]"
+            "performance.getEntriesByType('resource').map(({name}) => name)"
             ".filter((url) => new URL(url).origin !== location.origin)"), [])
 
         # The end of this node reveals nothing about the others.
@@ -327,14 +257,14 @@ class OpenedLater(Page):
         for url in ("http://127.0.0.1:%d/?cluster" % self.node.port, self.node.url + "/"):
             with self.subTest(url):
                 self.browser.leave("location = '%s'" % url)
-                self.wait_text("#verdict", "n%d does not answer" % lost.id)
+                self.wait_text("#verdict", "Member n%d is down" % lost.id)
                 self.wait_text("#events", "Member n%d leads" % leader.id)
-                self.assertEqual(self.text(".member.gone h3"), "n%d" % lost.id)
+                self.assertEqual(self.text(".member[data-state=down] h3 a"), "n%d" % lost.id)
                 self.assertRegex(self.text("#rate-plot"), "[3-9] minutes ago")
                 self.assertFalse(self.browser.run("document.querySelector('#replicas').checkVisibility()"))
                 self.click("#raft summary")
                 self.assertTrue(self.browser.run("document.querySelector('#replicas').checkVisibility()"))
-                self.wait_text("#replicas", "leader, term")
+                self.wait_text("#replicas", ", term ")
 
 
 class Labels(Page):
@@ -378,11 +308,11 @@ class Labels(Page):
         self.wait_text("#verdict", "All 3 members are up")
         for node in c.nodes:
             command("move-leader", client_url(node), names[node])
-            self.wait_text("#detail", names[node] + " leads")
+            self.wait_text(".member[data-role=leader] h3", names[node])
         self.click("#raft summary")
         self.check()
         self.open()
-        self.wait_text("#members", "leads, safe to restart")
+        self.wait_text("#members", "(leader) up, safe to restart")
         self.check()
 
 

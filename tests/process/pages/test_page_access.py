@@ -283,31 +283,3 @@ class Access(Page):
                  "the slow drawing")
         self.node.put("/k", "two")
         self.wait_text("#tree .note", "two")
-
-    def test_node_has_ended(self):
-        """The page leads to the pages of the other members, with the same key."""
-        members = [{"id": i, "name": "kv%d" % i, "url": "http://127.0.0.1:%d" % i, "role": "voter"} for i in (1, 2, 3)]
-        own = {"id": 1, "leader": 1, "term": 2, "keys": 1, "data_bytes": 1, "data_limit": 0, "healthy": True,
-               "progress": {}, "members": members}
-        answer = {"id": "1", "asking": False, "protection": "", "minutes": [], "members": [
-            {"id": str(i), "status": json.dumps({**own, "id": i, "name": "kv%d" % i,
-                                                 "client_url": "http://kv%d.example:2379" % i})} for i in (1, 2, 3)]}
-        self.browser.before_page("""
-            const real = window.fetch;
-            window.fetch = (path, options) => (!/cluster\\+json/.test(options.headers?.Accept) ? real(path, options)
-                : window.hasEnded ? Promise.reject(new TypeError()) : Promise.resolve(new Response(%s)));"""
-                                 % json.dumps(json.dumps(answer)))
-        self.node.put("/k", "v")
-        self.open()
-        self.wait_text("#verdict", "All 3 members are up")
-        self.choose("/k")
-        self.wait_value("v")
-        self.browser.run("window.hasEnded = true")
-        self.wait_text("#state", "This node does not answer. Open the page of kv2 or kv3.")
-        self.wait_text("#moment", "As it was at ")
-        self.assertEqual(self.browser.run("""(() => {
-            const link = document.querySelector('#detail a');
-            link.addEventListener('click', (event) => event.preventDefault());
-            link.click();
-            return link.href;
-        })()"""), "http://kv2.example:2379/#key=/k")
