@@ -1,0 +1,139 @@
+"""Cause accidents in a cluster of three, and read what `status` and the web page say about them.
+
+The functions work on both kinds of cluster that the manual sets up: a SecretCluster, and the
+playground, which has fixed ids and no login, as in the Procfile.
+"""
+
+import contextlib
+import json
+import os
+import shutil
+import socket
+import subprocess
+import threading
+import time
+
+from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, KeepAlive, wait_for
+from secret import SecretCluster
+
+
+def has_secret(cluster):
+    return isinstance(cluster, SecretCluster)
+
+
+def name_of(node):
+    """Return the name by which `status` and the page call the node's member."""
+    return node.name if has_secret(node.cluster) else str(node.id)
+
+
+def client_url(node):
+    return "%s://127.0.0.1:%d" % ("https" if node.cluster.tls else "http", node.port)
+
+
+def start_command(node, *words):
+    """Start a command that calls this node."""
+    env = {**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_URL": client_url(node)}
+    if has_secret(node.cluster):
+        env["RAFTEXAMPLE_SECRET"] = node.cluster.secret.path
+    return subprocess.Popen([BINARY, *map(str, words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                            stderr=subprocess.PIPE, text=True, env=env)
+
+
+def status_at(node):
+    """Return the output of `status --json`, or None if it printed no report. We add its `exit_code`, and
+    give each member the `name` of name_of."""
+    command = start_command(node, "status", "--json")
+    output, _ = command.communicate(timeout=60 * PATIENCE)
+    if not output:
+        return None
+    status = {**json.loads(output), "exit_code": command.returncode}
+    for member in [] if has_secret(node.cluster) else status["members"]:
+        member["name"] = member["id"]
+    return status
+
+
+# --- accidents ---
+
+def lose_disk(node):
+    """Kill the node, and delete its data."""
+    node.kill()
+    for folder in [node.data] if has_secret(node.cluster) else [node.wal_dir, node.snap_dir]:
+        shutil.rmtree(folder)
+
+
+def start_empty(node, **flags):
+    """Start a node that has lost its disk. It gets a new id. With a secret, the cluster sees to that.
+    On the playground, we replace the member as docs/fixed-ids.md says."""
+    c = node.cluster
+    if has_secret(c):
+        node.start(**flags)
+        return
+    old, new = node.id, max(other.id for other in c.nodes) + 1
+    helper = c.others(node)[0]
+    with start_command(helper, "member", "replace", old, new, node.url) as replacing:
+        try:
+            wait_for(lambda: new in [m["id"] for m in helper.status()["members"]], "the new member")
+        finally:
+            replacing.kill()  # the old member is gone, so the command would only wait for the new one
+    node.id, node.urls = new, ["%d=%s" % (new, node.url)]
+    node.start(join=client_url(helper), **flags)
+    for each in c.nodes:
+        each.urls = ["%d=%s" % (other.id, other.url) for other in c.nodes]
+
+
+def set_alarm(node, alarm, member, is_on):
+    """Ask `node` to raise or disarm NOSPACE or CORRUPT for the member with the id `member`."""
+    node.call("maintenance/alarm", action="ACTIVATE" if is_on else "DEACTIVATE", memberID=str(member), alarm=alarm)
+
+
+def fill(node, share):
+    """Write keys below /ballast/ until the data takes this share of its limit, or the store is full."""
+    with KeepAlive(node) as connection:
+        for i in range(10000):
+            status = node.status()
+            if status["data_bytes"] >= share * status["data_limit"]:
+                return
+            answer = connection.put("/ballast/%d" % i, os.urandom(status["data_limit"] // 100))
+            if answer.status == 507:
+                return
+            assert answer.status == 204, answer
+    raise AssertionError("the store does not fill up")
+
+
+class ThinLink:
+    """Listens at the peer port of a node that runs with --listen-peers at `hidden_port`. While
+    `is_thin` is set, each connection carries only BYTES_PER_S to the node. For a with statement."""
+
+    BYTES_PER_S = 256 << 10
+
+    def __init__(self, node, hidden_port):
+        self.hidden_port = hidden_port
+        self.is_thin = True
+        self.listener = socket.create_server(("127.0.0.1", node.peer_port))
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.connect, args=self.listener.accept()[:1], daemon=True).start()
+
+    def connect(self, near):
+        with near, socket.socket() as far:
+            if far.connect_ex(("127.0.0.1", self.hidden_port)) == 0:
+                threading.Thread(target=self.pump, args=(near, far, True), daemon=True).start()
+                self.pump(far, near, False)
+
+    def pump(self, source, sink, is_to_node):
+        with contextlib.suppress(OSError):
+            while data := source.recv(16384):
+                sink.sendall(data)
+                if is_to_node and self.is_thin:
+                    time.sleep(len(data) / self.BYTES_PER_S)
+            sink.shutdown(socket.SHUT_WR)

@@ -1,0 +1,196 @@
+"""What both tabs show after accidents, on the playground and on a cluster with a secret."""
+
+import contextlib
+import itertools
+import os
+import re
+import unittest
+
+import clock
+from accidents import ThinLink, client_url, fill, lose_disk, name_of, set_alarm, start_empty, status_at
+from cluster import free_port, wait_for
+from keys_page import Page, on_both_clusters
+from tabs import Tab, differences, safe_on_page
+
+prepare = clock.prepare
+
+ALL_UP = "All 3 members are up"
+
+
+class Accidents(Page):
+    n_nodes = 3
+
+    def setUp(self):
+        super().setUp()
+        self.a, self.b, self.c = self.cluster.nodes
+
+    def open_tabs(self, node):
+        """Open the tabs Cluster and Keys of a node."""
+        return [self.enterContext(Tab(self.browser, self.url(place, node), self.token)) for place in ("?cluster", "")]
+
+    def hurried(self):
+        """Let timeouts expire soon, but leave the processor to the browser."""
+        return self.cluster.hurried(pause_s=self.cluster.flags["tick_ms"] / 5000)
+
+    def wait_all_up(self, tabs):
+        for tab in tabs:
+            tab.wait(lambda shown: shown["headline"] == ALL_UP and len(safe_on_page(shown)) == 3, "all to be well")
+
+    def wait_same_as_status(self, tabs, node):
+        for tab in tabs:
+            with contextlib.suppress(AssertionError):
+                wait_for(lambda tab=tab: not differences(tab.read(), status_at(node)), "the same verdict")
+                continue
+            self.assertEqual(differences(tab.read(), status_at(node)), {})
+
+    def restart_all(self, **flags):
+        self.cluster.flags.update(flags)
+        for node in self.cluster.nodes:
+            node.stop()
+        with self.hurried():
+            self.cluster.start()
+
+
+class DeadNodes(Accidents):
+    @on_both_clusters
+    def test_own_node_dies(self):
+        tabs = self.open_tabs(self.a)
+        self.wait_all_up(tabs)
+        self.a.kill()
+        for tab, place in zip(tabs, ("?cluster", "")):
+            shown = tab.wait_headline("This node does not answer")
+            self.assertEqual(shown["members"], {name_of(node): "unknown" for node in self.cluster.nodes})
+            self.assertCountEqual(shown["links"], ["%s/%s" % (client_url(node), place) for node in (self.b, self.c)])
+            self.assertNotRegex(tab.run("document.querySelector('#known, header').textContent"), "(?i)safe to|leader,|up to date")
+        self.assertEqual([tabs[0].read()[part] for part in ("store", "protection")], ["Unknown", "Unknown"])
+        with self.hurried():
+            self.a.start()
+            self.wait_all_up(tabs)
+
+    @on_both_clusters
+    def test_opened_without_a_majority(self):
+        self.b.kill()
+        self.c.kill()
+        tabs = self.open_tabs(self.a)
+        for tab in tabs:
+            shown = tab.wait_headline("No majority")
+            self.assertEqual(shown["severity"], "bad")
+            self.assertEqual(safe_on_page(shown), set())
+            for node in (self.b, self.c):
+                self.assertRegex(shown["members"][name_of(node)], "^down")
+            self.assertRegex(shown["advice"][0], "(?i)start")
+        # The advice must still be possible when the node has begun to warn of its lost connections.
+        self.cluster.pass_time(120)
+        self.wait_same_as_status(tabs, self.a)
+        for tab in tabs:
+            shown = tab.read()
+            self.assertEqual(shown["headline"], "No majority")
+            self.assertNotRegex(" ".join(shown["advice"] + shown["warnings"]), "member (replace|remove)")
+
+    @on_both_clusters
+    def test_outage_is_among_the_events(self):
+        self.a.kill()
+        self.b.kill()
+        self.cluster.pass_time(30)
+        with self.hurried():
+            self.a.start()
+            self.b.start()
+            tab = self.open_tabs(self.a)[0]
+            self.wait_all_up([tab])
+            tab.wait(lambda shown: any(re.match(r"The cluster had no majority for about [3-9]\d s", event) for event in shown["events"]),
+                     "the outage")
+
+
+class LostDisks(Accidents):
+    @on_both_clusters
+    def test_member_fetches_its_data(self):
+        self.restart_all(snapshot_count=10)
+        for i in range(24):
+            self.assertEqual(self.a.put("/large/%d" % i, os.urandom(1 << 19)).status, 204)
+        for i in range(30):
+            self.a.put("/small", "so that the large values are in a snapshot")
+        tabs = self.open_tabs(self.a)
+        self.wait_all_up(tabs)
+        lose_disk(self.b)
+        for tab in tabs:
+            tab.wait(lambda shown: shown["severity"] in ("warn", "bad"), "the loss")
+            tab.record()
+        port = free_port()
+        with ThinLink(self.b, port) as link:
+            with self.hurried():
+                start_empty(self.b, listen_peers="127.0.0.1:%d" % port)
+                tabs_of_b = self.open_tabs(self.b)
+                for tab in tabs + tabs_of_b:
+                    tab.wait(lambda shown: "fetching its data" in shown["headline"] and shown["progress"], "the transfer")
+            for tab in tabs_of_b:
+                tab.record()
+            for tab in tabs + tabs_of_b:
+                first = tab.read()["progress"]
+                shown = tab.wait(lambda shown, first=first: (shown["progress"] or 0) > first, "more progress")
+                self.assertRegex(shown["detail"], r"iB of 12\.\d MiB")
+            self.assertEqual([status_at(node)["exit_code"] for node in (self.a, self.b)], [1, 1])
+
+            for tab in tabs:
+                recorded = tab.recorded()
+                self.assertNotIn("good", [shown["severity"] for shown in recorded])
+                self.assertNotRegex(str(recorded), "(?i)two voters")
+                since = list(itertools.dropwhile(lambda shown: "fetching" not in shown["headline"], recorded))
+                self.assertEqual(len({shown["headline"] for shown in since}), 1, since)
+                self.assertEqual([shown["advice"] for shown in since if shown["advice"]], [])
+            link.is_thin = False
+            self.wait_all_up(tabs + tabs_of_b)
+            for tab in tabs_of_b:
+                self.assertTrue(tab.recorded(), "the page was not reloaded")
+            tabs_of_b[1].wait(lambda _: "small" in tabs_of_b[1].run("document.querySelector('#tree').textContent"), "the keys")
+
+    @on_both_clusters
+    def test_all_are_healed_during_a_pause(self):
+        tab = self.open_tabs(self.a)[0]
+        self.wait_all_up([tab])
+        ids = "[...document.querySelectorAll('.member')].map((row) => row.dataset.id)"
+        before = tab.run(ids)
+        tab.run("document.querySelector('#pause').click()")
+        with self.hurried():
+            for node in self.cluster.nodes:
+                lose_disk(node)
+                wait_for(self.cluster.leader, "a leader")
+                start_empty(node)
+                wait_for(lambda node=node: (status_at(node) or {}).get("exit_code") == 0, "the new member")
+        self.assertEqual(tab.read()["headline"], "Paused")
+        tab.run("document.querySelector('#pause').click()")
+        self.wait_all_up([tab])
+        self.assertEqual(set(tab.run(ids)) & set(before), set())
+
+
+class Alarms(Accidents):
+    @on_both_clusters
+    def test_alarms_are_not_green(self):
+        tabs = self.open_tabs(self.a)
+        self.wait_all_up(tabs)
+        member = self.b.status()["id"]
+        for alarm in ("NOSPACE", "CORRUPT"):
+            with self.subTest(alarm):
+                set_alarm(self.a, alarm, member, True)
+                for tab in tabs:
+                    tab.wait(lambda shown, alarm=alarm: shown["severity"] in ("warn", "bad") and alarm in str(shown), "the alarm")
+                self.wait_same_as_status(tabs, self.a)
+                for tab in tabs if alarm == "CORRUPT" else ():
+                    self.assertNotIn(name_of(self.b), safe_on_page(tab.read()))
+                set_alarm(self.a, alarm, member, False)
+                self.wait_all_up(tabs)
+
+    @on_both_clusters
+    def test_one_large_write_is_refused(self):
+        self.restart_all(max_data="1MiB")
+        fill(self.a, 0.885)
+        self.assertEqual(self.a.put("/large", b"x" * 200000).status, 507)
+        tabs = self.open_tabs(self.a)
+        for tab in tabs:
+            shown = tab.wait(lambda shown: "maller writes" in str(shown), "the news that small writes work")
+            self.assertNotRegex(str(shown), "(?i)writes that add data are refused|store is full")
+        self.wait_same_as_status(tabs, self.a)
+        self.assertEqual(self.a.put("/small", "v").status, 204)
+
+
+if __name__ == "__main__":
+    unittest.main()
