@@ -9,6 +9,7 @@
 #include "src/base/text.h"
 #include "src/node/services.h"
 #include "src/verdict/verdict_json.h"
+#include "transport/transport.h"
 
 /* Pass on a field from the /status of a peer that is not ready yet. */
 static void put_wait(void *b, const struct json_member *m)
@@ -45,28 +46,29 @@ static void put_answer(struct buf *b, const struct transport_page *answer)
     }
 }
 
-void cluster_page_begin(struct server *s, struct bytes own, struct buf *b)
+void cluster_page_begin(const struct options *o, const struct raftnode *rn,
+                        struct transport *t, struct bytes own, struct buf *b)
 {
-    const struct roster *roster = raftnode_roster(s->host.node);
+    const struct roster *roster = raftnode_roster(rn);
     struct buf ages = {0};
     bool is_asking = false;
 
-    buf_printf(b, "{\"id\":\"%" PRIu64 "\",\"members\":[", s->o->id);
+    buf_printf(b, "{\"id\":\"%" PRIu64 "\",\"members\":[", o->id);
     for (size_t i = 0; i < roster_size(roster); i++) {
         uint64_t id = roster_at(roster, i).id;
         struct transport_page answer =
-            id == s->o->id ? (struct transport_page){200, .body = own}
-                           : transport_peer_page(s->host.transport, id);
+            id == o->id ? (struct transport_page){200, .body = own}
+                        : transport_peer_page(t, id);
 
         buf_printf(b, "%s{\"id\":\"%" PRIu64 "\"", i == 0 ? "" : ",", id);
-        if (s->o->given.members != NULL) {
+        if (o->given.members != NULL) {
             buf_append_str(b, ",\"name\":");
-            (void)json_put_text(b, raftnode_name(s->host.node, id).text);
+            (void)json_put_text(b, raftnode_name(rn, id).text);
         }
         buf_append_str(b, ",\"status\":");
         put_answer(b, &answer);
         buf_append_byte(b, '}');
-        if (answer.status == 200 && id != s->o->id) {
+        if (answer.status == 200 && id != o->id) {
             buf_printf(&ages, "%s\"%" PRIu64 "\":%" PRIu64,
                        ages.len > 0 ? "," : "", id, answer.age_ms);
         }
@@ -74,9 +76,6 @@ void cluster_page_begin(struct server *s, struct bytes own, struct buf *b)
     }
     buf_printf(b, "],\"ages_ms\":{%s},\"asking\":%s", buf_cstr(&ages),
                is_asking ? "true" : "false");
-    if (s->seat.put_listed != NULL) {
-        s->seat.put_listed(s->seat.ctx, b);
-    }
     buf_release(&ages);
 }
 

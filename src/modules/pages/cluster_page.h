@@ -32,12 +32,16 @@
 #ifndef SRC_MODULES_PAGES_CLUSTER_PAGE_H
 #define SRC_MODULES_PAGES_CLUSTER_PAGE_H
 
-#include "src/server/server.h"
+#include "src/base/buf.h"
+#include "src/server/options.h"
 
-/* Append the opening brace, and the fields about the members and the listed
- * nodes. `own` is our own /status. For a while after each call, we poll the
- * peers for theirs. */
-void cluster_page_begin(struct server *s, struct bytes own, struct buf *b);
+struct raftnode;
+struct transport;
+
+/* Append the opening brace, and the fields about the members. `own` is our own
+ * /status. For a while after each call, we poll the peers for theirs. */
+void cluster_page_begin(const struct options *o, const struct raftnode *rn,
+                        struct transport *t, struct bytes own, struct buf *b);
 
 /* Append a comma and the field `protection`. */
 void cluster_page_put_flags(const struct options *o, struct buf *b);

@@ -404,9 +404,8 @@ TEST(test_clusters)
     }
 }
 
-#define NODE(name, reason)                                                     \
-    "{\"name\":\"" name "\",\"url\":\"" name "\",\"waits_for\":\"" reason "\"" \
-                                                                          "}"
+#define NODE(name, why)                                                        \
+    "{\"name\":\"" name "\",\"url\":\"" name "\",\"waits_for\":\"" why "\"}"
 
 /* Here, `page` is the whole page. */
 TEST(test_nodes_that_wait)
