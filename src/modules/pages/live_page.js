@@ -99,21 +99,23 @@ function show({verdict, statuses, minutes, events}) {
 
     /* A node that waits or fetches its data knows no members, and has nothing else to show either. */
     $('known').hidden = verdict.members.length === 0;
+    showVerdict(verdict);
+    showRows($('members'), $('member-template'), verdict.members, showMember);
+    showStore(verdict.store);
+    showProtection(verdict.protection);
     if (own?.members !== undefined) {
         showTop(own, verdict.members);
         showEvents(events, self, own, now);
         markLeaders(events ?? [], now);
         document.querySelectorAll('.whose').forEach((part) => setText(part, nameOf(self)));
+    } else {
+        setText($('witness'), 'As seen by this node when it last answered.');
     }
     if (minutes !== undefined && !hasMinutes) {
         hasMinutes = true;
         takeMinutes(minutes, now);
     }
-    showVerdict(verdict);
     markHeadline(verdict.headline, verdict.severity);
-    showRows($('members'), $('member-template'), verdict.members, showMember);
-    showStore(verdict.store);
-    showProtection(verdict.protection);
     showPlots(now);
     showRaft(verdict.members, statuses, own, now);
     shownAt = new Date();
