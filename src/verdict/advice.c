@@ -107,12 +107,12 @@ static void advise_first_start(const struct survey *s,
     struct verdict_advice *a = verdict_add_advice(v);
     struct buf cluster = {0};
 
+    buf_printf(&cluster, "%" PRI_MEMBER "=%s", m->listed.id, m->listed.url);
     for (size_t i = 0; i < s->n_members; i++) {
         const struct listed_member *other = &s->members[i].listed;
 
-        if (other->url[0] != '\0') {
-            buf_printf(&cluster, "%s%" PRI_MEMBER "=%s",
-                       cluster.len > 0 ? "," : "", other->id, other->url);
+        if (other != &m->listed && other->url[0] != '\0') {
+            buf_printf(&cluster, ",%" PRI_MEMBER "=%s", other->id, other->url);
         }
     }
     buf_printf(&a->text, "If member %s has never run, let it join%s.",

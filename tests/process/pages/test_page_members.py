@@ -155,7 +155,7 @@ class TwoVoters(Page):
         self.open()
         self.wait_text("#detail", "Writes stop if a voter fails")
         self.wait_text("#members", "(leader) up, do not restart")
-        self.wait_text("#warnings", "two voters")
+        self.wait_text("#warnings", "the loss of either stops all writes")
 
 
 class NewMember(Page):

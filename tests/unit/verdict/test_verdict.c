@@ -158,7 +158,7 @@ static const struct row rows[] = {
      STOPS,
      {UP_STAY, UP_STAY, "down"},
      START
-     "raftexample --id 3 --cluster 1=http://m1:1,2=http://m2:1,3=http://m3:1 "
+     "raftexample --id 3 --cluster 3=http://m3:1,1=http://m1:1,2=http://m2:1 "
      "--join --port PORT --data-dir DIR --tokens FILE\n"},
     {"one answers only the leader",
      {LEADS, FOLLOWS},
