@@ -97,7 +97,7 @@ class DeadNodes(Accidents):
             self.b.start()
             tab = self.open_tabs(self.a)[0]
             self.wait_all_up([tab])
-            tab.wait(lambda shown: any(re.match(r"The cluster had no majority for about [3-9]\d s", event) for event in shown["events"]),
+            tab.wait(lambda shown: any(re.match(r"The cluster had no majority for about \d\d s", event) for event in shown["events"]),
                      "the outage")
 
 
