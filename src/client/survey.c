@@ -304,12 +304,38 @@ static enum survey_state state_of_silent(const struct survey_member *m,
     return m->listed.is_awaited ? SURVEY_NOT_STARTED : SURVEY_DOWN;
 }
 
+static bool misses_voter(const struct node_status *st, uint64_t id)
+{
+    const struct listed_member *m = node_status_find(st, id);
+
+    return m != NULL && m->is_cut_off && strcmp(m->role, "voter") == 0;
+}
+
+/* Two followers that have no link with each other both answer the leader. But
+ * they could not elect a new one, so we may only count on one of them. Return
+ * whether `m` is the one with the higher id in such a pair. */
+static bool is_apart_from_follower(const struct survey *s,
+                                   const struct survey_member *m)
+{
+    for (size_t i = 0; i < s->n_statuses; i++) {
+        const struct node_status *other = &s->statuses[i];
+
+        if (other != s->leader && m->status != s->leader &&
+            other->id < m->listed.id && misses_voter(other, m->listed.id) &&
+            misses_voter(m->status, other->id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum survey_state state_of_answering(const struct survey *s,
                                             const struct survey_member *m)
 {
     const struct listed_member *here = node_status_find(s->own, m->listed.id);
 
-    if (m->listed.is_cut_off || here == NULL || here->is_cut_off) {
+    if (m->listed.is_cut_off || here == NULL || here->is_cut_off ||
+        is_apart_from_follower(s, m)) {
         return SURVEY_UNREACHABLE;
     }
     if (m->is_corrupt) {

@@ -96,8 +96,14 @@ class Series:
         yield "%s is cut off" % name_of(node)
         self.links.set_cut(())
 
-    def cut_one_link(self, node):
-        other = self.random.choice([n for n in self.cluster.nodes if n is not node])
+    def part_from_leader(self, _):
+        leader = self.cluster.wait_leader()
+        return self.cut_link(leader, self.random.choice(self.cluster.others(leader)))
+
+    def part_followers(self, _):
+        return self.cut_link(*self.cluster.followers())
+
+    def cut_link(self, node, other):
         self.links.set_cut([(node, other)])
         yield "the link between %s and %s is cut" % (name_of(node), name_of(other))
         self.links.set_cut(())
@@ -224,7 +230,8 @@ class Series:
     def run(self):
         """Go through all accidents in a random order. Half of the time, a second one follows before the
         first is mended. That one needs no majority, and loses no data."""
-        kinds = ROUNDS * [self.kill, self.freeze, self.wipe, self.isolate, self.cut_one_link, self.no_space, self.corrupt, self.fill_store]
+        kinds = ROUNDS * [self.kill, self.freeze, self.wipe, self.isolate, self.part_from_leader, self.part_followers,
+                          self.no_space, self.corrupt, self.fill_store]
         self.random.shuffle(kinds)
         self.check("all is well")
         for kind in kinds:
@@ -267,7 +274,7 @@ class Verdicts(unittest.TestCase):
                     for node in cluster.nodes}
             series = Series(cluster, links, tabs)
             series.run()
-            self.assertGreater(series.n_proofs, 8 * ROUNDS)
+            self.assertGreater(series.n_proofs, 9 * ROUNDS)
 
     def test_playground(self):
         self.run_series(TimedCluster)
