@@ -64,7 +64,8 @@ function markHeadline(headline, icon) {
 
 /* The icon and the word for each role. */
 const ROLES = {
-    leader: ['leader', 'Leader'], voter: ['follower', 'Voter'], learner: ['learner', 'Copy'], copy: ['learner', 'Copy'], leaving: ['learner', 'Leaving'],
+    leader: ['leader', 'Leader'], voter: ['follower', 'Voter'],
+    learner: ['learner', 'Copy'], copy: ['learner', 'Copy'], leaving: ['learner', 'Leaving'],
 };
 
 function showMember(row, member) {
