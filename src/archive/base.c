@@ -48,7 +48,7 @@ int base_load(struct vfs_file *file, const char *path, struct kvstore *store,
     }
     struct vfs_file *view = gzip_view(file, size);
 
-    rc = backup_file_check(view, path, &b, em);
+    rc = backup_file_check(view, path, NULL, &b, em);
     if (rc == 0 && (rc = backup_file_load(view, &b, store, &at, em)) < 0) {
         (void)errmsg_prefix(em, rc, "%s", path);
     }

@@ -8,32 +8,29 @@
 #include "src/backup/bolt_reader.h"
 #include "src/backup/etcd_database.h"
 #include "src/backup/packer.h"
-#include "src/backup/progress_bar.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/meter.h"
 #include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
 
 #define CHUNK_BYTES MiB
 
 static int compute_hash(struct vfs_file *file, uint64_t size,
-                        uint8_t out[BACKUP_HASH])
+                        const struct meter *meter, uint8_t out[BACKUP_HASH])
 {
     uint8_t *chunk = xmalloc(CHUNK_BYTES);
     struct backup_hash *hash = backup_hash_begin();
-    struct progress_bar shown;
     uint64_t off = 0;
     int64_t n = 1;
 
-    progress_bar_begin(&shown, "checking the backup");
     while (off < size && n > 0) {
         n = vfs_pread(file, chunk, (size_t)min_u64(CHUNK_BYTES, size - off),
                       off);
         backup_hash_add(hash, chunk, n > 0 ? (size_t)n : 0);
         off += n > 0 ? (uint64_t)n : 0;
-        progress_bar_show(&shown, off, size);
+        meter_bytes(meter, "checking the backup", off, size);
     }
-    progress_bar_end(&shown);
     backup_hash_end(hash, out);
     xfree(chunk);
     return n < 0 ? (int)n : 0;
@@ -97,18 +94,20 @@ static int check_head_and_length(struct vfs_file *file, const char *path,
 }
 
 int backup_file_check(struct vfs_file *file, const char *path,
-                      struct backup_file *out, struct errmsg *em)
+                      const struct meter *meter, struct backup_file *out,
+                      struct errmsg *em)
 {
     uint8_t hash[BACKUP_HASH];
     uint8_t want[BACKUP_HASH];
     uint64_t hashed;
     int rc = check_head_and_length(file, path, out, em);
 
+    out->meter = meter;
     if (rc < 0 || out->is_unhashed) {
         return rc;
     }
     hashed = (uint64_t)vfs_size(file) - BACKUP_HASH;
-    rc = compute_hash(file, hashed, hash);
+    rc = compute_hash(file, hashed, meter, hash);
     if (rc < 0) {
         return errmsg_set(em, rc, "read %s", path);
     }
@@ -122,7 +121,7 @@ int backup_file_check(struct vfs_file *file, const char *path,
 int backup_file_append_hash(struct vfs_file *file, uint64_t size)
 {
     uint8_t hash[BACKUP_HASH];
-    int rc = compute_hash(file, size, hash);
+    int rc = compute_hash(file, size, NULL, hash);
 
     return rc < 0 ? rc : vfs_pwrite(file, hash, sizeof(hash), size);
 }
@@ -133,7 +132,7 @@ struct content_file {
     struct raft_file base;
     struct vfs_file *file; /* borrowed */
     uint64_t end;          /* end of the snapshot or database in the file */
-    struct progress_bar shown;
+    const struct meter *meter;
 };
 
 static int read_file(struct raft_file *f, uint8_t *p, size_t len, uint64_t off,
@@ -142,7 +141,7 @@ static int read_file(struct raft_file *f, uint8_t *p, size_t len, uint64_t off,
     struct content_file *s = (struct content_file *)f;
     int64_t n = vfs_pread(s->file, p, len, off);
 
-    progress_bar_show(&s->shown, off, s->end);
+    meter_bytes(s->meter, "reading the backup", off, s->end);
     if (n >= 0 && (size_t)n < len) {
         n = ERR_DAMAGED;
     }
@@ -151,11 +150,11 @@ static int read_file(struct raft_file *f, uint8_t *p, size_t len, uint64_t off,
 
 static void close_file(struct raft_file *f)
 {
-    progress_bar_end(&((struct content_file *)f)->shown);
     xfree(f);
 }
 
-struct raft_file *backup_file_content(struct vfs_file *file, uint64_t end)
+struct raft_file *backup_file_content(struct vfs_file *file,
+                                      const struct backup_file *b)
 {
     static const struct raft_file_ops ops = {.read = read_file,
                                              .close = close_file};
@@ -163,8 +162,8 @@ struct raft_file *backup_file_content(struct vfs_file *file, uint64_t end)
 
     s->base.ops = &ops;
     s->file = file;
-    s->end = end;
-    progress_bar_begin(&s->shown, "reading the backup");
+    s->end = b->off + b->len;
+    s->meter = b->meter;
     return &s->base;
 }
 
@@ -173,7 +172,7 @@ struct raft_file *backup_file_content(struct vfs_file *file, uint64_t end)
 static int open_snapshot(struct vfs_file *file, const struct backup_file *b,
                          struct raft_snapshot **out, struct errmsg *em)
 {
-    struct raft_file *content = backup_file_content(file, b->off + b->len);
+    struct raft_file *content = backup_file_content(file, b);
     int rc = raft_snapshot_decode_file(&content, b->off, b->len, out, em);
 
     /* If the snapshot has taken over the file, `content` is now NULL. */
@@ -224,13 +223,14 @@ static int skip_entry(void *arg, struct bytes key, struct bytes value)
     return 0;
 }
 
-static int read_database(struct vfs_file *file, uint64_t len, struct errmsg *em)
+static int read_database(struct vfs_file *file, const struct backup_file *b,
+                         struct errmsg *em)
 {
     static const char *const buckets[] = {"key",  "lease",     "meta",
                                           "auth", "authRoles", "authUsers"};
-    struct raft_file *content = backup_file_content(file, len);
+    struct raft_file *content = backup_file_content(file, b);
     struct bolt_reader r;
-    int rc = bolt_reader_open(&r, content, len, em);
+    int rc = bolt_reader_open(&r, content, b->len, em);
 
     for (size_t i = 0; i < ARRAY_LEN(buckets) && rc == 0; i++) {
         rc = bolt_reader_each(&r, buckets[i], skip_entry, NULL);
@@ -264,7 +264,7 @@ static int read_snapshot(struct vfs_file *file, const struct backup_file *b,
 int backup_file_read(struct vfs_file *file, const char *path,
                      const struct backup_file *b, struct errmsg *em)
 {
-    int rc = b->is_database ? read_database(file, b->len, em)
+    int rc = b->is_database ? read_database(file, b, em)
                             : read_snapshot(file, b, em);
 
     return rc < 0 ? errmsg_prefix(em, rc, "%s cannot be restored", path) : 0;

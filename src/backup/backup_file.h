@@ -13,6 +13,7 @@
 
 struct entry_id;
 struct kvstore;
+struct meter;
 struct vfs_file;
 
 struct backup_file {
@@ -22,11 +23,13 @@ struct backup_file {
     uint64_t len;
     /* When the backup was made, in seconds since 1970, or 0 if unknown. */
     int64_t second;
+    const struct meter *meter; /* is told how much was read; may be NULL */
 };
 
 /* Detect the file's format, and verify its length and checksum. Returns
  * ERR_DAMAGED or a read error. `path` is only used in error messages. */
 MUST_CHECK int backup_file_check(struct vfs_file *file, const char *path,
+                                 const struct meter *meter,
                                  struct backup_file *out, struct errmsg *em);
 
 /* Append a checksum to an etcd database of `size` bytes. Returns 0 or an I/O
@@ -38,9 +41,10 @@ MUST_CHECK int backup_file_append_hash(struct vfs_file *file, uint64_t size);
 MUST_CHECK int backup_file_read(struct vfs_file *file, const char *path,
                                 const struct backup_file *b, struct errmsg *em);
 
-/* Wrap `file` so that reading it shows a progress bar, which is full at offset
- * `end`. The caller must close the wrapper. That does not close `file`. */
-struct raft_file *backup_file_content(struct vfs_file *file, uint64_t end);
+/* Wrap `file` so that reading it reports the progress to b->meter. The caller
+ * must close the wrapper. That does not close `file`. */
+struct raft_file *backup_file_content(struct vfs_file *file,
+                                      const struct backup_file *b);
 
 /* Says which cluster a backup came from, and how far that cluster had got. All
  * fields are 0 for an etcd database. */

@@ -220,7 +220,7 @@ static int maybe_decrypt(const struct backup_query *q, struct layers *l,
 static int load_database(struct vfs_file *file, const struct backup_query *q,
                          struct backup_state *s, struct errmsg *em)
 {
-    struct raft_file *content = backup_file_content(file, s->file.len);
+    struct raft_file *content = backup_file_content(file, &s->file);
     struct etcd_database db = {.skips_users = q->skips_users};
     int rc = etcd_database_load(content, s->file.len, s->store, &db, em);
 
@@ -237,7 +237,7 @@ static int load_database(struct vfs_file *file, const struct backup_query *q,
 static int load(struct vfs_file *file, const struct backup_query *q,
                 struct backup_state *s, struct errmsg *em)
 {
-    int rc = backup_file_check(file, q->from, &s->file, em);
+    int rc = backup_file_check(file, q->from, q->meter, &s->file, em);
 
     if (rc < 0) {
         return rc;

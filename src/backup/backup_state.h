@@ -17,7 +17,8 @@ struct backup_query {
     /* We read a backup twice, so we may need a temporary copy. We put it in
      * this directory, or in the nearest parent that exists. */
     const char *scratch_dir;
-    bool skips_users; /* leave out the users and roles */
+    bool skips_users;          /* leave out the users and roles */
+    const struct meter *meter; /* may be NULL */
 };
 
 struct backup_state {

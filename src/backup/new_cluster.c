@@ -22,10 +22,10 @@
 
 #include "src/backup/backup.h"
 #include "src/backup/data_dir.h"
-#include "src/backup/progress_bar.h"
 #include "src/base/alloc.h"
 #include "src/base/endian.h"
 #include "src/base/log.h"
+#include "src/base/meter.h"
 #include "src/base/text.h"
 #include "src/kv/alarms.h"
 #include "src/kv/kvstore.h"
@@ -89,11 +89,10 @@ void new_cluster_set_parent(struct new_cluster *c,
 
 /* --- snapshot of the new cluster --- */
 
-/* Writes the content of a store to `sink`, and shows the progress on the
- * terminal. */
+/* Writes the content of a store to `sink`, and reports the progress. */
 struct content {
     struct kv_view *view;
-    struct progress_bar shown;
+    const struct meter *meter;
     uint64_t done;
     int (*sink)(void *arg, struct bytes piece);
     void *arg;
@@ -104,7 +103,8 @@ static int write_content_piece(void *ctx, struct bytes piece)
     struct content *c = ctx;
 
     c->done += piece.len;
-    progress_bar_show(&c->shown, c->done, kv_view_bytes(c->view));
+    meter_bytes(c->meter, "writing the new directory", c->done,
+                kv_view_bytes(c->view));
     return c->sink(c->arg, piece);
 }
 
@@ -303,16 +303,15 @@ static int write_state(const struct new_cluster *c, const struct options *o,
                        struct errmsg *em)
 {
     struct raft_snapshot *snap = new_snapshot(c, o);
-    struct content content = {.view = kvstore_freeze(c->store)};
+    struct content content = {.view = kvstore_freeze(c->store),
+                              .meter = c->meter};
     int rc;
 
-    progress_bar_begin(&content.shown, "writing the new directory");
     set_identity(&content, c, o, snap);
     set_lineage(c, old, snap);
     rc = offline_write(disk, snap,
                        &(struct snapshot_content){&content, write_content},
                        first_term(c), em);
-    progress_bar_end(&content.shown);
     kv_view_free(content.view);
     raft_snapshot_unref(snap);
     return rc;

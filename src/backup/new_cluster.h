@@ -11,6 +11,7 @@ struct kvstore;
 struct lineage;
 struct logger;
 struct mark;
+struct meter;
 struct persist;
 struct vfs;
 
@@ -53,6 +54,7 @@ struct new_cluster {
     uint64_t stage; /* enum cluster_stage */
     /* Stored in the snapshot; see proto/attributes.h. */
     struct bytes attributes;
+    const struct meter *meter; /* may be NULL */
     /* Set `fs` to supply a different file system, clock and random number
      * through these fields. If it is NULL, new_cluster_replace uses the real
      * ones. */

@@ -9,6 +9,7 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/interruption.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/jobs/job.h"
 #include "src/cli/local_time.h"
 #include "src/cli/terminal.h"
@@ -175,6 +176,7 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     print_warnings(&line.credentials.env_file.warnings);
     rc = rc < 0 ? ERR_USAGE : env_file_export(&line.credentials.env_file, &em);
     rc = rc < 0 ? rc : run_parsed(&line, &em);
+    progress_line_clear();
     if (rc < 0 && em.text[0] != '\0') {
         error_text_print(line.to.long_text, title,
                          rc == ERR_USAGE ? secrets_hide_logins(&em) : em.text);

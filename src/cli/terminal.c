@@ -10,9 +10,12 @@
 
 #include <uv.h>
 
+#include "src/cli/common/progress_line.h"
+
 static void print_line(void *ctx, enum log_level level, const char *line)
 {
     (void)ctx;
+    progress_line_clear();
     (void)fprintf(stderr, "%s: %s\n", log_level_name(level), line);
 }
 
@@ -24,6 +27,7 @@ bool terminal_confirm(const char *question)
     FILE *f = is_typed ? stdin : fopen("/dev/tty", "re");
     int answer;
 
+    progress_line_clear();
     (void)fflush(stdout);
     (void)fprintf(stderr, "%s? [y/N] ", question);
     answer = f == NULL ? EOF : fgetc(f);

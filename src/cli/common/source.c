@@ -10,6 +10,7 @@
 #include "src/archive/survivor.h"
 #include "src/base/alloc.h"
 #include "src/cli/command_line.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/terminal.h"
 #include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
@@ -149,6 +150,7 @@ static int read_backup(struct source *s, struct errmsg *em)
         .keys = c->keys,
         .scratch_dir = s->scratch_dir,
         .skips_users = c->without_users,
+        .meter = &progress_line,
     };
 
     if (moment.second != 0) {
@@ -156,6 +158,7 @@ static int read_backup(struct source *s, struct errmsg *em)
     }
     int rc = backup_state_read(&q, &s->backup, em);
 
+    progress_line_clear();
     if (rc < 0) {
         return rc;
     }

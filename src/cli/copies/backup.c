@@ -14,11 +14,11 @@
 
 #include "src/backup/backup.h"
 #include "src/backup/backup_file.h"
-#include "src/backup/progress_bar.h"
 #include "src/base/bounds.h"
 #include "src/base/endian.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/copies/backup_target.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
@@ -42,7 +42,6 @@ struct backup {
     struct backup_hash *hash; /* checksum of the streamed data */
     bool is_verified;         /* the streamed data had the right checksum */
     enum refusal refusal;     /* why the last request was refused */
-    struct progress_bar shown;
 };
 
 /* --- receiving the stream of a backup --- */
@@ -98,7 +97,8 @@ static int write_blob(struct backup *b, const Etcd__SnapshotResponse *m,
     if (backup_target_is_streamed(&b->to)) {
         hash_blob(b, m);
     }
-    progress_bar_show(&b->shown, b->to.len, b->to.len + m->remaining_bytes);
+    meter_bytes(&progress_line, "receiving the backup", b->to.len,
+                b->to.len + m->remaining_bytes);
     return 0;
 }
 
@@ -141,13 +141,12 @@ static int receive(struct backup *b, struct errmsg *em)
     struct http_answer answer;
     int rc;
 
-    progress_bar_begin(&b->shown, "receiving the backup");
     b->refusal = REFUSAL_OTHER;
     rc = cluster_call(&b->from, &c, &answer, em);
     if (answer.status != 200) {
         b->refusal = answer.refusal;
     }
-    progress_bar_end(&b->shown);
+    progress_line_clear();
     http_answer_release(&answer);
     return rc;
 }
@@ -199,7 +198,8 @@ static int verify_stream(const struct backup *b, struct errmsg *em)
 static int verify_file(const struct backup *b, struct errmsg *em)
 {
     struct backup_file content;
-    int rc = backup_file_check(b->to.content, b->to.part, &content, em);
+    int rc = backup_file_check(b->to.content, b->to.part, &progress_line,
+                               &content, em);
 
     if (rc < 0) {
         return rc;
@@ -222,6 +222,7 @@ static int finish_backup(struct backup *b, struct errmsg *em)
     }
     rc = backup_target_is_streamed(&b->to) ? verify_stream(b, em)
                                            : verify_file(b, em);
+    progress_line_clear();
     return rc < 0 ? rc : backup_target_finish(&b->to, em);
 }
 

@@ -13,10 +13,10 @@
 
 #include <uv.h>
 
-#include "src/backup/progress_bar.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/copies/import_file.h"
 #include "src/cli/copies/import_folder.h"
 #include "src/cli/copies/import_report.h"
@@ -28,7 +28,6 @@ struct import {
     bool is_stdin;
     bool is_folder;
     struct key_prefix from;
-    struct progress_bar bar;
     struct buf name; /* of the key that we are adding */
     struct import_notes notes;
     uint64_t n_expired;
@@ -46,7 +45,7 @@ static struct import_key *add_key(struct import *im, struct bytes rest,
     buf_reset(&im->name);
     buf_append_str(&im->name, im->c->target == NULL ? "" : im->c->target);
     buf_append(&im->name, rest.data, rest.len);
-    progress_bar_count(&im->bar, im->plan.n_keys, 0, "keys");
+    meter_count(&progress_line, "reading", im->plan.n_keys, 0, "keys");
     return import_plan_add(&im->plan, buf_bytes(&im->name), value);
 }
 
@@ -110,12 +109,11 @@ static int read_file(struct import *im, struct errmsg *em)
 
 static int read_input(struct import *im, struct errmsg *em)
 {
-    progress_bar_begin(&im->bar, "reading");
     int rc = im->is_folder
                  ? import_folder_read(im->c->words[1], take_file, im, em)
                  : read_file(im, em);
 
-    progress_bar_end(&im->bar);
+    progress_line_clear();
     return rc;
 }
 

@@ -14,11 +14,11 @@
 
 #include <inttypes.h>
 
-#include "src/backup/progress_bar.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/interruption.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/common/undo_advice.h"
 #include "src/client/real_etcd.h"
 #include "src/client/roaming.h"
@@ -313,15 +313,13 @@ static void print_undo(const struct writer *w)
 static int write_parts(struct writer *w, struct errmsg *em)
 {
     size_t n_changes = w->plan->n_changes;
-    struct progress_bar bar;
     int rc = 0;
 
-    progress_bar_begin(&bar, "importing");
     while (rc == 0 && w->n_written < w->parts->n) {
-        progress_bar_count(&bar, w->n_keys, n_changes, "keys");
+        meter_count(&progress_line, "importing", w->n_keys, n_changes, "keys");
         rc = write_part(w, em);
     }
-    progress_bar_end(&bar);
+    progress_line_clear();
     if (rc == 0) {
         return 0;
     }

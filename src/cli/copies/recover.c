@@ -17,6 +17,7 @@
 #include "src/backup/new_cluster.h"
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/copies/new_member.h"
 #include "src/cli/copies/salvage_report.h"
 #include "src/cli/copies/service_dirs.h"
@@ -227,7 +228,8 @@ static int create_member(const struct command_line *l, const struct options *o,
                             .index = s->index,
                             .term = s->term,
                             .lineage = &s->lineage,
-                            .is_recovery = true};
+                            .is_recovery = true,
+                            .meter = &progress_line};
     struct buf text = {0};
     int rc;
 
@@ -241,6 +243,7 @@ static int create_member(const struct command_line *l, const struct options *o,
     rc = service_dirs_make(l, o, em);
     if (rc == 0) {
         rc = new_cluster_write(&c, o, &command_logger, em);
+        progress_line_clear();
     }
     if (rc == 0) {
         new_cluster_report(&c, o);

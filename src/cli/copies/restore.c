@@ -11,6 +11,7 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/common/source.h"
 #include "src/cli/copies/new_member.h"
 #include "src/cli/copies/service_dirs.h"
@@ -172,6 +173,7 @@ static int write_member(const struct source *s, const struct options *o,
         .term = position_of(s).term,
         .lineage = &s->backup.lineage,
         .parent.sum = s->c->without_users ? 0 : s->state.sum,
+        .meter = &progress_line,
     };
     struct buf moment = {0};
     struct buf next = {0};
@@ -186,6 +188,7 @@ static int write_member(const struct source *s, const struct options *o,
     }
     int rc = new_cluster_write(&c, o, &command_logger, em);
 
+    progress_line_clear();
     if (rc == 0) {
         new_cluster_report(&c, o);
     }
