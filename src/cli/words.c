@@ -95,6 +95,9 @@ static bool is_plainly_host(const char *address)
 
 bool words_may_be_url(const char *word)
 {
+    if (strchr(word, ':') == NULL) {
+        return false;
+    }
     return (word[0] != '/' && strstr(word, "://") != NULL) ||
            (is_address(word) &&
             (is_plainly_host(word) || strchr(word, '/') != NULL));

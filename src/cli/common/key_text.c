@@ -72,16 +72,21 @@ void key_text_put_value(struct buf *b, struct bytes value)
 
 void key_text_put_json(struct buf *b, struct bytes json)
 {
+    size_t done = 0; /* bytes of `json` that we have appended */
+
     for (size_t i = 0; i < json.len; i++) {
         const uint8_t *at = json.data + i;
         bool is_c1 = at[0] == 0xc2 && i + 1 < json.len && at[1] < 0xa0;
 
         if (is_c1 || at[0] == 0x7f) {
+            buf_append(b, json.data + done, i - done);
             buf_printf(b, "\\u%04x", at[is_c1]);
             i += is_c1;
-        } else {
-            buf_append_byte(b, at[0]);
+            done = i + 1;
         }
+    }
+    if (done < json.len) {
+        buf_append(b, json.data + done, json.len - done);
     }
     buf_append_byte(b, '\n');
 }
