@@ -107,12 +107,11 @@ static int take_integer(struct json_reader *r, ProtobufCType type,
 
     json_skip_space(r);
     if (r->p < r->end && *r->p == '"') {
-        int rc = json_take_string(r);
+        int rc = json_borrow_string(r, &number);
 
         if (rc < 0) {
             return rc;
         }
-        number = buf_bytes(&r->text);
     } else {
         number = (struct bytes){r->p, (size_t)(r->end - r->p)};
         number.len = json_number_len(number);
@@ -123,7 +122,7 @@ static int take_integer(struct json_reader *r, ProtobufCType type,
     }
     negative = number.data[0] == '-';
     number = (struct bytes){number.data + negative, number.len - negative};
-    why = read_whole(number, &v);
+    why = text_get_u64(number, UINT64_MAX, &v) ? NULL : read_whole(number, &v);
     if (why == NULL && !in_range(type, negative, v)) {
         why = "the number is out of range";
     }
@@ -163,6 +162,7 @@ static int take_message(struct json_reader *r,
 static int take_value(struct json_reader *r, const ProtobufCFieldDescriptor *f,
                       struct buf *out)
 {
+    struct bytes text;
     uint64_t v = 0;
     size_t at;
     int rc;
@@ -175,15 +175,15 @@ static int take_value(struct json_reader *r, const ProtobufCFieldDescriptor *f,
         return rc;
     case PROTOBUF_C_TYPE_BYTES:
     case PROTOBUF_C_TYPE_STRING:
-        rc = json_take_string(r);
+        rc = json_borrow_string(r, &text);
         at = pb_begin_message(out, f->id);
         if (rc == 0 && f->type == PROTOBUF_C_TYPE_STRING) {
             /* Services read these fields as C strings. */
-            rc = memchr(buf_cstr(&r->text), '\0', r->text.len) != NULL
+            rc = text_find(text, '\0') != NULL
                      ? json_fail(r, "a character U+0000 in a text")
                      : rc;
-            buf_append(out, buf_cstr(&r->text), r->text.len);
-        } else if (rc == 0 && !text_get_base64(out, buf_bytes(&r->text))) {
+            buf_append(out, text.data, text.len);
+        } else if (rc == 0 && !text_get_base64(out, text)) {
             rc = json_fail(r, "the string is not in base64");
         }
         pb_end_message(out, at);
@@ -211,12 +211,12 @@ static int take_value(struct json_reader *r, const ProtobufCFieldDescriptor *f,
 static bool is_name_of(struct bytes name, const char *field)
 {
     size_t at = 0;
-    bool camel = text_find(name, '_') == NULL;
 
     for (const char *p = field; *p != '\0'; p++, at++) {
         char c = *p;
 
-        if (camel && c == '_' && p[1] >= 'a' && p[1] <= 'z') {
+        if (c == '_' && p[1] >= 'a' && p[1] <= 'z' &&
+            text_find(name, '_') == NULL) {
             c = (char)(*++p - 'a' + 'A');
         }
         if (at == name.len || name.data[at] != (uint8_t)c) {
@@ -254,11 +254,14 @@ struct json_target {
 static bool is_oneof_set(const struct json_target *to,
                          const ProtobufCFieldDescriptor *f)
 {
+    if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0) {
+        return false;
+    }
     for (unsigned i = 0; i < to->d->n_fields; i++) {
         const ProtobufCFieldDescriptor *other = &to->d->fields[i];
 
         if ((to->set >> i & 1) != 0 &&
-            (other->flags & f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
+            (other->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
             other->quantifier_offset == f->quantifier_offset) {
             return true;
         }
@@ -393,22 +396,23 @@ static void put_name(struct json_writer *w, const ProtobufCFieldDescriptor *f)
     if (l->array != 0) {
         buf_append_byte(w->out, ']');
     }
-    buf_append_str(w->out, l->has_fields ? ",\"" : "\"");
+    if (l->has_fields) {
+        buf_append(w->out, ",\"", 2);
+    } else {
+        buf_append_byte(w->out, '"');
+    }
     buf_append_str(w->out, f->name);
-    buf_append_str(w->out, "\":");
     l->array = f->label == PROTOBUF_C_LABEL_REPEATED ? f->id : 0;
-    buf_append_str(w->out, l->array != 0 ? "[" : "");
+    buf_append(w->out, "\":[", l->array != 0 ? 3 : 2);
     l->has_fields = true;
 }
 
 static void open_message(struct json_writer *w,
                          const ProtobufCMessageDescriptor *d, uint64_t len)
 {
-    struct json_level *l = xcalloc(1, sizeof(*l));
+    struct json_level *l = xmalloc(sizeof(*l));
 
-    l->outer = w->in;
-    l->d = d;
-    l->left = len;
+    *l = (struct json_level){.outer = w->in, .d = d, .left = len};
     w->in = l;
     buf_append_byte(w->out, '{');
 }
