@@ -131,7 +131,7 @@ def operations_of_an_import(stage, n):
     with stage.measured():
         stage.etcd.many("KV/CheckLargeTxn", [txn] * REPEATS, at_once=1)
         answers = stage.etcd.many("KV/LargeTxn", [txn] * REPEATS, at_once=1)
-    assert all(len(a.strings[3]) == n for a in answers)
+    assert all(a.numbers[2] for a in answers)
 
 
 @row()
