@@ -110,7 +110,10 @@ bool json_field_take_item(struct bytes *array, struct bytes *out)
 void json_field_put_base64(struct buf *b, const char *before, const char *name,
                            struct bytes v)
 {
-    buf_printf(b, "%s\"%s\":\"", before, name);
+    buf_append_str(b, before);
+    buf_append_byte(b, '"');
+    buf_append_str(b, name);
+    buf_append_str(b, "\":\"");
     text_put_base64(b, v);
     buf_append_byte(b, '"');
 }

@@ -53,21 +53,25 @@ static void refuse(struct change_line *l, const struct json_member *m,
                    (int)m->name.len, (const char *)m->name.data, why);
 }
 
-/* If `m` is the field `name` or its base64 form, such as "key" or "key_base64",
- * store its value in `out` and set *has. Returns false if `m` is a different
- * field. */
-static bool take_bytes(struct change_line *l, const struct json_member *m,
-                       const char *name, struct buf *out, bool *has)
+/* Cut "_base64" off the end of a field's name. Returns false if it is not
+ * there. */
+static bool cut_base64_suffix(struct bytes *name)
 {
-    size_t len = strlen(name);
-    bool is_base64 =
-        text_starts_with(m->name, name) &&
-        text_is((struct bytes){m->name.data + len, m->name.len - len},
-                "_base64");
+    static const char suffix[] = "_base64";
+    size_t len = sizeof(suffix) - 1;
 
-    if (!is_base64 && !text_is(m->name, name)) {
+    if (name->len < len ||
+        !text_is((struct bytes){name->data + name->len - len, len}, suffix)) {
         return false;
     }
+    name->len -= len;
+    return true;
+}
+
+/* Store the string `m` in `out`, and set *has. */
+static void take_bytes(struct change_line *l, const struct json_member *m,
+                       bool is_base64, struct buf *out, bool *has)
+{
     if (!m->is_string || *has) {
         refuse(l, m,
                *has ? "repeats an earlier field" : "is not a string in quotes");
@@ -78,7 +82,6 @@ static bool take_bytes(struct change_line *l, const struct json_member *m,
     }
     l->has_base64 |= is_base64;
     *has = true;
-    return true;
 }
 
 static void take_number(struct change_line *l, const struct json_member *m,
@@ -95,15 +98,20 @@ static void take_member(void *ctx, const struct json_member *m)
     struct change_line *l = r->l;
     bool has_time = l->time.len > 0;
     bool has_by = l->by.len > 0;
+    struct bytes stem = m->name;
+    bool is_base64 = cut_base64_suffix(&stem);
 
-    if (take_bytes(l, m, "key", &l->key, &l->has_key) ||
-        take_bytes(l, m, "value", &l->value, &l->has_value) ||
-        take_bytes(l, m, "before", &l->before, &l->has_before) ||
-        take_bytes(l, m, "time", &l->time, &has_time) ||
-        take_bytes(l, m, "by", &l->by, &has_by)) {
-        return;
-    }
-    if (text_is(m->name, "revision")) {
+    if (text_is(stem, "key")) {
+        take_bytes(l, m, is_base64, &l->key, &l->has_key);
+    } else if (text_is(stem, "value")) {
+        take_bytes(l, m, is_base64, &l->value, &l->has_value);
+    } else if (text_is(stem, "before")) {
+        take_bytes(l, m, is_base64, &l->before, &l->has_before);
+    } else if (text_is(stem, "time")) {
+        take_bytes(l, m, is_base64, &l->time, &has_time);
+    } else if (text_is(stem, "by")) {
+        take_bytes(l, m, is_base64, &l->by, &has_by);
+    } else if (text_is(m->name, "revision")) {
         take_number(l, m, UINT64_MAX, &l->revision);
     } else if (text_is(m->name, "version")) {
         (void)text_get_u64(m->value, UINT64_MAX, &l->version);
@@ -119,11 +127,10 @@ static void take_member(void *ctx, const struct json_member *m)
     }
 }
 
-bool change_line_parse(struct change_line *l, struct bytes text,
-                       json_member_cb *other, void *ctx)
+/* Forget the last line, but keep its memory. */
+static void reset(struct change_line *l)
 {
     struct buf *texts[] = {&l->key, &l->value, &l->before, &l->time, &l->by};
-    struct reading r = {l, other, ctx};
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
         buf_reset(texts[i]);
@@ -133,10 +140,25 @@ bool change_line_parse(struct change_line *l, struct bytes text,
                               .before = l->before,
                               .time = l->time,
                               .by = l->by};
+}
+
+int change_line_take(struct change_line *l, struct json_reader *json,
+                     json_member_cb *other, void *ctx)
+{
+    struct reading r = {l, other, ctx};
+
+    reset(l);
+    return json_take_members(json, take_member, &r);
+}
+
+bool change_line_parse(struct change_line *l, struct bytes text,
+                       json_member_cb *other, void *ctx)
+{
+    struct reading r = {l, other, ctx};
+
+    reset(l);
     if (json_read_members(text, take_member, &r) < 0) {
-        (void)snprintf(
-            l->problem, sizeof(l->problem),
-            "an object such as {\"key\":\"/a\",\"value\":\"b\"} is expected");
+        (void)snprintf(l->problem, sizeof(l->problem), CHANGE_LINE_EXPECTED);
     }
     return l->problem[0] == '\0';
 }

@@ -7,6 +7,9 @@
 
 #include "src/base/json.h"
 
+#define CHANGE_LINE_EXPECTED                                                   \
+    "an object such as {\"key\":\"/a\",\"value\":\"b\"} is expected"
+
 struct change_line {
     struct buf key;
     struct buf value;
@@ -37,6 +40,11 @@ bool change_line_get_base64(struct buf *out, struct bytes text);
  * Returns false if l->problem is set. */
 bool change_line_parse(struct change_line *l, struct bytes text,
                        json_member_cb *other, void *ctx);
+
+/* Like change_line_parse, for the object that comes next in a document. Returns
+ * an error if that is not valid JSON. Other mistakes only set l->problem. */
+MUST_CHECK int change_line_take(struct change_line *l, struct json_reader *json,
+                                json_member_cb *other, void *ctx);
 
 /* Read a line, ignoring unknown fields. Returns false if it is not a JSON
  * object with a key. */

@@ -12,6 +12,7 @@
 #include "src/cli/commands.h"
 #include "src/cli/common/change_line.h"
 #include "src/cli/common/key_prefix.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/copies/export_folder.h"
 #include "src/cli/copies/export_output.h"
 #include "src/cli/history/changes.h"
@@ -126,21 +127,24 @@ static int list_cluster(const struct command_line *c, history_line_cb *cb,
 
 /* --- printing the keys --- */
 
-static int print_line(void *has_keys, struct bytes line, struct errmsg *em)
+static int print_line(void *n_keys, struct bytes line, struct errmsg *em)
 {
-    *(bool *)has_keys = true;
+    meter_count(&progress_line, "exporting", ++*(uint64_t *)n_keys, 0, "keys");
     return export_output_line(line, em);
 }
 
 static int print_keys(const struct command_line *c, key_source *source,
                       struct errmsg *em)
 {
-    bool has_keys = false;
-    int rc = source(c, print_line, &has_keys, em);
+    uint64_t n_keys = 0;
 
+    progress_line_yield_to_output();
+    int rc = source(c, print_line, &n_keys, em);
+
+    progress_line_clear();
     rc = rc < 0 ? rc : export_output_finish(em);
     if (rc == 0) {
-        history_explain_empty(NULL, history_prefix(c), has_keys);
+        history_explain_empty(NULL, history_prefix(c), n_keys > 0);
     }
     return rc;
 }
@@ -170,6 +174,7 @@ static int collect_line(void *collector, struct bytes line, struct errmsg *em)
         struct bytes name = {l->key.data + prefix.len, l->key.len - prefix.len};
 
         folder_tree_add_key(k->tree, name, buf_bytes(&l->value));
+        meter_count(&progress_line, "reading", k->tree->n_keys, 0, "keys");
     }
     return 0;
 }
@@ -199,6 +204,7 @@ static int write_files(const struct command_line *c, key_source *source,
     change_line_init(&k.line);
     rc = rc < 0 ? rc : source(c, collect_line, &k, em);
     rc = rc < 0 ? rc : export_folder_write(&f, em);
+    progress_line_clear();
     (void)fputs(buf_cstr(&f.tree.problems), stderr);
     if (rc == 0) {
         print_result(&f);

@@ -26,6 +26,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/copies/folder_names.h"
 #include "src/os/platform.h"
 #include "src/os/vfs.h"
@@ -80,6 +81,12 @@ static int report(const struct writing *w, int rc, const char *name)
         buf_release(&shown);
     }
     return rc;
+}
+
+/* Show that a step has got to the entry with the index `i`. */
+static void show_progress(const struct writing *w, const char *step, size_t i)
+{
+    meter_count(&progress_line, step, i, w->tree->n, "files");
 }
 
 /* Open the folder that holds `e`. Returns -ENOENT if one of the folders on the
@@ -332,9 +339,11 @@ static int compare(struct writing *w)
 
     folder_tree_sort(t);
     for (size_t i = 0; rc == 0 && i < t->n; i++) {
+        show_progress(w, "checking", i);
         rc = t->entries[i]->is_ours ? check_ours(w, t->entries[i]) : 0;
     }
     for (size_t i = 0; rc == 0 && i < t->n; i++) {
+        show_progress(w, "comparing", i);
         rc = t->entries[i]->is_wanted ? compare_wanted(w, t->entries[i]) : 0;
     }
     if (rc == 0 && t->problems.len > 0) {
@@ -428,6 +437,7 @@ static int stage_missing(const struct writing *w)
         const struct folder_entry *e = w->tree->entries[i];
         struct bytes value = {e->value, e->len};
 
+        show_progress(w, "writing", i);
         if (e->is_missing) {
             rc = e->is_folder
                      ? stage_folder(w, staged_name(i, name), e->access)
@@ -492,6 +502,7 @@ static int add_missing(const struct writing *w)
         struct folder_entry *e = w->tree->entries[i];
         struct place p;
 
+        show_progress(w, "moving into place", i);
         if (!e->is_missing) {
             continue;
         }
@@ -536,6 +547,7 @@ static int delete_obsolete(const struct writing *w, bool only_in_way)
         struct folder_entry *e = w->tree->entries[i - 1];
 
         if (is_obsolete(e) && (e->is_in_way || !only_in_way)) {
+            show_progress(w, "deleting", w->tree->n - i);
             rc = delete_entry(w, e);
         }
     }

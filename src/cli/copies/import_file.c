@@ -216,31 +216,29 @@ static int take_key(struct reading *g, const struct foreign *f,
 
 static int read_values(struct reading *g, struct bytes text);
 
-static int take_object(struct reading *g, struct bytes text)
+/* Handle the object at `at`, which we have read into g->line and `f`. */
+static int take_object(struct reading *g, struct foreign *f, const uint8_t *at)
 {
     struct change_line *l = &g->line;
-    struct foreign f = {.reading = g};
     bool is_first = g->n_keys == 0;
-    bool is_valid = change_line_parse(l, text, take_foreign, &f);
     bool is_key = l->has_key || l->has_value;
     int rc;
 
-    if (f.response_field != NULL && !f.is_response && f.unknown.len == 0) {
-        text_put_quoted(&f.unknown, text_bytes(f.response_field));
+    if (f->response_field != NULL && !f->is_response && f->unknown.len == 0) {
+        text_put_quoted(&f->unknown, text_bytes(f->response_field));
     }
-    if (!is_valid) {
-        rc = refuse(g, text.data, "", l->problem);
-    } else if (f.unknown.len > 0) {
-        rc = refuse(g, text.data, "unknown field ", buf_cstr(&f.unknown));
+    if (l->problem[0] != '\0') {
+        rc = refuse(g, at, "", l->problem);
+    } else if (f->unknown.len > 0) {
+        rc = refuse(g, at, "unknown field ", buf_cstr(&f->unknown));
         (void)errmsg_add_advice(g->em, rc,
                                 ": a key has the fields \"key\", \"value\" and "
                                 "perhaps \"ttl\"");
-    } else if (f.is_response && !is_key && g->n_items == 0) {
-        return f.kvs.len == 0 ? 0 : read_values(g, f.kvs);
+    } else if (f->is_response && !is_key && g->n_items == 0) {
+        return f->kvs.len == 0 ? 0 : read_values(g, f->kvs);
     } else {
-        rc = take_key(g, &f, text.data);
+        rc = take_key(g, f, at);
     }
-    buf_release(&f.unknown);
     if (rc < 0 && is_first && !is_key) {
         return errmsg_add_advice(g->em, rc, FOLDER_ADVICE);
     }
@@ -251,25 +249,47 @@ static int take_object(struct reading *g, struct bytes text)
 
 #define NOT_JSON "invalid JSON: "
 
+/* Refuse the value at `at`, in which `r` has found a syntax error. We clear
+ * that error, so that read_values does not report it again. */
+static int refuse_syntax(const struct reading *g, struct json_reader *r,
+                         const uint8_t *at)
+{
+    int rc = refuse(g, at, NOT_JSON, r->what);
+
+    r->what = NULL;
+    return rc;
+}
+
+/* Refuse the next value, which is not an object. */
+static int refuse_other(const struct reading *g, struct json_reader *r)
+{
+    const uint8_t *at = r->p;
+    int rc = json_skip_value(r, NULL) < 0
+                 ? refuse_syntax(g, r, at)
+                 : refuse(g, at, "", CHANGE_LINE_EXPECTED);
+
+    return g->n_keys == 0 ? errmsg_add_advice(g->em, rc, FOLDER_ADVICE) : rc;
+}
+
 /* Take the next value, which must be an object. This is a json_item_fn. */
 static int take_value(struct json_reader *r, void *reading)
 {
     struct reading *g = reading;
-    const uint8_t *at;
+    struct foreign f = {.reading = g};
 
     json_skip_space(r);
-    at = r->p;
-    g->n_items += r->depth > 0;
-    if (json_skip_value(r, NULL) < 0) {
-        int rc = refuse(g, at, NOT_JSON, r->what);
+    const uint8_t *at = r->p;
 
-        r->what = NULL;
-        if (g->n_keys == 0 && (at == r->end || *at != '{')) {
-            return errmsg_add_advice(g->em, rc, FOLDER_ADVICE);
-        }
-        return rc;
+    g->n_items += r->depth > 0;
+    if (at == r->end || *at != '{') {
+        return refuse_other(g, r);
     }
-    return take_object(g, (struct bytes){at, (size_t)(r->p - at)});
+    int rc = change_line_take(&g->line, r, take_foreign, &f) < 0
+                 ? refuse_syntax(g, r, at)
+                 : take_object(g, &f, at);
+
+    buf_release(&f.unknown);
+    return rc;
 }
 
 /* Skip white space and byte order marks. If several files were concatenated,

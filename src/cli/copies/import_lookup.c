@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "src/base/bounds.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/copies/import_plan.h"
 #include "src/client/json_field.h"
 #include "src/kv/kvstore.h"
@@ -211,17 +212,19 @@ int import_lookup_keys(struct import_lookup *l, struct import_key *const *keys,
 {
     int rc = 0;
 
-    while (n > 0 && rc == 0) {
+    for (size_t at = 0; at < n && rc == 0;) {
+        struct import_key *const *page = keys + at;
         size_t count = 0;
         size_t bytes = 0;
 
-        while (count < n && count < PAGE_KEYS && bytes < PAGE_BYTES) {
-            bytes += keys[count++]->value.len;
+        meter_count(&progress_line, "comparing", at, n, "keys");
+        while (at + count < n && count < PAGE_KEYS && bytes < PAGE_BYTES) {
+            bytes += page[count++]->value.len;
         }
-        rc = count == 1 ? read_one(l, keys, em) : read_page(l, keys, count, em);
-        keys += count;
-        n -= count;
+        rc = count == 1 ? read_one(l, page, em) : read_page(l, page, count, em);
+        at += count;
     }
+    progress_line_clear();
     return rc;
 }
 
@@ -235,6 +238,7 @@ int import_lookup_names(struct import_lookup *l, struct bytes prefix,
     struct bytes start = prefix;
     struct bytes end = key_end_of_prefix(&last, prefix);
     char options[64];
+    uint64_t n_listed = 0;
     bool has_more = true;
     int rc = 0;
 
@@ -246,6 +250,7 @@ int import_lookup_names(struct import_lookup *l, struct bytes prefix,
         rc = read_range(l, start, end, options, &r, em);
         for (size_t i = 0; rc == 0 && i < r->n_kvs; i++) {
             cb(l->ctx, import_bytes_of(r->kvs[i]->key));
+            meter_count(&progress_line, "listing", ++n_listed, 0, "keys");
         }
         has_more = rc == 0 && r->more && r->n_kvs > 0;
         if (has_more) {
@@ -254,6 +259,7 @@ int import_lookup_names(struct import_lookup *l, struct bytes prefix,
         }
         cluster_free(r);
     }
+    progress_line_clear();
     buf_release(&after);
     buf_release(&last);
     return rc;

@@ -10,8 +10,10 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/size_text.h"
+#include "src/base/text.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
+#include "src/cli/common/progress_line.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/real_etcd.h"
@@ -45,19 +47,24 @@ struct encoder {
     size_t leases_cap;
 };
 
-/* Append a condition on the revision of `key`, or of all keys up to `end`. */
+/* Append a condition on the revision of `key`, or of all keys up to `end`. We
+ * avoid printf, which would take longer than all the rest of a key. */
 static void put_condition(struct encoder *e, struct bytes key, struct bytes end,
-                          const char *result, int64_t revision)
+                          const char *result, uint64_t revision)
 {
+    char out[20];
+    struct bytes digits = text_digits(revision, out);
+
     json_field_put_base64(e->b, e->n_conditions++ == 0 ? "{" : ",{", "key",
                           key);
     if (end.len > 0) {
         json_field_put_base64(e->b, ",", "range_end", end);
     }
-    buf_printf(e->b,
-               ",\"target\":\"MOD\",\"result\":\"%s\",\"mod_revision\":"
-               "\"%" PRId64 "\"}",
-               result, revision);
+    buf_append_str(e->b, ",\"target\":\"MOD\",\"result\":\"");
+    buf_append_str(e->b, result);
+    buf_append_str(e->b, "\",\"mod_revision\":\"");
+    buf_append(e->b, digits.data, digits.len);
+    buf_append_str(e->b, "\"}");
 }
 
 static void require_unchanged(struct encoder *e, const struct import_key *k)
@@ -65,9 +72,9 @@ static void require_unchanged(struct encoder *e, const struct import_key *k)
     const struct bytes no_end = {NULL, 0};
 
     if (e->is_rehearsal && e->n_conditions == 0) {
-        put_condition(e, k->name, no_end, "LESS", -1); /* never true */
+        put_condition(e, k->name, no_end, "LESS", 0); /* never true */
     } else {
-        put_condition(e, k->name, no_end, "EQUAL", (int64_t)k->revision);
+        put_condition(e, k->name, no_end, "EQUAL", k->revision);
     }
 }
 
@@ -75,8 +82,7 @@ static void require_no_writes(struct encoder *e, struct bytes start,
                               struct bytes end)
 {
     if (!bytes_equal(start, end)) {
-        put_condition(e, start, end, "LESS",
-                      (int64_t)e->plan->first_revision + 1);
+        put_condition(e, start, end, "LESS", e->plan->first_revision + 1);
     }
 }
 
@@ -287,6 +293,9 @@ static int divide(struct import_parts *parts, struct errmsg *em)
     for (size_t at = 0; at < parts->plan->n_changes;) {
         size_t bytes;
         struct import_part part = next_part(parts, at, bytes_max, &bytes);
+
+        meter_count(&progress_line, "checking", at, parts->plan->n_changes,
+                    "keys");
         int rc = fit_guards(parts, &part, em);
 
         if (rc == ERR_TOO_LARGE && part.n_keys > 1) {
@@ -389,6 +398,7 @@ int import_parts_make(const struct import_plan *plan, struct import_parts *out,
     }
     out->are_large = rc == 0;
     rc = divide(out, em);
+    progress_line_clear();
     return rc < 0 ? rc : check_room(out, em);
 }
 

@@ -21,8 +21,9 @@ static const char *const action_names[IMPORT_ACTIONS] = {
 
 static void put_name(struct buf *b, const struct import_key *k)
 {
-    buf_printf(
-        b, "%s: ", import_key_is_newer(k) ? "newer" : action_names[k->action]);
+    buf_append_str(b,
+                   import_key_is_newer(k) ? "newer" : action_names[k->action]);
+    buf_append_str(b, ": ");
     key_text_put(b, k->name);
     buf_append_byte(b, '\n');
 }
