@@ -48,9 +48,9 @@ int base_load(struct vfs_file *file, const char *path, struct kvstore *store,
     }
     struct vfs_file *view = gzip_view(file, size);
 
-    rc = backup_file_check(view, path, NULL, &b, em);
-    if (rc == 0 && (rc = backup_file_load(view, &b, store, &at, em)) < 0) {
-        (void)errmsg_prefix(em, rc, "%s", path);
+    rc = backup_file_open(view, path, &b, em);
+    if (rc == 0) {
+        rc = backup_file_load(&b, store, &at, NULL, em);
     }
     (void)vfs_close(view);
     return rc;

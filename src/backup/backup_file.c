@@ -1,6 +1,11 @@
 /* Reads backup files (see backup_file.h). The first block tells us whether a
- * file is in our format or in etcd's. We then read the snapshot or database
- * directly from the file, through a struct raft_file. */
+ * file is in our format or in etcd's.
+ *
+ * A backup may be encrypted or compressed, so each pass over it is expensive.
+ * We therefore read our own format only once, from front to back, and compute
+ * the checksum on the way. Nothing that we have decoded reaches the caller
+ * before the checksum is verified. The pages of a database are in no useful
+ * order, so there the checksum needs a pass of its own. */
 
 #include "src/backup/backup_file.h"
 
@@ -12,29 +17,15 @@
 #include "src/base/bounds.h"
 #include "src/base/meter.h"
 #include "src/kv/kvstore.h"
+#include "src/kv/snapshot_read.h"
 #include "src/os/vfs.h"
 
-#define CHUNK_BYTES MiB
+#define CHUNK_BYTES (256 * KiB)
 
-static int compute_hash(struct vfs_file *file, uint64_t size,
-                        const struct meter *meter, uint8_t out[BACKUP_HASH])
-{
-    uint8_t *chunk = xmalloc(CHUNK_BYTES);
-    struct backup_hash *hash = backup_hash_begin();
-    uint64_t off = 0;
-    int64_t n = 1;
+/* The metadata of a snapshot is far smaller than this. */
+#define METADATA_MAX (16 * MiB)
 
-    while (off < size && n > 0) {
-        n = vfs_pread(file, chunk, (size_t)min_u64(CHUNK_BYTES, size - off),
-                      off);
-        backup_hash_add(hash, chunk, n > 0 ? (size_t)n : 0);
-        off += n > 0 ? (uint64_t)n : 0;
-        meter_bytes(meter, "checking the backup", off, size);
-    }
-    backup_hash_end(hash, out);
-    xfree(chunk);
-    return n < 0 ? (int)n : 0;
-}
+/* --- the format of a file --- */
 
 /* Work out where the snapshot or database lies in the file. An etcd database
  * consists of whole blocks, so any bytes after the last block must be a
@@ -74,9 +65,8 @@ static int find_content(const uint8_t head[BACKUP_BLOCK], uint64_t size,
                      "%s is incomplete: copy or create the backup again", path);
 }
 
-/* Check the first block and the length of a file, but not its checksum. */
-static int check_head_and_length(struct vfs_file *file, const char *path,
-                                 struct backup_file *out, struct errmsg *em)
+int backup_file_open(struct vfs_file *file, const char *path,
+                     struct backup_file *out, struct errmsg *em)
 {
     uint8_t head[BACKUP_BLOCK] = {0};
     int64_t size = vfs_size(file);
@@ -87,133 +77,273 @@ static int check_head_and_length(struct vfs_file *file, const char *path,
     }
     int rc = find_content(head, (uint64_t)size, path, out, em);
 
+    out->file = file;
+    out->path = path;
     if (rc == 0 && out->is_database) {
         out->second = etcd_database_time(file);
     }
     return rc;
 }
 
-int backup_file_check(struct vfs_file *file, const char *path,
-                      const struct meter *meter, struct backup_file *out,
-                      struct errmsg *em)
+/* --- one pass over a file --- */
+
+struct pass {
+    struct raft_file base;
+    const struct backup_file *b;
+    const char *what; /* name of the activity, for b->meter */
+    /* The checksum of the first `n_hashed` bytes, or NULL if this pass does not
+     * compute one. */
+    struct backup_hash *hash;
+    uint64_t n_hashed;
+    uint64_t data_at; /* the unread part of a snapshot's data */
+    uint64_t data_end;
+};
+
+/* Read from the file. Bytes that continue the checksum are added to it. */
+static int read_at(struct pass *p, uint8_t *out, size_t len, uint64_t off)
 {
+    int64_t n = vfs_pread(p->b->file, out, len, off);
+
+    if (n != (int64_t)len) {
+        return n < 0 ? (int)n : ERR_DAMAGED;
+    }
+    if (p->hash != NULL && off <= p->n_hashed && p->n_hashed < off + len) {
+        size_t n_known = (size_t)(p->n_hashed - off);
+
+        backup_hash_add(p->hash, out + n_known, len - n_known);
+        p->n_hashed = off + len;
+    }
+    meter_bytes(p->b->meter, p->what, off + len, p->b->off + p->b->len);
+    return 0;
+}
+
+/* Add the bytes up to `end` that nobody has read yet to the checksum. */
+static int hash_up_to(struct pass *p, uint64_t end)
+{
+    if (p->hash == NULL || p->n_hashed >= end) {
+        return 0;
+    }
+    uint8_t *chunk = xmalloc(CHUNK_BYTES);
+    int rc = 0;
+
+    while (rc == 0 && p->n_hashed < end) {
+        size_t n = (size_t)min_u64(CHUNK_BYTES, end - p->n_hashed);
+
+        rc = read_at(p, chunk, n, p->n_hashed);
+    }
+    xfree(chunk);
+    return rc;
+}
+
+/* Implements raft_file_ops.read. */
+static int read_in_pass(struct raft_file *f, uint8_t *out, size_t len,
+                        uint64_t off, struct errmsg *em)
+{
+    struct pass *p = container_of(f, struct pass, base);
+    int rc = hash_up_to(p, off);
+
+    rc = rc < 0 ? rc : read_at(p, out, len, off);
+    return rc < 0 ? errmsg_set(em, rc, "read the backup") : 0;
+}
+
+static struct pass begin_pass(const struct backup_file *b, const char *what)
+{
+    static const struct raft_file_ops ops = {.read = read_in_pass};
+
+    return (struct pass){.base.ops = &ops, .b = b, .what = what};
+}
+
+/* Complete the checksum of the first `size` bytes, and end the pass. */
+static int end_hash(struct pass *p, uint64_t size, uint8_t out[BACKUP_HASH])
+{
+    int rc = hash_up_to(p, size);
+
+    backup_hash_end(p->hash, out);
+    p->hash = NULL;
+    return rc;
+}
+
+/* Complete the checksum, and compare it with the one at the end of the file. */
+static int verify_hash(struct pass *p, struct errmsg *em)
+{
+    const struct backup_file *b = p->b;
+    uint64_t size = b->is_database ? b->len : backup_size(b->len) - BACKUP_HASH;
     uint8_t hash[BACKUP_HASH];
     uint8_t want[BACKUP_HASH];
-    uint64_t hashed;
-    int rc = check_head_and_length(file, path, out, em);
+    int rc = end_hash(p, size, hash);
 
-    out->meter = meter;
-    if (rc < 0 || out->is_unhashed) {
-        return rc;
-    }
-    hashed = (uint64_t)vfs_size(file) - BACKUP_HASH;
-    rc = compute_hash(file, hashed, meter, hash);
     if (rc < 0) {
-        return errmsg_set(em, rc, "read %s", path);
+        return errmsg_set(em, rc, "read %s", b->path);
     }
-    return vfs_pread(file, want, sizeof(want), hashed) == sizeof(want) &&
-                   memcmp(want, hash, sizeof(want)) == 0
-               ? 0
-               : errmsg_text(em, ERR_DAMAGED,
-                             "%s is damaged: its checksum is wrong", path);
+    if (read_at(p, want, sizeof(want), size) < 0 ||
+        memcmp(want, hash, sizeof(want)) != 0) {
+        return errmsg_text(em, ERR_DAMAGED,
+                           "%s is damaged: its checksum is wrong", b->path);
+    }
+    return 0;
 }
 
 int backup_file_append_hash(struct vfs_file *file, uint64_t size)
 {
+    const struct backup_file b = {.file = file, .len = size};
+    struct pass p = begin_pass(&b, NULL);
     uint8_t hash[BACKUP_HASH];
-    int rc = compute_hash(file, size, NULL, hash);
+
+    p.hash = backup_hash_begin();
+    int rc = end_hash(&p, size, hash);
 
     return rc < 0 ? rc : vfs_pwrite(file, hash, sizeof(hash), size);
 }
 
-/* --- reading the snapshot or database in a backup file --- */
+/* --- the snapshot in one of our own backups --- */
 
-struct content_file {
-    struct raft_file base;
-    struct vfs_file *file; /* borrowed */
-    uint64_t end;          /* end of the snapshot or database in the file */
-    const struct meter *meter;
-};
-
-static int read_file(struct raft_file *f, uint8_t *p, size_t len, uint64_t off,
-                     struct errmsg *em)
+/* Find the keys and values of the snapshot. They come first, unless there is a
+ * preface (proto/raftpb.h), which we skip. */
+static int find_data(struct pass *p, struct errmsg *em)
 {
-    struct content_file *s = (struct content_file *)f;
-    int64_t n = vfs_pread(s->file, p, len, off);
+    uint64_t end = p->b->off + p->b->len;
+    uint8_t front[RAFT_SNAPSHOT_FRONT_MAX + 1];
+    uint64_t off;
+    uint64_t len;
 
-    meter_bytes(s->meter, "reading the backup", off, s->end);
-    if (n >= 0 && (size_t)n < len) {
-        n = ERR_DAMAGED;
+    p->data_end = p->b->off;
+    do {
+        uint64_t at = p->data_end;
+        size_t n = (size_t)min_u64(sizeof(front), end - at);
+        int rc = read_in_pass(&p->base, front, n, at, em);
+
+        if (rc < 0) {
+            return rc;
+        }
+        if (!raft_snapshot_find_data((struct bytes){front, n}, &off, &len) ||
+            off >= n || len == 0 || len > end - at - off) {
+            return errmsg_set(em, ERR_MALFORMED, "the data of the snapshot");
+        }
+        p->data_at = at + off;
+        p->data_end = p->data_at + len;
+    } while (front[off] == RAFT_PREFACE_MARK);
+    return 0;
+}
+
+/* Implements kv_content_source, after find_data. */
+static int64_t read_data(void *pass, uint8_t *out, size_t len,
+                         struct errmsg *em)
+{
+    struct pass *p = pass;
+    size_t n = (size_t)min_u64(len, p->data_end - p->data_at);
+    int rc = read_in_pass(&p->base, out, n, p->data_at, em);
+
+    p->data_at += n;
+    alloc_progress(p->data_at, p->data_end);
+    return rc < 0 ? rc : (int64_t)n;
+}
+
+/* Decode what follows the data. `lineage` may be NULL. */
+static int read_metadata(struct pass *p, struct backup_origin *origin,
+                         struct lineage *lineage, struct errmsg *em)
+{
+    uint64_t len = p->b->off + p->b->len - p->data_end;
+    struct raft_snapshot *snap;
+
+    if (len > METADATA_MAX) {
+        return errmsg_set(em, ERR_MALFORMED, "the metadata of the snapshot");
     }
-    return n < 0 ? errmsg_set(em, (int)n, "read the backup") : 0;
-}
-
-static void close_file(struct raft_file *f)
-{
-    xfree(f);
-}
-
-struct raft_file *backup_file_content(struct vfs_file *file,
-                                      const struct backup_file *b)
-{
-    static const struct raft_file_ops ops = {.read = read_file,
-                                             .close = close_file};
-    struct content_file *s = xcalloc(1, sizeof(*s));
-
-    s->base.ops = &ops;
-    s->file = file;
-    s->end = b->off + b->len;
-    s->meter = b->meter;
-    return &s->base;
-}
-
-/* Decode the snapshot in one of our own backups. The keys and values stay in
- * `file` until the caller reads them. */
-static int open_snapshot(struct vfs_file *file, const struct backup_file *b,
-                         struct raft_snapshot **out, struct errmsg *em)
-{
-    struct raft_file *content = backup_file_content(file, b);
-    int rc = raft_snapshot_decode_file(&content, b->off, b->len, out, em);
-
-    /* If the snapshot has taken over the file, `content` is now NULL. */
-    if (content != NULL) {
-        close_file(content);
-    }
-    return rc;
-}
-
-int backup_file_load(struct vfs_file *file, const struct backup_file *b,
-                     struct kvstore *store, struct backup_origin *out,
-                     struct errmsg *em)
-{
-    struct raft_snapshot *snap = NULL;
-    int rc = open_snapshot(file, b, &snap, em);
+    uint8_t *bytes = xmalloc((size_t)len);
+    int rc = read_in_pass(&p->base, bytes, (size_t)len, p->data_end, em);
 
     if (rc == 0) {
-        rc = kvstore_restore_from(store, raft_snapshot_read,
-                                  &(struct raft_snapshot_reader){.snap = snap},
-                                  em);
-        *out = (struct backup_origin){snap->identity, kvstore_revision(store),
-                                      snap->index, snap->term};
+        rc = raft_snapshot_decode((struct bytes){bytes, (size_t)len}, &snap);
+        rc = rc < 0 ? errmsg_set(em, rc, "the metadata of the snapshot") : 0;
+    }
+    xfree(bytes);
+    if (rc < 0) {
+        return rc;
+    }
+    origin->cluster = snap->identity;
+    origin->index = snap->index;
+    origin->term = snap->term;
+    if (lineage != NULL) {
+        lineage_decode((struct bytes){snap->lineage, snap->lineage_len},
+                       lineage);
     }
     raft_snapshot_unref(snap);
-    return rc;
+    return 0;
 }
 
-int backup_file_lineage(struct vfs_file *file, const struct backup_file *b,
-                        struct lineage *out, struct errmsg *em)
+int backup_file_load(const struct backup_file *b, struct kvstore *store,
+                     struct backup_origin *origin, struct lineage *lineage,
+                     struct errmsg *em)
 {
-    struct raft_snapshot *snap = NULL;
-    int rc = open_snapshot(file, b, &snap, em);
+    struct pass p = begin_pass(b, "reading the backup");
+    struct kv_content *c = kv_content_new(store);
 
-    if (rc == 0) {
-        lineage_decode((struct bytes){snap->lineage, snap->lineage_len}, out);
+    ASSERT(!b->is_database);
+    if (b->skips_history) {
+        kv_content_skip_history(c);
     }
-    raft_snapshot_unref(snap);
-    return rc;
+    p.hash = backup_hash_begin();
+    int rc = find_data(&p, em);
+
+    rc = rc < 0 ? rc : kv_content_read_from(c, read_data, &p, em);
+    rc = rc < 0 ? rc : read_metadata(&p, origin, lineage, em);
+    /* A wrong checksum explains any other error, so it replaces that. */
+    int verified = verify_hash(&p, em);
+
+    if (verified < 0 || rc < 0) {
+        kv_content_free(c);
+        return verified < 0 ? verified : errmsg_prefix(em, rc, "%s", b->path);
+    }
+    kvstore_adopt(store, c);
+    origin->revision = kvstore_revision(store);
+    return 0;
 }
 
-/* --- reading a backup without restoring it --- */
+int backup_file_origin(struct vfs_file *file, const char *path,
+                       struct backup_origin *out, struct errmsg *em)
+{
+    struct backup_file b;
+    int rc = backup_file_open(file, path, &b, em);
+
+    *out = (struct backup_origin){0};
+    if (rc < 0 || b.is_database) {
+        return rc;
+    }
+    struct pass p = begin_pass(&b, NULL);
+
+    rc = find_data(&p, em);
+    rc = rc < 0 ? rc : kv_content_revision(read_data, &p, &out->revision, em);
+    rc = rc < 0 ? rc : read_metadata(&p, out, NULL, em);
+    return rc < 0 ? errmsg_prefix(em, rc, "%s", path) : 0;
+}
+
+/* --- an etcd database --- */
+
+static int verify_database(const struct backup_file *b, struct errmsg *em)
+{
+    struct pass p = begin_pass(b, "checking the backup");
+
+    if (b->is_unhashed) {
+        return 0;
+    }
+    p.hash = backup_hash_begin();
+    return verify_hash(&p, em);
+}
+
+int backup_file_load_database(const struct backup_file *b,
+                              struct kvstore *store, struct etcd_database *db,
+                              struct errmsg *em)
+{
+    struct pass p = begin_pass(b, "reading the backup");
+    int rc = verify_database(b, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = etcd_database_load(&p.base, b->len, store, db, em);
+    return rc < 0 ? errmsg_prefix(em, rc, "%s", b->path) : 0;
+}
+
+/* --- checking a backup without loading it --- */
 
 static int skip_entry(void *arg, struct bytes key, struct bytes value)
 {
@@ -223,75 +353,52 @@ static int skip_entry(void *arg, struct bytes key, struct bytes value)
     return 0;
 }
 
-static int read_database(struct vfs_file *file, const struct backup_file *b,
-                         struct errmsg *em)
+static int check_database(struct pass *p, struct errmsg *em)
 {
     static const char *const buckets[] = {"key",  "lease",     "meta",
                                           "auth", "authRoles", "authUsers"};
-    struct raft_file *content = backup_file_content(file, b);
     struct bolt_reader r;
-    int rc = bolt_reader_open(&r, content, b->len, em);
+    int rc = bolt_reader_open(&r, &p->base, p->b->len, em);
 
     for (size_t i = 0; i < ARRAY_LEN(buckets) && rc == 0; i++) {
         rc = bolt_reader_each(&r, buckets[i], skip_entry, NULL);
         rc = rc == ERR_NOT_FOUND && i > 0 ? 0 : rc;
     }
     bolt_reader_release(&r);
-    close_file(content);
     return rc == ERR_NOT_FOUND
                ? errmsg_text(em, ERR_DAMAGED, "the database has no keys")
                : rc;
 }
 
-static int read_snapshot(struct vfs_file *file, const struct backup_file *b,
-                         struct errmsg *em)
+static int check_snapshot(struct pass *p, struct errmsg *em)
 {
-    struct raft_snapshot *snap = NULL;
     struct kvstore *store = kvstore_new(0);
     struct kv_content *c = kv_content_new(store);
-    int rc = open_snapshot(file, b, &snap, em);
+    struct backup_origin origin;
+    int rc = find_data(p, em);
 
-    if (rc == 0) {
-        rc = kv_content_check(c, raft_snapshot_read,
-                              &(struct raft_snapshot_reader){.snap = snap}, em);
-    }
+    rc = rc < 0 ? rc : kv_content_check(c, read_data, p, em);
     kv_content_free(c);
     kvstore_free(store);
-    raft_snapshot_unref(snap);
-    return rc;
+    return rc < 0 ? rc : read_metadata(p, &origin, NULL, em);
 }
 
-int backup_file_read(struct vfs_file *file, const char *path,
-                     const struct backup_file *b, struct errmsg *em)
+int backup_file_check(const struct backup_file *b, struct errmsg *em)
 {
-    int rc = b->is_database ? read_database(file, b, em)
-                            : read_snapshot(file, b, em);
+    struct pass p = begin_pass(b, "checking the backup");
+    int verified;
+    int rc;
 
-    return rc < 0 ? errmsg_prefix(em, rc, "%s cannot be restored", path) : 0;
-}
-
-/* --- the origin of a backup --- */
-
-int backup_file_origin(struct vfs_file *file, const char *path,
-                       struct backup_origin *out, struct errmsg *em)
-{
-    struct raft_snapshot *snap = NULL;
-    struct backup_file b;
-    int rc = check_head_and_length(file, path, &b, em);
-
-    *out = (struct backup_origin){0};
-    if (rc < 0 || b.is_database) {
-        return rc;
+    if (b->is_database) {
+        verified = verify_database(b, em);
+        rc = verified < 0 ? verified : check_database(&p, em);
+    } else {
+        p.hash = backup_hash_begin();
+        rc = check_snapshot(&p, em);
+        verified = verify_hash(&p, em);
     }
-    rc = open_snapshot(file, &b, &snap, em);
-    if (rc == 0) {
-        out->cluster = snap->identity;
-        out->index = snap->index;
-        out->term = snap->term;
-        rc = kv_content_revision(raft_snapshot_read,
-                                 &(struct raft_snapshot_reader){.snap = snap},
-                                 &out->revision, em);
+    if (verified < 0) {
+        return verified;
     }
-    raft_snapshot_unref(snap);
-    return rc < 0 ? errmsg_prefix(em, rc, "%s", path) : 0;
+    return rc < 0 ? errmsg_prefix(em, rc, "%s cannot be restored", b->path) : 0;
 }

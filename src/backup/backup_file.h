@@ -11,40 +11,39 @@
 #include "proto/raftpb.h"
 #include "src/base/err.h"
 
-struct entry_id;
+struct etcd_database;
 struct kvstore;
 struct meter;
 struct vfs_file;
 
 struct backup_file {
-    bool is_database; /* the file is an etcd database */
-    bool is_unhashed; /* the database has no checksum */
-    uint64_t off;     /* where the snapshot or database starts in the file */
+    struct vfs_file *file; /* borrowed */
+    const char *path;      /* only used in error messages; borrowed */
+    bool is_database;      /* the file is an etcd database */
+    bool is_unhashed;      /* the database has no checksum */
+    uint64_t off; /* where the snapshot or database starts in the file */
     uint64_t len;
     /* When the backup was made, in seconds since 1970, or 0 if unknown. */
     int64_t second;
-    const struct meter *meter; /* is told how much was read; may be NULL */
+
+    /* The caller may set these two before it reads the file. */
+    const struct meter *meter; /* is told how much we have read */
+    bool skips_history;        /* load only the newest version of each key */
 };
 
-/* Detect the file's format, and verify its length and checksum. Returns
- * ERR_DAMAGED or a read error. `path` is only used in error messages. */
-MUST_CHECK int backup_file_check(struct vfs_file *file, const char *path,
-                                 const struct meter *meter,
-                                 struct backup_file *out, struct errmsg *em);
+/* Detect the file's format, and check its length. Returns ERR_DAMAGED or a read
+ * error. The checksum is verified by the functions that read the content. */
+MUST_CHECK int backup_file_open(struct vfs_file *file, const char *path,
+                                struct backup_file *out, struct errmsg *em);
 
 /* Append a checksum to an etcd database of `size` bytes. Returns 0 or an I/O
  * error. */
 MUST_CHECK int backup_file_append_hash(struct vfs_file *file, uint64_t size);
 
-/* Check that a backup can be restored, by reading all of it without keeping it
- * in memory. The file must have passed backup_file_check. */
-MUST_CHECK int backup_file_read(struct vfs_file *file, const char *path,
-                                const struct backup_file *b, struct errmsg *em);
-
-/* Wrap `file` so that reading it reports the progress to b->meter. The caller
- * must close the wrapper. That does not close `file`. */
-struct raft_file *backup_file_content(struct vfs_file *file,
-                                      const struct backup_file *b);
+/* Verify the checksum, and check that the backup can be restored. We read all
+ * of it, without keeping it in memory. */
+MUST_CHECK int backup_file_check(const struct backup_file *b,
+                                 struct errmsg *em);
 
 /* Says which cluster a backup came from, and how far that cluster had got. All
  * fields are 0 for an etcd database. */
@@ -55,17 +54,21 @@ struct backup_origin {
     uint64_t term;
 };
 
-/* Load a backup in our own format into `store`. */
-MUST_CHECK int backup_file_load(struct vfs_file *file,
-                                const struct backup_file *b,
-                                struct kvstore *store,
-                                struct backup_origin *out, struct errmsg *em);
-
-/* Read the lineage (proto/lineage.h) from a backup in our own format. It is
+/* Verify and load a backup in our own format. After an error, `store` is
+ * unchanged.
+ *
+ * `lineage` may be NULL. Otherwise release it even after an error. It stays
  * empty if the backup was made by release 0.7 or earlier. */
-MUST_CHECK int backup_file_lineage(struct vfs_file *file,
-                                   const struct backup_file *b,
-                                   struct lineage *out, struct errmsg *em);
+MUST_CHECK int backup_file_load(const struct backup_file *b,
+                                struct kvstore *store,
+                                struct backup_origin *origin,
+                                struct lineage *lineage, struct errmsg *em);
+
+/* Verify an etcd database, and load it like etcd_database_load. */
+MUST_CHECK int backup_file_load_database(const struct backup_file *b,
+                                         struct kvstore *store,
+                                         struct etcd_database *db,
+                                         struct errmsg *em);
 
 /* Find out where a backup came from, without verifying its checksum. Returns
  * ERR_DAMAGED if the file is not a complete backup. */

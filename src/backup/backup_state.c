@@ -78,7 +78,7 @@ static int copy(FILE *in, struct vfs_file *file, struct errmsg *em)
     return rc < 0 ? errmsg_set(em, rc, "copy the backup") : 0;
 }
 
-/* Copy a pipe to a temporary file, because a backup is read twice. */
+/* Copy a pipe to a temporary file, because we need its size, and seek in it. */
 static int open_pipe(const char *path, const char *scratch_dir,
                      struct vfs_file **out, struct errmsg *em)
 {
@@ -217,14 +217,12 @@ static int maybe_decrypt(const struct backup_query *q, struct layers *l,
 
 /* --- loading --- */
 
-static int load_database(struct vfs_file *file, const struct backup_query *q,
-                         struct backup_state *s, struct errmsg *em)
+static int load_database(const struct backup_query *q, struct backup_state *s,
+                         struct errmsg *em)
 {
-    struct raft_file *content = backup_file_content(file, &s->file);
     struct etcd_database db = {.skips_users = q->skips_users};
-    int rc = etcd_database_load(content, s->file.len, s->store, &db, em);
+    int rc = backup_file_load_database(&s->file, s->store, &db, em);
 
-    content->ops->close(content);
     /* etcd 3.4 does not store the term, so it can be 0 here. */
     s->origin.index = max_u64(db.index, 1);
     s->origin.term = max_u64(db.term, 1);
@@ -237,20 +235,20 @@ static int load_database(struct vfs_file *file, const struct backup_query *q,
 static int load(struct vfs_file *file, const struct backup_query *q,
                 struct backup_state *s, struct errmsg *em)
 {
-    int rc = backup_file_check(file, q->from, q->meter, &s->file, em);
+    int rc = backup_file_open(file, q->from, &s->file, em);
 
     if (rc < 0) {
         return rc;
     }
+    s->file.meter = q->meter;
+    s->file.skips_history = !q->needs_history;
     s->store = kvstore_new(0);
-    rc = s->file.is_database
-             ? load_database(file, q, s, em)
-             : backup_file_load(file, &s->file, s->store, &s->origin, em);
-    if (rc == 0 && !s->file.is_database) {
-        rc = backup_file_lineage(file, &s->file, &s->lineage, em);
-    }
+    rc = s->file.is_database ? load_database(q, s, em)
+                             : backup_file_load(&s->file, s->store, &s->origin,
+                                                &s->lineage, em);
+    s->file.file = NULL; /* backup_state_read closes it */
     if (rc < 0) {
-        return errmsg_prefix(em, rc, "%s", q->from);
+        return rc;
     }
     if (q->skips_users) {
         (void)kvstore_load_users(s->store, (struct bytes){0});

@@ -14,10 +14,11 @@ struct age_keys;
 struct backup_query {
     const char *from;            /* path or URL, or "-" for stdin */
     const struct age_keys *keys; /* --archive-key, or NULL */
-    /* We read a backup twice, so we may need a temporary copy. We put it in
+    /* We may need a temporary copy, for example of a pipe. We put it in
      * this directory, or in the nearest parent that exists. */
     const char *scratch_dir;
     bool skips_users;          /* leave out the users and roles */
+    bool needs_history;        /* also load the older versions of keys */
     const struct meter *meter; /* may be NULL */
 };
 

@@ -150,6 +150,7 @@ static int read_backup(struct source *s, struct errmsg *em)
         .keys = c->keys,
         .scratch_dir = s->scratch_dir,
         .skips_users = c->without_users,
+        .needs_history = s->needs_history,
         .meter = &progress_line,
     };
 

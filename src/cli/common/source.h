@@ -17,6 +17,9 @@ struct source {
     /* Directory for a temporary copy of the backup. The caller may change
      * it. */
     const char *scratch_dir;
+    /* Of a backup, we only load the newest state, unless the caller sets
+     * this. */
+    bool needs_history;
 
     /* If we cannot find out whether an S3 URL names a single file, we try it as
      * an archive. We keep the error here in case that fails too. unread_rc is 0

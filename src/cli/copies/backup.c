@@ -198,8 +198,7 @@ static int verify_stream(const struct backup *b, struct errmsg *em)
 static int verify_file(const struct backup *b, struct errmsg *em)
 {
     struct backup_file content;
-    int rc = backup_file_check(b->to.content, b->to.part, &progress_line,
-                               &content, em);
+    int rc = backup_file_open(b->to.content, b->to.part, &content, em);
 
     if (rc < 0) {
         return rc;
@@ -210,7 +209,8 @@ static int verify_file(const struct backup *b, struct errmsg *em)
                            "command",
                            b->from.url);
     }
-    return backup_file_read(b->to.content, b->to.part, &content, em);
+    content.meter = &progress_line;
+    return backup_file_check(&content, em);
 }
 
 static int finish_backup(struct backup *b, struct errmsg *em)

@@ -1,7 +1,8 @@
 /* `raftexample archive BACKUP`: check a backup, and say what it holds.
  *
- * We load the backup just as a restore does, so a backup that passes here can
- * be restored. That makes --verify unnecessary, but we accept it. */
+ * We load all that a restore would load, and the history too. So a backup that
+ * passes here can be restored. That makes --verify unnecessary, but we accept
+ * it. */
 
 #include <inttypes.h>
 
@@ -54,6 +55,8 @@ static void put_json(struct buf *b, const struct source *s)
 static int check_backup(struct source *s, struct errmsg *em)
 {
     struct buf b = {0};
+
+    s->needs_history = true;
     int rc = source_read(s, em);
 
     if (rc < 0) {

@@ -343,8 +343,8 @@ static int check_replacement(struct vfs_file *content, const char *path,
     if (rc < 0 || !cluster_identity_has_id(&o->cluster)) {
         return rc;
     }
-    rc = backup_file_check(content, path, NULL, &found, em);
-    return rc < 0 ? rc : backup_file_read(content, path, &found, em);
+    rc = backup_file_open(content, path, &found, em);
+    return rc < 0 ? rc : backup_file_check(&found, em);
 }
 
 /* Download the object that we have just uploaded, and run check_replacement on

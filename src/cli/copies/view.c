@@ -227,6 +227,7 @@ int view_run(const struct command_line *c, struct errmsg *em)
         server_begin_start();
         source_open(&v.source, c);
         v.source.query.keys = age_keys_copy(c->keys);
+        v.source.needs_history = true;
         v.node.on_open = on_open;
         rc = read_data(&v, em);
     }
