@@ -33,6 +33,14 @@
 
 #define OPEN_FOLDER (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
 
+/* The subfolder that we have opened last. The entries are sorted, so the next
+ * one is usually in the same subfolder. To delete or replace a subfolder, we
+ * open the one above it. So we never keep one that we have removed. */
+struct last_parent {
+    struct bytes name; /* with its slash; borrowed from an entry */
+    int fd;            /* or -1 */
+};
+
 /* The state of one call of export_folder_write. */
 struct writing {
     struct export_folder *f;
@@ -41,11 +49,12 @@ struct writing {
     struct stat top; /* of the folder itself */
     struct buf list; /* what FOLDER_LIST holds at the moment */
     int stage;       /* FOLDER_STAGE, or -1 */
+    struct last_parent *last;
 };
 
 /* Where an entry is on the disk. */
 struct place {
-    int parent; /* the folder that holds it, or -1 */
+    int parent; /* the folder that holds it; borrowed until find_place */
     char name[NAME_MAX + 1];
 };
 
@@ -89,30 +98,53 @@ static void show_progress(const struct writing *w, const char *step, size_t i)
     meter_count(&progress_line, step, i, w->tree->n, "files");
 }
 
+static void copy_name(char out[static NAME_MAX + 1], struct bytes name)
+{
+    ASSERT(name.len <= NAME_MAX);
+    memcpy(out, name.data, name.len);
+    out[name.len] = '\0';
+}
+
+/* Open the subfolder `path`, or the folder itself if `path` is empty. */
+static int open_subfolder(const struct writing *w, struct bytes path)
+{
+    int fd = result(fcntl(w->f->fd, F_DUPFD_CLOEXEC, 0));
+
+    while (fd >= 0 && path.len > 0) {
+        char name[NAME_MAX + 1];
+        int above = fd;
+
+        copy_name(name, text_cut(&path, '/'));
+        fd = result(openat(above, name, OPEN_FOLDER));
+        (void)close(above);
+    }
+    return fd;
+}
+
 /* Open the folder that holds `e`. Returns -ENOENT if one of the folders on the
- * way is missing, or is a file or a link. Close p->parent in any case. */
+ * way is missing, or is a file or a link. */
 static int find_place(const struct writing *w, const struct folder_entry *e,
                       struct place *p)
 {
-    struct bytes rest = text_bytes(e->name);
-    int fd = result(fcntl(w->f->fd, F_DUPFD_CLOEXEC, 0));
+    struct bytes name = {(const uint8_t *)e->name,
+                         strlen(e->name) - e->is_folder};
+    const uint8_t *slash = text_find_last(name, '/');
+    struct bytes parent = {name.data,
+                           slash == NULL ? 0 : (size_t)(slash - name.data) + 1};
 
-    while (fd >= 0) {
-        struct bytes part = text_cut(&rest, '/');
-        int above = fd;
+    if (w->last->fd < 0 || !bytes_equal(w->last->name, parent)) {
+        int fd = open_subfolder(w, parent);
 
-        ASSERT(part.len < sizeof(p->name));
-        memcpy(p->name, part.data, part.len);
-        p->name[part.len] = '\0';
-        if (rest.len == 0) {
-            p->parent = fd;
-            return 0;
+        if (fd < 0) {
+            return fd == -ENOTDIR || fd == -ELOOP ? -ENOENT : fd;
         }
-        fd = result(openat(above, p->name, OPEN_FOLDER));
-        (void)close(above);
+        close_if_open(w->last->fd);
+        *w->last = (struct last_parent){parent, fd};
     }
-    p->parent = -1;
-    return fd == -ENOTDIR || fd == -ELOOP ? -ENOENT : fd;
+    p->parent = w->last->fd;
+    copy_name(p->name,
+              (struct bytes){name.data + parent.len, name.len - parent.len});
+    return 0;
 }
 
 static int stat_place(const struct place *p, struct stat *st)
@@ -217,7 +249,6 @@ static int check_ours(const struct writing *w, struct folder_entry *e)
     int rc = find_place(w, e, &p);
 
     rc = rc < 0 ? rc : stat_place(&p, &st);
-    close_if_open(p.parent);
     e->is_ours = rc == 0 && has_kind(e, &st);
     return rc == -ENOENT ? 0 : report(w, rc, e->name);
 }
@@ -244,7 +275,6 @@ static bool can_clear(const struct writing *w, struct buf *name)
         return true;
     }
     ok = find_place(w, e, &p) == 0 && read_names(p.parent, p.name, &names) == 0;
-    close_if_open(p.parent);
     for (struct bytes rest = buf_bytes(&names); ok && rest.len > 0;) {
         struct bytes part = text_cut(&rest, '\0');
 
@@ -325,10 +355,10 @@ static int compare_wanted(const struct writing *w, struct folder_entry *e)
     if (rc == 0) {
         compare_existing(w, e, &p, &st);
     }
-    if (e->is_missing && p.parent >= 0) {
+    /* We find the place again, because compare_existing may have left it. */
+    if (e->is_missing && find_place(w, e, &p) == 0) {
         check_parent(w, e, p.parent);
     }
-    close_if_open(p.parent);
     return rc == -ENOENT ? 0 : report(w, rc, e->name);
 }
 
@@ -508,7 +538,6 @@ static int add_missing(const struct writing *w)
         }
         rc = find_place(w, e, &p);
         rc = rc < 0 ? rc : move_into_place(w, i, &p);
-        close_if_open(p.parent);
         (void)report(w, rc, e->name);
     }
     return rc;
@@ -526,7 +555,6 @@ static int delete_entry(const struct writing *w, struct folder_entry *e)
     int rc = find_place(w, e, &p);
 
     rc = rc < 0 ? rc : CHANGE(w, unlinkat(p.parent, p.name, flags));
-    close_if_open(p.parent);
     if (rc == -ENOTEMPTY || rc == -EEXIST) {
         return 0; /* our subfolder holds somebody else's files */
     }
@@ -683,7 +711,9 @@ static int read_list(struct writing *w)
 
 int export_folder_write(struct export_folder *f, struct errmsg *em)
 {
-    struct writing w = {.f = f, .tree = &f->tree, .em = em, .stage = -1};
+    struct last_parent last = {.fd = -1};
+    struct writing w = {
+        .f = f, .tree = &f->tree, .em = em, .stage = -1, .last = &last};
     int rc = check_keys(f, em);
 
     if (rc == 0 && f->fd < 0) {
@@ -696,6 +726,7 @@ int export_folder_write(struct export_folder *f, struct errmsg *em)
     if (rc == 0 && has_work(&w)) {
         rc = update(&w);
     }
+    close_if_open(last.fd);
     buf_release(&w.list);
     return rc;
 }
