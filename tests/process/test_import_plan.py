@@ -3,6 +3,7 @@
 A relay between the command and a real node lets a test act at an exact point of an import: just
 before a part is written, or between the write and its response."""
 
+import base64
 import hashlib
 import http.server
 import json
@@ -88,6 +89,13 @@ class OneTransaction(WithRelay):
         self.assertNotIn("parts", said)
         undo(said)
         self.assertEqual(self.pairs(), old)
+
+    def test_response_does_not_grow_with_the_keys(self):
+        puts = [{"request_put": {"key": base64.b64encode(b"/%03d" % i).decode()}} for i in range(500)]
+        r = json.loads(self.node.http("POST", WRITE, json.dumps({"success": puts}).encode()).body)
+        self.assertEqual(sorted(r), ["header", "succeeded"])
+        self.assertEqual(int(r["header"]["revision"]), self.revision())
+        self.assertEqual(len(self.pairs()), 500)
 
     def test_any_change_since_the_plan_stops_it(self):
         """The import changes 000, keeps 001, deletes 002, and creates `new`."""
@@ -203,7 +211,7 @@ class Checks(WithFolder):
 
     def test_size(self):
         self.start(max_value_size="1KiB")
-        self.check({**version("x" * 500, 30), "/z": "x" * 1025}, "/z, with a value of 1025 bytes")
+        self.check({**version("x" * 500, 30), "/z": "x" * 1025}, "/z, with a value of 1.0 KiB")
 
     def test_room(self):
         self.start(max_data="3MiB")

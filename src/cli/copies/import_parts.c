@@ -48,7 +48,7 @@ struct encoder {
 };
 
 /* Append a condition on the revision of `key`, or of all keys up to `end`. We
- * avoid printf, which would take longer than all the rest of a key. */
+ * avoid the cost of printf, because each key has such a condition. */
 static void put_condition(struct encoder *e, struct bytes key, struct bytes end,
                           const char *result, uint64_t revision)
 {
