@@ -1,13 +1,12 @@
 """The nodes on which one row runs at one size, and the clock of their processor time."""
 
 import contextlib
-import ctypes
 import hashlib
 import os
-import time
 from typing import NamedTuple
 
 from calls import Grpc, Http
+from clients import processor_s
 from cluster import Cluster, wait_for
 
 
@@ -45,13 +44,6 @@ def token_line(token, rights, prefixes=()):
 
 def permission(role, prefix):
     return {1: role, 2: {1: READ_AND_WRITE, 2: prefix, 3: end_of(prefix)}}
-
-
-def processor_s(node):
-    """Return the processor time of all threads of a node. /proc has it only in steps of 10 ms."""
-    clock = ctypes.c_int()
-    assert ctypes.CDLL(None).clock_getcpuclockid(node.proc.pid, ctypes.byref(clock)) == 0
-    return time.clock_gettime(clock.value)
 
 
 class Stage(contextlib.ExitStack):
@@ -139,10 +131,10 @@ class Stage(contextlib.ExitStack):
             self.restart()
         self.cluster.wait_caught_up()
         self.kinds.clear()
-        before = {node.proc.pid: processor_s(node) for node in self.cluster.nodes}
+        before = {node.proc.pid: processor_s(node.proc.pid) for node in self.cluster.nodes}
         if self.setting.event == "election":
             self.elect()
         yield
-        self.cost_s = sum(processor_s(node) - before.get(node.proc.pid, 0)
+        self.cost_s = sum(processor_s(node.proc.pid) - before.get(node.proc.pid, 0)
                           for node in self.cluster.nodes)
         self.measured_kinds = set(self.kinds)

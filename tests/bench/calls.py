@@ -1,7 +1,7 @@
 """Clients of both APIs that send many requests at once, and fail if one is refused.
 
-Each client adds the kinds of its requests to a set, so that `run` can tell which kinds no
-row has measured. A kind is a method of etcd's API, or a method or header of our HTTP API."""
+Each client adds the kinds of its requests to a set, so that a benchmark can tell which kinds
+(kinds.py) no row has measured."""
 
 import itertools
 import socket
@@ -24,14 +24,16 @@ def batches(items, size=AT_ONCE):
 
 def encode(message):
     """Encode a protobuf message, which is a dict from the numbers of fields to their values. A
-    list is a repeated field."""
+    list is a repeated field. Bytes are a message that is already encoded."""
+    if isinstance(message, bytes):
+        return message
     out = []
     for number, value in message.items():
         for item in value if isinstance(value, list) else (value,):
             if isinstance(item, int):
                 out += [wire.varint(number << 3), wire.varint(item)]
             else:
-                data = item if isinstance(item, bytes) else encode(item)
+                data = encode(item)
                 out += [wire.varint(number << 3 | 2), wire.varint(len(data)), data]
     return b"".join(out)
 
@@ -61,12 +63,15 @@ class Call:
 
 
 class Grpc:
-    """One connection to etcd's API."""
+    """One connection to etcd's API. With the context `tls`, it is encrypted."""
 
-    def __init__(self, port, token, kinds):
+    def __init__(self, port, token, kinds, tls=None):
         self.token, self.kinds = token, kinds
         self.sock = socket.create_connection(("127.0.0.1", port), TIMEOUT_S * PATIENCE)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls is not None:
+            tls.set_alpn_protocols(["h2"])
+            self.sock = tls.wrap_socket(self.sock, server_hostname="127.0.0.1")
         self.out = [wire.preface(wire.WINDOW_MAX)]
         self.rest = b""
         self.calls = {}
