@@ -1,10 +1,10 @@
 /* A survey finds out the state of every member by asking just one of them, on
  * its client port.
  *
- * That member polls its peers for /status once per second, and serves their
- * latest responses in one page (src/modules/pages/cluster_page.h). survey_read
- * works out the state of each member from that page. It does no I/O, so the
- * node runs it too, for its web pages (src/verdict/verdict.h).
+ * That member polls its peers for /status, and serves their latest responses in
+ * one page (src/modules/pages/cluster_page.h). survey_read works out the state
+ * of each member from that page. It does no I/O, so the node runs it too, for
+ * its web pages (src/verdict/verdict.h).
  *
  * A status in the page may be stale: its member may have stopped a moment ago.
  * We never use one that the page shows to be overdue. A command can be
@@ -113,8 +113,8 @@ struct survey {
     bool is_complete; /* we are not waiting for any more statuses */
 };
 
-/* The longest time that a survey can need. A member polls its peers every
- * second, and waits up to 2 s for their responses. */
+/* The longest time that a survey can need. A member polls its peers at least
+ * every second, and waits up to 2 s for their responses. */
 #define SURVEY_MS 3500
 
 /* A status is overdue at this age, because the next one should have come a

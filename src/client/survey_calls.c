@@ -10,7 +10,10 @@
 #include "src/client/json_field.h"
 #include "src/client/login.h"
 
-#define POLL_MS 100
+/* Our first request makes the member ask its peers, and nearby ones answer
+ * within milliseconds. So we begin with a short pause, and then double it. */
+#define FIRST_POLL_MS 4
+#define POLL_MS       100
 
 /* Return whether a request with this result has a body worth parsing. A waiting
  * node sends its page with status 503. We also accept 404, so that we can tell
@@ -77,12 +80,14 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
     struct http_answer first;
     struct http_answer page = {0};
     struct bytes latest;
+    uint64_t waited_ms = 0;
+    uint64_t pause_ms = FIRST_POLL_MS;
     int rc;
 
     *out = (struct survey){0};
     rc = fetch(to, &first, em);
     latest = buf_bytes(&first.body);
-    for (uint64_t ms = 0; has_page(rc); ms += POLL_MS) {
+    while (has_page(rc)) {
         bool has_own = survey_read(buf_bytes(&first.body), latest, out);
         bool is_waiting = rc == ERR_NO_LEADER;
 
@@ -101,12 +106,14 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
                              to->url);
             break;
         }
-        if (out->is_complete || ms >= patience_ms) {
+        if (out->is_complete || waited_ms >= patience_ms) {
             break;
         }
         survey_release(out);
         http_answer_release(&page);
-        uv_sleep(POLL_MS);
+        uv_sleep((unsigned)pause_ms);
+        waited_ms += pause_ms;
+        pause_ms = min_u64(2 * pause_ms, POLL_MS);
         rc = fetch(to, &page, em);
         latest = buf_bytes(&page.body);
     }
