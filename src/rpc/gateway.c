@@ -12,16 +12,20 @@
  *
  * The two kinds of methods report errors in different forms. A stream uses its
  * own form even if it fails before its first message, because clients read both
- * cases with the same code. */
+ * cases with the same code.
+ *
+ * Our commands can ask for a stream in binary frames instead (frames.h). */
 
 #include "src/rpc/gateway.h"
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/buf.h"
+#include "src/base/endian.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/net/http.h"
+#include "src/rpc/frames.h"
 #include "src/rpc/proto_json.h"
 
 #define JSON "application/json"
@@ -128,6 +132,29 @@ static void gateway_write_data(struct rpc_call *call, struct bytes data)
     } else {
         count_call(gc);
     }
+}
+
+static void gateway_begin_frame(struct rpc_call *call, size_t len)
+{
+    struct gateway_call *gc = gateway_of_call(call);
+    uint8_t head[RPC_FRAME_HEAD] = {RPC_FRAME_MARK};
+
+    if (!gc->is_streaming) {
+        gc->is_streaming = true;
+        http_stream_begin(gc->x, 200, "Content-Type: " RPC_FRAMES_TYPE "\r\n");
+    }
+    gc->left = len;
+    put_be(head + 1, len, sizeof(head) - 1);
+    http_stream_write(gc->x, (struct bytes){head, sizeof(head)});
+}
+
+static void gateway_write_frame(struct rpc_call *call, struct bytes data)
+{
+    struct gateway_call *gc = gateway_of_call(call);
+
+    ASSERT(data.len <= gc->left);
+    gc->left -= data.len;
+    http_stream_write(gc->x, data);
 }
 
 static bool gateway_has_room(struct rpc_call *call)
@@ -282,6 +309,14 @@ static const struct rpc_carrier carrier = {
     .begin_message = gateway_begin_message,
     .announce_json = gateway_announce_json,
     .write = gateway_write_data,
+    .has_room = gateway_has_room,
+    .end = gateway_end_call,
+    .resume = gateway_resume,
+};
+
+static const struct rpc_carrier frame_carrier = {
+    .begin_message = gateway_begin_frame,
+    .write = gateway_write_frame,
     .has_room = gateway_has_room,
     .end = gateway_end_call,
     .resume = gateway_resume,
@@ -479,6 +514,13 @@ gateway_find_method(const struct rpc_services *services,
     return NULL;
 }
 
+static bool wants_frames(const struct rpc_method *m,
+                         const struct http_head *head)
+{
+    return m->is_for_commands && m->sends_many &&
+           text_is(http_head_field(head, "Accept"), RPC_FRAMES_TYPE);
+}
+
 void gateway_take(const struct rpc_services *services, struct http_exchange *x,
                   const struct http_head *head)
 {
@@ -502,7 +544,7 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
         .services = services,
         .service = service,
         .method = m,
-        .carrier = &carrier,
+        .carrier = wants_frames(m, head) ? &frame_carrier : &carrier,
         .payer = http_exchange_payer(x),
         .began_ns = uv_hrtime(),
         .needs_leader =

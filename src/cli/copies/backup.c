@@ -1,8 +1,12 @@
 /* `raftexample backup` downloads a backup from a member over HTTP.
  *
- * The response is a stream of lines {"result":{"blob":BASE64,...}}. We decode
- * the blobs into a temporary file. We give that file its final name only after
- * we have verified its checksum and read its whole content (backup_target.h).
+ * The response is a stream of messages, each with a piece of the backup, called
+ * a blob. We ask for them in binary frames, but etcd and older releases send
+ * lines {"result":{"blob":BASE64,...}}.
+ *
+ * We write the blobs to a temporary file. We give that file its final name only
+ * after we have verified its checksum and read its whole content
+ * (backup_target.h).
  * If we cannot have a temporary file, we stream the backup to its destination
  * and compute the checksum on the way. */
 
@@ -22,8 +26,10 @@
 #include "src/cli/copies/backup_target.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
+#include "src/client/frame_splitter.h"
 #include "src/client/health.h"
 #include "src/client/real_etcd.h"
+#include "src/rpc/frames.h"
 
 /* How long we wait for data before we give up. The member has to take a
  * snapshot before it sends anything, and that can take a minute. */
@@ -34,7 +40,7 @@
 #define LEVEL_TRIES    15
 #define LEVEL_PAUSE_MS 200
 
-#define RESULT_MAX MiB /* maximum length of a line of the response */
+#define RESULT_MAX MiB /* maximum length of a frame or line */
 
 struct backup {
     struct endpoint from; /* the member that sends the backup */
@@ -42,6 +48,7 @@ struct backup {
     struct backup_hash *hash; /* checksum of the streamed data */
     bool is_verified;         /* the streamed data had the right checksum */
     enum refusal refusal;     /* why the last request was refused */
+    struct frame_splitter response;
 };
 
 /* --- receiving the stream of a backup --- */
@@ -102,6 +109,28 @@ static int write_blob(struct backup *b, const Etcd__SnapshotResponse *m,
     return 0;
 }
 
+static int refuse_response(const struct backup *b, struct errmsg *em)
+{
+    return errmsg_text(em, ERR_MALFORMED, CLUSTER_NOT_A_MEMBER, b->from.url);
+}
+
+static int process_message(void *ctx, struct bytes message, struct errmsg *em)
+{
+    struct backup *b = ctx;
+    Etcd__SnapshotResponse *m =
+        (Etcd__SnapshotResponse *)protobuf_c_message_unpack(
+            &etcd__snapshot_response__descriptor, NULL, message.len,
+            message.data);
+
+    if (m == NULL) {
+        return refuse_response(b, em);
+    }
+    int rc = write_blob(b, m, em);
+
+    cluster_free(m);
+    return rc;
+}
+
 /* Handle one line of the response. It holds either a piece of the backup or an
  * error. */
 static int process_result(void *ctx, struct bytes line, struct errmsg *em)
@@ -127,22 +156,35 @@ static int process_result(void *ctx, struct bytes line, struct errmsg *em)
     return rc;
 }
 
+static int process_piece(void *ctx, struct bytes piece, struct errmsg *em)
+{
+    struct backup *b = ctx;
+    int rc = frame_splitter_add(&b->response, piece, em);
+
+    return rc == ERR_MALFORMED ? refuse_response(b, em) : rc;
+}
+
 static int receive(struct backup *b, struct errmsg *em)
 {
     struct http_call c = {
         .method = "POST",
         .target = "/v3/maintenance/snapshot",
         .body = "{}",
+        .fields = "Accept: " RPC_FRAMES_TYPE "\r\n",
         .silence_ms = SILENCE_MS,
-        .on_line = process_result,
-        .line_max = RESULT_MAX,
+        .on_body = process_piece,
         .ctx = b,
     };
     struct http_answer answer;
     int rc;
 
     b->refusal = REFUSAL_OTHER;
+    b->response = (struct frame_splitter){
+        .take_message = process_message, .ctx = b, .len_max = RESULT_MAX};
+    line_splitter_init(&b->response.lines, process_result, b);
     rc = cluster_call(&b->from, &c, &answer, em);
+    rc = rc < 0 ? rc : frame_splitter_end(&b->response, em);
+    frame_splitter_release(&b->response);
     if (answer.status != 200) {
         b->refusal = answer.refusal;
     }
