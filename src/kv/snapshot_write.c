@@ -9,6 +9,7 @@
 #include "src/base/endian.h"
 #include "src/base/json.h"
 #include "src/base/prefetch.h"
+#include "src/base/varint.h"
 #include "src/kv/records.h"
 #include "src/kv/state.h"
 
@@ -120,10 +121,13 @@ static void put_item_version(struct buf *b, const struct item *item)
     struct kv_numbers n = item_numbers(item);
 
     record_put_bytes(b, item_value(item));
-    record_put_varint(b, n.mod);
-    record_put_varint(b, n.mod - n.created);
-    record_put_varint(b, n.version);
-    record_put_varint(b, (uint64_t)n.lease);
+    uint8_t *start = buf_reserve(b, 4 * RECORD_VARINT_MAX);
+    uint8_t *p = pb_put_varint(start, n.mod);
+
+    p = pb_put_varint(p, n.mod - n.created);
+    p = pb_put_varint(p, n.version);
+    p = pb_put_varint(p, (uint64_t)n.lease);
+    buf_commit(b, (size_t)(p - start));
 }
 
 /* Return the next item from the tree that we are writing, or NULL at its
