@@ -29,6 +29,7 @@
 #include "src/base/text.h"
 #include "src/kv/alarms.h"
 #include "src/kv/kvstore.h"
+#include "src/kv/space.h"
 #include "src/kv/users.h"
 #include "src/machine/epochs.h"
 #include "src/machine/machine.h"
@@ -40,6 +41,9 @@
 #include "src/server/advice.h"
 
 #define REVISIONS_SKIPPED UINT64_C(1000000000)
+
+/* What a snapshot usually needs for the lengths and numbers of one key. */
+#define RECORD_BYTES_PER_KEY 8
 
 #define SECOND_US 1000000
 
@@ -89,11 +93,20 @@ void new_cluster_set_parent(struct new_cluster *c,
 
 /* --- snapshot of the new cluster --- */
 
+/* Estimate the size of a snapshot of `store` without its history. */
+static uint64_t estimate_bytes(const struct kvstore *store)
+{
+    return kvstore_data_bytes(store) -
+           (uint64_t)kvstore_len(store) *
+               (SPACE_PER_KEY - RECORD_BYTES_PER_KEY);
+}
+
 /* Writes the content of a store to `sink`, and reports the progress. */
 struct content {
     struct kv_view *view;
     const struct meter *meter;
     uint64_t done;
+    uint64_t estimate; /* of the bytes that we will write */
     int (*sink)(void *arg, struct bytes piece);
     void *arg;
 };
@@ -104,7 +117,7 @@ static int write_content_piece(void *ctx, struct bytes piece)
 
     c->done += piece.len;
     meter_bytes(c->meter, "writing the new directory", c->done,
-                kv_view_bytes(c->view));
+                max_u64(c->done, c->estimate));
     return c->sink(c->arg, piece);
 }
 
@@ -304,7 +317,8 @@ static int write_state(const struct new_cluster *c, const struct options *o,
 {
     struct raft_snapshot *snap = new_snapshot(c, o);
     struct content content = {.view = kvstore_freeze(c->store),
-                              .meter = c->meter};
+                              .meter = c->meter,
+                              .estimate = estimate_bytes(c->store)};
     int rc;
 
     set_identity(&content, c, o, snap);
@@ -371,6 +385,7 @@ static int open_disk(const struct new_cluster *c, const struct options *o,
         .snap_dir = o->snap_dir,
         .id = o->id,
         .replaces_data = true,
+        .new_snapshot_bytes = c->store == NULL ? 0 : estimate_bytes(c->store),
     };
     struct raftnode_recovered found;
     int rc = persist_open(&po, out, &found, em);

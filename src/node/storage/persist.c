@@ -485,12 +485,21 @@ static void finish_snapshot_file(void *arg)
  * it might not fit on the disk, we return 0 to have its size computed first. It
  * then fails before it has filled the disk. We assume that the state has grown
  * by at most the size of the log. */
-static size_t guess_snapshot_size(const struct volume_use *use)
+static size_t guess_snapshot_size(const struct persist *st)
 {
-    bool has_space = use->newest + use->log < use->snapshot_free / 4;
+    const struct volume_use *use = &st->volume.use;
+    uint64_t bytes = use->newest;
+    uint64_t free_bytes = use->snapshot_free;
+    struct vfs_space space;
 
-    return use->newest >= GUESS_MIN_BYTES && has_space ? (size_t)use->newest
-                                                       : 0;
+    if (st->new_snapshot_bytes > 0 &&
+        vfs_space(st->snapshotter.fs, st->snapshotter.dir, &space)) {
+        bytes = st->new_snapshot_bytes;
+        free_bytes = space.free;
+    }
+    return bytes >= GUESS_MIN_BYTES && bytes + use->log < free_bytes / 4
+               ? (size_t)bytes
+               : 0;
 }
 
 static void save_snapshot(void *ctx, const struct raft_snapshot *snap,
@@ -500,7 +509,7 @@ static void save_snapshot(void *ctx, const struct raft_snapshot *snap,
     struct persist *st = ctx;
 
     ASSERT(st->snapshot_job.done == NULL);
-    st->snapshotter.guess = guess_snapshot_size(&st->volume.use);
+    st->snapshotter.guess = guess_snapshot_size(st);
     st->snapshot_job = (struct snapshot_job){
         .snap = snap, .content = *content, .done = done, .arg = arg};
     raftnode_work(&st->snapshot_worker, false, write_snapshot_file,

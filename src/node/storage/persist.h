@@ -60,6 +60,9 @@ struct persist_options {
     /* Set this if the caller is going to replace the data. We then skip the
      * checks that it is complete. */
     bool replaces_data;
+    /* With replaces_data, the approximate size of the new snapshot, or 0. It
+     * saves us from encoding the snapshot twice, first only to measure it. */
+    uint64_t new_snapshot_bytes;
     uint64_t segment_bytes;        /* 0 selects the default of the WAL */
     uint64_t spare_bytes;          /* memory limit for reading the log */
     struct raftnode_worker worker; /* writes the WAL */

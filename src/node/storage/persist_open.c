@@ -254,6 +254,7 @@ int persist_open(const struct persist_options *o, struct persist **out,
     st->now_ns = o->now_ns;
     st->lone_sync_ns = o->lone_sync_ns;
     st->observer = o->observer;
+    st->new_snapshot_bytes = o->new_snapshot_bytes;
     st->segment_bytes =
         o->segment_bytes > 0 ? o->segment_bytes : WAL_SEGMENT_BYTES_DEFAULT;
     snapshotter_init(&st->snapshotter, o->fs, o->snap_dir, o->lg);

@@ -100,10 +100,11 @@ struct persist {
 
     struct raftnode_worker snapshot_worker;
     struct snapshot_job snapshot_job;
-    struct pacer pace;         /* throttles snapshot_job */
-    struct owner owner;        /* only the snapshot worker uses this */
-    uint64_t snapshot_seen_ns; /* when the snapshot file was last found */
-    bool deletion_waits;       /* delete old files when check_log() is done */
+    uint64_t new_snapshot_bytes; /* see persist_options */
+    struct pacer pace;           /* throttles snapshot_job */
+    struct owner owner;          /* only the snapshot worker uses this */
+    uint64_t snapshot_seen_ns;   /* when the snapshot file was last found */
+    bool deletion_waits;         /* delete old files when check_log() is done */
     struct snapshotter snapshotter;
     uint64_t n_files; /* counts the calls of persist_new_file */
     /* Log segments that could not be deleted, or NULL. persist_close releases

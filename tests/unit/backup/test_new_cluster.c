@@ -6,6 +6,7 @@
 
 #include "src/backup/offline_read.h"
 #include "src/base/endian.h"
+#include "src/base/meter.h"
 #include "src/kv/kvstore.h"
 #include "tests/lib/kv_requests.h"
 #include "tests/lib/sim_vfs.h"
@@ -16,6 +17,7 @@ static struct epoch old_epoch = {7, EPOCH_LEADER, 2, 1, 1};
 static const struct lineage old_lineage = {.epochs = &old_epoch, .n_epochs = 1};
 
 static struct offline_state made;
+static uint64_t disk_bytes = 1000 * MiB;
 
 static void tear_down(void **state)
 {
@@ -51,6 +53,7 @@ static void make_member(struct new_cluster c, uint64_t id, size_t n)
                         .snap_dir = snap};
     struct errmsg em;
 
+    sim_vfs_set_capacity(disk, disk_bytes);
     c.index = 10;
     c.term = 3;
     c.fs = sim_vfs_base(disk);
@@ -142,4 +145,50 @@ TEST(test_marks_belong_to_the_epoch_of_the_recovery)
     seen[0].recovery = seen[1].recovery = new_epoch_id();
     assert_int_equal(made.lineage.n_marks, ARRAY_LEN(seen));
     assert_memory_equal(made.lineage.marks, seen, sizeof(seen));
+}
+
+static unsigned n_encodings;
+
+/* Count how often the progress passes from the first MiB to the second. */
+static void count_encodings(const char *what, uint64_t done, uint64_t total,
+                            const char *unit)
+{
+    static uint64_t last;
+
+    (void)what;
+    (void)total;
+    (void)unit;
+    n_encodings += last == 0 && done > 0;
+    last = done;
+}
+
+/* If space is short, we measure the snapshot first, so that it cannot fill the
+ * disk and then fail. */
+TEST(test_large_store_is_encoded_once_if_the_disk_has_room)
+{
+    static const struct meter meter = {count_encodings};
+    static const struct {
+        uint64_t disk_bytes;
+        unsigned n_encodings;
+    } cases[] = {{10 * MiB, 2}, {1000 * MiB, 1}};
+    static const uint8_t value[100 * KiB];
+
+    for_each_row (i, cases) {
+        struct new_cluster c = {.store = kv_new_store(), .meter = &meter};
+
+        for (uint8_t key = 1; key <= 50; key++) {
+            struct kv_change put = {
+                .revision = 2,
+                .pair = {.key = {&key, 1},
+                         .value = {value, sizeof(value)},
+                         .numbers = {.created = 2, .mod = 2, .version = 1}}};
+
+            kvstore_load(c.store, &put);
+        }
+        disk_bytes = cases[i].disk_bytes;
+        n_encodings = 0;
+        make_member(c, 1, 1);
+        assert_int_equal(n_encodings, cases[i].n_encodings);
+        assert_int_equal(kvstore_len(made.store), 50);
+    }
 }
