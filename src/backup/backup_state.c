@@ -17,6 +17,7 @@
 #include "src/backup/part_file.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/meter.h"
 #include "src/depot/age.h"
 #include "src/depot/depot.h"
 #include "src/kv/kvstore.h"
@@ -60,7 +61,8 @@ static int open_scratch(const char *scratch_dir, struct vfs_file **out,
     return rc;
 }
 
-static int copy(FILE *in, struct vfs_file *file, struct errmsg *em)
+static int copy(FILE *in, struct vfs_file *file, const struct meter *meter,
+                struct errmsg *em)
 {
     uint8_t *bytes = xmalloc(COPY_BYTES);
     uint64_t at = 0;
@@ -70,6 +72,7 @@ static int copy(FILE *in, struct vfs_file *file, struct errmsg *em)
     while (rc == 0 && (n = fread(bytes, 1, COPY_BYTES, in)) > 0) {
         rc = vfs_pwrite(file, bytes, n, at);
         at += n;
+        meter_bytes(meter, "copying the backup", at, 0);
     }
     if (rc == 0 && ferror(in)) {
         rc = -errno;
@@ -79,9 +82,10 @@ static int copy(FILE *in, struct vfs_file *file, struct errmsg *em)
 }
 
 /* Copy a pipe to a temporary file, because we need its size, and seek in it. */
-static int open_pipe(const char *path, const char *scratch_dir,
-                     struct vfs_file **out, struct errmsg *em)
+static int open_pipe(const struct backup_query *q, struct vfs_file **out,
+                     struct errmsg *em)
 {
+    const char *path = q->from;
     bool is_file = strcmp(path, "-") != 0;
     FILE *in = is_file ? fopen(path, "rb") : stdin;
     int rc;
@@ -89,9 +93,9 @@ static int open_pipe(const char *path, const char *scratch_dir,
     if (in == NULL) {
         return errmsg_set(em, -errno, "open %s", path);
     }
-    rc = open_scratch(scratch_dir, out, em);
+    rc = open_scratch(q->scratch_dir, out, em);
     if (rc == 0) {
-        rc = copy(in, *out, em);
+        rc = copy(in, *out, q->meter, em);
         if (rc < 0) {
             (void)vfs_close(*out);
         }
@@ -113,7 +117,7 @@ static int download(const struct backup_query *q, struct vfs_file **out,
 
     rc = rc < 0 ? rc : depot_read(d, name, &object, em);
     rc = rc < 0 ? rc : open_scratch(q->scratch_dir, out, em);
-    if (rc == 0 && (rc = part_file_copy(object, *out)) < 0) {
+    if (rc == 0 && (rc = part_file_copy(object, *out, q->meter)) < 0) {
         (void)vfs_close(*out);
         errmsg_prefix(em, depot_read_failed(d, name, rc, em),
                       "copy the backup to %s", q->scratch_dir);
@@ -135,14 +139,14 @@ static int open_backup(const struct backup_query *q, struct vfs_file **out,
                    ? errmsg_text(em, ERR_INVALID,
                                  "stdin is a terminal: read the backup from a "
                                  "pipe or a file")
-                   : open_pipe(path, q->scratch_dir, out, em);
+                   : open_pipe(q, out, em);
     }
     if (depot_is_url(path)) {
         return download(q, out, em);
     }
     rc = vfs_stat(vfs_posix(), path, &kind);
     if (rc == 0 && kind == VFS_OTHER) {
-        return open_pipe(path, q->scratch_dir, out, em);
+        return open_pipe(q, out, em);
     }
     rc = vfs_open(vfs_posix(), path, VFS_READ, out);
     return rc < 0 ? errmsg_set(em, rc, "open %s", path) : 0;
@@ -153,7 +157,8 @@ static int open_backup(const struct backup_query *q, struct vfs_file **out,
 /* Decompress all gzip streams in `from` into `to`. Like gunzip, we ignore
  * garbage after a stream. If data is lost that way, we notice it later, when we
  * verify the backup. */
-static int copy_unpacked(struct vfs_file *from, struct vfs_file *to)
+static int copy_unpacked(struct vfs_file *from, struct vfs_file *to,
+                         const struct meter *meter)
 {
     uint8_t *bytes = xmalloc(COPY_BYTES);
     struct gzip_reader gzip;
@@ -166,6 +171,7 @@ static int copy_unpacked(struct vfs_file *from, struct vfs_file *to)
         is_between = n == 0;
         n = gzip_read(&gzip, bytes, COPY_BYTES);
         rc = n <= 0 ? (int)n : vfs_pwrite(to, bytes, (size_t)n, at);
+        meter_bytes(meter, "unpacking the backup", at, 0);
     }
     gzip_reader_release(&gzip);
     xfree(bytes);
@@ -186,7 +192,7 @@ static int maybe_unpack(const struct backup_query *q, struct layers *l,
     if (rc < 0) {
         return rc;
     }
-    rc = copy_unpacked(l->top, l->unpacked);
+    rc = copy_unpacked(l->top, l->unpacked, q->meter);
     l->top = l->unpacked;
     return rc < 0 ? errmsg_set(em, rc, "unpack %s", q->from) : 0;
 }

@@ -6,6 +6,7 @@
 #include "src/backup/bolt_writer.h"
 #include "src/backup/etcd_database.h"
 #include "src/backup/revision_key.h"
+#include "src/base/meter.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
@@ -19,6 +20,8 @@ struct saving {
     /* If set, put_lease writes only the leases with negative ids. Otherwise it
      * writes only the others. */
     bool is_negative;
+    const struct meter *meter; /* may be NULL */
+    uint64_t n_written;        /* versions of keys so far */
 };
 
 /* --- saving keys in etcd's database --- */
@@ -40,6 +43,7 @@ static int put_version(void *arg, const struct kv_change *c)
     struct saving *s = arg;
     uint8_t key[DELETION_KEY];
 
+    meter_count(s->meter, "writing the snapshot", s->n_written++, 0, "keys");
     s->n = c->revision == s->revision ? s->n + 1 : 0;
     s->revision = c->revision;
     put_revision(key, c->revision, s->n);
@@ -225,7 +229,7 @@ int etcd_database_save(const struct kv_view *view,
         "alarm", "auth",  "authRoles", "authUsers",       "cluster",
         "key",   "lease", "members",   "members_removed", "meta",
     };
-    struct saving s = {.n = 0};
+    struct saving s = {.meter = db->meter};
     int rc = 0;
 
     bolt_writer_init(&s.w, file);

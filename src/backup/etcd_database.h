@@ -46,6 +46,7 @@
 
 struct kv_view;
 struct kvstore;
+struct meter;
 struct raft_file;
 struct vfs_file;
 
@@ -65,6 +66,7 @@ struct etcd_database {
     uint64_t index;   /* index of the last log entry in the database */
     uint64_t term;    /* term of that entry; 0 if unknown */
     int64_t second;   /* when saving, the time to record; 0 if unknown */
+    const struct meter *meter; /* when saving, is told the progress */
     /* Clients must log in. When saving, we also turn this on in the file if the
      * store has authentication enabled. */
     bool needs_auth;

@@ -10,6 +10,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/meter.h"
 #include "src/os/vfs.h"
 
 #define NAME_BEGIN "raftexample-"
@@ -86,7 +87,8 @@ int part_file_open(const char *dir, char **path, struct vfs_file **file,
     return rc;
 }
 
-int part_file_copy(struct vfs_file *from, struct vfs_file *to)
+int part_file_copy(struct vfs_file *from, struct vfs_file *to,
+                   const struct meter *meter)
 {
     uint8_t *bytes = xmalloc(MiB);
     uint64_t at = 0;
@@ -94,6 +96,7 @@ int part_file_copy(struct vfs_file *from, struct vfs_file *to)
     int rc = 0;
 
     while (rc == 0 && (n = vfs_pread(from, bytes, MiB, at)) != 0) {
+        meter_bytes(meter, "copying the backup", at, 0);
         rc = n < 0 ? (int)n : vfs_pwrite(to, bytes, (size_t)n, at);
         at += (uint64_t)n;
     }

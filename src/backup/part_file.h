@@ -6,6 +6,7 @@
 
 #include "src/base/err.h"
 
+struct meter;
 struct vfs_file;
 
 /* Create a temporary file with a unique name in `dir`. The caller owns *path
@@ -17,7 +18,8 @@ MUST_CHECK int part_file_open(const char *dir, char **path,
                               struct vfs_file **file, struct errmsg *em);
 
 /* Copy the whole content of `from` to `to`, in order. Returns the first read or
- * write error. */
-MUST_CHECK int part_file_copy(struct vfs_file *from, struct vfs_file *to);
+ * write error. `meter` may be NULL. */
+MUST_CHECK int part_file_copy(struct vfs_file *from, struct vfs_file *to,
+                              const struct meter *meter);
 
 #endif /* SRC_BACKUP_PART_FILE_H */

@@ -4,7 +4,9 @@ import gzip
 import json
 import os
 import pathlib
+import pty
 import re
+import select
 import shutil
 import subprocess
 import unittest
@@ -12,7 +14,7 @@ import unittest
 import clock
 from bucket import Bucket
 from clock import TimedCluster
-from cluster import BINARY, ROOT, Process
+from cluster import BINARY, ROOT, Process, http
 from test_key_commands import url_of
 from test_scripts import DOWN, run
 
@@ -77,6 +79,34 @@ class BackupFiles(unittest.TestCase):
                      ("restore", self.backup, "--etcd-snapshot", self.snapshot)):
             self.assertIn("checksum is wrong", run(*args, status=1).stderr)
         self.assertFalse(os.path.exists(self.snapshot))
+
+    def test_frames_carry_the_backup_without_an_encoding(self):
+        run("put", self.url, "/large", "x" * 100000)
+        answer = http(self.c[1].port, "POST", "/v3/maintenance/snapshot", b"{}",
+                      {"Accept": "application/vnd.raftexample.frames"})
+        rest, messages = answer.body, []
+        while rest:
+            self.assertEqual(rest[0], 0)
+            end = 5 + int.from_bytes(rest[1:5], "big")
+            self.assertLessEqual(end, len(rest))
+            messages.append(rest[5:end])
+            rest = rest[end:]
+        self.assertIn(b"raftexample snapshot, version 1\n", messages[0])
+        self.assertLess(len(answer.body), 105000)
+
+    def test_progress_is_cleared_before_an_error(self):
+        """We feed the command until it has worked long enough to show its progress."""
+        mine, theirs = pty.openpty()
+        self.addCleanup(os.close, mine)
+        with subprocess.Popen([BINARY, "export", "-"], stdin=subprocess.PIPE, stderr=theirs, bufsize=0,
+                              env={**os.environ, "TERM": "xterm"}) as command:
+            os.close(theirs)
+            while not select.select([mine], [], [], 0.1)[0]:
+                command.stdin.write(bytes(65536))
+        shown = b""
+        while not shown.endswith(b"\n"):
+            shown += os.read(mine, 4096)
+        self.assertRegex(shown, rb"^(copying the backup: \d+ MiB\x1b\[K\r)+\x1b\[Kraftexample export: - is not a backup")
 
     def test_undo(self):
         for key in ("/c/changed", "/c/created", "/other"):

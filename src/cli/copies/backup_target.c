@@ -10,6 +10,7 @@
 #include "src/backup/part_file.h"
 #include "src/base/alloc.h"
 #include "src/cli/command_line.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/copies/backup_keep.h"
 #include "src/depot/depot.h"
 
@@ -323,8 +324,9 @@ static int take_name(struct backup_target *t, struct errmsg *em)
 static int upload(struct backup_target *t, struct errmsg *em)
 {
     begin_upload(t);
-    int rc = part_file_copy(t->file, &t->upload->file);
+    int rc = part_file_copy(t->file, &t->upload->file, &progress_line);
 
+    progress_line_clear();
     if (rc < 0 && t->upload->rc == 0) {
         return errmsg_set(em, rc, "read %s", t->part);
     }
@@ -394,7 +396,7 @@ int backup_target_finish(struct backup_target *t, struct errmsg *em)
         return t->bucket != NULL ? finish_streamed_upload(t, em) : 0;
     }
     if (t->path == NULL && t->dir == NULL) {
-        rc = part_file_copy(t->file, stdout_file());
+        rc = part_file_copy(t->file, stdout_file(), &progress_line);
         return rc < 0 ? errmsg_set(em, rc, "write the backup to the pipe") : 0;
     }
     rc = vfs_sync_result(vfs_datasync(t->file));

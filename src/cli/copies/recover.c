@@ -18,6 +18,7 @@
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
 #include "src/cli/common/progress_line.h"
+#include "src/cli/copies/metered_reads.h"
 #include "src/cli/copies/new_member.h"
 #include "src/cli/copies/salvage_report.h"
 #include "src/cli/copies/service_dirs.h"
@@ -26,6 +27,8 @@
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"
 #include "wal/wal.h"
+
+#define READING "reading the old directory"
 
 /* --- finding the member to recover from --- */
 
@@ -133,8 +136,28 @@ static int read_undamaged(const struct old_member *old, const struct logger *lg,
                            "move the log from there to this path",
                            old->wal_dir);
     }
-    return offline_read(vfs_posix(), lg, old->wal_dir, old->snap_dir, true, s,
-                        em);
+    struct metered_reads reads;
+
+    metered_reads_init(&reads, READING);
+    int rc =
+        offline_read(&reads.fs, lg, old->wal_dir, old->snap_dir, true, s, em);
+
+    progress_line_clear();
+    return rc;
+}
+
+/* Read what is intact of the member's state. The caller releases *s, even after
+ * an error. */
+static int read_intact(const struct old_member *old, struct offline_state *s,
+                       struct errmsg *em)
+{
+    struct metered_reads reads;
+
+    metered_reads_init(&reads, READING);
+    int rc = offline_read_intact(&reads.fs, old->wal_dir, old->snap_dir, s, em);
+
+    progress_line_clear();
+    return rc;
 }
 
 /* Print the error in `em`, and then show what --salvage would save. We clear
@@ -151,8 +174,7 @@ static void offer_salvage(const struct command_line *l, bool has_member,
 
     buf_printf(&text, "raftexample recover: %s\n", em->text);
     em->text[0] = '\0';
-    if (offline_read_intact(vfs_posix(), old->wal_dir, old->snap_dir, &s,
-                            &why) < 0) {
+    if (read_intact(old, &s, &why) < 0) {
         buf_printf(&text, "%s\n", why.text);
     } else {
         if (roster_size(&s.roster) > 1) {
@@ -209,8 +231,7 @@ static int read_state(const struct command_line *l, const struct options *o,
                       struct errmsg *em)
 {
     if (l->salvage) {
-        return offline_read_intact(vfs_posix(), old->wal_dir, old->snap_dir, s,
-                                   em);
+        return read_intact(old, s, em);
     }
     int rc = read_undamaged(old, &command_logger, s, em);
 

@@ -229,10 +229,12 @@ static int write_snapshot(const struct source *s, struct errmsg *em)
         .term = position_of(s).term,
         .second = source_time(s),
         .needs_auth = s->backup.needs_auth,
+        .meter = &progress_line,
     };
     struct buf b = {0};
     int rc = etcd_snapshot_write(s->state.store, &db, path, em);
 
+    progress_line_clear();
     if (rc < 0) {
         return rc;
     }

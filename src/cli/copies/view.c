@@ -35,7 +35,7 @@
 struct view {
     struct server_fixed node;
     struct source source;     /* holds the requested state */
-    uint64_t sum;             /* checksum of the requested state */
+    uint64_t sum;             /* checksum of that state, for an archive */
     struct timeline timeline; /* the whole history */
     char token[2 * TOKEN_BYTES + 1];
 };
@@ -192,7 +192,9 @@ static int read_data(struct view *v, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    v->sum = sum_of(v->source.state.store, v->source.state.revision);
+    if (!v->source.is_backup) {
+        v->sum = sum_of(v->source.state.store, v->source.state.revision);
+    }
     if (v->source.is_backup) {
         kvstore_reset_settings(
             v->source.state.store); /* clear alarms, which could block reads */
