@@ -1,5 +1,5 @@
-/* See json_field.h. We build no tree, so every lookup parses the object
- * again. */
+/* See json_field.h. We build no tree. Even an index has only the fields at the
+ * top of its object. */
 
 #include "src/client/json_field.h"
 
@@ -50,34 +50,56 @@ bool json_field_is_true(struct bytes object, const char *name)
 
 uint64_t json_field_u64(struct bytes object, const char *name)
 {
-    struct bytes v = json_field(object, name);
-    uint64_t n = 0;
-
-    if (text_starts_with(v, "\"")) {
-        v = (struct bytes){v.data + 1, v.len - 2};
-    }
-    (void)text_get_u64(v, UINT64_MAX, &n);
-    return n;
+    return json_value_u64(json_field(object, name));
 }
 
 bool json_field_string(struct bytes object, const char *name, struct buf *out)
 {
+    return json_value_string(json_field(object, name), out);
+}
+
+char *json_field_text(struct bytes object, const char *name)
+{
+    return json_value_text(json_field(object, name));
+}
+
+void json_field_shown(struct bytes object, const char *name, char *out,
+                      size_t size)
+{
+    json_value_shown(json_field(object, name), out, size);
+}
+
+/* --- values --- */
+
+uint64_t json_value_u64(struct bytes value)
+{
+    uint64_t n = 0;
+
+    if (text_starts_with(value, "\"")) {
+        value = (struct bytes){value.data + 1, value.len - 2};
+    }
+    (void)text_get_u64(value, UINT64_MAX, &n);
+    return n;
+}
+
+bool json_value_string(struct bytes value, struct buf *out)
+{
     struct json_reader r;
     bool ok;
 
-    json_init(&r, json_field(object, name), NULL);
+    json_init(&r, value, NULL);
     ok = json_take_string(&r) == 0 &&
          buf_append(out, r.text.data, r.text.len) == 0;
     json_release(&r);
     return ok;
 }
 
-char *json_field_text(struct bytes object, const char *name)
+char *json_value_text(struct bytes value)
 {
     struct buf text = {0};
     struct buf shown = {0};
 
-    (void)json_field_string(object, name, &text);
+    (void)json_value_string(value, &text);
     text_put_shown(&shown, buf_bytes(&text));
     char *copy = xstrdup(buf_cstr(&shown));
 
@@ -86,14 +108,72 @@ char *json_field_text(struct bytes object, const char *name)
     return copy;
 }
 
-void json_field_shown(struct bytes object, const char *name, char *out,
-                      size_t size)
+void json_value_shown(struct bytes value, char *out, size_t size)
 {
-    char *text = json_field_text(object, name);
+    char *text = json_value_text(value);
 
     (void)snprintf(out, size, "%s", text);
     xfree(text);
 }
+
+/* --- indexes --- */
+
+struct json_index_entry {
+    size_t name_at; /* offset in json_index.names */
+    size_t name_len;
+    struct bytes value;
+};
+
+static int take_entry(struct json_reader *r, void *ctx)
+{
+    struct json_index *ix = ctx;
+    struct json_index_entry e = {ix->names.len, r->text.len, {0}};
+    int rc = buf_append(&ix->names, r->text.data, r->text.len);
+
+    rc = rc < 0 ? rc : take_value(r, &e.value);
+    if (rc == 0) {
+        ix->entries = xgrow(ix->entries, &ix->cap, ix->n + 1, sizeof(e));
+        ix->entries[ix->n++] = e;
+    }
+    return rc;
+}
+
+void json_index_read(struct bytes object, struct json_index *out)
+{
+    struct json_reader r;
+
+    *out = (struct json_index){0};
+    json_init(&r, object.len > 0 ? object : text_bytes(""), NULL);
+    if (json_take_items(&r, "{}", take_entry, out) != 0) {
+        json_index_release(out);
+    }
+    json_release(&r);
+}
+
+/* We search backwards, because the last of several equal names counts. */
+struct bytes json_index_find(const struct json_index *ix, const char *name)
+{
+    size_t len = strlen(name);
+
+    for (size_t i = ix->n; i > 0; i--) {
+        const struct json_index_entry *e = &ix->entries[i - 1];
+
+        if (e->name_len == len &&
+            (len == 0 || memcmp(ix->names.data + e->name_at, name, len) == 0)) {
+            return e->value;
+        }
+    }
+    return text_bytes("");
+}
+
+void json_index_release(struct json_index *ix)
+{
+    xfree(ix->entries);
+    buf_release(&ix->names);
+    *ix = (struct json_index){0};
+}
+
+/* --- arrays, and writing --- */
 
 bool json_field_take_item(struct bytes *array, struct bytes *out)
 {

@@ -32,6 +32,30 @@ char *json_field_text(struct bytes object, const char *name);
 void json_field_shown(struct bytes object, const char *name, char *out,
                       size_t size);
 
+/* These do the same for a value that you have already looked up. */
+uint64_t json_value_u64(struct bytes value);
+bool json_value_string(struct bytes value, struct buf *out);
+char *json_value_text(struct bytes value);
+void json_value_shown(struct bytes value, char *out, size_t size);
+
+/* Each of the lookups above parses the whole object. If you need many fields of
+ * a large one, make an index, which parses it once. A zeroed index is empty. */
+struct json_index {
+    struct json_index_entry *entries; /* owned */
+    size_t n;
+    size_t cap;
+    struct buf names; /* of all entries, decoded */
+};
+
+/* Index `object`, whose text must outlive *out. An invalid object has no
+ * fields. */
+void json_index_read(struct bytes object, struct json_index *out);
+
+/* Like json_field. */
+struct bytes json_index_find(const struct json_index *ix, const char *name);
+
+void json_index_release(struct json_index *ix);
+
 /* Iterate over a JSON array: store the next item in *out, and advance *array
  * past it. Returns false if no item is left. */
 bool json_field_take_item(struct bytes *array, struct bytes *out);

@@ -10,10 +10,20 @@
 #include "src/base/text.h"
 #include "src/client/json_field.h"
 
-/* The parts of a page that we need for each member. */
-struct page_parts {
-    struct bytes items; /* the array "members" */
-    bool is_asking;     /* the first answers of some members may still come */
+/* An object in the page's array "members". */
+struct page_item {
+    uint64_t id;
+    struct bytes text;
+    struct json_index fields;
+};
+
+/* A page and its items are long, because they contain whole statuses. So we
+ * parse each of them once. */
+struct page {
+    struct json_index fields;
+    struct page_item *items; /* owned */
+    size_t n_items;
+    bool is_asking; /* the first answers of some members may still come */
 };
 
 const char *survey_role_word(const char *role)
@@ -39,6 +49,40 @@ const char *survey_state_name(enum survey_state state)
 
 /* --- statuses in a page --- */
 
+static struct bytes field_of(const struct page *page, const char *name)
+{
+    return json_index_find(&page->fields, name);
+}
+
+static void read_page(struct bytes text, struct page *page)
+{
+    struct bytes item;
+    size_t cap = 0;
+
+    *page = (struct page){0};
+    json_index_read(text, &page->fields);
+    page->is_asking = text_is(field_of(page, "asking"), "true");
+    struct bytes items = field_of(page, "members");
+
+    while (page->n_items < MEMBERS_MAX && json_field_take_item(&items, &item)) {
+        struct page_item one = {.text = item};
+
+        json_index_read(item, &one.fields);
+        one.id = json_value_u64(json_index_find(&one.fields, "id"));
+        page->items = xgrow(page->items, &cap, page->n_items + 1, sizeof(one));
+        page->items[page->n_items++] = one;
+    }
+}
+
+static void release_page(struct page *page)
+{
+    for (size_t i = 0; i < page->n_items; i++) {
+        json_index_release(&page->items[i].fields);
+    }
+    xfree(page->items);
+    json_index_release(&page->fields);
+}
+
 /* Return whether the status in `item`, which is that of the peer `id`, is too
  * old to rely on. */
 static bool is_stale(struct bytes first, struct bytes ages, struct bytes item,
@@ -51,25 +95,24 @@ static bool is_stale(struct bytes first, struct bytes ages, struct bytes item,
            memmem(first.data, first.len, item.data, item.len) != NULL;
 }
 
-static void read_statuses(struct bytes first, struct bytes page,
+static void read_statuses(struct bytes first, const struct page *page,
                           struct survey *s)
 {
-    uint64_t own = json_field_u64(page, "id");
-    struct bytes items = json_field(page, "members");
-    struct bytes ages = json_field(page, "ages_ms");
-    struct bytes item;
+    uint64_t own = json_value_u64(field_of(page, "id"));
+    struct bytes ages = field_of(page, "ages_ms");
     struct buf text = {0};
     size_t cap = 0;
 
-    while (s->n_statuses < MEMBERS_MAX && json_field_take_item(&items, &item)) {
-        uint64_t id = json_field_u64(item, "id");
+    for (size_t i = 0; i < page->n_items; i++) {
+        const struct page_item *item = &page->items[i];
         struct node_status st;
 
         buf_reset(&text);
-        if (id == own || !is_stale(first, ages, item, id)) {
-            (void)json_field_string(item, "status", &text);
+        if (item->id == own || !is_stale(first, ages, item->text, item->id)) {
+            (void)json_value_string(json_index_find(&item->fields, "status"),
+                                    &text);
         }
-        if (client_read_status(buf_bytes(&text), &st) && st.id == id) {
+        if (client_read_status(buf_bytes(&text), &st) && st.id == item->id) {
             s->statuses =
                 xgrow(s->statuses, &cap, s->n_statuses + 1, sizeof(st));
             s->statuses[s->n_statuses++] = st;
@@ -131,7 +174,7 @@ static bool has_changed_since_leader(const struct survey *s)
 
 /* --- nodes that wait --- */
 
-static enum survey_cause read_cause(struct bytes object)
+static enum survey_cause read_cause(struct bytes word)
 {
     static const char *const words[] = {
         [SURVEY_FOR_SEAT] = "\"seat\"",
@@ -139,7 +182,6 @@ static enum survey_cause read_cause(struct bytes object)
         [SURVEY_FOR_LEADER] = "\"leader\"",
         [SURVEY_FOR_VOTE] = "\"vote\"",
     };
-    struct bytes word = json_field(object, "cause");
 
     for (size_t i = SURVEY_FOR_SEAT; i < ARRAY_LEN(words); i++) {
         if (text_is(word, words[i])) {
@@ -150,15 +192,16 @@ static enum survey_cause read_cause(struct bytes object)
 }
 
 /* `reason` is the name of the field that has the node's explanation. */
-static struct survey_wait read_wait(struct bytes object, const char *reason)
+static struct survey_wait read_wait(const struct json_index *ix,
+                                    const char *reason)
 {
-    uint64_t total = json_field_u64(object, "transfer_bytes");
+    uint64_t total = json_value_u64(json_index_find(ix, "transfer_bytes"));
+    uint64_t done = json_value_u64(json_index_find(ix, "transferred"));
 
     return (struct survey_wait){
-        .reason = json_field_text(object, reason),
-        .cause = read_cause(object),
-        .progress = {min_u64(json_field_u64(object, "transferred"), total),
-                     total},
+        .reason = json_value_text(json_index_find(ix, reason)),
+        .cause = read_cause(json_index_find(ix, "cause")),
+        .progress = {min_u64(done, total), total},
     };
 }
 
@@ -174,15 +217,18 @@ static void add_listed(struct survey *s, struct survey_node node)
     s->listed[s->n_listed++] = node;
 }
 
-static void read_listed(struct bytes page, struct survey *s)
+static void read_listed(struct bytes items, struct survey *s)
 {
-    struct bytes items = json_field(page, "listed");
     struct bytes item;
 
     while (s->n_listed < MEMBERS_MAX && json_field_take_item(&items, &item)) {
+        struct json_index ix;
+
+        json_index_read(item, &ix);
         add_listed(s, (struct survey_node){json_field_text(item, "name"),
                                            json_field_text(item, "url"),
-                                           read_wait(item, "waits_for")});
+                                           read_wait(&ix, "waits_for")});
+        json_index_release(&ix);
     }
 }
 
@@ -212,17 +258,18 @@ void survey_add_listed(struct survey *s, const struct survey *other)
 
 /* --- state of each member --- */
 
-/* Return the JSON object for member `id` in `items`, or an empty value. */
-static struct bytes find_item(struct bytes items, uint64_t id)
+/* Return the fields of the page's item for member `id`. They are empty if there
+ * is no such item. */
+static const struct json_index *find_item(const struct page *page, uint64_t id)
 {
-    struct bytes item;
+    static const struct json_index none;
 
-    while (json_field_take_item(&items, &item)) {
-        if (json_field_u64(item, "id") == id) {
-            return item;
+    for (size_t i = 0; i < page->n_items; i++) {
+        if (page->items[i].id == id) {
+            return &page->items[i].fields;
         }
     }
-    return text_bytes("");
+    return &none;
 }
 
 /* Return whether the member gets a vote as soon as it has caught up. */
@@ -235,17 +282,17 @@ static bool is_new(const struct survey_member *m)
  * page. */
 static struct survey_wait wait_of(const struct survey *s,
                                   const struct survey_member *m,
-                                  struct bytes item)
+                                  const struct json_index *item)
 {
     const struct survey_node *node = survey_find_listed(s, m->listed.url);
 
     if (m->status != NULL) {
-        return read_wait(buf_bytes(&m->status->json), "waits_for");
+        return read_wait(&m->status->fields, "waits_for");
     }
     /* The asked member may not have polled a node that has just started, or was
      * just added. It may still have heard from it as a node of --members. */
     if (node != NULL && (is_new(m) || node->wait.cause == SURVEY_FOR_SEAT) &&
-        json_field(item, "waits_for").len == 0) {
+        json_index_find(item, "waits_for").len == 0) {
         return copy_wait(node->wait);
     }
     return read_wait(item, "waits_for");
@@ -278,14 +325,14 @@ static bool is_joining(const struct survey *s, const struct survey_member *m)
 /* Return whether the page has a status of this member that we did not read,
  * because it is stale. */
 static bool has_stale_status(const struct survey *s, uint64_t id,
-                             struct bytes item)
+                             const struct json_index *item)
 {
     for (size_t i = 0; i < s->n_statuses; i++) {
         if (s->statuses[i].id == id) {
             return false;
         }
     }
-    return text_starts_with(json_field(item, "status"), "\"");
+    return text_starts_with(json_index_find(item, "status"), "\"");
 }
 
 /* Return the state of a member for which we have no current status. */
@@ -347,11 +394,11 @@ static enum survey_state state_of_answering(const struct survey *s,
     return m->status->is_healthy ? SURVEY_UP : SURVEY_UNHEALTHY;
 }
 
-static void add_member(struct survey *s, const struct page_parts *page,
+static void add_member(struct survey *s, const struct page *page,
                        const struct listed_member *listed, uint64_t leader)
 {
     struct survey_member *m = &s->members[s->n_members++];
-    struct bytes item = find_item(page->items, listed->id);
+    const struct json_index *item = find_item(page, listed->id);
     bool is_old = has_stale_status(s, listed->id, item);
 
     m->listed = *listed;
@@ -373,10 +420,9 @@ static void add_member(struct survey *s, const struct page_parts *page,
 
 /* Fill in s->members. We take the details of each from the leader if we can,
  * because only the leader knows who has caught up. */
-static void add_members(struct survey *s, struct bytes page, uint64_t leader)
+static void add_members(struct survey *s, const struct page *page,
+                        uint64_t leader)
 {
-    const struct page_parts parts = {json_field(page, "members"),
-                                     json_field_is_true(page, "asking")};
     const struct node_status *newest =
         s->leader == NULL || s->is_changing ? s->own : s->leader;
 
@@ -386,7 +432,7 @@ static void add_members(struct survey *s, struct bytes page, uint64_t leader)
         const struct listed_member *better =
             s->is_changing ? node_status_find(s->leader, listed->id) : NULL;
 
-        add_member(s, &parts, better != NULL ? better : listed, leader);
+        add_member(s, page, better != NULL ? better : listed, leader);
     }
     s->spare -= s->n_voters / 2 + 1;
 }
@@ -425,15 +471,16 @@ static enum survey_restart restart_of(const struct survey *s,
 
 /* --- the whole survey --- */
 
-bool survey_read(struct bytes first, struct bytes page, struct survey *s)
+static bool evaluate(struct bytes first, const struct page *page,
+                     struct survey *s)
 {
     *s = (struct survey){
-        .wait = read_wait(page, "message"),
-        .is_complete = !json_field_is_true(page, "asking_listed"),
+        .wait = read_wait(&page->fields, "message"),
+        .is_complete = !text_is(field_of(page, "asking_listed"), "true"),
     };
-    read_listed(page, s);
+    read_listed(field_of(page, "listed"), s);
     read_statuses(first, page, s);
-    s->own = status_of(s, json_field_u64(page, "id"));
+    s->own = status_of(s, json_value_u64(field_of(page, "id")));
     if (s->own == NULL) {
         return false;
     }
@@ -443,14 +490,25 @@ bool survey_read(struct bytes first, struct bytes page, struct survey *s)
     s->leader = named != NULL && named->leader == leader ? named : NULL;
     s->is_changing = has_changed_since_leader(s);
     s->is_complete &= !s->is_changing;
-    if (json_field(page, "protection").len > 0) {
-        s->port_flags = json_field_text(page, "protection");
+    if (field_of(page, "protection").len > 0) {
+        s->port_flags = json_value_text(field_of(page, "protection"));
     }
     add_members(s, page, leader);
     for (size_t i = 0; i < s->n_members; i++) {
         s->members[i].restart = restart_of(s, &s->members[i]);
     }
     return true;
+}
+
+bool survey_read(struct bytes first, struct bytes page, struct survey *s)
+{
+    struct page parsed;
+
+    read_page(page, &parsed);
+    bool has_own = evaluate(first, &parsed, s);
+
+    release_page(&parsed);
+    return has_own;
 }
 
 const struct survey_member *survey_find(const struct survey *s, uint64_t id)

@@ -194,7 +194,7 @@ static char *choose_url(const struct survey *s, const char *url)
     }
     return st == s->own && url != NULL
                ? xstrdup(url)
-               : json_field_text(buf_bytes(&st->json), "client_url");
+               : json_value_text(node_status_field(st, "client_url"));
 }
 
 static void advise_changes(const struct survey *s, const char *asked,

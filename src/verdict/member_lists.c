@@ -13,7 +13,7 @@ struct seat_list member_lists_read(const struct node_status *st)
     struct buf text = {0};
     struct buf shown = {0};
 
-    if (st != NULL && json_field_string(buf_bytes(&st->json), "list", &text)) {
+    if (st != NULL && json_value_string(node_status_field(st, "list"), &text)) {
         text_put_shown(&shown, buf_bytes(&text));
         if (seat_list_parse(buf_cstr(&shown), &list, NULL) < 0) {
             ASSERT(list.n == 0);

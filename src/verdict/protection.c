@@ -43,10 +43,11 @@ static void take_newer(struct reported_time *newest, struct bytes times,
     }
 }
 
-static void add_member(struct protection_report *r, struct bytes status)
+static void add_member(struct protection_report *r,
+                       const struct node_status *st)
 {
-    struct bytes times = json_field(status, "protection");
-    struct bytes archive = json_field(status, "archive");
+    struct bytes times = node_status_field(st, "protection");
+    struct bytes archive = node_status_field(st, "archive");
 
     take_newer(&r->backup, times, "last_backup");
     take_newer(&r->archived, times, "archived_until");
@@ -129,7 +130,7 @@ void verdict_judge_protection(const struct survey *s,
 
     for (size_t i = 0; i < s->n_members; i++) {
         if (s->members[i].status != NULL) {
-            add_member(&r, buf_bytes(&s->members[i].status->json));
+            add_member(&r, s->members[i].status);
         }
     }
     p->has_archive = r.n_archives > 0;

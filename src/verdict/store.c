@@ -92,12 +92,11 @@ static void put_share(struct verdict_store *store, uint64_t n_keys)
 
 void verdict_judge_store(const struct survey *s, struct verdict *v)
 {
-    struct bytes own = buf_bytes(&s->own->json);
     struct verdict_store *store = &v->store;
 
-    store->bytes = json_field_u64(own, "data_bytes");
-    store->limit = json_field_u64(own, "data_limit");
-    put_share(store, json_field_u64(own, "keys"));
+    store->bytes = json_value_u64(node_status_field(s->own, "data_bytes"));
+    store->limit = json_value_u64(node_status_field(s->own, "data_limit"));
+    put_share(store, json_value_u64(node_status_field(s->own, "keys")));
 
     struct shortage lack = find_shortage(s, store);
 

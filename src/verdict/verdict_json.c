@@ -36,7 +36,7 @@ static void put_progress(struct buf *b, struct survey_progress p)
 /* Append the fields that only the member itself can tell us. */
 static void put_own_words(struct buf *b, const struct node_status *st)
 {
-    char *url = json_field_text(buf_bytes(&st->json), "client_url");
+    char *url = json_value_text(node_status_field(st, "client_url"));
 
     put_string(b, "version", text_bytes(st->version));
     if (url[0] != '\0') {

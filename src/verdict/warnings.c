@@ -14,9 +14,8 @@
 /* Return the array of a member's warnings, which is empty without a status. */
 static struct bytes warnings_of(const struct survey_member *m)
 {
-    return m->status == NULL
-               ? text_bytes("")
-               : json_field(buf_bytes(&m->status->json), "warning_details");
+    return m->status == NULL ? text_bytes("")
+                             : node_status_field(m->status, "warning_details");
 }
 
 static bool has_item(struct bytes array, struct bytes wanted)

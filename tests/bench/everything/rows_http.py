@@ -243,8 +243,9 @@ page_row("page: HTML of the keys", b"/", {"Accept": "text/html"}, b"<script")
 page_row("page: HTML of the cluster", b"/?cluster", {"Accept": "text/html"}, b"<script")
 page_row("page: who is logged in", b"/", {"Accept": "application/vnd.raftexample.identity+json"}, b"root",
          needs="secret")
-page_row("page: state of the cluster", b"/", {"Accept": "application/vnd.raftexample.cluster+json"}, b"members",
-         stores="small large")
+# The page of release 0.8 has no verdict, so it is not the same job.
+page_row("page: state of the cluster", b"/", {"Accept": "application/vnd.raftexample.cluster+json"}, b"verdict",
+         stores="small large", needs="secret")
 page_row("page: times of changes", b"/times", {"Accept": "application/json"}, b"oldest")
 page_row("page: subfolders", b"/", LIST | IN_KEYS | {"X-Delimiter": "/"}, KEYS + b"0000/", n=20)
 page_row("page: 500 names", b"/v3/kv/range", {}, b"kvs", NAMES)
