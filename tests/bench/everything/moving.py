@@ -26,6 +26,10 @@ SAVE = Way(1, 1)  # from a node to a file
 WRITE = Way(3, 3)  # to the leader and its two followers, and into their logs
 COPY = Way(0, 1)  # from a file to a file
 
+# READ and WRITE without the client's end of the connection, for rows whose client is Python.
+ANSWERED = Way(0.5, 0)
+STORED = Way(2.5, 3)
+
 
 def price_of(move):
     """Return the processor time for each byte. Other programs can only add to it."""

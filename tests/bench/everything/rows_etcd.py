@@ -4,7 +4,7 @@ also through a WebSocket."""
 import itertools
 
 from everything.interfaces import Gateway, GrpcApi, WebSocket
-from everything.moving import READ, WRITE
+from everything.moving import ANSWERED, STORED
 from everything.row import row
 from everything.rows_cluster import follower_id, new_peer_url
 from everything.stores import KEYS, WORK, end_of
@@ -45,7 +45,7 @@ def put_of(stage, i):
 @api_row("put", "large random", writes=True, etcd=True)
 def put(stage, api):
     n = len(numbers(stage))
-    with stage.measured(n, n * stage.store.item_bytes, WRITE):
+    with stage.measured(n, n * stage.store.item_bytes, STORED):
         api.many("KV/Put", (put_of(stage, i) for i in range(n)))
     assert stage.count(WORK) == n
 
@@ -53,21 +53,21 @@ def put(stage, api):
 @api_row("range of one key", "large random", etcd=True)
 def get(stage, api):
     n = len(numbers(stage))
-    with stage.measured(n, n * stage.store.item_bytes, READ):
+    with stage.measured(n, n * stage.store.item_bytes, ANSWERED):
         answers = api.many("KV/Range", ({"1 key": stage.store.key(i)} for i in range(n)))
     assert sum(answer.count("2 kvs") for answer in answers) == n
 
 
 @api_row("range of all keys", "large random", etcd=True)
 def get_all(stage, api):
-    with stage.measured(1, stage.store.bytes, READ):
+    with stage.measured(1, stage.store.bytes, ANSWERED):
         answer = api.long("KV/Range", ALL_KEYS)
     assert answer.count("2 kvs") == stage.store.n
 
 
 @api_row("stream of all keys", "large random", [GrpcApi])
 def stream_all(stage, api):
-    with stage.measured(1, stage.store.bytes, READ):
+    with stage.measured(1, stage.store.bytes, ANSWERED):
         parts = list(api.stream("KV/RangeStream", [ALL_KEYS]))
     assert sum(part.part("1 range_response").count("2 kvs") for part in parts) == stage.store.n
 
@@ -91,7 +91,7 @@ def transactions(stage, size):
 @api_row("transaction of 10 keys", "large random", writes=True, etcd=True)
 def transaction(stage, api):
     txns = transactions(stage, 10)
-    with stage.measured(len(txns), 10 * len(txns) * stage.store.item_bytes, WRITE):
+    with stage.measured(len(txns), 10 * len(txns) * stage.store.item_bytes, STORED):
         api.many("KV/Txn", txns)
     assert stage.count(WORK) == 10 * len(txns)
 
@@ -99,7 +99,7 @@ def transaction(stage, api):
 @api_row("checked transaction of 1,000 keys", "large", writes=True, needs="import DIR")
 def large_transaction(stage, api):
     txns = transactions(stage, 1000)
-    with stage.measured(len(txns), 1000 * len(txns) * stage.store.item_bytes, WRITE):
+    with stage.measured(len(txns), 1000 * len(txns) * stage.store.item_bytes, STORED):
         api.many("KV/CheckLargeTxn", txns)
         api.many("KV/LargeTxn", txns)
     assert stage.count(WORK) == 1000 * len(txns)
@@ -118,7 +118,7 @@ def compact(stage, api):
 @api_row("watch of past changes", "large random", STREAMS)
 def watch(stage, api):
     left = stage.store.n
-    with stage.measured(1, stage.store.bytes, READ):
+    with stage.measured(1, stage.store.bytes, ANSWERED):
         answers = api.stream("Watch/Watch", [{"1 create_request": ALL_KEYS | {"3 start_revision": 2}}])
         while left > 0:
             left -= next(answers).count("11 events")
@@ -235,7 +235,7 @@ def defragment(stage, api):
 
 
 def snapshot(stage, api, method):
-    with stage.measured(1, stage.store.bytes, READ):
+    with stage.measured(1, stage.store.bytes, ANSWERED):
         parts = list(api.stream(method, [{}]))
     assert sum(len(part.bytes("3 blob")) for part in parts) > stage.store.bytes // 3
 

@@ -6,7 +6,7 @@ import resource
 import wire
 from cluster import http
 from everything.interfaces import Http
-from everything.moving import READ, WRITE
+from everything.moving import ANSWERED, STORED
 from everything.row import row
 from everything.rows_cluster import new_peer_url
 from everything.rows_etcd import ALL_KEYS, FEW, numbers
@@ -27,7 +27,7 @@ def client(stage, user="app"):
 
 def put_keys(stage, headers, status=204):
     c, store, n = client(stage), stage.store, len(numbers(stage))
-    with stage.measured(n, n * store.item_bytes, WRITE):
+    with stage.measured(n, n * store.item_bytes, STORED):
         c.many("PUT", ((store.key(i, WORK), headers, store.value(i)) for i in range(n)), status)
     stage.cluster.wait(lambda: stage.count(WORK) == n, "all keys")
 
@@ -54,7 +54,7 @@ def put_without_waiting(stage):
 
 def get_keys(c, stage, method, headers):
     store, n = stage.store, len(numbers(stage))
-    with stage.measured(n, n * store.item_bytes if method == "GET" else 0, READ):
+    with stage.measured(n, n * store.item_bytes if method == "GET" else 0, ANSWERED):
         answers = c.many(method, ((store.key(i), headers, None) for i in range(n)))
     assert answers[-1].body == (store.value(n - 1) if method == "GET" else b"")
 
@@ -127,7 +127,7 @@ def put_after_cut(stage):
 
 # --- many keys ---------------------------------------------------------------------
 
-def read_lines(stage, c, method, path, headers, n, moves=0, way=READ):
+def read_lines(stage, c, method, path, headers, n, moves=0, way=ANSWERED):
     with stage.measured(1, moves, way):
         lines = c.open(method, path, headers).read()
     assert lines.count(b"\n") == n, lines[-1000:]
@@ -142,7 +142,7 @@ def list_keys(stage):
 def list_pages(stage):
     c, store = client(stage), stage.store
     firsts = range(0, store.n - 100, 100)
-    with stage.measured(len(firsts), 100 * len(firsts) * store.item_bytes, READ):
+    with stage.measured(len(firsts), 100 * len(firsts) * store.item_bytes, ANSWERED):
         pages = c.many("GET", ((KEYS, LIST | {"X-Limit": 100, "X-After": store.key(i).decode()}, None) for i in firsts))
     assert all(page.body.count(b"\n") == 100 for page in pages)
 
@@ -155,7 +155,7 @@ def changes(stage):
 
 def watch(stage, headers):
     c, n = client(stage), 0
-    with stage.measured(1, stage.store.bytes, READ):
+    with stage.measured(1, stage.store.bytes, ANSWERED):
         events, end = c.open("GET", KEYS, WATCH | headers), b""
         while b"event: synced" not in end:
             piece = events.read1(1 << 20)
@@ -188,7 +188,7 @@ def delete_folder(stage):
 def undo(stage):
     c, before = client(stage), stage.revision()
     read_lines(stage, c, "POST", KEYS, {"X-Undo-To": before, "X-Longer-Names": "true"},
-               stage.store.n // 2, delete_half(stage), WRITE)
+               stage.store.n // 2, delete_half(stage), STORED)
 
 
 @row("http: undo by an author", "large", writes=True)

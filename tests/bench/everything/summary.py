@@ -12,8 +12,9 @@ LEGEND = """\
 n is the number of commands or requests in a row, and the times are those of one. CPU is user and
 system time: of the command, of all nodes together, and their sum. MB is the peak memory of the
 command, and of the largest node. "bytes" is the CPU time for just moving the keys and values through
-TLS and into files. "ratio" divides our sum by that cost in our own line, and by the other's sum in
-theirs. Requests come from Python, whose CPU time is left out, but which limits the elapsed time."""
+TLS and into files, without the fixed costs of a process or a request. "ratio" divides our sum by that
+time in our own line, and by the other's sum in theirs. Requests come from Python, whose CPU time is
+left out, but which limits the elapsed time."""
 
 COLUMNS = "%-52s %-14s %6s" + " %9s" * 4 + " %7s" * 2 + " %9s %7s"
 
