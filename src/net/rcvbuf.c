@@ -9,8 +9,8 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
-/* We check the size of a buffer after reading this much, or half of the buffer
- * if that is less. The socket then counts as busy for BUSY_MS. */
+/* We check the size of a buffer after reading this much, or a quarter of the
+ * buffer if that is less. The socket then counts as busy for BUSY_MS. */
 #define CHECK_BYTES (64 * KiB)
 #define BUSY_MS     1000
 
@@ -26,6 +26,10 @@
  * and can absorb a sender's first burst. With a smaller buffer, packets may be
  * lost before we can grow it, and the sender then speeds up only slowly. */
 #define READY_BYTES (128 * KiB)
+
+/* A sender counts as distant from this round trip on. With the smallest buffer,
+ * a nearer one can still send about 10 MB/s. */
+#define DISTANT_US 1000
 
 /* This option was added in Linux 5.14, and older C libraries do not define
  * it. */
@@ -58,6 +62,32 @@ static size_t unread_bytes(int fd)
     return ioctl(fd, FIONREAD, &n) == 0 ? (size_t)n : 0;
 }
 
+/* Stop the kernel's autotuning of the buffer, or allow it again. Returns false
+ * if the kernel cannot do that. */
+static bool set_lock(int fd, bool is_locked)
+{
+#ifdef __linux__
+    int n = is_locked ? LOCK_RECEIVE_BUFFER : 0;
+
+    return setsockopt(fd, SOL_SOCKET, SO_BUF_LOCK, &n, sizeof(n)) == 0;
+#else
+    (void)fd;
+    (void)is_locked;
+    return false;
+#endif
+}
+
+/* Offer no larger window from now on. Earlier offers stay valid. */
+static void limit_window(int fd, size_t bytes)
+{
+#ifdef __linux__
+    set_option(fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, bytes);
+#else
+    (void)fd;
+    (void)bytes;
+#endif
+}
+
 /* Set the size of the socket's receive buffer.
  *
  * Linux caps SO_RCVBUF at net.core.rmem_max, and then doubles it. The cap is
@@ -70,14 +100,11 @@ static void set_kernel_size(int fd, size_t size)
 #ifdef __linux__
     set_option(fd, SOL_SOCKET, SO_RCVBUF, size / 2);
     if (kernel_size(fd) < size) {
-        set_option(fd, SOL_SOCKET, SO_BUF_LOCK, 0);
+        (void)set_lock(fd, false);
         set_option(fd, SOL_SOCKET, SO_RCVLOWAT, size / 2);
         set_option(fd, SOL_SOCKET, SO_RCVLOWAT, 1);
-        set_option(fd, SOL_SOCKET, SO_BUF_LOCK, LOCK_RECEIVE_BUFFER);
+        (void)set_lock(fd, true);
     }
-    /* The kernel does not adjust its maximum window to the new buffer size, so
-     * we set that too. */
-    set_option(fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, size);
 #else
     set_option(fd, SOL_SOCKET, SO_RCVBUF, size);
 #endif
@@ -97,6 +124,39 @@ static size_t offered_window(int fd, size_t size)
 #endif
     (void)fd;
     return size;
+}
+
+/* Call this right after the handshake. Later, the kernel's estimate includes
+ * the time for which the other end delays its acknowledgements. */
+static bool has_long_round_trip(int fd)
+{
+#ifdef __linux__
+    struct tcp_info info;
+    socklen_t len = sizeof(info);
+
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0) {
+        return info.tcpi_rtt >= DISTANT_US;
+    }
+#endif
+    (void)fd;
+    return true;
+}
+
+/* The buffer has to be unlocked during the handshake. Otherwise the kernel
+ * would choose a window scale with which it could never grow beyond 64 KiB. So
+ * we first make sure that this kernel knows the option. */
+void rcvbuf_listen(int fd)
+{
+#ifdef __linux__
+    int n;
+    socklen_t len = sizeof(n);
+
+    if (getsockopt(fd, SOL_SOCKET, SO_BUF_LOCK, &n, &len) == 0) {
+        set_option(fd, SOL_SOCKET, SO_RCVBUF, RCVBUF_MIN / 2);
+        (void)set_lock(fd, false);
+    }
+#endif
+    (void)fd;
 }
 
 /* --- one buffer --- */
@@ -121,22 +181,54 @@ static void record_size(struct rcvbuf *r, size_t size)
     }
 }
 
+/* Return an upper bound for the bytes that we have not read yet, or that the
+ * sender may send without asking again. */
+static size_t coming_bytes(const struct rcvbuf *r)
+{
+    size_t now = unread_bytes(r->fd) + offered_window(r->fd, r->size);
+
+    return min_size(max_size(now, r->promised), r->size);
+}
+
 /* Change the buffer's size, and update our estimate of how much incoming data
  * will not fit. We assume that half of a buffer holds data, and the rest is the
  * kernel's overhead. */
 static void resize_buffer(struct rcvbuf *r, size_t size)
 {
     if (size < r->size) {
-        size_t coming = unread_bytes(r->fd) + offered_window(r->fd, r->size);
-
-        r->excess = max_size(r->excess,
-                             bytes_beyond(min_size(coming, r->size), size / 2));
+        r->excess =
+            max_size(r->excess, bytes_beyond(coming_bytes(r), size / 2));
     } else {
         r->excess = bytes_beyond(r->excess, (size - r->size) / 2);
     }
     set_kernel_size(r->fd, size);
+    /* The kernel does not adjust its maximum window to the new buffer size. */
+    limit_window(r->fd, size);
     r->is_fixed = true;
     record_size(r, size);
+}
+
+/* Keep the kernel from growing the buffer any further. */
+static void fix_size(struct rcvbuf *r)
+{
+    r->is_fixed = r->is_fixed || set_lock(r->fd, true);
+    if (!r->is_fixed) {
+        resize_buffer(r, r->size);
+    }
+}
+
+/* Move the buffer toward the smaller `size`, as far as it then still holds all
+ * that we have offered to take. Call this again after reading more. */
+static void shrink_gently(struct rcvbuf *r, size_t size)
+{
+    r->promised = coming_bytes(r);
+    size_t needed = max_size(size, 2 * r->promised);
+
+    if (needed < r->size) {
+        resize_buffer(r, needed);
+    }
+    fix_size(r);
+    limit_window(r->fd, size / 2);
 }
 
 /* --- the pool --- */
@@ -242,6 +334,8 @@ void rcvbuf_join(struct rcvbuf *r, struct rcvbuf_pool *p, int fd,
     list_init(&r->node);
     p->n_sockets++;
     record_size(r, kernel_size(fd));
+    r->is_distant = has_long_round_trip(fd);
+    r->is_new = r->is_fixed = r->size <= RCVBUF_MIN && set_lock(fd, true);
     keep_limit(p, now_ms);
 }
 
@@ -253,6 +347,26 @@ void rcvbuf_leave(struct rcvbuf *r)
         r->pool->n_paused -= r->held > 0;
         *r = (struct rcvbuf){0};
     }
+}
+
+/* Return whether half of the pool stays free if `r` has a buffer of `size`. */
+static bool leaves_reserve(const struct rcvbuf *r, size_t size)
+{
+    const struct rcvbuf_pool *p = r->pool;
+
+    return p->used - r->pooled + bytes_beyond(size, RCVBUF_MIN) <= p->limit / 2;
+}
+
+static void grow_buffer(struct rcvbuf *r, size_t size)
+{
+    resize_buffer(r, size);
+    /* From here on, the kernel knows better what the link needs. That only
+     * works the first time, because it never grows a buffer twice for the same
+     * rate. */
+    if (r->is_new && leaves_reserve(r, GROWTH * size)) {
+        r->is_fixed = !set_lock(r->fd, false);
+    }
+    r->is_new = false;
 }
 
 /* The socket is busy, so move its buffer size toward busy_share. That value
@@ -271,11 +385,15 @@ static void adapt(struct rcvbuf *r, uint64_t now_ms)
     }
     size_t grown = min_size(max_size(GROWTH * r->size, GROWN_MIN),
                             min_size(p->busy_share, GROWN_MAX));
+    size_t shrunk = max_size(p->busy_share, GROWN_MIN);
 
-    if (r->size / 3 * 2 > p->busy_share) {
-        resize_buffer(r, p->busy_share);
-    } else if (r->is_fixed && grown / 3 * 2 > r->size) {
-        resize_buffer(r, grown);
+    if (r->size / 3 * 2 > shrunk) {
+        shrink_gently(r, shrunk);
+    } else if (!r->is_fixed && !leaves_reserve(r, r->size)) {
+        fix_size(r);
+    } else if (r->is_fixed && grown / 3 * 2 > r->size &&
+               (r->is_distant || leaves_reserve(r, grown))) {
+        grow_buffer(r, grown);
     }
 }
 
@@ -285,11 +403,18 @@ void rcvbuf_on_read(struct rcvbuf *r, size_t n, uint64_t now_ms)
         return;
     }
     r->excess = bytes_beyond(r->excess, n);
+    r->promised = bytes_beyond(r->promised, n);
+    /* A trickle of small requests needs no larger buffer, however long it
+     * lasts. */
+    if (r->is_new && now_ms >= r->recount_ms) {
+        r->received = 0;
+        r->recount_ms = now_ms + BUSY_MS;
+    }
     r->received += n;
     if (r->pooled > 0) {
         list_move_back(&r->pool->large, &r->node);
     }
-    if (r->received >= min_size(r->size / 2, CHECK_BYTES)) {
+    if (r->received >= min_size(r->size / 4, CHECK_BYTES)) {
         adapt(r, now_ms);
     }
 }
