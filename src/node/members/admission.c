@@ -33,6 +33,8 @@ static void ask_for_comparison(const struct raftnode *rn, struct admission *a)
 {
     a->state = ADMISSION_UNCOMPARED;
     a->since = rn->now;
+    a->first_call = 0;
+    a->heartbeat.term = 0;
 }
 
 static void hear(const struct raftnode *rn, struct admission *a)
@@ -70,6 +72,7 @@ void members_report_hello(struct raftnode *rn, const struct hello *h)
     struct kept_indexes kept = rollback_read_hello(rn, h);
     struct admission *a = find(rn, h->id);
 
+    greeting_on_hello(rn, h);
     if (rn->cfg.seat.list == 0 || h->list == 0) {
         if (a != NULL) {
             forget_peer(rn, a); /* the peer was restarted without --members */
@@ -96,6 +99,31 @@ void members_report_hello(struct raftnode *rn, const struct hello *h)
     }
 }
 
+void admission_set_first_call(struct raftnode *rn, uint64_t id, uint64_t call)
+{
+    struct admission *a = find(rn, id);
+
+    ASSERT(a != NULL);
+    a->first_call = call;
+}
+
+/* Process the heartbeat that we have held, unless the next one is overdue. In
+ * that case its sender may no longer lead. */
+static void release_heartbeat(struct raftnode *rn, const struct admission *a)
+{
+    const struct held_heartbeat *h = &a->heartbeat;
+
+    if (h->term != 0 && rn->now - h->at <= (uint64_t)rn->cfg.heartbeat_ticks) {
+        (void)raftnode_step(rn, &(struct raft_message){
+                                    .type = RAFT_MSG_HEARTBEAT,
+                                    .from = a->id,
+                                    .to = rn->id,
+                                    .term = h->term,
+                                    .commit = h->commit,
+                                });
+    }
+}
+
 void admission_decide(struct raftnode *rn, uint64_t id, bool is_on_one_line)
 {
     struct admission *a = find(rn, id);
@@ -108,6 +136,8 @@ void admission_decide(struct raftnode *rn, uint64_t id, bool is_on_one_line)
     ASSERT(a->state == ADMISSION_UNCOMPARED);
     a->state = ADMISSION_ADMITTED;
     rollback_check(rn, id, a->kept);
+    greeting_plan(rn, id);
+    release_heartbeat(rn, a);
 }
 
 /* --- messages and ticks --- */
@@ -123,6 +153,10 @@ bool admission_screen(struct raftnode *rn, const struct raft_message *m)
 
     if (a != NULL) {
         hear(rn, a);
+    }
+    if (a != NULL && a->state == ADMISSION_UNCOMPARED &&
+        m->type == RAFT_MSG_HEARTBEAT) {
+        a->heartbeat = (struct held_heartbeat){m->term, m->commit, rn->now};
     }
     if ((m->type == RAFT_MSG_PRE_VOTE || m->type == RAFT_MSG_VOTE) &&
         m->index < rn->members->vote_index_min) {

@@ -15,9 +15,10 @@
  *                           follow another leader meanwhile
  *   ABSENT      UNCOMPARED  the peer sends something again
  *
- * Dropping messages does no harm, because Raft repeats them. Peers that run
- * without --members send no reports that we could compare, so we always listen
- * to them. */
+ * Dropping messages does no harm, because Raft repeats them. We only hold on to
+ * the last heartbeat, so that a node that has just started need not wait for
+ * the next one to learn who leads. Peers that run without --members send no
+ * reports that we could compare, so we always listen to them. */
 
 #ifndef SRC_NODE_MEMBERS_ADMISSION_H
 #define SRC_NODE_MEMBERS_ADMISSION_H
@@ -40,6 +41,13 @@ struct kept_indexes {
     uint64_t ours; /* highest index that the peer has seen us report */
 };
 
+/* A heartbeat that arrived before its sender was admitted. */
+struct held_heartbeat {
+    uint64_t term; /* 0 if there is none */
+    uint64_t commit;
+    uint64_t at; /* tick at which it arrived */
+};
+
 struct admission {
     uint64_t id;
     uint64_t process;
@@ -47,6 +55,10 @@ struct admission {
     uint64_t since;    /* tick at which the state last became UNCOMPARED */
     uint64_t heard_at; /* tick of the peer's last hello or message */
     struct kept_indexes kept;
+    /* See admission_set_first_call. We reset this to 0 whenever the state
+     * becomes UNCOMPARED. */
+    uint64_t first_call;
+    struct held_heartbeat heartbeat;
 };
 
 /* Iterate over our records of peers. Returns record number `i`, or NULL if
@@ -55,6 +67,11 @@ const struct admission *admission_at(const struct raftnode *rn, size_t i);
 
 /* Return whether we listen to the messages of the member `id`. */
 bool admission_is_granted(const struct raftnode *rn, uint64_t id);
+
+/* The comparison needs a report that is newer than the peer's hello. src/seats
+ * numbers its requests for reports, and records here the first number that it
+ * uses after that hello. */
+void admission_set_first_call(struct raftnode *rn, uint64_t id, uint64_t call);
 
 /* Report the result of comparing our history with the peer `id`. Set
  * `is_on_one_line` if Raft can reconcile the two. Once the peer is admitted,

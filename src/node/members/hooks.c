@@ -45,6 +45,7 @@ void members_tick(struct raftnode *rn)
     attributes_tick(rn);
     learners_tick(rn);
     readiness_tick(rn);
+    greeting_tick(rn);
     majority_tick(rn);
 }
 
@@ -52,6 +53,9 @@ void members_step(struct raftnode *rn)
 {
     joining_step(rn);
     identity_step(rn);
+    if (rn->members->to_greet.n > 0) {
+        greeting_step(rn);
+    }
 }
 
 struct raft_entry *members_filter_change(struct raftnode *rn,
@@ -70,6 +74,7 @@ int members_apply(struct raftnode *rn, const struct raft_entry *e, uint64_t *id)
     }
     rc = membership_apply(rn, e, id);
     joining_applied(rn, e);
+    greeting_on_change(rn);
     return rc;
 }
 
@@ -92,6 +97,8 @@ void members_release(struct raftnode *rn)
     addresses_release(rn);
     xfree(own->removal_reporters.ids);
     xfree(own->admissions);
+    xfree(own->to_greet.ids);
+    xfree(own->greeted.ids);
     xfree(own->awaited.ids);
     xfree(rn->membership.guests.ids);
     xfree(own);

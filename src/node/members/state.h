@@ -94,6 +94,8 @@ struct members {
     struct hello_protection protection;
     struct joining joining;
     struct learners learners;
+    struct id_list to_greet; /* members for the next greeting_step; owned */
+    struct id_list greeted;  /* members greeted since the last tick; owned */
     bool was_cut_off; /* result of raftnode_is_cut_off at the last tick */
     struct moved moved;
     /* Peers that have told us that we were removed. */
@@ -197,6 +199,17 @@ bool learners_check(const struct raftnode *rn, struct request *req);
 struct raft_entry *learners_keep(const struct raftnode *rn,
                                  struct raft_entry *e);
 void learners_tick(struct raftnode *rn);
+
+/* --- greeting.c: heartbeats that do not wait for a tick --- */
+
+/* Greet the member `id` in the next greeting_step. */
+void greeting_plan(struct raftnode *rn, uint64_t id);
+void greeting_on_hello(struct raftnode *rn, const struct hello *h);
+
+/* Call this after applying a membership change. */
+void greeting_on_change(struct raftnode *rn);
+void greeting_step(struct raftnode *rn);
+void greeting_tick(struct raftnode *rn);
 
 /* --- majority.c: no change may stop all writes --- */
 

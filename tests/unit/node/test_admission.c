@@ -88,6 +88,28 @@ TEST(test_messages_count_only_after_the_comparison)
     assert_true(does_2_follow());
 }
 
+TEST(test_leader_is_known_as_soon_as_it_is_admitted)
+{
+    start_seated();
+    (void)rawnode_forget_leader(node(2)->raw);
+    sim_run(c, 1);
+    assert_int_equal(raftnode_leader(node(2)), RAFT_NONE);
+    admission_decide(node(2), 1, true);
+    sim_settle(c);
+    assert_int_equal(raftnode_leader(node(2)), 1);
+}
+
+TEST(test_old_heartbeat_is_not_released)
+{
+    start_seated();
+    sim_isolate(c, 2, true);
+    (void)rawnode_forget_leader(node(2)->raw);
+    sim_run(c, 3);
+    admission_decide(node(2), 1, true);
+    sim_settle(c);
+    assert_int_equal(raftnode_leader(node(2)), RAFT_NONE);
+}
+
 TEST(test_parted_peer_stays_ignored)
 {
     start_admitted();

@@ -67,6 +67,30 @@ TEST(test_arriving_bytes_replace_an_overdue_heartbeat)
     assert_sent(n, "1->2 MsgHeartbeatResp Term:1 Log:0/0");
 }
 
+TEST(test_leader_greets_with_a_heartbeat)
+{
+    struct node *n = settled_leader();
+
+    rawnode_greet(n->raw, 1);
+    rawnode_greet(n->raw, 9);
+    assert_int_equal(drop_messages(n), 0);
+    rawnode_greet(n->raw, 2);
+    assert_int_equal(drop_messages(n), 1);
+}
+
+TEST(test_follower_greets_only_its_leader)
+{
+    struct node *n = NODE(.voters = IDS(1, 2, 3));
+
+    rawnode_greet(n->raw, RAFT_NONE);
+    assert_int_equal(drop_messages(n), 0);
+    node_step(n, MSG(HEARTBEAT, 2, 1, .term = 1));
+    (void)drop_messages(n);
+    rawnode_greet(n->raw, 3);
+    rawnode_greet(n->raw, 2);
+    assert_sent(n, "1->2 MsgHeartbeatResp Term:1 Log:0/0");
+}
+
 /* Only a probe is repeated without entries [raft-rules PR-10]. */
 TEST(test_probe_once_does_not_pause_replication)
 {
