@@ -20,7 +20,10 @@
 #include "src/verdict/verdict.h"
 #include "src/verdict/verdict_json.h"
 
-#define PAUSE_MS 300 /* pause between polls with --wait */
+/* The pause between polls with --wait. A restarted node is usually back within
+ * moments, so we begin with short pauses, and let them grow by half. */
+#define PAUSE_MS_MIN 20
+#define PAUSE_MS_MAX 300
 
 struct report {
     bool has_survey; /* if not, the other fields are empty */
@@ -358,6 +361,7 @@ int status_run(const struct command_line *c, struct errmsg *em)
     uint64_t begin_ms = uv_hrtime() / 1000000;
     struct report r = {.has_survey = false};
     struct errmsg last = {{0}};
+    unsigned pause_ms = PAUSE_MS_MIN;
     uint64_t id = 0;
     int rc;
 
@@ -382,7 +386,8 @@ int status_run(const struct command_line *c, struct errmsg *em)
             last = *em;
             error_text_print(c->to.long_text, "waiting", last.text);
         }
-        uv_sleep(PAUSE_MS);
+        uv_sleep(pause_ms);
+        pause_ms = (unsigned)min_u64(pause_ms + pause_ms / 2, PAUSE_MS_MAX);
     }
     if (r.has_survey && print_report(&r, c->json, &last) < 0 && rc == 0) {
         rc = errmsg_text(em, ERR_REFUSED, "%s", last.text);
