@@ -106,23 +106,57 @@ void contacts_tick(struct contacts *all)
     }
 }
 
-uint64_t contacts_call(struct contacts *all, const char *url, struct bytes post)
+static uint64_t call_from(struct contacts *all, const char *from,
+                          const char *url, struct bytes post)
 {
     const struct waiting_config *cfg = all->cfg;
-    /* Nodes poll their callers. So we do not give our URL to a mere caller, or
-     * the two of us would keep polling each other for ever. */
-    const char *from = report_names(&all->self->r, url) ? cfg->url : "";
 
     cfg->seam.call(cfg->seam.ctx, ++all->n_calls, from, url, post,
                    max_u64(2 * cfg->election_ticks, CALL_MS / cfg->tick_ms));
     return all->n_calls;
 }
 
+uint64_t contacts_call(struct contacts *all, const char *url, struct bytes post)
+{
+    /* Nodes poll their callers. So we do not give our URL to a mere caller, or
+     * the two of us would keep polling each other for ever. */
+    const char *from = report_names(&all->self->r, url) ? all->cfg->url : "";
+
+    return call_from(all, from, url, post);
+}
+
+static bool may_ask(const struct contacts *all, const struct contact *c)
+{
+    return c != NULL && c != all->self && c->call == 0;
+}
+
+static void record_request(struct contacts *all, struct contact *c,
+                           uint64_t call)
+{
+    c->call = call;
+    c->asked_at = all->now;
+    c->has_called = false; /* the response will have its news */
+}
+
 void contacts_ask(struct contacts *all, struct contact *c)
 {
-    if (c != NULL && c != all->self && c->call == 0) {
-        c->call = contacts_call(all, c->url, (struct bytes){0});
-        c->asked_at = all->now;
+    if (may_ask(all, c)) {
+        record_request(all, c, contacts_call(all, c->url, (struct bytes){0}));
+        c->must_hail = false;
+    }
+}
+
+void contacts_ask_anonymously(struct contacts *all, struct contact *c)
+{
+    if (may_ask(all, c)) {
+        record_request(all, c, call_from(all, "", c->url, (struct bytes){0}));
+    }
+}
+
+void contacts_ask_each_tick(struct contacts *all, struct contact *c)
+{
+    if (c->asked_at != all->now) {
+        contacts_ask(all, c);
     }
 }
 
@@ -131,6 +165,35 @@ void contacts_ask_if_due(struct contacts *all, struct contact *c)
     if (c->asked_at == 0 ||
         2 * (all->now - c->asked_at) >= all->cfg->election_ticks) {
         contacts_ask(all, c);
+    }
+}
+
+void contacts_announce(struct contacts *all)
+{
+    for (struct contact *c = all->self->next; c != NULL; c = c->next) {
+        c->must_hail = true;
+    }
+}
+
+/* Return whether we are waiting for the report of `c` to change. An empty node
+ * depends on all others. A node with data only waits for them to load. */
+static bool awaits_news(const struct contacts *all, const struct contact *c)
+{
+    return all->self->r.state == SEAT_EMPTY || report_is_loading(&c->r);
+}
+
+void contacts_follow_up(struct contacts *all)
+{
+    for (struct contact *c = all->self->next; c != NULL; c = c->next) {
+        if (c->call != 0) {
+            continue;
+        }
+        if (c->must_hail) {
+            contacts_ask(all, c);
+        } else if (c->has_called && awaits_news(all, c)) {
+            contacts_ask_anonymously(all, c);
+        }
+        c->has_called = false;
     }
 }
 

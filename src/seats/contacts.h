@@ -2,6 +2,11 @@
  * Every node in --members is a contact. Nodes that we learn of in other ways,
  * for example because they poll us, are contacts for a limited time.
  *
+ * Polls are too slow while a cluster begins or a node starts. So a node that
+ * has news *hails* the others: it asks for their reports right away, and its
+ * request shows who is calling. If they are waiting for such news, they ask
+ * back. They do that anonymously, so that the exchange ends there.
+ *
  * sides.h and census.h draw conclusions from the reports. */
 
 #ifndef SRC_SEATS_CONTACTS_H
@@ -25,6 +30,11 @@ struct contact {
      * that produced `r` at `known_at`. A contact that is not in --members is
      * dropped after `until`. */
     uint64_t asked_at, known_at, until;
+    /* Call number of the GET that produced `r`. Unlike a tick, it shows for
+     * sure whether we asked before or after some other event. */
+    uint64_t known_call;
+    bool must_hail;  /* we have news for it, and have not called it yet */
+    bool has_called; /* it has called us, and we have not reacted yet */
     /* An earlier report that forbids our node to serve, or to move to a new
      * URL. All zero if there is none. It still applies if the contact stops
      * answering or we restart (guard.c). */
@@ -70,8 +80,22 @@ uint64_t contacts_call(struct contacts *all, const char *url,
  * waiting for its last answer. */
 void contacts_ask(struct contacts *all, struct contact *c);
 
+/* Like contacts_ask, but without giving our URL, so `c` does not ask back. */
+void contacts_ask_anonymously(struct contacts *all, struct contact *c);
+
+/* Like contacts_ask, but at most once per tick. */
+void contacts_ask_each_tick(struct contacts *all, struct contact *c);
+
 /* Like contacts_ask, but at most twice per election timeout. */
 void contacts_ask_if_due(struct contacts *all, struct contact *c);
+
+/* Note that we have news for all contacts. contacts_follow_up hails them. */
+void contacts_announce(struct contacts *all);
+
+/* Hail the contacts for which we have news, and ask back those that have called
+ * us. If a request to a contact is pending, it may be older than the news. That
+ * contact then has to wait for a later call of this function. */
+void contacts_follow_up(struct contacts *all);
 
 /* Drop the latest report from `c`, as if we had never asked it. */
 void contact_forget(struct contact *c);

@@ -212,23 +212,44 @@ static void explain_founder(struct waiting *w, const struct contact *founder)
     }
 }
 
-/* Return whether all nodes have confirmed that they are empty. We normally
- * leave a pause before that second round, in which a node with data that is
- * missing from our --members can call us. After `raftexample init`, we only
- * pause if one has called, or if we have just started: such a node calls twice
- * per election timeout. */
-static bool had_second_round(const struct waiting *w, const struct census *s,
-                             const struct contact *founder)
+/* Return the first tick at which we may ask the nodes to confirm that they are
+ * empty. We normally leave a pause before that second round, in which a node
+ * with data that is missing from our --members can call us. After `raftexample
+ * init`, we only pause if one has called, or if we have just started: such a
+ * node calls twice per election timeout. */
+static uint64_t find_end_of_pause(const struct waiting *w,
+                                  const struct census *s,
+                                  const struct contact *founder)
 {
     uint64_t pause = waiting_timeouts(w, FOUND_TIMEOUTS);
+    uint64_t last = w->cfg.election_ticks / 2 + 1;
 
     if (!s->is_permitted || founder->r.restores) {
-        return s->known_at > w->doubted_at + pause;
+        last = w->doubted_at + pause;
+    } else if (w->called_at != 0) {
+        last = w->called_at + pause;
     }
-    if (w->called_at != 0 && s->known_at <= w->called_at + pause) {
+    return last + 1;
+}
+
+/* Once the pause is over, ask each node that has not confirmed yet that it is
+ * empty. Returns whether all have. */
+static bool run_second_round(struct waiting *w, const struct census *s,
+                             const struct contact *founder)
+{
+    uint64_t from = find_end_of_pause(w, s, founder);
+    bool is_complete = true;
+
+    if (w->all.now < from) {
         return false;
     }
-    return s->known_at > max_u64(w->doubted_at, w->cfg.election_ticks / 2 + 1);
+    for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
+        if (c->known_at < from || c->known_call <= w->doubted_call) {
+            contacts_ask(&w->all, c);
+            is_complete = false;
+        }
+    }
+    return is_complete;
 }
 
 /* Wait for `founder` to create the cluster. If we are the founder, we go ahead
@@ -238,7 +259,7 @@ static void await_founder(struct waiting *w, const struct census *s,
 {
     ASSERT(!founder->r.is_copy);
     explain_founder(w, founder);
-    if (founder != w->all.self || !had_second_round(w, s, founder)) {
+    if (founder != w->all.self || !run_second_round(w, s, founder)) {
         return;
     }
     if (founder->r.restores) {
@@ -328,7 +349,7 @@ static void decide_restore(struct waiting *w, const struct census *s,
      * empty. */
     if (w->founding.restorer != r->chosen->seat) {
         w->founding.restorer = r->chosen->seat;
-        w->doubted_at = w->all.now;
+        waiting_doubt(w);
     }
     await_founder(w, s, r->chosen);
 }
@@ -365,7 +386,7 @@ void founding_decide(struct waiting *w, const struct census *s)
     } else if (s->awaits_init && !s->is_permitted && !s->founder->r.restores) {
         /* The second round must come after the permission, because a node may
          * have got its volume back just before. */
-        w->doubted_at = w->all.now;
+        waiting_doubt(w);
         explain_no_permission(w);
     } else {
         await_founder(w, s, s->founder);

@@ -56,6 +56,9 @@ struct claim {
     uint64_t unseen;
     uint64_t unseen_at;
 
+    /* The process that we want to ask again once is_ready_for holds, or 0. */
+    uint64_t to_recall;
+
     /* These fields describe the members that we have removed from this URL. */
     uint64_t n_replaced;
     bool is_vacated;     /* we have not handed out the last one's place yet */
@@ -532,17 +535,44 @@ static const char *refusal_of(const struct seat_leader *l,
     return NULL;
 }
 
+/* Return whether a request of `process` would wait neither for our look at its
+ * URL, nor for a membership change. */
+static bool is_ready_for(const struct raftnode *rn, const struct claim *c,
+                         uint64_t process)
+{
+    return c->seen == process && members_may_change(rn);
+}
+
 static const char *answer(struct seat_leader *l,
                           const struct seat_report *asker,
                           struct seat_verdict *v)
 {
     struct claim *c = open_claim(l, asker->url);
+    const char *why;
 
     ASSERT(members_leading_term(l->rn) != 0);
     if (c->seen == 0 || c->seen != asker->process) {
-        return answer_unseen(l->rn, c, asker, v);
+        why = answer_unseen(l->rn, c, asker, v);
+    } else {
+        why = answer_claim(l, c, asker, v);
     }
-    return answer_claim(l, c, asker, v);
+    bool must_wait = v->id == 0 && !is_ready_for(l->rn, c, asker->process);
+
+    c->to_recall = must_wait ? asker->process : 0;
+    return why;
+}
+
+const char *seat_leader_take_ready(struct seat_leader *l)
+{
+    for (size_t i = 0; i < l->n_claims; i++) {
+        struct claim *c = &l->claims[i];
+
+        if (c->to_recall != 0 && is_ready_for(l->rn, c, c->to_recall)) {
+            c->to_recall = 0;
+            return c->url;
+        }
+    }
+    return NULL;
 }
 
 void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
@@ -751,8 +781,8 @@ void seat_leader_tick(struct seat_leader *l)
     if (raftnode_is_handing_over(rn)) {
         l->lists_at = now + ticks_of(rn, 1);
     }
-    /* Clients have to wait until a new cluster is complete, so we check on
-     * every tick until then. */
+    /* Clients have to wait until a new cluster is complete, so we check in
+     * every call until then. */
     bool is_due = now >= l->lists_at || raftnode_is_forming(rn);
 
     if (!is_due || !members_may_change(rn)) {

@@ -31,8 +31,9 @@ struct seat_leader *seat_leader_new(struct raftnode *rn,
                                     uint64_t cluster_name);
 void seat_leader_free(struct seat_leader *l);
 
-/* Call this on every tick, outside raftnode_process. It may propose an entry,
- * so call raftnode_process afterwards. The same goes for seat_leader_ask. */
+/* Call this on every tick, or more often, outside raftnode_process. It may
+ * propose an entry, so call raftnode_process afterwards. The same goes for
+ * seat_leader_ask. */
 void seat_leader_tick(struct seat_leader *l);
 
 struct seat_verdict {
@@ -49,6 +50,12 @@ struct seat_verdict {
  * is not in our --members. */
 void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
                      bool may_be_guest, struct seat_verdict *out);
+
+/* A request often has to wait a moment, for our look at the asker's URL or for
+ * a membership change. Return the URL of an asker whose wait is over, so that
+ * the caller can tell it to ask again. Returns NULL if there is none. We return
+ * a URL at most once per request. It is valid until the next request. */
+const char *seat_leader_take_ready(struct seat_leader *l);
 
 /* Tell the leader that a GET to `url` has returned the report `found`. */
 void seat_leader_saw(struct seat_leader *l, const char *url,

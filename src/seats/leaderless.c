@@ -50,7 +50,7 @@ static void say_asking(struct waiting *w, const struct contact *leader)
 }
 
 /* Ask the leader for a member id by posting our report to it. We repeat the
- * request about ten times per election timeout. */
+ * request several times per election timeout, and when we are hailed. */
 static void ask_for_seat(struct waiting *w, const struct contact *leader)
 {
     const struct seat *holder = seat_list_find(&leader->r.members, w->cfg.url);
@@ -61,9 +61,10 @@ static void ask_for_seat(struct waiting *w, const struct contact *leader)
         w->replaced = holder->id;
     }
     say_asking(w, leader);
-    if (w->post != 0 || w->all.now % (waiting_timeouts(w, 1) / 10 + 1) != 0) {
+    if (w->post != 0 || !w->may_post) {
         return;
     }
+    w->may_post = false;
     buf_init(&post, SEAT_REPORT_MAX);
     seat_report_encode(w->self, &post);
     w->post = contacts_call(&w->all, leader->url, buf_bytes(&post));
@@ -325,14 +326,7 @@ void leaderless_decide(struct waiting *w, enum seat_recover request)
     w->st.awaits_later = s.is_later_silent && w->st.is_leaderless;
     w->st.lists_differ = s.differs != NULL;
     if (!may_found(&s)) {
-        w->doubted_at = w->all.now;
-    }
-    /* An operator is waiting for `raftexample init`, so we ask on every tick.
-     */
-    if (s.is_permitted && s.silent == NULL) {
-        for_each_contact (c, &w->all) {
-            contacts_ask(&w->all, c);
-        }
+        waiting_doubt(w);
     }
     if (request != SEAT_RECOVER_NONE &&
         s.known_at >= w->recovery.requested_at) {

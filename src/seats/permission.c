@@ -46,6 +46,9 @@ void waiting_permit(struct waiting *w)
     ASSERT(waiting_may_be_new(w));
     if (!has_permission(w)) {
         log_info(w->cfg.lg, "an operator permits a new cluster");
+        waiting_doubt(w); /* the second round must follow the permission */
+        contacts_announce(&w->all);
+        w->has_news = true;
     }
     w->permitted_until =
         w->all.now +

@@ -61,8 +61,8 @@ static bool has_parted(const struct waiting *w, const struct seat_report *r)
 }
 
 /* Poll for the report of a peer that is waiting to be admitted. It cannot take
- * part in raft until then, so at first we ask on every tick. It may have moved
- * to any URL, so we also poll the other contacts. */
+ * part in raft until then, so we ask at once, and at first again on every tick.
+ * It may have moved to any URL, so we also poll the other contacts. */
 static void ask_for_report(struct waiting *w, const struct admission *a,
                            struct contact *dialed)
 {
@@ -71,12 +71,20 @@ static void ask_for_report(struct waiting *w, const struct admission *a,
     for_each_contact (c, &w->all) {
         bool is_likely = c == dialed || dialed == NULL || c->r.id == a->id;
 
-        if (is_urgent && is_likely) {
+        if (is_likely && c->known_call < a->first_call) {
             contacts_ask(&w->all, c);
+        } else if (is_likely && is_urgent) {
+            contacts_ask_each_tick(&w->all, c);
         } else {
             contacts_ask_if_due(&w->all, c);
         }
     }
+}
+
+static void admit(struct waiting *w, const struct admission *a)
+{
+    admission_decide(w->rn, a->id, true);
+    w->has_acted = true;
 }
 
 static void vet_newcomer(struct waiting *w, const struct admission *a,
@@ -86,16 +94,17 @@ static void vet_newcomer(struct waiting *w, const struct admission *a,
 
     ASSERT(a->state == ADMISSION_UNCOMPARED);
     ASSERT(w->self->is_loaded);
+    if (a->first_call == 0) {
+        admission_set_first_call(w->rn, a->id, w->all.n_calls + 1);
+    }
     if (c != NULL) {
-        bool is_fresh = c->known_at + age_of(w, a) >= w->all.now;
-
-        if (is_fresh && !report_is_loading(&c->r)) {
-            admission_decide(w->rn, a->id, true);
+        if (c->known_call >= a->first_call && !report_is_loading(&c->r)) {
+            admit(w, a);
             return;
         }
     } else if (age_of(w, a) > waiting_timeouts(w, UNREACHED_TIMEOUTS) &&
                (dialed == NULL || dialed->known_at != 0)) {
-        admission_decide(w->rn, a->id, true);
+        admit(w, a);
         return;
     }
     ask_for_report(w, a, dialed);
@@ -121,6 +130,18 @@ static void vet_peers(struct waiting *w)
     if (is_after_election) {
         w->vetted_term = w->self->term;
     }
+}
+
+bool vetting_has_newcomer(const struct waiting *w)
+{
+    const struct admission *a;
+
+    for (size_t i = 0; (a = admission_at(w->rn, i)) != NULL; i++) {
+        if (a->state == ADMISSION_UNCOMPARED && a->first_call == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void list_members_in_touch(struct waiting *w)
@@ -191,7 +212,7 @@ static uint64_t find_required_index(const struct waiting *w)
     return index;
 }
 
-void vetting_tick(struct waiting *w)
+void vetting_step(struct waiting *w)
 {
     ASSERT(w->rn != NULL);
     if (w->phase != PHASE_LOADING) {
@@ -200,6 +221,8 @@ void vetting_tick(struct waiting *w)
     list_members_in_touch(w);
     uint64_t required = find_required_index(w);
 
-    raftnode_hold_campaign(w->rn, required != 0);
+    w->has_acted |= w->holds_campaign && required == 0;
+    w->holds_campaign = required != 0;
+    raftnode_hold_campaign(w->rn, w->holds_campaign);
     admission_hold_votes(w->rn, required);
 }

@@ -2,6 +2,9 @@
  * content of our data directory, and on the reports of the other nodes. While
  * we have no leader, we poll all of them twice per election timeout.
  *
+ * Every transition can happen on a tick. Those of a new cluster and of a normal
+ * start also happen in between, as soon as their cause arrives (waiting_step).
+ *
  *   from        to          when
  *   EMPTY       OPENING     all nodes are empty, and we are first (founding.c)
  *   any closed  OPENING     a leader gives us a member id (take_seat)
@@ -89,6 +92,7 @@ void waiting_enter(struct waiting *w, enum phase phase)
         return;
     }
     w->phase = phase;
+    w->has_news = w->has_acted = true;
     w->st.order = phases[phase].order;
     w->self->state = phases[phase].state;
     if (!wants_seat(phase)) {
@@ -462,11 +466,13 @@ static void take_report(struct waiting *w, struct contact *c,
         seat_leader_saw(w->leader, c->url, r);
     }
     if (c->seat != NULL &&
-        (r->process != c->r.process || r->state != c->r.state)) {
-        w->doubted_at = w->all.now;
+        (r->process != c->r.process || r->state != c->r.state ||
+         (r->has_permission && !c->r.has_permission))) {
+        waiting_doubt(w);
     }
     seat_report_release(&c->r);
     c->r = *r;
+    c->known_call = c->call;
     c->call = 0;
     c->known_at = c->asked_at;
 }
@@ -487,6 +493,7 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
     struct seat_report r = {0};
 
     ASSERT(call != 0);
+    w->has_news = true;
     if (failure == NULL && (seat_report_decode(body, &r) < 0 || r.state == 0)) {
         failure = "its response is malformed";
     }
@@ -569,25 +576,12 @@ static bool is_stuck(struct waiting *w)
     return w->all.now - w->commit_at > waiting_timeouts(w, STUCK_TIMEOUTS);
 }
 
-static void tick_running(struct waiting *w, enum seat_recover request)
+/* Update the status of a running node that is not cut off. */
+static void report_progress(struct waiting *w)
 {
     uint64_t id = w->self->id;
     const char *why;
 
-    if (w->phase == PHASE_SERVING) {
-        seat_leader_tick(w->leader);
-    }
-    if (w->phase == PHASE_LOADING) {
-        return; /* we have no history to compare with the reports yet */
-    }
-    if (raftnode_is_cut_off(w->rn)) {
-        leaderless_decide(w, request);
-        return;
-    }
-    if (is_stuck(w) && waiting_vacant(w) > 0) {
-        leaderless_follow_move(w);
-        return;
-    }
     w->st.lists_differ = seat_leader_lists_differ(w->leader);
     w->st.awaits_later = w->st.is_leaderless = false;
     if (raftnode_is_forming(w->rn) ||
@@ -609,6 +603,25 @@ static void tick_running(struct waiting *w, enum seat_recover request)
                  w->all.self->name);
     }
     w->is_guest_logged = is_guest;
+}
+
+static void tick_running(struct waiting *w, enum seat_recover request)
+{
+    if (w->phase == PHASE_SERVING) {
+        seat_leader_tick(w->leader);
+    }
+    if (w->phase == PHASE_LOADING) {
+        return; /* we have no history to compare with the reports yet */
+    }
+    if (raftnode_is_cut_off(w->rn)) {
+        leaderless_decide(w, request);
+        return;
+    }
+    if (is_stuck(w) && waiting_vacant(w) > 0) {
+        leaderless_follow_move(w);
+        return;
+    }
+    report_progress(w);
 }
 
 static void tick_closed(struct waiting *w, enum seat_recover request)
@@ -670,9 +683,11 @@ void waiting_tick(struct waiting *w)
     contacts_tick(&w->all);
     founding_poll_archive(w);
     permission_update(w);
+    w->may_post |= w->all.now % (waiting_timeouts(w, 1) / 10 + 1) == 0;
     if (!is_order_done(w)) {
         return;
     }
+    contacts_follow_up(&w->all);
     guard_tick(w);
     if (!is_order_done(w)) {
         return; /* guard_tick has just ordered the node to close */
@@ -684,6 +699,80 @@ void waiting_tick(struct waiting *w)
     } else {
         reopen(w);
     }
+}
+
+/* --- steps between ticks --- */
+
+/* Hail the nodes whose request for a member id can go on now. */
+static void recall_askers(struct waiting *w)
+{
+    const char *url;
+
+    while ((url = seat_leader_take_ready(w->leader)) != NULL) {
+        struct contact *c = contacts_meet(&w->all, text_bytes(url));
+
+        if (c != NULL) {
+            c->must_hail = w->has_news = true;
+        }
+    }
+}
+
+/* Return whether we are waiting for our own node to apply some entry. It does
+ * not tell us when it has, so we have to look in each turn. */
+static bool awaits_entries(const struct waiting *w)
+{
+    if (w->phase == PHASE_LOADING) {
+        return true;
+    }
+    return (w->phase == PHASE_COMPARING || w->st.cause == CAUSE_VOTE) &&
+           raftnode_leader(w->rn) != RAFT_NONE;
+}
+
+static void step_running(struct waiting *w)
+{
+    recall_askers(w);
+    if (!w->has_news && !awaits_entries(w) && !vetting_has_newcomer(w)) {
+        return;
+    }
+    uint64_t last_index = raftnode_last_index(w->rn);
+
+    w->has_news = false;
+    contacts_follow_up(&w->all);
+    guard_step(w);
+    if (w->phase == PHASE_SERVING && raftnode_is_forming(w->rn)) {
+        seat_leader_tick(w->leader);
+    }
+    if (is_order_done(w) && w->phase != PHASE_LOADING &&
+        !raftnode_is_cut_off(w->rn)) {
+        report_progress(w);
+    }
+    w->has_acted |= raftnode_last_index(w->rn) != last_index;
+}
+
+/* If a node has files but cannot run, we decide about them only on ticks. There
+ * is no hurry, and a request to recover must not be overtaken. */
+static void step_closed(struct waiting *w)
+{
+    if (w->has_news && w->phase == PHASE_EMPTY) {
+        w->has_news = false;
+        contacts_follow_up(&w->all);
+        tick_closed(w, SEAT_RECOVER_NONE);
+    }
+}
+
+bool waiting_step(struct waiting *w)
+{
+    /* Wait for the first tick, because a time of 0 stands for "never". */
+    if (w->all.now == 0 || !is_order_done(w)) {
+        return false;
+    }
+    w->has_acted = false;
+    if (w->rn != NULL) {
+        step_running(w);
+    } else {
+        step_closed(w);
+    }
+    return w->has_acted;
 }
 
 /* --- the process and its node --- */
@@ -735,14 +824,20 @@ uint64_t waiting_replacements(const struct waiting *w, const char *url)
 
 void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
 {
-    const struct contact *c = contacts_meet(&w->all, from);
+    struct contact *c = contacts_meet(&w->all, from);
     bool is_harmless =
         c != NULL && (c->r.is_founding || sides_is_stranger(&w->all, &c->r));
 
     /* A node that sends raft messages has data, which may belong to our
      * cluster. So we put off creating a new one. */
     if (is_raft && !is_harmless) {
-        w->doubted_at = w->called_at = w->all.now;
+        w->called_at = w->all.now;
+        waiting_doubt(w);
+    }
+    /* The caller may be hailing us, for example because it can now give us a
+     * member id. */
+    if (!is_raft && c != NULL) {
+        c->has_called = w->may_post = w->has_news = true;
     }
 }
 
@@ -770,8 +865,11 @@ int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
     } else if (w->phase == PHASE_SERVING && w->leader != NULL) {
         seat_leader_ask(w->leader, &r, may_be_guest, &v);
     }
+    /* If we gave our URL, the asker would repeat its request at once, and we
+     * would look again. */
     if (v.needs_look) {
-        contacts_ask(&w->all, contacts_meet(&w->all, text_bytes(r.url)));
+        contacts_ask_anonymously(&w->all,
+                                 contacts_meet(&w->all, text_bytes(r.url)));
     }
     seat_report_release(&r);
     describe_node(w);

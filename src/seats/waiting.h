@@ -8,7 +8,8 @@
  *
  *   1. Pass it ticks, incoming requests to /raft/seat, and the responses to
  *      the requests that it has sent.
- *   2. After each of these, check waiting_status.order, and open or close the
+ *   2. Call waiting_step in each turn of the event loop.
+ *   3. After each of these, check waiting_status.order, and open or close the
  *      node as it says.
  *
  * docs/dev/healing.md explains why the decisions are safe. */
@@ -105,6 +106,12 @@ void waiting_free(struct waiting *w);
 /* The returned pointer stays valid until `w` is freed. */
 const struct waiting_status *waiting_status(const struct waiting *w);
 void waiting_tick(struct waiting *w);
+
+/* Take the steps that have become possible since the last tick, so that a start
+ * goes as fast as the other nodes answer. This is cheap if there are none. Call
+ * it after raftnode_process, if the node is running. Returns true if you should
+ * do another turn without waiting for input. */
+bool waiting_step(struct waiting *w);
 
 /* Return how many URLs in --members currently have no member. Returns 0 if our
  * node is not running. */

@@ -11,15 +11,24 @@
 
 #define SEAT_PATH "/raft/seat"
 
-/* --- outgoing requests, each on a new connection --- */
+/* A poll has to reach whichever machine has the URL now, so it needs a new
+ * connection. But a start brings many requests within moments, and their TLS
+ * handshakes would take most of its time. So we reuse a connection until it is
+ * this old. */
+#define REUSE_MS 400
 
+/* --- outgoing requests --- */
+
+/* A request and its connection. Afterwards, we may keep it for the next one. */
 struct call {
-    struct list link;
+    struct list link; /* in g->calls, or in g->idle_calls */
+    struct seating *g;
+    char url[ADDR_URL_MAX];
+    uint64_t reuse_until_ms;
     /* If `cb` is set, it gets the result. Otherwise we pass the result to
      * waiting_answer. */
     void (*cb)(void *ctx, int status, struct bytes body);
     void *ctx;
-    struct waiting *waiting;
     uint64_t id;
     uint64_t ticks_left;
     /* NULL if we could not send the request, or if its event loop is no longer
@@ -63,6 +72,19 @@ static const char *failure_of(const struct call *c, int rc, const char *why)
     return rc == ERR_TIMED_OUT ? "it does not answer" : why;
 }
 
+static void free_call(struct call *c)
+{
+    list_remove(&c->link);
+    http_client_close(c->client);
+    buf_release(&c->body);
+    xfree(c);
+}
+
+static uint64_t now_ms(void)
+{
+    return uv_hrtime() / 1000000;
+}
+
 static void on_end(void *ctx, int rc, const char *why)
 {
     struct call *c = ctx;
@@ -71,12 +93,48 @@ static void on_end(void *ctx, int rc, const char *why)
     if (c->cb != NULL) {
         c->cb(c->ctx, rc == 0 ? c->status : 0, buf_bytes(&c->body));
     } else {
-        waiting_answer(c->waiting, c->id, buf_bytes(&c->body),
+        waiting_answer(c->g->waiting, c->id, buf_bytes(&c->body),
                        failure_of(c, rc, why));
     }
-    http_client_close(c->client);
-    buf_release(&c->body);
-    xfree(c);
+    if (rc == 0) {
+        list_push_back(&c->g->idle_calls, &c->link);
+    } else {
+        free_call(c);
+    }
+}
+
+static struct call *find_idle_call(struct seating *g, const char *url)
+{
+    list_for_each (it, &g->idle_calls) {
+        struct call *c = container_of(it, struct call, link);
+
+        if (strcmp(c->url, url) == 0 && now_ms() < c->reuse_until_ms) {
+            return c;
+        }
+    }
+    return NULL;
+}
+
+static struct call *new_call(struct seating *g, const char *url, uint64_t ticks)
+{
+    static const struct http_client_ops ops = {on_response, on_body, on_end};
+    struct call *c = xcalloc(1, sizeof(*c));
+    struct http_client_options co = {
+        .head_max = HTTP_HEADERS_MAX, .ops = &ops, .ctx = c};
+
+    list_init(&c->link);
+    c->g = g;
+    (void)snprintf(c->url, sizeof(c->url), "%s", url);
+    c->reuse_until_ms = now_ms() + REUSE_MS;
+    buf_init(&c->body, SEAT_REPORT_MAX);
+    if (g->net != NULL &&
+        addr_parse_url(text_bytes(url), &co.addr, NULL) == 0 &&
+        !co.addr.is_unix) {
+        co.filter = g->peer_port->filter;
+        co.connect_timeout_ms = ticks * g->o->tick_ms;
+        c->client = http_client_new(g->net, &co);
+    }
+    return c;
 }
 
 /* Send a request. The other node has `ticks` to accept the connection, and the
@@ -85,20 +143,17 @@ static void on_end(void *ctx, int rc, const char *why)
 static struct call *send_request(struct seating *g, const char *url,
                                  const struct http_request *r, uint64_t ticks)
 {
-    static const struct http_client_ops ops = {on_response, on_body, on_end};
-    struct call *c = xcalloc(1, sizeof(*c));
-    struct http_client_options co = {
-        .head_max = HTTP_HEADERS_MAX, .ops = &ops, .ctx = c};
+    struct call *c = find_idle_call(g, url);
 
+    if (c == NULL) {
+        c = new_call(g, url, ticks);
+    }
+    list_move_back(&g->calls, &c->link);
+    c->cb = NULL;
     c->ticks_left = ticks;
-    buf_init(&c->body, SEAT_REPORT_MAX);
-    list_push_back(&g->calls, &c->link);
-    if (g->net != NULL &&
-        addr_parse_url(text_bytes(url), &co.addr, NULL) == 0 &&
-        !co.addr.is_unix) {
-        co.filter = g->peer_port->filter;
-        co.connect_timeout_ms = ticks * g->o->tick_ms;
-        c->client = http_client_new(g->net, &co);
+    c->status = 0;
+    buf_reset(&c->body);
+    if (c->client != NULL) {
         http_client_request(c->client, r);
     }
     return c;
@@ -114,10 +169,7 @@ void calls_begin(void *ctx, uint64_t id, const char *from, const char *url,
                              .body = post};
 
     (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", from);
-    struct call *c = send_request(g, url, &r, ticks);
-
-    c->waiting = g->waiting;
-    c->id = id;
+    send_request(g, url, &r, ticks)->id = id;
 }
 
 void calls_get(struct seating *g, const char *url, const char *target,
@@ -131,8 +183,21 @@ void calls_get(struct seating *g, const char *url, const char *target,
     c->ctx = ctx;
 }
 
+/* Close the idle connections that we may not use after `time_ms`. */
+static void close_idle_calls(struct seating *g, uint64_t time_ms)
+{
+    list_for_each_safe (it, &g->idle_calls) {
+        struct call *c = container_of(it, struct call, link);
+
+        if (c->reuse_until_ms <= time_ms) {
+            free_call(c);
+        }
+    }
+}
+
 void calls_tick(struct seating *g)
 {
+    close_idle_calls(g, now_ms());
     list_for_each_safe (it, &g->calls) {
         struct call *c = container_of(it, struct call, link);
 
@@ -151,6 +216,7 @@ void calls_tick(struct seating *g)
 void calls_end_phase(struct seating *g)
 {
     g->net = NULL;
+    close_idle_calls(g, UINT64_MAX);
     buf_reset(&g->report);
     waiting_get(g->waiting, &g->report);
     list_for_each (it, &g->calls) {

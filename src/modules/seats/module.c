@@ -118,6 +118,9 @@ static void end_phase(void)
 
 static void on_flush(uv_prepare_t *h)
 {
+    if (g.net != NULL) {
+        (void)waiting_step(g.waiting); /* it only acts by changing its order */
+    }
     http_net_flush(lobby.s.host.net);
     if (g.net != NULL && g.status->order != WAITING_CLOSE) {
         uv_stop(h->loop);
@@ -172,6 +175,7 @@ static int open_process(const struct options *o, const struct logger *lg,
         return rc;
     }
     list_init(&g.calls);
+    list_init(&g.idle_calls);
     roll_call_init(&g);
     (void)uv_async_init(&lobby.s.loop, &lobby.loaded, on_loaded);
     (void)uv_prepare_init(&lobby.s.loop, &lobby.flush);
@@ -293,6 +297,15 @@ static int open_seat(struct server *s, void **own, struct errmsg *em)
     return 0;
 }
 
+static bool on_turn(void *own)
+{
+    struct server *s = ticks.data;
+    bool more = waiting_step(((struct seating *)own)->waiting);
+
+    s->must_close = g.status->order != WAITING_OPEN;
+    return more;
+}
+
 static void close_seat(void *own)
 {
     (void)own;
@@ -322,6 +335,7 @@ const struct module seats_module = {
     .metrics = seating_put_metrics,
     .status = seating_put_status,
     .warnings = add_warnings,
+    .turn = on_turn,
     .close = close_seat,
     .free = end_loading,
 };

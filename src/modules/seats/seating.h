@@ -42,6 +42,7 @@ struct seating {
     const struct http_listener_options *peer_port;
     const struct raftnode *node; /* NULL outside the phase "running" */
     struct list calls;
+    struct list idle_calls; /* finished, but their connections are open */
     struct roll_call roll_call;
     struct buf report;              /* our last response to /raft/seat */
     struct http_listener *ports[3]; /* for members, clients and metrics */

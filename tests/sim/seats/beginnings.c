@@ -132,6 +132,7 @@ static bool run_init(struct computer *c, uint64_t ms)
         if (c->waiting != NULL && !has_data) {
             w->permitted_at = w->now;
             waiting_permit(c->waiting);
+            process_after_input(c);
         }
         run_ms(w, 50);
     }

@@ -361,7 +361,12 @@ static void turn(struct computer *c)
         put_off_turn(c);
         return;
     }
-    if (raftnode_process(c->node)) {
+    bool more = raftnode_process(c->node);
+
+    if (c->waiting != NULL && !process_is_dying(c)) {
+        more |= waiting_step(c->waiting);
+    }
+    if (more) {
         put_off_turn(c);
     }
     if (c->given.has_archive) {
@@ -419,6 +424,8 @@ void process_after_input(struct computer *c)
         }
         if (c->node != NULL && !process_is_dying(c)) {
             turn(c);
+        } else if (c->waiting != NULL && !process_is_dying(c)) {
+            (void)waiting_step(c->waiting);
         }
         if (process_is_dying(c)) {
             process_crash(c);

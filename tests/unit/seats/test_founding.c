@@ -158,6 +158,55 @@ TEST(test_permission_of_any_seat_founds_without_a_pause)
     assert_int_equal(st->order, WAITING_OPEN);
 }
 
+TEST(test_founding_after_init_needs_no_tick)
+{
+    start_awaiting_init();
+    waiting_permit(w);
+    assert_int_equal(run_steps(), 2);
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
+TEST(test_founder_asks_back_the_node_that_has_got_the_permission)
+{
+    start_awaiting_init();
+    others[4].has_permission = true;
+    waiting_called(w, text_bytes(URL(4)), false);
+    (void)waiting_step(w);
+    assert_int_equal(n_calls, 1);
+    assert_true(calls[0].is_anonymous);
+    assert_int_equal(run_steps(), 3);
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
+TEST(test_founder_listens_after_its_start_even_if_all_answer)
+{
+    start_first();
+    for (int i = 0; i <= TIMEOUT / 2; i++) {
+        run(1);
+        waiting_permit(w);
+        (void)run_steps();
+        assert_int_equal(st->order, WAITING_CLOSE);
+    }
+    run(1);
+    (void)run_steps();
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
+TEST(test_request_from_before_the_permission_confirms_nothing)
+{
+    start_awaiting_init();
+    while (n_calls == 0) {
+        waiting_tick(w);
+    }
+    waiting_permit(w);
+    while (n_calls > 0) {
+        answer(calls[--n_calls]);
+    }
+    others[3].state = SEAT_UNUSABLE;
+    (void)run_steps();
+    assert_int_equal(st->order, WAITING_CLOSE);
+}
+
 TEST(test_second_round_follows_the_permission)
 {
     start_awaiting_init();

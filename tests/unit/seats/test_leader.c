@@ -809,3 +809,30 @@ TEST(test_lost_member_is_removed_if_another_has_moved_to_its_url)
     run(70 * TIMEOUT);
     expect(1, "1v 2v 4v");
 }
+
+TEST(test_asker_is_recalled_whenever_its_request_can_go_on)
+{
+    found("123");
+    new_asker(2, "123");
+    assert_int_equal(ask_once(1), 0);
+    assert_string_equal(seat_leader_take_ready(leaders[1]), asker.url);
+    assert_null(seat_leader_take_ready(leaders[1]));
+
+    assert_int_equal(ask_once(1), 0);
+    assert_null(seat_leader_take_ready(leaders[1]));
+    sim_settle(c);
+    assert_string_equal(seat_leader_take_ready(leaders[1]), asker.url);
+
+    assert_int_equal(ask_once(1), 2);
+    assert_null(seat_leader_take_ready(leaders[1]));
+}
+
+/* Otherwise it would ask again and again, as fast as the network allows. */
+TEST(test_asker_that_waits_for_a_timeout_is_not_recalled)
+{
+    begin("123");
+    new_asker(2, "123");
+    assert_int_equal(ask_once(1), 0);
+    assert_int_equal(ask_once(1), 0);
+    assert_null(seat_leader_take_ready(leaders[1]));
+}

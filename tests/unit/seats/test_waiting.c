@@ -3,6 +3,8 @@
 
 #include "proto/hello.h"
 #include "src/machine/epochs.h"
+#include "proto/hello.h"
+#include "src/node/members/admission.h"
 #include "tests/unit/seats/waiting_rig.h"
 
 FIXTURE(set_up, tear_down);
@@ -20,6 +22,57 @@ TEST(test_node_with_a_leader_asks_the_others_only_at_its_start)
     }
     assert_int_equal(n_calls, 0);
     expect(WAITING_OPEN, "", "");
+}
+
+static bool serves(void)
+{
+    const char *why;
+
+    return raftnode_healthy(cluster->nodes[2].node, &why);
+}
+
+TEST(test_node_serves_once_all_have_answered)
+{
+    start_running(true);
+    waiting_tick(w);
+    answer(calls[--n_calls]);
+    (void)waiting_step(w);
+    assert_false(serves());
+    (void)run_steps();
+    assert_true(serves());
+}
+
+TEST(test_node_that_has_loaded_is_asked_back)
+{
+    start_running(true);
+    set_running(3, 0)->is_loaded = false;
+    run(1);
+    (void)run_steps();
+    assert_false(serves());
+    others[3].is_loaded = true;
+    waiting_called(w, text_bytes(URL(3)), false);
+    assert_int_equal(run_steps(), 1);
+    assert_true(serves());
+    waiting_called(w, text_bytes(URL(3)), false);
+    assert_int_equal(run_steps(), 0);
+}
+
+TEST(test_peer_is_admitted_by_a_report_from_after_its_hello)
+{
+    start_running(true);
+    struct raftnode *rn = cluster->nodes[2].node;
+    struct hello h = {
+        .id = 3, .list = 1, .process = set_running(3, 0)->process};
+
+    waiting_tick(w);
+    members_report_hello(rn, &h);
+    while (n_calls > 0) {
+        answer(calls[--n_calls]);
+    }
+    (void)waiting_step(w);
+    assert_false(admission_is_granted(rn, 3));
+    (void)run_steps();
+    assert_true(admission_is_granted(rn, 3));
 }
 
 TEST(test_node_that_is_cut_off_names_nobody)
@@ -60,6 +113,22 @@ TEST(test_empty_node_takes_its_seat)
     start();
     expect_waiting("seat", "db2 has no data; asking db1");
     expect_return();
+}
+
+TEST(test_empty_node_asks_for_an_id_once_each_time_it_is_hailed)
+{
+    set_running(1, 1);
+    start();
+    run(TIMEOUT);
+    (void)run_steps();
+    n_posts = 0;
+    waiting_called(w, text_bytes(URL(1)), false);
+    (void)run_steps();
+    assert_int_equal(n_posts, 1);
+    members[1].id = grant = 4;
+    waiting_called(w, text_bytes(URL(1)), false);
+    (void)run_steps();
+    assert_int_equal(st->order, WAITING_OPEN);
 }
 
 TEST(test_unlisted_leader_is_found_through_a_follower)

@@ -43,6 +43,7 @@ static struct call {
     uint64_t number;
     size_t to;
     bool is_post;
+    bool is_anonymous;
 } calls[16];
 static size_t n_calls;
 
@@ -50,8 +51,9 @@ static inline void on_call(void *ctx, uint64_t call, const char *from,
                            const char *url, struct bytes post, uint64_t ticks)
 {
     assert_true(n_calls < ARRAY_LEN(calls));
-    calls[n_calls++] = (struct call){
-        call, (size_t)(url[strlen("http://10.0.0.")] - '0'), post.len > 0};
+    calls[n_calls++] =
+        (struct call){call, (size_t)(url[strlen("http://10.0.0.")] - '0'),
+                      post.len > 0, from[0] == '\0'};
     n_posts += post.len > 0;
 }
 
@@ -74,6 +76,21 @@ static inline void run(unsigned ticks)
             answer(calls[--n_calls]);
         }
     }
+}
+
+/* Take steps and answer requests, without any tick, until nothing happens any
+ * more. Returns the number of requests. */
+static inline size_t run_steps(void)
+{
+    size_t n = 0;
+
+    while (waiting_step(w) || n_calls > 0) {
+        for (; n_calls > 0; n++) {
+            answer(calls[--n_calls]);
+        }
+        assert_true(n < 100);
+    }
+    return n;
 }
 
 static inline uint64_t read_clock(void *ctx)
