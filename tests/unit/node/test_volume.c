@@ -211,7 +211,7 @@ TEST(test_data_is_limited_by_the_smallest_volume)
     assert_in_range(n * 2000, VOLUME / 5, VOLUME / 3);
     assert_int_equal(put(small, n, 2000), ERR_NO_SPACE);
     assert_explains(leader, "by the disk of member");
-    assert_contains(c->nodes[leader].last_error, "enlarge the disk");
+    assert_explains(leader, "enlarge the disk");
     overwrite(leader, 300);
     assert_int_equal(status_of(small).failed_snapshots, 0);
     sim_expect_equal_maps(c);
