@@ -9,6 +9,10 @@
  * keeps entries that a member still needs, unless the log exceeds `log_bytes`
  * or the free memory. A member that needs a dropped entry gets a new snapshot.
  *
+ * A member that is away may not return for days. So the leader keeps only
+ * away_bytes() for it, which is enough for a restart. Once it has missed more,
+ * it needs a snapshot anyway, and we keep nothing for it until it is back.
+ *
  * On a small machine, the log only has room for a moment's worth of writes. A
  * member that pauses to save its own snapshot would fall too far behind, and
  * never catch up. So such a leader holds back new writes until a connected
@@ -32,6 +36,10 @@
  * member for this many election timeouts. */
 #define IMPATIENT_ELECTIONS 30
 
+/* The entries for a member that is away may take 1/AWAY_SHARE as much memory as
+ * the state. */
+#define AWAY_SHARE 5
+
 /* Return how many bytes of entries we keep even though all members have them.
  * They are useful after a leader change, when a member would otherwise need a
  * snapshot. With little data a snapshot is cheap, so we keep less. */
@@ -39,6 +47,15 @@ static uint64_t spare_bytes(const struct raftnode *rn)
 {
     return min_u64(rn->cfg.spare_log_bytes,
                    max_u64(rn->newest.bytes / 8, SPARE_LOG_BYTES_MIN));
+}
+
+/* Return how many bytes of entries we keep for members that are away. With a
+ * large state we keep more, because a restart then takes longer, and so does
+ * sending a snapshot. */
+static uint64_t away_bytes(const struct raftnode *rn)
+{
+    return max_u64(max_u64(rn->report.memory, rn->newest.bytes) / AWAY_SHARE,
+                   CATCHUP_BYTES_MAX);
 }
 
 /* Return the index of the last entry that was dropped. */
@@ -82,25 +99,6 @@ void compaction_init(struct raftnode *rn)
     rn->log.base.ops = &rn->compaction.ops;
 }
 
-static void take_least_match(void *ctx, const struct raft_progress_status *pr)
-{
-    uint64_t *least = ctx;
-
-    *least = min_u64(*least, pr->match);
-}
-
-/* Return the index up to which nobody needs our entries any more. We must have
- * applied them, and if we are the leader, all members must have stored them. */
-static uint64_t unneeded_index(const struct raftnode *rn)
-{
-    uint64_t index = rn->applied;
-
-    if (rn->soft.role == RAFT_LEADER) {
-        rawnode_with_progress(rn->raw, &index, take_least_match);
-    }
-    return index;
-}
-
 void compaction_on_message(struct raftnode *rn, const struct raft_message *m)
 {
     if (m->type != RAFT_MSG_HEARTBEAT_RESP) {
@@ -120,12 +118,18 @@ static bool is_returning(const struct raftnode *rn, uint64_t id)
     return f != NULL && rn->now < f->returning_until;
 }
 
+/* Return the index of the last entry that we assume a member to have. */
+static uint64_t assumed_index(const struct raft_progress_status *pr)
+{
+    return pr->inflight > 0 ? pr->match : pr->next - 1;
+}
+
 /* Return the index from which a member will continue. It needs all entries
  * after that index. */
 static uint64_t resume_index(const struct raftnode *rn,
                              const struct raft_progress_status *pr)
 {
-    uint64_t index = pr->inflight > 0 ? pr->match : pr->next - 1;
+    uint64_t index = assumed_index(pr);
 
     if (index >= dropped_index(rn)) {
         return index;
@@ -150,8 +154,8 @@ static bool is_worth_waiting_for(const struct raftnode *rn,
     return is_present && pr->match + 1 != rn->compaction.stuck_at;
 }
 
-/* Context for take_least_needed, which finds how far we can compact without
- * dropping entries that a member still needs. */
+/* Context for take_least_needed and take_least_match, which find how far we can
+ * compact without dropping entries that a member still needs. */
 struct awaited {
     const struct raftnode *rn;
     uint64_t index; /* lowest index found so far */
@@ -167,6 +171,42 @@ static void take_least_needed(void *ctx, const struct raft_progress_status *pr)
         is_worth_waiting_for(a->rn, pr, a->has_room)) {
         a->index = index;
     }
+}
+
+static void take_least_match(void *ctx, const struct raft_progress_status *pr)
+{
+    struct awaited *a = ctx;
+
+    if (pr->match < a->index &&
+        (assumed_index(pr) >= dropped_index(a->rn) ||
+         is_worth_waiting_for(a->rn, pr, a->has_room))) {
+        a->index = pr->match;
+    }
+}
+
+/* Return the index up to which nobody needs our entries any more. We must have
+ * applied them, and if we are the leader, all members must have stored them. A
+ * member that is away does not count if we have already dropped an entry that
+ * it lacks. */
+static uint64_t unneeded_index(const struct raftnode *rn)
+{
+    struct awaited a = {rn, rn->applied, true};
+
+    if (rn->soft.role == RAFT_LEADER) {
+        rawnode_with_progress(rn->raw, &a, take_least_match);
+    }
+    return a.index;
+}
+
+/* Return the index up to which only members that are away need our entries. */
+static uint64_t unused_index(const struct raftnode *rn)
+{
+    struct awaited a = {rn, rn->applied, true};
+
+    if (raftnode_is_leader(rn)) {
+        rawnode_with_progress(rn->raw, &a, take_least_needed);
+    }
+    return a.index;
 }
 
 /* Return the index up to which we may drop entries when memory is short. `most`
@@ -214,7 +254,7 @@ static uint64_t next_point(const struct raftnode *rn, uint64_t index,
     return memory_storage_compact_point(&rn->log, index, limit, bytes_max);
 }
 
-/* Return the index up to which we may drop entries. We try four rules in order,
+/* Return the index up to which we may drop entries. We try five rules in order,
  * and use the first that drops anything. The others get their chance in a later
  * turn. */
 static uint64_t compact_point(struct raftnode *rn)
@@ -250,11 +290,20 @@ static uint64_t compact_point(struct raftnode *rn)
     if (rn->log.bytes > spare_bytes(rn)) {
         to = next_point(rn, 0, unneeded_index(rn), spare_bytes(rn));
     }
+    if (to > dropped) {
+        return to;
+    }
+
+    /* 4. Drop the entries that only members which are away lack, except for
+     * away_bytes. */
+    if (rn->log.bytes > away_bytes(rn)) {
+        to = next_point(rn, 0, unused_index(rn), away_bytes(rn));
+    }
     if (to > dropped || rn->log.bytes <= most) {
         return to;
     }
 
-    /* 4. The log uses too much memory. Drop entries even if members still need
+    /* 5. The log uses too much memory. Drop entries even if members still need
      * them. If we are waiting for those members, hold back writes instead. */
     to = next_point(rn, 0, unawaited, most / 2);
     c->awaits_member = to <= dropped && unawaited < rn->applied;
