@@ -109,6 +109,28 @@ TEST(test_older_snapshot_gets_the_skipped_segments)
     assert_int_equal(start_at(r, 10), 290);
 }
 
+/* With few segments, we read the covered entries but do not keep their data. */
+TEST(test_older_snapshot_gets_the_data_of_covered_entries)
+{
+    static const uint64_t starts[] = {40, 10, 0};
+    struct wal_rig *r = *state;
+
+    write_long_log(r, 40);
+    for (size_t i = 0; i < ARRAY_LEN(starts); i++) {
+        uint64_t start = starts[i];
+        struct wal_contents c;
+
+        assert_int_equal(wal_open(&r->o, &r->w, &r->em), 0);
+        assert_int_equal(wal_start(r->w, rig_load_one, &start, &c, NULL), 0);
+        assert_int_equal(c.entries.len, 300 - start);
+        for (size_t k = 0; k < c.entries.len; k++) {
+            assert_int_equal(c.entries.items[k]->len, 200);
+        }
+        wal_contents_release(&c);
+        assert_int_equal(rig_close(r), 0);
+    }
+}
+
 /* Like rig_load_one, but the snapshot 290 has a bad sector. */
 static int load_with_bad_sector(void *ctx, struct entry_id id,
                                 struct raft_snapshot **out, struct errmsg *em)
