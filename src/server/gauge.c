@@ -18,8 +18,13 @@
 
 /* Returning free pages to the system ("trimming") blocks the event loop. So we
  * normally trim only if we could gain 1/TRIM_GAIN of the free memory. While
- * memory is short, we also trim every TRIM_INTERVAL_MS. */
+ * memory is short, we also trim every TRIM_INTERVAL_MS.
+ *
+ * However much memory is free, we trim if we could gain TRIM_SURPLUS more than
+ * all that is in use, as after a large deletion. A lower threshold would return
+ * pages that the history or the next snapshot soon needs again. */
 #define TRIM_GAIN        8
+#define TRIM_SURPLUS     (64 * MiB)
 #define TRIM_INTERVAL_MS 1000
 
 /* Memory use can cross a threshold many times a second. So we keep warning
@@ -51,10 +56,11 @@ static void measure_and_trim(struct gauge *g, uint64_t counted, uint64_t now_ms)
     read_resident(g, counted);
     uint64_t left = rest_of(g->budget->memory, counted + g->uncounted);
     uint64_t gain = g->uncounted - g->least_uncounted;
+    uint64_t worth = min_u64(left / TRIM_GAIN, counted + TRIM_SURPLUS);
     bool is_trim_due =
         g->level != GAUGE_ENOUGH && now_ms >= g->trimmed_ms + TRIM_INTERVAL_MS;
 
-    if (is_trim_due || gain > max_u64(left / TRIM_GAIN, MiB)) {
+    if (is_trim_due || gain > max_u64(worth, MiB)) {
         g->system.trim(g->system.ctx);
         read_resident(g, counted);
         g->least_uncounted = g->uncounted;

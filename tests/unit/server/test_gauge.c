@@ -91,6 +91,26 @@ TEST(test_gaps_are_returned_before_anybody_waits)
     assert_int_equal(r.gaps, 0);
 }
 
+/* The history grows again after each compaction, so its gaps stay. */
+TEST(test_gaps_of_a_large_deletion_are_returned_on_a_large_machine)
+{
+    struct options o = {.max_value_size = VALUE_SIZE_DEFAULT};
+    struct rig r;
+
+    init(&r);
+    r.budget = budget_make(&o, UINT64_C(64) * GiB);
+    r.counts.store = 200 * MiB;
+    r.gaps = 64 * MiB;
+    assert_int_equal(level_at(&r, 201 * MiB), GAUGE_ENOUGH);
+    assert_int_equal(r.gaps, 64 * MiB);
+
+    r.counts.store = 10 * MiB;
+    r.gaps = 254 * MiB;
+    r.now_ms = r.gauge.measure_ms;
+    assert_int_equal(level_at(&r, 11 * MiB), GAUGE_ENOUGH);
+    assert_int_equal(r.gaps, 0);
+}
+
 TEST(test_counts_decide_if_they_are_larger)
 {
     struct rig r;
