@@ -86,9 +86,10 @@ class Closing(unittest.TestCase):
             c.start()
             with Client(c, tries=3) as client:
                 self.restart_each(c, client, secret=c.secret.path, insecure=True)
-                for node, member in zip(c.listed, sorted(c.listed[0].call("cluster/member/list")["members"],
-                                                         key=lambda m: m["name"])):
-                    self.assertEqual(member["clientURLs"], [node.client_url, "http://127.0.0.1:%d" % node.port])
+                urls = {node.name: [node.client_url, "http://127.0.0.1:%d" % node.port] for node in c.listed}
+                wait_for(lambda: urls == {m["name"]: m["clientURLs"]
+                                          for m in c.listed[0].call("cluster/member/list")["members"]},
+                         "the leader to record both client URLs of each member")
                 c.tls, c.node_tls = contexts
                 client.wait_more()
                 self.restart_each(c, client, secret=c.secret.path)
