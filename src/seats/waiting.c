@@ -3,12 +3,12 @@
  * we have no leader, we poll all of them twice per election timeout.
  *
  * Every transition can happen on a tick. Those of a new cluster and of a normal
- * start also happen in between, as soon as their cause arrives (waiting_step).
+ * start also happen in between, as soon as their cause arrives (steps.c).
  *
  *   from        to          when
  *   EMPTY       OPENING     all nodes are empty, and we are first (founding.c)
  *   any closed  OPENING     a leader gives us a member id (take_seat)
- *   UNUSABLE    OPENING     we try again after a read error (tick_closed)
+ *   UNUSABLE    OPENING     we try again after a read error
  *   OPENING     LOADING     the server has opened the node (waiting_started)
  *   LOADING     COMPARING   the node has applied its log (guard.c)
  *   COMPARING   SERVING     no node blocks us, and there is a leader (guard.c)
@@ -576,8 +576,7 @@ static bool is_stuck(struct waiting *w)
     return w->all.now - w->commit_at > waiting_timeouts(w, STUCK_TIMEOUTS);
 }
 
-/* Update the status of a running node that is not cut off. */
-static void report_progress(struct waiting *w)
+void waiting_report_progress(struct waiting *w)
 {
     uint64_t id = w->self->id;
     const char *why;
@@ -621,10 +620,10 @@ static void tick_running(struct waiting *w, enum seat_recover request)
         leaderless_follow_move(w);
         return;
     }
-    report_progress(w);
+    waiting_report_progress(w);
 }
 
-static void tick_closed(struct waiting *w, enum seat_recover request)
+void waiting_decide_closed(struct waiting *w, enum seat_recover request)
 {
     struct seat_dir *d = w->cfg.dir;
     struct errmsg em;
@@ -668,9 +667,7 @@ static void tick_closed(struct waiting *w, enum seat_recover request)
     }
 }
 
-/* Return whether the server has carried out our last order to open or close the
- * node. */
-static bool is_order_done(const struct waiting *w)
+bool waiting_is_order_done(const struct waiting *w)
 {
     if (w->rn != NULL) {
         return w->st.order == WAITING_OPEN;
@@ -684,95 +681,21 @@ void waiting_tick(struct waiting *w)
     founding_poll_archive(w);
     permission_update(w);
     w->may_post |= w->all.now % (waiting_timeouts(w, 1) / 10 + 1) == 0;
-    if (!is_order_done(w)) {
+    if (!waiting_is_order_done(w)) {
         return;
     }
     contacts_follow_up(&w->all);
     guard_tick(w);
-    if (!is_order_done(w)) {
+    if (!waiting_is_order_done(w)) {
         return; /* guard_tick has just ordered the node to close */
     }
     if (w->rn != NULL) {
         tick_running(w, in_place_poll(w));
     } else if (wants_seat(w->phase)) {
-        tick_closed(w, in_place_poll(w));
+        waiting_decide_closed(w, in_place_poll(w));
     } else {
         reopen(w);
     }
-}
-
-/* --- steps between ticks --- */
-
-/* Hail the nodes whose request for a member id can go on now. */
-static void recall_askers(struct waiting *w)
-{
-    const char *url;
-
-    while ((url = seat_leader_take_ready(w->leader)) != NULL) {
-        struct contact *c = contacts_meet(&w->all, text_bytes(url));
-
-        if (c != NULL) {
-            c->must_hail = w->has_news = true;
-        }
-    }
-}
-
-/* Return whether we are waiting for our own node to apply some entry. It does
- * not tell us when it has, so we have to look in each turn. */
-static bool awaits_entries(const struct waiting *w)
-{
-    if (w->phase == PHASE_LOADING) {
-        return true;
-    }
-    return (w->phase == PHASE_COMPARING || w->st.cause == CAUSE_VOTE) &&
-           raftnode_leader(w->rn) != RAFT_NONE;
-}
-
-static void step_running(struct waiting *w)
-{
-    recall_askers(w);
-    if (!w->has_news && !awaits_entries(w) && !vetting_has_newcomer(w)) {
-        return;
-    }
-    uint64_t last_index = raftnode_last_index(w->rn);
-
-    w->has_news = false;
-    contacts_follow_up(&w->all);
-    guard_step(w);
-    if (w->phase == PHASE_SERVING && raftnode_is_forming(w->rn)) {
-        seat_leader_tick(w->leader);
-    }
-    if (is_order_done(w) && w->phase != PHASE_LOADING &&
-        !raftnode_is_cut_off(w->rn)) {
-        report_progress(w);
-    }
-    w->has_acted |= raftnode_last_index(w->rn) != last_index;
-}
-
-/* If a node has files but cannot run, we decide about them only on ticks. There
- * is no hurry, and a request to recover must not be overtaken. */
-static void step_closed(struct waiting *w)
-{
-    if (w->has_news && w->phase == PHASE_EMPTY) {
-        w->has_news = false;
-        contacts_follow_up(&w->all);
-        tick_closed(w, SEAT_RECOVER_NONE);
-    }
-}
-
-bool waiting_step(struct waiting *w)
-{
-    /* Wait for the first tick, because a time of 0 stands for "never". */
-    if (w->all.now == 0 || !is_order_done(w)) {
-        return false;
-    }
-    w->has_acted = false;
-    if (w->rn != NULL) {
-        step_running(w);
-    } else {
-        step_closed(w);
-    }
-    return w->has_acted;
 }
 
 /* --- the process and its node --- */

@@ -22,7 +22,7 @@ void greeting_plan(struct raftnode *rn, uint64_t id)
 /* Return whether the sender of `h` was not connected at the leader's last tick.
  * Just after an election we cannot tell, but we have then written to all voters
  * anyway. */
-static bool has_just_connected(const struct raftnode *rn, const struct hello *h)
+static bool is_newly_connected(const struct raftnode *rn, const struct hello *h)
 {
     const struct follower *f = roster_follower(&rn->roster, h->id);
 
@@ -37,7 +37,7 @@ static bool has_just_connected(const struct raftnode *rn, const struct hello *h)
  * hellos only once per tick. */
 void greeting_on_hello(struct raftnode *rn, const struct hello *h)
 {
-    if (raftnode_is_leader(rn) && has_just_connected(rn, h) &&
+    if (raftnode_is_leader(rn) && is_newly_connected(rn, h) &&
         !id_set_contains(&rn->members->greeted, h->id)) {
         greeting_plan(rn, h->id);
     }
