@@ -62,7 +62,7 @@ USES_join      := base proto os wal node server client
 
 # The commands.
 USES_cli       := base proto os wal node kv net httpapi server archive backup client depot verdict \
-                  src/seats/directory.h src/seats/list.h $(patsubst %,src/modules/tls/%.h,pem_text secret tls)
+                  src/rpc/frames.h src/seats/directory.h src/seats/list.h $(patsubst %,src/modules/tls/%.h,pem_text secret tls)
 
 # raftexample-dump, libetcdraft and libetcdraft-member.
 USES_dump      := base proto os wal snap kv
