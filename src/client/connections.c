@@ -11,11 +11,17 @@
 #include "src/base/alloc.h"
 #include "src/net/filter.h"
 #include "src/net/lookups.h"
+#include "src/os/platform.h"
+
+/* See connection_pool_new. This is much shorter than the time after which a
+ * firewall or a server gives up on an idle connection. */
+#define IDLE_MAX_MS 1000
 
 struct connection_pool {
     /* There are only as many as there have been requests at one time. */
     struct connection *first;
     struct known_names names;
+    bool keeps_idle; /* IDLE_MAX_MS does not apply */
 };
 
 /* --- one connection --- */
@@ -97,6 +103,10 @@ static struct connection *find_idle(struct connection_pool *pool,
         if (c->user != NULL) {
             continue;
         }
+        if (!pool->keeps_idle &&
+            platform_uptime_ms() - c->idle_since_ms > IDLE_MAX_MS) {
+            connection_drop(c);
+        }
         (void)uv_run(&c->loop, UV_RUN_NOWAIT);
         if (found == NULL || is_open_to(c, addr)) {
             found = c;
@@ -105,14 +115,13 @@ static struct connection *find_idle(struct connection_pool *pool,
     return found;
 }
 
-int connection_take(struct connection_pool *pool, struct known_names *names,
-                    const struct addr *addr, void *user,
-                    struct connection **out, struct errmsg *em)
+int connection_take(struct connection_pool *pool, const struct addr *addr,
+                    void *user, struct connection **out, struct errmsg *em)
 {
     struct connection *c = pool == NULL ? NULL : find_idle(pool, addr);
 
     if (c == NULL) {
-        int rc = open_connection(pool == NULL ? names : &pool->names, &c, em);
+        int rc = open_connection(pool == NULL ? NULL : &pool->names, &c, em);
 
         if (rc < 0) {
             return rc;
@@ -137,6 +146,7 @@ void connection_give_back(struct connection *c)
     }
     (void)uv_run(&c->loop, UV_RUN_NOWAIT);
     c->user = NULL;
+    c->idle_since_ms = platform_uptime_ms();
 }
 
 /* --- the pool --- */
@@ -149,13 +159,18 @@ struct connection_pool *connection_pool_new(void)
     return pool;
 }
 
+void connection_pool_keep_idle(struct connection_pool *pool)
+{
+    pool->keeps_idle = true;
+}
+
 void connection_pool_prepare(struct connection_pool *pool,
                              const struct addr *addr)
 {
     struct connection *c;
 
     if (lookup_is_due(&pool->names, addr) &&
-        connection_take(pool, NULL, addr, pool, &c, NULL) == 0) {
+        connection_take(pool, addr, pool, &c, NULL) == 0) {
         lookup_begin(c->net, addr->host);
         connection_give_back(c);
     }

@@ -1,9 +1,9 @@
 /* The connections on which http_exchange sends its requests.
  *
- * A short command opens a connection for each request. A command that runs for
- * long has a pool. The pool keeps a connection open for the next request, and
- * remembers the last address of each host, so that the command depends neither
- * on handshakes nor on name servers while nothing changes.
+ * Each command has a pool. The pool keeps a connection open for the next
+ * request, and remembers the last address of each host, so that the command
+ * depends neither on handshakes nor on name servers while nothing changes.
+ * Without a pool, each request has a connection of its own.
  *
  * A caller may send a request from a callback of another one, for example to
  * renew a lease during a watch. An event loop cannot run inside itself, so each
@@ -28,11 +28,19 @@ struct connection {
     uv_prepare_t flusher;
     struct addr addr;             /* of `client` */
     uint64_t n_reloads;           /* of the TLS files when `client` began */
+    uint64_t idle_since_ms;       /* when the last request ended */
     struct connection_pool *pool; /* NULL if it serves only one request */
     struct connection *next;      /* in the pool */
 };
 
+/* A firewall can forget an idle connection without telling us, and most
+ * commands cannot repeat a request that is lost in this way. So a new pool only
+ * reuses a connection whose last request has just ended. */
 struct connection_pool *connection_pool_new(void);
+
+/* From now on, reuse connections however long they have been idle. Call this
+ * only if you can cope with a lost request. */
+void connection_pool_keep_idle(struct connection_pool *pool);
 
 /* Close all connections. `pool` may be NULL. We do not wait for a name server
  * that is slow, so call this only when the process is about to end. */
@@ -47,9 +55,8 @@ void connection_pool_prepare(struct connection_pool *pool,
 bool connection_pool_is_resolving(const struct connection_pool *pool);
 
 /* Get a connection for a request of `user` to `addr`. If `pool` is NULL, it is
- * a new one, and caches slow lookups in `names`, which may be NULL too. */
+ * a new one. */
 MUST_CHECK int connection_take(struct connection_pool *pool,
-                               struct known_names *names,
                                const struct addr *addr, void *user,
                                struct connection **out, struct errmsg *em);
 

@@ -5,6 +5,7 @@
 
 #include <sys/stat.h>
 
+#include "src/client/connections.h"
 #include "src/modules/tls/tls.h"
 
 /* Check that a token has only visible ASCII characters. We send it in an HTTP
@@ -156,7 +157,7 @@ int credentials_find(struct credentials *c, struct endpoint *to,
 
     to->credentials = c;
     to->loaded = &c->tls;
-    to->names = &c->names;
+    to->pool = c->pool = connection_pool_new();
     to->long_text = &c->long_text;
     if (c->env_path != NULL) {
         bool has_flag = to->token != NULL;
@@ -181,8 +182,8 @@ void credentials_release(struct credentials *c)
     login_release(&c->login);
     login_file_release(&c->login_file);
     login_file_release(&c->renewed_login);
+    connection_pool_free(c->pool);
     tls_free(c->tls);
-    known_names_release(&c->names);
     buf_release(&c->long_text);
 }
 

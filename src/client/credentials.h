@@ -12,7 +12,6 @@
 #include "src/client/env_file.h"
 #include "src/client/http_call.h"
 #include "src/client/login_file.h"
-#include "src/net/lookups.h"
 
 struct credentials {
     const char *env_path; /* --env-file, or NULL; set by the caller */
@@ -26,12 +25,12 @@ struct credentials {
     bool has_url_of_login;        /* `url` comes from that file */
     struct env_file env_file;     /* the parsed file */
     bool has_user_of_file;        /* it gave us the token or the user */
-    struct login login;       /* user and password, if endpoint.login is set */
-    const char *url;          /* RAFTEXAMPLE_URL, or NULL */
-    bool has_empty_url;       /* RAFTEXAMPLE_URL is set, but empty */
-    struct tls *tls;          /* see endpoint.loaded */
-    struct known_names names; /* see endpoint.names */
-    struct buf long_text;     /* see endpoint.long_text */
+    struct login login; /* user and password, if endpoint.login is set */
+    const char *url;    /* RAFTEXAMPLE_URL, or NULL */
+    bool has_empty_url; /* RAFTEXAMPLE_URL is set, but empty */
+    struct tls *tls;    /* see endpoint.loaded */
+    struct connection_pool *pool; /* see endpoint.pool; owned */
+    struct buf long_text;         /* see endpoint.long_text */
     /* What credentials_read_again has read last. We keep the first versions as
      * well, because the command line points into them. */
     struct env_file renewed_env;

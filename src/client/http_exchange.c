@@ -262,8 +262,7 @@ static void send_request(struct running_call *r, const struct addr *addr,
 static int run_request(struct running_call *r, const struct addr *addr,
                        struct tls *tls)
 {
-    int rc =
-        connection_take(r->to->pool, r->to->names, addr, r, &r->conn, r->em);
+    int rc = connection_take(r->to->pool, addr, r, &r->conn, r->em);
 
     if (rc < 0) {
         return rc;

@@ -14,7 +14,6 @@
 
 struct connection_pool;
 struct credentials;
-struct known_names;
 struct login;
 struct login_file;
 struct tls;
@@ -56,12 +55,8 @@ struct endpoint {
     /* A cache for the loaded TLS files, which the first call fills. If this is
      * NULL, every call loads them again. */
     struct tls **loaded;
-    /* A cache for slow DNS lookups (src/net/lookups.h). If this is NULL, every
-     * call looks up the host again. */
-    struct known_names *names;
     /* Keeps connections and addresses between calls (connections.h), and needs
-     * `loaded`. Only set it if you can cope with a request that is lost because
-     * the server was just closing the connection. May be NULL. */
+     * `loaded`. If this is NULL, every call connects anew. */
     struct connection_pool *pool;
     /* Where the login came from, for credentials_read_again. May be NULL. */
     struct credentials *credentials;

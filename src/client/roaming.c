@@ -70,12 +70,11 @@ void roaming_init(struct roaming *r, const char *title,
         url_ring_has_given(&r->ring, buf_bytes(&first->login_file->urls));
     r->to.url = r->ring.current;
     r->to.limit = &r->limit;
-    r->to.pool = connection_pool_new();
+    connection_pool_keep_idle(r->to.pool);
 }
 
 void roaming_release(struct roaming *r)
 {
-    connection_pool_free(r->to.pool);
     url_ring_release(&r->ring);
     xfree(r->last_good);
 }

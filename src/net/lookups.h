@@ -6,10 +6,10 @@
  * make few connections wait for it. Connections to the same host share one
  * lookup, and if an answer was slow, we cache it for a while.
  *
- * A command that holds a lock cannot wait for seconds at all. It lets us keep
- * the last answer for each host. We still ask for each new connection, so that
- * we notice when a host has moved. But if the resolver fails or takes long, we
- * use the old answer [RFC 8767]. */
+ * A command that holds a lock cannot wait for seconds at all. So commands let
+ * us keep the last answer for each host. We still ask for each new connection,
+ * so that we notice when a host has moved. But if the resolver fails or takes
+ * long, we use the old answer [RFC 8767]. */
 
 #ifndef SRC_NET_LOOKUPS_H
 #define SRC_NET_LOOKUPS_H

@@ -1,11 +1,14 @@
 """How the commands that run for long stay in touch with their cluster: at the start, across
-lost connections and name servers, and when their login is replaced."""
+lost connections and name servers, and when their login is replaced. Short commands keep their
+connection too."""
 
 import contextlib
 import hashlib
 import os
+import pty
 import select
 import socket
+import subprocess
 import threading
 import unittest
 
@@ -167,6 +170,38 @@ class Connections(Commands):
         before = len(relay.clients), relay.n_requests
         self.pass_time_until(lambda: relay.n_requests > before[1] + 4, 0.25)
         self.assertEqual(len(relay.clients), before[0])
+
+    def test_short_command_keeps_its_connection(self):
+        self.c = self.enterContext(Cluster(1))
+        relay = Relay(self, self.c[1].port)
+        for version in range(20):
+            self.c[1].put("/a", b"first\n%d\n" % version)
+        blame = self.spawn("blame", "http://127.0.0.1:%d" % relay.port, "/a")
+        self.assertEqual(blame.wait_exit(), 0, blame.log())
+        self.assertGreater(relay.n_requests, 20)
+        self.assertEqual(len(relay.clients), 1)
+
+    def test_short_command_does_not_write_on_an_idle_connection(self):
+        """A firewall forgets the connection while the user reads the question."""
+        self.c = self.enterContext(Cluster(1))
+        relay = Relay(self, self.c[1].port)
+        self.c[1].put("/app/a", b"1")
+        mine, theirs = pty.openpty()
+        self.addCleanup(os.close, mine)
+        self.addCleanup(os.close, theirs)
+        undo = self.enterContext(subprocess.Popen(
+            [BINARY, "undo", "http://127.0.0.1:%d" % relay.port, "/app/", "--to", "1"],
+            stdin=theirs, stdout=theirs, stderr=theirs, env={**os.environ, **self.env}))
+        self.addCleanup(undo.kill)
+        said = b""
+        while b"restore 1 key" not in said:
+            self.assertTrue(select.select([mine], [], [], 60 * cluster.PATIENCE)[0], said)
+            said += os.read(mine, 4096)
+        relay.n_deaf = len(relay.clients)
+        self.pass_time(60)
+        os.write(mine, b"y\n")
+        self.assertEqual(undo.wait(60 * cluster.PATIENCE), 0)
+        self.assertEqual(self.c[1].get("/app/a").status, 404)
 
     def test_holder_outlives_closed_and_dead_connections(self):
         """The member announces the relay, so there is no other way to it."""
