@@ -2,8 +2,6 @@
 
 #include "httpapi/change_json.h"
 
-#include <inttypes.h>
-
 #include "httpapi/pair_json.h"
 #include "src/base/buf.h"
 #include "src/os/time_text.h"
@@ -14,7 +12,9 @@ void change_json_put_time(struct buf *b, const struct revision_origin *o)
 
     if (o->second != 0) {
         time_text_print(o->second, time);
-        buf_printf(b, "\"time\":\"%s\",", time);
+        buf_append_str(b, "\"time\":\"");
+        buf_append_str(b, time);
+        buf_append_str(b, "\",");
     }
 }
 
@@ -25,25 +25,39 @@ void change_json_put_author(struct buf *b, const struct revision_origin *o)
     }
 }
 
-void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
-                     struct revision_origin origin, enum change_view view)
+struct change_sides change_sides_of(const struct kv_change *c,
+                                    enum change_view view)
 {
     const struct kv_pair *older = c->has_before ? &c->before : NULL;
     const struct kv_pair *newer = c->is_deletion ? NULL : &c->pair;
-    const struct kv_pair *before = view == CHANGE_UNDONE ? newer : older;
-    const struct kv_pair *after = view == CHANGE_UNDONE ? older : newer;
+
+    switch (view) {
+    case CHANGE_MADE:
+        return (struct change_sides){.before = older, .after = newer};
+    case CHANGE_UNDONE:
+        return (struct change_sides){.before = newer, .after = older};
+    case CHANGE_KEPT:
+        return (struct change_sides){.after = newer};
+    }
+    UNREACHABLE();
+}
+
+void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
+                     struct revision_origin origin, enum change_view view)
+{
+    struct change_sides sides = change_sides_of(c, view);
 
     buf_append_byte(b, '{');
     change_json_put_time(b, &origin);
-    buf_printf(b, "\"revision\":%" PRIu64, c->revision);
+    pair_json_put_number(b, "\"revision\":", c->revision);
     pair_json_put_member(b, ',', "key", c->pair.key);
-    if (before != NULL && view != CHANGE_KEPT) {
-        pair_json_put_value(b, r, "before", before);
+    if (sides.before != NULL) {
+        pair_json_put_value(b, r, "before", sides.before);
     }
-    if (after != NULL) {
-        pair_json_put_value(b, r, "value", after);
-        if (after->ttl > 0) {
-            buf_printf(b, ",\"ttl\":%" PRIu64, after->ttl);
+    if (sides.after != NULL) {
+        pair_json_put_value(b, r, "value", sides.after);
+        if (sides.after->ttl > 0) {
+            pair_json_put_number(b, ",\"ttl\":", sides.after->ttl);
         }
     } else if (origin.is_expiry) {
         buf_append_str(b, ",\"expired\":true");

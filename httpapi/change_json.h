@@ -17,6 +17,17 @@ enum change_view {
     CHANGE_KEPT,   /* the undo leaves this change in place */
 };
 
+/* The two versions of a key that we show for a change. Each is NULL if the key
+ * does not exist on that side, or if the view leaves it out. */
+struct change_sides {
+    const struct kv_pair *before;
+    const struct kv_pair *after;
+};
+
+/* The result points into `c`. */
+struct change_sides change_sides_of(const struct kv_change *c,
+                                    enum change_view view);
+
 /* Append the change to `b` as a line of JSON, including the newline. `origin`
  * says when the change was made, and by whom.
  *
