@@ -35,7 +35,8 @@ bool base_has_header(struct vfs_file *file)
     return find_size(file, &size) == 0;
 }
 
-int base_load(struct vfs_file *file, const char *path, struct kvstore *store,
+int base_load(struct vfs_file *file, const char *path,
+              const struct meter *meter, struct kvstore *store,
               struct errmsg *em)
 {
     struct backup_file b;
@@ -50,6 +51,7 @@ int base_load(struct vfs_file *file, const char *path, struct kvstore *store,
 
     rc = backup_file_open(view, path, &b, em);
     if (rc == 0) {
+        b.meter = meter;
         rc = backup_file_load(&b, store, &at, NULL, em);
     }
     (void)vfs_close(view);

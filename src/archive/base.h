@@ -9,13 +9,15 @@
 #include "src/base/err.h"
 
 struct kvstore;
+struct meter;
 struct vfs_file;
 
-/* Verify the whole file, and then load it into `store`, which must be empty.
- * `path` is only used in messages. Returns ERR_DAMAGED if the content is wrong,
- * or the I/O error if we cannot read it. */
+/* Verify the whole file, and load it into `store`, which must be empty. `path`
+ * is only used in messages, and `meter` may be NULL. Returns ERR_DAMAGED if the
+ * content is wrong, or the I/O error if we cannot read it. */
 MUST_CHECK int base_load(struct vfs_file *file, const char *path,
-                         struct kvstore *store, struct errmsg *em);
+                         const struct meter *meter, struct kvstore *store,
+                         struct errmsg *em);
 
 /* Return whether the file starts with a valid backup header. The rest of the
  * file is not checked. */

@@ -162,7 +162,7 @@ int catalog_read_base(struct catalog *c, const struct catalog_file *base,
     int rc = depot_read(c->depot, base->f.name, &file, em);
 
     if (rc == 0) {
-        rc = base_load(file, path, store, em);
+        rc = base_load(file, path, c->meter, store, em);
         (void)vfs_close(file);
         if (rc < 0 && c->depot->read_error.text[0] != '\0') {
             rc = depot_read_failed(c->depot, base->f.name, rc, em);

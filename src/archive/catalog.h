@@ -10,6 +10,7 @@
 
 #include "src/archive/encryption.h"
 #include "src/archive/file_lines.h"
+#include "src/base/meter.h"
 
 struct catalog_folder {
     char *name; /* path relative to the depot; owned */
@@ -73,6 +74,9 @@ struct catalog {
     /* Path of the first cluster that we could not list, or NULL; owned. */
     char *unread;
     struct buf notes; /* warnings for the user, one per line */
+    /* Shows the progress of long reads. It is NULL unless the caller sets it
+     * after opening the catalog. */
+    const struct meter *meter;
 
     size_t n_damaged; /* number of files that have is_damaged set */
     size_t n_skipped; /* number of reads that failed with an I/O error */

@@ -106,7 +106,7 @@ static void list_leg(struct change_list *list)
     struct walk *w = &list->walk;
     const struct line *l = &w->replay.line;
 
-    while (walk_line(w)) {
+    while (!reading_is_over(list->r) && walk_line(w)) {
         bool is_step = l->sum != 0;
 
         if (is_step && line_order(l, &w->since) == ORDER_BEFORE) {
@@ -320,7 +320,7 @@ int reading_list_changes(struct reading *r, struct errmsg *em)
     list.walk.replay.cb = on_change;
     list.walk.replay.arg = &list;
     walk_init(&list.walk);
-    while (rc == 0 && walk_next_leg(&list.walk)) {
+    while (rc == 0 && !reading_is_over(r) && walk_next_leg(&list.walk)) {
         rc = cross_boundary(&list, em);
         if (rc == 0) {
             list_leg(&list);

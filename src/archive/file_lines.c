@@ -43,7 +43,7 @@ void file_lines_close(struct file_lines *l)
         l->file = NULL;
     }
     buf_release(&l->part);
-    buf_release(&l->memory.text);
+    line_memory_release(&l->memory);
 }
 
 static bool is_about_content(int rc)

@@ -66,6 +66,15 @@ static bool is_next(const struct playback *r, const struct kv_change *c)
     return r->is_partial || (n->created == c->revision && n->version == 1);
 }
 
+/* Return whether `c` changes a key that the caller does not need, and that we
+ * have not stored. We go on checking the versions of all older keys, because
+ * that shows whether the full backup fits the changes. */
+static bool is_left_out(const struct playback *r, const struct kv_change *c)
+{
+    return !c->has_before && !key_begins_with(c->pair.key, r->prefix) &&
+           (c->is_deletion || c->pair.numbers.created > r->first);
+}
+
 /* Revoke the lease `id` if it has no key left, to save memory. ensure_lease
  * creates it again if necessary. */
 static void end_lease(struct kvstore *s, int64_t id)
@@ -87,15 +96,23 @@ static bool apply_change(struct playback *r, const struct line *l)
     bool exists = kvstore_get_pair(r->store, l->pair.key, &c.before);
 
     c.has_before = exists;
-    if (is_repeated(r, &c)) {
+    c.pair.numbers.mod = l->revision;
+    bool is_checked = !is_left_out(r, &c);
+
+    if (is_checked && is_repeated(r, &c)) {
         return true;
     }
-    c.pair.numbers.mod = l->revision;
-    if (!is_next(r, &c)) {
+    if (is_checked && !is_next(r, &c)) {
         return false;
     }
     if (r->cb != NULL) {
         r->cb(r->arg, &c, l);
+    }
+    /* A key with a lease is always stored, because a needed key may share
+     * that lease. */
+    if (!is_checked && c.pair.numbers.lease == 0) {
+        kvstore_go_on_at(r->store, c.revision);
+        return true;
     }
     if (c.is_deletion && !exists) {
         return true;

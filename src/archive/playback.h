@@ -18,6 +18,12 @@ typedef void playback_cb(void *arg, const struct kv_change *c,
 
 struct playback {
     struct kvstore *store; /* borrowed */
+    /* We may leave a key out of the store unless it begins with `prefix`. Set
+     * this only if checksums prove that the lines are complete. */
+    struct bytes prefix;
+    /* The store had all keys at this revision. We leave out only keys that were
+     * created later. */
+    uint64_t first;
     /* We started without a full backup, so the store lacks the older keys. */
     bool is_partial;
     bool has_guessed; /* we had to give some lease LOST_TTL */

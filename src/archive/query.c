@@ -215,12 +215,31 @@ static void take_state(struct reading *r)
 
 /* --- replaying the runs that cover the requested moment --- */
 
+/* Return the prefix to which we may limit a replay. We need all keys in two
+ * cases. The old format has no checksums, so only the versions of keys show
+ * whether a change is missing. And may_be_trial looks for a write to any
+ * key. */
+static struct bytes needed_prefix(const struct reading *r)
+{
+    const struct catalog *c = r->all->catalog;
+    bool needs_all = false;
+
+    for (size_t i = 0; i < c->n_folders; i++) {
+        needs_all |= c->folders[i].is_old;
+    }
+    for (size_t i = 0; i < r->all->n; i++) {
+        needs_all |= r->all->items[i].trial == RUN_MAYBE_TRIAL;
+    }
+    return needs_all ? (struct bytes){0} : r->q->prefix;
+}
+
 static void prepare_replay(struct reading *r, const struct run *run)
 {
     replayer_release(&r->replay);
     r->replay = (struct replayer){.all = r->all,
                                   .run = run,
                                   .at = r->q->at,
+                                  .prefix = needed_prefix(r),
                                   .stop = choice_stop(&r->choice, run),
                                   .now = choice_now(&r->choice, run),
                                   .notes = &r->out->notes};
@@ -418,7 +437,7 @@ static int read_changes(struct reading *r, struct errmsg *em)
     }
     prepare_replay(r, run);
     rc = reading_list_changes(r, em);
-    if (rc < 0) {
+    if (rc < 0 || reading_is_over(r)) {
         return rc;
     }
     return conclude(r, replayer_result(&r->replay), em);
@@ -556,6 +575,7 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
 
     *out = (struct archive_state){0};
     if (rc == 0) {
+        catalog.meter = q->meter;
         runs_find(&catalog, &all);
         choice_init(&r.choice, &all, q);
         rc = answer(&r, em);

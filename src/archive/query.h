@@ -45,6 +45,10 @@ struct archive_query {
     const struct age_keys *keys; /* --archive-key, or NULL */
     const char *dir;             /* as for catalog_open */
     struct archive_moment at;
+    /* If the caller only needs the keys that begin with these bytes, we save
+     * time and memory by leaving out others. These may then be missing from the
+     * resulting store, and their changes may lack the previous value. */
+    struct bytes prefix;
     /* To list changes, set `cb`. It is called for each change from `since` up
      * to `at`. If the cluster was restored from an older one, we include the
      * older cluster's changes. */
@@ -65,6 +69,9 @@ struct archive_query {
     /* Fail if a change has no timestamp, and we cannot tell whether it was made
      * before `since`. */
     bool needs_times;
+    /* The caller only wants to know whether `since` is uncertain. We stop at
+     * the first change that is surely after it, and may return no state. */
+    bool only_checks_since;
     void *arg;
     struct archive_own own;
     /* Set only for --if-empty restore, where members look for their own
@@ -74,8 +81,9 @@ struct archive_query {
      * refuse. */
     bool (*is_member)(const void *members, const char *urls);
     const void *members;
-    int64_t now;           /* the current time, or 0; see run_last_second */
-    struct time_zone zone; /* time zone to use in messages */
+    int64_t now;               /* the current time, or 0; see run_last_second */
+    struct time_zone zone;     /* time zone to use in messages */
+    const struct meter *meter; /* shows the progress; may be NULL */
 };
 
 /* When archive_read refuses a query, it suggests other queries that may work.

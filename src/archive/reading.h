@@ -42,6 +42,12 @@ struct reading {
     struct hole hole;
 };
 
+/* Return whether the query needs none of the remaining changes. */
+static inline bool reading_is_over(const struct reading *r)
+{
+    return r->q->only_checks_since && r->has_passed;
+}
+
 /* --- change_list.c --- */
 
 /* Call q->cb for each requested change, up to the end of r->replay.run or the

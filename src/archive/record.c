@@ -31,8 +31,8 @@ static void put_numbers(struct buf *b, const struct line *l)
     const struct kv_numbers *n = &l->pair.numbers;
 
     if (n->version != 1 || n->created != l->revision) {
-        buf_printf(b, ",\"created\":%" PRIu64 ",\"version\":%" PRIu64,
-                   n->created, n->version);
+        pair_json_put_number(b, ",\"created\":", n->created);
+        pair_json_put_number(b, ",\"version\":", n->version);
     }
     if (n->lease != 0) {
         buf_printf(b, ",\"lease\":\"%" PRIx64 "\",\"ttl\":%" PRIu64,
@@ -85,9 +85,11 @@ void line_print(struct buf *b, const struct line *l)
     buf_append_byte(b, '{');
     if (l->second != 0) {
         time_text_print(l->second, time);
-        buf_printf(b, "\"time\":\"%s\",", time);
+        buf_append_str(b, "\"time\":\"");
+        buf_append_str(b, time);
+        buf_append_str(b, "\",");
     }
-    buf_printf(b, "\"revision\":%" PRIu64, l->revision);
+    pair_json_put_number(b, "\"revision\":", l->revision);
     if (line_is_change(l)) {
         put_line_member(b, "key", l->pair.key);
     }
@@ -146,27 +148,6 @@ static inline bool take_char(struct json_reader *r, char c)
     return json_take(r, c);
 }
 
-/* Parse a JSON string. *out points into the input, unless the string has
- * escapes. In that case it points to the decoded copy in r->text. */
-static bool take_string(struct json_reader *r, struct bytes *out)
-{
-    if (!take_char(r, '"')) {
-        return false;
-    }
-    struct bytes rest = {r->p, (size_t)(r->end - r->p)};
-
-    *out = (struct bytes){r->p, json_plain_len(rest)};
-    if (out->len < rest.len && rest.data[out->len] == '"') {
-        r->p += out->len + 1;
-        return true;
-    }
-    r->p--;
-    bool ok = json_take_string(r) == 0;
-
-    *out = buf_bytes(&r->text);
-    return ok;
-}
-
 /* Parse a string field, and decode it if it is in base64. Sets *is_there. Fails
  * if that was already set, because a field may appear only once in a line. */
 static bool take_bytes(struct parsing *p, bool is_base64, struct bytes *out,
@@ -175,7 +156,7 @@ static bool take_bytes(struct parsing *p, bool is_base64, struct bytes *out,
     struct buf *b = &p->m->text;
     size_t at = b->len;
 
-    if (*is_there || !take_string(&p->r, out)) {
+    if (*is_there || json_borrow_string(&p->r, out) < 0) {
         return false;
     }
     *is_there = true;
@@ -205,7 +186,7 @@ static bool take_hex(struct json_reader *r, uint64_t *out)
 {
     struct bytes text;
 
-    return take_string(r, &text) && text_get_hex(text, out);
+    return json_borrow_string(r, &text) == 0 && text_get_hex(text, out);
 }
 
 static bool take_time(struct parsing *p, int64_t *out)
@@ -220,7 +201,8 @@ static bool take_time(struct parsing *p, int64_t *out)
         *out = m->second;
         return true;
     }
-    bool ok = take_string(&p->r, &text) && time_text_parse(text, 0, out);
+    bool ok =
+        json_borrow_string(&p->r, &text) == 0 && time_text_parse(text, 0, out);
 
     if (ok && (size_t)(p->r.p - start) == sizeof(m->time)) {
         memcpy(m->time, start, sizeof(m->time));
@@ -303,8 +285,8 @@ static bool take_object(struct parsing *p)
     bool ok = take_char(&p->r, '{');
 
     do {
-        ok = ok && take_string(&p->r, &name) && take_char(&p->r, ':') &&
-             take_field(p, name);
+        ok = ok && json_borrow_string(&p->r, &name) == 0 &&
+             take_char(&p->r, ':') && take_field(p, name);
     } while (ok && take_char(&p->r, ','));
     return ok && take_char(&p->r, '}') && json_take_end(&p->r) == 0;
 }
@@ -340,6 +322,12 @@ static enum line_kind kind_by_fields(const struct parsing *p)
     return p->has_value ? LINE_PUT : LINE_DELETION;
 }
 
+void line_memory_release(struct line_memory *m)
+{
+    buf_release(&m->text);
+    buf_release(&m->unescaped);
+}
+
 bool line_parse(struct bytes text, struct line_memory *m, struct line *out)
 {
     struct parsing p = {.l = out, .m = m};
@@ -348,11 +336,12 @@ bool line_parse(struct bytes text, struct line_memory *m, struct line *out)
     *out = (struct line){.kind = LINE_MARK};
     buf_reset(b);
     json_init(&p.r, text, NULL);
+    p.r.text = m->unescaped;
     /* Decoding never makes a string longer, so this is room for all strings in
      * the line. */
     bool ok = buf_reserve(b, text.len + BASE64_ROOM) != NULL && take_object(&p);
 
-    json_release(&p.r);
+    m->unescaped = p.r.text;
     out->kind = kind_by_fields(&p);
     if (out->kind != LINE_MARK && out->latest < out->second) {
         out->latest = out->second;

@@ -95,7 +95,10 @@ static void begin(struct replayer *r, struct kvstore *store,
     buf_reset(&r->users);
     chain_close(&r->chain);
     chain_open(&r->chain, r->all->catalog, r->run, r->point);
-    r->playback = (struct playback){.cb = r->cb, .arg = r->arg};
+    r->playback = (struct playback){.prefix = r->prefix,
+                                    .first = r->point.revision,
+                                    .cb = r->cb,
+                                    .arg = r->arg};
     playback_begin(&r->playback, store);
 }
 
@@ -169,11 +172,13 @@ bool replayer_load_first(struct replayer *r)
 void replayer_keep_store(struct replayer *r)
 {
     bool was_unproven = r->is_unproven;
+    uint64_t first = r->playback.first;
 
     ASSERT(r->store != NULL);
     kvstore_skip_to(r->store, r->run->first.revision);
     begin(r, r->store, NULL);
     r->is_unproven |= was_unproven;
+    r->playback.first = first;
 }
 
 void replayer_begin_partial(struct replayer *r)
@@ -247,6 +252,17 @@ static void apply_other(struct replayer *r, const struct line *l)
     }
 }
 
+static void report_progress(const struct replayer *r)
+{
+    uint64_t last = r->at.revision != 0 ? r->at.revision : r->run->tip.revision;
+    uint64_t first = min_u64(r->playback.first, r->point.revision);
+
+    alloc_progress(r->point.revision, last);
+    meter_count(r->all->catalog->meter, "reading the archive's changes",
+                r->point.revision - first, last - min_u64(first, last),
+                "revisions");
+}
+
 bool replayer_line(struct replayer *r, uint64_t limit)
 {
     struct line *l = &r->line;
@@ -270,8 +286,7 @@ bool replayer_line(struct replayer *r, uint64_t limit)
         apply_other(r, l);
     }
     r->point = r->chain.at;
-    alloc_progress(r->point.revision,
-                   r->at.revision != 0 ? r->at.revision : r->run->tip.revision);
+    report_progress(r);
     return true;
 }
 

@@ -39,6 +39,7 @@ struct replayer {
     const struct runs *all;
     const struct run *run;
     struct archive_moment at; /* apply the lines up to this moment */
+    struct bytes prefix;      /* see playback.prefix */
     /* Stop at this point even if `at` is later. Ignored if stop.sum is 0. */
     struct point stop;
     /* Always apply the changes up to this revision, whatever their timestamps

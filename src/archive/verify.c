@@ -123,6 +123,8 @@ void run_verify(const struct runs *all, const struct run *run)
 
     run_files_read_ahead(&run->files, c->depot);
     for (size_t i = 0; i < run->files.n && c->rc == 0; i++) {
+        meter_count(c->meter, "verifying the archive", i, run->files.n,
+                    "files");
         /* Mark each base as bad until we have verified it, so that
          * compare_with_past starts from an earlier one. */
         if (files[i].f.is_base) {

@@ -90,7 +90,7 @@ TEST(test_what_is_no_line)
         line_parse(text_bytes("{\"revision\":7,\"colour\":\"red\"}"), &m, &l));
     assert_int_equal(l.kind, LINE_MARK);
     assert_int_equal(l.revision, 7);
-    buf_release(&m.text);
+    line_memory_release(&m);
 }
 
 static struct bytes random_bytes(struct property *p, uint8_t *out, size_t max)
@@ -195,7 +195,7 @@ PROPERTY(test_there_and_back)
     }
     PROPERTY_CHECK(p, !line_unpack(&in, &got));
     buf_release(&text);
-    buf_release(&m.text);
+    line_memory_release(&m);
 }
 
 /* Change a byte after the first one to one that matters in JSON, or remove a
@@ -249,6 +249,6 @@ PROPERTY(test_space_changes_nothing)
     }
     for (int i = 0; i < 2; i++) {
         buf_release(&text[i]);
-        buf_release(&m[i].text);
+        line_memory_release(&m[i]);
     }
 }

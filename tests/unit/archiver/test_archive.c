@@ -6,6 +6,7 @@
 #include "tests/lib/archive_rig.h"
 
 #include "proto/command.h"
+#include "httpapi/pair_json.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
@@ -599,4 +600,52 @@ TEST(test_verification_finds_a_base_from_damaged_memory)
             vfs_unlink(sim_vfs_base(r->disk), archive_rig_file(r, true, i)), 0);
     }
     expect_verdicts(r, ".....");
+}
+
+static bool put_pair(void *b, const struct kv_pair *pair)
+{
+    pair_json_put(b, pair, true);
+    return true;
+}
+
+/* Append the keys that begin with /k1 at `revision`. Returns how many keys the
+ * query has stored. */
+static size_t put_some_keys(struct buf *b, const struct archive_rig *r,
+                            uint64_t revision, const char *query_prefix)
+{
+    const struct archive_query q = {.fs = sim_vfs_base(r->disk),
+                                    .dir = "archive",
+                                    .at.revision = revision,
+                                    .prefix = text_bytes(query_prefix)};
+    struct archive_state s;
+    struct bytes after = {0};
+
+    assert_int_equal(archive_read(&q, &s, NULL), 0);
+    (void)kvstore_list(s.store, text_bytes("/k1"), &after, s.revision, SIZE_MAX,
+                       put_pair, b);
+    size_t n = kvstore_len(s.store);
+
+    archive_state_release(&s);
+    return n;
+}
+
+TEST(test_a_prefix_does_not_change_its_keys)
+{
+    struct archive_rig *r = archive_rig_begin(31, 0);
+    size_t n_all = 0;
+    size_t n_some = 0;
+
+    archive_rig_pass(r, 30, 4);
+    archive_rig_settle(r);
+    for (size_t i = RIG_FIRST_BASE; i < 30; i++) {
+        struct buf all = {0};
+        struct buf some = {0};
+
+        n_all += put_some_keys(&all, r, r->revisions[i], "");
+        n_some += put_some_keys(&some, r, r->revisions[i], "/k1");
+        assert_string_equal(buf_cstr(&some), buf_cstr(&all));
+        buf_release(&all);
+        buf_release(&some);
+    }
+    assert_true(n_some < n_all);
 }
