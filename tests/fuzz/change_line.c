@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
     change_line_init(&l);
     if (change_line_read(&l, (struct bytes){data, len})) {
-        change_text_put(&b, &l);
+        change_text_put(&b, &l, &(struct change_time){0});
         ASSERT(b.len > 0 && b.data[b.len - 1] == '\n');
         ASSERT(text_is_utf8(buf_bytes(&b)));
         for (size_t i = 0; i < b.len; i++) {

@@ -11,6 +11,7 @@
 
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
+#include "src/cli/common/progress_line.h"
 #include "src/os/vfs.h"
 
 /* A running member archives a change within this time. */
@@ -47,6 +48,7 @@ struct archive_query archive_moment_query(const struct command_line *c)
         .at = archive_moment_of(c->at),
         .now = (int64_t)time(NULL),
         .zone = archive_moment_zone(c),
+        .meter = &progress_line,
     };
 }
 
@@ -69,7 +71,9 @@ int archive_moment_check(struct archive_query q, struct archive_moment at,
      * end of the archive. */
     q.since = at;
     q.cb = ignore_change;
+    q.only_checks_since = true;
     rc = at.second == 0 ? 0 : archive_read(&q, &state, em);
+    progress_line_clear();
     rc = state.is_uncertain ? rc : 0;
     archive_state_release(&state);
     return rc;
@@ -124,6 +128,7 @@ int archive_moment_report(const struct command_line *c,
 {
     struct buf b = {0};
 
+    progress_line_clear();
     archive_moment_print_notes(c->command->name, &s->notes);
     if (rc == 0 || s->n_choices == 0) {
         return rc;

@@ -127,8 +127,7 @@ static void take_member(void *ctx, const struct json_member *m)
     }
 }
 
-/* Forget the last line, but keep its memory. */
-static void reset(struct change_line *l)
+void change_line_reset(struct change_line *l)
 {
     struct buf *texts[] = {&l->key, &l->value, &l->before, &l->time, &l->by};
 
@@ -147,7 +146,7 @@ int change_line_take(struct change_line *l, struct json_reader *json,
 {
     struct reading r = {l, other, ctx};
 
-    reset(l);
+    change_line_reset(l);
     return json_take_members(json, take_member, &r);
 }
 
@@ -156,7 +155,7 @@ bool change_line_parse(struct change_line *l, struct bytes text,
 {
     struct reading r = {l, other, ctx};
 
-    reset(l);
+    change_line_reset(l);
     if (json_read_members(text, take_member, &r) < 0) {
         (void)snprintf(l->problem, sizeof(l->problem), CHANGE_LINE_EXPECTED);
     }

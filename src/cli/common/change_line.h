@@ -32,6 +32,9 @@ struct change_line {
 void change_line_init(struct change_line *l);
 void change_line_release(struct change_line *l);
 
+/* Forget the last line, but keep its memory. */
+void change_line_reset(struct change_line *l);
+
 /* Like text_get_base64, but accept line breaks. The program base64 writes one
  * after every 76 characters. */
 bool change_line_get_base64(struct buf *out, struct bytes text);

@@ -13,7 +13,6 @@
 #include "src/base/text.h"
 #include "src/cli/common/change_line.h"
 #include "src/cli/common/line_diff.h"
-#include "src/os/time_text.h"
 
 #define SHORT_VALUE 60 /* longest value that is shown in one line */
 #define LONG_LINE   200
@@ -26,26 +25,39 @@
 
 /* --- time and author of a change --- */
 
-void change_text_put_time(struct buf *b, int64_t second)
+static void print_local(int64_t second, char out[CHANGE_TIME_SIZE])
 {
     time_t t = (time_t)second;
     bool is_repeated = time_text_twin(second) != second;
-    char text[40];
     struct tm tm;
 
-    if (localtime_r(&t, &tm) != NULL &&
-        strftime(text, sizeof(text), is_repeated ? "%F %T%z" : "%F %T", &tm) >
-            0) {
-        buf_append_str(b, text);
+    if (localtime_r(&t, &tm) == NULL ||
+        strftime(out, CHANGE_TIME_SIZE, is_repeated ? "%F %T%z" : "%F %T",
+                 &tm) == 0) {
+        out[0] = '\0';
     }
 }
 
-static void put_time(struct buf *b, const struct change_line *l)
+void change_text_put_time(struct buf *b, int64_t second)
 {
+    char text[CHANGE_TIME_SIZE];
+
+    print_local(second, text);
+    buf_append_str(b, text);
+}
+
+static void put_time(struct buf *b, const struct change_line *l,
+                     struct change_time *last)
+{
+    struct bytes utc = buf_bytes(&l->time);
     int64_t second;
 
-    if (time_text_parse(buf_bytes(&l->time), 0, &second)) {
-        change_text_put_time(b, second);
+    if (utc.len > 0 && text_is(utc, last->utc)) {
+        buf_append_str(b, last->local);
+    } else if (time_text_parse(utc, 0, &second)) {
+        time_text_print(second, last->utc);
+        print_local(second, last->local);
+        buf_append_str(b, last->local);
     } else {
         buf_printf(b, "revision %-10" PRIu64, l->revision);
     }
@@ -266,7 +278,8 @@ static void put_values(struct buf *b, const struct change_line *l,
         buf_printf(b, "%s\n", what);
         put_diff(b, before, after, is_whole);
     } else if (*what != '\0') {
-        buf_printf(b, "%s ", what);
+        buf_append_str(b, what);
+        buf_append_byte(b, ' ');
         put_short(b, l->has_value ? after : before, is_whole);
         buf_append_byte(b, '\n');
     } else if (before.len > SHORT_VALUE || after.len > SHORT_VALUE) {
@@ -300,28 +313,30 @@ void change_text_put_kept(struct buf *b, const struct change_line *l)
     text_put_shown(b, l->by.len == 0 ? text_bytes("-") : buf_bytes(&l->by));
     buf_append_str(b, " at ");
     if (l->time.len > 0) {
-        put_time(b, l);
+        put_time(b, l, &(struct change_time){0});
     } else {
         buf_printf(b, "revision %" PRIu64, l->revision);
     }
     buf_append_byte(b, '\n');
 }
 
-void change_text_put(struct buf *b, const struct change_line *l)
+void change_text_put(struct buf *b, const struct change_line *l,
+                     struct change_time *last)
 {
-    put_time(b, l);
+    put_time(b, l, last);
     buf_append_str(b, "  ");
     put_author(b, l);
     buf_append_str(b, "  ");
     change_text_put_key(b, l);
 }
 
-void change_text_put_colored(struct buf *b, const struct change_line *l)
+void change_text_put_colored(struct buf *b, const struct change_line *l,
+                             struct change_time *last)
 {
     const char *color = !l->has_value ? RED : !l->has_before ? GREEN : "";
     struct buf plain = {0};
 
-    change_text_put(&plain, l);
+    change_text_put(&plain, l, last);
     for (struct bytes rest = buf_bytes(&plain); rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');
 

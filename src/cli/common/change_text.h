@@ -13,18 +13,29 @@
 #ifndef SRC_CLI_COMMON_CHANGE_TEXT_H
 #define SRC_CLI_COMMON_CHANGE_TEXT_H
 
-#include "src/base/common.h"
+#include "src/os/time_text.h"
 
 struct buf;
 struct change_line;
 
+#define CHANGE_TIME_SIZE 40
+
+/* The time of the previous change in a list. Most changes repeat it, and
+ * converting it to local time is slow. Initialize this with zeros. */
+struct change_time {
+    char utc[TIME_TEXT_SIZE]; /* as in change_line.time; empty at first */
+    char local[CHANGE_TIME_SIZE];
+};
+
 /* Append a change as text, ending in a newline. The time is shown in the local
  * time zone. */
-void change_text_put(struct buf *b, const struct change_line *l);
+void change_text_put(struct buf *b, const struct change_line *l,
+                     struct change_time *last);
 
 /* Like change_text_put, but with terminal colors. Deleted keys and lines are
  * red, and new ones are green. */
-void change_text_put_colored(struct buf *b, const struct change_line *l);
+void change_text_put_colored(struct buf *b, const struct change_line *l,
+                             struct change_time *last);
 
 /* Append the key and the values of a change, without its time and author. */
 void change_text_put_key(struct buf *b, const struct change_line *l);

@@ -14,6 +14,7 @@
 #include "src/base/size_text.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
+#include "src/cli/common/progress_line.h"
 #include "src/os/vfs.h"
 
 #define LOCAL ((struct time_zone){.is_local = true})
@@ -298,6 +299,7 @@ static bool print_histories(const struct command_line *c,
         }
         runs_release(&all);
     } while (catalog->n_damaged > n_damaged);
+    progress_line_clear();
     (void)fputs(buf_cstr(&b), stdout);
     buf_release(&b);
     return is_sound;
@@ -328,6 +330,7 @@ int archive_run(const struct command_line *c, struct errmsg *em)
     int rc =
         catalog_open(vfs_posix(), NULL, c->keys, c->words[0], &catalog, em);
 
+    catalog.meter = &progress_line;
     rc = rc < 0 ? rc : list_catalog(c, &catalog, em);
     (void)fprintf(stderr, "%s", buf_cstr(&catalog.notes));
     catalog_release(&catalog);

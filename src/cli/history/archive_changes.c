@@ -93,18 +93,19 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
     struct archive_query q = p.source.query;
 
     rc = history_period(c, &period, em);
-    rc = rc < 0 ? rc : archive_moment_check(q, period.filter.until, em);
     if (rc < 0) {
         return rc;
     }
+    key_prefix_init(&p.prefix, history_prefix(c));
+    q.prefix = key_prefix_common(&p.prefix);
     q.cb = print_change;
     q.arg = &p;
     q.since = period.start;
-    q.until = period.filter.until;
-    key_prefix_init(&p.prefix, history_prefix(c));
     history_printer_init(&p.lines, c->json, UINT64_MAX);
     p.lines.filter = &period.filter;
-    rc = archive_moment_read(c, &q, &p.source.state, em);
+    rc = archive_moment_check(q, period.filter.until, em);
+    q.until = period.filter.until;
+    rc = rc < 0 ? rc : archive_moment_read(c, &q, &p.source.state, em);
     rc = rc < 0 ? rc : p.rc;
     if (rc == 0 && p.lines.n == 0) {
         each_key(&p, note_key);
@@ -138,10 +139,11 @@ int history_list_archive(const struct command_line *c, history_line_cb *cb,
 {
     struct printing p = {.cb = cb, .ctx = ctx, .em = em};
 
+    key_prefix_init(&p.prefix, history_prefix(c));
     source_open(&p.source, c);
+    p.source.query.prefix = key_prefix_common(&p.prefix);
     int rc = source_read(&p.source, em);
 
-    key_prefix_init(&p.prefix, history_prefix(c));
     if (rc == 0) {
         each_key(&p, pass_pair);
         rc = p.rc < 0 ? p.rc : finish(&p.source, em);

@@ -297,6 +297,7 @@ static int read_changes(struct archive_undo *u, const char *cluster,
     int rc = 0;
 
     q.own = (struct archive_own){cluster, ask_point(&u->undo.c->to)};
+    q.prefix = undo_common_prefix(&u->undo);
     q.since = u->undo.period.start;
     q.cb = take_change;
     q.arg = u;

@@ -121,9 +121,7 @@ static int list_keys(struct backup_undo *u, struct errmsg *em)
         .on_line = take_line,
         .ctx = u,
     };
-    struct bytes common = u->undo.c->is_exact
-                              ? buf_bytes(&u->undo.key)
-                              : key_prefix_common(&u->undo.prefix);
+    struct bytes common = undo_common_prefix(&u->undo);
     struct bytes after = {0};
     struct http_answer a;
     int rc = history_call(u->undo.c, &call, &a, em);

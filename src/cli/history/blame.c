@@ -14,6 +14,7 @@
 #include "src/cli/common/change_text.h"
 #include "src/cli/common/key_prefix.h"
 #include "src/cli/common/key_text.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/history/changes.h"
 #include "src/cli/history/line_blame.h"
 #include "src/cli/terminal.h"
@@ -163,12 +164,14 @@ static int find_writers(const struct blame *b, struct line_blame *lines,
 
     for (*last = 0; rc == 0 && lines->n_open > 0 && *last + 1 < b->n &&
                     b->versions[*last].version > 1;) {
+        meter_count(&progress_line, "comparing", *last, b->n, "versions");
         buf_reset(&value);
         rc = read_value(b, *last + 1, &value, em);
         if (rc == 0) {
             line_blame_compare(lines, buf_bytes(&value), ++*last);
         }
     }
+    progress_line_clear();
     buf_release(&value);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }

@@ -15,9 +15,9 @@
 #include "src/cli/commands.h"
 #include "src/cli/common/archive_moment.h"
 #include "src/cli/common/change_line.h"
-#include "src/cli/common/change_text.h"
 #include "src/cli/common/key_prefix.h"
 #include "src/cli/common/key_text.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/follow.h"
@@ -214,9 +214,62 @@ static bool is_selected(const struct history_printer *p)
         !bytes_equal(p->only_key, buf_bytes(&p->line.key))) {
         return false;
     }
-    (void)time_text_parse(buf_bytes(&p->line.time), 0, &second);
+    if (p->filter->until.second != 0) {
+        (void)time_text_parse(buf_bytes(&p->line.time), 0, &second);
+    }
     return change_filter_take(p->filter, p->line.revision, second,
                               buf_bytes(&p->line.by));
+}
+
+/* Filter and count the change in p->line. Returns whether to print it now. */
+static bool take_line(struct history_printer *p)
+{
+    if (p->line.is_kept && !p->is_json) {
+        collect_kept(p);
+        return false;
+    }
+    p->n_received++;
+    if (p->activity != NULL) {
+        meter_count(&progress_line, p->activity, p->n_received, 0, "changes");
+    }
+    if (p->n_received <= p->n_repeated ||
+        (p->filter != NULL && !is_selected(p))) {
+        return false;
+    }
+    if (!p->line.is_kept) {
+        p->n++;
+        p->n_created += p->line.has_value && !p->line.has_before;
+        p->n_deleted += !p->line.has_value;
+        if (p->on_key != NULL) {
+            p->on_key(p->ctx, buf_bytes(&p->line.key));
+        }
+    }
+    return p->n <= p->shown_max && p->shown_max > 0;
+}
+
+/* Append p->line to p->out, as text for people. */
+static void put_text(struct history_printer *p)
+{
+    if (p->n == 1 && p->heading != NULL) {
+        buf_printf(&p->out, "%s\n", p->heading);
+    }
+    (p->has_color ? change_text_put_colored
+                  : change_text_put)(&p->out, &p->line, &p->last_time);
+}
+
+/* Print p->out, and empty it. If we only show the first few lines, the progress
+ * line comes back after them. */
+static int write_out(struct history_printer *p, struct errmsg *em)
+{
+    if (p->shown_max < UINT64_MAX) {
+        progress_line_clear();
+    } else if (p->n <= 1) {
+        progress_line_yield_to_output();
+    }
+    bool ok = fwrite(p->out.data, 1, p->out.len, stdout) == p->out.len;
+
+    buf_reset(&p->out);
+    return ok ? 0 : errmsg_set(em, -errno, "stdout");
 }
 
 int history_print(void *printer, struct bytes line, struct errmsg *em)
@@ -232,56 +285,67 @@ int history_print(void *printer, struct bytes line, struct errmsg *em)
                            "the response has a line that is not a change of a "
                            "key: " CLUSTER_OTHER_URL);
     }
-    if (p->line.is_kept && !p->is_json) {
-        collect_kept(p);
+    if (!take_line(p)) {
         return 0;
-    }
-    if (++p->n_received <= p->n_repeated ||
-        (p->filter != NULL && !is_selected(p))) {
-        return 0;
-    }
-    if (!p->line.is_kept) {
-        p->n++;
-        p->n_created += p->line.has_value && !p->line.has_before;
-        p->n_deleted += !p->line.has_value;
-        if (p->on_key != NULL) {
-            p->on_key(p->ctx, buf_bytes(&p->line.key));
-        }
-    }
-    if (p->n > p->shown_max || p->shown_max == 0) {
-        return 0;
-    }
-    buf_reset(&p->out);
-    if (p->n == 1 && p->heading != NULL && !p->is_json) {
-        buf_printf(&p->out, "%s\n", p->heading);
     }
     if (p->is_json) {
         buf_append(&p->out, line.data, line.len);
         buf_append_byte(&p->out, '\n');
     } else {
-        (p->has_color ? change_text_put_colored : change_text_put)(&p->out,
-                                                                   &p->line);
+        put_text(p);
     }
-    return fwrite(p->out.data, 1, p->out.len, stdout) == p->out.len
-               ? 0
-               : errmsg_set(em, -errno, "stdout");
+    return write_out(p, em);
+}
+
+/* Fill in `l` as if we had parsed the output of change_json_put. */
+static void set_line(struct change_line *l, const struct kv_change *c,
+                     struct revision_origin origin, enum change_view view)
+{
+    struct change_sides sides = change_sides_of(c, view);
+    char time[TIME_TEXT_SIZE];
+
+    change_line_reset(l);
+    l->revision = c->revision;
+    l->has_key = true;
+    l->has_before = sides.before != NULL;
+    l->has_value = sides.after != NULL;
+    l->is_expiry = origin.is_expiry && !l->has_value;
+    l->is_kept = view == CHANGE_KEPT;
+    buf_append(&l->key, c->pair.key.data, c->pair.key.len);
+    buf_append(&l->by, origin.author.data, origin.author.len);
+    if (sides.before != NULL) {
+        buf_append(&l->before, sides.before->value.data,
+                   sides.before->value.len);
+    }
+    if (sides.after != NULL) {
+        buf_append(&l->value, sides.after->value.data, sides.after->value.len);
+        l->ttl = sides.after->ttl;
+    }
+    if (origin.second != 0) {
+        time_text_print(origin.second, time);
+        buf_append_str(&l->time, time);
+    }
 }
 
 int history_print_change(struct history_printer *p, const struct kv_change *c,
                          struct revision_origin origin, enum change_view view,
                          struct errmsg *em)
 {
-    struct buf line = {0};
-    int rc;
-
-    change_json_put(&line, NULL, c, origin, view);
-    rc = history_print(p, (struct bytes){line.data, line.len - 1}, em);
-    buf_release(&line);
-    return rc;
+    set_line(&p->line, c, origin, view);
+    if (!take_line(p)) {
+        return 0;
+    }
+    if (p->is_json) {
+        change_json_put(&p->out, NULL, c, origin, view);
+    } else {
+        put_text(p);
+    }
+    return write_out(p, em);
 }
 
 void history_print_rest(const struct history_printer *p)
 {
+    progress_line_clear();
     if (p->n > p->shown_max && p->shown_max > 0) {
         (void)printf("and %" PRIu64 " more keys; --json lists all\n",
                      p->n - p->shown_max);
@@ -421,6 +485,7 @@ int history_list(const struct command_line *c, struct history_period *period,
     p->filter = &period->filter;
     p->n_received = 0;
     rc = history_call_and_print(c, "GET", fields, p, revision, em);
+    progress_line_clear();
     return fflush(stdout) != 0 && rc == 0 ? errmsg_set(em, -errno, "stdout")
                                           : rc;
 }
@@ -570,6 +635,7 @@ int changes_run(const struct command_line *c, struct errmsg *em)
             "--follow has no end: leave out --follow or --until");
     }
     history_printer_init(&p, c->json, UINT64_MAX);
+    p.activity = c->follow ? NULL : "listing";
     int rc = c->follow ? list_and_follow(c, &p, em) : list_once(c, &p, em);
 
     history_printer_release(&p);

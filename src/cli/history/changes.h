@@ -9,6 +9,7 @@
 #include "httpapi/change_json.h"
 #include "src/base/err.h"
 #include "src/cli/common/change_line.h"
+#include "src/cli/common/change_text.h"
 #include "src/cli/history/change_filter.h"
 #include "src/os/time_text.h"
 
@@ -82,7 +83,9 @@ void history_explain_empty(const struct change_filter *f, const char *prefix,
                            bool has_keys);
 
 struct history_printer {
-    const char *heading;          /* printed before the first line, or NULL */
+    const char *heading; /* printed before the first line, or NULL */
+    /* What the progress line says that we are doing, or NULL to show none. */
+    const char *activity;
     struct change_filter *filter; /* NULL selects all lines */
     /* If this is not empty, we skip the lines for all other keys before
      * filtering. */
@@ -92,6 +95,7 @@ struct history_printer {
     void (*on_key)(void *ctx, struct bytes key);
     void *ctx;
     struct change_line line;
+    struct change_time last_time;
     struct buf out;
     uint64_t n;         /* lines that passed the filter */
     uint64_t n_created; /* lines without an old value */

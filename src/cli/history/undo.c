@@ -26,6 +26,11 @@ bool undo_covers(const struct undo *u, struct bytes key)
                           : key_prefix_covers(&u->prefix, key);
 }
 
+struct bytes undo_common_prefix(const struct undo *u)
+{
+    return u->c->is_exact ? buf_bytes(&u->key) : key_prefix_common(&u->prefix);
+}
+
 int undo_write(struct undo *u, undo_keys_cb *each_key,
                struct history_printer *p, struct errmsg *em)
 {
@@ -178,6 +183,7 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
                          : c->json         ? UINT64_MAX
                                            : HISTORY_SHOWN_MAX);
     p.heading = "last changed         by      what the undo writes";
+    p.activity = is_dry ? "comparing" : "undoing";
     p.kept_after = step == CONFIRMED ? u->revision : 0;
     rc = u->request(u, is_dry, &p, em);
     history_print_rest(&p);

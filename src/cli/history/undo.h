@@ -48,6 +48,9 @@ bool undo_is_partial(const struct undo *u);
 /* Return whether `key` is one of the keys that the user has named. */
 bool undo_covers(const struct undo *u, struct bytes key);
 
+/* Return the bytes with which all the keys begin that the undo covers. */
+struct bytes undo_common_prefix(const struct undo *u);
+
 /* Run the command. The caller has set u->c and u->request. */
 MUST_CHECK int undo_execute(struct undo *u, struct errmsg *em);
 

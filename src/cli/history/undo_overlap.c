@@ -9,6 +9,7 @@
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
+#include "src/cli/common/progress_line.h"
 #include "src/cli/common/undo_advice.h"
 
 /* The keys that the undo would change if its name were a prefix. */
@@ -123,10 +124,12 @@ int undo_overlap_check(struct undo *u, struct errmsg *em)
         return 0;
     }
     history_printer_init(&p, false, 0);
+    p.activity = "comparing";
     p.on_key = take_key;
     p.ctx = &o;
     u->takes_longer_names = true;
     rc = u->request(u, true, &p, em);
+    progress_line_clear();
     u->takes_longer_names = false;
     if (rc == 0 && o.n_longer > 0) {
         rc = refuse(&o, em);

@@ -31,7 +31,7 @@ static void check(const char *json, const char *text)
     if (l.is_kept) {
         change_text_put_kept(&b, &l);
     } else {
-        change_text_put(&b, &l);
+        change_text_put(&b, &l, &(struct change_time){0});
     }
     assert_string_equal(buf_cstr(&b), text);
     buf_release(&b);
@@ -128,7 +128,7 @@ TEST(test_long_lines)
     struct buf b = {0};
     change_line_init(&l);
     assert_true(change_line_read(&l, text_bytes(json)));
-    change_text_put(&b, &l);
+    change_text_put(&b, &l, &(struct change_time){0});
     assert_contains(buf_cstr(&b), "... (300 bytes)\n");
     assert_true(text_is_utf8(buf_bytes(&b)));
     buf_release(&b);
@@ -146,7 +146,7 @@ TEST(test_long_diffs_are_cut)
     for (int i = 0; i < 100; i++) {
         buf_printf(&l.value, "%d\n", i);
     }
-    change_text_put(&b, &l);
+    change_text_put(&b, &l, &(struct change_time){0});
     assert_contains(buf_cstr(&b), "+ 59\n    ... 40 more lines");
     buf_release(&b);
     change_line_release(&l);
@@ -242,4 +242,30 @@ TEST(test_each_time_of_a_year_can_be_typed_back)
         }
     }
     buf_release(&b);
+}
+
+TEST(test_times_in_one_list)
+{
+    static const char *const lines[] = {
+        J "\"key\":\"/a\"}",
+        J "\"key\":\"/b\"}",
+        "{\"revision\":8,\"key\":\"/c\"}",
+        "{\"time\":\"2026-12-22T13:02:08Z\",\"revision\":9,\"key\":\"/d\"}",
+    };
+    struct change_time last = {0};
+    struct change_line l;
+    struct buf b = {0};
+
+    change_line_init(&l);
+    for_each_row (i, lines) {
+        assert_true(change_line_read(&l, text_bytes(lines[i])));
+        change_text_put(&b, &l, &last);
+    }
+    assert_string_equal(buf_cstr(&b),
+                        "2026-12-22 14:02:07  -       /a  deleted\n"
+                        "2026-12-22 14:02:07  -       /b  deleted\n"
+                        "revision 8           -       /c  deleted\n"
+                        "2026-12-22 14:02:08  -       /d  deleted\n");
+    buf_release(&b);
+    change_line_release(&l);
 }
