@@ -14,6 +14,7 @@
 #include "src/cli/local_time.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
+#include "src/client/connections.h"
 #include "src/client/error_text.h"
 #include "src/client/health.h"
 #include "src/client/real_etcd.h"
@@ -40,6 +41,9 @@ static void choose_member(struct command_line *line)
         line->to.spare_urls = line->urls + i + 1;
         line->to.n_spare_urls = n - i - 1;
     }
+    /* The member may be about to stop. If it refuses a new connection, we know
+     * that a write has had no effect, and can send it to the next URL. */
+    connection_pool_disconnect(line->to.pool);
 }
 
 /* Print which cluster the command is about to change, and where its URL came

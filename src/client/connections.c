@@ -186,16 +186,21 @@ bool connection_pool_is_resolving(const struct connection_pool *pool)
     return false;
 }
 
-void connection_pool_free(struct connection_pool *pool)
+void connection_pool_disconnect(struct connection_pool *pool)
 {
-    if (pool == NULL) {
-        return;
-    }
     for (struct connection *c = pool->first; c != NULL; c = c->next) {
         ASSERT(c->user == NULL);
         connection_drop(c);
         (void)uv_run(&c->loop, UV_RUN_NOWAIT);
     }
+}
+
+void connection_pool_free(struct connection_pool *pool)
+{
+    if (pool == NULL) {
+        return;
+    }
+    connection_pool_disconnect(pool);
     /* The thread of a lookup still uses this memory, and may take a minute. */
     if (connection_pool_is_resolving(pool)) {
         return;

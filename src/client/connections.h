@@ -42,6 +42,10 @@ struct connection_pool *connection_pool_new(void);
  * only if you can cope with a lost request. */
 void connection_pool_keep_idle(struct connection_pool *pool);
 
+/* Close the sockets of all connections, so that the next request opens a new
+ * one. No request may be running. We still remember the addresses. */
+void connection_pool_disconnect(struct connection_pool *pool);
+
 /* Close all connections. `pool` may be NULL. We do not wait for a name server
  * that is slow, so call this only when the process is about to end. */
 void connection_pool_free(struct connection_pool *pool);

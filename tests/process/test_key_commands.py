@@ -97,6 +97,8 @@ class Proxy:
             if not data:
                 return
             if ready is client:
+                if response:  # the next request on this connection
+                    request, response = b"", b""
                 request += data
                 node.sendall(data)
             elif (cut := self.edit(request, response + data)) is not None:
