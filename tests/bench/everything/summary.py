@@ -27,6 +27,10 @@ def least_cpu_s(results, label, contender):
 def has_doubled(results, label):
     if not (results.has(label, OURS) and results.has(label, EARLIER)):
         return False
+    # The earlier build may do the job without any command, as 0.8 creates a cluster without init.
+    # We show such a row, but there is no command whose cost could have doubled.
+    if results(label, OURS, "command_s") and not results(label, EARLIER, "command_s"):
+        return False
     now, before = (least_cpu_s(results, label, contender) for contender in (OURS, EARLIER))
     return now > max(REGRESSION * before, FLOOR_S)
 
