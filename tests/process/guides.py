@@ -157,7 +157,7 @@ class Guide(unittest.TestCase):
         self.connect()
 
     def restart_one_at_a_time(self, new_settings="", computers=None):
-        may_restart, restart, wait = blocks("upgrade.md", "Upgrade")
+        may_restart, restart, wait = blocks("upgrade.md", "Rolling restart")
         for computer in computers or self.three:
             computer.add_settings(new_settings)
             self.type_for_each(may_restart, [computer], "10.0.0.2")

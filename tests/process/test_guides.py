@@ -77,7 +77,7 @@ class EveryBlock(unittest.TestCase):
 
 class Guides(Guide):
     @follows("run.md", "Make a secret", "Start the nodes", "Connect", "Begin the cluster", "Give out logins")
-    @follows("upgrade.md", "Upgrade")
+    @follows("upgrade.md", "Rolling restart")
     @follows("backup.md", "Daily backups")
     @follows("secure.md", "Refusals")
     def test_three_machines(self):

@@ -201,7 +201,7 @@ class Systemd(Guide):
         self.you.type(check)
 
     def upgrade(self):
-        may_restart, _, wait = blocks("upgrade.md", "Upgrade")
+        may_restart, _, wait = blocks("upgrade.md", "Rolling restart")
         for computer in self.three:
             self.type_for_each(may_restart, [computer], "10.0.0.2")
             computer.install("new")
