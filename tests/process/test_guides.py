@@ -31,7 +31,7 @@ NOT_FOLLOWED = {
     # This needs macOS.
     ("install.md", "macOS"): 1,
     # These need `docker build`, and kubeadm with a registry.
-    ("from-etcd.md", "Static pods"): 2,
+    ("kubernetes-store.md", "Static pods"): 2,
 }
 
 

@@ -47,10 +47,10 @@ class Watching(Guide):
         self.assert_has_greeting()
 
     @needs("etcdctl")
-    @follows("from-etcd.md", "External nodes")
+    @follows("kubernetes-store.md", "Connect the API servers")
     def test_login_of_the_api_server(self):
         """kubeadm does not run. etcdctl connects with the values of its configuration."""
-        setting, install, configuration = blocks("from-etcd.md", "External nodes")
+        setting, install, configuration = blocks("kubernetes-store.md", "Connect the API servers")
         self.set_up_three(setting)
         control_plane = self.add_machine(4)
         self.you.type(install)

@@ -135,7 +135,7 @@ class StatefulSet(unittest.TestCase):
         self.size, self.cluster, self.pauses = 3, None, {}
 
     def start_api_server(self):
-        """It keeps its own objects in raftexample too, with the login of docs/from-etcd.md."""
+        """It keeps its own objects in raftexample too, with the login of docs/kubernetes-store.md."""
         store = self.stack.enter_context(SecretCluster(1))
         self.dir = store.dir
         self.assertEqual(store[1].run("user", "add", "kube-apiserver", "--admin", "--for", "365d").returncode, 0)
