@@ -93,13 +93,6 @@ class Guide(unittest.TestCase):
         with ThreadPoolExecutor() as pool:
             list(pool.map(lambda computer: computer.type(block), computers or self.three))
 
-    def apply_settings(self, lines, restart):
-        """Add settings on all three machines, and type the block `restart` for each."""
-        for computer in self.three:
-            computer.add_settings(lines)
-        self.type_for_each(restart)
-        self.you.type("raftexample status --wait")
-
     def wait_until_succeeds(self, command):
         wait_for(lambda: self.you.succeeds(command), command)
 
@@ -110,6 +103,7 @@ class Guide(unittest.TestCase):
 
     def install_package(self, computer):
         shutil.copy(ROOT + "/debian/settings", computer.own("/etc/default/raftexample"))
+        shutil.copy(ROOT + "/debian/backup-settings", computer.own("/etc/default/raftexample-backup"))
 
     def prepare(self, computer):
         """Bring a machine up to the start of its service."""
@@ -119,7 +113,9 @@ class Guide(unittest.TestCase):
 
     def prepare_new_machine(self, n):
         computer = self.add_machine(n)
-        self.prepare(computer)
+        self.install_package(computer)
+        for block in blocks("members.md", "Prepare a new machine"):
+            self.type_for_each(block, [computer], "10.0.0.4")
         return computer
 
     def prepare_three(self):

@@ -110,26 +110,32 @@ class Procedure(unittest.TestCase):
         for number in numbers:
             self.type(re.sub(MACHINE, "10.0.0.%d" % number, block))
 
+    def restart_one_at_a_time(self, numbers):
+        may_restart, restart, wait = printed.blocks(printed.section("docs/upgrade.md", "Rolling restart"))
+        self.type_for_each(may_restart + "ssh 10.0.0.1 " + restart + wait, numbers)
+
     # --- the procedures ---
 
     def grow(self):
-        start, update, wait = self.read("Grow")
+        start, wait = self.read("Grow")
         with self.hurried():
             self.type(start)
-            self.type_for_each(update, (1, 2, 3))
+            self.restart_one_at_a_time((1, 2, 3))
             self.type(wait)
 
     def shrink(self, leaving=(4, 5)):
-        update, switch_off = self.read("Shrink")
+        switch_off, = self.read("Shrink")
         with self.hurried():
-            self.type_for_each(update, (1, 2, 3, *leaving))
+            for dead in {4, 5} - set(leaving):
+                self.type("raftexample member remove 10.0.0.%d" % dead)
+            self.restart_one_at_a_time((1, 2, 3, *leaving))
             self.type_for_each(switch_off, leaving)
 
     def replace(self):
-        replace, update = self.read("Replace a member")
+        replace, = self.read("Replace a member")
         with self.hurried():
             self.type(replace)
-            self.type_for_each(update, (1, 2))
+            self.restart_one_at_a_time((1, 2))
 
     def move(self, dead=None):
         block, connect = self.read("Move the whole cluster")

@@ -30,14 +30,14 @@ class Procedures(procedures.Procedure):
         self.begin(3)
         self.lose(3)
         self.start_writer()
-        replace, update = self.read("Replace a member")
+        replace, = self.read("Replace a member")
         with self.hurried():
             self.assertRegex(self.type(replace), "--members on db[12], db[12] lacks member db4")
             self.machine(3).start()
             self.machine(3).wait_said("is a copy: ")
             self.assertIn("no old member db3", self.type(REPLACE))
             self.assertIn("db3 is a copy without a vote", self.type("raftexample status --wait"))
-            self.type_for_each(update, (1, 2))
+            self.restart_one_at_a_time((1, 2))
         self.expect_voters(self.listing)
 
 

@@ -110,7 +110,7 @@ class Troubleshooting(Guide):
     @follows("troubleshooting.md", "The store is full")
     def test_full_store(self):
         self.set_up_three("RAFTEXAMPLE_MAX_DATA=1MiB\n")
-        list_folders, delete, end_lease, limit, restart = blocks(PAGE, "The store is full")
+        list_folders, delete, end_lease, limit = blocks(PAGE, "The store is full")
         put = "head -c 200000 /dev/zero | raftexample put "
 
         def fill():
@@ -130,7 +130,7 @@ class Troubleshooting(Guide):
         self.you.type("raftexample get /leased --exit-code", status=3)
 
         fill()
-        self.apply_settings(limit, restart)
+        self.restart_one_at_a_time(limit)
         self.you.type(put + "/newer")
 
 

@@ -82,8 +82,9 @@ class Archives(Guide):
 
         add, install, check, remove = blocks(PAGE, "Replace the key")
         self.you.type(add)
+        self.type_for_each(install)
         for computer in self.three:
-            self.type_for_each(install, [computer])
+            self.restart_one_at_a_time(computers=[computer])
             self.write_and_archive("after-" + computer.address)
         new, = wait_for(lambda: self.keys_in_use() - {old}, "a full backup with the new key")
         self.assertIn(old, self.you.type(check, status=1))
@@ -95,6 +96,7 @@ class Archives(Guide):
         self.you.type(check)
         self.you.type(remove)
         self.type_for_each(install)
+        self.restart_one_at_a_time()
         self.write_and_archive("second")
 
         self.type_on_all(*blocks(PAGE, "Turn off encryption"))
@@ -111,9 +113,11 @@ class Archives(Guide):
 
         self.you.type("cp archive.key both.key\ncp old.key archive.key")
         self.you.type(install)
+        self.restart_one_at_a_time(computers=self.three[:1])
         self.you.type("cp both.key archive.key")
         wait_for(lambda: "lacks the key" in alarm().get("reason", ""), "the alarm")
         self.you.type(install)
-        self.you.type("raftexample status --wait\nraftexample move-leader 10.0.0.1")
+        self.restart_one_at_a_time(computers=self.three[:1])
+        self.you.type("raftexample move-leader 10.0.0.1")
         self.write_and_archive("again")
         wait_for(lambda: alarm().get("ok"), "the end of the alarm")

@@ -16,11 +16,6 @@ class Members(Guide):
             computer.add_settings(members)
         return computers
 
-    def update(self, block, members, computers):
-        for computer in computers:
-            computer.add_settings(members)
-            self.type_for_each(block, [computer])
-
     def expect(self, voters, others=()):
         """Wait until these machines are the members, and check that each has the data."""
         def roles():
@@ -34,18 +29,18 @@ class Members(Guide):
     @follows("members.md", "Grow", "Shrink", "Copies that are not listed")
     def test_grow_and_shrink(self):
         self.set_up_three()
-        members, start, update, wait = blocks(PAGE, "Grow")
+        members, start, wait = blocks(PAGE, "Grow")
         new = self.new_machines((4, 5), members)
         self.you.type(start)
         self.expect(self.three, new)
         self.you.type(*blocks(PAGE, "Copies that are not listed"))
         self.expect(self.three + new[:1], new[1:])
-        self.update(update, members, self.three)
+        self.restart_one_at_a_time(members)
         self.you.type(wait)
         self.expect(self.three + new)
 
-        members, update, switch_off = blocks(PAGE, "Shrink")
-        self.update(update, members, self.three + new)
+        members, switch_off = blocks(PAGE, "Shrink")
+        self.restart_one_at_a_time(members, self.three + new)
         self.type_for_each(switch_off, new, "10.0.0.4")
         self.expect(self.three)
 
@@ -60,15 +55,18 @@ class Members(Guide):
         self.you.type(wait)
         self.expect(self.three)
 
-    @follows("members.md", "Replace a member")
+    @follows("members.md", "Prepare a new machine", "Replace a member")
     def test_replace(self):
-        self.set_up_three()
-        members, replace, update = blocks(PAGE, "Replace a member")
+        """The new machine also gets what other guides have added to the old ones."""
+        self.set_up_three_with_archive()
+        members, replace = blocks(PAGE, "Replace a member")
         self.three[2].switch_off()
         new = self.new_machines([4], members)
         self.you.type(replace)
-        self.update(update, members, self.three[:2])
+        self.restart_one_at_a_time(members, self.three[:2])
         self.expect(self.three[:2] + new)
+        new[0].type("systemctl start raftexample-backup\ngrep -q hello /var/lib/raftexample-backups/*")
+        new[0].type("raftexample archive s3://backups/config --env-file /etc/default/raftexample")
 
     @follows("members.md", "Move the whole cluster")
     def test_move(self):
@@ -83,9 +81,8 @@ class Members(Guide):
     def test_remove_a_standby(self):
         self.set_up_standby()
         self.you.type(*blocks(PAGE, "Remove a copy"))
-        members, update, _ = blocks(PAGE, "Shrink")
-        self.update(update, members, self.three)
-        self.you.type("raftexample status --wait")
+        members, _ = blocks(PAGE, "Shrink")
+        self.restart_one_at_a_time(members)
         self.expect(self.three)
 
     @follows("sites.md", "The main site returns")

@@ -101,26 +101,24 @@ class Secure(Guide):
 
     @follows("secure.md", "Tokens", "The token file")
     def test_tokens(self):
-        def install():
-            for computer in self.three:
-                self.type_for_each("ssh 10.0.0.1 install -m 640 /dev/stdin /etc/raftexample/tokens <tokens", [computer])
-
         self.set_up_three_with_own_ca()
         self.you.type("raftexample put '/my keys/a' 1")
-        self.you.type(*blocks(PAGE, "Tokens"))
-        install()
-        for computer in self.three:
-            computer.add_settings("RAFTEXAMPLE_TOKENS=/etc/raftexample/tokens\n")
-        self.type_on_all("systemctl restart raftexample")
+        create, install, setting = blocks(PAGE, "Tokens")
+        self.you.type(create)
+        self.type_for_each(install)
+        self.restart_one_at_a_time(setting)
+        self.you.type("grep -q hello " + self.make_daily_backup())
+
+        self.you.type("unset RAFTEXAMPLE_TOKEN")
         as_deploy = "RAFTEXAMPLE_TOKEN=$(cat deploy.token) raftexample "
-        self.wait_until_succeeds(as_deploy + "put /web/title Welcome")
+        self.you.type(as_deploy + "put /web/title Welcome")
         self.you.type("raftexample get /web/title", status=1)
         self.you.type(as_deploy + "get /greeting", status=1)
 
         (example,) = blocks(PAGE, "The token file")
         digest = self.you.type("printf %s $(cat deploy.token) | sha256sum").split()[0]
         self.you.write("tokens", self.filled_in(example, {"HASH": digest}))
-        install()
+        self.type_for_each(install.splitlines()[0])
         self.wait_until_succeeds(as_deploy + "get /greeting")
         self.wait_until_succeeds("raftexample get '/my keys/a'")
         self.you.type(as_deploy + "put /greeting changed", status=1)
@@ -134,14 +132,13 @@ class Secure(Guide):
                           "--cert certs/admin/client.pem --key certs/admin/client.key " + command)
         self.you.type("raftexample get /greeting", status=1)
 
-        create, set_password, revoke, install, setting, restart = blocks(
-            "troubleshooting.md", "The root password is lost")
+        create, set_password, revoke, install, setting = blocks("troubleshooting.md", "The root password is lost")
         as_root = "RAFTEXAMPLE_USER= raftexample get /greeting --cert certs/root/client.pem --key certs/root/client.key"
         self.you.type(create)
         self.you.type(set_password)
         self.you.type(as_root)
         self.you.type(revoke)
         self.type_for_each(install)
-        self.apply_settings(setting, restart)
+        self.restart_one_at_a_time(setting)
         self.you.type(as_root, status=1)
         self.assert_has_greeting()

@@ -31,7 +31,7 @@ class Watching(Guide):
     @follows("troubleshooting.md", "Writes are slow")
     def test_slow_writes(self):
         self.set_up_three()
-        status, read_log, ping, ticks, restart = blocks("troubleshooting.md", "Writes are slow")
+        status, read_log, ping, ticks = blocks("troubleshooting.md", "Writes are slow")
         leader = self.computers[re.search(r"leader .* https://(.*):", self.you.type(status))[1]]
         other = next(computer for computer in self.three if computer is not leader)
         to_other = {"10.0.0.2": other.address}
@@ -43,7 +43,7 @@ class Watching(Guide):
         leader.type(ping, to_other, status=1)
         self.you.type(link + "1500")
 
-        self.apply_settings(ticks, restart)
+        self.restart_one_at_a_time(ticks)
         self.assert_has_greeting()
 
     @needs("etcdctl")
