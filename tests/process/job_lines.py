@@ -16,19 +16,21 @@ KINDS = {"unit": r"\bExecStart=",
          "cron": SCHEDULE,
          "container": r"\b(?:docker|podman|kubectl) run |^(?:ENTRYPOINT|CMD) |^[ -]*(?:command|args|entrypoint):"}
 
-# `command` is that of raftexample, or None if the block does not run a command for long.
-Place = collections.namedtuple("Place", "page kind command")
+Place = collections.namedtuple("Place", "page heading kind")
 
-LEADER_UNIT = Place("docs/locks.md", "unit", "lock")
-CRON_LINE = Place("docs/locks.md", "cron", "lock")
-WATCH_UNIT = Place("docs/locks.md", "unit", "watch")
-WATCH_CONTAINER = Place("docs/locks.md", "container", "watch")
-REGISTER_UNIT = Place("docs/services.md", "unit", "register")
-REGISTER_CONTAINER = Place("docs/services.md", "container", "register")
-RUN = [LEADER_UNIT, CRON_LINE, WATCH_UNIT, WATCH_CONTAINER, REGISTER_UNIT, REGISTER_CONTAINER]
+LEADER_UNIT = Place("docs/locks.md", "Elect a leader", "unit")
+CRON_LINE = Place("docs/locks.md", "Run a cron job once", "cron")
+WATCH_UNIT = Place("docs/config.md", "Keep the files on a machine up to date", "unit")
+WATCH_CONTAINER = Place("docs/config.md", "In a container", "container")
+REGISTER_UNIT = Place("docs/services.md", "Register a service", "unit")
+NGINX_UNIT = Place("docs/services.md", "Feed nginx", "unit")
+DNS_UNIT = Place("docs/services.md", "Find services through DNS", "unit")
+REGISTER_CONTAINER = Place("docs/services.md", "In a container", "container")
+RUN = [LEADER_UNIT, CRON_LINE, WATCH_UNIT, WATCH_CONTAINER, REGISTER_UNIT, NGINX_UNIT, DNS_UNIT, REGISTER_CONTAINER]
 
 # These start nodes. test_guides.py knows which test follows them.
-OF_NODES = [Place("docs/from-etcd.md", "unit", None), Place("docs/install.md", "container", None)]
+OF_NODES = [Place("docs/from-etcd.md", "Replace etcd on its own machines", "unit"),
+            Place("docs/install.md", "Containers", "container")]
 
 
 def found():
@@ -36,9 +38,8 @@ def found():
     pages = [ROOT + "/README.md", *glob.glob(ROOT + "/docs/**/*.md", recursive=True)]
     pairs = []
     for page in (os.path.relpath(path, ROOT) for path in pages):
-        for block in printed.blocks(printed.page(page), None):
-            command = re.search(r"""[\s"'\[](lock|watch|register|changes)[\s"',]""", block)
-            pairs += [(Place(page, kind, command and command[1]), block)
+        for heading, part in printed.headed(page):
+            pairs += [(Place(page, heading, kind), block) for block in printed.blocks(part, None)
                       for kind, pattern in KINDS.items() if re.search(pattern, block, re.M)]
     return pairs
 

@@ -30,11 +30,17 @@ def section(path, heading):
     return page(path).split("\n## %s\n" % heading)[1].split("\n## ")[0]
 
 
-def parts(path):
-    """Return the text below each heading of a page, up to the next heading of any level."""
+def headed(path):
+    """Return pairs of a heading and the text below it, up to the next heading of any level."""
     _, *found = re.split(r"^#+ (.*)\n", page(path), flags=re.M)
-    assert len(set(found[::2])) == len(found[::2]), path + " has a heading twice"
-    return dict(zip(found[::2], found[1::2]))
+    return list(zip(found[::2], found[1::2]))
+
+
+def parts(path):
+    """Return the text below each heading of a page."""
+    pairs = headed(path)
+    assert len(dict(pairs)) == len(pairs), path + " has a heading twice"
+    return dict(pairs)
 
 
 def blocks(text, kinds=TYPED):

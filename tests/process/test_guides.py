@@ -20,14 +20,17 @@ READ_BY = {"tutorial.md": "tests/process/test_readme.py",
            "history.md": "tests/process/test_docs.py",
            "import.md": "tests/process/test_docs.py",
            "etcd-api.md": "tests/process/test_docs.py",
-           "locks.md": "tests/process/test_lock.py",
-           "services.md": "tests/lib/python/services_page.py",
            "kubernetes.md": "tests/foreign/kubelet/test_kubernetes_page.py"}
 
 # The numbers of blocks below the headings that no test declares with guides.follows.
 NOT_FOLLOWED = {
     # tests/foreign/kubelet/test_containers.py types this block.
     ("install.md", "Containers"): 1,
+    # tests/faults/supervised runs these two.
+    ("config.md", "In a container"): 1,
+    ("services.md", "In a container"): 1,
+    # test_lock.py types this block.
+    ("locks.md", "Break a stuck lock"): 1,
     # This needs macOS.
     ("install.md", "macOS"): 1,
     # These need `docker build`, and kubeadm with a registry.

@@ -253,8 +253,8 @@ class Losses(Locks):
         waiter = self.lock(self.NEXT)
         waiter.wait_said("waiting for")
         holder.pause()
-        command, = printed.blocks(printed.section("docs/locks.md", "Break a stuck lock"), "bash")
-        run(*command.replace("/locks/report", "/l").split()[1:], "--yes", env={"RAFTEXAMPLE_URL": self.url})
+        command, = printed.blocks(printed.parts("docs/locks.md")["Break a stuck lock"], "bash")
+        run(*command.replace("/billing/locks/invoices", "/l").split()[1:], "--yes", env={"RAFTEXAMPLE_URL": self.url})
         waiter.wait_said("process %d, whose lock was deleted" % holder.proc.pid)
 
         # A client that has never seen the holder must wait too.
@@ -344,7 +344,7 @@ class AtLeast(Locks):
 
     def test_cron_line_runs_a_short_job_once(self):
         crontab, = printed.blocks(printed.page("docs/locks.md"), "crontab")
-        words = crontab.splitlines()[1].split()[6:-1]
+        words = crontab.splitlines()[1].split()[7:-1]
         script = ["sh", "-c", "echo ran >>runs"]
         at_once = [self.spawn(BINARY, words[0], self.url, *words[1:], *script) for _ in range(3)]
         self.assertEqual(sorted(p.wait_exit() for p in at_once), [0, 124, 124])
@@ -505,26 +505,14 @@ class Access(unittest.TestCase):
             self.assertIn("permission denied", run("lock", "/other", "--", "true", env=env, status=1))
 
 
-class Manual(Locks):
-    def test_blocks(self):
-        commands = printed.page("docs/locks.md")
-        export, report, watch = printed.blocks(commands, "shell")
-        for port in ("12380", "22380", "32380"):
-            export = export.replace(port, str(self.node.port))
-        script = ["PATH=%s:$PATH" % os.path.dirname(BINARY), "set -e", export, report, "exec " + watch]
-        shell = self.spawn("sh", "-c", "\n".join(script))
-        self.wait_file("app.jsonl")
-        self.node.put("/config/size", "large")
-        shell.wait(lambda: "large" in self.read("app.jsonl"), "the new value")
-        self.assertTrue(os.path.exists(self.path("report.txt")))
-
+class Manual(unittest.TestCase):
     def test_unit_needs_only_its_login_file(self):
         unit, = printed.blocks(printed.section("docs/locks.md", "Elect a leader"), "ini")
         lines = dict(line.split("=", 1) for line in unit.splitlines() if "=" in line)
         variable, path = lines["Environment"].split("=")
         words = lines["ExecStart"].replace("/usr/local/bin/mailer", "echo mailed").split()[1:]
         with SecretCluster(1) as c:
-            self.assertEqual(c[1].run("user", "add", "mailer", "--write", "/leaders/mailer").returncode, 0)
+            self.assertEqual(c[1].run("user", "add", "shop", "--write", "/shop/leaders/mailer").returncode, 0)
             self.assertEqual(c[1].run(*words, env={variable: os.path.basename(path)}).stdout, b"mailed\n")
 
 

@@ -44,7 +44,8 @@ class Services(ServicesPage):
     def setUp(self):
         super().setUp()
         os.chmod(self.c.dir, 0o755)  # nginx's workers look for the files down-PORT
-        self.type_as_administrator(*blocks("Register and find services"))
+        for heading in ("Register a service", "Feed nginx"):
+            self.add_user(blocks(heading)[0])
 
     def start_nginx(self, name, body):
         path = self.save(name + ".conf", NGINX.format(name=name, body=body))
@@ -59,12 +60,11 @@ class Services(ServicesPage):
         return ports
 
     def register(self, number, port):
-        return self.start(*blocks("Register a service"),
-                          {"/services/web/1": "/services/web/%d" % number, "10.0.0.11:8080": "127.0.0.1:%d" % port})
+        return self.start(blocks("Register a service")[1], {"%H": str(number), "10.0.0.11:8080": "127.0.0.1:%d" % port})
 
     def start_balancer(self):
         """nginx runs already, as after its installation, and the first reload brings in our file."""
-        conf, script, watch = blocks("Feed nginx")
+        _, conf, script, watch, _, _ = blocks("Feed nginx")
         self.port = free_port()
         self.nginx = self.start_nginx("balancer", "include web*.conf;")
         self.save("web.conf", conf, {"8000": "127.0.0.1:%d" % self.port})

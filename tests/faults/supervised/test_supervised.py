@@ -8,12 +8,12 @@ cluster goes away for two minutes. The third machine and cron start at the begin
 OUTAGE=SECONDS changes its length.
 """
 
+import collections
 import glob
 import os
 import pathlib
 import re
 import shlex
-import shutil
 import signal
 import subprocess
 import time
@@ -21,25 +21,19 @@ import unittest
 
 import booted
 import job_lines
-import machines
 from cluster import BINARY, Process, wait_for
-from computers import BootedComputer
-from guides import Guide, needs
-from job_lines import CRON_LINE, LEADER_UNIT, REGISTER_CONTAINER, REGISTER_UNIT, WATCH_CONTAINER, WATCH_UNIT
+from guides import needs
+from job_lines import (CRON_LINE, DNS_UNIT, LEADER_UNIT, NGINX_UNIT, REGISTER_CONTAINER, REGISTER_UNIT,
+                       WATCH_CONTAINER, WATCH_UNIT)
+from jobs import AppHost, Jobs
 
 OUTAGE_S = int(os.environ.get("OUTAGE", "120"))
-UNITS = {"mailer": LEADER_UNIT, "shop-config": WATCH_UNIT, "web-register": REGISTER_UNIT}
+UNITS = {"mailer": LEADER_UNIT, "shop-config": WATCH_UNIT, "web-register": REGISTER_UNIT, "web-dns": DNS_UNIT,
+         "update-web": NGINX_UNIT}
+CONTAINERS = {"watch": WATCH_CONTAINER, "register": REGISTER_CONTAINER}
 
-# These scripts stand for the reader's programs. They leave their traces in the directory that all
-# machines share.
-MAILER = """#!/bin/sh
-exec 9>>{shared}/mailer.lock
-flock -n 9 || hostname >>{shared}/overlaps
-sleep infinity
-"""
-CRON_JOB = "#!/bin/sh\ndate +%R >>{shared}/cron-runs\n"
-SENDMAIL = "#!/bin/sh\ncat >>{shared}/mail\n"
-WEB = "[Service]\nExecStart=/usr/bin/busybox httpd -f -p 8080 -h /srv/web\n"
+# This stands for the script that feeds nginx.
+UPDATE_WEB = "#!/bin/sh\nraftexample ls /services/web/ >/run/instances\n"
 
 # Make the image busybox in the current directory. Our program is not static, so it also gets the
 # machine's libraries.
@@ -61,10 +55,6 @@ volume()
 
 def login_of(text):
     return re.search(r"RAFTEXAMPLE_LOGIN=(\S+)", text)[1]
-
-
-def program_of(text):
-    return re.search(r" -- (/\S+)", text)[1]
 
 
 def children(pid):
@@ -105,45 +95,34 @@ class Container(Process):
         return self.wait_exit(10)
 
 
-class Host(BootedComputer):
-    """A machine with the programs and the logins that the lines need."""
+class Host(AppHost):
+    """A machine with the units and the logins that the lines need."""
 
     JOURNAL = ("-u", "cron", *(word for name in UNITS for word in ("-u", name)))
 
     def __init__(self, test, n):
-        machine = machines.Machine(test.network.network, n, test.dir)
-        test.network.all.append(machine)
-        super().__init__(test, machine, machine.address)
-        self.name = "app%d" % n
-        self.type("hostname " + self.name)
+        super().__init__(test, n)
         self.key_of_container = "/services/web/%d" % n
         self.containers = {}
-        for directory in ("/usr/bin", "/usr/local/bin"):
-            self.type("install %s/program %s/raftexample" % (test.dir, directory))
+        self.install_program(BINARY, "/usr/local/bin/raftexample")
         for place in job_lines.RUN:
             login = login_of(job_lines.text(place))
             self.type("install -D -m 600 %s/%s %s" % (test.you.root, os.path.basename(login), login))
-        self.install_script(program_of(self.line(LEADER_UNIT)), MAILER)
-        self.install_script(program_of(self.line(CRON_LINE)), CRON_JOB)
-        self.install_script("/usr/sbin/sendmail", SENDMAIL)
-        self.type("mkdir -p /srv/web && touch /srv/web/health")
-        self.write("/etc/systemd/system/web.service", WEB)
+        self.install_script("/usr/local/bin/update-web", UPDATE_WEB)
         for name, place in UNITS.items():
-            self.write("/etc/systemd/system/%s.service" % name, self.line(place))
+            self.save_unit(name, self.line(place))
 
     def line(self, place):
         return self.test.filled_in(job_lines.text(place),
                                    {"10.0.0.11": self.address, "/services/web/1": self.key_of_container})
 
-    def install_script(self, path, text):
-        self.type("rm -f " + path)
-        self.write(path, text.format(shared=self.test.dir))
-        self.type("chmod +x " + path)
-
     def start_lines(self):
-        self.type("systemctl daemon-reload\nsystemctl enable web-register\nsystemctl start web mailer shop-config")
-        for place in (WATCH_CONTAINER, REGISTER_CONTAINER):
-            self.docker_run(place.command, self.line(place))
+        self.type("systemctl enable web-register web-dns\nsystemctl start web mailer shop-config update-web")
+        self.start_containers()
+
+    def start_containers(self):
+        for name, place in CONTAINERS.items():
+            self.docker_run(name, self.line(place))
 
     def docker_run(self, name, line):
         """We never restart a container, because these commands must not end."""
@@ -167,27 +146,11 @@ class Host(BootedComputer):
         command = re.search(r"^ExecStart=(.*)", unit, re.M)[1]
         self.containers["lock"] = Container(self, "lock", "RAFTEXAMPLE_LOGIN=%s exec %s" % (login_of(unit), command))
 
-    def start_cron(self):
-        """The job is due each minute. With -L 3, cron logs its start and its end."""
-        self.type("rm -f /etc/crontab /etc/cron.d/* /var/spool/cron/crontabs/*")
-        self.write("/etc/default/cron", "EXTRA_OPTS='-L 3'\n")
-        self.write("crontab", re.sub(job_lines.SCHEDULE, "* * * * *", self.line(CRON_LINE), flags=re.M))
-        self.type("crontab crontab")
-        self.type("systemctl start cron")
-
-    def cron_jobs(self):
-        """Return how many jobs cron has started, and how many have ended."""
-        journal = self.type("journalctl -q -t CRON")
-        return journal.count(") CMD ("), journal.count(") END (")
-
     def show(self, unit, name):
         return self.type("systemctl show --value -p %s %s" % (name, unit)).strip()
 
-    def n_mailers(self):
-        return int(self.type("pgrep -cx %s || true" % os.path.basename(program_of(self.line(LEADER_UNIT)))))
-
     def exported_sizes(self):
-        """Return the files that the unit and the container of `watch` have made of /config/size."""
+        """Return the files that the unit and the container of `watch` have made of /config/shop/size."""
         return [self.type("cat %s/size 2>/dev/null || true" % folder) for folder in ("/etc/shop/config", "/srv/config")]
 
     def service_keys(self):
@@ -196,19 +159,16 @@ class Host(BootedComputer):
 
 @unittest.skipIf(booted.MISSING, booted.MISSING)
 @needs("cron", "busybox", "pgrep", "flock")
-class Supervised(Guide):
-    def traces(self, name):
-        path = pathlib.Path(self.dir, name)
-        return path.read_text().splitlines() if path.exists() else []
-
+class Supervised(Jobs):
     def add_users(self):
-        """Each login gets only the right that its line needs."""
-        for place in job_lines.RUN:
-            line = job_lines.text(place)
-            key = re.search(r"raftexample %s (/\S+)" % place.command, line)[1]
-            right = {"lock": "--write " + key, "watch": "--read " + key,
-                     "register": "--write %s/" % os.path.dirname(key)}[place.command]
-            self.you.type("raftexample user add %s %s" % (pathlib.Path(login_of(line)).stem, right))
+        """Each login gets only the rights that its lines need."""
+        rights = collections.defaultdict(set)
+        for line in map(job_lines.text, job_lines.RUN):
+            command, key = re.search(r"raftexample (lock|watch|register) (/\S+)", line).groups()
+            rights[pathlib.Path(login_of(line)).stem].add(
+                {"lock": "--write " + key, "watch": "--read " + key, "register": "--write %s/" % os.path.dirname(key)}[command])
+        for name, flags in rights.items():
+            self.you.type("raftexample user add %s %s" % (name, " ".join(flags)))
 
     def stop_nodes(self):
         self.type_on_all("systemctl stop raftexample")
@@ -217,17 +177,18 @@ class Supervised(Guide):
         self.start_nodes()
         self.you.type("raftexample status --wait")
 
-    def wait_registered(self, keys):
-        wait_for(lambda: set(self.you.type("raftexample ls /services/web/").split()) == keys, "the keys %s" % keys)
+    def wait_listed(self, computer, command, keys):
+        wait_for(lambda: set(computer.type(command).split()) == keys, "the keys %s" % keys)
 
     def wait_mailers(self, n):
         wait_for(lambda: sum(host.n_mailers() for host in self.hosts) == n, "%d mailers" % n)
 
     def check_work(self, hosts, size):
-        self.you.type("raftexample put /config/size " + size)
+        self.you.type("raftexample put /config/shop/size " + size)
         for host in hosts:
             host.containers["watch"].wait(lambda: host.exported_sizes() == [size, size], "the exports on " + host.address)
-        self.wait_registered({key for host in hosts for key in host.service_keys()})
+            self.wait_listed(host, "cat /run/instances || true", {key for other in hosts for key in other.service_keys()})
+        self.wait_listed(self.you, "raftexample ls /dns/", {"/dns/internal/web/" + host.name for host in hosts})
         self.wait_mailers(1)
 
     def check_alive(self, has_led):
@@ -257,7 +218,6 @@ class Supervised(Guide):
         self.set_up_three()
         self.add_users()
         self.stop_nodes()
-        shutil.copy(BINARY, self.dir + "/program")
         self.hosts = first, second, late = [Host(self, n) for n in (11, 12, 13)]
 
         for host in (first, second):
@@ -270,15 +230,14 @@ class Supervised(Guide):
         late.start_lines()
         late.start_leader_as_process_1()
         for host in self.hosts:
-            host.start_cron()
+            host.start_cron(host.line(CRON_LINE))
         time.sleep(OUTAGE_S)
         self.wait_mailers(0)
         self.check_alive(has_led=leader)
         self.assertEqual(self.traces("cron-runs"), [])
         self.assertTrue(self.traces("mail") or OUTAGE_S < 120, "cron must report the jobs that could not run")
         self.stop_containers(second)  # SIGTERM also works without a cluster
-        for place in (WATCH_CONTAINER, REGISTER_CONTAINER):
-            second.docker_run(place.command, second.line(place))
+        second.start_containers()
 
         self.start_cluster()
         cron_jobs = self.wait_cron_is_idle()
@@ -292,7 +251,7 @@ class Supervised(Guide):
     def stop_everything(self, heir):
         """`heir` has a container that takes over when the units have stopped."""
         for host in self.hosts:
-            host.type("systemctl stop web mailer shop-config")
+            host.type("systemctl stop web mailer shop-config update-web")
             self.assertEqual({unit: host.show(unit, "ActiveState") for unit in UNITS}, dict.fromkeys(UNITS, "inactive"))
         wait_for(heir.n_mailers, "the mailer in the container")
         heir.containers["lock"].check_reaping()

@@ -1,5 +1,5 @@
-"""Follow docs/services.md on a SecretCluster. Its directory stands for /etc and /usr/local/bin,
-and ports on loopback stand for the machines."""
+"""Follow docs/services.md on a SecretCluster. Its directory stands for /etc and the folders
+of programs, and ports on loopback stand for the machines. We play systemd."""
 
 import os
 import pathlib
@@ -32,14 +32,15 @@ class ServicesPage(unittest.TestCase):
         for printed_value, value in (own_values or {}).items():
             self.assertIn(printed_value, block)
             block = block.replace(printed_value, value)
-        return re.sub(r"/etc/\w+|/usr/local/bin", self.c.dir, block)
+        return re.sub(r"/etc/\w+|/usr/(local/)?bin", self.c.dir, block)
 
     def save(self, name, block, own_values=None):
         pathlib.Path(self.path(name)).write_text(self.filled_in(block, own_values), encoding="utf-8")
         return self.path(name)
 
-    def type_as_administrator(self, block):
-        subprocess.run(["sh", "-ec", block], cwd=self.c.dir, check=True, capture_output=True, env={
+    def add_user(self, block):
+        """Type the block's first line. The login file is then already where the unit expects it."""
+        subprocess.run(["sh", "-ec", block.splitlines()[0]], cwd=self.c.dir, check=True, capture_output=True, env={
             **os.environ, **self.env, "RAFTEXAMPLE_URL": self.c.listed[0].client_url,
             "RAFTEXAMPLE_SECRET": self.c.secret.path})
 
@@ -49,7 +50,7 @@ class ServicesPage(unittest.TestCase):
         self.addCleanup(lambda: process.is_running() and process.stop())
         return process
 
-    def start(self, block, own_values=None):
-        """Type a block whose last command keeps running, and return that command."""
-        *first, last = self.filled_in(block, own_values).splitlines()
-        return self.spawn("sh", "-ec", "\n".join([*first, "exec " + last]))
+    def start(self, unit, own_values=None):
+        """Run the command of a unit with its variable, and return the process."""
+        lines = dict(re.findall(r"^(\w+)=(.*)", self.filled_in(unit, own_values), re.M))
+        return self.spawn("sh", "-c", "export %s; exec %s" % (lines["Environment"], lines["ExecStart"]))
