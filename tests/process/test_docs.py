@@ -122,7 +122,7 @@ class Docs(unittest.TestCase):
                     terminal.type(command, shown)
 
     def test_commands_as_printed(self):
-        for name in ("keys.md", "history.md", "import.md", "monitoring.md", "http-api.md"):
+        for name in ("keys.md", "history.md", "import.md", "monitoring.md", "status-fields.md", "http-api.md"):
             with self.subTest(name):
                 self.follow(name)
 

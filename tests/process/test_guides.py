@@ -130,7 +130,8 @@ class Guides(Guide):
         self.you.type("raftexample put /greeting hello")
         self.wait_archived("hello")
 
-    @follows("monitoring.md", "At a glance", "Health checks", "Leaving out a check", "/status", "/members")
+    @follows("monitoring.md", "At a glance", "Health checks", "Leaving out a check")
+    @follows("status-fields.md", "/status", "/members")
     def test_nodes_on_your_own_computer(self):
         """The variables for three machines do not disturb the examples for local nodes."""
         peers = ",".join("http://127.0.0.1:%d2379" % n for n in (1, 2, 3))
@@ -142,8 +143,10 @@ class Guides(Guide):
         (command, shown), = printed.steps(self.filled_in(status))
         # A follower may lack the last entry for a moment.
         wait_for(lambda: printed.fits(self.you.type(command), shown), command)
-        for heading in ("Health checks", "Leaving out a check", "/status", "/members"):
+        for heading in ("Health checks", "Leaving out a check"):
             self.you.type(*blocks("monitoring.md", heading))
+        for heading in ("/status", "/members"):
+            self.you.type(*blocks("status-fields.md", heading))
 
     @follows("sites.md", "Two sites", "Switch to the second site")
     def test_standby(self):

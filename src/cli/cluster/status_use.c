@@ -1,6 +1,6 @@
 /* The survey already has the numbers that we print. We make one more request
  * for the names of prefixes and clients, because not everybody may see them
- * (docs/monitoring.md). */
+ * (docs/status-fields.md). */
 
 #include "src/cli/cluster/status_use.h"
 

@@ -1,5 +1,5 @@
-/* Stores recent events in a ring buffer (see last_events.h). docs/monitoring.md
- * describes their JSON format. */
+/* Stores recent events in a ring buffer (see last_events.h).
+ * docs/status-fields.md describes their JSON format. */
 
 #include "src/modules/pages/last_events.h"
 
