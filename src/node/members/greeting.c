@@ -43,15 +43,27 @@ void greeting_on_hello(struct raftnode *rn, const struct hello *h)
     }
 }
 
+static bool may_need_snapshot(const struct raftnode *rn, uint64_t id)
+{
+    return rawnode_progress_of(rn->raw, id).match + 1 <
+           memory_storage_first_index(&rn->log);
+}
+
 /* We cannot promote a learner while another change of the members is pending.
- * So after each change, we ask the learners again whether they are ready. */
+ * So after each change, we ask the learners again whether they are ready.
+ *
+ * We leave out those that wait for a snapshot. Their response would make us
+ * send it again, and a node that is joining answers each snapshot with another
+ * change (joining.c). That would go on as fast as the network allows. */
 void greeting_on_change(struct raftnode *rn)
 {
     const struct id_list *learners = &rn->conf_state.learners;
 
     for (size_t i = 0; raftnode_is_leader(rn) && i < learners->n; i++) {
-        if (!raftnode_is_copy(rn, learners->ids[i])) {
-            greeting_plan(rn, learners->ids[i]);
+        uint64_t id = learners->ids[i];
+
+        if (!raftnode_is_copy(rn, id) && !may_need_snapshot(rn, id)) {
+            greeting_plan(rn, id);
         }
     }
 }

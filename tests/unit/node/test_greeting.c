@@ -53,3 +53,32 @@ TEST(test_new_member_gets_its_vote_without_a_tick)
     }
     assert_true(id_list_contains(raftnode_voters(c->nodes[leader].node), 4));
 }
+
+static void delay_reading(void *ctx, struct sim_node *n)
+{
+    (void)ctx;
+    (void)n;
+}
+
+TEST(test_learner_that_still_reads_its_snapshot_is_not_flooded)
+{
+    c = CLUSTER(.n = 3, .level = 3, .snapshot_count = 5, .catchup_entries = 1);
+    leader = sim_elect(c);
+    sim_run(c, 3 * SIM_ELECTION_TICKS);
+    assert_int_equal(sim_member_now(c, leader, REQUEST_ADD_MEMBER, 4), 0);
+    for (int i = 0; i < 20; i++) {
+        assert_int_equal(sim_put_now(c, leader, "/a", "1"), 0);
+    }
+    sim_run(c, 3);
+    uint64_t before = c->nodes[leader].node->applied;
+
+    sim_start_now(c, 4, true);
+    c->nodes[4].hooks.read = delay_reading;
+    sim_run(c, 5);
+    assert_in_range(c->nodes[leader].node->applied - before, 1, 10);
+
+    c->nodes[4].hooks.read = NULL;
+    assert_true(sim_node_read(&c->nodes[4]));
+    sim_run(c, 3 * SIM_ELECTION_TICKS);
+    assert_true(id_list_contains(raftnode_voters(c->nodes[leader].node), 4));
+}
