@@ -12,20 +12,21 @@ import tempfile
 import uuid
 
 import machines
-from cluster import wait_for
+from cluster import ROOT, wait_for
 
 MISSING = machines.missing(("systemd-nspawn", "unshare", "nsenter", "setpriv", "findmnt", "ip"))
-PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
+PATH = "/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/bin"
 
 # Boot with the directory $0 for the disk, and $1 as the control group. Further arguments are for
 # systemd-nspawn. The overlay must not start the services that are enabled on our own machine, nor
-# inherit an installed raftexample's settings, or a policy that forbids packages to start services.
+# inherit an installed raftexample, or a policy that forbids packages to start services.
 BOOT = """set -e; cd "$0"; echo $$ >"$1/cgroup.procs"; shift
 mount -t tmpfs none /run
 mount -t tmpfs none . && cd "$0" && mkdir upper work root
 mount -t overlay -o lowerdir=/,upperdir=upper,workdir=work none root
 rm -rf root/etc/systemd/system root/etc/rc?.d root/etc/fstab root/etc/machine-id root/usr/sbin/policy-rc.d \\
-    root/etc/raftexample root/etc/default/raftexample* root/var/lib/raftexample*
+    root/etc/raftexample root/etc/default/raftexample* root/var/lib/raftexample* \\
+    root/usr/local/bin/raftexample* root/usr/local/lib/systemd/system/raftexample*
 mkdir root/etc/systemd/system
 systemd-id128 new >root/etc/machine-id
 exec systemd-nspawn --quiet --directory=root --register=no --keep-unit --console=passive \\
@@ -47,7 +48,8 @@ def is_process_1(pid):
 
 
 class Booted:
-    """A running container, for a with statement. It shares the directory `shared` with us."""
+    """A running container, for a with statement. It shares the directory `shared` with us, and can
+    read the repository."""
 
     def __init__(self, namespace, shared):
         self.shared = shared
@@ -59,7 +61,8 @@ class Booted:
         # With --pdeathsig, the container shuts down even if the test is killed.
         self.nspawn = subprocess.Popen(
             namespace.command("setpriv", "--pdeathsig", "TERM", "unshare", "--mount", "sh", "-c", BOOT,
-                              self.disk, self.group, "--machine=" + self.name, "--bind=" + shared),
+                              self.disk, self.group, "--machine=" + self.name, "--bind=" + shared,
+                              "--bind-ro=" + ROOT),
             env={"PATH": PATH, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"},
             stdin=subprocess.DEVNULL, stdout=self.console, stderr=self.console)
 

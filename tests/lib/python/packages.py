@@ -1,14 +1,15 @@
-"""Make the Debian package raftexample from a program that is already built.
+"""Install a program that is already built, as the Debian package raftexample or with make install.
 
 A real build takes minutes. Our package has the real units, and the maintainer scripts that debhelper
 generates by debian/rules, but no manual.
 """
 
+import os
 import subprocess
 import tempfile
 
 import machines
-from cluster import ROOT
+from cluster import BINARY, ROOT
 
 SOURCES = ("debian", "deploy", "scripts/certificates")
 
@@ -37,3 +38,8 @@ def pack(commit, program, version, file):
         subprocess.run(["tar", "-x", "-C", work], input=subprocess.check_output([*archive, *SOURCES], cwd=ROOT),
                        check=True)
         machines.output(["env", "-C", work, "sh", "-c", PACK, program, version, file], check=True)
+
+
+# The beginning of a command such as `make install`. It takes the programs as they are, and leaves out the
+# libraries, so nothing is compiled.
+MAKE = "make -s -C {0} BUILD={1} -o {2} -o {2}-dump ONLY='bin doc service' ".format(ROOT, os.path.dirname(BINARY), BINARY)
