@@ -133,6 +133,8 @@ class Computer:
 
     def own(self, text):
         """Replace the paths of a real computer by those of this one."""
+        if RESTORES_SERVICE.match(text):
+            text += " --data-dir /var/lib/raftexample"
         text = re.sub(r" -[go] raftexample\b", "", text)
         text = re.sub(r"(?<![\w/.])(/etc/|/var/lib\b)", lambda m: self.root + m[0], text)
         return text.replace("/usr/share/doc/raftexample", ROOT)
@@ -174,8 +176,6 @@ class Computer:
             return self.pipe_to_ssh(*command.split(" | ssh "))
         if program in self.PLAYED:
             return getattr(self, program)(*shlex.split(command)[1:]) or ""
-        if RESTORES_SERVICE.match(command):
-            command += " --data-dir /var/lib/raftexample"
         command = self.own(command)
         if KEEPS_RUNNING.match(command):
             self.start_job(command)
@@ -213,7 +213,8 @@ class Computer:
     def scp(self, *words):
         host, path = words[-1].split(":")
         remote = self.test.computers[host]
-        self.terminal.type("cp %s %s" % (" ".join(words[:-1]), os.path.join(remote.root, remote.own(path))))
+        remote.terminal.type("(cd %s && cp %s %s)" % (self.root, " ".join(words[:-1]),
+                                                      os.path.join(remote.root, remote.own(path))))
 
     def systemctl(self, verb, *words):
         if verb == "daemon-reload":
@@ -244,7 +245,7 @@ class BootedComputer(Computer):
     JOURNAL = ()  # the arguments of journalctl that select what we show if the test fails
 
     def __init__(self, test, namespace, address):
-        self.test, self.address = test, address
+        self.test, self.namespace, self.address = test, namespace, address
         self.root = os.path.join(test.dir, address)
         os.mkdir(self.root)
         self.container = test.enterContext(booted.Booted(namespace, test.dir))

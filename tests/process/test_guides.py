@@ -7,6 +7,7 @@ import glob
 import os
 import pathlib
 import re
+import runpy
 import unittest
 
 import job_lines
@@ -29,8 +30,6 @@ NOT_FOLLOWED = {
     # tests/faults/supervised runs these two.
     ("config.md", "In a container"): 1,
     ("services.md", "In a container"): 1,
-    # test_lock.py types this block.
-    ("locks.md", "Break a stuck lock"): 1,
     # This needs macOS.
     ("install.md", "macOS"): 1,
     # These need `docker build`, and kubeadm with a registry.
@@ -44,10 +43,17 @@ def guides():
     return set(re.findall(r"\]\(([\w-]+\.md)", index)) - {"keys.md", "etcd-api.md"}
 
 
-def followed():
-    """Return the pairs of page and heading that tests declare."""
+def procedures():
+    """Return the pairs of page and heading of all sections that have a block, or numbered steps."""
+    return {(path.name, heading) for path in pathlib.Path(ROOT, "docs").glob("*.md")
+            for heading, text in printed.headed("docs/" + path.name)
+            if printed.blocks(text, None) or re.search(r"^1\. ", text, re.M)}
+
+
+def followed(folder="tests"):
+    """Return the pairs of page and heading that the tests below a folder declare."""
     found = set()
-    for path in glob.glob(ROOT + "/tests/**/test_*.py", recursive=True):
+    for path in glob.glob(os.path.join(ROOT, folder, "**/test_*.py"), recursive=True):
         for arguments in re.findall(r"^ *@follows(\(.*?\))$", pathlib.Path(path).read_text(), re.M | re.S):
             page, *headings = ast.literal_eval(arguments)
             found.update((page, heading) for heading in headings)
@@ -65,6 +71,15 @@ class EveryBlock(unittest.TestCase):
                          "type the new blocks in a test with @follows")
         for page, test in READ_BY.items():
             self.assertIn(page, printed.page(test))
+
+    def test_every_procedure_is_followed_on_one_cluster_or_has_a_reason(self):
+        folder = "tests/faults/together"
+        found = procedures()
+        listed = list(followed(folder))
+        for places in runpy.run_path(os.path.join(ROOT, folder, "left_out.py"))["LEFT_OUT"].values():
+            for page, *headings in places:
+                listed += [(page, heading) for heading in headings] or [place for place in found if place[0] == page]
+        self.assertCountEqual(found, listed, "follow each procedure in %s, or list it in left_out.py there" % folder)
 
     def test_every_unit_cron_line_and_container_line_is_run(self):
         self.assertCountEqual([place for place, _ in job_lines.found()], job_lines.RUN + job_lines.OF_NODES,

@@ -1,0 +1,619 @@
+"""Follow all guides on one cluster, in a random order, under real systemd.
+
+The other tests of the manual give each guide a new cluster. Here, a guide finds whatever the earlier
+ones have left: other machines, another secret, an archive, restored data, and jobs that run. After each
+guide, we check that
+
+- every machine that ever had a node refuses clients without a login, and all logins that were removed,
+- the daily backups work on every member, and
+- all jobs that earlier guides have set up still work.
+
+We type the blocks as printed, and play only ssh, scp and the bucket. company.py has the machines and the
+checks, and left_out.py the procedures that we do not follow. SEED=1 chooses the order. To follow only
+some guides, name them in their order, as in GUIDES="archive move restore_archive".
+"""
+
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import time
+import unittest
+
+import booted
+import jobs
+import printed
+from cluster import BINARY, SEED, wait_for
+from company import Company
+from guides import blocks, follows, needs
+
+KUBERNETES = os.path.join(os.path.dirname(BINARY), "tests", "api-server")
+os.environ["PATH"] += ":" + KUBERNETES + "/bin"
+
+# kubeadm does not run here, so we give the values of its configuration to the API server ourselves.
+API_SERVER = """[Service]
+WorkingDirectory=/etc/kubernetes
+ExecStart=/usr/local/bin/kube-apiserver --etcd-servers={endpoints} --etcd-cafile={caFile} --etcd-certfile={certFile} \\
+    --etcd-keyfile={keyFile} --cert-dir=. --token-auth-file=tokens --advertise-address=10.0.0.12 \\
+    --service-cluster-ip-range=192.0.2.0/24 --endpoint-reconciler-type=none --service-account-issuer=https://test \\
+    --service-account-key-file=accounts.key --service-account-signing-key-file=accounts.key
+KillSignal=SIGKILL
+"""
+ASK_API_SERVER = "curl -fsk -H 'Authorization: Bearer word' https://10.0.0.12:6443"
+PROMETHEUS = "[Service]\nWorkingDirectory={}\nExecStart=prometheus --config.file=prometheus.yml --storage.tsdb.path=series\n"
+
+# For each guide, the names of those that must come before it.
+GUIDES = {}
+
+
+def prepare():
+    jobs.install_coredns()
+    if not shutil.which("kube-apiserver") and shutil.which("micromamba"):
+        subprocess.run(["micromamba", "create", "-y", "-q", "-p", KUBERNETES, "-c", "conda-forge", "kubernetes-server"],
+                       check=True)
+
+
+def guide(after=()):
+    def register(method):
+        GUIDES[method.__name__] = set(after)
+        return method
+    return register
+
+
+def random_order(generator):
+    order = []
+    while ready := [name for name, before in GUIDES.items() if name not in order and before <= set(order)]:
+        order.append(generator.choice(ready))
+    assert len(order) == len(GUIDES), "a guide comes after one that does not exist"
+    return order
+
+
+@unittest.skipIf(booted.MISSING, booted.MISSING)
+@needs("age", "busybox", "cron", "dh_installsystemd", "dig", "etcdctl", "nginx", "pgrep", "ping", "prometheus")
+class Together(Company):
+    def test_all_guides_on_one_cluster(self):
+        for program in ("coredns", "kube-apiserver"):
+            if not shutil.which(program):
+                self.skipTest("this needs " + program)
+        order = os.environ.get("GUIDES", "").split() or random_order(self.random)
+        print("    SEED=%d GUIDES='%s'" % (SEED, " ".join(order)))
+        for name in ("first_day", *order):
+            print("    %s %s" % (time.strftime("%T"), name), flush=True)
+            self.random.shuffle(self.three)
+            getattr(self, name)()
+            self.check_everything()
+
+    @follows("run.md", "Make a secret", "Start the nodes", "Connect", "Begin the cluster", "Give out logins")
+    @follows("backup.md", "Daily backups")
+    def first_day(self):
+        self.set_up_three()
+        self.give_out_logins()
+        self.type_on_all(*blocks("backup.md", "Daily backups"))
+        self.write_mark()
+
+    # --- the jobs ---
+
+    @guide()
+    @follows("config.md", "Import the files", "Keep the files on a machine up to date", "Take a deployment back")
+    def configuration(self):
+        def check():
+            self.you.type("echo %s >infra/config/shop/app.yaml" % self.mark())
+            self.you.type(printed.steps(blocks("config.md", "Import the files")[1])[1][0])
+            self.wait_for_output(self.hosts[0], "$ cat /run/shop/loaded\n" + self.mark())
+
+        self.deploy_configuration()
+        self.job_checks.append(check)
+
+    def check_web_is_followed(self, question, without_web):
+        """Stop and start the service `web`. The block `question` must succeed while it runs. While it is
+        stopped, the command `without_web` must succeed on the machine of nginx and CoreDNS."""
+        self.wait_for_output(self.you, question)
+        self.hosts[0].type("systemctl stop web")
+        self.wait_for_output(self.hosts[1], without_web)
+        self.hosts[0].type("systemctl reset-failed && systemctl start web")
+        self.wait_for_output(self.you, question)
+
+    @guide()
+    @follows("services.md", "Register a service", "Feed nginx")
+    def nginx(self):
+        self.feed_nginx()
+        self.job_checks.append(lambda: self.check_web_is_followed(
+            blocks("services.md", "Feed nginx")[-1], "grep down /etc/nginx/web.servers"))
+
+    @guide()
+    @follows("services.md", "Find services through DNS")
+    def coredns(self):
+        *_, corefile, question = blocks("services.md", "Find services through DNS")
+
+        def restart():
+            self.hosts[1].write("/etc/coredns/Corefile", corefile)
+            self.hosts[1].type("systemctl restart coredns")
+
+        self.feed_coredns()
+        self.restarts["coredns"] = restart
+        self.job_checks.append(lambda: self.check_web_is_followed(question, "dig @10.0.0.12 web.internal | grep NXDOMAIN"))
+
+    @guide()
+    @follows("locks.md", "Run a job under a lock", "Run a cron job once")
+    def cron(self):
+        def check():
+            """The next run is due only in ten minutes, so we take another lock with the job's login."""
+            for host in self.hosts:
+                host.type(*blocks("locks.md", "Run a job under a lock"), {"billing.pem": "/etc/billing/billing.pem"})
+
+        self.run_a_cron_job_once()
+        self.job_checks.append(check)
+
+    @guide(after=["cron"])
+    @follows("locks.md", "Break a stuck lock")
+    def stuck_lock(self):
+        lock = "raftexample lock /billing/locks/invoices --login billing.pem "
+        self.you.type(lock + "--timeout 0 --at-least 10m -- true || test $? = 124")
+        self.you.type(lock + "--timeout 0 -- true", status=124)
+        for host in self.hosts:
+            host.type("systemctl stop cron")
+        self.you.type(*blocks("locks.md", "Break a stuck lock"))
+        self.you.type(lock + "--timeout 1m -- true")
+
+    @guide()
+    @follows("locks.md", "Elect a leader")
+    def leader(self):
+        def check():
+            def holder_runs_the_mailer():
+                holder = self.you.terminal.run(blocks("locks.md", "Elect a leader")[-1].strip())[1]
+                return any(host.name in holder and host.n_mailers() for host in self.hosts)
+            wait_for(holder_runs_the_mailer, "a mailer", 90)
+            self.assertEqual(self.traces("overlaps"), [])
+
+        self.elect_a_leader()
+        self.job_checks.append(check)
+
+    @guide()
+    @follows("kubernetes-store.md", "Connect the API servers")
+    def kubernetes(self):
+        setting, login, configuration = blocks("kubernetes-store.md", "Connect the API servers")
+        control_plane = self.hosts[1]
+
+        def restart():
+            values = dict(re.findall(r"(\w+): (.+)", self.filled_in(configuration)))
+            values["endpoints"] = ",".join(json.loads(values["endpoints"]))
+            control_plane.save_unit("kube-apiserver", API_SERVER.format(**values))
+            control_plane.type("systemctl daemon-reload && systemctl restart kube-apiserver")
+
+        def check():
+            self.wait_until_succeeds(ASK_API_SERVER + "/readyz")
+            self.you.type(ASK_API_SERVER + """/api/v1/namespaces --json '{"metadata":{"name":"%s"}}'""" % self.mark())
+            self.assertIn(self.mark(), self.you.type("raftexample ls /registry/namespaces/"))
+
+        self.restart_one_at_a_time(setting)
+        self.you.type(login, {"10.0.0.4": control_plane.address})
+        control_plane.install_program(shutil.which("kube-apiserver"), "/usr/local/bin/kube-apiserver")
+        control_plane.write("/etc/kubernetes/tokens", "word,admin,1,system:masters\n")
+        control_plane.type("openssl genrsa -out /etc/kubernetes/accounts.key 2048")
+        self.keep_running("kube-apiserver", restart)
+        self.job_checks.append(check)
+
+    # --- secure.md ---
+
+    @guide()
+    @follows("secure.md", "Users", "Refusals", "Replace a login")
+    def replace_login(self):
+        for block in blocks("secure.md", "Users"):
+            self.you.type(block)
+        self.assertIn(self.filled_in(*blocks("secure.md", "Refusals")).strip(),
+                      self.you.type("raftexample put /billing/vat 0 --login shop.pem", status=1))
+        add_again, end_old = blocks("secure.md", "Replace a login")
+        self.remember_as_removed("shop.pem")
+        self.you.type(add_again)
+        self.hand_out_logins()
+        self.you.type(end_old)
+
+    @guide()
+    @follows("secure.md", "Remove a user")
+    def remove_user(self):
+        """The shop's login has leaked, so the team gets a new one under the same name."""
+        self.remember_as_removed("shop.pem")
+        self.you.type(*blocks("secure.md", "Remove a user"))
+        self.you.type(blocks("secure.md", "Users")[0])
+        self.hand_out_logins()
+
+    @guide()
+    @follows("secure.md", "Replace the secret")
+    def replace_secret(self):
+        def install(block):
+            before = [computer.times_logged("reloaded the secret") for computer in self.three]
+            self.type_for_each(block)
+            for computer, n in zip(self.three, before):
+                wait_for(lambda: computer.times_logged("reloaded the secret") > n, "the new secret")
+
+        create, trust, issue_again, sign, drop = blocks("secure.md", "Replace the secret")
+        self.remember_as_removed("shop.pem")
+        self.you.type(create)
+        install(trust)
+        self.you.type(issue_again)
+        self.issue_logins_again()
+        install(sign)
+        self.you.type(drop)
+        install(blocks("run.md", "Make a secret")[1])
+
+    @guide()
+    @follows("secure.md", "Tokens")
+    def tokens(self):
+        """The page says that tokens are not for our cluster, and its first step stops a reader who has
+        overlooked that. Even if the nodes get the token file, they must not accept its tokens."""
+        create, install, setting = blocks("secure.md", "Tokens")
+        *steps, check = self.filled_in(create).splitlines()
+        self.you.type("\n".join(steps))
+        self.assertIn("does not accept the token", self.you.type(check, status=1))
+        self.you.type("unset RAFTEXAMPLE_TOKEN")
+
+        self.used.add(install.place)
+        self.type_for_each(install.splitlines()[0])  # without the line for the daily backups
+        self.restart_one_at_a_time(setting)
+        for computer in self.three:
+            self.you.type('$ curl -s -o /dev/null -w %%{http_code} --cacert ca.pem -H "Authorization: Bearer $(cat admin.token)" '
+                          "https://%s:12380/shop/title\n401" % computer.address)
+
+    # --- members.md and sites.md ---
+
+    @guide()
+    @follows("members.md", "Prepare a new machine", "Grow", "Copies that are not listed", "Shrink")
+    def grow_and_shrink(self):
+        members, start, wait = blocks("members.md", "Grow")
+        self.prepare_new_machines(2, members)
+        self.you.type(start)
+        self.wait_for_members(self.three, copies=self.new)
+        self.you.type(*blocks("members.md", "Copies that are not listed"))
+        self.restart_one_at_a_time(members)
+        self.you.type(wait)
+        five = self.three + self.new
+        self.wait_for_members(five)
+        self.issue_logins_again()
+        self.check_cluster(five)
+
+        members, switch_off = blocks("members.md", "Shrink")
+        self.random.shuffle(five)
+        self.three, self.new = five[:3], five[3:]
+        self.connect()
+        self.restart_one_at_a_time(members, five)
+        self.wait_for_members(self.three)
+        self.check_cluster(self.three)
+        self.check_closed(self.three)  # the nodes that have left still run, and have missed a removal
+        self.type_for_each(switch_off, self.new, "10.0.0.4")
+        self.keep_members(self.three)
+
+    @guide()
+    @follows("members.md", "Replace a member")
+    def replace_member(self):
+        members, replace = blocks("members.md", "Replace a member")
+        *others, dead = self.three
+        self.you.type("raftexample user add missed --read /shop/")
+        self.remember_as_removed("missed.pem")
+        self.you.type("raftexample get 10.0.0.3:12380 /mark")  # so the third machine knows this user
+        dead.switch_off()
+        self.wait_until_succeeds("raftexample user remove missed")
+        self.prepare_new_machines(1, members)
+        self.you.type(replace)
+        self.restart_one_at_a_time(members, others)
+
+        dead.type("systemctl start raftexample")  # somebody switches it on, with its old data and users
+        self.check_closed(others + self.new)
+        dead.type("systemctl disable --now raftexample")
+        self.keep_members(others + self.new)
+
+    @guide()
+    def replace_at_same_address(self):
+        machine = self.three[2]
+        machine.erase()
+        machine.install()
+        for block in blocks("members.md", "Prepare a new machine"):
+            self.type_for_each(block, [machine], "10.0.0.4")
+        self.start_nodes([machine])
+
+    @guide()
+    @follows("members.md", "Move the whole cluster")
+    def move(self):
+        members, move, connect = blocks("members.md", "Move the whole cluster")
+        self.prepare_new_machines(3, members)
+        self.you.type(move)
+        self.you.type(connect)
+        self.keep_members(self.new)
+        for host in self.hosts:  # these know only the old addresses
+            host.type("systemctl try-restart $(cd /etc/systemd/system && grep -ls RAFTEXAMPLE_LOGIN *) web.service")
+
+    def add_copy(self):
+        members = blocks("members.md", "Grow")[0].replace(",https://10.0.0.5:12379", "")
+        self.prepare_new_machines(1, members, *blocks("sites.md", "Two sites"))
+        self.start_nodes(self.new)
+        self.restart_one_at_a_time(members)
+        self.wait_for_members(self.three, copies=self.new)
+        self.check_cluster(self.three + self.new)
+
+    def remove_copy(self):
+        self.you.type(*blocks("members.md", "Remove a copy"))
+        self.restart_after_a_removal(blocks("members.md", "Shrink")[0])
+        self.keep_members(self.three)
+
+    @guide()
+    @follows("members.md", "Remove a copy")
+    @follows("sites.md", "Two sites", "Switch to the second site", "The main site returns")
+    def second_site(self):
+        self.add_copy()
+        with self.api_server_stopped():
+            self.switch_to(*self.new)
+            self.check_cluster(self.new)
+
+            empty, start, demote = blocks("sites.md", "The main site returns")
+            self.type_on_all(empty)
+            self.type_on_all(start)
+            self.you.type(demote)
+        self.wait_for_members(self.three, copies=self.new)
+        self.check_cluster(self.three + self.new)
+        self.remove_copy()
+
+    # --- backup.md ---
+
+    @guide()
+    @follows("backup.md", "The archive")
+    def archive(self):
+        setting, verify = blocks("backup.md", "The archive")
+        self.restart_one_at_a_time(setting)
+        wait_for(lambda: any("base" in name for name in self.bucket.objects.copy()), "a full backup")
+        self.you.type(verify)
+
+    def keys_in_use(self):
+        """Return the digits of the keys with which a full backup in the archive is encrypted."""
+        return {m[1] for name in self.bucket.objects.copy() if (m := re.search(r"-age-(\w+)/.*base", name))}
+
+    @guide(after=["archive"])
+    @follows("backup.md", "Turn on encryption")
+    def encryption(self):
+        create, install, setting, verify, decrypt = blocks("backup.md", "Turn on encryption")
+        self.you.type(create)
+        self.type_for_each(install)
+        self.restart_one_at_a_time(setting)
+        self.you.type(verify)
+        self.is_encrypted = True
+
+        wait_for(self.keys_in_use, "an encrypted full backup")
+        base = next(content for name, content in self.bucket.objects.copy().items() if re.search("-age-.*base", name))
+        pathlib.Path(self.you.root, "FILE").write_bytes(base)
+        self.assertIn("Welcome", self.you.type(decrypt, {"zcat": "zcat | tr -cd A-Za-z"}))
+
+    @guide(after=["encryption"])
+    @follows("backup.md", "Replace the key")
+    def replace_key(self):
+        add, install, check, remove = blocks("backup.md", "Replace the key")
+        old = self.keys_in_use()
+        self.you.type(add)
+        self.type_for_each(install)
+        self.restart_one_at_a_time()
+        new, = wait_for(lambda: self.keys_in_use() - old, "a full backup with the new key")
+        self.you.type(check, status=1)
+
+        for name in self.bucket.objects.copy():
+            if "-age-" + new not in name:
+                self.bucket.objects.pop(name, None)  # as if it had expired
+        self.you.type(check)
+        self.you.type(remove)
+        self.type_for_each(install)
+        self.restart_one_at_a_time()
+
+    @guide(after=["replace_key"])
+    @follows("backup.md", "Turn off encryption")
+    def no_encryption(self):
+        self.type_on_all(*blocks("backup.md", "Turn off encryption"))
+        self.restart_one_at_a_time()
+        self.you.type("unset RAFTEXAMPLE_ARCHIVE_KEY")
+        self.own_values["s3://backups/config"] = "s3://backups/plain"
+        self.is_encrypted = False
+        self.wait_archived(self.mark())
+
+    @guide(after=["archive"])
+    @follows("backup.md", "Back up", "Restore")
+    def restore_backup(self):
+        for block in blocks("backup.md", "Back up"):
+            self.you.type(block, {"checksum": "encrypted, checksum"} if self.is_encrypted else None)
+        set_aside, _, start, wait = blocks("troubleshooting.md", "All machines are lost")
+        with self.api_server_stopped():
+            self.type_on_all(set_aside)
+            self.you.type("scp cluster.backup 10.0.0.1:")
+            self.three[0].type(*blocks("backup.md", "Restore"))
+            self.type_on_all(start)
+            self.you.type(wait)
+
+    @guide(after=["archive"])
+    @follows("backup.md", "Restore automatically")
+    def restore_automatically(self):
+        self.restart_one_at_a_time(*blocks("backup.md", "Restore automatically"))
+        self.wait_archived(self.mark())
+        with self.api_server_stopped():
+            for computer in self.three:
+                computer.lose_disk()
+            self.start_nodes()
+            self.you.type("raftexample status --wait")
+
+    # --- troubleshooting.md ---
+
+    @guide(after=["archive"])
+    @follows("troubleshooting.md", "All machines are lost")
+    def restore_archive(self):
+        self.wait_archived(self.mark())
+        with self.api_server_stopped():
+            self.restore_all_machines()
+
+    @guide()
+    def restore_on_new_machines(self):
+        """Only the last daily backup is left, and the files that "Keep the settings too" lists."""
+        set_aside, restore, start, wait = blocks("troubleshooting.md", "All machines are lost")
+        kept = self.you.root + "/kept.tar"
+        self.three[0].type("tar -cC /etc -f %s raftexample default/raftexample default/raftexample-backup" % kept)
+        with self.api_server_stopped():
+            for computer in self.three:
+                computer.erase()
+            for computer in self.three:
+                computer.install()
+                computer.type("tar -xC /etc -f " + kept)
+            self.type_on_all(set_aside)
+            self.you.type("scp daily.backup 10.0.0.1:")
+            self.three[0].type(restore, {"s3://backups/config": "daily.backup"})
+            self.type_on_all(start)
+            self.you.type(wait)
+        self.type_on_all(*blocks("backup.md", "Daily backups"))
+
+    @guide()
+    @follows("troubleshooting.md", "A node is down", "A node does not start", "A node reaches no majority")
+    @follows("monitoring.md", "The log")
+    def node_down(self):
+        for computer, heading in zip(self.three, ("A node is down", "A node does not start")):
+            read_log, start = blocks("troubleshooting.md", heading)
+            computer.switch_off()
+            computer.type("mv /etc/raftexample/secret /etc/raftexample/away\n! systemctl start raftexample")
+            for block in (read_log, *blocks("monitoring.md", "The log")):
+                wait_for(lambda: "/etc/raftexample/secret" in computer.type(block), "the cause in the log")
+            computer.type("mv /etc/raftexample/away /etc/raftexample/secret")
+            computer.type(start)
+            self.you.type("raftexample status --wait")
+
+        cut_off = self.three[0]
+        ask_another = self.filled_in(*blocks("troubleshooting.md", "A node reaches no majority")).strip()
+        cut_off.namespace.link(False)
+        self.wait_until_succeeds("%s | grep 'Member %s is down'" % (ask_another, cut_off.address))
+        cut_off.namespace.link(True)
+
+    @guide()
+    @follows("troubleshooting.md", "A disk is lost")
+    def lost_disk(self):
+        empty, wait = blocks("troubleshooting.md", "A disk is lost")
+        self.three[0].lose_disk()
+        self.three[0].type(empty)
+        self.you.type(wait)
+
+    @guide()
+    @follows("troubleshooting.md", "The majority is lost")
+    def lost_majority(self):
+        empty, recover, wait = blocks("troubleshooting.md", "The majority is lost")
+        survivor, *lost = self.three
+        self.you.type("raftexample get 10.0.0.1:12380 /mark")  # the survivor has all that we will ask for
+        advised = survivor.times_logged("--in-place")
+        with self.api_server_stopped():
+            for computer in lost:
+                computer.lose_disk()
+            self.type_on_all(empty, lost)
+            wait_for(lambda: survivor.times_logged("--in-place") > advised, "the advice to recover")
+            survivor.type(recover)
+            self.you.type(wait)
+
+    @guide(after=["archive"])
+    @follows("troubleshooting.md", "Keys are wrong")
+    @follows("backup.md", "Look before you restore")
+    def wrong_keys(self):
+        self.you.type("raftexample put /config/size right")
+        moment = self.you.type("sleep 1 && date '+%F %T' && sleep 1").strip()
+        changes, *undos = blocks("troubleshooting.md", "Keys are wrong")
+        for n, undo in enumerate(undos):
+            self.you.type("raftexample put /config/size wrong%d" % n)
+            self.wait_archived("wrong%d" % n)
+            self.assertIn("right -> wrong%d" % n, self.you.type(changes))
+            self.you.type(undo, {"14:02": "'%s'" % moment})
+            self.you.type("$ raftexample get /config/size\nright")
+
+        view, read = blocks("backup.md", "Look before you restore")
+        self.you.terminal.type(self.filled_in(view, {"2026-12-21 14:02": moment}).strip() + " >view.log 2>&1 &")
+        self.wait_until_succeeds("grep /#token= view.log")
+        self.you.type(read, {"TOKEN": re.search(r"/#token=(\S+)", self.you.type("cat view.log"))[1]})
+        self.you.type("kill $! && wait")
+
+    @guide()
+    @follows("troubleshooting.md", "The store is full")
+    def full_store(self):
+        list_folders, delete, end_lease, limit = blocks("troubleshooting.md", "The store is full")
+        put = "head -c 500000 /dev/zero | raftexample put "
+        self.restart_one_at_a_time("RAFTEXAMPLE_MAX_DATA=8MiB\n")
+        lease = self.you.type(end_lease.partition("ctl lease list")[0] + "ctl lease grant 3600").split()[1]
+        self.you.type("ctl put /leased 1 --lease " + lease)
+
+        self.assertIn("--max-data", self.you.type("n=0; while %s /old/$((n += 1)); do :; done 2>&1" % put))
+        self.assertIn("/old/", self.you.type(list_folders))
+        self.you.type(delete)
+        self.you.type(end_lease, {"LEASE-ID": lease})
+        self.you.type("raftexample get /leased --exit-code", status=3)
+        self.restart_one_at_a_time(limit)
+
+    @guide()
+    @follows("troubleshooting.md", "Writes are slow")
+    def slow_writes(self):
+        status, read_log, ping, ticks = blocks("troubleshooting.md", "Writes are slow")
+        leader = self.computers[re.search(r"leader .* https://(.*):", self.you.type(status))[1]]
+        leader.type(read_log)
+        leader.type(ping)
+        self.restart_one_at_a_time(ticks)
+
+    def return_from_a_trial(self, computer):
+        """Try the last backup on a member's machine, and then give it the settings of a member again."""
+        computer.lose_disk()
+        computer.type("cp /etc/default/raftexample settings && sed -i '/^RAFTEXAMPLE_ARCHIVE=/d' /etc/default/raftexample")
+        computer.add_settings("RAFTEXAMPLE_MEMBERS=https://%s:12379\nRAFTEXAMPLE_CLUSTER_NAME=trial\n"
+                              "RAFTEXAMPLE_PORT=12390\nRAFTEXAMPLE_IF_EMPTY=wait\n" % computer.address)
+        self.you.type("scp daily.backup %s:cluster.backup" % computer.address)
+        computer.type(*blocks("backup.md", "Restore"))
+        computer.type("systemctl start raftexample")
+        self.wait_until_succeeds("raftexample put %s:12390 /trial 1" % computer.address)
+        computer.type("cp settings /etc/default/raftexample && systemctl restart raftexample")
+        self.wait_until_succeeds("raftexample status 2>&1 | grep -e '--choose --force'")
+
+    @guide()
+    @follows("troubleshooting.md", "There are two histories")
+    def two_histories(self):
+        """First we keep the data of the cluster, and then that of the trial."""
+        example, status, empty, stop, choose, start, wait = blocks("troubleshooting.md", "There are two histories")
+        *others, trial = self.three
+        self.return_from_a_trial(trial)
+        self.assertIn(re.search("so the files .*?Keep", self.filled_in(example))[0], self.you.type(status, status=1))
+        self.check_closed(others)
+        trial.type(empty)
+        self.you.type(wait)
+
+        self.return_from_a_trial(trial)
+        with self.api_server_stopped():
+            self.type_on_all(stop, others)
+            trial.type(choose, {"--choose": "--choose --force"})
+            self.type_on_all(start, others)
+            self.you.type(wait)
+        self.you.type("$ raftexample get /trial\n1")
+
+    # --- upgrade.md and monitoring.md ---
+
+    @guide()
+    @follows("upgrade.md", "Upgrade", "Rolling restart")
+    def upgrade(self):
+        """We install the same release again. tests/releases upgrades from the last one."""
+        may_restart, restart, wait = blocks("upgrade.md", "Rolling restart")
+        for computer in self.three:
+            self.type_for_each(may_restart, [computer], "10.0.0.2")
+            computer.install()
+            computer.type(restart)
+            self.you.type(wait)
+
+    @guide()
+    @follows("monitoring.md", "Prometheus")
+    def prometheus(self):
+        setting, configuration, check_files = blocks("monitoring.md", "Prometheus")
+
+        def restart():
+            self.you.write("prometheus.yml", "global: {scrape_interval: 1s}\n")
+            self.you.write("prometheus.yml", configuration, "a")
+            self.you.type(check_files)
+            self.you.type("systemctl restart prometheus")
+
+        def healthy_targets():
+            answer = self.you.terminal.run("curl -f http://127.0.0.1:9090/api/v1/targets")[1]
+            return answer and [target["health"] for target in json.loads(answer)["data"]["activeTargets"]].count("up")
+
+        self.restart_one_at_a_time(setting)
+        self.you.write("/etc/systemd/system/prometheus.service", PROMETHEUS.format(self.you.root))
+        self.you.type("systemctl daemon-reload")
+        self.keep_running("prometheus", restart)
+        self.job_checks.append(lambda: wait_for(lambda: healthy_targets() == 3, "the metrics of all nodes"))
