@@ -25,6 +25,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/crc32c.h"
 #include "src/base/text.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/copies/folder_names.h"
@@ -240,6 +241,19 @@ static bool has_kind(const struct folder_entry *e, const struct stat *st)
     return e->is_folder ? S_ISDIR(st->st_mode) : S_ISREG(st->st_mode);
 }
 
+/* Return whether a file is the one that a crashed export meant to write. */
+static bool is_as_planned(const struct folder_entry *e, const struct place *p,
+                          const struct stat *st)
+{
+    struct buf content = {0};
+    bool is_equal = (uint64_t)st->st_size == e->planned_size &&
+                    read_file(p->parent, p->name, &content) == 0 &&
+                    crc32c(0, content.data, content.len) == e->planned_crc;
+
+    buf_release(&content);
+    return is_equal;
+}
+
 /* Check that an entry of the list still exists. If somebody has replaced it,
  * for example by a link, it is no longer ours. */
 static int check_ours(const struct writing *w, struct folder_entry *e)
@@ -249,7 +263,8 @@ static int check_ours(const struct writing *w, struct folder_entry *e)
     int rc = find_place(w, e, &p);
 
     rc = rc < 0 ? rc : stat_place(&p, &st);
-    e->is_ours = rc == 0 && has_kind(e, &st);
+    e->is_ours = rc == 0 && has_kind(e, &st) &&
+                 (!e->is_in_doubt || is_as_planned(e, &p, &st));
     return rc == -ENOENT ? 0 : report(w, rc, e->name);
 }
 

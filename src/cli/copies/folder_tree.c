@@ -2,8 +2,11 @@
 
 #include "src/cli/copies/folder_tree.h"
 
+#include <inttypes.h>
+
 #include "httpapi/pair_json.h"
 #include "src/base/alloc.h"
+#include "src/base/crc32c.h"
 #include "src/base/text.h"
 #include "src/cli/copies/folder_names.h"
 #include "src/os/platform.h"
@@ -156,6 +159,23 @@ static int refuse_prefix(const struct folder_tree *t, struct bytes listed,
     return ERR_REFUSED;
 }
 
+/* Mark `name` as ours. `rest` is what follows it in its line of the list.
+ * Returns false if no export can have written that line. */
+static bool take_listed(struct folder_tree *t, struct bytes name,
+                        struct bytes rest)
+{
+    if (!is_valid_in_list(name)) {
+        return false;
+    }
+    struct folder_entry *e = find_or_add(t, name);
+
+    e->is_ours = true;
+    e->is_in_doubt = rest.len > 0;
+    return !e->is_in_doubt ||
+           (text_get_u64(text_cut(&rest, '\t'), UINT64_MAX, &e->planned_size) &&
+            text_get_hex(rest, &e->planned_crc));
+}
+
 int folder_tree_read_list(struct folder_tree *t, struct bytes list,
                           struct errmsg *em)
 {
@@ -163,17 +183,17 @@ int folder_tree_read_list(struct folder_tree *t, struct bytes list,
     int rc = 0;
 
     for (size_t line = 1; rc == 0 && list.len > 0; line++) {
+        struct bytes rest = text_cut(&list, '\n');
+
         buf_reset(&name);
-        if (!pair_json_get_key(&name, text_cut(&list, '\n')) ||
-            (line > 1 && !is_valid_in_list(buf_bytes(&name)))) {
+        if (!pair_json_get_key(&name, text_cut(&rest, '\t')) ||
+            (line > 1 && !take_listed(t, buf_bytes(&name), rest))) {
             rc = errmsg_text(em, ERR_DAMAGED,
                              "line %zu of " FOLDER_LIST " is damaged: delete "
                              "that list and the exported files, and export "
                              "again",
                              line);
-        } else if (line > 1) {
-            find_or_add(t, buf_bytes(&name))->is_ours = true;
-        } else if (!text_is(buf_bytes(&name), t->prefix)) {
+        } else if (line == 1 && !text_is(buf_bytes(&name), t->prefix)) {
             rc = refuse_prefix(t, buf_bytes(&name), em);
         }
     }
@@ -181,21 +201,28 @@ int folder_tree_read_list(struct folder_tree *t, struct bytes list,
     return rc;
 }
 
-static void put_line(struct buf *list, const char *name)
+static void put_name(struct buf *list, const char *name)
 {
     pair_json_put_member(list, '{', "key", text_bytes(name));
-    buf_append_str(list, "}\n");
+    buf_append_byte(list, '}');
 }
 
 void folder_tree_put_list(const struct folder_tree *t, bool has_missing,
                           struct buf *list)
 {
-    put_line(list, t->prefix);
+    put_name(list, t->prefix);
+    buf_append_byte(list, '\n');
     for (size_t i = 0; i < t->n; i++) {
         const struct folder_entry *e = t->entries[i];
 
-        if (e->is_ours || (has_missing && e->is_missing)) {
-            put_line(list, e->name);
+        if (!e->is_ours && !(has_missing && e->is_missing)) {
+            continue;
         }
+        put_name(list, e->name);
+        if (!e->is_ours && !e->is_folder) {
+            buf_printf(list, "\t%zu\t%08" PRIx32, e->len,
+                       crc32c(0, e->value, e->len));
+        }
+        buf_append_byte(list, '\n');
     }
 }

@@ -7,7 +7,12 @@
  *
  *   {"key":"/config/"}
  *   {"key":"db/"}
- *   {"key":"db/port"} */
+ *   {"key":"db/port"}
+ *
+ * A new file enters the list before it appears in the folder. If we crash in
+ * between, somebody else may create a file with that name. So until the export
+ * ends, the line also has the size and the checksum of what we mean to write,
+ * each after a tab. */
 
 #ifndef SRC_CLI_COPIES_FOLDER_TREE_H
 #define SRC_CLI_COPIES_FOLDER_TREE_H
@@ -33,6 +38,11 @@ struct folder_entry {
     bool is_folder;
     bool is_wanted; /* the keys need it */
     bool is_ours;   /* an export has made it */
+    /* The export that was about to make this file has crashed. The file is only
+     * ours if it has this size and checksum. */
+    bool is_in_doubt;
+    uint64_t planned_size;
+    uint64_t planned_crc;
 
     /* export_folder.c fills in the rest. */
     bool is_missing; /* it is wanted, and we must write or create it */

@@ -134,25 +134,48 @@ TEST(test_export_recovers_from_each_failure)
     }
 }
 
+/* Go from OLD to NEW, and crash at the change `k`. Returns false if the export
+ * has ended before that. */
+static bool crash_export(int k)
+{
+    int status;
+
+    assert_int_equal(export(OLD, NULL), 0);
+    n_changes_left = k;
+    pid_t child = fork();
+
+    assert_true(child >= 0);
+    if (child == 0) {
+        _exit(export(NEW, crash_at_change) == 0 ? 0 : 2);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFEXITED(status) && WEXITSTATUS(status) < 2);
+    return status != 0;
+}
+
 TEST(test_export_recovers_from_each_crash)
 {
-    int status = 1;
     int k;
 
-    for (k = 0; status != 0; k++) {
-        assert_int_equal(export(OLD, NULL), 0);
-        n_changes_left = k;
-        pid_t child = fork();
-
-        assert_true(child >= 0);
-        if (child == 0) {
-            _exit(export(NEW, crash_at_change) == 0 ? 0 : 2);
-        }
-        assert_int_equal(waitpid(child, &status, 0), child);
-        assert_true(WIFEXITED(status) && WEXITSTATUS(status) < 2);
+    for (k = 0; crash_export(k); k++) {
         check_next_export();
     }
+    check_next_export();
     assert_true(k > 20);
+}
+
+TEST(test_file_that_appears_after_a_crash_is_not_ours)
+{
+    char *path = vfs_join(dir, "new");
+
+    for (int k = 0; crash_export(k) && access(path, F_OK) < 0; k++) {
+        write_file("new", "9");
+        assert_int_equal(export(NEW, NULL), ERR_REFUSED);
+        assert_int_equal(export(THIRD, NULL), 0);
+        assert_int_equal(unlink(path), 0);
+    }
+    check_next_export();
+    xfree(path);
 }
 
 static int create_users_file(void)
