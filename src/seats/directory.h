@@ -146,9 +146,10 @@ MUST_CHECK int seat_dir_write_histories(struct seat_dir *d,
                                         struct bytes content,
                                         struct errmsg *em);
 
-/* Append the content of the file `histories` to `out`. Appends nothing if the
- * file is missing or unreadable. */
-void seat_dir_read_histories(const struct seat_dir *d, struct buf *out);
+/* Append the content of the file `histories` to `out`, or nothing if the file
+ * is missing. Returns ERR_DAMAGED if it lies on a bad sector. */
+MUST_CHECK int seat_dir_read_histories(const struct seat_dir *d,
+                                       struct buf *out, struct errmsg *em);
 
 /* --- raftexample recover DIR --in-place --- */
 

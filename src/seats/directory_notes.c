@@ -13,7 +13,6 @@
 #include "src/base/bounds.h"
 #include "src/base/crc32c.h"
 #include "src/base/endian.h"
-#include "src/base/log.h"
 #include "src/base/text.h"
 #include "src/node/storage/notes.h"
 #include "src/os/vfs.h"
@@ -232,20 +231,22 @@ int seat_dir_write_histories(struct seat_dir *d, struct bytes content,
     return vfs_sync_names(fs, d->snap_dir, em);
 }
 
-/* The node can start without this file, so we only log a warning if we cannot
- * read it. */
-void seat_dir_read_histories(const struct seat_dir *d, struct buf *out)
+int seat_dir_read_histories(const struct seat_dir *d, struct buf *out,
+                            struct errmsg *em)
 {
-    uint8_t *data = NULL;
-    struct errmsg em;
-    size_t len;
-    int rc = vfs_read_file(d->cfg.fs, PATH(d->snap_dir, "histories"), 16 * MiB,
-                           &data, &len, &em);
+    for (int i = 0; i < BAD_SECTOR_TRIES; i++) {
+        uint8_t *data = NULL;
+        size_t len = 0;
+        int rc = vfs_read_file(d->cfg.fs, PATH(d->snap_dir, "histories"),
+                               16 * MiB, &data, &len, em);
 
-    if (rc == 0) {
-        buf_append(out, data, len);
-    } else if (rc != -ENOENT) {
-        log_warn(d->cfg.lg, "%s", em.text);
+        if (rc == 0) {
+            buf_append(out, data, len);
+            xfree(data);
+        }
+        if (!seat_dir_may_have_bad_sector(d, rc)) {
+            return rc == -ENOENT ? 0 : rc;
+        }
     }
-    xfree(data);
+    return ERR_DAMAGED;
 }

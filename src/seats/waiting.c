@@ -323,13 +323,14 @@ static void use_own_files(struct waiting *w)
 void waiting_use_directory(struct waiting *w)
 {
     struct seat_dir *d = w->cfg.dir;
+    struct errmsg em;
 
     ASSERT(w->rn == NULL);
     if (d->state == SEAT_DIR_EMPTY) {
         return;
     }
-    if (w->self->id != d->id) {
-        guard_load(w);
+    if (w->self->id != d->id && !waiting_check(w, guard_load(w, &em), &em)) {
+        return;
     }
     describe_nothing(w);
     w->self->id = d->id;

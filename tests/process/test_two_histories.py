@@ -1,6 +1,8 @@
 """A machine is restored from an image while the only other holder of some writes is down.
 Emptying the directories of one history keeps the other one."""
 
+import glob
+import os
 import shutil
 import unittest
 
@@ -95,6 +97,24 @@ class TwoHistories(unittest.TestCase):
             self.stop_minority(c)
             c[2].wait(lambda: "the files stay in place" in run("status", "127.0.0.1:%d" % c[2].port)[1],
                       "the reason of n1")
+
+    def test_damaged_file_of_histories(self):
+        """The node does not forget that it waits, and its data can still be chosen."""
+        with Cluster(3, start=False) as c:
+            self.stop_minority(c)
+            histories = c[1].wait(lambda: [path for path in glob.glob(data_of(c[1]) + "/*-snap/histories")
+                                           if os.path.getsize(path) > 100], "the saved reports")[0]
+            for node in c.nodes:
+                node.stop()
+            os.truncate(histories, 100)
+            start([c[1]])
+            c[1].wait_said("histories is damaged")
+            status, said = recover(c[1], "--choose", "--force")
+            self.assertEqual(status, 0, said)
+            c[1].stop()
+            start([c[1]])
+            wait_ready([c[1]])
+            check([c[1]], "/early")
 
     def test_third_machine_makes_a_majority(self):
         with Cluster(3, start=False) as c:

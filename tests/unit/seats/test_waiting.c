@@ -429,6 +429,57 @@ TEST(test_node_stays_closed_if_the_other_cluster_fails_or_loses_its_disk)
     assert_int_equal(n_posts, 0);
 }
 
+#define HISTORIES "d/raftexample-2-snap/histories"
+
+/* Wait because of a rival that then goes down, so that only our file tells of
+ * it. */
+static void wait_for_lost_rival(void)
+{
+    start_as_minority();
+    expect_stop();
+    run(TIMEOUT);
+    others[1].state = others[3].state = others[4].state = 0;
+}
+
+static void expect_closed_after_restarts(void)
+{
+    for (int i = 0; i < 2; i++) {
+        start();
+        run(TIMEOUT);
+        assert_int_equal(st->order, WAITING_CLOSE);
+        assert_true(dir.is_set_back);
+    }
+}
+
+TEST(test_damaged_report_of_a_rival_does_not_end_the_wait)
+{
+    wait_for_lost_rival();
+    sim_vfs_zero(disk, HISTORIES, 40, 16);
+    expect_closed_after_restarts();
+}
+
+TEST(test_damage_before_the_report_of_a_rival_does_not_end_the_wait)
+{
+    wait_for_lost_rival();
+    sim_vfs_zero(disk, HISTORIES, 4, 4);
+    expect_closed_after_restarts();
+}
+
+TEST(test_unreadable_report_of_a_rival_does_not_end_the_wait)
+{
+    wait_for_lost_rival();
+    sim_vfs_make_unreadable(disk, HISTORIES);
+    expect_closed_after_restarts();
+}
+
+TEST(test_damaged_histories_without_a_rival_do_no_harm)
+{
+    put_data(2, URL(2));
+    sim_vfs_put(disk, HISTORIES, text_bytes("13 bad bytes."));
+    start();
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
 TEST(test_node_opens_when_the_other_machine_has_its_history_again)
 {
     start_as_minority();
