@@ -151,6 +151,19 @@ class ArchiveKey(unittest.TestCase):
             output(BINARY, "restore", "s3://b/" + name, "--id", "1", "--cluster", self.c[1].url,
                    "--data-dir", self.c.dir + "/restored", *self.flag, **env)
 
+    def test_plain_backup_in_a_bucket_is_not_restored_with_a_key(self):
+        """Anybody who can write to the bucket may have put it there."""
+        copy, new = pathlib.Path(self.c.dir, "copy"), self.c.dir + "/restored"
+        member = ("--id", 1, "--cluster", self.c[1].url, "--data-dir", new, *self.flag)
+        with Bucket() as bucket:
+            command("backup", client_url(self.c[1]), "s3://b/plain", env=bucket.env)
+            said = command("restore", "s3://b/plain", *member, env=bucket.env, status=1)
+            self.assertIn("download it", said)
+            self.assertEqual(glob.glob(new + "/raftexample-*"), [])
+            self.assertIn("swordfish", command("export", "s3://b/plain", "/p", *self.flag, env=bucket.env))
+            copy.write_bytes(bucket.objects["plain"])
+        self.assertIn("has 3 keys", command("restore", copy, *member))
+
     def test_backups(self):
         url, folder = client_url(self.c[1]), self.c.dir + "/backups"
         os.mkdir(folder)

@@ -35,10 +35,14 @@ static int find_object(const char *url, struct errmsg *em)
     return rc == -ENOENT ? 0 : rc;
 }
 
+static bool is_restore(const struct source *s)
+{
+    return strcmp(s->c->command->name, "restore") == 0;
+}
+
 static bool is_backup(struct source *s)
 {
     const char *from = s->query.dir;
-    bool is_restore = strcmp(s->c->command->name, "restore") == 0;
     struct archive_file file;
     enum vfs_kind kind;
 
@@ -46,7 +50,7 @@ static bool is_backup(struct source *s)
      * backup. That way, the file is still useful without the rest of the
      * archive. */
     if (archive_file_parse(from, &file) &&
-        !(file.is_base && is_restore && s->c->at == NULL)) {
+        !(file.is_base && is_restore(s) && s->c->at == NULL)) {
         return false;
     }
     if (depot_is_url(from)) {
@@ -61,7 +65,7 @@ static bool is_backup(struct source *s)
     if (vfs_stat(vfs_posix(), from, &kind) < 0) {
         /* The path does not exist, so our answer only decides which error
          * message the user gets. */
-        return is_restore || strcmp(from, "-") == 0;
+        return is_restore(s) || strcmp(from, "-") == 0;
     }
     return kind != VFS_DIR;
 }
@@ -95,6 +99,27 @@ static int refuse_moment(const struct source *s, struct errmsg *em)
                        "a backup has only one state. To use that state, leave "
                        "out %s",
                        s->query.dir, flag, flag);
+}
+
+/* Anybody who can write to a bucket can replace an encrypted backup there with
+ * an unencrypted one. So if the user has a key, we build no cluster from such a
+ * file. Naming a file of an archive is how the user accepts an unencrypted one
+ * (src/archive/plain.c), so we let that pass. */
+static int check_encrypted(const struct source *s, struct errmsg *em)
+{
+    const char *from = s->query.dir;
+    struct archive_file file;
+
+    if (s->c->keys == NULL || s->backup.is_encrypted || !is_restore(s) ||
+        !depot_is_url(from) || archive_file_parse(from, &file)) {
+        return 0;
+    }
+    (void)errmsg_text(em, 0, "%s is not encrypted, although you have a key",
+                      from);
+    return errmsg_add_advice(
+        em, ERR_REFUSED,
+        ", so anybody who can write to the bucket may have made it. If it is "
+        "your own backup, download it, and restore from that file");
 }
 
 static void warn_of_backup(const struct source *s)
@@ -160,6 +185,7 @@ static int read_backup(struct source *s, struct errmsg *em)
     int rc = backup_state_read(&q, &s->backup, em);
 
     progress_line_clear();
+    rc = rc < 0 ? rc : check_encrypted(s, em);
     if (rc < 0) {
         return rc;
     }
