@@ -306,3 +306,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the certificate {{ $labels.source }} expires in {{ $value | humanizeDuration }}"
           description: "The subject of the certificate is {{ $labels.subject }}. Members with an expired certificate cannot connect to each other, and clients reject them. Replace the file."
+
+      - alert: RaftexampleLoginExpires
+        expr: raftexample_warning{job="raftexample", code="login_expires"} == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: the last login of a user expires soon, or has just expired"
+          description: "The programs of that user are refused from then on. Find the user with raftexample rights, and give it a new login with raftexample user add NAME."
+
+      # Most of these are normal while you change a setting on one machine after another.
+      - alert: RaftexampleSettings
+        expr: >-
+          raftexample_warning{job="raftexample", code=~"access_.*|archive_not_encrypted|insecure|other_cluster"} == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has had the warning {{ $labels.code }} for an hour"
+          description: "A setting or a file of this member is wrong, so it may refuse clients, or protect less than you expect. raftexample status has the cause, and what to do."

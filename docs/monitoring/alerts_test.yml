@@ -47,6 +47,10 @@ tests:
         values: 3x30
       - series: raftexample_certificate_expiry_timestamp_seconds{job="raftexample", instance="a", kind="own", port="peer", source="/a/node.pem", subject="CN=a"}
         values: 7776000x30
+      - series: raftexample_warning{job="raftexample", instance="a", code="login_expires"}
+        values: 0x30
+      - series: raftexample_warning{job="raftexample", instance="a", code="insecure"}
+        values: 0x30
     promql_expr_test:
       - expr: count(ALERTS) or vector(0)
         eval_time: 30m
@@ -410,6 +414,32 @@ tests:
         eval_time: 70m
         exp_samples:
           - labels: ALERTS{alertname="RaftexampleCertificateEndsThisWeek", alertstate="firing", severity="critical", job="raftexample", instance="a", source="https://b:2380", subject="CN=b"}
+            value: 1
+
+  - name: a login that nobody has replaced
+    interval: 1m
+    input_series:
+      - *up
+      - series: raftexample_warning{job="raftexample", instance="a", code="login_expires"}
+        values: 1x70
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 70m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleLoginExpires", alertstate="firing", severity="warning", job="raftexample", instance="a", code="login_expires"}
+            value: 1
+
+  - name: a member that has lacked the token file for an hour
+    interval: 1m
+    input_series:
+      - *up
+      - series: raftexample_warning{job="raftexample", instance="a", code="access_rules_missing"}
+        values: 1x70
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 70m
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleSettings", alertstate="firing", severity="warning", job="raftexample", instance="a", code="access_rules_missing"}
             value: 1
 
   - name: the clock of one member is 30 s behind, and that of another one is right

@@ -10,7 +10,7 @@
 #define RULE_BEGINS "- alert: Raftexample"
 
 static const struct {
-    const char *rule; /* NULL if Prometheus has no metric for the warning */
+    const char *rule; /* NULL if no rule is about this warning */
     enum warning_code code;
     bool has_same_threshold;
 } pairs[] = {
@@ -29,6 +29,7 @@ static const struct {
     {"Errors", WARNING_ERRORS_LOGGED, true},
     {"FailedProposals", WARNING_WRITES_FAIL, true},
     {"ListsDiffer", WARNING_COPY_NOT_LISTED, false},
+    {"LoginExpires", WARNING_LOGIN_EXPIRES, false},
     {"ManyLeaderChanges", WARNING_LEADER_CHANGES, true},
     {"MemberDisconnected", WARNING_MEMBER_DISCONNECTED, false},
     {"MemberDown", WARNING_MEMBER_DISCONNECTED, false},
@@ -36,19 +37,18 @@ static const struct {
     {"MemoryShort", WARNING_MEMORY_SHORT, false},
     {"NotReady", WARNING_COPY_TOO_SMALL, false},
     {"PendingProposals", WARNING_WRITES_PENDING, true},
+    {"Settings", WARNING_ACCESS_FILE_INVALID, false},
+    {"Settings", WARNING_ACCESS_RULES_DIFFER, false},
+    {"Settings", WARNING_ACCESS_RULES_MISSING, false},
+    {"Settings", WARNING_ARCHIVE_NOT_ENCRYPTED, false},
+    {"Settings", WARNING_INSECURE, false},
+    {"Settings", WARNING_OTHER_CLUSTER, false},
     {"SlowFsync", WARNING_SYNCS_SLOW, false},
     {"SnapshotFails", WARNING_SNAPSHOTS_FAIL, true},
     {"Unhealthy", WARNING_ALARM_CORRUPT, false},
     {"Unhealthy", WARNING_ALARM_NOSPACE, false},
-    {NULL, WARNING_ACCESS_FILE_INVALID, false},
-    {NULL, WARNING_ACCESS_RULES_DIFFER, false},
-    {NULL, WARNING_ACCESS_RULES_MISSING, false},
-    {NULL, WARNING_ARCHIVE_NOT_ENCRYPTED, false},
-    {NULL, WARNING_INSECURE, false},
     {NULL, WARNING_LARGE_WRITE_REFUSED, false},
-    {NULL, WARNING_LOGIN_EXPIRES, false},
     {NULL, WARNING_MEMORY_FULL, false},
-    {NULL, WARNING_OTHER_CLUSTER, false},
 };
 
 static const char *const rules_without_warning[] = {
