@@ -7,6 +7,7 @@ import json
 import os
 import re
 import shutil
+import subprocess
 import unittest
 
 import etcd
@@ -80,7 +81,7 @@ class Formats(WithNode):
         for form in (text, as_lines(json.loads(text))):
             self.check(form, expected, "1 keys have flags of Consul")
 
-    @unittest.skipUnless(shutil.which("etcd") and shutil.which("etcdctl"), "no etcd")
+    @unittest.skipUnless(all(map(shutil.which, ("etcd", "etcdctl", "jq"))), "no etcd, or no jq")
     def test_etcdctl(self):
         with etcd.Server(etcd.Release("3.4", "etcd", "etcdctl", "etcdctl"), self.dir) as server:
             def ctl(*args):
@@ -102,7 +103,17 @@ class Formats(WithNode):
             self.assertIn("--keys-only", self.load(export("--keys-only"), "--yes", status=1).stderr)
             self.assertEqual(stored(self.node), {b"/a": b"hello"})
             ctl("put", "--lease", ctl("lease", "grant", 500).split()[1], "/lock", "me")
-            self.check(export(), {**expected, b"/lock": b"me"}, "1 keys had a lease")
+            self.check_leases(export(), expected, {b"/lock": b"me"})
+
+    def check_leases(self, text, permanent, leased):
+        """A lock must not become permanent by accident. The refusal has a command for each choice."""
+        delete_all(self.node)
+        said = self.load(text, "--yes", status=1).stderr
+        self.assertEqual(stored(self.node), {})
+        leave_out, keep = re.findall(r"jq '(.*?)'", said)
+        for choice, expected in (leave_out, permanent), (keep, {**permanent, **leased}):
+            edited = subprocess.run(["jq", choice], input=text, capture_output=True, text=True, check=True)
+            self.check(edited.stdout, expected)
 
     def test_encodings(self):
         line = '{"key":"/stra\u00dfe","value":"\U0001f600"}\r\n'

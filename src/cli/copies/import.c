@@ -184,6 +184,16 @@ static int check_input(const struct import *im, struct errmsg *em)
                            "--keys-only; if they really are empty, write lines "
                            "such as {\"key\":\"/a\",\"value\":\"\"}");
     }
+    /* Such keys are often locks, which nobody would ever release. */
+    if (im->notes.n_leases > 0) {
+        return errmsg_text(
+            em, ERR_REFUSED,
+            "%" PRIu64 " keys had a lease, and would never expire, so nothing "
+            "was changed. To leave them out, pass the output of etcdctl "
+            "through jq 'del(.kvs[] | select(.lease))'. To make them "
+            "permanent, use jq 'del(.kvs[].lease)'",
+            im->notes.n_leases);
+    }
     return im->c->prune.n > 0 ? check_for_pruning(im, em) : 0;
 }
 
@@ -194,13 +204,6 @@ static void print_notes(const struct import_notes *n)
                       "warning: %" PRIu64
                       " keys have flags of Consul, which are not stored\n",
                       n->n_flags);
-    }
-    if (n->n_leases > 0) {
-        (void)fprintf(stderr,
-                      "warning: %" PRIu64
-                      " keys had a lease, but will not expire, because the "
-                      "file lacks its TTL\n",
-                      n->n_leases);
     }
     if (n->is_partial) {
         (void)fputs("warning: the file lacks some keys, because etcdctl had a "
