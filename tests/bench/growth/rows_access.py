@@ -48,6 +48,22 @@ def users_that_log_in(stage, n):
     assert len({a.strings[2][0] for a in tokens}) == n
 
 
+def login(i, name, number):
+    """Return a request that gives the user number i a certificate, and the right to its folder."""
+    return {1: name, 3: permission(name, folder(i))[2], 5: b"%016d%016d" % (i, number),
+            6: b"issuer", 7: 1 + number, 8: 2 ** 40}
+
+
+@row("secret")
+def logins_added_and_ended(stage, n):
+    with stage.measured():
+        for number in range(2):
+            stage.root.many("Auth/LoginAdd",
+                            (login(i, name, number) for i, name in enumerate(names(n))))
+        stage.root.many("Auth/LoginsEnd", ({1: name} for name in names(n)))
+    assert set(names(n)) <= set(stage.root.one("Auth/UserList", {}).strings[2])
+
+
 @row("open", size=2000)
 def users_enabled_and_disabled(stage, n):
     add_users(stage, n)

@@ -3,7 +3,7 @@
 import json
 
 from calls import Http
-from cluster import wait_for
+from cluster import free_port, wait_for
 from table import APP, REPEATS, count_keys, fill, grant, key, put, put_all, row, write_versions
 
 LIST = {"Accept": "application/x-ndjson"}
@@ -85,6 +85,18 @@ def http_pages_among_keys(stage, n):
             client.many("GET", [(page, {})] * n)
 
 
+@row("open", size=20)
+def http_members_removed_among_numbers(stage, n):
+    """Keys that are numbers make the node refuse DELETE /ID, unless it has X-Member."""
+    put_all(stage, (put(b"/%d" % (1000000 + i)) for i in range(10 * n)))
+    with stage.measured():
+        for _ in range(n):
+            url = b"http://127.0.0.1:%d" % free_port()
+            member = stage.root.one("Cluster/MemberAdd", {1: url, 2: True}).messages(2)[0].numbers[1]
+            stage.http.one("DELETE", b"/%d" % member, {}, 409)
+            stage.http.one("DELETE", b"/%d" % member, {"X-Member": "true"}, 204)
+
+
 @row("open", "users")
 def http_calls_with_json(stage, n):
     with stage.measured():
@@ -129,6 +141,15 @@ def http_keys_undone_one_by_one(stage, n):
     stage.etcd.many("KV/Put", ({1: key(i), 2: b"wrong"} for i in range(n)))
     with stage.measured():
         assert n_lines(*stage.http.many("POST", for_keys(n, {"X-Undo-Key-To": old}))) == n
+
+
+@row("open", "users")
+def http_keys_with_longer_names_undone(stage, n):
+    old = put_all(stage, (put(APP + b"key%d" % i) for i in range(n)))
+    put_all(stage, ({2: {1: APP + b"key%d" % i, 2: b"wrong"}} for i in range(n)))
+    with stage.measured():
+        headers = {"X-Undo-To": old, "X-Longer-Names": "true"}
+        assert n_lines(stage.http.one("POST", APP + b"key", headers)) == n
 
 
 @row("tokens", "users")

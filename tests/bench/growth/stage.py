@@ -8,20 +8,23 @@ from typing import NamedTuple
 from calls import Grpc, Http
 from clients import processor_s
 from cluster import Cluster, wait_for
+from secret import SecretCluster
 
 
 class Setting(NamedTuple):
-    access: str | None  # "tokens" or "users"
+    access: str | None  # "tokens", "users" or "secret"
     event: str | None  # "restart" or "election", which comes just before the measured requests
 
 
-SETTINGS = {
+USUAL_SETTINGS = {
     "open": Setting(None, None),
     "tokens": Setting("tokens", None),
     "users": Setting("users", None),
     "restart": Setting("tokens", "restart"),
     "election": Setting("users", "election"),
 }
+# Only the holder of the secret may add logins. In that setting, `root` is the only client.
+SETTINGS = USUAL_SETTINGS | {"secret": Setting("secret", None)}
 
 # With access control, the ordinary client has rights only for these prefixes. There are two,
 # so that no single right covers all keys of a lease.
@@ -61,6 +64,9 @@ class Stage(contextlib.ExitStack):
         self.tokens = {}
 
     def start(self):
+        if self.setting.access == "secret":
+            self.start_with_secret()
+            return
         n_nodes = 3 if self.setting.event == "election" else 1
         self.cluster = self.enter_context(Cluster(n_nodes, FLAGS, start=False))
         self.callback(self.kill_nodes)
@@ -73,6 +79,14 @@ class Stage(contextlib.ExitStack):
         self.connect(self.cluster.wait_leader())
         if self.setting.access == "users":
             self.enable_users()
+
+    def start_with_secret(self):
+        self.cluster = self.enter_context(SecretCluster(1, {"max_data": FLAGS["max_data"]}))
+        self.callback(self.kill_nodes)
+        self.leader = self.cluster.wait_leader()
+        tls = self.cluster.secret.context(self.cluster.secret.issue("root"))
+        self.root = self.enter_context(
+            contextlib.closing(Grpc(self.leader.port, None, self.kinds, tls)))
 
     def kill_nodes(self):
         for node in self.cluster.running():

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from calls import batches
-from stage import PREFIXES, SETTINGS, end_of
+from stage import PREFIXES, USUAL_SETTINGS, end_of
 
 
 class Row(NamedTuple):
@@ -24,11 +24,11 @@ REPEATS = 10  # for requests that concern all n things
 
 
 def row(*settings, size=1000):
-    """Add a function to the table, in the named settings or else in all. It runs at `size`, and
-    at ten times that."""
+    """Add a function to the table, in the named settings or else in the usual ones. It runs at
+    `size`, and at ten times that."""
     def add(function):
         ROWS.extend(Row(function.__name__, function, setting, size)
-                    for setting in settings or SETTINGS)
+                    for setting in settings or USUAL_SETTINGS)
         return function
     return add
 
