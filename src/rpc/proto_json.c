@@ -7,6 +7,7 @@
 #include "proto/pb_append.h"
 #include "proto/pb_wire.h"
 #include "src/base/alloc.h"
+#include "src/base/buf_inline.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
 
@@ -330,47 +331,78 @@ int json_read_message(const ProtobufCMessageDescriptor *d, struct bytes *in,
 
 /* --- converting protobuf to JSON --- */
 
-static void put_enum(struct buf *b, const ProtobufCEnumDescriptor *d,
-                     uint64_t v)
+/* Write a piece of text, or only count it if we are measuring. */
+static inline void put(struct json_writer *w, const void *text, size_t len)
 {
-    const ProtobufCEnumValue *e =
-        protobuf_c_enum_descriptor_get_value(d, (int)v);
-
-    if (e != NULL) {
-        buf_printf(b, "\"%s\"", e->name);
+    if (w->out == NULL) {
+        w->measured += len;
     } else {
-        buf_printf(b, "%d", (int)v);
+        buf_inline_append(w->out, text, len);
     }
 }
 
+static inline void put_str(struct json_writer *w, const char *text)
+{
+    put(w, text, strlen(text));
+}
+
+static void put_number(struct json_writer *w, uint64_t v, bool is_signed)
+{
+    bool is_negative = is_signed && (int64_t)v < 0;
+    char out[20];
+    struct bytes digits = text_digits(is_negative ? 0 - v : v, out);
+
+    if (is_negative) {
+        put_str(w, "-");
+    }
+    put(w, digits.data, digits.len);
+}
+
+static void put_enum(struct json_writer *w, const ProtobufCEnumDescriptor *d,
+                     int v)
+{
+    const ProtobufCEnumValue *e = protobuf_c_enum_descriptor_get_value(d, v);
+
+    if (e != NULL) {
+        put_str(w, "\"");
+        put_str(w, e->name);
+        put_str(w, "\"");
+    } else {
+        put_number(w, (uint64_t)(int64_t)v, true);
+    }
+}
+
+static void put_text(struct json_writer *w, struct bytes text)
+{
+    struct buf scratch = {0}; /* stays empty unless we are measuring */
+
+    (void)json_put_bytes(w->out != NULL ? w->out : &scratch, text);
+    w->measured += scratch.len;
+    buf_release(&scratch);
+}
+
 /* Write a value that is neither a message nor bytes. */
-static void put_value(struct buf *b, const ProtobufCFieldDescriptor *f,
+static void put_value(struct json_writer *w, const ProtobufCFieldDescriptor *f,
                       const struct pb_field *v)
 {
-    struct bytes digits;
-    bool is_negative;
-    char out[20];
-
     switch (f->type) {
     case PROTOBUF_C_TYPE_STRING:
-        (void)json_put_bytes(b, v->bytes);
+        put_text(w, v->bytes);
         break;
     case PROTOBUF_C_TYPE_BOOL:
-        buf_append_str(b, v->value != 0 ? "true" : "false");
+        put_str(w, v->value != 0 ? "true" : "false");
         break;
     case PROTOBUF_C_TYPE_ENUM:
-        put_enum(b, f->descriptor, v->value);
+        put_enum(w, f->descriptor, (int)v->value);
         break;
     case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_UINT64:
-        is_negative = f->type == PROTOBUF_C_TYPE_INT64 && (int64_t)v->value < 0;
-        digits = text_digits(is_negative ? 0 - v->value : v->value, out);
-        buf_append_str(b, is_negative ? "\"-" : "\"");
-        buf_append(b, digits.data, digits.len);
-        buf_append_byte(b, '"');
+        put_str(w, "\"");
+        put_number(w, v->value, f->type == PROTOBUF_C_TYPE_INT64);
+        put_str(w, "\"");
         break;
     default:
-        buf_printf(b, "%" PRIu64, v->value);
+        put_number(w, v->value, false);
         break;
     }
 }
@@ -380,7 +412,7 @@ void json_begin(struct json_writer *w, const ProtobufCMessageDescriptor *d,
 {
     *w = (struct json_writer){.out = out, .message = {.d = d}};
     w->in = &w->message;
-    buf_append_byte(out, '{');
+    put_str(w, "{");
 }
 
 /* Write the field name before a value, or just a comma if the value continues
@@ -390,47 +422,53 @@ static void put_name(struct json_writer *w, const ProtobufCFieldDescriptor *f)
     struct json_level *l = w->in;
 
     if (l->array == f->id) {
-        buf_append_byte(w->out, ',');
+        put_str(w, ",");
         return;
     }
     if (l->array != 0) {
-        buf_append_byte(w->out, ']');
+        put_str(w, "]");
     }
     if (l->has_fields) {
-        buf_append(w->out, ",\"", 2);
-    } else {
-        buf_append_byte(w->out, '"');
+        put_str(w, ",");
     }
-    buf_append_str(w->out, f->name);
+    put_str(w, "\"");
+    put_str(w, f->name);
+    put_str(w, "\":");
     l->array = f->label == PROTOBUF_C_LABEL_REPEATED ? f->id : 0;
-    buf_append(w->out, "\":[", l->array != 0 ? 3 : 2);
+    if (l->array != 0) {
+        put_str(w, "[");
+    }
     l->has_fields = true;
 }
 
 static void open_message(struct json_writer *w,
                          const ProtobufCMessageDescriptor *d, uint64_t len)
 {
-    struct json_level *l = xmalloc(sizeof(*l));
+    if (w->in->inner == NULL) {
+        w->in->inner = xcalloc(1, sizeof(*w->in->inner));
+    }
+    struct json_level *l = w->in->inner;
 
-    *l = (struct json_level){.outer = w->in, .d = d, .left = len};
+    *l = (struct json_level){
+        .outer = w->in, .inner = l->inner, .d = d, .left = len};
     w->in = l;
-    buf_append_byte(w->out, '{');
+    put_str(w, "{");
 }
 
 static void close_level(struct json_writer *w, const struct json_level *l)
 {
-    buf_append_str(w->out, l->array != 0 ? "]}" : "}");
+    if (l->array != 0) {
+        put_str(w, "]");
+    }
+    put_str(w, "}");
 }
 
 /* Close any nested messages that are now complete. */
 static void close_complete(struct json_writer *w)
 {
     while (w->in != &w->message && w->in->left == 0) {
-        struct json_level *l = w->in;
-
-        close_level(w, l);
-        w->in = l->outer;
-        xfree(l);
+        close_level(w, w->in);
+        w->in = w->in->outer;
     }
 }
 
@@ -448,8 +486,8 @@ static void write_bytes(struct json_writer *w, struct pb_reader *r)
 {
     size_t n = (size_t)min_u64(w->bytes_left, (uint64_t)(r->end - r->p));
 
-    if (w->skipped != NULL) {
-        *w->skipped += (n + 2) / 3 * 4;
+    if (w->out == NULL) {
+        w->measured += (n + 2) / 3 * 4;
     } else {
         text_put_base64(w->out, (struct bytes){r->p, n});
     }
@@ -457,8 +495,18 @@ static void write_bytes(struct json_writer *w, struct pb_reader *r)
     w->bytes_left -= n;
     ASSERT(w->bytes_left == 0 || n % 3 == 0);
     if (w->bytes_left == 0) {
-        buf_append_byte(w->out, '"');
+        put_str(w, "\"");
     }
+}
+
+/* The fields are sorted by their numbers, and most messages leave no number
+ * out. We then need no search. */
+static const ProtobufCFieldDescriptor *
+field_with_number(const ProtobufCMessageDescriptor *d, uint32_t number)
+{
+    return number <= d->n_fields && d->fields[number - 1].id == number
+               ? &d->fields[number - 1]
+               : protobuf_c_message_descriptor_get_field(d, number);
 }
 
 /* Write the next field. We encoded the message ourselves, so we can assume that
@@ -472,7 +520,7 @@ static void write_field(struct json_writer *w, struct pb_reader *r)
     bool ok = pb_get_head(r, &v, &len);
 
     ASSERT(ok);
-    f = protobuf_c_message_descriptor_get_field(w->in->d, v.number);
+    f = field_with_number(w->in->d, v.number);
     ASSERT(f != NULL);
     put_name(w, f);
     note_written(w, (uint64_t)(r->p - from) + len);
@@ -481,7 +529,7 @@ static void write_field(struct json_writer *w, struct pb_reader *r)
         return;
     }
     if (f->type == PROTOBUF_C_TYPE_BYTES) {
-        buf_append_byte(w->out, '"');
+        put_str(w, "\"");
         w->bytes_left = len;
         write_bytes(w, r);
         return;
@@ -489,20 +537,7 @@ static void write_field(struct json_writer *w, struct pb_reader *r)
     ASSERT(len <= (uint64_t)(r->end - r->p));
     v.bytes = (struct bytes){r->p, (size_t)len};
     r->p += len;
-    put_value(w->out, f, &v);
-}
-
-/* Continue an unfinished `bytes` field, or else write the next field. */
-static void write_next(struct json_writer *w, struct pb_reader *r)
-{
-    if (w->bytes_left > 0) {
-        write_bytes(w, r);
-    } else {
-        write_field(w, r);
-    }
-    if (w->bytes_left == 0) {
-        close_complete(w);
-    }
+    put_value(w, f, &v);
 }
 
 void json_write_fields(struct json_writer *w, struct bytes fields)
@@ -510,7 +545,14 @@ void json_write_fields(struct json_writer *w, struct bytes fields)
     struct pb_reader r = pb_reader_of(fields);
 
     while (r.p < r.end) {
-        write_next(w, &r);
+        if (w->bytes_left > 0) {
+            write_bytes(w, &r);
+        } else {
+            write_field(w, &r);
+        }
+        if (w->bytes_left == 0) {
+            close_complete(w);
+        }
     }
 }
 
@@ -518,48 +560,16 @@ void json_end(struct json_writer *w)
 {
     ASSERT(w->in == &w->message);
     close_level(w, &w->message);
+    json_abandon(w);
 }
 
 void json_abandon(struct json_writer *w)
 {
-    while (w->in != NULL && w->in != &w->message) {
-        struct json_level *l = w->in;
+    while (w->message.inner != NULL) {
+        struct json_level *l = w->message.inner;
 
-        w->in = l->outer;
+        w->message.inner = l->inner;
         xfree(l);
     }
-}
-
-/* --- measuring JSON --- */
-
-void json_meter_begin(struct json_meter *m, const ProtobufCMessageDescriptor *d)
-{
-    *m = (struct json_meter){.len = 0};
-    json_begin(&m->writer, d, &m->out);
-    m->writer.skipped = &m->len;
-}
-
-void json_meter_add(struct json_meter *m, struct bytes fields)
-{
-    struct pb_reader r = pb_reader_of(fields);
-
-    while (r.p < r.end) {
-        m->len += m->out.len;
-        buf_reset(&m->out);
-        write_next(&m->writer, &r);
-    }
-}
-
-size_t json_meter_end(struct json_meter *m)
-{
-    json_end(&m->writer);
-    m->len += m->out.len;
-    buf_release(&m->out);
-    return m->len;
-}
-
-void json_meter_abandon(struct json_meter *m)
-{
-    json_abandon(&m->writer);
-    buf_release(&m->out);
+    w->in = NULL;
 }

@@ -36,6 +36,9 @@ MUST_CHECK int json_read_message(const ProtobufCMessageDescriptor *d,
 /* The writer keeps one of these for each nested message that it is in. */
 struct json_level {
     struct json_level *outer; /* NULL for the outermost message */
+    /* The next deeper level, or NULL. It is owned, and we keep it after its
+     * message has ended, so that a long array needs no allocations. */
+    struct json_level *inner;
     const ProtobufCMessageDescriptor *d;
     uint64_t left;  /* bytes left; unused for the outermost message */
     uint32_t array; /* number of the field whose array is open, or 0 */
@@ -44,15 +47,16 @@ struct json_level {
 
 /* Converts a protobuf message to JSON, one piece at a time. */
 struct json_writer {
-    struct buf *out;
+    struct buf *out; /* NULL if we only measure the text */
+    size_t measured; /* length of the text so far, if `out` is NULL */
     struct json_level message;
     struct json_level *in; /* the innermost message that is still open */
     uint64_t bytes_left;   /* bytes left in the current `bytes` field */
-    /* If this is set, we do not write the base64 text for `bytes` fields. We
-     * only add its length to *skipped. */
-    size_t *skipped;
 };
 
+/* Begin a message of type `d`, whose text we append to `out`. If `out` is NULL,
+ * we write nothing, and w->measured has the length of the text after
+ * json_end. */
 void json_begin(struct json_writer *w, const ProtobufCMessageDescriptor *d,
                 struct buf *out);
 
@@ -63,24 +67,8 @@ void json_begin(struct json_writer *w, const ProtobufCMessageDescriptor *d,
 void json_write_fields(struct json_writer *w, struct bytes fields);
 void json_end(struct json_writer *w);
 
-/* Free a writer without finishing its message. Call this instead of
- * json_end. */
+/* Free a writer without finishing its message. It is safe to call this
+ * after json_end, or on a zeroed writer. */
 void json_abandon(struct json_writer *w);
-
-/* Measures how long a message would be in JSON, without keeping the text. */
-struct json_meter {
-    struct json_writer writer;
-    struct buf out; /* text of the most recent field */
-    size_t len;     /* length of all earlier text */
-};
-
-/* These work like the json_writer functions above. json_meter_end returns the
- * length in bytes. It is safe to call json_meter_abandon after
- * json_meter_end. */
-void json_meter_begin(struct json_meter *m,
-                      const ProtobufCMessageDescriptor *d);
-void json_meter_add(struct json_meter *m, struct bytes fields);
-size_t json_meter_end(struct json_meter *m);
-void json_meter_abandon(struct json_meter *m);
 
 #endif /* SRC_RPC_PROTO_JSON_H */

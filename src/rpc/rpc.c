@@ -23,13 +23,14 @@ static size_t json_len_of(const ProtobufCMessageDescriptor *d,
     /* Work on a shallow copy, so that rope_take does not advance the
      * original. */
     struct rope rest = *r;
-    struct json_meter meter;
+    struct json_writer meter;
 
-    json_meter_begin(&meter, d);
+    json_begin(&meter, d, NULL);
     while (!rope_is_done(&rest)) {
-        json_meter_add(&meter, rope_take(&rest, SIZE_MAX, NULL));
+        json_write_fields(&meter, rope_take(&rest, SIZE_MAX, NULL));
     }
-    return json_meter_end(&meter);
+    json_end(&meter);
+    return meter.measured;
 }
 
 void rpc_begin_rope(struct rpc_call *call, const struct rope *r)

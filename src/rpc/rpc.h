@@ -259,7 +259,7 @@ static inline bool rpc_needs_json_len(const struct rpc_call *call)
 
 /* Like rpc_begin_message, but also pass on the message's length in JSON. The
  * message must not be empty. If rpc_needs_json_len returns true, compute
- * `json_len` with a json_meter. Otherwise it is ignored. */
+ * `json_len` with a json_writer. Otherwise it is ignored. */
 static inline void rpc_begin_measured(struct rpc_call *call, size_t len,
                                       size_t json_len)
 {

@@ -28,7 +28,7 @@ struct long_response {
     struct fragment *fragments; /* owned; at least one */
     size_t n_fragments;
     size_t fragments_cap;
-    struct json_meter meter; /* measures the last fragment, if we send JSON */
+    struct json_writer meter; /* measures the last fragment, if we send JSON */
 
     struct watcher reader; /* reads the events for the second pass */
     size_t reading;        /* index of the fragment that `reader` is in */
@@ -54,12 +54,13 @@ static void open_fragment(struct long_response *l)
     l->fragments = xgrow(l->fragments, &l->fragments_cap, l->n_fragments + 1,
                          sizeof(*l->fragments));
     l->fragments[l->n_fragments++] = (struct fragment){0};
-    json_meter_begin(&l->meter, l->rpc->method->answer);
+    json_begin(&l->meter, l->rpc->method->answer, NULL);
 }
 
 static void close_fragment(struct long_response *l)
 {
-    last_fragment(l)->json_len = json_meter_end(&l->meter);
+    json_end(&l->meter);
+    last_fragment(l)->json_len = l->meter.measured;
 }
 
 /* Count the event that starts at `piece` towards the last fragment, or start a
@@ -105,7 +106,7 @@ static void measure_rope(struct long_response *l, const struct rope *events)
         }
         n = min_size(piece.len, left);
         if (is_json) {
-            json_meter_add(&l->meter, (struct bytes){piece.data, n});
+            json_write_fields(&l->meter, (struct bytes){piece.data, n});
         }
         piece = (struct bytes){piece.data + n, piece.len - n};
         left -= n;
@@ -198,11 +199,12 @@ static void begin_fragment(struct long_response *l)
 
     pb_append_u64(&l->head, RESPONSE_FRAGMENT, l->n_begun < l->n_fragments);
     if (rpc_needs_json_len(l->rpc)) {
-        json_meter_begin(&l->meter, l->rpc->method->answer);
-        json_meter_add(&l->meter, buf_bytes(&l->head));
+        json_begin(&l->meter, l->rpc->method->answer, NULL);
+        json_write_fields(&l->meter, buf_bytes(&l->head));
+        json_end(&l->meter);
         /* We measured the head and the events as two JSON objects. Joining them
          * replaces two braces with one comma. */
-        json_len = json_meter_end(&l->meter) + f->json_len - 1;
+        json_len = l->meter.measured + f->json_len - 1;
     }
     rpc_begin_measured(l->rpc, l->head.len + f->len, json_len);
     rpc_write(l->rpc, buf_bytes(&l->head));
@@ -261,7 +263,7 @@ static void release_response(struct outbox_message *m)
     struct long_response *l = container_of(m, struct long_response, m);
 
     watcher_stop(&l->reader);
-    json_meter_abandon(&l->meter);
+    json_abandon(&l->meter);
     buf_release(&l->head);
     xfree(l->fragments);
 }

@@ -77,7 +77,7 @@ TEST(test_pieces)
     size_t n = find_ends(d, buf_bytes(&message), 0, message.len, ends, 0);
     assert_true(n > 20);
     for (size_t i = 0; i < n; i++) {
-        struct json_meter meter;
+        struct json_writer meter;
         struct json_writer w;
         size_t at = ends[i];
 
@@ -89,11 +89,12 @@ TEST(test_pieces)
         json_end(&w);
         assert_string_equal(buf_cstr(&out), text);
 
-        json_meter_begin(&meter, d);
-        json_meter_add(&meter, (struct bytes){message.data, at});
-        json_meter_add(&meter,
-                       (struct bytes){message.data + at, message.len - at});
-        assert_int_equal(json_meter_end(&meter), strlen(text));
+        json_begin(&meter, d, NULL);
+        json_write_fields(&meter, (struct bytes){message.data, at});
+        json_write_fields(&meter,
+                          (struct bytes){message.data + at, message.len - at});
+        json_end(&meter);
+        assert_int_equal(meter.measured, strlen(text));
     }
     buf_release(&message);
     buf_release(&out);
