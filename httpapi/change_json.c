@@ -3,7 +3,7 @@
 #include "httpapi/change_json.h"
 
 #include "httpapi/pair_json.h"
-#include "src/base/buf.h"
+#include "src/base/buf_inline.h"
 #include "src/os/time_text.h"
 
 void change_json_put_time(struct buf *b, const struct revision_origin *o)
@@ -12,9 +12,9 @@ void change_json_put_time(struct buf *b, const struct revision_origin *o)
 
     if (o->second != 0) {
         time_text_print(o->second, time);
-        buf_append_str(b, "\"time\":\"");
-        buf_append_str(b, time);
-        buf_append_str(b, "\",");
+        buf_inline_str(b, "\"time\":\"");
+        buf_inline_str(b, time);
+        buf_inline_str(b, "\",");
     }
 }
 
@@ -47,7 +47,7 @@ void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
 {
     struct change_sides sides = change_sides_of(c, view);
 
-    buf_append_byte(b, '{');
+    buf_inline_str(b, "{");
     change_json_put_time(b, &origin);
     pair_json_put_number(b, "\"revision\":", c->revision);
     pair_json_put_member(b, ',', "key", c->pair.key);
@@ -63,5 +63,8 @@ void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
         buf_append_str(b, ",\"expired\":true");
     }
     change_json_put_author(b, &origin);
-    buf_append_str(b, view == CHANGE_KEPT ? ",\"kept\":true}\n" : "}\n");
+    if (view == CHANGE_KEPT) {
+        buf_append_str(b, ",\"kept\":true");
+    }
+    buf_inline_str(b, "}\n");
 }
