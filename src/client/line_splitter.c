@@ -28,11 +28,13 @@ int line_splitter_end(struct line_splitter *l, struct errmsg *em)
 int line_splitter_add(void *lines, struct bytes piece, struct errmsg *em)
 {
     struct line_splitter *l = lines;
+    const uint8_t *end;
     int rc = 0;
 
-    while (rc == 0 && text_find(piece, '\n') != NULL) {
-        struct bytes line = text_cut(&piece, '\n');
+    while (rc == 0 && (end = text_find(piece, '\n')) != NULL) {
+        struct bytes line = {piece.data, (size_t)(end - piece.data)};
 
+        piece = (struct bytes){end + 1, piece.len - line.len - 1};
         if (l->rest.len > 0) {
             buf_append(&l->rest, line.data, line.len);
             line = buf_bytes(&l->rest);

@@ -129,16 +129,16 @@ static void take_member(void *ctx, const struct json_member *m)
 
 void change_line_reset(struct change_line *l)
 {
-    struct buf *texts[] = {&l->key, &l->value, &l->before, &l->time, &l->by};
+    size_t from = offsetof(struct change_line, has_key);
 
-    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
-        buf_reset(texts[i]);
-    }
-    *l = (struct change_line){.key = l->key,
-                              .value = l->value,
-                              .before = l->before,
-                              .time = l->time,
-                              .by = l->by};
+    buf_reset(&l->key);
+    buf_reset(&l->value);
+    buf_reset(&l->before);
+    buf_reset(&l->time);
+    buf_reset(&l->by);
+    /* This runs for each line, and to assign the whole struct is slow. */
+    memset((char *)l + from, 0, offsetof(struct change_line, problem) - from);
+    l->problem[0] = '\0';
 }
 
 int change_line_take(struct change_line *l, struct json_reader *json,

@@ -16,6 +16,7 @@ struct change_line {
     struct buf before;
     struct buf time; /* 2026-12-22T14:02:30Z */
     struct buf by;
+    /* change_line_reset zeroes the fields from here to `problem`. */
     bool has_key;
     bool has_value;
     bool has_before;
