@@ -181,6 +181,26 @@ class Connections(Commands):
         self.assertGreater(relay.n_requests, 20)
         self.assertEqual(len(relay.clients), 1)
 
+    def assert_needs_one_connection(self, relay, *args):
+        """A command that is held up for a moment opens a second connection, so we try again."""
+        def has_used_one():
+            before = len(relay.clients)
+            command = self.spawn(*args)
+            self.assertEqual(command.wait_exit(), 0, command.log())
+            return len(relay.clients) == before + 1
+        wait_for(has_used_one, "a run with a single connection")
+
+    def test_lock_of_a_brief_job_needs_one_connection(self):
+        self.c = self.enterContext(Cluster(1))
+        relay = Relay(self, self.c[1].port)
+        self.assert_needs_one_connection(relay, "lock", "http://127.0.0.1:%d" % relay.port, "/l", "--", "true")
+
+    def test_user_add_does_not_come_back_to_its_first_member(self):
+        self.c = self.enterContext(SecretCluster(1))
+        relay = Relay(self, self.c.listed[0].port)
+        self.assert_needs_one_connection(relay, "user", "add", "https://127.0.0.1:%d" % relay.port, "shop",
+                                         "--read", "/shop/", "--secret", self.c.secret.path)
+
     def test_short_command_does_not_write_on_an_idle_connection(self):
         """A firewall forgets the connection while the user reads the question."""
         self.c = self.enterContext(Cluster(1))

@@ -351,21 +351,26 @@ static int record(struct adding *a, struct errmsg *em)
                : rc;
 }
 
-/* Passwords are only checked while users are enabled. */
-static void warn_if_users_are_off(const struct command_line *c)
+/* Returns false if we cannot find out. */
+static bool are_users_off(const struct command_line *c)
 {
     Etcd__AuthStatusResponse *status;
+    bool are_off = cluster_post(&c->to, "/v3/auth/status", "{}",
+                                &etcd__auth_status_response__descriptor,
+                                &status, NULL) == 0 &&
+                   !status->enabled;
 
-    if (cluster_post(&c->to, "/v3/auth/status", "{}",
-                     &etcd__auth_status_response__descriptor, &status,
-                     NULL) == 0 &&
-        !status->enabled) {
-        log_warn(&command_logger,
-                 "users are not enabled yet, so passwords do not work, and a "
-                 "member with --insecure needs no login: users are enabled "
-                 "when all members run without --insecure and --client-ca");
-    }
     cluster_free(status);
+    return are_off;
+}
+
+/* Passwords are only checked while users are enabled. */
+static void warn_that_users_are_off(void)
+{
+    log_warn(&command_logger,
+             "users are not enabled yet, so passwords do not work, and a "
+             "member with --insecure needs no login: users are enabled "
+             "when all members run without --insecure and --client-ca");
 }
 
 static const char *verb_for(const struct user_file *f)
@@ -406,6 +411,9 @@ int user_add(const struct command_line *c, struct errmsg *em)
 
     rc = rc < 0 ? rc : prepare(&a, em);
     rc = rc < 0 ? rc : record(&a, em);
+    /* We ask now, while we still have our connection to this member. */
+    bool needs_warning = rc == 0 && are_users_off(c);
+
     if (rc == 0) {
         /* A running program may pick up the file at once. */
         user_members_await(c, &a.urls);
@@ -414,7 +422,9 @@ int user_add(const struct command_line *c, struct errmsg *em)
     rc = rc < 0 ? rc : user_file_install(&a.own, em);
     if (rc == 0) {
         report(&a);
-        warn_if_users_are_off(c);
+    }
+    if (rc == 0 && needs_warning) {
+        warn_that_users_are_off();
     }
     user_file_release(&a.own);
     user_file_release(&a.ca);

@@ -91,6 +91,10 @@ void user_members_await(const struct command_line *c,
         struct errmsg why;
 
         member.url = urls->items[i];
+        /* The member that has confirmed a change has also applied it. */
+        if (strcmp(member.url, c->to.url) == 0) {
+            continue;
+        }
         if (http_call(&member, &call, &answer, &why) < 0) {
             log_debug(&command_logger, "%s", why.text);
         }

@@ -25,7 +25,8 @@ MUST_CHECK int user_members_hosts(const struct command_line *c,
 
 /* Wait until the members at `urls` have applied all changes so far. We skip
  * members that do not answer soon, because they will apply the changes before
- * they serve any newer data. */
+ * they serve any newer data. We also skip c->to, so the changes must have been
+ * sent there. */
 void user_members_await(const struct command_line *c,
                         const struct text_set *urls);
 
