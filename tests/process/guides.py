@@ -158,15 +158,6 @@ class Guide(unittest.TestCase):
             computer.add_settings(new_settings)
             self.type_for_each(may_restart, [computer], "10.0.0.2")
             computer.type(restart)
-            self.you.type(wait)
-
-    def restart_after_a_removal(self, members):
-        """Some lists still have the removed member, so we can wait for all members only at the end."""
-        may_restart, restart, wait = blocks("upgrade.md", "Rolling restart")
-        for computer in self.three:
-            computer.add_settings(members)
-            self.type_for_each(may_restart, [computer], "10.0.0.2")
-            computer.type(restart)
         self.you.type(wait)
 
     # --- backup.md ---

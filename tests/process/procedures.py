@@ -112,7 +112,8 @@ class Procedure(unittest.TestCase):
 
     def restart_one_at_a_time(self, numbers):
         may_restart, restart, wait = printed.blocks(printed.section("docs/upgrade.md", "Rolling restart"))
-        self.type_for_each(may_restart + "ssh 10.0.0.1 " + restart + wait, numbers)
+        self.type_for_each(may_restart + "ssh 10.0.0.1 " + restart, numbers)
+        self.type(wait)
 
     # --- the procedures ---
 

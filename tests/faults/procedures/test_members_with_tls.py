@@ -82,7 +82,7 @@ class Members(Guide):
         self.set_up_standby()
         self.you.type(*blocks(PAGE, "Remove a copy"))
         members, _ = blocks(PAGE, "Shrink")
-        self.restart_after_a_removal(members)
+        self.restart_one_at_a_time(members)
         self.expect(self.three)
 
     @follows("sites.md", "The main site returns")

@@ -333,7 +333,7 @@ class Together(Company):
 
     def remove_copy(self):
         self.you.type(*blocks("members.md", "Remove a copy"))
-        self.restart_after_a_removal(blocks("members.md", "Shrink")[0])
+        self.restart_one_at_a_time(blocks("members.md", "Shrink")[0])
         self.keep_members(self.three)
 
     @guide()
