@@ -181,6 +181,15 @@ class Package(Releases):
         self.type("echo RAFTEXAMPLE_TOKEN=secret >>/etc/default/raftexample-backup")
         self.back_up()
 
+    def test_nothing_is_kept_in_a_folder_that_ends_with_the_service(self):
+        """With PrivateTmp, both services would write to a /tmp of their own, and report success."""
+        self.install(PRESENT)
+        self.type("systemctl start raftexample && echo BACKUP_TO=/var/tmp >>/etc/default/raftexample-backup")
+        self.type("! systemctl start " + SERVICE)
+        self.type("echo RAFTEXAMPLE_ARCHIVE=/tmp/archive >>/etc/default/raftexample")
+        self.terminal.run("systemctl restart raftexample")
+        wait_for(lambda: re.search("/tmp/archive.*Permission denied", self.type("journalctl -u raftexample"), re.I), "the error")
+
     def test_purge_deletes_the_settings_but_no_backup(self):
         self.install(PRESENT)
         self.type("stat -c %a /etc/default/raftexample-backup", "600")
