@@ -37,6 +37,10 @@ class Settings(unittest.TestCase):
         self.assertIn(b"kept", content)
         self.assertIn(url.encode(), content)
 
+    def test_restore_of_a_backup_points_to_the_archive(self):
+        path = self.settings("RAFTEXAMPLE_DATA_DIR='%s'\nRAFTEXAMPLE_ARCHIVE=/mnt/archive\n" % self.data)
+        self.assertIn("raftexample archive /mnt/archive --env-file " + path, run("restore", self.backup, "--env-file", path).stdout)
+
     def test_credentials_members_and_directories(self):
         bucket = self.enterContext(Bucket())
         run("backup", self.url, "s3://b/f", **bucket.env)

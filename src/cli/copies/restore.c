@@ -47,6 +47,16 @@ static int read_state(struct source *s, struct errmsg *em)
     return rc;
 }
 
+/* Append the flags that another command needs to read an archive as we do. */
+static void put_source_flags(const struct source *s, struct buf *out)
+{
+    if (s->c->credentials.env_path != NULL) {
+        buf_append_str(out, " --env-file");
+        text_put_shell_word(out, s->c->credentials.env_path);
+    }
+    age_keys_put_flag(out, s->query.keys);
+}
+
 /* Tell the user which later changes in the archive are not part of the restored
  * state. */
 static void put_later(const struct source *source, struct buf *out)
@@ -71,11 +81,7 @@ static void put_later(const struct source *source, struct buf *out)
     }
     buf_append_str(out, ". To list them: raftexample changes");
     text_put_shell_word(out, later->dir);
-    if (source->c->credentials.env_path != NULL) {
-        buf_append_str(out, " --env-file");
-        text_put_shell_word(out, source->c->credentials.env_path);
-    }
-    age_keys_put_flag(out, q->keys);
+    put_source_flags(source, out);
     buf_printf(out, " --since %" PRIu64, s->revision);
 }
 
@@ -131,6 +137,19 @@ static void put_logins(const struct kvstore *store, struct buf *out)
     }
 }
 
+/* After a loss, people reach for the daily backup, and may forget that the
+ * archive has everything up to the last seconds. */
+static void put_archive(const struct source *s, const struct options *o,
+                        struct buf *out)
+{
+    if (s->is_backup && o->archive != NULL) {
+        buf_append_str(out, "\nthe archive may have them; before you start the "
+                            "node, check with: raftexample archive");
+        text_put_shell_word(out, o->archive);
+        put_source_flags(s, out);
+    }
+}
+
 /* Print the commands that create the other members from the same state. If the
  * user gave a time, we keep it in --at, because a revision alone does not say
  * which changes to users are included. */
@@ -180,6 +199,7 @@ static int write_member(const struct source *s, const struct options *o,
 
     memcpy(c.parent.cluster, s->state.cluster, sizeof(c.parent.cluster));
     describe(s, &moment);
+    put_archive(s, o, &moment);
     put_logins(c.store, &moment);
     c.moment = buf_cstr(&moment);
     if (!s->is_backup) {
