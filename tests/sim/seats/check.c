@@ -395,8 +395,12 @@ static void note_voters(struct computer *c, struct cluster *cl)
     const struct raftnode *rn = c->node;
 
     c->drive->cluster = cl;
+    c->drive->member = c->id;
     c->drive->n_voters = rn->conf_state.voters.n;
-    c->drive->is_voter = id_list_contains(&rn->conf_state.voters, c->id);
+    ASSERT(c->drive->n_voters <= DRIVE_VOTERS_MAX);
+    for (size_t i = 0; i < c->drive->n_voters; i++) {
+        c->drive->voters[i] = rn->conf_state.voters.ids[i];
+    }
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
         cl->seats |= SEAT(seat_of_url(roster_at(&rn->roster, i).url));
     }

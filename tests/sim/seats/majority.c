@@ -38,28 +38,41 @@ void majority_confirmed(struct computer *c, uint64_t key)
 
 /* --- who is protected --- */
 
+static bool knows_as_voter(const struct drive *d, uint64_t id)
+{
+    for (size_t i = 0; i < d->n_voters; i++) {
+        if (d->voters[i] == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_holder(const struct majority *m, const struct computer *c)
 {
     return c->is_running && c->given.seats == m->list &&
            c->drive->worked_on == m->key && c->drive->cluster == m->cluster &&
-           c->drive->is_voter;
+           knows_as_voter(c->drive, c->drive->member);
 }
 
+/* A member that was removed may still take itself for a voter. So each node
+ * counts only those that are among its own voters. */
 static bool are_working(struct world *w, unsigned machines)
 {
-    unsigned n = count_seats(machines);
-
     for_each_of (c, w, machines) {
+        size_t n_voters = 0;
+
         for_each_of (other, w, machines) {
             if (!are_linked(c, other)) {
                 return false;
             }
+            n_voters += knows_as_voter(c->drive, other->drive->member);
         }
-        if (2 * n <= c->drive->n_voters) {
+        if (2 * n_voters <= c->drive->n_voters) {
             return false;
         }
     }
-    return 2 * n > count_seats(w->truth.majority.list);
+    return 2 * count_seats(machines) > count_seats(w->truth.majority.list);
 }
 
 static unsigned find_working(struct world *w)

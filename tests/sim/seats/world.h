@@ -51,6 +51,8 @@
 
 struct offline_state;
 
+#define DRIVE_VOTERS_MAX 16
+
 /* A volume, and what the checks have recorded about its content. */
 struct drive {
     struct sim_vfs *disk;
@@ -72,7 +74,8 @@ struct drive {
     struct keys known;  /* the writes that it knows to be committed */
     uint64_t worked_on; /* the last write that it has applied while it served */
     bool is_restored;   /* the next cluster that begins here is a restore */
-    bool is_voter;
+    uint64_t member;    /* the id with which its node last ran */
+    uint64_t voters[DRIVE_VOTERS_MAX]; /* as that node knew them */
     size_t n_voters;
 };
 
