@@ -23,7 +23,7 @@ bool api_headers_select_undo(const struct http_head *h);
 /* Check that the headers fit the request, which route_request has parsed into
  * `r`. If a write has one of our headers and would ignore it, we return false
  * and put an error message in `why`. Reads always pass. */
-#define API_HEADERS_WHY_SIZE 200
+#define API_HEADERS_WHY_SIZE 256
 bool api_headers_check(const struct http_head *h, const struct route *r,
                        char why[API_HEADERS_WHY_SIZE]);
 

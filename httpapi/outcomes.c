@@ -3,6 +3,8 @@
 
 #include "httpapi/routes.h"
 
+#include "src/base/upgrade_step.h"
+
 #define RETRY "Retry-After: 1\r\n"
 
 static bool tags_match(const struct route_tags *tags, uint64_t revision)
@@ -307,10 +309,11 @@ struct route_answer route_refused(enum access_verdict v)
         .text =
             v == ACCESS_NO_LOGINS  ? ACCESS_NO_LOGINS_TEXT
             : v == ACCESS_NO_TOKEN ? "a token is needed: send the header "
-                                     "Authorization: Bearer TOKEN"
-            : v == ACCESS_NO_USER  ? "a user and a password are needed: send "
-                                     "them with curl -u USER:PASSWORD, or send "
-                                     "the header Authorization: Bearer TOKEN"
+                                     "Authorization: Bearer TOKEN" SEE_LOG_IN
+            : v == ACCESS_NO_USER
+                ? "a user and a password are needed: send "
+                  "them with curl -u USER:PASSWORD, or send "
+                  "the header Authorization: Bearer TOKEN" SEE_LOG_IN
             : v == ACCESS_STRANGER ? ACCESS_STRANGER_TEXT
             : v == ACCESS_ENDED    ? ACCESS_ENDED_TEXT
             : v == ACCESS_NO_SUCH_USER

@@ -10,6 +10,7 @@
 #define PROTO_INIT_H
 
 #include "src/base/common.h"
+#include "src/base/upgrade_step.h"
 
 #define INIT_TYPE "application/vnd.raftexample.init"
 
@@ -30,7 +31,8 @@ enum init_status {
 
 /* What nodes tell the operator while they wait for the request. */
 #define INIT_ADVICE                                                            \
-    ": mount their volumes, or run raftexample init for a new cluster"
+    ": mount their volumes, or run raftexample init for a new "                \
+    "cluster" SEE_RUN_INIT
 #define INIT_ALL_EMPTY "all members are empty" INIT_ADVICE
 
 /* Return for how many ticks a permission lasts: for three election timeouts, so

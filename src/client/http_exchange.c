@@ -8,6 +8,7 @@
 #include "src/base/bounds.h"
 #include "src/base/flag_names.h"
 #include "src/base/text.h"
+#include "src/base/upgrade_step.h"
 #include "src/client/connections.h"
 #include "src/client/line_splitter.h"
 #include "src/client/login_file.h"
@@ -175,7 +176,8 @@ static const char *find_remedy(int rc)
 {
     switch (rc) {
     case ERR_TLS_NOT_USED:
-        return "this port does not use TLS: use http:// instead of https://";
+        return "this port does not use TLS: use http:// instead of "
+               "https://" SEE_GIVE_A_URL;
     case ERR_TLS_ALERT_NO_CERT:
         return "the server requires a certificate: set --cert and --key, or "
                "the variables RAFTEXAMPLE_CLIENT_CERT and "
@@ -348,10 +350,11 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
         return rc;
     }
     if (would_reveal_login(to, &addr)) {
-        return errmsg_text(em, ERR_REFUSED,
-                           "%s would get your login without encryption: to "
-                           "allow that, give the command a URL with http://",
-                           to->url);
+        return errmsg_text(
+            em, ERR_REFUSED,
+            "%s would get your login without encryption: to "
+            "allow that, give the command a URL with http://" SEE_GIVE_A_URL,
+            to->url);
     }
     /* A watch can run for longer than a certificate is valid, so pick up
      * renewed files. */

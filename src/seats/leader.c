@@ -16,6 +16,7 @@
 #include "proto/hello.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/upgrade_step.h"
 #include "src/node/follower.h"
 #include "src/node/members/members.h"
 #include "src/node/propose.h"
@@ -524,7 +525,8 @@ static const char *refusal_of(const struct seat_leader *l,
     }
     if (!is_listed && !may_be_guest && !is_of_member(l, asker->url)) {
         return "this node is not listed, and may not add a member: add it to "
-               "the leader's --members, or run raftexample member add";
+               "the leader's --members, or run raftexample member "
+               "add" SEE_REMOVE_OLD_SETTINGS;
     }
     if (!is_listed && is_new && !lists_most_voters(rn, asker)) {
         return "this node is not listed, and lists too few voters";

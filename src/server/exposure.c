@@ -4,6 +4,7 @@
 #include "src/server/exposure.h"
 
 #include "src/base/flag_names.h"
+#include "src/base/upgrade_step.h"
 #include "src/net/bind_address.h"
 #include "src/server/module.h"
 
@@ -56,13 +57,14 @@ static int report_open_port(const struct options *o, const char *port,
         return errmsg_add_advice(
             em, ERR_INVALID,
             ": protect it with --secret, which needs a build with modules, or "
-            "set --insecure if the network keeps strangers out");
+            "set --insecure if the network keeps strangers "
+            "out" SEE_PROTECT_OPEN_PORTS);
     }
     (void)errmsg_add_advice(
         em, 0,
         ": protect it with %s (run raftexample secret FILE once, and give all "
         "members that file) or with %s. If the network keeps strangers out, "
-        "set %s instead",
+        "set %s instead" SEE_PROTECT_OPEN_PORTS,
         flag_names_in("--secret").text, flag_names_in(own_ca).text,
         o->is_etcd ? "RAFTEXAMPLE_INSECURE=true" : "--insecure");
     return ERR_INVALID;

@@ -16,7 +16,8 @@ from cluster import BINARY, ELECTION_S, NO_SYSTEM_CAS, PATIENCE, Cluster
 from seated import SeatedCluster
 from secret import SecretCluster
 
-ALL_EMPTY = "all members are empty: mount their volumes, or run raftexample init for a new cluster"
+ALL_EMPTY = ("all members are empty: mount their volumes, or run raftexample init for a new cluster "
+             "(coming from 0.8? See CHANGELOG.md#run-init)")
 CREATED = "created a new cluster\n"
 EXISTS = "the cluster already exists, so nothing was changed\n"
 WAIT = {"if_empty": "wait"}

@@ -5,7 +5,7 @@ hidden from us. */}}
 {{- $set := dict }}
 {{- range include "raftexample.env" . | fromYamlArray }}
   {{- if include "raftexample.isUnknown" (list $ .name) }}
-    {{- fail (printf "%s is not a setting of this release, and the pods would not start with it: remove it, or use --set env.%s=" .name .name) }}
+    {{- fail (printf "%s is not a setting of this release, and the pods would not start with it: remove it, or use --set env.%s= (see CHANGELOG.md#remove-old-settings)" .name .name) }}
   {{- end }}
   {{- if and (hasPrefix "RAFTEXAMPLE_" .name) (or .value .valueFrom) }}
     {{- $_ := set $set (trimPrefix "RAFTEXAMPLE_" .name) (.value | default "true") }}
@@ -14,9 +14,9 @@ hidden from us. */}}
 
 {{- if not (or $set.SECRET (has (lower ($set.INSECURE | default "")) (list "true" "t" "1"))) }}
   {{- if not (and $set.PEER_CA (or $set.CERT $set.AUTO_TLS)) }}
-    {{- fail "any pod could read and change all data. For a new cluster, put a file of `raftexample secret` into a Kubernetes secret, and use --set secret=NAME. To upgrade an open cluster, or behind a service mesh, use --set insecure=true. See docs/kubernetes.md" }}
+    {{- fail "any pod could read and change all data. For a new cluster, put a file of `raftexample secret` into a Kubernetes secret, and use --set secret=NAME. To upgrade an open cluster, or behind a service mesh, use --set insecure=true. See docs/kubernetes.md and CHANGELOG.md#protect-open-ports" }}
   {{- end }}
   {{- if not (or $set.CLIENT_CA $set.TOKENS) }}
-    {{- fail "clients have TLS, but no way to log in: set tls.clientCertificates=true or tokens.secret. To keep the cluster as it is, use --set insecure=true, with which its users still apply" }}
+    {{- fail "clients have TLS, but no way to log in: set tls.clientCertificates=true or tokens.secret. To keep the cluster as it is, use --set insecure=true, with which its users still apply. See CHANGELOG.md#protect-open-ports" }}
   {{- end }}
 {{- end }}

@@ -15,6 +15,7 @@
 
 #include "src/base/bounds.h"
 #include "src/base/text.h"
+#include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/copies/import_file.h"
@@ -124,9 +125,10 @@ static int check_flags(const struct import *im, struct errmsg *em)
     const struct command_line *c = im->c;
 
     if (c->prune.n > 1) {
-        return errmsg_text(em, ERR_USAGE,
-                           "--prune can be set only once: name a folder that "
-                           "contains both, or run one import for each");
+        return errmsg_text(
+            em, ERR_USAGE,
+            "--prune can be set only once: name a folder that "
+            "contains both, or run one import for each" SEE_CHECK_IMPORTS);
     }
     if (!im->is_folder && (c->from == NULL) != (c->target == NULL)) {
         return errmsg_text(em, ERR_USAGE,
@@ -179,10 +181,11 @@ static int check_for_pruning(const struct import *im, struct errmsg *em)
 static int check_input(const struct import *im, struct errmsg *em)
 {
     if (im->notes.lacks_values) {
-        return errmsg_text(em, ERR_REFUSED,
-                           "the file has no values: export the keys without "
-                           "--keys-only; if they really are empty, write lines "
-                           "such as {\"key\":\"/a\",\"value\":\"\"}");
+        return errmsg_text(
+            em, ERR_REFUSED,
+            "the file has no values: export the keys without "
+            "--keys-only; if they really are empty, write lines "
+            "such as {\"key\":\"/a\",\"value\":\"\"}" SEE_CHECK_IMPORTS);
     }
     /* Such keys are often locks, which nobody would ever release. */
     if (im->notes.n_leases > 0) {
@@ -328,7 +331,7 @@ static int show_and_confirm(const struct import *im, struct errmsg *em)
         rc = errmsg_text(em, ERR_REFUSED,
                          "there is no terminal to ask for confirmation, so "
                          "nothing was changed: add --dry-run to see the "
-                         "changes, or --yes to %s",
+                         "changes, or --yes to %s" SEE_CHECK_IMPORTS,
                          buf_cstr(&question));
     } else if (rc == 0 && must_ask && !terminal_confirm(buf_cstr(&question))) {
         rc = errmsg_text(em, ERR_REFUSED, "import cancelled: no keys were set");

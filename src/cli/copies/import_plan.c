@@ -7,6 +7,7 @@
 #include "src/cli/copies/import_plan.h"
 
 #include "src/base/alloc.h"
+#include "src/base/upgrade_step.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/copies/import_lookup.h"
@@ -222,11 +223,12 @@ static int check_lease(const struct import_key *k, struct errmsg *em)
         return 0;
     }
     key_text_put(&shown, k->name);
-    (void)errmsg_text(em, ERR_REFUSED,
-                      "%.200s would lose its lease and never expire, so "
-                      "nothing was changed: leave it out, give it a \"ttl\", "
-                      "or delete it first with raftexample del",
-                      buf_cstr(&shown));
+    (void)errmsg_text(
+        em, ERR_REFUSED,
+        "%.200s would lose its lease and never expire, so "
+        "nothing was changed: leave it out, give it a \"ttl\", "
+        "or delete it first with raftexample del" SEE_CHECK_IMPORTS,
+        buf_cstr(&shown));
     buf_release(&shown);
     return ERR_REFUSED;
 }

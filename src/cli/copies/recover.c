@@ -17,6 +17,7 @@
 #include "src/backup/new_cluster.h"
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
+#include "src/base/upgrade_step.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/copies/metered_reads.h"
 #include "src/cli/copies/new_member.h"
@@ -172,7 +173,8 @@ static void offer_salvage(const struct command_line *l, bool has_member,
     struct buf text = {0};
     struct errmsg why;
 
-    buf_printf(&text, "raftexample recover: %s\n", em->text);
+    buf_printf(&text, "raftexample recover: %s" SEE_CHECK_RECOVERIES "\n",
+               em->text);
     em->text[0] = '\0';
     if (read_intact(old, &s, &why) < 0) {
         buf_printf(&text, "%s\n", why.text);

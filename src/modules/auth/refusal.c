@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "src/base/text.h"
+#include "src/base/upgrade_step.h"
 #include "src/kv/kvstore.h"
 
 #define KEY_SHOWN_MAX 128
@@ -80,6 +81,9 @@ void refusal_put_advice(struct buf *b, bool is_user,
                    : wish->right == ACCESS_WRITE   ? "write"
                    : wish->right == ACCESS_MEMBERS ? "members"
                                                    : "admin");
+        if (c->has_token && wish->key.len > 0) {
+            buf_append_str(b, SEE_CHECK_TOKEN_PREFIXES);
+        }
     } else if (wish->right >= ACCESS_MEMBERS) {
         buf_append_str(b, "log in as an administrator, who has the role root");
     } else {

@@ -10,6 +10,7 @@
 
 #include "proto/hello.h"
 #include "src/base/log.h"
+#include "src/base/upgrade_step.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/node_status.h"
 #include "src/node/peer_list.h"
@@ -164,8 +165,9 @@ static struct endpoint join_endpoint(const struct options *o)
         .url = o->join_url,
         .tls = o->client_tls,
         .ca_flag = "--client-ca",
-        .login_advice = "add this node with raftexample member add, and start "
-                        "it with the command that is printed",
+        .login_advice =
+            "add this node with raftexample member add, and start "
+            "it with the command that is printed" SEE_REMOVE_OLD_SETTINGS,
     };
 
     /* The secret makes us root, which our own certificate would not. */
