@@ -194,7 +194,7 @@ static int check_input(const struct import *im, struct errmsg *em)
             "%" PRIu64 " keys had a lease, and would never expire, so nothing "
             "was changed. To leave them out, pass the output of etcdctl "
             "through jq 'del(.kvs[] | select(.lease))'. To make them "
-            "permanent, use jq 'del(.kvs[].lease)'",
+            "permanent, use jq 'del(.kvs[].lease)'" SEE_CHECK_IMPORTS,
             im->notes.n_leases);
     }
     return im->c->prune.n > 0 ? check_for_pruning(im, em) : 0;
