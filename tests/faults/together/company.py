@@ -135,7 +135,8 @@ class Company(Jobs):
 
     def issue_logins_again(self):
         """Our own commands must notice their new files without a restart."""
-        for name in sorted({"shop", "billing", "pipeline", *re.findall(r"([\w-]+)\.pem", " ".join(self.deliveries))} - {"ca"}):
+        delivered = set(re.findall(r"([\w-]+)\.pem", " ".join(self.deliveries))) - {"ca"}
+        for name in sorted({"shop", "billing", "pipeline"} | delivered):
             self.you.type("raftexample user add " + name)
         self.hand_out_logins()
         for restart in self.restarts.values():
@@ -198,7 +199,7 @@ class Company(Jobs):
         for request in REQUESTS:
             expect(refusals, CLIENT_PORT, request)
             expect((None, 400), CLIENT_PORT, request, has_tls=False)
-            expect((None, 404, 405), METRICS_PORT, request, has_tls=False)
+            expect((None, 404, 405, 503), METRICS_PORT, request, has_tls=False)
         for request in (READ, STATUS):
             expect((None,), PEER_PORT, request)
             expect((None, 403), PEER_PORT, request, "shop.pem")

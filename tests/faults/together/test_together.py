@@ -33,6 +33,7 @@ KUBERNETES = os.path.join(os.path.dirname(BINARY), "tests", "api-server")
 os.environ["PATH"] += ":" + KUBERNETES + "/bin"
 
 # kubeadm does not run here, so we give the values of its configuration to the API server ourselves.
+# We kill it, because its orderly shutdown can take a minute.
 API_SERVER = """[Service]
 WorkingDirectory=/etc/kubernetes
 ExecStart=/usr/local/bin/kube-apiserver --etcd-servers={endpoints} --etcd-cafile={caFile} --etcd-certfile={certFile} \\
@@ -252,9 +253,8 @@ class Together(Company):
         self.used.add(install.place)
         self.type_for_each(install.splitlines()[0])  # without the line for the daily backups
         self.restart_one_at_a_time(setting)
-        for computer in self.three:
-            self.you.type('$ curl -s -o /dev/null -w %%{http_code} --cacert ca.pem -H "Authorization: Bearer $(cat admin.token)" '
-                          "https://%s:12380/shop/title\n401" % computer.address)
+        ask = 'curl -s -o /dev/null -w %{http_code} --cacert ca.pem -H "Authorization: Bearer $(cat admin.token)" '
+        self.type_for_each("$ %s https://10.0.0.1:12380/shop/title\n401" % ask)
 
     # --- members.md and sites.md ---
 
@@ -298,9 +298,13 @@ class Together(Company):
         self.you.type(replace)
         self.restart_one_at_a_time(members, others)
 
-        dead.type("systemctl start raftexample")  # somebody switches it on, with its old data and users
+        # Somebody switches the old machine on, with its old data and users. It joins as a copy.
+        dead.type("systemctl start --no-block raftexample")
         self.check_closed(others + self.new)
-        dead.type("systemctl disable --now raftexample")
+        self.wait_for_members(others + self.new, copies=[dead])
+        self.wait_until_succeeds("raftexample get 10.0.0.3:12380 /mark")
+        self.check_closed(self.three + self.new)
+        self.type_for_each(*blocks("members.md", "Remove a copy"), [dead], "10.0.0.4")
         self.keep_members(others + self.new)
 
     @guide()
@@ -535,7 +539,7 @@ class Together(Company):
         lease = self.you.type(end_lease.partition("ctl lease list")[0] + "ctl lease grant 3600").split()[1]
         self.you.type("ctl put /leased 1 --lease " + lease)
 
-        self.assertIn("--max-data", self.you.type("n=0; while %s /old/$((n += 1)); do :; done 2>&1" % put))
+        self.assertIn("--max-data", self.you.type("for n in $(seq 50); do %s /old/$n || break; done 2>&1" % put))
         self.assertIn("/old/", self.you.type(list_folders))
         self.you.type(delete)
         self.you.type(end_lease, {"LEASE-ID": lease})
