@@ -39,7 +39,12 @@ class Computer(BootedComputer):
     def enter(self, command, shown=None, status=0):
         if DELIVERS.match(command):
             self.test.deliveries.add(command)
-        return super().enter(command, shown, status)
+        try:
+            return super().enter(command, shown, status)
+        except AssertionError as failure:
+            # The log that the runner keeps lags behind, so it may lack the last words of a node.
+            failure.add_note(self.terminal.run("journalctl --sync; journalctl -u raftexample -n 20")[1])
+            raise
 
     def install(self):
         self.type(packages.MAKE + "install" if self.is_from_source else "dpkg -i " + self.test.package)
