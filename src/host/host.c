@@ -159,9 +159,9 @@ int host_open_node(struct host *h, struct raftnode_config *cfg,
 
 struct raftnode_worker host_new_worker(struct host *h, bool may_be_left)
 {
+    ASSERT(h->n_workers < HOST_WORKERS_MAX);
     struct worker *w = &h->workers[h->n_workers++];
 
-    ASSERT(h->n_workers <= HOST_WORKERS_MAX);
     *w = (struct worker){
         .host = h, .pool = h->work_pool, .may_be_left = may_be_left};
     return worker_seam(w);

@@ -34,7 +34,9 @@
 #include "src/node/storage/persist.h"
 #include "transport/transport.h"
 
-#define HOST_WORKERS_MAX 13
+/* Many features need workers of their own. This leaves room for a server that
+ * has all of them turned on. */
+#define HOST_WORKERS_MAX 32
 
 struct host;
 

@@ -13,7 +13,7 @@ import unittest
 import clock
 from bucket import Bucket
 from clock import TimedCluster
-from cluster import BINARY, PATIENCE, wait_for
+from cluster import BINARY, PATIENCE, Process, free_port, wait_for
 from test_archive import bases_in, replace_data, wait_archived, wait_begun
 from test_commands import ALONE, client_url, command, files_of
 from test_lost_disks import start, wait_ready
@@ -48,6 +48,17 @@ class ArchiveKey(unittest.TestCase):
 
     def encrypt(self, data):
         return output("age", "-e", "-i", self.other, "-i", self.key, data=data)
+
+    def test_node_starts_with_all_features_that_need_workers(self):
+        directory = self.c.dir + "/all"
+        os.mkdir(directory)
+        output(BINARY, "secret", directory + "/secret")
+        pathlib.Path(directory, "tokens").write_text("- read\n")
+        node = Process(directory + "/node.log").spawn(
+            [BINARY, "--members", "https://127.0.0.1:%d" % free_port(), "--port", str(free_port()), "--secret", "secret",
+             "--tokens", "tokens", "--archive", "archive", *self.flag], directory)
+        self.addCleanup(lambda: node.is_running() and node.kill())
+        node.wait(lambda: node.said("ready to serve"), "the node")
 
     def test_age_reads_and_writes_the_files_of_an_archive(self):
         self.assertEqual(self.c[1].stop(), 0)
