@@ -371,6 +371,14 @@ class Together(Company):
         """Return the digits of the keys with which a full backup in the archive is encrypted."""
         return {m[1] for name in self.bucket.objects.copy() if (m := re.search(r"-age-(\w+)/.*base", name))}
 
+    def delete_histories_before_restores(self):
+        """Each cluster has a folder in the archive. Only that of the present one has encrypted files."""
+        names = [name for name in self.bucket.objects.copy() if name.startswith("config/")]
+        present, = {name.split("/")[1] for name in names if "-age-" in name}
+        for name in names:
+            if name.split("/")[1] != present:
+                self.bucket.objects.pop(name, None)
+
     @guide(after=["archive"])
     @follows("backup.md", "Turn on encryption")
     def encryption(self):
@@ -378,10 +386,11 @@ class Together(Company):
         self.you.type(create)
         self.type_for_each(install)
         self.restart_one_at_a_time(setting)
+        wait_for(self.keys_in_use, "an encrypted full backup")
+        self.delete_histories_before_restores()
         self.you.type(verify)
         self.is_encrypted = True
 
-        wait_for(self.keys_in_use, "an encrypted full backup")
         base = next(content for name, content in self.bucket.objects.copy().items() if re.search("-age-.*base", name))
         pathlib.Path(self.you.root, "FILE").write_bytes(base)
         self.assertIn("Welcome", self.you.type(decrypt, {"zcat": "zcat | tr -cd A-Za-z"}))
