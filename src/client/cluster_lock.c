@@ -27,11 +27,6 @@
 /* We cannot watch for the end of a lease without keys, so we ask this often. */
 #define NAP_MS 200
 
-/* The holder's watch needs a connection of its own, whose TLS handshake would
- * be wasted on a job that ends at once. So we begin the watch this much later.
- * It still reports all changes since we took the lock. */
-#define BRIEF_JOB_MS 50
-
 /* After a restore we wait for one TTL, but at most this long. A holder that can
  * reach the cluster needs far less to learn of it, and there is nothing that an
  * operator could delete to end this wait. */
@@ -536,12 +531,12 @@ static int hold(struct cluster_lock *l, struct errmsg *em)
 
 int cluster_lock_keep(struct cluster_lock *l, struct errmsg *em)
 {
-    ASSERT(l->is_held);
-    int rc = roaming_sleep(l->cluster, BRIEF_JOB_MS, em);
+    int rc;
 
-    while (rc == 0) {
+    ASSERT(l->is_held);
+    do {
         rc = hold(l, em);
-    }
+    } while (rc == 0);
     return rc == ERR_STOPPED ? 0 : rc;
 }
 

@@ -190,11 +190,6 @@ class Connections(Commands):
             return len(relay.clients) == before + 1
         wait_for(has_used_one, "a run with a single connection")
 
-    def test_lock_of_a_brief_job_needs_one_connection(self):
-        self.c = self.enterContext(Cluster(1))
-        relay = Relay(self, self.c[1].port)
-        self.assert_needs_one_connection(relay, "lock", "http://127.0.0.1:%d" % relay.port, "/l", "--", "true")
-
     def test_user_add_does_not_come_back_to_its_first_member(self):
         self.c = self.enterContext(SecretCluster(1))
         relay = Relay(self, self.c.listed[0].port)
