@@ -54,8 +54,9 @@ class Package(Releases):
     def test_package_starts_no_node(self):
         for _ in ("install", "upgrade"):
             self.install(PRESENT)
-            self.assertEqual(self.state("raftexample"), "inactive")
-            self.type("systemctl is-enabled raftexample || true", "disabled")
+            for unit in ("raftexample", TIMER):
+                self.assertEqual(self.state(unit), "inactive")
+                self.type("systemctl is-enabled %s || true" % unit, "disabled")
 
     def test_upgrade_leaves_the_node_enabled_or_running(self):
         self.install(LAST)
@@ -116,14 +117,43 @@ class Package(Releases):
         self.assertEqual(self.state(TIMER), "active")
         self.assertEqual((self.state(SERVICE), self.backups()), ("inactive", []))
 
-    def test_timer_stays_off_unless_enabled(self):
+    def assert_timer_is_off(self, how):
+        self.assertEqual(self.state(TIMER), "inactive")
+        self.type("systemctl is-enabled %s || true" % TIMER, how)
+
+    def test_enabling_the_node_turns_on_the_backups(self):
+        self.install(PRESENT)
+        self.type("systemctl enable --now raftexample")
+        for _ in ("at once", "after an upgrade"):
+            self.assertEqual(self.state(TIMER), "active")
+            self.type("systemctl is-enabled " + TIMER, "enabled")
+            self.install(PRESENT)
+        self.back_up()
+        self.type("stat -c %a {0} {0}/*".format(BACKUPS), "700\n600")
+
+    def test_timer_that_was_turned_off_stays_off(self):
         self.install(LAST)
+        for _ in ("from the last release", "from this release"):
+            self.type("systemctl enable --now %s && systemctl disable --now %s" % (TIMER, TIMER))
+            self.install(PRESENT)
+            self.assert_timer_is_off("disabled")
+            self.type("systemctl is-enabled raftexample", "enabled")
+
+        self.type("systemctl mask --now " + TIMER)
         self.install(PRESENT)
-        self.assertEqual(self.state(TIMER), "inactive")
-        self.type("systemctl enable --now %s && systemctl disable --now %s" % (TIMER, TIMER))
+        self.type("systemctl disable --now raftexample && systemctl enable --now raftexample")
+        self.assert_timer_is_off("masked")
+        self.assertEqual(self.state("raftexample"), "active")
+
+    def test_backups_leave_room_for_the_node(self):
         self.install(PRESENT)
-        self.assertEqual(self.state(TIMER), "inactive")
-        self.type("systemctl is-enabled %s || true" % TIMER, "disabled")
+        self.type("mkdir {0} && mount -t tmpfs -o size=4m none {0}".format(BACKUPS))
+        self.type("systemctl start raftexample && head -c 700000 /dev/urandom | raftexample put 127.0.0.1:9121 /large")
+        for key in ("/first", "/second"):
+            self.type("raftexample put 127.0.0.1:9121 %s 1 && systemctl start %s" % (key, SERVICE))
+        self.type("! systemctl start " + SERVICE)
+        wait_for(lambda: "room for the node" in self.type("journalctl -u " + SERVICE), "the reason")
+        self.assertEqual(len(self.backups()), 2)
 
     def test_upgrade_lets_a_backup_finish(self):
         self.install(LAST)
@@ -194,7 +224,7 @@ class Package(Releases):
         self.install(PRESENT)
         self.type("stat -c %a /etc/default/raftexample-backup", "600")
         self.type("systemctl enable --now raftexample")
-        self.type("systemctl start %s && systemctl enable --now %s" % (SERVICE, TIMER))
+        self.type("systemctl start " + SERVICE)
         self.assertIn(BACKUPS, self.type("dpkg --purge raftexample"))
         self.type("find /etc/default /etc/systemd -name 'raftexample*'", "")
         self.assertEqual(len(self.backups()), 1)

@@ -45,6 +45,9 @@
 struct backup {
     struct endpoint from; /* the member that sends the backup */
     struct backup_target to;
+    /* We are the service that makes the daily backups. It is on by default, so
+     * it must never be the reason why a node runs out of space. */
+    bool spares_node;
     struct backup_hash *hash; /* checksum of the streamed data */
     bool is_verified;         /* the streamed data had the right checksum */
     enum refusal refusal;     /* why the last request was refused */
@@ -92,12 +95,17 @@ static void begin_streaming(struct backup *b,
 static int write_blob(struct backup *b, const Etcd__SnapshotResponse *m,
                       struct errmsg *em)
 {
-    if (backup_target_is_streamed(&b->to) && b->to.len == 0) {
-        begin_streaming(b, m->header);
-    }
-    int rc = backup_target_write(&b->to,
-                                 (struct bytes){m->blob.data, m->blob.len}, em);
+    struct bytes blob = {m->blob.data, m->blob.len};
+    bool is_first = b->to.len == 0;
+    int rc = 0;
 
+    if (is_first && backup_target_is_streamed(&b->to)) {
+        begin_streaming(b, m->header);
+    } else if (is_first && b->spares_node) {
+        rc =
+            backup_target_check_room(&b->to, blob.len + m->remaining_bytes, em);
+    }
+    rc = rc < 0 ? rc : backup_target_write(&b->to, blob, em);
     if (rc < 0) {
         return rc;
     }
@@ -338,7 +346,8 @@ static void report_stored(const struct endpoint *from)
 
 int backup_run(const struct command_line *c, struct errmsg *em)
 {
-    struct backup b = {.hash = backup_hash_begin()};
+    struct backup b = {.spares_node = c->node.path != NULL,
+                       .hash = backup_hash_begin()};
     int rc = backup_target_init(&b.to, c->words[1], c->keep, c->keys, em);
 
     if (rc == 0) {

@@ -9,10 +9,16 @@
 
 #include "src/backup/part_file.h"
 #include "src/base/alloc.h"
+#include "src/base/size_text.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/copies/backup_keep.h"
 #include "src/depot/depot.h"
+
+/* A node needs this many times the size of its data in free space, for its next
+ * snapshot, its log and its history (src/node/storage/volume.h). With less, it
+ * soon refuses writes. */
+#define NODE_ROOM_FACTOR 3
 
 static int refuse_existing(const char *path, struct errmsg *em)
 {
@@ -229,6 +235,24 @@ void backup_target_begin_stream(struct backup_target *t,
         t->path = backup_keep_name(t->dir, sender);
     }
     begin_upload(t);
+}
+
+int backup_target_check_room(const struct backup_target *t, uint64_t size,
+                             struct errmsg *em)
+{
+    uint64_t needed = (1 + NODE_ROOM_FACTOR) * size;
+    struct vfs_space space;
+
+    if (t->dir == NULL || t->bucket != NULL ||
+        !vfs_space(vfs_posix(), t->dir, &space) || space.free >= needed) {
+        return 0;
+    }
+    return errmsg_text(em, -ENOSPC,
+                       "%s has %s free, but needs %s, so that this backup "
+                       "leaves room for the node: delete old backups and keep "
+                       "fewer, or store them elsewhere",
+                       t->dir, size_text_of(space.free).text,
+                       size_text_of(needed).text);
 }
 
 /* Return the file to which the pieces of the backup are written. */

@@ -60,6 +60,11 @@ static inline bool backup_target_is_streamed(const struct backup_target *t)
 void backup_target_begin_stream(struct backup_target *t,
                                 const struct backup_origin *sender);
 
+/* Check that a backup of `size` bytes would leave enough free space for a node
+ * on the same volume. Returns 0 or -ENOSPC. Only a local directory can fail. */
+MUST_CHECK int backup_target_check_room(const struct backup_target *t,
+                                        uint64_t size, struct errmsg *em);
+
 /* Append a piece of the backup. */
 MUST_CHECK int backup_target_write(struct backup_target *t, struct bytes piece,
                                    struct errmsg *em);

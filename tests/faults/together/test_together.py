@@ -91,7 +91,7 @@ class Together(Company):
     def first_day(self):
         self.set_up_three()
         self.give_out_logins()
-        self.type_on_all(*blocks("backup.md", "Daily backups"))
+        self.three[0].type(*blocks("backup.md", "Daily backups"))
         self.write_mark()
 
     # --- the jobs ---
@@ -474,7 +474,6 @@ class Together(Company):
             self.three[0].type(restore, {"s3://backups/config": "daily.backup"})
             self.type_on_all(start)
             self.you.type(wait)
-        self.type_on_all(*blocks("backup.md", "Daily backups"))
 
     @guide()
     @follows("troubleshooting.md", "A node is down", "A node does not start", "A node reaches no majority")

@@ -82,6 +82,7 @@ class Systemd(Guide):
         self.set_up_three_with_archive()
         self.give_out_logins()
         self.replace_a_machine()
+        self.assertEqual([computer.timer_state() for computer in self.three], ["active"] * 3)
         self.first.type(*blocks("backup.md", "Daily backups"))
         self.turn_on_encryption()
 
@@ -103,7 +104,7 @@ class Systemd(Guide):
 
     def test_cluster_of_the_last_guide_is_upgraded(self):
         self.set_up_old_cluster(has_tls=True)
-        self.first.type(*blocks("backup.md", "Daily backups"))
+        self.first.type("systemctl start raftexample-backup\nsystemctl enable --now " + TIMER)
         self.start_writer("https --cacert certs/admin/ca.pem --cert certs/admin/client.pem --key certs/admin/client.key")
         self.upgrade()
         self.check_writes()
