@@ -18,6 +18,7 @@
 #define SEE_PROTECT_OPEN_PORTS   UPGRADE_STEP("protect-open-ports")
 #define SEE_REMOVE_OLD_SETTINGS  UPGRADE_STEP("remove-old-settings")
 #define SEE_CHECK_TOKEN_PREFIXES UPGRADE_STEP("check-token-prefixes")
+#define SEE_CHECK_CERTIFICATES   UPGRADE_STEP("check-certificates")
 #define SEE_CHECK_AWS_PROFILES   UPGRADE_STEP("check-aws-profiles")
 #define SEE_RUN_INIT             UPGRADE_STEP("run-init")
 #define SEE_GIVE_A_URL           UPGRADE_STEP("give-a-url")

@@ -2,8 +2,8 @@
  * cluster that uses --members. No running node has to restart, so writes
  * continue.
  *
- *   1. The operator starts the new machine. It joins as a guest, which is
- *      a member without a vote, and catches up.
+ *   1. The operator starts the new machine, and we announce it. It joins as a
+ *      guest, which is a member without a vote, and catches up.
  *   2. We remove the old member.
  *   3. We give the guest its vote.
  *
@@ -17,6 +17,7 @@
 
 #include <uv.h>
 
+#include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/verdict/member_lists.h"
 #include "src/cli/commands.h"
@@ -259,9 +260,30 @@ static int remove_old(const struct replacement *r, struct errmsg *em)
                        r->old->listed.url);
 }
 
+/* Tell the cluster to accept the new machine's certificate, which it otherwise
+ * refuses if that comes from an operator's CA. We ignore errors, because we
+ * repeat this, and because release 0.8 neither knows nor needs the call. */
+static void announce(const struct replacement *r)
+{
+    Etcd__AuthResponse *answer;
+    struct buf body = {0};
+    struct errmsg ignored;
+
+    buf_append_str(&body, "{\"peerURLs\":[");
+    (void)json_put_text(&body, r->url);
+    buf_append_str(&body, "]}");
+    if (cluster_post(&r->to, "/v3/cluster/member/expect", buf_cstr(&body),
+                     &etcd__auth_response__descriptor, &answer,
+                     &ignored) == 0) {
+        cluster_free(answer);
+    }
+    buf_release(&body);
+}
+
 static int change_members(const struct replacement *r, struct errmsg *em)
 {
     if (r->successor == NULL) {
+        announce(r);
         return errmsg_text(em, ERR_PENDING,
                            "waiting for a node at %s. If it runs, its log says "
                            "why it has not joined",

@@ -142,7 +142,7 @@ static int add_self(struct options *o, struct endpoint to,
     if (rc == 0) {
         rc = add_others(o, list, em);
     }
-    if (rc == 0) {
+    if (rc == 0 && cluster_find(list, o->id) != NULL) {
         rc = refuse_voter(o, em);
     }
     if (rc == 0) {

@@ -8,6 +8,7 @@
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/client/refusal.h"
+#include "src/net/filter.h"
 
 #define SEAT_PATH "/raft/seat"
 
@@ -131,6 +132,7 @@ static struct call *new_call(struct seating *g, const char *url, uint64_t ticks)
         addr_parse_url(text_bytes(url), &co.addr, NULL) == 0 &&
         !co.addr.is_unix) {
         co.filter = g->peer_port->filter;
+        http_filter_expect(co.filter, text_bytes(url)); /* it may call back */
         co.connect_timeout_ms = ticks * g->o->tick_ms;
         c->client = http_client_new(g->net, &co);
     }

@@ -7,6 +7,7 @@
 #include "src/base/crc32c.h"
 #include "src/modules/init/request.h"
 #include "src/modules/seats/seating.h"
+#include "src/net/filter.h"
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"
 #include "src/server/empty_start.h"
@@ -104,6 +105,10 @@ static void begin_phase(struct server *s)
     g.net = s->host.net;
     g.node = s->host.node;
     g.peer_port = &s->peer_port;
+    for (size_t i = 0; i < g.list.n; i++) {
+        http_filter_expect(s->peer_port.filter,
+                           text_bytes(g.list.items[i].url));
+    }
     (void)uv_timer_init(&s->loop, &ticks);
     ticks.data = s;
     (void)uv_timer_start(&ticks, on_tick, 0, s->o->tick_ms);

@@ -13,6 +13,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
+#include "src/base/upgrade_step.h"
 #include "src/modules/tls/cert_watch.h"
 #include "src/modules/tls/tls_files.h"
 #include "src/modules/tls/tls_internal.h"
@@ -133,8 +134,13 @@ static const char *find_objection(const struct tls_conn *c, X509 *cert)
                    ? "it is a client's, and this port is for members"
                    : NULL;
     }
-    if (t->needs_host && !tls_rules_has_host(cert)) {
+    if (tls_expects_servers(&t->o) && !tls_rules_has_host(cert)) {
         return "its subjectAltName names no host, so it is not a member's";
+    }
+    if (c->url == NULL && http_filter_checks_hosts(&t->filter) &&
+        !member_hosts_match(&t->members, cert)) {
+        return "it names no member's host (a new machine must first be listed "
+               "here, or added as a member)";
     }
     if (!tls_rules_has_name(&t->o, cert)) {
         return c->url != NULL ? "none of its names is allowed"
@@ -479,10 +485,25 @@ void tls_conn_keep(struct tls_conn *c)
     }
 }
 
-/* Return what the operator can do about the error `rc` from last_error_code, if
- * we present a certificate from the secret. Otherwise return NULL. */
-static const char *advice_for_failure(const struct tls *t, int rc)
+/* Return whether the other end has verified our certificate, and then objected
+ * to it (find_objection). */
+static bool has_objected(int rc)
 {
+    return rc == ERR_TLS_ALERT && ERR_GET_REASON(ERR_peek_last_error()) ==
+                                      SSL_R_SSLV3_ALERT_BAD_CERTIFICATE;
+}
+
+/* Return what the operator can do about the error `rc` from last_error_code, or
+ * NULL if we have no advice. */
+static const char *advice_for_failure(const struct tls_conn *c, int rc)
+{
+    const struct tls *t = c->t;
+
+    if (c->url != NULL && http_filter_checks_hosts(&t->filter) &&
+        has_objected(rc)) {
+        return "if this machine is new, list it there, or add it as a "
+               "member" SEE_CHECK_CERTIFICATES;
+    }
     if (t->secret == NULL || t->dials.cert != NULL) {
         return NULL;
     }
@@ -509,7 +530,7 @@ static int record_failure(struct tls_conn *c)
     if (rc == 0) {
         rc = last_error_code();
         char *text = last_error_text(rc);
-        const char *advice = advice_for_failure(c->t, rc);
+        const char *advice = advice_for_failure(c, rc);
 
         xfree(c->why);
         c->why = xasprintf("%s%s%s", text, advice == NULL ? "" : ": ",

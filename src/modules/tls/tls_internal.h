@@ -6,6 +6,7 @@
 
 #include <openssl/ssl.h>
 
+#include "src/modules/tls/member_hosts.h"
 #include "src/modules/tls/secret.h"
 #include "src/modules/tls/tls.h"
 #include "src/modules/tls/tls_sessions.h"
@@ -19,7 +20,7 @@ struct tls {
     struct tls_options dials;
     struct secret *secret; /* loaded from o.secret, or NULL; owned */
     uint64_t issued_s;     /* when we issued our certificates with `secret` */
-    bool needs_host;       /* other ends must have a certificate for a host */
+    struct member_hosts members; /* only used if filter.expect is set */
     SSL_CTX *server;
     SSL_CTX *client;
     /* Sessions that can be resumed. We clear them on every reload, because
@@ -52,6 +53,14 @@ struct tls_conn {
     char *url;        /* the URL we connected to; NULL on the server side */
     char *why;        /* error message after a failure, or NULL */
 };
+
+/* Return whether this is a peer port that only accepts server certificates. It
+ * accepts others only from members that have a second certificate for outgoing
+ * connections, and whose names are listed. */
+static inline bool tls_expects_servers(const struct tls_options *o)
+{
+    return o->member_host != NULL && (o->dial_cert == NULL || o->names == NULL);
+}
 
 /* OpenSSL's verify callback. It is called for each certificate in the other
  * end's chain, starting with the CA. We add our checks for revocation,

@@ -481,6 +481,9 @@ class Process:
 # --- nodes -----------------------------------------------------------------------
 
 class Node(Process):
+    peer_host = "127.0.0.1"
+    peer_context: "ssl.SSLContext | None" = None  # for page(), if the cluster's is not a member's
+
     def __init__(self, cluster, node_id, peer_port, client_port):
         super().__init__(os.path.join(cluster.dir, "node%d.log" % node_id))
         self.cluster = cluster
@@ -494,8 +497,7 @@ class Node(Process):
 
     @property
     def url(self):
-        return "%s://127.0.0.1:%d" % ("https" if self.cluster.tls else "http",
-                                      self.peer_port)
+        return "%s://%s:%d" % ("https" if self.cluster.tls else "http", self.peer_host, self.peer_port)
 
     @property
     def wal_dir(self):
@@ -561,7 +563,7 @@ class Node(Process):
     def page(self, path):
         """Return the response to GET on the peer port, or None if there is none."""
         try:
-            return http(self.peer_port, "GET", path, timeout=10, tls=self.cluster.tls)
+            return http(self.peer_port, "GET", path, timeout=10, tls=self.peer_context or self.cluster.tls)
         except (OSError, Closed):
             return None
 

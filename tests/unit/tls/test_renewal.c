@@ -154,7 +154,7 @@ TEST(test_clients_at_the_peer_port)
         {.name = "out", .by = "ca", .usage = "clientAuth"},
         {.name = "alice", .by = "ca", .usage = "clientAuth"},
         {.name = "bob", .by = "ca", .host = "email:bob@example.com"},
-        {.name = "other", .is_ca = true},
+        {.name = "web", .by = "ca", .host = "DNS:web.example"},
     };
     static const struct {
         const char *cert; /* for dialing */
@@ -166,11 +166,11 @@ TEST(test_clients_at_the_peer_port)
         {"node.pem", "node.key", NULL, true},
         {"out.pem", "out.key", NULL, false},
         {"bob.pem", "bob.key", NULL, false},
+        {"web.pem", "web.key", NULL, false},
         {"out.pem", "out.key", "node,out", true},
     };
     struct port alice;
     struct port bob;
-    struct port other_ca;
     struct port p;
 
     for (size_t i = 0; i < ARRAY_LEN(specs); i++) {
@@ -178,8 +178,6 @@ TEST(test_clients_at_the_peer_port)
     }
     assert_int_equal(open_port(&alice, "alice", "ca", NULL), 0);
     assert_int_equal(open_port(&bob, "bob", "ca", NULL), 0);
-    assert_int_equal(open_port(&other_ca, "node", "other", NULL), 0);
-    t.rules.clients = alice.tls;
     for_each_row (i, cases) {
         if (cases[i].cert != NULL) {
             dial_with(cases[i].cert, cases[i].key);
@@ -196,13 +194,8 @@ TEST(test_clients_at_the_peer_port)
         }
         tls_free(p.tls);
     }
-    t.rules.names = NULL;
-    t.rules.clients = other_ca.tls;
-    assert_int_equal(open_port(&p, "node", "ca", "127.0.0.1"), 0);
-    tls_free(p.tls);
     tls_free(alice.tls);
     tls_free(bob.tls);
-    tls_free(other_ca.tls);
 }
 
 /* An expired CA does not replace a valid one. */
