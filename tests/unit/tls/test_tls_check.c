@@ -34,6 +34,7 @@ static void setup(void **state)
     certs_make(&files, &(struct cert_spec){.name = "db", .by = "ca"});
     certs_revoke(&files, "ca", "db", "db.crl", true);
     certs_revoke(&files, "ca", "app", "app.crl", true);
+    certs_revoke(&files, "ca2", "ca2", "ca2.crl", true);
 }
 
 static void teardown(void **state)
@@ -157,7 +158,7 @@ TEST(test_open_connections)
     } cases[] = {
         {"db.crl", "ca.pem", 89, NULL},
         {"app.crl", "ca.pem", 0, "revoked: CN=app"},
-        {"db.crl", "ca2.pem", 0, "in certificate chain: CN=ca"},
+        {"ca2.crl", "ca2.pem", 0, "in certificate chain: CN=ca"},
         {"db.crl", "ca.pem", 91, "certificate has expired"},
     };
 
