@@ -7,6 +7,7 @@
 
 #include <uv.h>
 
+#include "proto/init.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/cli/cluster/status_use.h"
@@ -24,6 +25,11 @@
  * moments, so we begin with short pauses, and let them grow by half. */
 #define PAUSE_MS_MIN 20
 #define PAUSE_MS_MAX 300
+
+/* Empty nodes wait for `raftexample init` for ever, so a script that lacks that
+ * command would hang in --wait. We give up after this time, which is enough for
+ * a script that runs it beside us. */
+#define INIT_PATIENCE_MS 5000
 
 struct report {
     bool has_survey; /* if not, the other fields are empty */
@@ -356,9 +362,18 @@ static bool may_change(int rc)
            cluster_was_interrupted(rc);
 }
 
+/* Return whether the nodes lack nothing but `raftexample init`. They give
+ * another reason while one of them is missing, and once that command runs. */
+static bool awaits_init(const struct report *r)
+{
+    return r->has_survey && r->s.own == NULL &&
+           text_starts_with(text_bytes(r->s.wait.reason), INIT_ALL_EMPTY);
+}
+
 int status_run(const struct command_line *c, struct errmsg *em)
 {
     uint64_t begin_ms = uv_hrtime() / 1000000;
+    uint64_t hopeful_ms = begin_ms; /* when waiting could last have helped */
     struct report r = {.has_survey = false};
     struct errmsg last = {{0}};
     unsigned pause_ms = PAUSE_MS_MIN;
@@ -377,9 +392,14 @@ int status_run(const struct command_line *c, struct errmsg *em)
         } else if (rc == 0 && r.v.fault != NULL) {
             rc = errmsg_text(em, ERR_PENDING, "%s", r.v.fault);
         }
+        uint64_t now_ms = uv_hrtime() / 1000000;
+
+        if (!awaits_init(&r)) {
+            hopeful_ms = now_ms;
+        }
         if (!c->wait || !may_change(rc) ||
-            (c->timeout_ms > 0 &&
-             uv_hrtime() / 1000000 - begin_ms >= c->timeout_ms)) {
+            now_ms - hopeful_ms >= INIT_PATIENCE_MS ||
+            (c->timeout_ms > 0 && now_ms - begin_ms >= c->timeout_ms)) {
             break;
         }
         if (strcmp(em->text, last.text) != 0) {

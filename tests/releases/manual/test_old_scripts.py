@@ -307,6 +307,15 @@ class Nodes(Case):
                  "await eval 'curl $RAFTEXAMPLE_URL/health -s | grep -e true -e \"all members are empty\"'" % start)
         self.refused("run-init", "raftexample put /a 1", setup, step_of_changelog("Run init").strip() + " >/dev/null; raftexample put /a 1")
 
+    def test_waiting_for_a_new_cluster(self):
+        peers = "http://10.0.0.1:12379,http://10.0.0.2:12379"
+        for flags in "--members a=%s --name $name" % peers.replace(",", ",b="), "--cluster %s --id $id" % peers:
+            setup = ("export RAFTEXAMPLE_INSECURE=true RAFTEXAMPLE_URL=http://10.0.0.1:12380,http://10.0.0.2:12380; id=0\n"
+                     "for name in a b; do id=$((id + 1)); raftexample %s --port 12380 --data-dir $name 2>>nodes.log & done" % flags)
+            wait = "raftexample status --wait >/dev/null"
+            beside_init = "%s 2>said & await grep run-init said; raftexample init >/dev/null; wait $!" % wait
+            self.refused("run-init", wait, setup, mended=beside_init)
+
     def test_address_without_a_scheme(self):
         setup = self.settings("HOST=0.0.0.0", "INSECURE=true", "MEMBERS=http://127.0.0.1:12379", "IF_EMPTY=found") + self.START + "await_node"
         self.refused("give-a-url", "raftexample put 10.0.0.1:12380 /a 1", setup, "raftexample put http://10.0.0.1:12380 /a 1")
