@@ -25,6 +25,7 @@
 #define SEE_LOG_IN               UPGRADE_STEP("log-in")
 #define SEE_CHECK_IMPORTS        UPGRADE_STEP("check-imports")
 #define SEE_CHECK_UNDOS          UPGRADE_STEP("check-undos")
+#define SEE_CHECK_READS          UPGRADE_STEP("check-reads")
 #define SEE_CHECK_WRITES         UPGRADE_STEP("check-writes")
 #define SEE_CHECK_LOCKS          UPGRADE_STEP("check-locks")
 #define SEE_CHECK_RECOVERIES     UPGRADE_STEP("check-recoveries")

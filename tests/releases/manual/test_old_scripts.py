@@ -4,8 +4,8 @@ We run each script with the program of that release, and with the present one. T
 status, the output, and the keys that are left. The scripts come from the blocks of the old manual, or do
 what its text describes.
 
-A few defaults have changed on purpose, without making a script fail. "Changed defaults" in the changelog
-lists them.
+A few defaults have changed on purpose, without making a script fail. If the old manual had promised
+something else, the command must name the step on stderr.
 
 Each run has a machine of its own, which is a pair of namespaces for the network and for processes. So
 the ports are those of the manual, and nothing outlives the run.
@@ -120,6 +120,13 @@ class Case(unittest.TestCase):
             self.assertEqual(new.keys, new.keys_before)
             if mended is not None:
                 self.assert_like(old, run(BINARY, setup, mended))
+
+    def noted(self, step, script, setup):
+        """Check that a script which now does something else succeeds, but names the step on stderr."""
+        with self.subTest(script):
+            _, new = self.run_both(setup, script)
+            self.assertEqual(new.status, 0, new.output + new.errors)
+            self.assertIn("CHANGELOG.md#%s)" % step, new.errors)
 
 
 class Pages(Case):
@@ -249,6 +256,17 @@ class Pipelines(Case):
         self.refused("check-undos", undo + "$url/", prices, undo + """-H 'X-Prefix: {"key":"/"}' $url/""")
         self.refused("check-undos", "raftexample undo $url/ --to 2 --yes", prices)
         self.refused("check-undos", """sleep 1; call -X POST -H "X-Undo-To: $(date '+%F %T')" $url/prices/""", prices)
+
+    def test_accept_with_several_types(self):
+        self.refused("check-reads", "call -H 'Accept: application/x-ndjson, */*' $url/config/a", self.CONFIG, "call $url/config/a")
+        self.refused("check-reads", "call -H 'Accept: text/event-stream, */*' -m 30 $url/config/a", self.CONFIG)
+        self.same("call -H 'Accept: application/json, text/event-stream' $url/config/a", self.CONFIG)
+
+    def test_changes_since_before_the_history(self):
+        """The command used to fail. It now lists what is left, and the step makes it fail again."""
+        setup = self.CONFIG + "sleep 1; put /config/a 3; put /config/a 4; etcdctl --endpoints=$url compact 4"
+        self.noted("check-reads", "raftexample changes /config/ --since 2h || :", setup)
+        self.same("raftexample changes /config/ --since 1 >/dev/null || echo $?", setup)
 
     def test_writes(self):
         self.refused("check-writes", ": | raftexample put /a", mended='raftexample put /a ""')
