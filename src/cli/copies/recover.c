@@ -116,6 +116,17 @@ static void put_age(const struct offline_state *s, const char *archive,
     buf_append_str(out, "\n");
 }
 
+/* Point out that we keep entries whose writes may never have been confirmed. */
+static void note_uncommitted(const struct offline_state *s)
+{
+    if (s->n_uncommitted > 0) {
+        (void)fputs("raftexample recover: the new member also has the last "
+                    "entries of the old log, which may not have been "
+                    "committed" SEE_CHECK_RECOVERIES "\n",
+                    stderr);
+    }
+}
+
 /* --- damaged files --- */
 
 /* A read error also counts as damage, because it may come from a bad sector. */
@@ -269,6 +280,7 @@ static int create_member(const struct command_line *l, const struct options *o,
         progress_line_clear();
     }
     if (rc == 0) {
+        note_uncommitted(s);
         new_cluster_report(&c, o);
         salvage_put_exchange(old, o, &text);
         (void)fputs(buf_cstr(&text), stdout);

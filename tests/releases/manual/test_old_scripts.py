@@ -290,6 +290,14 @@ class Pipelines(Case):
         setup = ONE_NODE + "put /a 1; await ls raftexample-1-snap/*.snap2; kill $!; wait; rm raftexample-1/*.wal"
         self.refused("check-recoveries", "raftexample recover . --id 1 --cluster 1=http://127.0.0.1:9021 --data-dir new", setup)
 
+    def test_recover_with_a_write_that_was_not_committed(self):
+        setup = self.procfile() + """
+            raftexample move-leader $url 1; put /a 1
+            kill -STOP %2 %3; put /a 2 || :; kill -KILL %1 %2 %3; wait"""
+        recover = "raftexample recover raftexample-1 --id 1 --cluster 1=http://127.0.0.1:9021 --data-dir new >/dev/null"
+        self.noted("check-recoveries", recover, setup)
+        self.same(recover + " --uncommitted\nraftexample --port 12380 --data-dir new & await_node; call $url/a; call -X DELETE $url/a", setup)
+
     def test_aws_profile(self):
         """The profile's endpoint is our node, which the last release asks for the bucket."""
         setup = ONE_NODE + ("mkdir .aws; printf '%s\\n' '[default]' endpoint_url=$url endpoint_url=$url aws_access_key_id=a "
