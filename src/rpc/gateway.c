@@ -197,14 +197,20 @@ static void end_error(struct buf *b, const char *reason)
     buf_append_byte(b, '}');
 }
 
+static void put_message_and_code(struct buf *b, enum rpc_status status,
+                                 const char *text)
+{
+    buf_append_str(b, ",\"message\":");
+    (void)json_put_text(b, text);
+    buf_printf(b, ",\"code\":%d", (int)status);
+}
+
 static void put_error(struct buf *b, enum rpc_status status, const char *text,
                       const char *reason)
 {
     buf_append_str(b, "{\"error\":");
     (void)json_put_text(b, text);
-    buf_append_str(b, ",\"message\":");
-    (void)json_put_text(b, text);
-    buf_printf(b, ",\"code\":%d", (int)status);
+    put_message_and_code(b, status, text);
     end_error(b, reason);
 }
 
@@ -227,8 +233,8 @@ void gateway_reset_buf(struct buf *b)
 
 /* etcd 3.4 sends `grpc_code` and `http_code`, and etcd 3.7 only `code`. We send
  * all three, so that the clients of either release find theirs. */
-void gateway_put_stream_error(struct buf *b, enum rpc_status status,
-                              const char *text, const char *reason)
+static void begin_stream_error(struct buf *b, enum rpc_status status,
+                               const char *text)
 {
     buf_printf(b,
                "{\"error\":{\"code\":%d,\"grpc_code\":%d,\"http_code\":%d,"
@@ -236,21 +242,30 @@ void gateway_put_stream_error(struct buf *b, enum rpc_status status,
                (int)status, (int)status, http_status(status));
     (void)json_put_text(b, text);
     buf_append_byte(b, '}');
+}
+
+void gateway_put_stream_error(struct buf *b, enum rpc_status status,
+                              const char *text, const char *reason)
+{
+    begin_stream_error(b, status, text);
     end_error(b, reason);
 }
 
-static void put_error_line(struct gateway_call *gc, enum rpc_status status,
-                           const char *text)
+void gateway_put_stream_refusal(struct buf *b, enum rpc_status status,
+                                const char *text, const char *reason)
 {
-    gateway_put_stream_error(&gc->out, status, text, gc->call.reason);
-    buf_append_byte(&gc->out, '\n');
+    begin_stream_error(b, status, text);
+    put_message_and_code(b, status, text);
+    end_error(b, reason);
+    buf_append_byte(b, '\n');
 }
 
 static void end_stream(struct gateway_call *gc, enum rpc_status status,
                        const char *text)
 {
     if (status != RPC_OK) {
-        put_error_line(gc, status, text);
+        gateway_put_stream_error(&gc->out, status, text, gc->call.reason);
+        buf_append_byte(&gc->out, '\n');
     }
     send_out(gc);
     http_stream_end(gc->x, HTTP_NO_LIMIT);
@@ -264,7 +279,7 @@ static void refuse(struct gateway_call *gc, enum rpc_status status,
 {
     buf_reset(&gc->out);
     if (gc->call.method->sends_many && !gc->is_malformed) {
-        put_error_line(gc, status, text);
+        gateway_put_stream_refusal(&gc->out, status, text, gc->call.reason);
     } else {
         put_error(&gc->out, status, text, gc->call.reason);
     }

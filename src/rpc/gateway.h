@@ -38,10 +38,15 @@ gateway_find_method(const struct rpc_services *services,
 MUST_CHECK int gateway_receive(struct rpc_call *call, struct bytes text,
                                const bool *is_over, struct errmsg *em);
 
-/* Append the JSON error object that we send when a stream fails or is
- * refused. `reason` is that of struct rpc_call, and may be NULL. */
+/* Append the JSON error object with which we end a stream that has failed.
+ * `reason` is that of struct rpc_call, and may be NULL. */
 void gateway_put_stream_error(struct buf *b, enum rpc_status status,
                               const char *text, const char *reason);
+
+/* Append the line with which we refuse to begin a stream. It has the same
+ * error, and also the fields `message` and `code` of any failed response. */
+void gateway_put_stream_refusal(struct buf *b, enum rpc_status status,
+                                const char *text, const char *reason);
 
 /* Take over an HTTP request for which gateway_serves returned true. Call this
  * from the listener's on_request callback. `services` must stay valid until the

@@ -139,8 +139,8 @@ static void answer(struct seating *g, struct http_exchange *x,
         type = METRICS_TYPE;
         code = 200;
     } else if (gateway_asks_for_stream(h)) {
-        gateway_put_stream_error(&b, RPC_UNAVAILABLE, g->status->reason, NULL);
-        buf_append_byte(&b, '\n');
+        gateway_put_stream_refusal(&b, RPC_UNAVAILABLE, g->status->reason,
+                                   NULL);
         type = "application/json";
     } else if (text_is(path, "/status") || text_is(path, "/health") ||
                text_starts_with(h->target, "/v3")) {

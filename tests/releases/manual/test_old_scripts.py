@@ -353,6 +353,11 @@ class Nodes(Case):
         self.same("(%s); %s" % (step_of_changelog("Check token prefixes").strip() + " | grep -x /web", with_star + script), setup)
         self.refused("check-token-prefixes", "raftexample put $url /webhooks 1", setup + "\n" + self.START + "await_node")
 
+    def test_refused_stream_of_the_gateway(self):
+        setup = "token shop read\n" + self.settings("TOKENS=etc/raftexample/tokens") + self.START + "await_node"
+        self.same("curl -s -w '%{http_code}' -o body -H 'Authorization: Bearer shop' -d {} $url/v3/maintenance/snapshot\n"
+                  "jq -c '[.code, (.message | type), has(\"error\")]' body", setup)
+
     def test_status_without_a_token(self):
         setup = ("token shop read\n" + self.settings("TOKENS=etc/raftexample/tokens", "HOST=0.0.0.0", "AUTO_TLS=true", "IF_EMPTY=found",
                                                     "MEMBERS=http://127.0.0.1:12379") + self.START + "await_node https://10.0.0.1:12380")
