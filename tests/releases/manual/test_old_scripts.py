@@ -22,7 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import old_manual
 import printed
-from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE
+from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, ROOT
 from released import OLD
 
 MACHINE = ["unshare", "--net", "--pid", "--mount-proc", "--fork", "--kill-child"]
@@ -197,6 +197,28 @@ class Jobs(Case):
             delete_below, "keys | jq .key",
             while_leader + " &", "await test -s mailer.txt; kill $!; wait $! || :; call -X DELETE $url/leaders/mailer",
             "call -X DELETE $url/config"]), self.with_recipes())
+
+    def test_new_recipes(self):
+        """A script that reads the installed recipes.sh gets the new file with the upgrade."""
+        setup = (ONE_NODE + "recipes=%s; [ raftexample -ef %s ] || recipes=%s\n" % (self.tree, OLD, ROOT)
+                 + ". $recipes/docs/recipes.sh; nodes=$url; put /services/web/1 10.0.0.1:8080")
+        update, list_pages, delete_below = (self.examples(heading)[0] for heading in ("Update a value", "Paged list", "Deletion in parts"))
+        self.same("\n".join([update, "call $url/visits | head -n 1; call -X DELETE $url/visits", list_pages, delete_below]), setup)
+        self.refused("check-locks", self.examples("Locks and leaders with curl")[0], setup)
+        self.refused("check-locks", "services /services/web/", setup)
+        for endless, has_worked in (("while_leader /leader touch ran", "test -e ran"), ("on_change /config touch ran", "test -e ran"),
+                                    ("register /services/web/2 10.0.0.2:8080", "call $url/services/web/2")):
+            self.refused("check-locks", "%s >/dev/null & await %s" % (endless, has_worked), setup)
+
+    def test_job_and_the_env_file(self):
+        """The variables of the file are for the command. The old manual does not pass them on to the job."""
+        setup = ONE_NODE + "put /a 1; (umask 077; echo RAFTEXAMPLE_URL=$url >login); unset RAFTEXAMPLE_URL"
+        self.same("OWN=mine raftexample lock /l --env-file login -- printenv OWN", setup)
+
+    def test_watch_sees_a_new_value_with_a_ttl(self):
+        """The old manual promises a run after each change. A write that only renews a key is none."""
+        self.same("raftexample watch /web/ -- sh -c 'raftexample get /web/1 >seen' & await grep one seen\n"
+                  "put /web/1 one -H 'X-TTL: 1h'; put /web/1 two -H 'X-TTL: 1h'; await grep two seen", ONE_NODE + "put /web/1 one -H 'X-TTL: 1h'")
 
     def test_lock_on_a_key_without_a_ttl(self):
         self.refused("check-locks", "raftexample lock /l --timeout 0 -- true || [ $? = 124 ]", ONE_NODE + "put /l anna")
