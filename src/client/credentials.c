@@ -84,10 +84,14 @@ static int take_user(struct login *login, struct endpoint *to,
 
 /* Fill in the missing settings from the variables that `env` returns. We never
  * mix sources within a pair: a password comes from the same place as its user,
- * and a key from the same place as its certificate. */
+ * and a key from the same place as its certificate.
+ *
+ * Any other login would be used in place of the secret. So if an earlier source
+ * has given us the secret, we take no other login from this one. */
 static int take_variables(struct credentials *c, struct endpoint *to,
                           options_getenv *env, void *ctx, struct errmsg *em)
 {
+    bool uses_secret = c->needs_secret || to->tls.secret != NULL;
     const char *values[CLIENT_N_VARIABLES];
 
     get_variables(env, ctx, values);
@@ -110,7 +114,7 @@ static int take_variables(struct credentials *c, struct endpoint *to,
     if (to->tls.ca == NULL) {
         to->tls.ca = values[CLIENT_CACERT];
     }
-    if (c->needs_secret) {
+    if (uses_secret) {
         return 0;
     }
     if (to->tls.cert == NULL && to->tls.key == NULL) {

@@ -4,7 +4,8 @@
  * A command-line flag takes priority over --env-file, which in turn takes
  * priority over the environment. Within one of these sources, a login file
  * takes priority over all other credentials, so that an administrator who has
- * exported the secret can still try a user's login. */
+ * exported the secret can still try a user's login. For the same reason, a
+ * token or a user takes priority over the secret from the same source. */
 
 #ifndef SRC_CLIENT_CREDENTIALS_H
 #define SRC_CLIENT_CREDENTIALS_H

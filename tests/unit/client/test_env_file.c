@@ -263,6 +263,33 @@ TEST(test_sources)
     credentials_release(&c.found);
 }
 
+TEST(test_secret_and_other_logins)
+{
+    static const char *const others[][3] = {
+        {"RAFTEXAMPLE_TOKEN=t"},
+        {"RAFTEXAMPLE_USER=a:b"},
+        {"RAFTEXAMPLE_CLIENT_CERT=x", "RAFTEXAMPLE_CLIENT_KEY=y"},
+    };
+    static const char *const both[] = {"RAFTEXAMPLE_SECRET=s",
+                                       "RAFTEXAMPLE_TOKEN=t", NULL};
+    struct client c;
+
+    for_each_row (i, others) {
+        assert_int_equal(
+            parse("RAFTEXAMPLE_SECRET=s", NULL, others[i], &c, NULL), 0);
+        assert_string_equal(c.to.tls.secret, "s");
+        assert_null(c.to.token);
+        assert_null(c.to.login);
+        assert_null(c.to.tls.cert);
+        credentials_release(&c.found);
+    }
+
+    /* An administrator exports the token of raftexample view. */
+    assert_int_equal(parse("TZ=UTC", NULL, both, &c, NULL), 0);
+    assert_string_equal(c.to.token, "t");
+    credentials_release(&c.found);
+}
+
 TEST(test_refused_variables)
 {
     static const struct {
