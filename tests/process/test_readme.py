@@ -28,7 +28,8 @@ class Newcomer(CloneTest):
         process.wait(lambda: all(map(is_healthy, peer_ports)), "healthy nodes")
 
     def start_goreman(self):
-        goreman = self.in_terminal("goreman start")
+        """The reader has exported the secret of a real cluster, which these nodes must not use."""
+        goreman = self.in_terminal("RAFTEXAMPLE_SECRET=cluster.secret goreman start")
         self.wait_healthy(goreman, 12379, 22379, 32379)
         return goreman
 
@@ -76,7 +77,7 @@ class Readme(Newcomer):
 class Tutorial(CloneTest):
     def test_commands_as_printed(self):
         """The nodes have their default settings, and nothing waits between the commands."""
-        terminal = printed.Terminal(self, self.clone, {"no_proxy": "127.0.0.1"})
+        terminal = printed.Terminal(self, self.clone, {"no_proxy": "127.0.0.1", "RAFTEXAMPLE_SECRET": "cluster.secret"})
         for command, shown in printed.session(self.moved("docs/tutorial.md")):
             terminal.type(command, shown)
         self.assertEqual(terminal.type("jobs -r"), "")
