@@ -20,7 +20,8 @@ def found_in(folders, pattern):
 
 class Steps(unittest.TestCase):
     def test_program_and_changelog_have_the_same_steps(self):
-        self.assertCountEqual(found_in(["src"], rb'UPGRADE_STEP\("(.*?)"\)'), headings())
+        named = found_in(["src"], rb'UPGRADE_STEP\("(.*?)"\)') | found_in(["debian", "docs"], rb"0\.8\? See CHANGELOG\.md#([\w-]+)")
+        self.assertCountEqual(named, headings())
 
     def test_package_and_chart_name_existing_steps(self):
         for folder in "debian", "deploy":

@@ -20,6 +20,7 @@ LAST, PRESENT = "1", "2"  # the versions of our packages of both releases
 TIMER = "raftexample-backup.timer"
 SERVICE = "raftexample-backup.service"
 BACKUPS = "/var/lib/raftexample-backups"
+STEP = "CHANGELOG.md#check-the-services"
 ENCRYPTED = "ageencryption.org"  # the letters at the start of a file of age
 
 
@@ -57,6 +58,10 @@ class Package(Releases):
             for unit in ("raftexample", TIMER):
                 self.assertEqual(self.state(unit), "inactive")
                 self.type("systemctl is-enabled %s || true" % unit, "disabled")
+
+    def test_only_a_new_installation_says_that_no_node_starts(self):
+        self.assertIn(STEP, self.type("dpkg -i %s.deb" % PRESENT))
+        self.assertNotIn(STEP, self.type("dpkg -i %s.deb" % PRESENT))
 
     def test_upgrade_leaves_the_node_enabled_or_running(self):
         self.install(LAST)
@@ -216,9 +221,12 @@ class Package(Releases):
         self.install(PRESENT)
         self.type("systemctl start raftexample && echo BACKUP_TO=/var/tmp >>/etc/default/raftexample-backup")
         self.type("! systemctl start " + SERVICE)
+        wait_for(lambda: STEP in self.type("journalctl -p err -u " + SERVICE), "the step")
+        self.assertNotIn(STEP, self.type("journalctl -u raftexample"))
         self.type("echo RAFTEXAMPLE_ARCHIVE=/tmp/archive >>/etc/default/raftexample")
         self.terminal.run("systemctl restart raftexample")
         wait_for(lambda: re.search("/tmp/archive.*Permission denied", self.type("journalctl -u raftexample"), re.I), "the error")
+        self.assertIn(STEP, self.type("journalctl -p err -u raftexample"))
 
     def test_purge_deletes_the_settings_but_no_backup(self):
         self.install(PRESENT)
