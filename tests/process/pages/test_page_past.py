@@ -255,7 +255,8 @@ class Time(Page):
         self.browser.new_tab()
         self.browser.open("http://127.0.0.1:%d/#key=/k&at=2999-01-01T00:00:00Z" % self.node.port)
         self.wait_value("new")
-        self.assertEqual((self.text("#moment"), self.text("#message")), ("Now", ""))
+        self.wait_text("#message", "because it is in the future")
+        self.assertEqual(self.text("#moment"), "Now")
 
     def test_typed_text_outlasts_a_look_back(self):
         self.choose("/k")

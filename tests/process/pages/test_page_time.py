@@ -189,6 +189,17 @@ class Stretch(Page):
         self.wait_value("old")
         self.assertEqual(self.text("#message"), "")
 
+    def test_recent_time_while_the_clock_of_the_page_is_behind(self):
+        self.node.put("/a", "old")
+        self.open()
+        self.wait_rows("/a")
+        for enter in self.go, lambda at: self.browser.run("location.hash = 'at=%s'" % at):
+            self.cluster.pass_time(5, 1000)
+            enter(link_time(self.cluster.next_second()))
+            self.wait_text("#moment", "As it was at ")
+            self.click("#now")
+            self.wait_text("#moment", "Now")
+
     @on_both_clusters
     def test_link_that_cannot_be_read(self):
         at = link_time(self.write_twice())
