@@ -12,6 +12,7 @@ the ports are those of the manual, and nothing outlives the run.
 """
 
 import collections
+import json
 import os
 import pathlib
 import re
@@ -52,9 +53,15 @@ FOR_PEOPLE = re.compile(r"raftexample (import|status|backup) ")
 Outcome = collections.namedtuple("Outcome", "status output errors keys_before keys")
 
 
+def changes_in_all(rows):
+    """Add up the rows of /times. It has one for each second, so their number depends on the machine's speed."""
+    return '"changes":%s}' % [sum(column) for column in zip(*rows)]
+
+
 def steady(text):
     """Remove what differs between any two runs."""
     text = re.sub(r"\d{4}-\d\d-\d\d[ T][\d:]{8}|\b1\d{9}\b", "TIME", text)
+    text = re.sub(r'"rows":.*"changes":(.*)}', lambda found: changes_in_all(json.loads(found[1])), text)
     return re.sub(r'"ttl":\d+', '"ttl":N', text)
 
 
