@@ -122,6 +122,7 @@ struct command_line {
     bool alive;
     bool verify;
     bool without_users;
+    bool old_logins;
     bool uncommitted;
     bool salvage;
     bool in_place;

@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import tempfile
 import threading
 import unittest
 
@@ -282,6 +283,36 @@ class OwnCluster(Case):
     def start(self, n, **flags):
         self.c = self.enterContext(SecretCluster(n, flags))
         self.nobody = self.c.secret.context()
+
+    def restore(self, *words):
+        """Replace the data of the only member, and return what the command prints."""
+        node = self.c.listed[0]
+        wait_for(lambda: node.status()["archive"]["ok"], "a complete archive")
+        self.assertEqual(node.stop(), 0)
+        node.wipe()
+        said = self.command("restore", *words, *node.command()[1:], env={})
+        self.c.start()
+        return said
+
+    def test_restore_to_an_earlier_moment_keeps_later_removals(self):
+        archive = self.enterContext(tempfile.TemporaryDirectory())
+        self.start(1, archive=archive)
+        logins = [self.add(name, "--write", "/a") for name in ("stays", "leaves", "leaves-later")]
+        at = re.search(r"revision (\d+)", self.command("put", "/a", "good"))[1]
+        self.command("put", "/a", "bad")
+        self.command("user", "remove", "leaves")
+
+        def statuses():
+            return [self.status(login, "PUT", "/a") for login in logins]
+
+        self.assertIn("\n  leaves: the whole user", self.restore(archive, "--at", at))
+        self.assertEqual(self.command("get", "/a").strip(), "good")
+        self.assertEqual(statuses(), [204, 401, 204])
+        self.command("user", "remove", "leaves-later")
+        self.restore(archive, "--at", at)
+        self.assertEqual(statuses(), [204, 401, 401])
+        self.restore(archive, "--at", at, "--old-logins")
+        self.assertEqual(statuses(), [204, 204, 204])
 
     def test_open_cluster_is_closed_by_its_last_member(self):
         self.start(3, insecure=True)

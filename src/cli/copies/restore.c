@@ -5,8 +5,10 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "src/archive/last_users.h"
 #include "src/backup/etcd_snapshot.h"
 #include "src/backup/new_cluster.h"
+#include "src/backup/removed_logins.h"
 #include "src/backup/restore.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -22,14 +24,59 @@
 
 /* --- reading the state --- */
 
-/* Load the state. With --without-users, drop its users. */
-static int read_state(struct source *s, struct errmsg *em)
+/* Apply the removals that led to each of the ends in `last`, and list them in
+ * `removed`. */
+static void remove_logins(const struct source *s, const struct last_users *last,
+                          bool has_secret, struct buf *removed)
+{
+    struct kvstore *later = kvstore_new(0);
+
+    for (size_t i = 0; i < last->n; i++) {
+        if (last->ends[i].revision >= s->state.revision &&
+            kvstore_load_users(later, buf_bytes(&last->ends[i].users))) {
+            removed_logins_apply(s->state.store, kvstore_users(later),
+                                 !has_secret, removed);
+        }
+    }
+    kvstore_free(later);
+}
+
+/* Like source_read, but without the logins and rights that the archive shows to
+ * have been removed later. */
+static int read_without_removed(struct source *s, bool has_secret,
+                                struct buf *removed, struct errmsg *em)
+{
+    struct last_users last;
+    struct errmsg why;
+    int last_rc = last_users_read(&s->query, &last, &why);
+    int rc = source_read(s, em);
+
+    if (rc == 0 && last_rc == 0) {
+        remove_logins(s, &last, has_secret, removed);
+    } else if (rc == 0 && kvstore_users(s->state.store) != NULL) {
+        (void)errmsg_text(
+            em, 0, "cannot tell which logins were removed later: %s", why.text);
+        rc = errmsg_add_advice(em, last_rc,
+                               ". To restore all logins of that moment, add "
+                               "--old-logins");
+    }
+    last_users_release(&last);
+    return rc;
+}
+
+/* Load the state. With --without-users, drop its users. Any logins and rights
+ * that we leave out are listed in `removed`. */
+static int read_state(struct source *s, bool has_secret, struct buf *removed,
+                      struct errmsg *em)
 {
     const char *from = s->query.dir;
+    bool checks_logins = !s->is_backup && !moment_is_last(&s->query.at) &&
+                         !s->c->old_logins && !s->c->without_users;
     enum vfs_kind kind;
 
     local_time_announce("--at", s->c->at, s->query.at.second);
-    int rc = source_read(s, em);
+    int rc = checks_logins ? read_without_removed(s, has_secret, removed, em)
+                           : source_read(s, em);
 
     if (rc == 0 && s->c->without_users) {
         (void)kvstore_load_users(s->state.store, (struct bytes){0});
@@ -103,16 +150,26 @@ static void describe(const struct source *s, struct buf *out)
     }
 }
 
+static void put_removed(struct bytes removed, struct buf *out)
+{
+    if (removed.len > 0) {
+        buf_append_str(out, "\nthese logins and rights were removed later, and "
+                            "are left out; --old-logins would restore them:");
+        buf_append(out, removed.data, removed.len);
+    }
+}
+
 /* --- creating a member --- */
 
-/* List the logins that come back with the state, because some of them may have
- * been removed since. */
-static void put_logins(const struct kvstore *store, struct buf *out)
+/* List the logins that come back with the state, because we may not know of
+ * their removal. */
+static void put_logins(const struct source *s, struct buf *out)
 {
-    const struct users *u = kvstore_users(store);
-    const char *head =
-        "\nthese logins work again, even if they were removed later; newer "
-        "ones do not:";
+    const struct users *u = kvstore_users(s->state.store);
+    const char *head = s->is_backup || s->c->old_logins
+                           ? "\nthese logins work again, even if they were "
+                             "removed later; newer ones do not:"
+                           : "\nthese logins work again; newer ones do not:";
     char end[TIME_TEXT_SIZE];
 
     for (size_t i = 0; u != NULL && i < u->users.n; i++) {
@@ -184,14 +241,16 @@ static struct entry_id position_of(const struct source *s)
 }
 
 static int write_member(const struct source *s, const struct options *o,
-                        struct errmsg *em)
+                        struct bytes removed, struct errmsg *em)
 {
+    /* The state's checksum also covers its users and their rights. */
+    bool is_exact = !s->c->without_users && removed.len == 0;
     struct new_cluster c = {
         .store = s->state.store,
         .index = position_of(s).index,
         .term = position_of(s).term,
         .lineage = &s->backup.lineage,
-        .parent.sum = s->c->without_users ? 0 : s->state.sum,
+        .parent.sum = is_exact ? s->state.sum : 0,
         .meter = &progress_line,
     };
     struct buf moment = {0};
@@ -200,7 +259,8 @@ static int write_member(const struct source *s, const struct options *o,
     memcpy(c.parent.cluster, s->state.cluster, sizeof(c.parent.cluster));
     describe(s, &moment);
     put_archive(s, o, &moment);
-    put_logins(c.store, &moment);
+    put_removed(removed, &moment);
+    put_logins(s, &moment);
     c.moment = buf_cstr(&moment);
     if (!s->is_backup) {
         propose(&s->state, &s->query.at, s->c, o, &next);
@@ -220,6 +280,7 @@ static int write_member(const struct source *s, const struct options *o,
 static int restore_member(const struct command_line *c, const struct options *o,
                           struct errmsg *em)
 {
+    struct buf removed = {0};
     struct source s;
     int rc = new_cluster_check(o, em);
 
@@ -228,20 +289,22 @@ static int restore_member(const struct command_line *c, const struct options *o,
     }
     source_open(&s, c);
     s.scratch_dir = o->data_dir;
-    rc = read_state(&s, em);
+    rc = read_state(&s, o->client_tls.secret != NULL, &removed, em);
     if (rc == 0 && s.backup.needs_auth) {
         rc = restore_enable_users(s.state.store, em);
         rc = rc < 0 ? errmsg_prefix(em, rc, "%s", s.query.dir) : 0;
     }
     rc = rc < 0 ? rc : service_dirs_make(c, o, em);
-    rc = rc < 0 ? rc : write_member(&s, o, em);
+    rc = rc < 0 ? rc : write_member(&s, o, buf_bytes(&removed), em);
+    buf_release(&removed);
     source_close(&s);
     return rc;
 }
 
 /* --- writing a snapshot for etcd --- */
 
-static int write_snapshot(const struct source *s, struct errmsg *em)
+static int write_snapshot(const struct source *s, struct bytes removed,
+                          struct errmsg *em)
 {
     const char *path = s->c->etcd_snapshot;
     const struct etcd_database db = {
@@ -262,6 +325,7 @@ static int write_snapshot(const struct source *s, struct errmsg *em)
                s->c->keys == NULL ? "" : " is not encrypted, and",
                kvstore_len(s->state.store));
     describe(s, &b);
+    put_removed(removed, &b);
     buf_append_str(&b, "\nnext: on each of etcd's machines, with its own "
                        "flags: etcdutl snapshot restore");
     text_put_shell_word(&b, path);
@@ -288,6 +352,7 @@ static int check_snapshot_flags(const struct command_line *c, struct errmsg *em)
 
 static int restore_snapshot(const struct command_line *c, struct errmsg *em)
 {
+    struct buf removed = {0};
     struct source s;
     int rc = check_snapshot_flags(c, em);
 
@@ -298,8 +363,9 @@ static int restore_snapshot(const struct command_line *c, struct errmsg *em)
 
     source_open(&s, c);
     s.scratch_dir = dir;
-    rc = read_state(&s, em);
-    rc = rc < 0 ? rc : write_snapshot(&s, em);
+    rc = read_state(&s, false, &removed, em);
+    rc = rc < 0 ? rc : write_snapshot(&s, buf_bytes(&removed), em);
+    buf_release(&removed);
     source_close(&s);
     xfree(dir);
     return rc;

@@ -1,0 +1,176 @@
+/* Goal: a restored state keeps only the logins and rights that a later state
+ * has too, and gains none. Method: two stores with the same users, of which the
+ * later one gets further changes. */
+
+#include "src/backup/removed_logins.h"
+
+#include "src/base/text.h"
+#include "src/kv/kvstore.h"
+#include "src/kv/users.h"
+#include "tests/lib/test.h"
+
+#define T text_bytes
+
+static struct kvstore *restored;
+static struct kvstore *later;
+static struct buf said;
+
+static const struct user *find(const struct kvstore *s, const char *name)
+{
+    return users_find(kvstore_users(s), T(name));
+}
+
+static void change(struct kvstore *s, struct auth_change c)
+{
+    c.by = find(s, "root") == NULL ? 0 : find(s, "root")->id;
+    assert_int_equal(kvstore_change_users(s, &c), 0);
+}
+
+static void set_password(struct kvstore *s, const char *name, const char *hash)
+{
+    change(s, (struct auth_change){.kind = AUTH_USER_PASSWORD,
+                                   .name = T(name),
+                                   .secret = T(hash)});
+}
+
+/* Give anna the login file number `n`, and only the permission `p`. */
+static void add_file(struct kvstore *s, uint8_t n, struct auth_permission p)
+{
+    const uint8_t fingerprint[USER_FINGERPRINT_SIZE] = {n};
+    const struct auth_certificate file = {
+        {fingerprint, sizeof(fingerprint)}, T("ca"), 1, 86400 * (uint64_t)n};
+
+    change(s, (struct auth_change){.kind = AUTH_LOGIN_ADD,
+                                   .name = T("anna"),
+                                   .certificate = file,
+                                   .permissions = &p,
+                                   .n_permissions = 1});
+}
+
+static struct auth_permission shop(void)
+{
+    return (struct auth_permission){PERMISSION_BOTH, T("/shop/"), T("/shop0")};
+}
+
+static struct kvstore *new_store(void)
+{
+    struct kvstore *s = kvstore_new(0);
+
+    change(s, (struct auth_change){.kind = AUTH_USER_ADD,
+                                   .name = T("root"),
+                                   .secret = T("old")});
+    change(s, (struct auth_change){.kind = AUTH_CLOSE});
+    change(s, (struct auth_change){.kind = AUTH_LOGIN_ADD,
+                                   .name = T("ben"),
+                                   .secret = T("old"),
+                                   .is_admin = true});
+    add_file(s, 1, shop());
+    add_file(s, 2, shop());
+    return s;
+}
+
+static void setup(void **state)
+{
+    restored = new_store();
+    later = new_store();
+}
+
+static void teardown(void **state)
+{
+    kvstore_free(restored);
+    kvstore_free(later);
+    buf_release(&said);
+}
+
+FIXTURE(setup, teardown);
+
+static const char *apply(bool spares_root)
+{
+    buf_reset(&said);
+    removed_logins_apply(restored, kvstore_users(later), spares_root, &said);
+    return buf_cstr(&said);
+}
+
+static bool anna_may(enum permission_right right, const char *key)
+{
+    return kvstore_permits(restored, find(restored, "anna")->id, right, T(key),
+                           (struct bytes){0});
+}
+
+TEST(test_later_additions_change_nothing)
+{
+    uint64_t version = kvstore_users_version(restored);
+
+    add_file(later, 3,
+             (struct auth_permission){PERMISSION_BOTH, T("/"), T("0")});
+    change(later,
+           (struct auth_change){.kind = AUTH_USER_ADD, .name = T("new")});
+    assert_string_equal(apply(false), "");
+    assert_int_equal(kvstore_users_version(restored), version);
+}
+
+TEST(test_removed_user)
+{
+    change(later,
+           (struct auth_change){.kind = AUTH_USER_DELETE, .name = T("ben")});
+    assert_string_equal(apply(false), "\n  ben: the whole user");
+    assert_null(find(restored, "ben"));
+}
+
+TEST(test_replaced_file)
+{
+    change(later,
+           (struct auth_change){.kind = AUTH_LOGINS_END, .name = T("anna")});
+    assert_string_equal(apply(false),
+                        "\n  anna: a file, until 1970-01-02T00:00:00Z");
+    assert_int_equal(find(restored, "anna")->n_certificates, 1);
+    assert_int_equal(find(restored, "anna")->certificates[0].fingerprint[0], 2);
+}
+
+TEST(test_changed_password_is_removed_and_not_copied)
+{
+    set_password(later, "ben", "new");
+    set_password(later, "root", "new");
+    assert_string_equal(apply(true), "\n  ben: a password, which was changed");
+    assert_int_equal(find(restored, "ben")->password.len, 0);
+    assert_true(bytes_equal(find(restored, "root")->password, T("old")));
+    assert_string_equal(apply(false),
+                        "\n  root: a password, which was changed");
+    assert_int_equal(find(restored, "root")->password.len, 0);
+}
+
+TEST(test_revoked_roles)
+{
+    change(later, (struct auth_change){.kind = AUTH_USER_REVOKE,
+                                       .name = T("ben"),
+                                       .role = T("root")});
+    change(later, (struct auth_change){.kind = AUTH_ROLE_DELETE,
+                                       .name = T("user:anna")});
+    assert_non_null(strstr(apply(false), "ben: the role root"));
+    assert_false(user_is_root(find(restored, "ben")));
+    assert_null(users_find_role(kvstore_users(restored), T("user:anna")));
+}
+
+TEST(test_revoked_permissions)
+{
+    add_file(later, 2,
+             (struct auth_permission){PERMISSION_READ, T("/"), T("0")});
+    assert_non_null(strstr(apply(false), "right to write"));
+    assert_true(anna_may(PERMISSION_READ, "/shop/a"));
+    assert_false(anna_may(PERMISSION_WRITE, "/shop/a"));
+    assert_false(anna_may(PERMISSION_READ, "/other"));
+
+    add_file(
+        later, 2,
+        (struct auth_permission){PERMISSION_BOTH, T("/shop/"), T("/shop/a")});
+    assert_non_null(strstr(apply(false), "right to read"));
+    assert_false(anna_may(PERMISSION_READ, "/shop/b"));
+}
+
+/* The later cluster may have been restored without its users. */
+TEST(test_cluster_stays_closed_if_no_user_is_left)
+{
+    removed_logins_apply(restored, NULL, false, &said);
+    assert_int_equal(kvstore_users(restored)->users.n, 1);
+    assert_true(kvstore_has_users_on(restored));
+}
