@@ -72,10 +72,10 @@ static int request(struct undo *u, bool is_dry, struct history_printer *p,
     if (rc < 0 && !is_dry && p->n > 0) {
         return errmsg_prefix(em, rc,
                              "at least %" PRIu64
-                             " keys were restored before this error; the node "
-                             "may still restore the others, so check its log "
-                             "before you repeat the command",
-                             p->n);
+                             " keys were restored before this error; for the "
+                             "others, repeat the command within ten minutes, "
+                             "with --to %s",
+                             p->n, u->period.since);
     }
     return rc == 0 && p->n == 0 &&
                    (c->by != NULL || history_prefix(c)[0] != '\0')

@@ -689,6 +689,29 @@ TEST(test_node_stops_during_an_undo_without_client)
     assert_false(machine_of(r->c->nodes[1].node)->has_large_undo);
 }
 
+/* The undo ends after its first part, as if its node had stopped. The history
+ * is far above its limit by then. */
+TEST(test_interrupted_undo_can_be_repeated)
+{
+    write_first_part(UNDO "X-Undo-To: 21\r\n" E);
+    machine_of(r->c->nodes[1].node)->retention.bytes = MiB;
+    for (int i = 0; i < 30; i++) {
+        deny_next_part();
+        api_pass(0);
+    }
+    r->c->nodes[1].node->holds_clients = false;
+    api_release(&end);
+    pass_ticks(30);
+    assert_int_equal(kvstore_len(store_of()), 9);
+
+    api_dial(&end, SIZE_MAX);
+    api_send(&end, UNDO "X-Undo-To: 21\r\n" E);
+    read_all();
+    assert_int_equal(kvstore_len(store_of()), 20);
+    pass_ticks(30);
+    assert_true(kvstore_compacted(store_of()) > 21);
+}
+
 /* There is room for the first part, but not for all. */
 TEST(test_undo_without_room_does_not_begin)
 {
