@@ -32,7 +32,7 @@
  * operator could delete to end this wait. */
 #define RESTORE_WAIT_MAX_MS 15000
 
-/* A revision can put a restore up to 17 s too late, and clocks differ. If it is
+/* A revision can put a restore up to 9 s too late, and clocks differ. If it is
  * further ahead of our clock than this, it tells us nothing. */
 #define RESTORE_AHEAD_MAX_S 60
 

@@ -33,8 +33,8 @@ FAULTS_AT_ONCE = 3
 N_CONTENDERS = 8
 KEY = PREFIX + "lock"
 
-# A restore takes its revisions from the clock, and adds up to 17 s. The fence only rises if
-# two restores are further apart than that.
+# A restore takes its revisions from the clock, and adds up to 9 s. Our locks have a short TTL, so
+# they do not wait that long, and the fence only rises if two restores are further apart.
 RESTORES_APART_S = 30
 
 TTL_S = round(2 * PATIENCE)

@@ -93,6 +93,19 @@ static uint64_t begin(struct kvstore *backup, uint64_t clock, uint64_t chance)
     return revision(c, 1);
 }
 
+/* `lock` waits for 15 s after a restore. So that is the earliest time at which
+ * a job can have got a fence, before somebody restores again. */
+TEST(test_revisions_rise_if_a_job_ran_between_two_restores)
+{
+    const uint64_t now = UINT64_C(1790000000000000);
+    struct kvstore *backup = kvstore_new(0);
+
+    kvstore_begin_revisions(backup);
+    assert_true(begin(backup, now, UINT64_MAX) <
+                begin(backup, now + 15000000, 0));
+    kvstore_free(backup);
+}
+
 /* The clock shows the same time at each restore. */
 TEST(test_no_revision_comes_again_with_a_wrong_clock)
 {
