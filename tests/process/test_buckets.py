@@ -186,7 +186,7 @@ class Buckets(unittest.TestCase):
             for key in ("/a", "/b"):
                 self.assertEqual(node.put(key, "1").status, 204)
             node.signal(signal.SIGTERM)
-            self.assertEqual(node.wait_exit(), 0)
+            self.assertEqual(node.wait_exit(), 1)
             self.assertIn("s3://b/p may lack revisions 2 to 3: keep the data", node.log())
 
     def test_undo_waits_for_the_first_file(self):
