@@ -75,6 +75,20 @@ const struct catalog_file *run_plain_end(const struct runs *all,
     return plain->source;
 }
 
+bool run_has_encrypted_successor(const struct runs *all, const struct run *run)
+{
+    for (const struct run *r = all->items; r < all->items + all->n; r++) {
+        /* The original cluster goes on beside a trial, and after it. */
+        bool is_later = run_precedes(all, run, r) ||
+                        (run->trial == RUN_TRIAL && run_descends(all, run, r));
+
+        if (r != run && is_later && run_plain_end(all, r) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool run_has_safer_base(const struct run *run, const struct run_file *base)
 {
     if (!base->source->folder->is_plain) {

@@ -218,6 +218,11 @@ bool run_is_unwritten(const struct runs *all, const struct run *run);
 const struct catalog_file *run_plain_end(const struct runs *all,
                                          const struct run *run);
 
+/* Return whether an encrypted run has taken over from `run`, as after a restore
+ * that was made before the key was introduced. A restore of the last state does
+ * not need `run` then, so it is no fault if that ends unencrypted. */
+bool run_has_encrypted_successor(const struct runs *all, const struct run *run);
+
 /* Return whether `base` is unencrypted, although the run has an earlier base
  * that is encrypted. The caller should then use the encrypted one. Some
  * checksums are easy to guess, such as the first one after a restore, so a

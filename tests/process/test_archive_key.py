@@ -81,6 +81,26 @@ class ArchiveKey(unittest.TestCase):
             self.assertRegex(command("recover", self.c[1].wal_dir, *ALONE, "--data-dir",
                                      "%s/new%d" % (self.c.dir, i), "--archive", *flags), reason)
 
+    def test_verify_accepts_plain_histories_from_before_the_key(self):
+        def run_for_a_while():
+            self.c.start()
+            wait_archived(self.c[1])
+            self.c.pass_time(10)
+            self.assertEqual(self.c[1].stop(), 0)
+
+        self.assertEqual(self.c[1].stop(), 0)
+        plain = self.c.flags["archive"] = self.c.dir + "/plain"
+        del self.c.flags["archive_key"]
+        run_for_a_while()
+        replace_data(self.c, plain)
+        run_for_a_while()
+        command("archive", plain, "--verify", *self.flag, status=1)
+
+        self.c.flags["archive_key"] = self.key
+        run_for_a_while()
+        said = command("archive", plain, "--verify", *self.flag)
+        self.assertEqual((said.count("not encrypted"), said.count("no file is damaged")), (1, 2), said)
+
     def test_a_plain_archive_that_was_encrypted_by_hand(self):
         self.assertEqual(self.c[1].stop(), 0)
         plain = self.c.flags["archive"] = self.c.dir + "/plain"
@@ -267,5 +287,5 @@ class ArchiveKey(unittest.TestCase):
         del self.c.flags["archive_key"]
         self.c.start()
         wait_for(lambda: "--archive-key" in node.status()["archive"]["reason"], "the alarm")
-        self.assertEqual(node.stop(), 0)
+        self.assertEqual(node.stop(), 1)
         self.assertEqual(len(glob.glob(self.archive + "/*")), 1)

@@ -32,6 +32,7 @@ struct entry {
     uint64_t bytes;
     struct archive_state last;
     bool has_last;
+    bool is_plain;       /* it ends unencrypted, although we have a key */
     bool is_broken;      /* a restore of the last state would fail */
     bool is_sound;       /* all files were read without a problem */
     struct buf problems; /* one message per line */
@@ -73,7 +74,8 @@ static void put_text(struct buf *b, const struct entry *e)
             e->last.is_damaged ? " that can be read" : "", e->last.revision,
             print_time(e->last.second, time), kvstore_len(e->last.store));
     }
-    buf_printf(b, "  %s%s\n", size_text_of(e->bytes).text,
+    buf_printf(b, "  %s%s%s\n", size_text_of(e->bytes).text,
+               e->is_plain ? ", not encrypted" : "",
                e->is_sound ? ", and no file is damaged" : "");
     for (struct bytes rest = buf_bytes(&e->problems); rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');
@@ -235,7 +237,8 @@ static void examine(struct entry *e, bool is_verified)
     if (!is_verified || e->last.is_damaged) {
         buf_append(&e->problems, e->last.notes.data, e->last.notes.len);
     }
-    if (run_plain_end(e->all, e->end) != NULL) {
+    e->is_plain = run_plain_end(e->all, e->end) != NULL;
+    if (e->is_plain && !run_has_encrypted_successor(e->all, e->end)) {
         buf_append_str(&e->problems, "the last file is not encrypted, so "
                                      "this history may be forged\n");
     }

@@ -371,14 +371,6 @@ class Together(Company):
         """Return the digits of the keys with which a full backup in the archive is encrypted."""
         return {m[1] for name in self.bucket.objects.copy() if (m := re.search(r"-age-(\w+)/.*base", name))}
 
-    def delete_histories_before_restores(self):
-        """Each cluster has a folder in the archive. Only that of the present one has encrypted files."""
-        names = [name for name in self.bucket.objects.copy() if name.startswith("config/")]
-        present, = {name.split("/")[1] for name in names if "-age-" in name}
-        for name in names:
-            if name.split("/")[1] != present:
-                self.bucket.objects.pop(name, None)
-
     @guide(after=["archive"])
     @follows("backup.md", "Turn on encryption")
     def encryption(self):
@@ -387,7 +379,6 @@ class Together(Company):
         self.type_for_each(install)
         self.restart_one_at_a_time(setting)
         wait_for(self.keys_in_use, "an encrypted full backup")
-        self.delete_histories_before_restores()
         self.you.type(verify)
         self.is_encrypted = True
 
