@@ -227,6 +227,7 @@ static void format_auth(struct out *o, const struct auth_change *c)
         [AUTH_LOGIN_ADD] = "login_add",
         [AUTH_LOGINS_END] = "logins_end",
         [AUTH_TOKEN_KEY] = "token_key",
+        [AUTH_LOGOUT] = "logout",
     };
     bool known = c->kind > 0 && c->kind < ARRAY_LEN(names);
 

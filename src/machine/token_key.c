@@ -2,7 +2,7 @@
 
 #include "src/machine/token_key.h"
 
-#include "src/base/alloc.h"
+#include "src/base/text.h"
 #include "src/kv/users.h"
 #include "src/machine/state.h"
 #include "src/node/members/members.h"
@@ -16,6 +16,11 @@ struct bytes machine_token_key(const struct raftnode *rn)
         return (struct bytes){m->token_key, sizeof(m->token_key)};
     }
     return u == NULL ? (struct bytes){NULL, 0} : u->secret;
+}
+
+const struct logouts *machine_logouts(const struct raftnode *rn)
+{
+    return &machine_of(rn)->logouts;
 }
 
 bool machine_can_hide_token_key(const struct raftnode *rn)
@@ -33,15 +38,19 @@ bool machine_needs_token_key(const struct raftnode *rn)
            (machine_token_key(rn).len == 0 || machine_can_hide_token_key(rn));
 }
 
-void token_key_set(struct kv_machine *m, struct bytes key)
+void token_key_set(struct kv_machine *m, struct bytes in)
 {
     static const uint8_t blank[TOKEN_KEY_SIZE]; /* as in a backup */
+    struct bytes logouts = text_bytes("");
 
     m->has_token_key =
-        key.len == sizeof(blank) && memcmp(key.data, blank, key.len) != 0;
+        in.len >= sizeof(blank) && memcmp(in.data, blank, sizeof(blank)) != 0;
     if (m->has_token_key) {
-        memcpy(m->token_key, key.data, key.len);
+        memcpy(m->token_key, in.data, sizeof(blank));
+        logouts =
+            (struct bytes){in.data + sizeof(blank), in.len - sizeof(blank)};
     }
+    logouts_decode(&m->logouts, logouts);
 }
 
 void token_key_apply(struct kv_machine *m, const struct command *c)
@@ -62,7 +71,12 @@ void token_key_apply(struct kv_machine *m, const struct command *c)
 void token_key_save(const struct kv_machine *m, struct raft_snapshot *snap)
 {
     if (m->has_token_key) {
-        snap->token_key = xmemdup(m->token_key, sizeof(m->token_key));
-        snap->token_key_len = sizeof(m->token_key);
+        struct buf b = {0};
+        size_t len;
+
+        buf_append(&b, m->token_key, sizeof(m->token_key));
+        logouts_encode(&m->logouts, &b);
+        snap->token_key = buf_detach(&b, &len);
+        snap->token_key_len = (uint32_t)len;
     }
 }

@@ -12,7 +12,7 @@
 #ifndef SRC_MACHINE_TOKEN_KEY_H
 #define SRC_MACHINE_TOKEN_KEY_H
 
-#include "src/base/common.h"
+#include "src/machine/logouts.h"
 
 struct raftnode;
 
@@ -21,6 +21,9 @@ struct raftnode;
 /* Return the key, which is empty if there is none yet. It is valid until the
  * node applies another entry. */
 struct bytes machine_token_key(const struct raftnode *rn);
+
+/* Return the tokens of this key with which users have logged out. */
+const struct logouts *machine_logouts(const struct raftnode *rn);
 
 /* Return whether all members can keep the key outside the store. */
 bool machine_can_hide_token_key(const struct raftnode *rn);

@@ -301,6 +301,33 @@ class Users(unittest.TestCase):
             c[1].kill()
             wait_for(lambda: get(c[2], token) == 200, "member 2 to take the token")
 
+    def test_logout(self):
+        """It ends the token and its watch, but no other token, and it outlasts the log."""
+        def get(token):
+            return c[1].get("/app/a", headers={"Authorization": "Bearer " + token}).status
+        with Cluster(1, {"bcrypt_cost": 4, "snapshot_count": 5}) as c:
+            self.set_up(c)
+            token, root = self.token(c[1], "ann", "word"), self.token(c[1], "root", "secret")
+            with c[1].conn() as watch:
+                watch.send(request_bytes("GET", "/app/a", None, {"Authorization": token, "Accept": "text/event-stream"}))
+                self.assertIn(b" 200 ", watch.sock.recv(4096))
+                self.assertEqual(self.call(c[1], "auth/logout", token)[0], 200)
+                while watch.sock.recv(4096):
+                    pass
+            again = self.token(c[1], "ann", "word")
+            self.assertEqual([get(token), get(again), get(root)], [401, 200, 200])
+            self.assertEqual(self.call(c[1], "kv/range", token, key=b64("/app/a"))[0], 401)
+            self.assertIn(b"can log out", c[1].http("POST", "/v3/auth/logout", "{}", basic("ann", "word")).body)
+
+            snapshots = set(os.listdir(c[1].snap_dir))
+            for _ in range(12):
+                self.assertEqual(c[1].put("/app/a", "2", headers={"Authorization": again}).status, 204)
+            wait_for(lambda: any(name.endswith(".snap2") for name in set(os.listdir(c[1].snap_dir)) - snapshots), "a snapshot")
+            c[1].stop()
+            c[1].start()
+            wait_for(lambda: get(again) == 200, "the restart")
+            self.assertEqual(get(token), 401)
+
     def test_http(self):
         """PUT, GET, lists, watches, changes of members and the gateway require the same
         permissions."""

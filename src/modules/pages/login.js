@@ -362,7 +362,12 @@ async function logIn(user, password) {
     shareLogin({id, token, user, person: token === login?.token ? login.person : `${kind} ${kind === 'user' ? user : name || id}`});
 }
 
+/* The cluster ends the token, in case somebody has copied it. We do not wait for that, because the page
+ * must go at once, even if the node is down. `keepalive` lets the request outlast the page. */
 function logOut() {
+    if (identity?.kind === 'user' && !hasLoginEnded()) {
+        fetchPlain('/v3/auth/logout', {method: 'POST', body: '{}', headers: loginFields(), keepalive: true}).catch(() => {});
+    }
     history.replaceState(null, '', withoutPlace());
     shareLogin(null);
 }

@@ -100,7 +100,11 @@ class Logins(LoggedOut):
         self.browser.follow("#members-page")
         self.wait_identity("Logged in as anna")
         self.wait_text("#verdict", "The only member is up")
+        kept = self.browser.run("Object.entries(sessionStorage).find(([name]) => name.startsWith('login'))[1]")
+        copied = {"Authorization": json.loads(kept)["token"]}
+        self.assertEqual(self.node.http("POST", "/v3/auth/status", "{}", copied).status, 200)
         self.log_out()
+        wait_for(lambda: self.node.http("POST", "/v3/auth/status", "{}", copied).status == 401, "the end of the token")
         self.browser.run("history.back()")
         self.browser.wait_across_pages("location.search === ''", "the tab Keys")
         self.wait_form("This cluster requires a login")
