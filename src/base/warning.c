@@ -25,6 +25,10 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
     [WARNING_ACCESS_RULES_MISSING] = {
         .code = "access_rules_missing",
     },
+    [WARNING_ACCESS_TOKENS_IGNORED] = {
+        .code = "access_tokens_ignored",
+        .remedy = "give each client a user, and restart this member without --tokens",
+    },
     [WARNING_ALARM_CORRUPT] = {
         .code = "alarm_corrupt",
         .remedy = "replace this member",

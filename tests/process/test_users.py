@@ -2,6 +2,7 @@
 kind of request at the client port."""
 
 import base64
+import hashlib
 import json
 import os
 import shutil
@@ -327,6 +328,16 @@ class Users(unittest.TestCase):
             c[1].start()
             wait_for(lambda: get(again) == 200, "the restart")
             self.assertEqual(get(token), 401)
+
+    def test_token_file_beside_users(self):
+        with Cluster(1, {"bcrypt_cost": 4}) as c:
+            self.set_up(c)
+            c[1].stop()
+            with open(c.dir + "/tokens", "w", encoding="ascii") as f:
+                f.write(hashlib.sha256(b"old").hexdigest() + " read\n")
+            c[1].start(tokens=f.name)
+            wait_for(lambda: "it refuses the tokens of --tokens" in str(c[1].status()["warnings"]), "the warning")
+            self.assertEqual(c[1].get("/app/a", headers={"Authorization": "Bearer old"}).status, 401)
 
     def test_http(self):
         """PUT, GET, lists, watches, changes of members and the gateway require the same

@@ -141,6 +141,9 @@ void rights_put(const struct access *a, const struct kvstore *store,
     if (kvstore_has_users_on(store)) {
         buf_append_str(out, "clients must log in as users:\n");
         put_users(out, u, now_s);
+        if (access_has_tokens(a)) {
+            buf_append_str(out, "the tokens of --tokens are refused\n");
+        }
         return;
     }
     if (access_has_tokens(a)) {

@@ -40,6 +40,7 @@ static const struct {
     {"Settings", WARNING_ACCESS_FILE_INVALID, false},
     {"Settings", WARNING_ACCESS_RULES_DIFFER, false},
     {"Settings", WARNING_ACCESS_RULES_MISSING, false},
+    {"Settings", WARNING_ACCESS_TOKENS_IGNORED, false},
     {"Settings", WARNING_ARCHIVE_NOT_ENCRYPTED, false},
     {"Settings", WARNING_INSECURE, false},
     {"Settings", WARNING_OTHER_CLUSTER, false},
