@@ -12,10 +12,14 @@ from cluster import BINARY, ROOT, make_certificates
 
 prepare = etcd.is_built
 
-# The only difference to etcd: revoking an unknown lease needs a user, because a lease
-# can get a key before its end, and the members then check the user.
-STRICTER = {("a certificate of no user", "LeaseRevoke no lease"):
-            ("allowed", "PermissionDenied: etcdserver: permission denied")}
+# The calls that etcd allows and we refuse, with both answers.
+STRICTER = {
+    # A lease can get a key before its end, and the members then check the user.
+    ("a certificate of no user", "LeaseRevoke no lease"):
+        ("allowed", "PermissionDenied: etcdserver: permission denied"),
+    # We refuse a stranger's transaction before we have read it, because it can be large.
+    ("nobody", "Txn empty"): ("allowed", "InvalidArgument: etcdserver: user name is empty"),
+}
 
 
 def ask(member, *flags, name=None):
