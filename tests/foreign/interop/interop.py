@@ -292,7 +292,10 @@ def check_directory(wal_dir, snap_dir):
     """Check that raftexample-dump and godump print the same. Returns the number of
     lines."""
     ours = []
+    witnessed_commit = 0
     for line in dump(wal_dir):
+        if line["kind"] == "witness":
+            witnessed_commit = line["commit"]
         if line["kind"] in COMMON:
             line.pop("size", None)
             for ours_alone in ("members", "names", "level", "cluster", "always_one"):
@@ -305,6 +308,10 @@ def check_directory(wal_dir, snap_dir):
                         line[name] = raw.decode("utf-8", "replace")
             ours.append(line)
     theirs = godump(wal_dir, snap_dir)
+    # Our file `lock` can have a higher commit index than the log, and etcd does not read it.
+    for line in theirs:
+        if line["kind"] == "hard_state":
+            line["commit"] = max(line["commit"], witnessed_commit)
     # If the first segments were deleted, etcd starts at a marker, while
     # raftexample-dump also prints the entries before it.
     base = [l for l in theirs if l["kind"] == "log"][0]
