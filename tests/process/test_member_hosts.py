@@ -1,27 +1,17 @@
 """With an own CA, the peer port is only for the hosts of members. Each node here has an address
 and a certificate of its own, and we change the members as the manual says."""
 
-import os
 import subprocess
 import unittest
 
 import clock
-from cluster import BINARY, ROOT, Closed, Process, http, tls_context, wait_for
+from certified import give_host
+from cluster import BINARY, Closed, Process, http, wait_for
 from seated import SeatedCluster
 
 prepare = clock.prepare
 
 REFUSED = "it names no member's host"
-
-
-def give_host(c, node, number):
-    """Move a node's peer URL to 127.0.0.1N. Returns the flags that it then needs."""
-    host = "127.0.0.1%d" % number
-    subprocess.run([os.path.join(ROOT, "scripts", "certificates"), c.certs, host], check=True, capture_output=True)
-    files = os.path.join(c.certs, host)
-    node.peer_host, node.peer_context = host, tls_context(files)
-    return {"peer_cert": files + "/node.pem", "peer_key": files + "/node.key",
-            "host": "127.0.0.1", "listen_peers": "%s,127.0.0.1" % host}
 
 
 class Members(unittest.TestCase):

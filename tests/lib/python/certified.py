@@ -16,6 +16,17 @@ NO_CHECK_TIME = 0x200000  # X509_V_FLAG_NO_CHECK_TIME, which Python has no name 
 RELOADED = "reloaded the certificate of the peer port"
 
 
+def give_host(c, node, number):
+    """Move a node's peer URL to 127.0.0.1N. Returns the flags that it then needs, with a
+    certificate for that host. The cluster must have `certs`."""
+    host = "127.0.0.1%d" % number
+    subprocess.run([os.path.join(ROOT, "scripts", "certificates"), c.certs, host], check=True, capture_output=True)
+    files = os.path.join(c.certs, host)
+    node.peer_host, node.peer_context = host, tls_context(files)
+    return {"peer_cert": files + "/node.pem", "peer_key": files + "/node.key",
+            "host": "127.0.0.1", "listen_peers": "%s,127.0.0.1" % host}
+
+
 class CertifiedCluster(SeatedCluster):
     """Three nodes that are not started yet. Each has its own copy of its TLS files, as if it
     ran on its own machine."""
