@@ -12,6 +12,7 @@
 #include "src/backup/restore.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
+#include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/common/source.h"
@@ -153,8 +154,11 @@ static void describe(const struct source *s, struct buf *out)
 static void put_removed(struct bytes removed, struct buf *out)
 {
     if (removed.len > 0) {
-        buf_append_str(out, "\nthese logins and rights were removed later, and "
-                            "are left out; --old-logins would restore them:");
+        buf_append_str(
+            out,
+            "\nthese logins and rights were removed later, and "
+            "are left out; --old-logins would restore them" SEE_CHECK_RECOVERIES
+            ":");
         buf_append(out, removed.data, removed.len);
     }
 }
