@@ -371,6 +371,17 @@ class Nodes(Case):
             beside_init = "%s 2>said & await grep run-init said; raftexample init >/dev/null; wait $!" % wait
             self.refused("run-init", wait, setup, mended=beside_init)
 
+    def test_machine_that_the_others_do_not_list_yet(self):
+        """With certificates of an own CA, it used to join as a copy. It now waits, and says why."""
+        setup = """
+            export RAFTEXAMPLE_IF_EMPTY=found
+            for n in 1 2; do %s/scripts/certificates certs 10.0.0.$n; done
+            start() { tls=certs/10.0.0.$1; raftexample --members $2 --name 10.0.0.$1 --host 127.0.0.1 --port ${1}2380 --data-dir $1 \\
+                --peer-cert $tls/node.pem --peer-key $tls/node.key --peer-ca $tls/ca.pem 2>$1.log & }
+            start 1 https://10.0.0.1:12379; await_node""" % self.tree
+        self.refused("check-certificates", "start 2 https://10.0.0.1:12379,https://10.0.0.2:12379\n"
+                     "await grep -e 'ready to serve' -e '#check-certificates)' 2.log; ! grep CHANGELOG 2.log", setup)
+
     def test_address_without_a_scheme(self):
         setup = self.settings("HOST=0.0.0.0", "INSECURE=true", "MEMBERS=http://127.0.0.1:12379", "IF_EMPTY=found") + self.START + "await_node"
         self.refused("give-a-url", "raftexample put 10.0.0.1:12380 /a 1", setup, "raftexample put http://10.0.0.1:12380 /a 1")
