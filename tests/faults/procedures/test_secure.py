@@ -90,13 +90,12 @@ class Secure(Guide):
         for step in (new_ca, renew, drop_old_ca):
             self.you.type(step)
             self.type_for_each(install)
-            if step is drop_old_ca:
-                self.type_for_each(install_list)
             time.sleep(10)  # as the page says
             for computer in self.three:
                 self.wait_until_in_use(computer)
             self.you.type("raftexample status\nraftexample put /a 1")
         self.you.type("raftexample get /greeting --cert old/client.pem --key old/client.key", status=1)
+        self.type_for_each(install_list)
         self.restart_one_at_a_time()
         self.assert_has_greeting()
 

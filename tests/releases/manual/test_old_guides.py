@@ -40,12 +40,6 @@ NEED_PEER_NAMES = {"test_standby", "test_grow_and_shrink", "test_remove_a_standb
 PEER_CA = "RAFTEXAMPLE_PEER_CA=/etc/raftexample/ca.pem\n"
 PEER_NAMES = "RAFTEXAMPLE_PEER_NAMES=10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4,10.0.0.5\n"
 
-# The nodes now trust a replaced CA until they have loaded the new list of revoked certificates. The old
-# test tries the old CA right after it has installed that list, so we let it wait for the refusal.
-WITH_OLD_CA = "raftexample get /greeting --cert old/client.pem --key old/client.key"
-REFUSAL_AT_ONCE = '"%s", status=1' % WITH_OLD_CA
-REFUSAL_SOON = '"while %s; do sleep 0.5; done"' % WITH_OLD_CA
-
 # These tests type a command that no variable mends. They must fail there, and name this step.
 REFUSED = {
     "test_backups_and_the_archive": "log-in",
@@ -70,7 +64,6 @@ class Guides(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.tree = old_manual.unpack(cls)
-        replace(cls.tree + "/tests/faults/procedures/test_secure.py", REFUSAL_AT_ONCE, REFUSAL_SOON)
         cls.tree_with_names = old_manual.unpack(cls)
         replace(cls.tree_with_names + "/docs/run.md", PEER_CA, PEER_CA + PEER_NAMES)
 
