@@ -3,8 +3,11 @@ for others, regardless of their protocol. Connections with a request stay open."
 
 import unittest
 
+import clock
 from cluster import Cluster, Conn, free_port, http, request_bytes, wait_for
 from serving import FD_LIMIT, limit_descriptors
+
+prepare = clock.prepare
 
 # With FD_LIMIT descriptors, a node accepts 8 clients, and 16 connections at its other
 # ports.
@@ -25,8 +28,8 @@ def connect(port, tls, kind):
 
 
 class IdleConnections(unittest.TestCase):
-    def cluster(self, n, **options):
-        c = Cluster(n, start=False, **options)
+    def cluster(self, n, make=Cluster, **options):
+        c = make(n, start=False, **options)
         self.addCleanup(c.__exit__, None, None, None)
         limit_descriptors(c[1], FD_LIMIT)
         c.start()
@@ -61,6 +64,17 @@ class IdleConnections(unittest.TestCase):
         self.assertEqual(c[1].get("/health").status, 200)
         for conn in conns:
             conn.close()
+
+    def test_handshake_deadline_keeps_the_order(self):
+        """The time for a TLS handshake ends after 10 s. That does not count as using the connection."""
+        c = self.cluster(1, clock.TimedCluster, certs="certs")
+        first = self.enterContext(Conn(c[1].peer_port, tls=c.tls))
+        c.pass_time(5, step_ms=1000)
+        for _ in range(N - 1):
+            self.enterContext(Conn(c[1].peer_port, tls=c.tls))
+        c.pass_time(6, step_ms=1000)
+        self.assertEqual(http(c[1].peer_port, "GET", "/health", tls=c.tls).status, 200)
+        self.assertTrue(first.is_closed())
 
     def test_a_watch_is_not_idle(self):
         c = self.cluster(1)
