@@ -38,7 +38,7 @@ class Time(Page):
 
     def changes(self):
         """Return the text of each row in the list of changes, without its time."""
-        return self.browser.run("[...document.querySelectorAll('#changes li')].map((item) => "
+        return self.browser.run("[...document.querySelectorAll('#changed:not([hidden]) #changes li')].map((item) => "
                                 "item.querySelector('.name').textContent + ': ' + item.querySelector('.what').textContent)")
 
     def wait_changes(self, *texts):

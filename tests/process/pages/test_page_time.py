@@ -24,6 +24,24 @@ STOP_THE_AXIS = """{
         ? (times ??= realFetch(url, options)).then((answer) => answer.clone()) : realFetch(url, options));
 }"""
 
+# Requests that contain a text wait from hold(text) until release(text). `held` has the texts for
+# which a request is waiting.
+HOLD = """{
+    const [realFetch, gates, openers] = [fetch, new Map(), new Map()];
+    window.held = new Set();
+    window.hold = (text) => { gates.set(text, new Promise((done) => { openers.set(text, done); })); };
+    window.release = (text) => { openers.get(text)?.(); gates.delete(text); held.delete(text); };
+    window.fetch = async (url, options) => {
+        for (const [text, gate] of gates) {
+            if (`${url} ${options?.body}`.includes(text)) {
+                held.add(text);
+                await gate;
+            }
+        }
+        return realFetch(url, options);
+    };
+}"""
+
 
 def link_time(second):
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
@@ -36,9 +54,10 @@ class Stretch(Page):
         self.browser.run("document.querySelector('#go').dispatchEvent(new Event('change'))")
 
     def changes(self):
-        """Return the name, the author and the difference of each row in the list."""
+        """Return the name, the author and the difference of each row in the list. A hidden list
+        keeps its old rows, so we leave those out."""
         return self.browser.run(
-            "[...document.querySelectorAll('#changes li')].map((item) => ['.name', '.by', '.what'].map("
+            "[...document.querySelectorAll('#changed:not([hidden]) #changes li')].map((item) => ['.name', '.by', '.what'].map("
             "(part) => item.querySelector(part)?.textContent.replaceAll('\\u00a0', ' ')).join('|'))")
 
     def wait_changes(self, *rows):
@@ -105,6 +124,34 @@ class Stretch(Page):
         self.browser.run("document.querySelector('#changes li:last-child button').click()")
         self.wait_text("#difference .plus .text", "2")
         self.assertEqual(self.text("#difference .minus .text"), "1")
+
+    def test_click_while_a_place_opens(self):
+        """The click wins, whether the page gets the key's value before the place or after it."""
+        self.node.put("/a", "old a")
+        self.node.put("/b", "old b")
+        begin = self.next_second()
+        self.node.put("/a", "new a")
+        self.node.put("/b", "new b")
+        self.next_second()
+        self.browser.before_page(HOLD)
+        self.open()
+        self.wait_rows("/a", "/b")
+        for waits_for_value in (True, False):
+            self.browser.run("hold('/times'); location.hash = 'key=/a&at=%s'" % link_time(begin))
+            wait_for(lambda: self.browser.run("held.has('/times')"), "the page to ask for the clock")
+            if waits_for_value:
+                self.choose("/b")
+                self.wait_value("new b")
+            else:
+                self.browser.run("hold(btoa('/b'))")
+                self.choose("/b")
+            self.browser.run("release('/times')")
+            self.wait_text("#heading", "What has changed since")
+            self.browser.run("release(btoa('/b'))")
+            self.wait_text("#difference:not([hidden]) .minus .text", "old")
+            self.assertEqual(self.text("#title"), "/b")
+            self.browser.run("location.hash = ''")
+            self.wait_text("#title", "Latest changes")
 
     def reopen(self):
         """Open the address of the page in another tab, as the receiver of a link does."""
