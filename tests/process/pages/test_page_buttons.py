@@ -72,7 +72,7 @@ def offered_actions():
 
 class Sources(unittest.TestCase):
     def test_every_write_comes_from_an_offered_plan(self):
-        """Otherwise test_every_button would not notice a new button."""
+        """Otherwise EveryButton would not notice a new button."""
         writes = r"request_put|request_delete|kv/put|deleterange|large-txn|X-Undo|'PUT'|'DELETE', |http\('POST'"
         self.assertEqual(list(count_in_scripts(writes)), ["writes.js"])
         self.assertEqual(list(count_in_scripts(r"\b(writeKeys|deleteKeys|undoInParts|requestUndo)\b")), ["writes.js"])
@@ -267,6 +267,8 @@ class Pressing(Page):
 
 
 class EveryButton(Pressing):
+    """Each test presses all buttons in one manner."""
+
     def lure(self):
         """Move the button that has appeared, if there is one, under the pointer. Some layout
         will put it there."""
@@ -333,23 +335,50 @@ class EveryButton(Pressing):
         self.wait_settled()
         self.expect({**button.keys, "a": "theirs"}, 2, "^(%s|Somebody has changed this key again)" % button.done)
 
-    @on_both_clusters
-    def test_every_button(self):
-        checks = [(self.check_clicks_before_the_answer,), (self.check_double_click, 0.15), (self.check_double_click, 0.9),
-                  (self.check_double_click, 3, 2), (self.check_enter, 0.3, False), (self.check_enter, 2, True),
-                  (self.check_foreign_write_first,), (self.check_foreign_write_between,)]
+    def check_every_button(self, check, **arguments):
         self.start()
         for way in [name for name in dir(self) if name.startswith("to_")]:
-            for check, *arguments in checks:
-                try:
-                    self.new_folder()
-                    button = getattr(self, way)()
-                    self.before = self.revision()
-                    check(button, *arguments)
-                except AssertionError as error:
-                    error.add_note("%s, %s%s: the page says %r" % (way, check.__name__, arguments, self.text("#message")))
-                    raise
+            try:
+                self.new_folder()
+                button = getattr(self, way)()
+                self.before = self.revision()
+                check(button, **arguments)
+            except AssertionError as error:
+                error.add_note("%s: the page says %r" % (way, self.text("#message")))
+                raise
         self.assertEqual(self.pressed, {*offered_actions(), "confirm"})
+
+    @on_both_clusters
+    def test_clicks_before_the_answer(self):
+        self.check_every_button(self.check_clicks_before_the_answer)
+
+    @on_both_clusters
+    def test_quick_double_click(self):
+        self.check_every_button(self.check_double_click, after=0.15)
+
+    @on_both_clusters
+    def test_slow_double_click(self):
+        self.check_every_button(self.check_double_click, after=0.9)
+
+    @on_both_clusters
+    def test_double_click_by_the_system(self):
+        self.check_every_button(self.check_double_click, after=3, count=2)
+
+    @on_both_clusters
+    def test_enter_twice(self):
+        self.check_every_button(self.check_enter, after=0.3, is_held=False)
+
+    @on_both_clusters
+    def test_enter_held_down(self):
+        self.check_every_button(self.check_enter, after=2, is_held=True)
+
+    @on_both_clusters
+    def test_foreign_write_first(self):
+        self.check_every_button(self.check_foreign_write_first)
+
+    @on_both_clusters
+    def test_foreign_write_between(self):
+        self.check_every_button(self.check_foreign_write_between)
 
 
 class WhatIsWritten(Pressing):
