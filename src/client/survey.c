@@ -232,8 +232,7 @@ static void read_listed(struct bytes items, struct survey *s)
     }
 }
 
-const struct survey_node *survey_find_listed(const struct survey *s,
-                                             const char *url)
+static struct survey_node *find_listed(const struct survey *s, const char *url)
 {
     for (size_t i = 0; i < s->n_listed; i++) {
         if (strcmp(s->listed[i].url, url) == 0) {
@@ -241,6 +240,36 @@ const struct survey_node *survey_find_listed(const struct survey *s,
         }
     }
     return NULL;
+}
+
+const struct survey_node *survey_find_listed(const struct survey *s,
+                                             const char *url)
+{
+    return find_listed(s, url);
+}
+
+/* A node on its way to a seat can miss a poll of the asked member. The leader
+ * still knows that it is coming, so we list it as waiting for its seat, unless
+ * it has given another reason itself. */
+static void read_arriving(struct bytes items, struct survey *s)
+{
+    struct bytes item;
+
+    while (s->n_listed < MEMBERS_MAX && json_field_take_item(&items, &item)) {
+        char *url = json_field_text(item, "url");
+
+        if (find_listed(s, url) == NULL) {
+            add_listed(s, (struct survey_node){json_field_text(item, "name"),
+                                               xstrdup(url),
+                                               {.reason = xstrdup("")}});
+        }
+        struct survey_wait *wait = &find_listed(s, url)->wait;
+
+        if (wait->reason[0] == '\0') {
+            wait->cause = SURVEY_FOR_SEAT;
+        }
+        xfree(url);
+    }
 }
 
 void survey_add_listed(struct survey *s, const struct survey *other)
@@ -488,6 +517,9 @@ static bool evaluate(struct bytes first, const struct page *page,
     const struct node_status *named = status_of(s, leader);
 
     s->leader = named != NULL && named->leader == leader ? named : NULL;
+    if (s->leader != NULL) {
+        read_arriving(node_status_field(s->leader, "arriving"), s);
+    }
     s->is_changing = has_changed_since_leader(s);
     s->is_complete &= !s->is_changing;
     if (field_of(page, "protection").len > 0) {

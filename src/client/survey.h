@@ -82,7 +82,8 @@ struct survey_member {
 };
 
 /* A node from --members that responds, but is not connected to the node that we
- * asked. The asked node appears in this form, too. All strings are owned. */
+ * asked. The asked node appears in this form, too, and so do the nodes that the
+ * leader expects to arrive. All strings are owned. */
 struct survey_node {
     char *name;
     char *url; /* peer URL */

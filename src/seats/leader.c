@@ -29,6 +29,11 @@
 #define SILENCE_TO_REPLACE 2
 #define SILENCE_TO_REMOVE  60
 
+/* A node on its way to a seat does not answer all the time, for example while
+ * it hands its ports over to its real server. We expect it for this many
+ * election timeouts after its last answer. */
+#define SILENCE_TO_ARRIVE 20
+
 /* Upper limit for the pause before we replace a member that never caught up
  * (see is_pausing). */
 #define PAUSE_MS_MAX 600000
@@ -45,6 +50,8 @@ struct claim {
     uint64_t seen_at;     /* when it first answered */
     uint64_t answered_at; /* when it last answered */
     uint64_t idle_at;     /* when it last said that its node was not running */
+    /* Until this tick, we expect that process to connect as a member. */
+    uint64_t arriving_until;
 
     /* The member id that we have proposed for that process, or 0. We also note
      * the term and the time of the proposal. */
@@ -607,7 +614,46 @@ void seat_leader_saw(struct seat_leader *l, const char *url,
     }
     if (found->state != SEAT_RUNNING) {
         c->idle_at = c->answered_at;
+        c->arriving_until = c->idle_at + ticks_of(l->rn, SILENCE_TO_ARRIVE);
     }
+}
+
+static bool is_arriving(const struct raftnode *rn, const struct claim *c)
+{
+    return members_leading_term(rn) != 0 &&
+           raftnode_now(rn) < c->arriving_until;
+}
+
+/* Stop expecting the nodes that have connected as members. If we lose one of
+ * them from now on, it is down like any other member. */
+static void end_arrivals(struct seat_leader *l)
+{
+    for (size_t i = 0; i < l->n_claims; i++) {
+        struct claim *c = &l->claims[i];
+
+        if (!is_arriving(l->rn, c)) {
+            continue;
+        }
+        uint64_t id = holder_of(l->rn, c->url);
+
+        if (follower_responded_after(l->rn, id, c->idle_at) &&
+            readiness_of(l->rn, id).lacks != MEMBER_LACKS_CONNECTION) {
+            c->arriving_until = 0;
+        }
+    }
+}
+
+size_t seat_leader_arriving(const struct seat_leader *l,
+                            const char *urls[MEMBERS_MAX])
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < l->n_claims; i++) {
+        if (is_arriving(l->rn, &l->claims[i])) {
+            urls[n++] = l->claims[i].url;
+        }
+    }
+    return n;
 }
 
 uint64_t seat_leader_replacements(const struct seat_leader *l, const char *url)
@@ -777,6 +823,7 @@ void seat_leader_tick(struct seat_leader *l)
     struct raftnode *rn = l->rn;
     uint64_t now = raftnode_now(rn);
 
+    end_arrivals(l);
     /* Writes are blocked during a handover of the leadership. We wait one
      * election timeout before we try another, so that writes get through even
      * if every handover fails. */

@@ -18,6 +18,7 @@
 #ifndef SRC_SEATS_LEADER_H
 #define SRC_SEATS_LEADER_H
 
+#include "src/base/bounds.h"
 #include "src/seats/report.h"
 
 struct raftnode;
@@ -60,6 +61,13 @@ const char *seat_leader_take_ready(struct seat_leader *l);
 /* Tell the leader that a GET to `url` has returned the report `found`. */
 void seat_leader_saw(struct seat_leader *l, const char *url,
                      const struct seat_report *found);
+
+/* Find the nodes that are arriving: they have asked us for a member id and have
+ * recently answered at their URLs, but are not connected as members yet. Stores
+ * their URLs, which are valid until the next request, and returns how many
+ * there are. Returns 0 unless we are the leader. */
+size_t seat_leader_arriving(const struct seat_leader *l,
+                            const char *urls[MEMBERS_MAX]);
 
 /* Return how many times we have replaced the member at `url` since our node
  * started. */

@@ -741,6 +741,11 @@ const struct waiting_status *waiting_status(const struct waiting *w)
     return &w->st;
 }
 
+size_t waiting_arriving(const struct waiting *w, const char *urls[MEMBERS_MAX])
+{
+    return w->leader == NULL ? 0 : seat_leader_arriving(w->leader, urls);
+}
+
 uint64_t waiting_replacements(const struct waiting *w, const char *url)
 {
     return w->leader == NULL ? 0 : seat_leader_replacements(w->leader, url);

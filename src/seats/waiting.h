@@ -17,6 +17,7 @@
 #ifndef SRC_SEATS_WAITING_H
 #define SRC_SEATS_WAITING_H
 
+#include "src/base/bounds.h"
 #include "src/base/warning.h"
 #include "src/seats/report.h"
 
@@ -120,6 +121,9 @@ size_t waiting_vacant(const struct waiting *w);
 /* Add a warning for each node in --members that we ignore because it belongs to
  * another cluster. That node may not notice the problem itself. */
 void waiting_add_warnings(const struct waiting *w, struct warning_list *list);
+
+/* Like seat_leader_arriving. Returns 0 if our node is not running. */
+size_t waiting_arriving(const struct waiting *w, const char *urls[MEMBERS_MAX]);
 
 /* Return how many times our node has replaced the member at `url` as leader.
  * Returns 0 if the node is not running. */

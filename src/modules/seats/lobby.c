@@ -18,6 +18,22 @@
 #include "src/server/metric_text.h"
 #include "transport/headers.h"
 
+static void put_arriving(const struct seating *g, struct buf *body)
+{
+    const char *urls[MEMBERS_MAX];
+    size_t n = waiting_arriving(g->waiting, urls);
+
+    buf_append_str(body, ",\"arriving\":[");
+    for (size_t i = 0; i < n; i++) {
+        buf_printf(body, "%s{\"name\":", i == 0 ? "" : ",");
+        (void)json_put_text(body, seat_list_name(&g->list, urls[i]));
+        buf_append_str(body, ",\"url\":");
+        (void)json_put_text(body, urls[i]);
+        buf_append_byte(body, '}');
+    }
+    buf_append_byte(body, ']');
+}
+
 void seating_put_status(void *own, struct buf *body)
 {
     const struct seating *g = own;
@@ -29,6 +45,9 @@ void seating_put_status(void *own, struct buf *body)
     buf_release(&list);
     buf_append_str(body, ",\"seat\":");
     (void)json_put_text(body, g->url);
+    if (g->net != NULL) {
+        put_arriving(g, body);
+    }
     buf_printf(body, ",\"vacant\":%zu,\"cause\":\"%s\",\"waits_for\":",
                waiting_vacant(g->waiting),
                waiting_cause_word(g->status->cause));

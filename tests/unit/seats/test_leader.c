@@ -288,6 +288,57 @@ TEST(test_silent_holder_is_replaced_by_a_new_id)
     assert_int_equal(ask(1, TIMEOUT), 5);
 }
 
+/* Return whether member `at` expects the asker to arrive. */
+static bool expects_asker(uint64_t at)
+{
+    const char *urls[MEMBERS_MAX];
+    size_t n = seat_leader_arriving(leaders[at], urls);
+
+    assert_true(n == 0 || (n == 1 && strcmp(urls[0], asker.url) == 0));
+    return n == 1;
+}
+
+TEST(test_asker_is_arriving_until_it_connects)
+{
+    begin("123");
+    stop(3);
+    new_asker(3, "123");
+    assert_false(expects_asker(1));
+    while (ask_once(1) == 0) {
+        run(1);
+        assert_true(expects_asker(1));
+    }
+    run(10 * TIMEOUT);
+    assert_true(expects_asker(1));
+    sim_move(c, 4, asker.url);
+    start(4, "123");
+    run(2 * TIMEOUT);
+    assert_false(expects_asker(1));
+    stop(4);
+    run(2 * TIMEOUT);
+    assert_false(expects_asker(1));
+}
+
+TEST(test_silent_asker_is_not_arriving_for_ever)
+{
+    begin("123");
+    stop(3);
+    new_asker(3, "123");
+    assert_int_equal(ask(1, 4 * TIMEOUT), 4);
+    run(20 * TIMEOUT);
+    assert_false(expects_asker(1));
+}
+
+/* Its operator has to check the network. */
+TEST(test_asker_that_is_not_reached_is_not_arriving)
+{
+    begin("123");
+    stop(3);
+    new_asker(3, "123");
+    seat_leader_ask(leaders[1], &asker, may_be_guest, &verdict);
+    assert_false(expects_asker(1));
+}
+
 TEST(test_running_holder_keeps_its_seat)
 {
     begin("123");

@@ -36,6 +36,7 @@
 #define ALONE                                                                  \
     ",\"healthy\":false,\"reason\":\"no leader\"" RESTART(NEEDED, GONE, GONE)
 #define SEATED     ",\"seat\":\"http://m1:1\""
+#define ARRIVING   ",\"arriving\":[{\"name\":\"3\",\"url\":\"http://m3:1\"}]"
 #define TWO_VOTERS ",\"warning\":\"two voters\""
 #define WARNS(code)                                                            \
     ",\"warning_details\":[{\"code\":\"" code                                  \
@@ -220,6 +221,33 @@ static const struct row rows[] = {
     {"wiped: it opens its files",
      {MISSES("connection") SEATED THIRD(LEARNER), FOLLOWS},
      .page = LISTED("data"),
+     .severity = VERDICT_WARN,
+     "Member 3 is fetching its data",
+     STOPS,
+     {UP_STAY, UP_STAY, "fetching its data"}},
+    {"wiped: it misses a poll while it asks for an id",
+     {MISSES("connection") SEATED ARRIVING, FOLLOWS},
+     .severity = VERDICT_WARN,
+     "Member 3 is fetching its data",
+     STOPS,
+     {UP_STAY, UP_STAY, "fetching its data"}},
+    {"wiped: it misses a poll between its two ids",
+     {FOLLOWS RESTART(NEEDED, NEEDED, GONE) SEATED TWO TWO_VOTERS ARRIVING
+      ",\"vacant\":1,\"list\":\"http://m1:1,http://m2:1,http://m3:1\"",
+      FOLLOWS TWO},
+     .severity = VERDICT_WARN,
+     "Member 3 is fetching its data",
+     STOPS,
+     {UP_STAY, UP_STAY}},
+    {"wiped: it misses a poll with its new id",
+     {MISSES("connection") SEATED THIRD(LEARNER) ARRIVING, FOLLOWS},
+     .severity = VERDICT_WARN,
+     "Member 3 is fetching its data",
+     STOPS,
+     {UP_STAY, UP_STAY, "fetching its data"}},
+    {"wiped: it runs, but is not connected yet",
+     {MISSES("connection") SEATED THIRD(LEARNER) ARRIVING, FOLLOWS},
+     .page = ",\"listed\":[{\"url\":\"http://m3:1\",\"waits_for\":\"\"}]",
      .severity = VERDICT_WARN,
      "Member 3 is fetching its data",
      STOPS,
