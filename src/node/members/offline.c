@@ -12,6 +12,7 @@
 #include "src/node/members/members.h"
 #include "src/node/state.h"
 #include "src/node/storage/notes.h"
+#include "src/node/storage/positions.h"
 #include "src/os/vfs.h"
 #include "wal/inspect.h"
 #include "wal/salvage.h"
@@ -434,6 +435,9 @@ int offline_write(struct persist *disk, const struct raft_snapshot *snap,
     }
     if (snap != NULL && out.rc == 0) { /* nobody counts on the old log now */
         out.rc = seam.set_note(seam.ctx, NOTE_SET_BACK, 0, &out.em);
+    }
+    if (snap != NULL && out.rc == 0) { /* nor on those of the other members */
+        out.rc = seam.set_note(seam.ctx, POSITIONS_NAME, 0, &out.em);
     }
     if (snap != NULL && out.rc == 0) {
         out.rc = seam.set_note(seam.ctx, NOTE_RECOVERING, 0, &out.em);

@@ -7,10 +7,10 @@
  * their hellos. A hello comes before any message on a connection, so we notice
  * the loss before we vote for such a peer, or count its vote.
  *
- * The peers forget the index when they restart. So a node that has noticed the
- * loss writes the index into the file NOTE_SET_BACK, and does not start again
- * with a shorter log. With --members, src/seats marks the data instead, and
- * gets a new id for the node.
+ * The peers save the index (src/node/storage/positions.h), but they may be down
+ * at our next start. So a node that has noticed the loss writes the index into
+ * the file NOTE_SET_BACK, and does not start again with a shorter log. With
+ * --members, src/seats marks the data instead, and gets a new id for the node.
  *
  * Indexes can only be compared between nodes that share a history. So with
  * --members, we ignore them until the peer is admitted (admission.h). */
@@ -55,6 +55,9 @@ int rollback_init(struct raftnode *rn, const struct raftnode_recovered *found,
     uint64_t reached;
     int rc = raftnode_read_note(rn, NOTE_SET_BACK, &reached, em);
 
+    if (rn->disk.read_positions != NULL) {
+        rn->disk.read_positions(rn->disk.ctx, &rn->members->peers);
+    }
     if (rc < 0 || reached == 0) {
         return rc;
     }
@@ -72,23 +75,55 @@ int rollback_init(struct raftnode *rn, const struct raftnode_recovered *found,
 
 /* --- hellos --- */
 
+/* Rank the claim of `id` to a slot in the table of positions. Voters come
+ * first, then other members, then former members, and last the id 0 of an
+ * unused slot. */
+static int rank_of(const struct raftnode *rn, uint64_t id)
+{
+    if (id == RAFT_NONE) {
+        return 0;
+    }
+    if (!roster_has(&rn->roster, id)) {
+        return 1;
+    }
+    return id_list_contains(&rn->conf_state.voters, id) ? 3 : 2;
+}
+
+/* Return the slot of the member `id`. If it has none, return the first slot of
+ * the lowest rank. */
+static size_t find_slot(const struct raftnode *rn, uint64_t id)
+{
+    const struct hello_peers *p = &rn->members->peers;
+    size_t lowest = 0;
+
+    for (size_t i = 0; i < HELLO_AWAITS_MAX; i++) {
+        if (p->ids[i] == id) {
+            return i;
+        }
+        if (rank_of(rn, p->ids[i]) < rank_of(rn, p->ids[lowest])) {
+            lowest = i;
+        }
+    }
+    return lowest;
+}
+
 /* Remember the commit index that the peer `id` has reported, so that we can
- * send it back in our hellos. If the table is full, we evict a node that does
- * not vote. */
+ * send it back in our hellos. Members of one rank do not evict each other from
+ * a full table, or an idle node would keep saving it. */
 static void remember_kept(struct raftnode *rn, uint64_t id, uint64_t kept)
 {
     struct hello_peers *p = &rn->members->peers;
-    size_t i = 0;
+    size_t i = find_slot(rn, id);
+    bool is_news = p->ids[i] == id ? kept > p->kept[i]
+                                   : rank_of(rn, id) > rank_of(rn, p->ids[i]);
 
-    while (i < HELLO_AWAITS_MAX && p->ids[i] != 0 && p->ids[i] != id) {
-        i++;
+    if (!is_news) {
+        return;
     }
-    for (size_t k = 0; i == HELLO_AWAITS_MAX && k < HELLO_AWAITS_MAX; k++) {
-        i = id_list_contains(&rn->conf_state.voters, p->ids[k]) ? i : k;
-    }
-    if (i < HELLO_AWAITS_MAX) {
-        p->kept[i] = max_u64(p->ids[i] == id ? p->kept[i] : 0, kept);
-        p->ids[i] = id;
+    p->ids[i] = id;
+    p->kept[i] = kept;
+    if (rn->disk.save_positions != NULL) {
+        rn->disk.save_positions(rn->disk.ctx, p);
     }
 }
 

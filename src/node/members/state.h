@@ -363,9 +363,9 @@ void admission_tick(struct raftnode *rn);
 
 /* --- rollback.c --- */
 
-/* Return ERR_INVALID if an earlier run has found that this log lacks entries.
- * With --members, the node starts, but has failed with
- * SITUATION_ENTRIES_LOST. */
+/* Load what we know of our peers' logs. Returns ERR_INVALID if an earlier run
+ * has found that our own log lacks entries. With --members, the node starts,
+ * but has failed with SITUATION_ENTRIES_LOST. */
 MUST_CHECK int rollback_init(struct raftnode *rn,
                              const struct raftnode_recovered *found,
                              struct errmsg *em);

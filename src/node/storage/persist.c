@@ -340,7 +340,13 @@ static bool is_in_place(struct persist *st)
     return !st->is_gone;
 }
 
-/* --- writing the witness --- */
+/* --- writing the witness and the positions --- */
+
+static int write_positions(const struct persist *st,
+                           const struct hello_peers *p, struct errmsg *em)
+{
+    return positions_write(st->snapshotter.fs, st->snapshotter.dir, p, em);
+}
 
 static void write_witness(void *arg)
 {
@@ -348,6 +354,9 @@ static void write_witness(void *arg)
     struct witness_job *job = &st->witness_job;
 
     job->rc = wal_write_witness(st->wal, &job->witness, &job->em);
+    if (job->rc == 0 && job->has_positions) {
+        job->rc = write_positions(st, &job->positions, &job->em);
+    }
 }
 
 /* A failure does not stop the node, because no confirmed write depends on the
@@ -359,12 +368,13 @@ static void finish_witness(void *arg)
 
     job->is_running = false;
     if (job->rc < 0) {
+        st->are_positions_behind |= job->has_positions;
         mark_witness_behind(st);
     }
     if (job->rc < 0 && !st->has_witness_failed) {
         log_warn(st->lg,
-                 "%s: this node may not notice if it loses the end of its log; "
-                 "look for disk errors in dmesg",
+                 "%s: this node may not notice if a member loses the end of "
+                 "its log; look for disk errors in dmesg",
                  job->em.text);
     }
     st->has_witness_failed = job->rc < 0;
@@ -376,9 +386,14 @@ static void maybe_write_witness(struct persist *st)
         !has_passed(st, st->witness_behind_ns, WITNESS_DELAY_NS)) {
         return;
     }
+    st->witness_job = (struct witness_job){
+        .is_running = true,
+        .witness = st->witness,
+        .has_positions = st->are_positions_behind,
+        .positions = st->positions,
+    };
     st->is_witness_behind = false;
-    st->witness_job.is_running = true;
-    st->witness_job.witness = st->witness;
+    st->are_positions_behind = false;
     raftnode_work(&st->witness_worker, false, write_witness, finish_witness,
                   st);
 }
@@ -692,6 +707,22 @@ static int persist_set_note(void *ctx, const char *name, uint64_t value,
     return advise(&st->advisor, SITUATION_STORAGE_ERROR, rc, em);
 }
 
+static void persist_read_positions(void *ctx, struct hello_peers *out)
+{
+    struct persist *st = ctx;
+
+    *out = positions_read(st->snapshotter.fs, st->snapshotter.dir);
+}
+
+static void persist_save_positions(void *ctx, const struct hello_peers *p)
+{
+    struct persist *st = ctx;
+
+    st->positions = *p;
+    st->are_positions_behind = true;
+    mark_witness_behind(st);
+}
+
 struct raftnode_storage persist_seam(struct persist *st)
 {
     return (struct raftnode_storage){
@@ -704,6 +735,8 @@ struct raftnode_storage persist_seam(struct persist *st)
         .open_snapshot = open_snapshot,
         .read_note = persist_read_note,
         .set_note = persist_set_note,
+        .read_positions = persist_read_positions,
+        .save_positions = persist_save_positions,
         .count_space_holders = count_space_holders,
         .volume = &st->volume,
         .syncs = &st->syncs,
@@ -725,6 +758,9 @@ int persist_close(struct persist *st, struct errmsg *em)
     ASSERT(!st->witness_job.is_running);
     if (st->undeleted != NULL) {
         wal_release_end(st->wal, st->undeleted);
+    }
+    if (st->are_positions_behind) { /* if this fails, the older ones stay */
+        (void)write_positions(st, &st->positions, NULL);
     }
     rc = wal_close(st->wal, em);
     snapshotter_release(&st->snapshotter);

@@ -23,7 +23,8 @@
  *
  * A second after a write, we record in the log's witness how far the log is
  * synced and committed (wal/witness.h). One record covers all writes of that
- * second, and no write waits for it.
+ * second, and no write waits for it. The same job saves how far the logs of the
+ * other members have got (positions.h).
  *
  * Three workers do the slow operations, so that the event loop does not wait
  * for the disk. One writes the log, and one its witness. The third saves our

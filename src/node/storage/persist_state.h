@@ -9,6 +9,7 @@
 #include "src/base/pace.h"
 #include "src/node/storage/owner.h"
 #include "src/node/storage/persist.h"
+#include "src/node/storage/positions.h"
 #include "wal/wal.h"
 #include "wal/witness.h"
 
@@ -62,11 +63,14 @@ struct snapshot_job {
     uint64_t took_ns; /* duration of writing the snapshot */
 };
 
-/* A write of the log's witness. While it runs, the witness worker reads
- * `witness`, and sets the results. */
+/* A write of the log's witness, and of the other members' positions if they
+ * have changed. While it runs, the witness worker reads the inputs, and sets
+ * the results. */
 struct witness_job {
     bool is_running;
     struct witness witness;
+    bool has_positions;
+    struct hello_peers positions;
     /* Results. */
     int rc;
     struct errmsg em;
@@ -97,6 +101,8 @@ struct persist {
     bool is_witness_behind;     /* `witness` has yet to be written */
     uint64_t witness_behind_ns; /* since when that is so */
     bool has_witness_failed;    /* we have warned that it cannot be written */
+    struct hello_peers positions;
+    bool are_positions_behind; /* `positions` have yet to be written */
 
     struct raftnode_worker snapshot_worker;
     struct snapshot_job snapshot_job;

@@ -56,6 +56,7 @@
     X(IMAGE_LEADER, "image: the leader remembers")                             \
     X(IMAGE_FOLLOWER, "image: only a follower remembers")                      \
     X(IMAGE_LIMIT, "image: nobody remembers, and writes are lost")             \
+    X(IMAGE_RESTARTED, "image: that follower has restarted")                   \
     X(IMAGE_DISPUTED, "image: their last holder waits with its files")         \
     X(SLEEPER, "sleeper: votes again")                                         \
     X(DAMAGE_2_OF_5, "damage: two of five heal")                               \

@@ -373,6 +373,11 @@ void scene_image(struct world *w)
         process_stop(holder);
     }
     set_back(c);
+    if (kind == FACT_IMAGE_FOLLOWER && chance(w, 70)) {
+        process_stop(lagging);
+        process_start(lagging);
+        count(w, FACT_IMAGE_RESTARTED);
+    }
     heal_cuts(w);
     process_start(c);
     if (kind == FACT_IMAGE_FOLLOWER) {

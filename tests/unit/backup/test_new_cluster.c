@@ -8,6 +8,7 @@
 #include "src/base/endian.h"
 #include "src/base/meter.h"
 #include "src/kv/kvstore.h"
+#include "src/node/storage/positions.h"
 #include "tests/lib/kv_requests.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/lib/test.h"
@@ -86,6 +87,34 @@ TEST(test_restore_continues_the_lineage_of_the_backup)
     assert_memory_equal(&l->epochs[1], &expected, sizeof(expected));
     assert_false(l->has_earlier_writes);
     assert_int_equal(l->n_marks, 0);
+}
+
+/* The other members begin with new logs, which may be shorter. */
+TEST(test_new_cluster_forgets_the_positions_of_the_old_members)
+{
+    const struct hello_peers old = {.ids = {2}, .kept = {500}};
+    struct raftnode_peer self = {1, "http://a:1"};
+    struct sim_vfs *disk = sim_vfs_new();
+    struct new_cluster c = with_one_key();
+    char log[] = "log";
+    char snap[] = "snap";
+    struct options o = {.id = 1,
+                        .cluster = &self,
+                        .n_cluster = 1,
+                        .wal_dir = log,
+                        .snap_dir = snap};
+    struct errmsg em;
+
+    c.fs = sim_vfs_base(disk);
+    c.segment_bytes = 8192;
+    c.index = c.term = c.now_us = 1;
+    assert_int_equal(new_cluster_replace(&c, &o, NULL, &em), 0);
+    assert_int_equal(positions_write(c.fs, snap, &old, &em), 0);
+    c.index = c.term = c.now_us = 2;
+    assert_int_equal(new_cluster_replace(&c, &o, NULL, &em), 0);
+    assert_false(vfs_exists(c.fs, "snap/" POSITIONS_NAME));
+    kvstore_free(c.store);
+    sim_vfs_free(disk);
 }
 
 /* The new cluster skips revisions. That must not look like writes. */

@@ -2,6 +2,7 @@
  * does meanwhile. The disk is in memory, and the tests run the jobs of the
  * worker. */
 
+#include "src/node/storage/positions.h"
 #include "tests/unit/node/storage.h"
 #include "wal/witness.h"
 
@@ -443,5 +444,57 @@ TEST(test_witness_follows_a_write)
     (void)seam.is_in_place(seam.ctx);
     assert_true(worker.done == NULL);
     close_storage(st, &found);
+    sim_vfs_free(disk);
+}
+
+/* The positions go to the same worker, so the log never waits for them. */
+TEST(test_positions_are_saved_beside_the_log)
+{
+    struct sim_vfs *disk = sim_vfs_new();
+    struct held_worker worker = {0};
+    struct persist_options o = {.fs = sim_vfs_base(disk),
+                                .wal_dir = "wal",
+                                .snap_dir = "snap",
+                                .witness_worker = {&worker, hold_job}};
+    struct hello_peers p = {.ids = {2}, .kept = {500}};
+    struct raftnode_recovered found;
+    struct persist *st;
+
+    assert_int_equal(persist_open(&o, &st, &found, NULL), 0);
+    struct raftnode_storage seam = persist_seam(st);
+
+    seam.save_positions(seam.ctx, &p);
+    (void)seam.is_in_place(seam.ctx); /* a tick */
+    assert_false(vfs_exists(o.fs, "snap/" POSITIONS_NAME));
+
+    /* We repeat the write after a failure, and are then silent. */
+    sim_vfs_fail(disk, (struct sim_fault){.ops = SIM_CALL_WRITE, .rc = -EIO});
+    run_held(&worker);
+    done_held(&worker);
+    assert_int_equal(positions_read(o.fs, "snap").kept[0], 0);
+    (void)seam.is_in_place(seam.ctx);
+    run_held(&worker);
+    done_held(&worker);
+    assert_int_equal(positions_read(o.fs, "snap").kept[0], 500);
+    assert_int_equal(sim_vfs_unsynced(disk, NULL), 0);
+    (void)seam.is_in_place(seam.ctx);
+    assert_true(worker.done == NULL);
+    close_storage(st, &found);
+    sim_vfs_free(disk);
+}
+
+TEST(test_positions_of_release_9_are_read)
+{
+    static const uint8_t file[260] = {[7] = 2,  [14] = 0x01, 0xf4,
+                                      [23] = 3, [31] = 7,    [256] = 0x35,
+                                      0xc6,     0x31,        0x3e};
+    struct hello_peers expected = {.ids = {2, 3}, .kept = {500, 7}};
+    struct sim_vfs *disk = sim_vfs_new();
+
+    assert_int_equal(vfs_make_dirs(sim_vfs_base(disk), "snap", NULL), 0);
+    sim_vfs_put(disk, "snap/positions", (struct bytes){file, sizeof(file)});
+    struct hello_peers found = positions_read(sim_vfs_base(disk), "snap");
+
+    assert_memory_equal(&found, &expected, sizeof(expected));
     sim_vfs_free(disk);
 }

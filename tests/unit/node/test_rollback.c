@@ -3,16 +3,17 @@
 
 #include "src/base/alloc.h"
 #include "src/node/members/state.h"
+#include "src/node/storage/positions.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/test.h"
 
 /* The disk that member 3 had before restart_3 set it back. */
 static struct sim_vfs *newest;
 
-/* Let members 1 and 3 confirm a write that member 2 lacks. Then stop member 1,
- * and start member 3, with the disk that it had before if `sets_back` is set.
- * Member 2 has seen member 3 commit the write. */
-static struct sim_cluster *restart_3(uint64_t list, bool sets_back)
+/* Let members 1 and 3 confirm a write that member 2 lacks, and stop them.
+ * Member 2 has just seen member 3 commit the write. With `sets_back`, member 3
+ * gets the disk that it had before. */
+static struct sim_cluster *stop_1_and_3(uint64_t list, bool sets_back)
 {
     struct sim_cluster *c = CLUSTER(.n = 3, .level = 3, .seats[3].list = list);
     struct sim_vfs *image;
@@ -36,9 +37,21 @@ static struct sim_cluster *restart_3(uint64_t list, bool sets_back)
     if (sets_back) {
         c->nodes[3].disk = image;
     }
+    return c;
+}
+
+static void start_3(struct sim_cluster *c)
+{
     sim_start_now(c, 3, false);
     c->nodes[3].last_error[0] = '\0';
     sim_run(c, 6 * SIM_ELECTION_TICKS);
+}
+
+static struct sim_cluster *restart_3(uint64_t list, bool sets_back)
+{
+    struct sim_cluster *c = stop_1_and_3(list, sets_back);
+
+    start_3(c);
     return c;
 }
 
@@ -74,6 +87,51 @@ TEST(test_node_with_a_fixed_id_stops_and_stays_stopped)
     sim_crash(c, 3, SIM_CRASH_DROP);
     expect_no_start(c);
     expect_no_start(c);
+}
+
+/* Start members 2 and 3, and expect that they elect nobody. */
+static void expect_2_remembers(struct sim_cluster *c)
+{
+    sim_start_now(c, 2, false);
+    start_3(c);
+    assert_int_equal(raftnode_leader(c->nodes[2].node), RAFT_NONE);
+    assert_int_equal(raftnode_get_failure(c->nodes[3].node),
+                     SITUATION_SET_BACK);
+}
+
+TEST(test_peer_remembers_after_a_restart)
+{
+    struct sim_cluster *c = stop_1_and_3(0, true);
+
+    sim_stop(c, 2);
+    expect_2_remembers(c);
+}
+
+TEST(test_peer_remembers_after_a_power_failure)
+{
+    struct sim_cluster *c = stop_1_and_3(0, true);
+
+    sim_run(c, 2 * SIM_ELECTION_TICKS);
+    sim_crash(c, 2, SIM_CRASH_DROP);
+    expect_2_remembers(c);
+}
+
+TEST(test_damaged_positions_stop_nobody)
+{
+    struct sim_cluster *c = stop_1_and_3(0, false);
+    struct bytes file;
+
+    sim_stop(c, 2);
+    uint8_t *data =
+        sim_vfs_get(c->nodes[2].disk, "snap/" POSITIONS_NAME, &file.len);
+
+    data[8] = data[24] = 1; /* both positions are now far too high */
+    file.data = data;
+    sim_vfs_put(c->nodes[2].disk, "snap/" POSITIONS_NAME, file);
+    xfree(data);
+    sim_start_now(c, 2, false);
+    start_3(c);
+    sim_expect(c, 3, "/a", "1");
 }
 
 /* With --wal-dir, the log can come back while the note stays. */
