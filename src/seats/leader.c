@@ -17,6 +17,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/upgrade_step.h"
+#include "src/machine/epochs.h"
 #include "src/node/follower.h"
 #include "src/node/members/members.h"
 #include "src/node/propose.h"
@@ -512,6 +513,22 @@ static bool is_of_member(const struct seat_leader *l, const char *url)
            (i < l->n_claims && l->claims[i].is_vacated);
 }
 
+/* Return whether we may be the trial of a backup: a single node whose data was
+ * restored, and has not been recovered since. If the trial runs on a machine of
+ * a real cluster, the empty nodes of that cluster ask us for ids. They must not
+ * take over our data unless the operator says that they belong to us. */
+static bool may_be_trial(const struct raftnode *rn)
+{
+    const struct lineage *lineage = machine_lineage(rn);
+    size_t n = lineage->n_epochs;
+
+    while (n > 0 && lineage->epochs[n - 1].kind == EPOCH_LEADER) {
+        n--;
+    }
+    return roster_size(raftnode_roster(rn)) == 1 && n > 0 &&
+           lineage->epochs[n - 1].kind == EPOCH_RESTORE;
+}
+
 /* Return the reason why the asker may not join, or NULL if it may. */
 static const char *refusal_of(const struct seat_leader *l,
                               const struct seat_report *asker,
@@ -534,6 +551,11 @@ static const char *refusal_of(const struct seat_leader *l,
         return "this node is not listed, and may not add a member: add it to "
                "the leader's --members, or run raftexample member "
                "add" SEE_REMOVE_OLD_SETTINGS;
+    }
+    if (!is_listed && may_be_trial(rn) && !is_of_member(l, asker->url)) {
+        return "it is a restored single node that does not list this one, so "
+               "it may be a trial. To keep its data, restart it with the "
+               "--members of this node. Otherwise stop it";
     }
     if (!is_listed && is_new && !lists_most_voters(rn, asker)) {
         return "this node is not listed, and lists too few voters";

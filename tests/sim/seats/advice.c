@@ -172,11 +172,18 @@ static bool is_step(struct world *w, const char *way, const char *verb)
     return strncmp(must_be_after(w, way, " ("), verb, strlen(verb)) == 0;
 }
 
-/* Follow a message, and return the loss that it announces. */
-static struct announced follow(struct world *w, const char *message)
+/* Follow the message of `c`, and return the loss that it announces. */
+static struct announced follow(struct computer *c, const char *message)
 {
+    struct world *w = c->world;
     const char *first = after(message, ". Keep ");
 
+    if (after(message, "restart it with the --members") != NULL) {
+        count(w, FACT_ADVICE_LIST);
+        run_with(w, read_names(w, must_be_after(w, message, "asking ")),
+                 c->flags.seats, c->flags.owner);
+        return (struct announced){0};
+    }
     if (after(message, "delete them for an empty cluster") != NULL) {
         count(w, FACT_ADVICE_DELETE);
         restart_empty(w, read_names(w, message));
@@ -214,6 +221,7 @@ static unsigned find_advising(struct world *w, unsigned machines)
     for_each_of (c, w, machines) {
         if (after(message_of(c), ". Keep ") != NULL ||
             after(message_of(c), "run on ") != NULL ||
+            after(message_of(c), "restart it with the --members") != NULL ||
             after(message_of(c), "delete them for an empty cluster") != NULL) {
             advising |= SEAT(c->number);
         }
@@ -295,7 +303,7 @@ unsigned follow_advice(struct world *w, unsigned machines)
             fail(w, "advice", "it does not lead to a cluster");
         }
         trace(w, c, "** the operator reads: %s", message);
-        add_loss(&total, follow(w, message));
+        add_loss(&total, follow(c, message));
         xfree(message);
     }
     check_total(w, machines, &before, total, n_earlier);

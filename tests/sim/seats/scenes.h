@@ -225,6 +225,7 @@ unsigned follow_advice(struct world *w, unsigned machines);
     X(chaos)                                                                   \
     X(strangers)                                                               \
     X(trial)                                                                   \
+    X(lone_trial)                                                              \
     X(waiting)                                                                 \
     X(resized)                                                                 \
     X(package)                                                                 \

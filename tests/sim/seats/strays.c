@@ -168,6 +168,27 @@ void scene_trial(struct world *w)
     EXPECT(w, (follow_advice(w, FIRST(4)) > 0) == needs_person);
 }
 
+/* A trial runs on a machine of a cluster whose other volumes are missing. The
+ * empty nodes join it only once it has their list. */
+void scene_lone_trial(struct world *w)
+{
+    unsigned all = found_production(w, FIRST(3));
+    struct computer *trial = pick(w, all);
+    unsigned own = SEAT(trial->number);
+    unsigned rest = without(all, trial);
+
+    (void)take_backup(w, all);
+    wipe_all(w, all);
+    (void)restore_backup(trial, w->backup);
+    run_with(w, own, own, OWNER_TRIAL);
+    start_all(w, rest);
+    KEEP(w, are_closed(w, rest), 20000);
+    maybe_restart(w, all);
+    KEEP(w, are_closed(w, rest), 10000);
+    EXPECT(w, follow_advice(w, all) == 1);
+    count(w, FACT_LONE_TRIAL);
+}
+
 /* A trial with writes waits beside a cluster that has had none since the
  * backup. Whatever then happens to the cluster, the trial must not serve. */
 void scene_waiting(struct world *w)

@@ -5,6 +5,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/kv/kvstore.h"
+#include "src/machine/epochs.h"
 #include "src/machine/machine.h"
 #include "src/node/members/state.h"
 #include "src/node/propose.h"
@@ -535,6 +536,41 @@ TEST(test_who_may_ask)
     expect_refusal(1, "--cluster-name");
     asker.cluster_name = 0;
     assert_int_equal(ask(1, TIMEOUT), 4);
+}
+
+static void begin_epoch(enum epoch_kind kind)
+{
+    struct lineage *l = (struct lineage *)machine_lineage(node(1));
+
+    lineage_begin(l, (struct epoch){.id = 1 + l->n_epochs, .kind = kind}, true);
+}
+
+TEST(test_restored_single_node_takes_only_listed_nodes)
+{
+    begin("1");
+    begin_epoch(EPOCH_RESTORE);
+    begin_epoch(EPOCH_LEADER);
+    new_asker(2, "123");
+    expect_refusal(1, "may be a trial");
+    (void)seat_list_add(&lists[1], asker.url, "");
+    assert_int_equal(ask(1, 4 * TIMEOUT), 2);
+}
+
+TEST(test_recovered_single_node_takes_guests)
+{
+    begin("1");
+    begin_epoch(EPOCH_RESTORE);
+    begin_epoch(EPOCH_RECOVERY);
+    new_asker(2, "123");
+    assert_int_equal(ask(1, 4 * TIMEOUT), 2);
+}
+
+TEST(test_restored_cluster_takes_guests)
+{
+    begin("123");
+    begin_epoch(EPOCH_RESTORE);
+    new_asker(4, "12345");
+    assert_int_equal(ask(1, 4 * TIMEOUT), 4);
 }
 
 /* The URL of a member counts as listed, so `member add` lets a node in. */
