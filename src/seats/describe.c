@@ -4,6 +4,7 @@
 
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
+#include "src/base/bounds.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/epochs.h"
 #include "src/machine/machine.h"
@@ -146,6 +147,21 @@ void describe_files(struct waiting *w)
     r->is_loaded = true;
     lineage_copy(&r->lineage, &s.lineage);
     offline_state_release(&s);
+}
+
+void describe_losers(struct waiting *w)
+{
+    struct seat_report *r = w->self;
+
+    seat_list_release(&r->losers);
+    if (!report_has_history(r)) {
+        return;
+    }
+    for_each_contact (c, &w->all) {
+        if (r->losers.n < MEMBERS_MAX && sides_is_loser(&w->all, c, r)) {
+            (void)seat_list_add(&r->losers, c->url, c->name);
+        }
+    }
 }
 
 void describe_nothing(struct waiting *w)

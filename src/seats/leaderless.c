@@ -147,10 +147,11 @@ static void advise_recovery(struct waiting *w, const struct census *s)
                    "If they are lost",
                    s->n_voters - s->n_with_data - s->n_silent, s->n_voters);
     }
-    buf_printf(&text, ", run on %s: ", survivor->name);
-    in_place_put_command(&survivor->r, &text);
-    if (survivor != s->best) {
-        buf_append_str(&text, " --choose");
+    buf_append_str(&text, ", ");
+    if (!conflict_put_referral(&w->all, survivor, &text)) {
+        buf_printf(&text, "run on %s: ", survivor->name);
+        in_place_put_command(&survivor->r, &text);
+        buf_append_str(&text, survivor != s->best ? " --choose" : "");
     }
     waiting_say(w, CAUSE_RECOVER, "%s", buf_cstr(&text));
     buf_release(&text);

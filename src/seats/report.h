@@ -78,6 +78,9 @@ struct seat_report {
     /* Raft found that this node's log conflicts with a leader's. The files must
      * be kept. */
     bool is_disputed;
+    /* The nodes whose writes a recovery of the sender would give up. Only the
+     * sender may know of them, for example if they have lost their disks. */
+    struct seat_list losers;
     /* The new member id, in a leader's response to a POST. It is also in
      * `members`. */
     uint64_t granted;

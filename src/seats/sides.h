@@ -59,8 +59,12 @@ const struct contact *sides_find_obstacle(const struct contacts *all,
  * there is none. */
 const struct contact *sides_find_winner(const struct contacts *all);
 
-/* Find a rival of `r` that might lose writes if it had to join the cluster of
- * `r`. Returns NULL if there is none. */
+/* Return whether `c` is a rival of `r` that might lose writes if it had to join
+ * the cluster of `r`. */
+bool sides_is_loser(const struct contacts *all, const struct contact *c,
+                    const struct seat_report *r);
+
+/* Find the first such node. Returns NULL if there is none. */
 const struct contact *sides_find_loser(const struct contacts *all,
                                        const struct seat_report *r);
 

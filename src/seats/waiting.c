@@ -773,6 +773,7 @@ void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
 void waiting_get(struct waiting *w, struct buf *out)
 {
     describe_node(w);
+    describe_losers(w);
     seat_report_encode(w->self, out);
 }
 

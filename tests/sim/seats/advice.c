@@ -12,6 +12,8 @@
 #define WATCH_MS   15000
 #define DESPAIR_MS 90000
 
+#define REFERRAL "follow the advice of "
+
 /* --- reading --- */
 
 /* Return the machines in a text such as "db1, db2". Other words end it. */
@@ -89,6 +91,11 @@ static struct announced read_losses(struct world *w, const char *way)
     return advice_read_losses(w, must_be_after(w, way, ", and give up "));
 }
 
+static const char *message_of(const struct computer *c)
+{
+    return c->waiting == NULL ? "" : waiting_status(c->waiting)->reason;
+}
+
 /* --- acting --- */
 
 /* `text` is like "db1: raftexample recover DIR --in-place --choose". */
@@ -138,6 +145,8 @@ static void restart_empty(struct world *w, unsigned machines)
     start_all(w, machines);
 }
 
+static struct announced follow_referral(struct world *w, const char *text);
+
 /* Follow a text such as "the data of db1, and give up 3 writes on db2 (STEP)".
  * Returns the loss that it announces. */
 static struct announced follow_way(struct world *w, const char *way)
@@ -148,6 +157,9 @@ static struct announced follow_way(struct world *w, const char *way)
     struct keys stay = truth_keys_of(w, kept);
     struct keys go = truth_keys_of(w, loss.machines);
 
+    if (strncmp(step, REFERRAL, strlen(REFERRAL)) == 0) {
+        return follow_referral(w, step + strlen(REFERRAL));
+    }
     if (strncmp(step, "stop ", 5) == 0) {
         loss.n = stop_and_run(w, step + 5);
         return loss;
@@ -172,6 +184,26 @@ static bool is_step(struct world *w, const char *way, const char *verb)
     return strncmp(must_be_after(w, way, " ("), verb, strlen(verb)) == 0;
 }
 
+/* `text` is like "db1, which knows ...". Read the message of that machine, and
+ * take the way that keeps its data. */
+static struct announced follow_referral(struct world *w, const char *text)
+{
+    struct computer *c = pick(w, read_names(w, text));
+    char *message = xstrdup(message_of(c));
+    const char *way = must_be_after(w, message, ". Keep ");
+
+    count(w, FACT_ADVICE_REFERRAL);
+    trace(w, c, "** the operator reads: %s", message);
+    if ((read_names(w, must_be_after(w, way, "the data of ")) &
+         SEAT(c->number)) == 0) {
+        way = must_be_after(w, message, ". Or keep ");
+    }
+    struct announced loss = follow_way(w, way);
+
+    xfree(message);
+    return loss;
+}
+
 /* Follow the message of `c`, and return the loss that it announces. */
 static struct announced follow(struct computer *c, const char *message)
 {
@@ -188,6 +220,9 @@ static struct announced follow(struct computer *c, const char *message)
         count(w, FACT_ADVICE_DELETE);
         restart_empty(w, read_names(w, message));
         return (struct announced){0};
+    }
+    if (first == NULL && after(message, REFERRAL) != NULL) {
+        return follow_referral(w, after(message, REFERRAL));
     }
     if (first == NULL) {
         run_command(w, must_be_after(w, message, "run on "));
@@ -209,11 +244,6 @@ static struct announced follow(struct computer *c, const char *message)
 
 /* --- the operator --- */
 
-static const char *message_of(const struct computer *c)
-{
-    return c->waiting == NULL ? "" : waiting_status(c->waiting)->reason;
-}
-
 static unsigned find_advising(struct world *w, unsigned machines)
 {
     unsigned advising = 0;
@@ -221,6 +251,7 @@ static unsigned find_advising(struct world *w, unsigned machines)
     for_each_of (c, w, machines) {
         if (after(message_of(c), ". Keep ") != NULL ||
             after(message_of(c), "run on ") != NULL ||
+            after(message_of(c), REFERRAL) != NULL ||
             after(message_of(c), "restart it with the --members") != NULL ||
             after(message_of(c), "delete them for an empty cluster") != NULL) {
             advising |= SEAT(c->number);

@@ -149,12 +149,14 @@
     X(ADVICE_EMPTY, "advice: restart with an empty directory")                 \
     X(ADVICE_DELETE, "advice: delete unusable files")                          \
     X(ADVICE_LIST, "advice: give a restored node the list")                    \
+    X(ADVICE_REFERRAL, "advice: follow that of a node which knows more")       \
     X(ADVICE_SECOND, "advice: the operator takes the second way")              \
     X(STRANGERS, "strangers: both clusters serve their own keys")              \
     X(TRIAL_EXPIRY, "trial: a key expires in it")                              \
     X(TRIAL_WRITTEN, "trial: it gets writes")                                  \
     X(LONE_TRIAL, "lone_trial: empty nodes wait until it lists them")          \
     X(WAITING, "waiting: a trial waits whatever the others lose")              \
+    X(THIRD, "third: two restores remember a history that is gone")            \
     X(BEFORE_GROWTH, "resized: an image from before growing returns")          \
     X(BEFORE_SHRINKING, "resized: an image from before shrinking returns")     \
     X(PACKAGE_GROWN, "package: the cluster grows")                             \

@@ -227,6 +227,7 @@ unsigned follow_advice(struct world *w, unsigned machines);
     X(trial)                                                                   \
     X(lone_trial)                                                              \
     X(waiting)                                                                 \
+    X(third)                                                                   \
     X(resized)                                                                 \
     X(package)                                                                 \
     X(set_back)                                                                \

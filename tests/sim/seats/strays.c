@@ -231,6 +231,50 @@ void scene_waiting(struct world *w)
     count(w, FACT_WAITING);
 }
 
+/* Two restores have stopped for the last survivor of production. Its disk is
+ * then wiped, and its machine may go to a foreign cluster. The empty nodes see
+ * only two histories, but their advice must still work. */
+void scene_third(struct world *w)
+{
+    unsigned all = found_production(w, FIRST(5));
+    struct computer *survivor = pick(w, all);
+    unsigned rest = without(all, survivor);
+    struct computer *a = pick(w, rest);
+    struct computer *b = pick(w, without(rest, a));
+    unsigned restored = SEAT(a->number) | SEAT(b->number);
+    unsigned foreign = SEAT(survivor->number) | SEAT(7) | SEAT(8);
+
+    (void)take_backup(w, all);
+    await_confirmed(w, SEAT(survivor->number), 3);
+    w->is_calm = true;
+    wipe_all(w, rest);
+    for_each_of (c, w, restored) {
+        (void)restore_backup(c, w->backup);
+    }
+    start_all(w, rest);
+    expect_stopped(w, restored);
+    wipe_all(w, foreign);
+    if (chance(w, 50)) {
+        for_each_of (c, w, foreign) {
+            c->has_no_clients = true;
+        }
+        run_with(w, foreign, foreign, OWNER_FOREIGN);
+        AWAIT(w, all_serve(w, foreign), PATIENCE_MS);
+        all = rest;
+    }
+    uint64_t since = w->now;
+    struct computer *empty = pick(w, rest & ~restored);
+
+    start_all(w, all);
+    AWAIT(w,
+          strstr(waiting_status(empty->waiting)->reason, "further writes") !=
+              NULL,
+          PATIENCE_MS);
+    EXPECT(w, follow_advice(w, all) > 0);
+    EXPECT(w, all != rest || survivor->witness.started_at <= since);
+    count(w, FACT_THIRD);
+}
+
 /* --- the package's data --- */
 
 /* A cluster grows, and new machines still have the data of the lone node that

@@ -429,6 +429,63 @@ TEST(test_node_stays_closed_if_the_other_cluster_fails_or_loses_its_disk)
     assert_int_equal(n_posts, 0);
 }
 
+/* The rival's machine has gone to another cluster, which has no writes yet. We
+ * still wait for the rival, but nobody has to stop that cluster. */
+TEST(test_stranger_at_the_url_of_a_rival_need_not_stop)
+{
+    static struct seat foreign[] = {{urls[4], "", 4, true},
+                                    {"http://a:1", "", 7, true},
+                                    {"http://b:1", "", 8, true}};
+
+    start_as_minority();
+    expect_stop();
+    run(TIMEOUT);
+    struct seat_report *r = set_running(4, 4);
+
+    r->cluster.id[1]++;
+    r->list = r->members = (struct seat_list){foreign, ARRAY_LEN(foreign)};
+    r->commit = r->revision = 1;
+    r->is_serving = true;
+    expect_waiting("cluster", "give up 5 writes on 10.0.0.4 (run on");
+}
+
+TEST(test_report_names_the_rival_that_has_lost_its_disk)
+{
+    struct seat_report r;
+    struct buf b = {0};
+
+    start_as_minority();
+    expect_stop();
+    set_empty(4);
+    run(TIMEOUT);
+    waiting_get(w, &b);
+    assert_int_equal(seat_report_decode(buf_bytes(&b), &r), 0);
+    assert_int_equal(r.losers.n, 1);
+    assert_string_equal(r.losers.items[0].url, URL(4));
+    seat_report_release(&r);
+    buf_release(&b);
+}
+
+TEST(test_advice_refers_to_a_node_that_knows_a_third_history)
+{
+    static struct seat losers[] = {{.url = urls[3], .name = "db3"},
+                                   {.url = urls[4], .name = "db4"}};
+    static struct epoch epoch = {7, EPOCH_LEADER, 1, 1, .n_writes = 2};
+
+    set_rival(3, 0);
+    set_rival(1, 0)->cluster = ours;
+    others[1].lineage.epochs = &epoch;
+    others[1].losers = (struct seat_list){losers, 1};
+    start();
+    expect_waiting("cluster", "give up 5 writes on db3 (run on db1");
+    others[1].losers.n = 2;
+    expect_waiting("cluster", "give up 5 writes on db3 (follow the advice of "
+                              "db1, which knows of further writes on db4)");
+    set_empty(3);
+    expect_waiting("recover", "If they are lost, follow the advice of db1, "
+                              "which knows of further writes on db3");
+}
+
 #define HISTORIES "d/raftexample-2-snap/histories"
 
 /* Wait because of a rival that then goes down, so that only our file tells of
