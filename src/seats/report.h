@@ -66,7 +66,7 @@ struct seat_report {
      * there is no leader. */
     uint64_t n_unsure;
     /* Set by release 0.8 and later. We refuse a node whose report lacks it
-     * (waiting.c), but still read such reports from files. */
+     * (exchange.c), but still read such reports from files. */
     bool counts_writes;
     struct lineage lineage;
     bool is_loaded; /* `commit` is known, even if it is 0 */

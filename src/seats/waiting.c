@@ -7,7 +7,7 @@
  *
  *   from        to          when
  *   EMPTY       OPENING     all nodes are empty, and we are first (founding.c)
- *   any closed  OPENING     a leader gives us a member id (take_seat)
+ *   any closed  OPENING     a leader gives us a member id (exchange.c)
  *   UNUSABLE    OPENING     we try again after a read error
  *   OPENING     LOADING     the server has opened the node (waiting_started)
  *   LOADING     COMPARING   the node has applied its log (guard.c)
@@ -27,13 +27,8 @@
 
 #include <errno.h>
 
-#include "proto/hello.h"
 #include "src/base/alloc.h"
-#include "src/base/crc32c.h"
-#include "src/base/flag_names.h"
 #include "src/base/log.h"
-#include "src/base/text.h"
-#include "src/machine/machine.h"
 #include "src/node/members/members.h"
 #include "src/node/services.h"
 #include "src/seats/leader.h"
@@ -45,16 +40,6 @@
 /* After a bad sector, we read the files again after this many election
  * timeouts. */
 #define REREAD_TIMEOUTS 60
-#define LOG_AGAIN_MS    60000 /* how often we repeat a message in the log */
-/* Any wait is logged as a warning once it has lasted this many election
- * timeouts. */
-#define LASTING_TIMEOUTS 30
-
-/* Why we ignore the report of a node, and why we give it no member id. */
-#define TOO_OLD "releases before 0.8 are refused: " HELLO_TOO_OLD_ADVICE
-
-static_assert(sizeof(TOO_OLD) <= sizeof((struct contact){0}.failure),
-              "advice is never cut");
 
 /* --- phases --- */
 
@@ -77,9 +62,7 @@ static const struct {
     [PHASE_FAILED] = {WAITING_EXIT, SEAT_UNUSABLE},
 };
 
-/* Return whether we would accept a new member id from a leader in this
- * phase. */
-static bool wants_seat(enum phase phase)
+bool phase_wants_seat(enum phase phase)
 {
     return phase == PHASE_EMPTY || phase == PHASE_UNUSABLE ||
            phase == PHASE_AWAY || phase == PHASE_STOPPED;
@@ -95,56 +78,9 @@ void waiting_enter(struct waiting *w, enum phase phase)
     w->has_news = w->has_acted = true;
     w->st.order = phases[phase].order;
     w->self->state = phases[phase].state;
-    if (!wants_seat(phase)) {
+    if (!phase_wants_seat(phase)) {
         w->post = 0; /* ignore the response to any pending request for an id */
     }
-}
-
-/* --- what the process waits for --- */
-
-static const struct {
-    const char *word;
-    /* This wait is a normal part of a start, an election or a membership
-     * change. It only becomes a warning if it lasts. */
-    bool is_normal;
-    /* All members are empty, and need different settings before they can
-     * start. */
-    bool needs_settings;
-} causes[] = {
-    [CAUSE_NONE] = {.word = ""},
-    [CAUSE_MEMBERS] = {.word = "members", .is_normal = true},
-    [CAUSE_FOUNDER] = {.word = "founder", .is_normal = true},
-    [CAUSE_LEADER] = {.word = "leader", .is_normal = true},
-    [CAUSE_SEAT] = {.word = "seat", .is_normal = true},
-    [CAUSE_DATA] = {.word = "data", .is_normal = true},
-    [CAUSE_VOTE] = {.word = "vote", .is_normal = true},
-    [CAUSE_LEFT] = {.word = "left", .is_normal = true},
-    [CAUSE_LISTS] = {.word = "lists"},
-    [CAUSE_ARCHIVE] = {.word = "archive", .needs_settings = true},
-    [CAUSE_PERMISSION] = {.word = "permission"},
-    [CAUSE_HOLDER] = {.word = "holder"},
-    [CAUSE_RECOVER] = {.word = "recover"},
-    [CAUSE_CONFLICT] = {.word = "cluster"},
-    [CAUSE_DISK] = {.word = "disk"},
-};
-
-const char *waiting_cause_word(enum waiting_cause cause)
-{
-    ASSERT((size_t)cause < ARRAY_LEN(causes));
-    return causes[cause].word;
-}
-
-static void set_reason(struct waiting *w, enum waiting_cause cause,
-                       const char *text)
-{
-    buf_reset(&w->reason);
-    buf_append_str(&w->reason, text);
-    if (cause == CAUSE_NONE) {
-        w->waits_since = w->all.now;
-        w->n_logged = 0;
-    }
-    w->st.cause = cause;
-    w->st.reason = buf_cstr(&w->reason);
 }
 
 /* Set a new reason for waiting, and clear the flags that we derived from other
@@ -154,103 +90,7 @@ static void reset_status(struct waiting *w, enum waiting_cause cause,
 {
     w->st = (struct waiting_status){.order = phases[w->phase].order};
     w->n_logged = 0;
-    set_reason(w, cause, text);
-}
-
-/* Return whether two messages differ in anything but their numbers. A message
- * about a conflict includes counts of writes, which keep changing while a
- * cluster serves. We do not want to log it again for that. */
-static bool differ_in_words(const char *a, const char *b)
-{
-    static const char digits[] = "0123456789";
-
-    for (;; a++, b++) {
-        a += strspn(a, digits);
-        b += strspn(b, digits);
-        if (*a != *b || *a == '\0') {
-            return *a != *b;
-        }
-    }
-}
-
-static uint32_t sum_of(const char *text)
-{
-    return crc32c(0, text, strlen(text));
-}
-
-/* A reason can alternate between a few texts for as long as we wait. For
- * example, a lost machine is now unreachable, and now does not answer. */
-static bool was_logged_lately(const struct waiting *w, const char *text)
-{
-    for (size_t i = 0; i < min_size(w->n_logged, LOGGED_REASONS); i++) {
-        if (w->logged[i] == sum_of(text)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool is_news(const struct waiting *w, enum waiting_cause cause,
-                    const char *text)
-{
-    if (cause == CAUSE_CONFLICT) {
-        return differ_in_words(w->st.reason, text);
-    }
-    return strcmp(w->st.reason, text) != 0 && !was_logged_lately(w, text);
-}
-
-/* Log --restart-hint if the members need different settings. A rolling update
- * would get stuck here, because it waits for the first member to become
- * ready. */
-static void maybe_log_restart_hint(const struct waiting *w)
-{
-    if (causes[w->st.cause].needs_settings && w->cfg.restart_hint != NULL) {
-        log_warn(w->cfg.lg,
-                 "if you change a setting, restart all members together: %s",
-                 w->cfg.restart_hint);
-    }
-}
-
-static enum log_level level_of_wait(const struct waiting *w,
-                                    enum waiting_cause cause)
-{
-    if (w->all.now - w->waits_since >= waiting_timeouts(w, LASTING_TIMEOUTS)) {
-        return LOG_WARN;
-    }
-    return causes[cause].is_normal ? LOG_INFO : LOG_WARN;
-}
-
-void waiting_say(struct waiting *w, enum waiting_cause cause, const char *fmt,
-                 ...)
-{
-    va_list ap;
-
-    va_start(ap, fmt);
-    char *text = flag_names_vasprintf(fmt, ap);
-    va_end(ap);
-    enum log_level level = level_of_wait(w, cause);
-    bool must_log = w->all.now >= w->log_at || level > w->logged_level ||
-                    is_news(w, cause, text);
-
-    set_reason(w, cause, text);
-    xfree(text);
-    if (must_log) {
-        log_at(w->cfg.lg, level, "%s", w->st.reason);
-        if (!was_logged_lately(w, w->st.reason)) {
-            w->logged[w->n_logged++ % LOGGED_REASONS] = sum_of(w->st.reason);
-        }
-        w->logged_level = level;
-        maybe_log_restart_hint(w);
-        w->log_at = w->all.now + LOG_AGAIN_MS / w->cfg.tick_ms;
-    }
-}
-
-void waiting_lack_majority(struct waiting *w)
-{
-    set_reason(w, CAUSE_LEADER, NO_MAJORITY_CAUSE ": " NO_MAJORITY_REMEDY);
-    /* When the others are back, we wait briefly for their leader. That is no
-     * reason for a warning, however long the outage has lasted. */
-    w->waits_since = w->all.now;
+    waiting_set_reason(w, cause, text);
 }
 
 /* --- this node and its directory --- */
@@ -360,167 +200,6 @@ void peer_set_add(struct peer_set *set, uint64_t id, const char *url)
     set->items[i] = (struct raftnode_peer){id, url};
 }
 
-/* --- responses of other nodes --- */
-
-/* The node that creates a cluster learns the cluster's id only after it has
- * written its files. Record the id before we move those files away, because it
- * decides whether they are kept for ever or may be deleted. Returns false on a
- * fatal error. */
-static bool record_cluster(struct waiting *w)
-{
-    struct seat_dir *d = w->cfg.dir;
-    struct errmsg em;
-
-    if (d->state != SEAT_DIR_USABLE || cluster_identity_has_id(&d->cluster)) {
-        return true;
-    }
-    d->cluster = w->self->cluster;
-    return waiting_check(w, seat_dir_set_url(d, d->url, &em), &em);
-}
-
-/* Log that we are joining as a new member. If we are empty although our URL had
- * a member before, a disk has lost its data. We recover from that
- * automatically, but we warn so that somebody looks for the cause. */
-static void log_new_seat(const struct waiting *w, uint64_t id)
-{
-    if (w->phase != PHASE_EMPTY || w->replaced == 0 || w->replaced == id) {
-        log_info(w->cfg.lg, "%s; it joins as a new member", w->problem.text);
-        return;
-    }
-    log_warn(w->cfg.lg,
-             "%s, although it was a member before: it joins again, and gets "
-             "all data from the leader. Unless you have emptied or replaced "
-             "its disk, check that the right volume is mounted at %s",
-             w->problem.text, w->cfg.dir->cfg.data_dir);
-}
-
-/* A leader has granted us a member id in w->reply. Create the directories for
- * that member, and start the node. */
-static void take_seat(struct waiting *w)
-{
-    const struct seat_report *r = &w->reply;
-    const struct seat *own = seat_list_find(&r->members, w->cfg.url);
-    struct peer_set peers = {0};
-    struct errmsg em;
-
-    ASSERT(w->rn == NULL);
-    if (own == NULL || own->id != r->granted) {
-        return;
-    }
-    /* Check the leader again, because the reply may come from a different
-     * process than the one whose report we judged. */
-    if (sides_is_stranger(&w->all, r) || !report_may_yield(w->self, r)) {
-        return;
-    }
-    for (size_t i = 0; i < r->members.n; i++) {
-        const struct seat *m = &r->members.items[i];
-
-        if (m->url[0] != '\0') {
-            peer_set_add(&peers, m->id, m->url);
-        }
-    }
-    /* We need at least two members, or the node would create a new cluster
-     * instead of joining. */
-    if (peers.n >= 2 && record_cluster(w)) {
-        log_new_seat(w, r->granted);
-        int rc = seat_dir_begin(w->cfg.dir, r->granted, &r->cluster,
-                                peers.items, peers.n, &em);
-
-        if (waiting_check(w, rc, &em)) {
-            waiting_use_directory(w);
-            guard_begin_note(w, r);
-        }
-    }
-    xfree(peers.items);
-}
-
-/* Handle the leader's response to our request for a member id. Takes ownership
- * of *r. */
-static void take_reply(struct waiting *w, const struct seat_report *r,
-                       const char *failure)
-{
-    ASSERT(wants_seat(w->phase));
-    w->post = 0;
-    seat_report_release(&w->reply);
-    w->reply = *r;
-    if (failure != NULL) {
-        xfree(w->reply.refusal);
-        w->reply.refusal = xstrdup(failure);
-    } else if (r->granted != 0) {
-        take_seat(w);
-    }
-}
-
-/* Store the report that `c` has sent in response to our GET. Takes ownership of
- * *r. */
-static void take_report(struct waiting *w, struct contact *c,
-                        struct seat_report *r, const char *failure)
-{
-    if (failure != NULL) {
-        (void)snprintf(c->failure, sizeof(c->failure), "%s", failure);
-        seat_report_release(r);
-    } else if (strcmp(r->url, c->url) != 0) {
-        (void)snprintf(c->failure, sizeof(c->failure), "its process runs as %s",
-                       r->url);
-        seat_report_release(r);
-    } else if (w->leader != NULL) {
-        seat_leader_saw(w->leader, c->url, r);
-    }
-    if (c->seat != NULL &&
-        (r->process != c->r.process || r->state != c->r.state ||
-         (r->has_permission && !c->r.has_permission))) {
-        waiting_doubt(w);
-    }
-    seat_report_release(&c->r);
-    c->r = *r;
-    c->known_call = c->call;
-    c->call = 0;
-    c->known_at = c->asked_at;
-}
-
-/* Warn when we first notice that `c` runs a release before 0.8. We may not be
- * waiting for that node, so no other message has to name it. */
-static void note_release(struct waiting *w, struct contact *c, bool is_too_old)
-{
-    if (is_too_old && !c->is_too_old) {
-        log_warn(w->cfg.lg, "%s runs an old release; " TOO_OLD, c->name);
-    }
-    c->is_too_old = is_too_old;
-}
-
-void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
-                    const char *failure)
-{
-    struct seat_report r = {0};
-
-    ASSERT(call != 0);
-    w->has_news = true;
-    if (failure == NULL && (seat_report_decode(body, &r) < 0 || r.state == 0)) {
-        failure = "its response is malformed";
-    }
-    /* Releases before 0.8 leave out fields that we decide by, so their data
-     * could look like none. We treat such a node as if it had not answered. It
-     * then counts as one that may have data. */
-    bool is_too_old = failure == NULL && !r.counts_writes;
-
-    if (is_too_old) {
-        seat_report_release(&r);
-        failure = TOO_OLD;
-    }
-    if (call == w->post) {
-        take_reply(w, &r, failure);
-        return;
-    }
-    for_each_contact (c, &w->all) {
-        if (c->call == call) {
-            note_release(w, c, is_too_old);
-            take_report(w, c, &r, failure);
-            return;
-        }
-    }
-    seat_report_release(&r);
-}
-
 /* --- ticks --- */
 
 /* Open the node again after we have closed it on purpose. If we closed it for a
@@ -577,34 +256,6 @@ static bool is_stuck(struct waiting *w)
     return w->all.now - w->commit_at > waiting_timeouts(w, STUCK_TIMEOUTS);
 }
 
-void waiting_report_progress(struct waiting *w)
-{
-    uint64_t id = w->self->id;
-    const char *why;
-
-    w->st.lists_differ = seat_leader_lists_differ(w->leader);
-    w->st.awaits_later = w->st.is_leaderless = false;
-    if (raftnode_is_forming(w->rn) ||
-        (raftnode_is_learner(w->rn, id) && !raftnode_is_copy(w->rn, id))) {
-        waiting_say(w, CAUSE_VOTE, "waiting until %s",
-                    id_list_contains(raftnode_voters(w->rn), id)
-                        ? "the new members have caught up and vote"
-                        : "this node has caught up and votes");
-    } else {
-        set_reason(w, CAUSE_NONE, "");
-    }
-    bool is_guest =
-        raftnode_is_guest(w->rn, id) && raftnode_is_up_to_date(w->rn, &why);
-
-    if (is_guest && !w->is_guest_logged) {
-        log_info(w->cfg.lg,
-                 "%s is a copy: it has no vote until it is in the leader's "
-                 "--members",
-                 w->all.self->name);
-    }
-    w->is_guest_logged = is_guest;
-}
-
 static void tick_running(struct waiting *w, enum seat_recover request)
 {
     if (w->phase == PHASE_SERVING) {
@@ -652,7 +303,7 @@ void waiting_decide_closed(struct waiting *w, enum seat_recover request)
     if (w->phase == PHASE_EMPTY && w->all.now >= w->founding.look_at) {
         founding_look_at_archive(w, false);
     }
-    if (!wants_seat(w->phase)) {
+    if (!phase_wants_seat(w->phase)) {
         return;
     }
     if (w->all.self->seat == NULL && !w->self->is_disputed) {
@@ -692,7 +343,7 @@ void waiting_tick(struct waiting *w)
     }
     if (w->rn != NULL) {
         tick_running(w, in_place_poll(w));
-    } else if (wants_seat(w->phase)) {
+    } else if (phase_wants_seat(w->phase)) {
         waiting_decide_closed(w, in_place_poll(w));
     } else {
         reopen(w);
@@ -749,66 +400,6 @@ size_t waiting_arriving(const struct waiting *w, const char *urls[MEMBERS_MAX])
 uint64_t waiting_replacements(const struct waiting *w, const char *url)
 {
     return w->leader == NULL ? 0 : seat_leader_replacements(w->leader, url);
-}
-
-void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
-{
-    struct contact *c = contacts_meet(&w->all, from);
-    bool is_harmless =
-        c != NULL && (c->r.is_founding || sides_is_stranger(&w->all, &c->r));
-
-    /* A node that sends raft messages has data, which may belong to our
-     * cluster. So we put off creating a new one. */
-    if (is_raft && !is_harmless) {
-        w->called_at = w->all.now;
-        waiting_doubt(w);
-    }
-    /* The caller may be hailing us, for example because it can now give us a
-     * member id. */
-    if (!is_raft && c != NULL) {
-        c->has_called = w->may_post = w->has_news = true;
-    }
-}
-
-void waiting_get(struct waiting *w, struct buf *out)
-{
-    describe_node(w);
-    describe_losers(w);
-    seat_report_encode(w->self, out);
-}
-
-int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
-                 struct buf *out)
-{
-    struct seat_verdict v = {.why = {"it does not run"}};
-    struct seat_report r;
-
-    if (seat_report_decode(body, &r) < 0) {
-        return ERR_MALFORMED;
-    }
-    if (!r.counts_writes) {
-        (void)errmsg_text(&v.why, 0, TOO_OLD);
-    } else if (w->phase == PHASE_LOADING || w->phase == PHASE_COMPARING) {
-        (void)errmsg_text(&v.why, 0, "the leader has just started");
-    } else if (w->phase == PHASE_SERVING && sides_is_stranger(&w->all, &r)) {
-        (void)errmsg_text(&v.why, 0, "the leader lists other machines");
-    } else if (w->phase == PHASE_SERVING && w->leader != NULL) {
-        seat_leader_ask(w->leader, &r, may_be_guest, &v);
-    }
-    /* If we gave our URL, the asker would repeat its request at once, and we
-     * would look again. */
-    if (v.needs_look) {
-        contacts_ask_anonymously(&w->all,
-                                 contacts_meet(&w->all, text_bytes(r.url)));
-    }
-    seat_report_release(&r);
-    describe_node(w);
-    r = *w->self;
-    r.granted = v.id;
-    r.refusal = v.why.text;
-    r.is_held = v.is_held;
-    seat_report_encode(&r, out);
-    return 0;
 }
 
 static const char *name_in_list(const void *list, const char *url)
