@@ -219,7 +219,7 @@ void vetting_step(struct waiting *w)
         vet_peers(w);
     }
     list_members_in_touch(w);
-    uint64_t required = find_required_index(w);
+    uint64_t required = images_step(w) ? UINT64_MAX : find_required_index(w);
 
     w->has_acted |= w->holds_campaign && required == 0;
     w->holds_campaign = required != 0;

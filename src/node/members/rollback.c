@@ -15,6 +15,8 @@
  * Indexes can only be compared between nodes that share a history. So with
  * --members, we ignore them until the peer is admitted (admission.h). */
 
+#include "src/node/members/rollback.h"
+
 #include "src/node/members/hooks.h"
 #include "src/node/members/state.h"
 
@@ -73,7 +75,7 @@ int rollback_init(struct raftnode *rn, const struct raftnode_recovered *found,
     return advise(&rn->cfg.advisor, SITUATION_SET_BACK, rc, em);
 }
 
-/* --- hellos --- */
+/* --- the positions of our peers --- */
 
 /* Rank the claim of `id` to a slot in the table of positions. Voters come
  * first, then other members, then former members, and last the id 0 of an
@@ -91,7 +93,7 @@ static int rank_of(const struct raftnode *rn, uint64_t id)
 
 /* Return the slot of the member `id`. If it has none, return the first slot of
  * the lowest rank. */
-static size_t find_slot(const struct raftnode *rn, uint64_t id)
+static size_t find_position(const struct raftnode *rn, uint64_t id)
 {
     const struct hello_peers *p = &rn->members->peers;
     size_t lowest = 0;
@@ -107,25 +109,54 @@ static size_t find_slot(const struct raftnode *rn, uint64_t id)
     return lowest;
 }
 
-/* Remember the commit index that the peer `id` has reported, so that we can
- * send it back in our hellos. Members of one rank do not evict each other from
- * a full table, or an idle node would keep saving it. */
-static void remember_kept(struct raftnode *rn, uint64_t id, uint64_t kept)
+static void set_slot(struct raftnode *rn, size_t i, uint64_t id, uint64_t kept)
 {
     struct hello_peers *p = &rn->members->peers;
-    size_t i = find_slot(rn, id);
-    bool is_news = p->ids[i] == id ? kept > p->kept[i]
-                                   : rank_of(rn, id) > rank_of(rn, p->ids[i]);
 
-    if (!is_news) {
-        return;
-    }
     p->ids[i] = id;
     p->kept[i] = kept;
     if (rn->disk.save_positions != NULL) {
         rn->disk.save_positions(rn->disk.ctx, p);
     }
 }
+
+/* Remember the commit index that the peer `id` has reported, so that we can
+ * send it back in our hellos. Members of one rank do not evict each other from
+ * a full table, or an idle node would keep saving it. */
+static void remember_kept(struct raftnode *rn, uint64_t id, uint64_t kept)
+{
+    const struct hello_peers *p = &rn->members->peers;
+    size_t i = find_position(rn, id);
+    bool is_news = p->ids[i] == id ? kept > p->kept[i]
+                                   : rank_of(rn, id) > rank_of(rn, p->ids[i]);
+
+    if (is_news) {
+        set_slot(rn, i, id, kept);
+    }
+}
+
+uint64_t rollback_position_of(const struct raftnode *rn, uint64_t id)
+{
+    const struct hello_peers *p = &rn->members->peers;
+    size_t i = find_position(rn, id);
+
+    return p->ids[i] == id ? p->kept[i] : 0;
+}
+
+void rollback_withhold(struct raftnode *rn, bool withholds)
+{
+    rn->members->withholds_peers = withholds;
+}
+
+/* A hello cannot carry the index 0, so we begin again at 1. The member's next
+ * hello raises that. */
+void rollback_excuse(struct raftnode *rn, uint64_t id)
+{
+    ASSERT(rollback_position_of(rn, id) > 0);
+    set_slot(rn, find_position(rn, id), id, 1);
+}
+
+/* --- hellos --- */
 
 struct kept_indexes rollback_read_hello(const struct raftnode *rn,
                                         const struct hello *h)

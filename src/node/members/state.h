@@ -89,6 +89,7 @@ struct members {
     uint64_t vote_index_min; /* see admission_hold_votes */
     /* The commit indexes that our peers have reported (rollback.c). */
     struct hello_peers peers;
+    bool withholds_peers; /* see rollback_withhold */
     struct hello_upload upload;
     struct hello_archive archive;
     struct hello_protection protection;

@@ -163,6 +163,7 @@
     X(BACK_TWO, "set_back: two serve, and the third waits")                    \
     X(BACK_STAGGERED, "set_back: the newest of three states continues")        \
     X(BACK_STANDBY, "set_back: the standby's writes are kept")                 \
+    X(IMAGES, "images: of different moments become one cluster")               \
     X(CLONES, "clones: they become one cluster")                               \
     X(RETURNS_RESTORED, "returns: old volumes stop for a restore")             \
     X(RETURNS_RECOVERED, "returns: old volumes stop for a recovery")           \

@@ -356,6 +356,9 @@ void scene_image(struct world *w)
     struct computer *lagging = pick(w, without(all, c));
     struct computer *holder = pick(w, without(without(all, c), lagging));
     enum fact kind = (enum fact)draw(w, FACT_IMAGE_LEADER, FACT_IMAGE_LIMIT);
+    bool has_restarted = kind == FACT_IMAGE_FOLLOWER && chance(w, 70);
+    /* A follower that has restarted gives the holder some time to return. */
+    bool is_excused = has_restarted && chance(w, 50);
     uint64_t id = c->id;
 
     c->spare = drive_clone(c->drive);
@@ -373,7 +376,7 @@ void scene_image(struct world *w)
         process_stop(holder);
     }
     set_back(c);
-    if (kind == FACT_IMAGE_FOLLOWER && chance(w, 70)) {
+    if (has_restarted) {
         process_stop(lagging);
         process_start(lagging);
         count(w, FACT_IMAGE_RESTARTED);
@@ -381,11 +384,11 @@ void scene_image(struct world *w)
     heal_cuts(w);
     process_start(c);
     if (kind == FACT_IMAGE_FOLLOWER) {
-        KEEP(w, leader_of(w, all) == NULL, 8000);
+        KEEP(w, leader_of(w, all) == NULL, is_excused ? 8000 : 60000);
         process_start(holder);
     }
     settle(w, all);
-    EXPECT(w, c->id > id);
+    EXPECT(w, is_excused || c->id > id);
     count(w, kind);
 }
 

@@ -231,6 +231,7 @@ unsigned follow_advice(struct world *w, unsigned machines);
     X(resized)                                                                 \
     X(package)                                                                 \
     X(set_back)                                                                \
+    X(images)                                                                  \
     X(clones)                                                                  \
     X(returns)                                                                 \
     X(takeover)                                                                \

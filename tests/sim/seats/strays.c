@@ -405,6 +405,30 @@ void scene_set_back(struct world *w)
     }
 }
 
+/* All machines are restored from images of different moments. The newest log
+ * contains the others, so the cluster needs no person. */
+void scene_images(struct world *w)
+{
+    unsigned all = found_production(w, FIRST(chance(w, 70) ? 3 : 5));
+
+    w->is_calm = true;
+    for (unsigned left = all; left != 0;) {
+        struct computer *c = pick(w, left);
+
+        left = without(left, c);
+        await_confirmed(w, all, draw(w, 1, 4));
+        run_ms(w, 6000); /* the members hear and save each other's positions */
+        await_service(w, all);
+        take_images(w, SEAT(c->number));
+    }
+    set_back_all(w, all);
+    struct keys wanted = truth_keys_of(w, all);
+
+    EXPECT(w, follow_advice(w, all) == 0);
+    expect_writes(w, all, &wanted);
+    count(w, FACT_IMAGES);
+}
+
 /* A cluster grows or shrinks. Then one machine is set back to an image from
  * before, with the --members of that time. The others must go on. */
 void scene_resized(struct world *w)
