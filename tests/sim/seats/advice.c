@@ -8,6 +8,10 @@
 #include "tests/sim/seats/scenes.h"
 
 #define STEPS_MAX 6
+/* A history that is stopped often gets a last write, and then asks again. An
+ * operator who kept changing sides would never finish, so ours stops a serving
+ * history by choice only in the first steps. */
+#define FICKLE_STEPS 3
 /* How long the operator watches before each step, and before giving up. */
 #define WATCH_MS   15000
 #define DESPAIR_MS 90000
@@ -204,8 +208,10 @@ static struct announced follow_referral(struct world *w, const char *text)
     return loss;
 }
 
-/* Follow the message of `c`, and return the loss that it announces. */
-static struct announced follow(struct computer *c, const char *message)
+/* Follow the message of `c` as step number `n_steps`, and return the loss that
+ * it announces. */
+static struct announced follow(struct computer *c, const char *message,
+                               unsigned n_steps)
 {
     struct world *w = c->world;
     const char *first = after(message, ". Keep ");
@@ -233,9 +239,11 @@ static struct announced follow(struct computer *c, const char *message)
     if (is_step(w, first, "stop ") && !is_step(w, second, "stop ")) {
         fail(w, "advice", "the first way ends the service: %s", message);
     }
+    bool stays = n_steps > FICKLE_STEPS && is_step(w, second, "stop ");
+
     /* Our operator cannot bring back a disk that is lost. */
     if (is_step(w, first, "restore ") ||
-        (!is_step(w, second, "restore ") && chance(w, 50))) {
+        (!is_step(w, second, "restore ") && !stays && chance(w, 50))) {
         count(w, FACT_ADVICE_SECOND);
         return follow_way(w, second);
     }
@@ -334,7 +342,7 @@ unsigned follow_advice(struct world *w, unsigned machines)
             fail(w, "advice", "it does not lead to a cluster");
         }
         trace(w, c, "** the operator reads: %s", message);
-        add_loss(&total, follow(c, message));
+        add_loss(&total, follow(c, message, n_steps));
         xfree(message);
     }
     check_total(w, machines, &before, total, n_earlier);
