@@ -82,7 +82,7 @@ class Troubleshooting(Guide):
             trial.type("systemctl start raftexample")
             self.wait_until_succeeds("raftexample put 10.77.0.3:12380 /trial 1")
             trial.type("sed -i '$d' /etc/default/raftexample\n" * 2 + "systemctl restart raftexample")
-            self.wait_until_succeeds("raftexample status 2>&1 | grep -e '--choose --force'")
+            self.wait_until_succeeds("raftexample status 2>&1 | grep 'for a moment'")
             return re.search(r"says: (.*stay in place.*)", self.you.type(status, status=1))[1]
 
         def wording(message):
