@@ -309,7 +309,9 @@ class Backups(unittest.TestCase):
             self.assertEqual(ctl(other[1], "get", "/a/k"), "/a/k\n1\n")
 
 
-def without_tls(block):
+def without_logins(block):
+    """Adapt a block to a cluster that has neither TLS nor users."""
+    block = re.sub(r"raftexample user add .*\n", "", block)
     return re.sub(r" +--(dest-)?(cacert|cert|key) \S+", "", block.replace("\\\n", ""))
 
 
@@ -345,7 +347,7 @@ class Manual(unittest.TestCase):
 
     def test_by_snapshot(self):
         there, _ = blocks("from-etcd.md", "Move with a snapshot")
-        save, _, restore, _ = blocks("from-etcd.md", "Back to etcd")
+        save, _, restore, _, _ = blocks("from-etcd.md", "Back to etcd")
         with Cluster(1, start=False) as c:
             with open(os.path.join(c.dir, "settings"), "w", encoding="utf-8") as settings:
                 settings.write("RAFTEXAMPLE_MEMBERS=%s\nRAFTEXAMPLE_DATA_DIR=%s\n" % (c[1].url, c.data))
@@ -358,14 +360,14 @@ class Manual(unittest.TestCase):
             ctl(c[1], "put", "a", "later")
             new = Server(releases()[-1], c.dir)
             shutil.copytree(old.data, new.data)
-            self.run_all("export RAFTEXAMPLE_URL=10.0.0.1:12380\n" + save + restore, c, new)
+            self.run_all("export RAFTEXAMPLE_URL=10.0.0.1:12380\n" + without_logins(save) + restore, c, new)
             with new:
                 self.assertEqual(all_keys(new), {**all_keys(c[1]), "header": all_keys(new)[
                     "header"]})
                 self.assertEqual(revision(new), revision(c[1]))
 
     def test_by_mirror(self):
-        there = without_tls(blocks("from-etcd.md", "Copy the keys while etcd is in use")[0])
+        there = without_logins(blocks("from-etcd.md", "Copy the keys while etcd is in use")[0])
         back = re.sub(r"(--endpoints=)(\S+) make-mirror (\S+)", r"\1\3 make-mirror \2", there)
         with Cluster(1) as c, Server(releases()[-1], c.dir) as etcd:
             for commands, old, new in ((there, etcd, c[1]), (back, c[1], etcd)):
