@@ -126,6 +126,7 @@ int connection_take(struct connection_pool *pool, const struct addr *addr,
         if (rc < 0) {
             return rc;
         }
+        ASSERT(c != NULL);
         if (pool != NULL) {
             c->pool = pool;
             c->next = pool->first;

@@ -150,6 +150,7 @@ static int may_take_over(const struct registration *r, const Etcd__KeyValue *kv,
 {
     struct lease_times t;
 
+    ASSERT(kv != NULL);
     if (has_our_value(r, kv) && !r->has_used_lease) {
         return 1;
     }

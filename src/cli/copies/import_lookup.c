@@ -82,7 +82,7 @@ static int read_range(struct import_lookup *l, struct bytes key,
     int rc = post(l, "/v3/kv/range", &body, &etcd__range_response__descriptor,
                   out, em);
 
-    return rc < 0 ? rc : note_revision(l, (*out)->header, em);
+    return rc == 0 ? note_revision(l, (*out)->header, em) : rc;
 }
 
 /* Store the first possible name after `name` in `b`. */
