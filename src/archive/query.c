@@ -230,7 +230,10 @@ static struct bytes needed_prefix(const struct reading *r)
     for (size_t i = 0; i < r->all->n; i++) {
         needs_all |= r->all->items[i].trial == RUN_MAYBE_TRIAL;
     }
-    return needs_all ? (struct bytes){0} : r->q->prefix;
+    if (needs_all) {
+        return (struct bytes){0};
+    }
+    return r->q->prefix;
 }
 
 static void prepare_replay(struct reading *r, const struct run *run)

@@ -353,7 +353,10 @@ struct bytes author_to_stored(struct bytes author, bool is_revocation)
 
 struct bytes author_from_stored(struct bytes stored, bool ends_lease)
 {
-    return ends_lease && text_is(stored, NAMELESS) ? (struct bytes){0} : stored;
+    if (ends_lease && text_is(stored, NAMELESS)) {
+        return (struct bytes){0};
+    }
+    return stored;
 }
 
 void revision_times_add(struct revision_times *o, uint64_t revision,
