@@ -24,7 +24,12 @@ class Status(unittest.TestCase):
         with Cluster(3) as c:
             leader = c.wait_leader()
             follower, victim = c.others(leader)
-            lines = run("status", url_of(follower), "--wait").decode().splitlines()
+
+            def lines_without_lag():
+                """A new cluster still writes some entries of its own."""
+                found = run("status", url_of(follower), "--wait").decode().splitlines()
+                return all(line.split()[3] == "0" for line in found[3:6]) and found
+            lines = wait_for(lines_without_lag, "a quiet cluster")
             self.assertEqual(lines[0], "All 3 members are up. Writes continue if one fails.")
             for node, line in zip(c.nodes, lines[3:]):
                 self.assertRegex(line, r"^%d +%s +up +0 +\S+ +yes +%s$" % (
