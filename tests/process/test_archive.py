@@ -276,6 +276,21 @@ class Archive(unittest.TestCase):
                 self.assertIn("has %d keys" % keys, said)
                 self.assertEqual("left out: 3 later" in said, writes, said)
 
+    def test_stop_right_after_the_start(self):
+        """A node that needs several turns to read its log begins to archive only 100 ms after its start."""
+        with TimedCluster(1, start=False) as c:
+            archive = c.flags["archive"] = os.path.join(c.dir, "archive")
+            c.start()
+            subprocess.run([BINARY, "import", client_url(c[1]), "-"], check=True, capture_output=True,
+                           input=b"".join(b'{"key":"/%d/","value":""}\n' % i for i in range(10000)))
+            wait_archived(c[1])
+            self.assertEqual(c[1].stop(), 0)
+            for i in range(3):
+                c[1].start()
+                self.assertEqual(c[1].put("/k", b"%d" % i).status, 204)
+                self.assertEqual(c[1].stop(), 0)
+                self.assertIn('"value":"%d"' % i, command("export", archive, "/k"))
+
     def test_undo_beside_a_copy(self):
         """A machine was set back, so the archive has two pasts with the same revisions.
         An undo reads that of the running member."""
