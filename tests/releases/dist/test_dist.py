@@ -271,7 +271,7 @@ class Chart(Case):
         env = {"PATH": os.environ["PATH"], "HOME": str(self.dir)}
         run("helm", "lint", "--strict", chart, env=env)
         self.assertIn("\nversion: %s\n" % VERSION, run("helm", "show", "chart", chart, env=env))
-        self.assertEqual(run("helm", "template", "raftexample", chart, env=env),
+        self.assertEqual(run("helm", "template", "raftexample", chart, "--set", "secret=raftexample", env=env),
                          committed("deploy/raftexample.yaml"))
 
 
