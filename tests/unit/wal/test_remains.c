@@ -206,6 +206,11 @@ TEST(test_hard_state_that_could_be_an_entry_is_skipped)
           {WALPB_ENTRY, ENTRY_5},
           {WALPB_STATE, EMPTY_CHANGE_4}},
          "commit 0;entry 4;entry 5;gap;"},
+        /* The term is the same, but the vote is not. */
+        {{{WALPB_STATE, STATE_0},
+          {WALPB_ENTRY, ENTRY_4},
+          {WALPB_STATE, "0802 1002 1804"}},
+         "commit 0;entry 4;gap;"},
         /* The next hard state counts again. */
         {{{WALPB_ENTRY, ENTRY_4},
           {WALPB_STATE, STATE_4},
@@ -226,6 +231,9 @@ TEST(test_hard_state_where_no_entry_can_be_is_accepted)
         {{{WALPB_SNAPSHOT, MARKER_5}, {WALPB_STATE, STATE_5}},
          "marker 5;commit 5;"},
         {{{WALPB_STATE, "0802 1000 1804"}}, "commit 4;"}, /* without a vote */
+        /* An entry 7 would leave a hole in the log. */
+        {{{WALPB_ENTRY, ENTRY_4}, {WALPB_STATE, "0802 1001 1807"}},
+         "entry 4;commit 7;"},
     };
 
     for_each_row (i, cases) {

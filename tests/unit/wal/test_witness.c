@@ -19,6 +19,9 @@
 
 #define LOCK "wal/lock"
 
+/* The name of a second segment, which follows the entries 1 to 3. */
+#define SECOND "0000000000000001-0000000000000004.wal"
+
 FIXTURE(rig_set_up, rig_tear_down);
 
 static void write_witness(struct wal_rig *r)
@@ -37,6 +40,12 @@ static void commit_without_sync(struct wal_rig *r, uint64_t commit)
 
     hs.commit = commit;
     assert_int_equal(rig_save_state(r, hs), 0);
+}
+
+/* Return `body` with its checksum. The result is freed with xfree. */
+static char *line_of(const char *body)
+{
+    return xasprintf("%s %08" PRIx32 "\n", body, crc32c(0, body, strlen(body)));
 }
 
 /* Open a copy of the disk that has lost the last segment from `off` on. */
@@ -191,6 +200,23 @@ TEST(test_witness_of_another_log_commits_nothing)
     rig_release(&other);
 }
 
+/* The witness matches the log, but claims an entry that we did not find. */
+TEST(test_witness_commits_nothing_beyond_the_log)
+{
+    struct wal_rig *r = *state;
+
+    rig_must_create(r, ONE_FILE);
+    rig_must_save(r, 1, 1, 5, 2);
+    struct witness w = *wal_witness(r->w);
+
+    w.last_index = w.commit = 6;
+    assert_int_equal(wal_write_witness(r->w, &w, NULL), 0);
+    lose_power(r);
+    rig_must_reopen(r);
+    assert_int_equal(wal_state_last(&r->now), 5);
+    assert_int_equal(r->now.hs.commit, 2);
+}
+
 TEST(test_damaged_witness_says_nothing)
 {
     struct wal_rig *r = *state;
@@ -211,19 +237,45 @@ TEST(test_damaged_witness_says_nothing)
     xfree(text);
 }
 
+TEST(test_malformed_line_with_a_correct_checksum_says_nothing)
+{
+    static const struct {
+        const char *name;
+        const char *commit; /* the last index is 5 */
+        bool exists;
+    } cases[] = {
+        {SECOND, "0000000000000005", true},
+        {SECOND, "0000000000000006", false},
+        {SECOND, "000000000000000x", false},
+        {"0000000000000001-0000000000000004.tmp", "0000000000000005", false},
+    };
+
+    for_each_row (i, cases) {
+        char *body = xasprintf(
+            "%s 0000000000000100 00000000000000ab 0000000000000005 %s",
+            cases[i].name, cases[i].commit);
+        char *line = line_of(body);
+        struct witness w = witness_parse(text_bytes(line));
+
+        assert_int_equal(w.exists, cases[i].exists);
+        assert_int_equal(w.offset, cases[i].exists ? 0x100 : 0);
+        assert_int_equal(w.commit, cases[i].exists ? 5 : 0);
+        xfree(line);
+        xfree(body);
+    }
+}
+
 TEST(test_line_of_release_0_8_names_the_newest_segment)
 {
-    static const char name[] = "0000000000000001-0000000000000004.wal";
     struct wal_rig *r = *state;
-    char *line =
-        xasprintf("%s %08" PRIx32 "\n", name, crc32c(0, name, strlen(name)));
+    char *line = line_of(SECOND);
 
     rig_must_create(r, ONE_FILE);
     rig_fill(r, 1, 3);
     assert_int_equal(rig_close(r), 0);
     sim_vfs_put(r->v, LOCK, text_bytes(line));
     assert_int_equal(rig_open(r), ERR_WAL_CUT_OFF);
-    assert_contains(r->em.text, name);
+    assert_contains(r->em.text, SECOND);
     xfree(line);
 }
 
@@ -263,4 +315,25 @@ TEST(test_salvage_counts_entries_that_left_no_trace)
     assert_false(s.is_end_known);
     salvage_release(&s);
     xfree(path);
+}
+
+/* The line of release 0.8 has no last index. Only the name in it shows that the
+ * log may have gone on. */
+TEST(test_salvage_notices_a_missing_segment_by_its_name)
+{
+    struct wal_rig *r = *state;
+    char *line = line_of(SECOND);
+    struct salvage s;
+
+    rig_must_create(r, ONE_FILE);
+    rig_fill(r, 1, 3);
+    assert_int_equal(rig_close(r), 0);
+    sim_vfs_put(r->v, LOCK, text_bytes(line));
+    assert_int_equal(
+        salvage_read(r->o.fs, "wal", (struct entry_id){0}, &s, NULL), 0);
+    assert_int_equal(s.entries.len, 3);
+    assert_int_equal(s.last_index, 3);
+    assert_false(s.is_end_known);
+    salvage_release(&s);
+    xfree(line);
 }
