@@ -144,7 +144,7 @@ static int read_in_txn(struct import_lookup *l, struct import_key *const *keys,
     int rc =
         post(l, "/v3/kv/txn", &body, &etcd__txn_response__descriptor, &r, em);
 
-    rc = rc < 0 ? rc : note_revision(l, r->header, em);
+    rc = rc == 0 ? note_revision(l, r->header, em) : rc;
     for (size_t i = 0; i < n && rc == 0; i++) {
         if (i < r->n_responses &&
             r->responses[i]->response_case ==

@@ -13,6 +13,9 @@
 #include "src/os/time_text.h"
 #include "transport/transport.h"
 
+#define MINUTE_S INT64_C(60)
+#define HOUR_S   (60 * MINUTE_S)
+
 /* How long we wait for the reports of all voters, once we have a leader. */
 #define ASKING_MS 5000
 
@@ -33,11 +36,11 @@ static void tell_of_period(const struct outages *o, const char *what,
     const char *unit = "s";
     char since[TIME_TEXT_SIZE];
 
-    if (amount > 2 * 60 * 60) {
-        amount = (amount + 60 * 60 - 1) / (60 * 60);
+    if (amount > 2 * HOUR_S) {
+        amount = (amount + HOUR_S - 1) / HOUR_S;
         unit = "hours";
-    } else if (amount > 2 * 60) {
-        amount = (amount + 59) / 60;
+    } else if (amount > 2 * MINUTE_S) {
+        amount = (amount + MINUTE_S - 1) / MINUTE_S;
         unit = "minutes";
     }
     time_text_print((o->now.wall_ms - (o->now.ms - p.begin_ms)) / 1000, since);

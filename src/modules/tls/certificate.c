@@ -12,7 +12,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#define DAY_S (24 * 60 * 60)
+#define DAY_S (UINT64_C(24) * 60 * 60)
 
 static void must(int result)
 {

@@ -12,7 +12,7 @@
 #include "src/base/text.h"
 #include "src/modules/tls/certificate.h"
 
-#define DAY_S (24 * 60 * 60)
+#define DAY_S (UINT64_C(24) * 60 * 60)
 
 /* Append the common name, in a form that is safe to print. */
 static void put_name(struct buf *out, const X509 *cert)

@@ -22,7 +22,7 @@
 #include "src/server/text_file.h"
 
 #define FILE_MAX (4 * KiB)
-#define DIGITS   (2 * SECRET_BYTES)
+#define DIGITS   ((size_t)2 * SECRET_BYTES)
 
 #define CA_NAME_PREFIX "raftexample "
 
