@@ -82,14 +82,20 @@ class Checks(Registrations):
         wait_for(lambda: not self.is_job_alive(), "the end of the check")
 
     def test_check_that_outlives_its_deadline_holds_nothing_up(self):
-        """The check stops the process that would kill it."""
+        """The check stops the process that would kill it. It then ends while we wait for the node to remove the key."""
+        def outlive():
+            self.node.pause()
+            self.pass_time(TTL_S // 3 + 1)
+            self.wait_script_ended()
+            self.node.resume()
+
         self.touch("healthy")
-        command = self.registered("--check", "test -e healthy && exit; kill -STOP $PPID; touch started; sleep 100")
+        command = self.registered("--check", "test -e healthy && exit; echo $PPID >pid; kill -STOP $PPID; touch started; sleep 100")
         os.remove(self.path("healthy"))
         self.pass_time(TTL_S // 5)
         self.wait_file("started")
         self.touch("healthy")
-        self.assertIn("is withdrawn", self.reaction(command, lambda: self.pass_time(TTL_S // 3 + 1)))
+        self.assertIn("is withdrawn", self.reaction(command, outlive))
         self.pass_time_until(lambda: len(command.said("because its check has passed")) == 2, "another check")
 
     def test_signal_during_a_check(self):

@@ -158,12 +158,28 @@ static void keep(struct service *s, uint64_t checked_ms)
     }
 }
 
+/* If we have just killed a check, its end interrupts our request as a signal
+ * would. The key must not stay for another round because of that. So we repeat
+ * the request, and this time let nothing interrupt it. */
+static int remove_key(struct service *s)
+{
+    struct errmsg ignored;
+    int rc = registration_withdraw(&s->key, s->due_ms, &ignored);
+
+    if (rc == ERR_STOPPED && job_caught_signal() == 0) {
+        s->cluster.limit.wake_fd = -1;
+        rc = registration_withdraw(&s->key, platform_uptime_ms() + FAREWELL_MS,
+                                   &ignored);
+        s->cluster.limit.wake_fd = job_wake_fd(&s->job);
+    }
+    return rc;
+}
+
 static void withdraw(struct service *s, const char *why)
 {
     bool was_ours = s->key.state == REGISTRATION_OURS;
-    struct errmsg ignored;
 
-    if (registration_withdraw(&s->key, s->due_ms, &ignored) < 0 && was_ours) {
+    if (remove_key(s) < 0 && was_ours) {
         enter(s, UNHEALTHY_BUT_LISTED,
               "cannot be removed yet, but is no longer renewed, because ", why);
     } else {
