@@ -464,11 +464,6 @@ struct bytes httpapi_author(const struct httpapi_lines *l)
     return call_author(l->call);
 }
 
-uint64_t httpapi_user(const struct httpapi_lines *l)
-{
-    return l->call->client.user;
-}
-
 const struct access_client *httpapi_client(const struct httpapi_lines *l)
 {
     return &l->call->client;

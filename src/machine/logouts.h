@@ -12,17 +12,12 @@
 #ifndef SRC_MACHINE_LOGOUTS_H
 #define SRC_MACHINE_LOGOUTS_H
 
+#include "proto/command.h"
 #include "src/base/buf.h"
 
 struct users;
 
 #define LOGOUTS_MAX 32 /* for each user */
-
-/* Identifies a simple token (src/modules/auth/logins.h). */
-struct token_id {
-    uint64_t user;
-    uint64_t made_s;
-};
 
 /* Initialize this with {0}. */
 struct logouts {

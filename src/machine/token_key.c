@@ -68,6 +68,16 @@ void token_key_apply(struct kv_machine *m, const struct command *c)
     }
 }
 
+/* All members must give the same answer. Snapshots keep logouts only with our
+ * own key, so we ignore those of the key of 0.8, which is about to end. */
+int token_key_check(const struct kv_machine *m, struct token_id token)
+{
+    bool has_ended = token.made_s != 0 && m->has_token_key &&
+                     logouts_cover(&m->logouts, token);
+
+    return has_ended ? ERR_AUTH_OLD : 0;
+}
+
 void token_key_save(const struct kv_machine *m, struct raft_snapshot *snap)
 {
     if (m->has_token_key) {

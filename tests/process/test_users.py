@@ -13,7 +13,7 @@ import unittest
 
 import clock
 from clock import TimedCluster
-from cluster import BINARY, ROOT, Cluster, free_port, http, request_bytes, tls_context, wait_for
+from cluster import BINARY, ROOT, Cluster, free_port, http, is_free, request_bytes, tls_context, wait_for
 
 prepare = clock.prepare
 
@@ -328,6 +328,33 @@ class Users(unittest.TestCase):
             c[1].start()
             wait_for(lambda: get(again) == 200, "the restart")
             self.assertEqual(get(token), 401)
+
+    def test_logout_that_a_member_has_missed(self):
+        """The member accepts two requests while it is alone, and must refuse them when it has caught up."""
+        with Cluster(3, {"bcrypt_cost": 4}) as c:
+            self.set_up(c)
+            leader = c.wait_leader()
+            behind, other = (node for node in c.nodes if node is not leader)
+            token = self.token(leader, "ann", "word")
+            headers = {"Authorization": token}
+            wait_for(lambda: behind.get("/app/a", headers=headers).status == 200, "the token")
+            behind.stop()
+            self.assertEqual(self.call(leader, "auth/logout", token)[0], 200)
+            leader.pause()
+            other.pause()
+            behind.start(wait=False)
+            wait_for(lambda: not is_free(behind.port), "the client port")
+            local = {**headers, "X-Consistency": "local"}
+            wait_for(lambda: behind.get("/app/a", headers=local).status == 200, "the member's own data")
+            with behind.conn() as write, behind.conn() as read:
+                write.send(request_bytes("PUT", "/app/a", b"2", headers))
+                read.send(request_bytes("GET", "/app/a", None, headers))
+                self.assertEqual(behind.get("/app/a", headers=local).status, 200)
+                leader.resume()
+                other.resume()
+                self.assertLessEqual({write.response().status, read.response().status}, {401, 503})
+            self.assertEqual(behind.get("/app/a", headers=headers).status, 401)
+            self.assertEqual(leader.get("/app/a", headers=basic("ann", "word")).body, b"1")
 
     def test_token_file_beside_users(self):
         with Cluster(1, {"bcrypt_cost": 4}) as c:

@@ -420,7 +420,7 @@ static void send(struct tenant *t, struct command *c)
 {
     struct raftnode *rn =
         t->c.nodes[1 + choose(t->w->choices, SITE_CLIENT, (uint32_t)t->n)].node;
-    struct kv_request req;
+    struct kv_request req = {0};
 
     if (rn == NULL) {
         return;

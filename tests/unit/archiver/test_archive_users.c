@@ -240,7 +240,7 @@ TEST(test_users_between_changes_of_one_write)
         {.kind = COMMAND_TXN, .txn.success = {&put, 1}},
         {.kind = COMMAND_TXN, .txn.success = {&put, 1}},
     };
-    struct kv_request requests[ARRAY_LEN(commands)];
+    struct kv_request requests[ARRAY_LEN(commands)] = {0};
     uint64_t before;
 
     archive_rig_pass(r, 5, 1);

@@ -64,7 +64,7 @@ static inline void on_written(struct request *req, int rc)
 static inline void command(struct command *c)
 {
     struct raftnode *node = r->c->nodes[1].node;
-    struct kv_request req;
+    struct kv_request req = {0};
 
     kv_request_command(node, &req, c, on_written);
     raftnode_submit(node, &req.base);

@@ -52,7 +52,7 @@ TEST(test_long_password_that_was_set_in_etcd)
                  .name = text_bytes("bob"),
                  .secret = text_bytes("$2a$04$bJ8RBdjJFY6Iku.IVABpde7.ES8Il4"
                                       "LnTOIxOhBwp2bW0Mdfo.1Yu")}};
-    struct kv_request req;
+    struct kv_request req = {0};
     char word[101] = {0};
 
     (void)rig_put(rig, 1, "a", "", 0);
@@ -80,7 +80,7 @@ TEST(test_stored_name_that_is_not_utf8)
                         .auth = {.kind = AUTH_USER_ADD,
                                  .name = text_bytes("m\xfcller"),
                                  .no_password = true}};
-    struct kv_request req;
+    struct kv_request req = {0};
 
     (void)rig_put(rig, 1, "a", "", 0);
     kv_request_command(rn, &req, &c, on_done);

@@ -88,7 +88,7 @@ static void on_done(struct request *req, int rc)
 static int submit(struct command command)
 {
     struct raftnode *rn = leader();
-    struct kv_request req;
+    struct kv_request req = {0};
 
     outcome = ERR_PENDING;
     kv_request_command(rn, &req, &command, on_done);

@@ -112,7 +112,7 @@ static uint64_t begin_undo(uint64_t id)
 {
     struct txn_op op = {.kind = TXN_OP_PUT, .put = {.key = text_bytes("/u")}};
     struct command part = {.kind = COMMAND_TXN, .txn = {.success = {&op, 1}}};
-    struct kv_request req;
+    struct kv_request req = {0};
 
     write_for(id, 1);
     part.txn.undo_to = kvstore_revision(store_at(id));

@@ -42,7 +42,7 @@ static void on_done(struct request *req, int rc)
 
 static void submit(struct sim_cluster *c, uint64_t id, struct command command)
 {
-    struct kv_request req;
+    struct kv_request req = {0};
 
     kv_request_command(node(c, id), &req, &command, on_done);
     raftnode_submit(node(c, id), &req.base);
