@@ -45,6 +45,8 @@ struct reader {
     uint64_t commit; /* the highest commit index that we have passed on */
     /* The last record that read as a hard state, even if we skipped it. */
     struct hard_state last_state;
+    /* Set while we wait for the next record to tell us what that one was. */
+    bool is_state_doubtful;
     bool follows_metadata; /* the last record was a segment's metadata */
     uint64_t n_ambiguous;
 };
@@ -61,8 +63,9 @@ struct reader {
  * Most records fit only one kind. But a membership change without data has the
  * same bytes as a hard state of term 1 or 2. We accept such a record as an
  * entry only at the next index of the log, where no commit index can point. We
- * accept it as a hard state only if no entry can be in its place. Otherwise we
- * skip it, as if it were unreadable. */
+ * accept it as a hard state only if no entry can be in its place, or if the
+ * next record rules that out. Otherwise we skip it, as if it were unreadable.
+ */
 
 static bool is_next_index(const struct reader *r, uint64_t index)
 {
@@ -91,35 +94,25 @@ static bool could_be_entry(const struct reader *r, const struct hard_state *hs)
            (hs->term != r->last_state.term || hs->vote != r->last_state.vote);
 }
 
-static bool decode_state(struct reader *r, struct bytes data,
-                         struct hard_state *out)
+static bool decode_state(struct bytes data, struct hard_state *out)
 {
     if (hard_state_decode(data, out) < 0) {
         return false;
     }
-    if (out->term == 0 || hard_state_size(out) != data.len) {
-        return false;
-    }
-    bool is_ambiguous = could_be_entry(r, out);
-
-    r->last_state = *out;
-    r->n_ambiguous += is_ambiguous;
-    return !is_ambiguous;
+    return out->term > 0 && hard_state_size(out) == data.len;
 }
 
-static bool decode_entry(const struct reader *r, struct bytes data,
-                         struct raft_entry **out)
+static bool decode_entry(struct bytes data, struct raft_entry **out)
 {
-    if (raft_entry_decode(data, out) < 0) {
-        return false;
-    }
-    const struct raft_entry *e = *out;
+    return raft_entry_decode(data, out) == 0 && (*out)->index > 0 &&
+           (*out)->term > 0;
+}
 
-    if (e->index == 0 || e->term == 0) {
-        return false;
-    }
-    return e->type == RAFT_ENTRY_NORMAL || e->len > 0 ||
-           is_next_index(r, e->index);
+/* Return whether the bytes of `e` could also be a hard state at this place. */
+static bool could_be_state(const struct reader *r, const struct raft_entry *e)
+{
+    return e->type != RAFT_ENTRY_NORMAL && e->len == 0 &&
+           !is_next_index(r, e->index);
 }
 
 static bool decode_marker(struct bytes data, struct entry_id *out)
@@ -156,35 +149,84 @@ static void note_progress(struct reader *r, const struct remains_record *rec)
     }
 }
 
-static void pass_on(struct reader *r, const struct walpb_record *pb)
+static void report(struct reader *r, struct remains_record *rec)
 {
-    struct remains_record rec = {.stretch = r->stretch,
-                                 .follows_gap = r->has_gap,
-                                 .type = (enum walpb_record_type)pb->type};
-    bool is_valid = false;
+    rec->stretch = r->stretch;
+    rec->follows_gap = r->has_gap;
+    r->cb(r->ctx, rec);
+    r->has_gap = false;
+    note_progress(r, rec);
+}
 
-    switch (rec.type) {
-    case WALPB_METADATA:
-    case WALPB_CRC:
+/* Report or skip a doubtful hard state, if we have one. `next` is the entry
+ * that directly follows it, or NULL. Terms never fall within a log. So if the
+ * doubtful record were an entry, `next` could not have both a higher index and
+ * a lower term. */
+static void settle_doubt(struct reader *r, const struct raft_entry *next)
+{
+    const struct hard_state *hs = &r->last_state;
+
+    if (!r->is_state_doubtful) {
         return;
-    case WALPB_ENTRY:
-        is_valid = decode_entry(r, pb->data, &rec.entry);
-        break;
-    case WALPB_STATE:
-        is_valid = decode_state(r, pb->data, &rec.hs);
-        break;
-    case WALPB_SNAPSHOT:
-        is_valid = decode_marker(pb->data, &rec.marker);
-        break;
     }
-    if (is_valid) {
-        r->cb(r->ctx, &rec);
-        r->has_gap = false;
-        note_progress(r, &rec);
+    r->is_state_doubtful = false;
+    if (next != NULL && next->index > hs->commit && next->term < hs->vote) {
+        report(r, &(struct remains_record){.type = WALPB_STATE, .hs = *hs});
+    } else {
+        r->n_ambiguous++;
+        note_gap(r);
+    }
+}
+
+static void pass_on_entry(struct reader *r, struct bytes data)
+{
+    struct remains_record rec = {.type = WALPB_ENTRY};
+    bool is_valid = decode_entry(data, &rec.entry);
+
+    settle_doubt(r, is_valid ? rec.entry : NULL);
+    if (is_valid && !could_be_state(r, rec.entry)) {
+        report(r, &rec);
     } else {
         note_gap(r);
     }
     raft_entry_unref(rec.entry);
+}
+
+static void pass_on_state(struct reader *r, struct bytes data)
+{
+    struct remains_record rec = {.type = WALPB_STATE};
+
+    if (!decode_state(data, &rec.hs)) {
+        note_gap(r);
+        return;
+    }
+    r->is_state_doubtful = could_be_entry(r, &rec.hs);
+    r->last_state = rec.hs;
+    if (!r->is_state_doubtful) {
+        report(r, &rec);
+    }
+}
+
+static void pass_on(struct reader *r, const struct walpb_record *pb)
+{
+    struct remains_record rec = {.type = WALPB_SNAPSHOT};
+
+    if (pb->type == WALPB_CRC) {
+        return;
+    }
+    if (pb->type == WALPB_ENTRY) {
+        pass_on_entry(r, pb->data);
+        return;
+    }
+    settle_doubt(r, NULL);
+    if (pb->type == WALPB_STATE) {
+        pass_on_state(r, pb->data);
+    } else if (pb->type == WALPB_SNAPSHOT &&
+               decode_marker(pb->data, &rec.marker)) {
+        report(r, &rec);
+    } else if (pb->type != WALPB_METADATA) {
+        note_gap(r);
+    }
 }
 
 /* --- finding and verifying frames --- */
@@ -213,6 +255,7 @@ static void take_frame(struct reader *r, const struct walpb_record *pb,
         return;
     }
     if (!is_seamless) {
+        settle_doubt(r, NULL);
         note_gap(r);
         if (r->has_new_file || r->skipped_bytes > SKIPPED_BYTES_MAX) {
             r->stretch = place;
@@ -322,6 +365,7 @@ int remains_read(struct vfs *fs, const char *dir,
             return rc;
         }
     }
+    settle_doubt(&r, NULL);
     *summary = (struct remains_summary){
         .ends_in_gap = r.has_gap || r.has_damage || r.has_new_file,
         .n_ambiguous = r.n_ambiguous,

@@ -224,6 +224,32 @@ TEST(test_hard_state_that_could_be_an_entry_is_skipped)
     }
 }
 
+/* A node votes for member 3 and raises its commit index in one record. That
+ * also reads as an entry of term 3, which no entry of term 2 could follow. */
+TEST(test_next_entry_can_show_that_a_record_is_a_hard_state)
+{
+    static const struct log_case cases[] = {
+        {{{WALPB_ENTRY, ENTRY_4},
+          {WALPB_STATE, EMPTY_CHANGE_4},
+          {WALPB_ENTRY, ENTRY_5}},
+         "entry 4;commit 4;entry 5;"},
+        /* A later leader may have replaced the entry of term 3 again. */
+        {{{WALPB_ENTRY, ENTRY_4},
+          {WALPB_STATE, EMPTY_CHANGE_4},
+          {WALPB_ENTRY, ENTRY_4}},
+         "entry 4;gap;entry 4;"},
+        {{{WALPB_ENTRY, ENTRY_4},
+          {WALPB_STATE, EMPTY_CHANGE_4},
+          {WALPB_ENTRY, CUT_FIELD},
+          {WALPB_ENTRY, ENTRY_5}},
+         "entry 4;gap;entry 5;"},
+    };
+
+    for_each_row (i, cases) {
+        expect(&cases[i]);
+    }
+}
+
 TEST(test_hard_state_where_no_entry_can_be_is_accepted)
 {
     static const struct log_case cases[] = {
