@@ -73,12 +73,12 @@ class KubernetesPage(unittest.TestCase):
         wait_for(lambda: len(old - self.store.pod_ids()) == n_pods, f"{n_pods} pods to be gone", 120)
 
     def install(self):
-        self.manual.type("On Kubernetes")
-        self.manual.type("On Kubernetes")
+        self.manual.type("Run on Kubernetes")
+        self.manual.type("Run on Kubernetes")
         self.store = Installation(self.node, tls=as_root(self.box))
         self.writer = self.store.writer
-        self.assertIn("leader", self.manual.type("On Kubernetes"))
-        self.store.check("On Kubernetes")
+        self.assertIn("leader", self.manual.type("Run on Kubernetes"))
+        self.store.check("Run on Kubernetes")
         self.assertEqual([ipaddress.ip_address(a).version for a in self.store.service_addresses], [4, 6])
         for address in self.store.service_addresses:
             self.assertEqual(self.writer.lost_writes((address, CLIENT_PORT)), [])
