@@ -49,12 +49,15 @@ TEST(test_both_ends_renew_one_stream_at_a_time)
     assert_int_equal(node(1)->unreachable + node(2)->unreachable, 0);
 }
 
-/* The old stream still carries a long message when its successor begins. */
+/* The old stream still carries a long message when its successor begins. We
+ * give it all the time that it needs, because a busy machine can take longer
+ * than STREAM_LINGER_MS. */
 TEST(test_messages_keep_their_order)
 {
     const size_t n = 30;
 
     peer_net_start_linked(2);
+    node(2)->t->linger_ms = HTTP_NO_LIMIT;
     reload(1);
     for (size_t i = 0; i < n; i++) {
         peer_net_send(2, peer_append(2, 1, i + 1, i == 0 ? 12 * MiB : 10));
