@@ -197,6 +197,13 @@ void contacts_follow_up(struct contacts *all)
     }
 }
 
+void contacts_abandon_calls(struct contacts *all)
+{
+    for (struct contact *c = all->self->next; c != NULL; c = c->next) {
+        c->asked_at = c->call = 0;
+    }
+}
+
 void contact_forget(struct contact *c)
 {
     seat_report_release(&c->r);

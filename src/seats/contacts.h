@@ -97,6 +97,11 @@ void contacts_announce(struct contacts *all);
  * contact then has to wait for a later call of this function. */
 void contacts_follow_up(struct contacts *all);
 
+/* Ignore the responses to all pending GETs, so that we ask again soon. The
+ * server ends these requests when it opens or closes the node, and we must not
+ * conclude from that failure that the other nodes are down. */
+void contacts_abandon_calls(struct contacts *all);
+
 /* Drop the latest report from `c`, as if we had never asked it. */
 void contact_forget(struct contact *c);
 

@@ -503,6 +503,7 @@ void waiting_ended(struct waiting *w, int rc, const char *why)
     w->leader = NULL;
     w->rn = NULL;
     w->all.in_touch.n = 0;
+    contacts_abandon_calls(&w->all);
     if (w->phase == PHASE_FAILED) {
         return;
     }

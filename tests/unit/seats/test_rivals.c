@@ -38,6 +38,28 @@ TEST(test_way_that_keeps_the_serving_history_is_named_first)
     expect_waiting("cluster", "(stop db1 for a moment, as with systemctl stop");
 }
 
+/* The server ends our pending requests when it closes the node. That says
+ * nothing about the nodes that we have asked. */
+TEST(test_advice_stays_when_closing_the_node_ends_our_requests)
+{
+    start_running(false);
+    set_rival(1, 1)->is_serving = true;
+    for (int i = 0; i < 2 * TIMEOUT && st->order == WAITING_OPEN; i++) {
+        while (n_calls > 0) {
+            answer(calls[--n_calls]);
+        }
+        waiting_tick(w);
+    }
+    expect(WAITING_CLOSE, "cluster", "(restart db2 with an empty directory)");
+    assert_true(n_calls > 0);
+    waiting_ended(w, 0, NULL);
+    while (n_calls > 0) {
+        waiting_answer(w, calls[--n_calls].number, text_bytes(""), "too late");
+    }
+    waiting_tick(w);
+    expect(WAITING_CLOSE, "cluster", "(restart db2 with an empty directory)");
+}
+
 TEST(test_damage_does_not_end_the_wait)
 {
     start_running(false);
