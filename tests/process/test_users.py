@@ -565,7 +565,8 @@ class Users(unittest.TestCase):
             self.set_up(c)
 
     def etcdctl(self, c, *args, user=None):
-        command = ["etcdctl", "--command-timeout=50s",
+        # The time for dialing includes the check of the password.
+        command = ["etcdctl", "--command-timeout=50s", "--dial-timeout=50s",
                    "--endpoints=" + ",".join("127.0.0.1:%d" % n.port for n in c.nodes)]
         r = subprocess.run(command + (["--user=" + user] if user else []) + list(args),
                            env=dict(os.environ, ETCDCTL_API="3"), stdin=subprocess.DEVNULL,

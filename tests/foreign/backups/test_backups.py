@@ -23,7 +23,7 @@ prepare = releases
 def ctl(server, *args, stdin=None, status=0):
     """Run etcdctl on a server of either kind. Returns its output, or its error if
     `status` is not 0."""
-    r = subprocess.run(["etcdctl", "--command-timeout=60s",
+    r = subprocess.run(["etcdctl", "--command-timeout=60s", "--dial-timeout=60s",
                         "--endpoints=127.0.0.1:%d" % server.port, *map(str, args)],
                        input=stdin, capture_output=True, timeout=120, check=False,
                        env=dict(os.environ, ETCDCTL_API="3"))

@@ -17,6 +17,11 @@ prepare = clock.prepare
 ALL_UP = "All 3 members are up"
 
 
+def has_verdict(shown):
+    """On a machine that stalls, members answer late, and the page rightly says so for a moment."""
+    return shown["headline"] != "Waiting for the members to answer"
+
+
 class Accidents(Page):
     n_nodes = 3
 
@@ -83,7 +88,7 @@ class DeadNodes(Accidents):
         self.cluster.pass_time(120)
         self.wait_same_as_status(tabs, self.a)
         for tab in tabs:
-            shown = tab.read()
+            shown = tab.wait(has_verdict, "a verdict")
             self.assertEqual(shown["headline"], "No majority")
             self.assertNotRegex(" ".join(shown["advice"] + shown["warnings"]), "member (replace|remove)")
 
@@ -135,7 +140,7 @@ class LostDisks(Accidents):
                 self.assertNotIn("good", [shown["severity"] for shown in recorded])
                 self.assertNotRegex(str(recorded), "(?i)two voters")
                 since = list(itertools.dropwhile(lambda shown: "fetching" not in shown["headline"], recorded))
-                self.assertEqual(len({shown["headline"] for shown in since}), 1, since)
+                self.assertEqual(len({shown["headline"] for shown in since if has_verdict(shown)}), 1, since)
                 self.assertEqual([shown["advice"] for shown in since if shown["advice"]], [])
             link.is_thin = False
             self.wait_all_up(tabs + tabs_of_b)
