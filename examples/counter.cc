@@ -1,7 +1,7 @@
-// This is counter.c in C++17. It uses the same arguments, commands and saved
+// This is counter.c in C++23. It uses the same arguments, commands and saved
 // states, so the two programs can be members of the same group.
 //
-//   c++ -std=c++17 counter.cc $(pkg-config --cflags --libs etcdraft-member)
+//   c++ -std=c++23 counter.cc $(pkg-config --cflags --libs etcdraft-member)
 //
 // Or, in CMakeLists.txt:
 //

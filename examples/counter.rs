@@ -2,10 +2,9 @@
 // and saved states, so the two programs can be members of the same group.
 //
 //   lib=$(pkg-config --variable=libdir etcdraft-member)
-//   rustc --edition 2021 counter.rs -L "$lib" -C link-arg=-Wl,-rpath,"$lib"
+//   rustc --edition 2024 counter.rs -L "$lib" -C link-arg=-Wl,-rpath,"$lib"
 
-use std::ffi::{c_void, CStr, CString};
-use std::os::raw::{c_char, c_int};
+use std::ffi::{CStr, CString, c_char, c_int, c_void};
 
 type Opaque = *mut c_void; // a member or a stream
 
@@ -28,7 +27,7 @@ struct Options {
 }
 
 #[link(name = "etcdraft-member")]
-extern "C" {
+unsafe extern "C" {
     fn etcdraft_member_options_size() -> usize;
     fn etcdraft_member_open(o: *const Options) -> Opaque;
     fn etcdraft_member_run(m: Opaque, ms: c_int) -> c_int;
@@ -42,22 +41,24 @@ extern "C" {
 
 // These callbacks must not panic. To report an error, call etcdraft_member_fail.
 unsafe extern "C" fn apply(count: *mut i64, c: &Command) {
-    *count = (*count).wrapping_add(i64::from(*c.data));
-    etcdraft_member_put(c.answer, count.cast(), 8);
+    unsafe {
+        *count = (*count).wrapping_add(i64::from(*c.data));
+        etcdraft_member_put(c.answer, count.cast(), 8);
+    }
 }
 
 unsafe extern "C" fn save(count: *mut i64, to: Opaque) -> c_int {
-    etcdraft_member_put(to, count.cast(), 8)
+    unsafe { etcdraft_member_put(to, count.cast(), 8) }
 }
 
 unsafe extern "C" fn load(count: *mut i64, from: Opaque) -> c_int {
-    etcdraft_member_get(from, count.cast(), 8)
+    unsafe { etcdraft_member_get(from, count.cast(), 8) }
 }
 
 unsafe extern "C" fn done(_: Opaque, r: &Outcome) {
     match r.error {
-        0 => println!("{}", *r.data),
-        _ => println!("{}", CStr::from_ptr(r.why).to_string_lossy()),
+        0 => println!("{}", unsafe { *r.data }),
+        _ => println!("{}", unsafe { CStr::from_ptr(r.why) }.to_string_lossy()),
     }
 }
 
@@ -69,7 +70,7 @@ fn main() {
     let mut count = 0;
     unsafe {
         // The real struct has more options than we declared, so we allocate it all as zeros.
-        let mut zeros = vec![0u64; (etcdraft_member_options_size() + 7) / 8];
+        let mut zeros = vec![0u64; etcdraft_member_options_size().div_ceil(8)];
         let o = zeros.as_mut_ptr().cast::<Options>();
         o.write(Options {
             id, dir: dir.as_ptr(), members: members.as_ptr(), address: std::ptr::null(),

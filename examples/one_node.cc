@@ -1,6 +1,6 @@
-// This is one_node.c in C++17.
+// This is one_node.c in C++23.
 //
-//   c++ -std=c++17 one_node.cc $(pkg-config --cflags --libs etcdraft)
+//   c++ -std=c++23 one_node.cc $(pkg-config --cflags --libs etcdraft)
 
 #include <etcdraft/etcdraft.h>
 

@@ -5,7 +5,6 @@
 
 #include "src/archive/keyed_names.h"
 
-#include <assert.h>
 #include <inttypes.h>
 
 #include "src/archive/names.h"

@@ -3,7 +3,6 @@
 
 #include "src/dump/format.h"
 
-#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -44,7 +44,7 @@ struct guard {
  * We only watch one thread. The others allocate little, and our measurements
  * include their memory anyway. */
 static struct guard guard;
-static _Thread_local bool is_guarded;
+static thread_local bool is_guarded;
 
 struct reading {
     uint64_t taken;   /* memory used by this command and its tmpfs files */
@@ -86,8 +86,8 @@ static uint64_t estimate_need(const struct guard *g, uint64_t taken)
            (uint64_t)((double)excess_over(taken, g->first_taken) * factor);
 }
 
-NORETURN static void refuse_command(const struct guard *g, struct reading r,
-                                    size_t wanted)
+[[noreturn]] static void refuse_command(const struct guard *g, struct reading r,
+                                        size_t wanted)
 {
     uint64_t least = r.taken + wanted;
     uint64_t estimate = estimate_need(g, r.taken);

@@ -3,6 +3,7 @@
 #include "src/rpc/proto_json.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 
 #include "proto/pb_append.h"
 #include "proto/pb_wire.h"
@@ -59,8 +60,7 @@ static int64_t cut_exponent(struct bytes *number)
 /* Append a digit to *v. Returns false if *v would exceed 64 bits. */
 static bool add_digit(uint64_t *v, unsigned digit)
 {
-    return !__builtin_mul_overflow(*v, 10, v) &&
-           !__builtin_add_overflow(*v, digit, v);
+    return !ckd_mul(v, *v, 10) && !ckd_add(v, *v, digit);
 }
 
 /* Convert an unsigned JSON number, such as 150e-1, to an integer in *v. Returns

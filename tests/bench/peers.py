@@ -12,7 +12,7 @@ import contenders
 from contenders import Contender, ask, free_port, golang, which
 
 JARS = "/usr/share/java"
-NATS = "github.com/nats-io/nats-server/v2@v2.15.3"  # needs Go 1.26, as go.mod
+NATS = "github.com/nats-io/nats-server/v2@v2.15.4"
 
 
 def talk(port, command):

@@ -27,6 +27,6 @@ void times_print(struct times *t, uint64_t count, uint64_t took_ns,
 
 /* End a run that cannot continue. Prints `what` and the error to stderr, and
  * exits with status 1. */
-NORETURN void give_up(const char *what, int err);
+[[noreturn]] void give_up(const char *what, int err);
 
 #endif /* TESTS_BENCH_TIMES_H */

@@ -10,7 +10,6 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -38,15 +37,15 @@ static bool is_started; /* the process is a node that has started */
 #define REAL(name)                                                             \
     ((union {                                                                  \
          void *found;                                                          \
-         __typeof__(name) *function;                                           \
+         typeof(name) *function;                                               \
      }){dlsym(RTLD_NEXT, #name)}                                               \
          .function)
 
 /* libuv's signal handler writes, and dlsym must not be called there. */
-static __typeof__(write) *real_write;
-static __typeof__(clock_gettime) *real_clock_gettime;
+static typeof(write) *real_write;
+static typeof(clock_gettime) *real_clock_gettime;
 
-static uint64_t read_ms(__typeof__(clock_gettime) *get)
+static uint64_t read_ms(typeof(clock_gettime) *get)
 {
     struct timespec t;
 
@@ -91,7 +90,7 @@ __attribute__((constructor)) static void init(void)
 /* Hold up the calling thread if its next delay is due. */
 static void delay(uint32_t max_ms)
 {
-    static _Thread_local uint64_t due_ms;
+    static thread_local uint64_t due_ms;
 
     if (is_delayed && now_ms() >= due_ms) {
         sleep_ms(random_below(max_ms));

@@ -4,8 +4,6 @@
 #ifndef TESTS_LIB_SIM_VFS_INTERNAL_H
 #define TESTS_LIB_SIM_VFS_INTERNAL_H
 
-#include <assert.h>
-
 #include "tests/lib/sim_vfs.h"
 
 #define N_OPS 15

@@ -112,6 +112,15 @@ class Deps(unittest.TestCase):
         self.assertEqual(self.run_as(0, "scripts/deps").returncode, 0)
         self.assertRegex(self.asked(), r"install .*=600 libllhttp-dev\n")
 
+    def test_old_compiler_gets_a_new_one_beside_it(self):
+        self.stand_in("cc", "#!/bin/sh\n! grep -q __STDC_EMBED_FOUND__\n")
+        self.stand_in("apt-cache", '#!/bin/sh\necho "Package: $2"\n')
+        self.stand_in("apt-get", MANAGER)
+        self.assertIn("which installs clang-22 libc6-dev.", self.run_as(0, "scripts/deps --check").stdout)
+        self.stand_in("clang-22", COMPILER)
+        p = self.run_as(0, "scripts/deps")
+        self.assertEqual((p.returncode, p.stdout, self.asked()), (0, "", ""))
+
     def test_what_to_run_as_root_installs_what_is_missing(self):
         self.stand_in("apt-get", MANAGER)
         for words, has_sudo in (("test", False), ("--apt libsqlite3-dev", False), ("test", True)):
@@ -165,7 +174,7 @@ class Deps(unittest.TestCase):
                 ({}, "libuv, zlib: run scripts/deps, which installs libuv-dev zlib-dev"),
                 ({"MODULES": ""}, "libuv: run scripts/deps, which installs libuv-dev"),
                 ({"MODULES": "", "CC": "none"},
-                 "compiler: run scripts/deps, which installs gcc musl-dev")):
+                 "compiler: run scripts/deps, which installs gcc musl-dev. The compiler must know C23, as GCC 16 and clang 22 do")):
             p = self.run_as(0, "scripts/deps --check", **env)
             self.assertEqual((p.returncode, p.stdout, self.asked()), (1, "missing: %s\n" % want, ""))
 

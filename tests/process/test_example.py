@@ -35,7 +35,7 @@ def prepare():
     """Build the example, and return its path. None if the libraries are missing."""
     if not all(map(os.path.exists, ARCHIVES)):
         return None
-    return compiled("replicated_log", [SOURCE, *ARCHIVES], "-std=gnu11", "-Wall", "-Wextra",
+    return compiled("replicated_log", [SOURCE, *ARCHIVES], "-std=gnu23", "-Wall", "-Wextra",
                     "-Werror", "-I", os.path.join(LIBRARIES, "include"))
 
 

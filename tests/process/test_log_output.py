@@ -13,7 +13,6 @@ import unittest
 import machines
 from cluster import BINARY, PATIENCE, Cluster, Process, wait_for
 
-F_SETPIPE_SZ = 1031  # the fcntl module has this constant since Python 3.10
 
 
 class LogOutput(unittest.TestCase):
@@ -43,7 +42,7 @@ class LogOutput(unittest.TestCase):
     def test_reader_that_does_not_read(self):
         with Cluster(1, start=False) as c:
             reader, writer = os.pipe()
-            fcntl.fcntl(writer, F_SETPIPE_SZ, 4096)
+            fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)
             try:
                 node = self.start(c, writer, log_level="debug")
                 os.close(writer)
@@ -72,7 +71,7 @@ class LogOutput(unittest.TestCase):
         for how in (signal.SIGTERM, signal.SIGABRT):
             with self.subTest(how), Cluster(1, start=False) as c:
                 reader, writer = os.pipe()
-                fcntl.fcntl(writer, F_SETPIPE_SZ, 4096)
+                fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)
                 try:
                     node = self.start(c, writer, log_level="debug")
                     os.close(writer)

@@ -501,7 +501,7 @@ class Users(unittest.TestCase):
     def test_json_web_tokens(self):
         """PyJWT creates and reads the same tokens."""
         if jwt is None:
-            self.skipTest("PyJWT is missing: install python3-jwt")
+            self.skipTest("PyJWT is missing: run scripts/tools clients")
         kinds = {"RS": ["RSA"], "PS": ["RSA"], "Ed": ["ED25519"],
                  "ES": ["EC", "-pkeyopt", "ec_paramgen_curve:"]}
         with Cluster(1) as c:

@@ -29,8 +29,8 @@ struct reading {
     bool is_forked;                  /* see has_forks */
 };
 
-NORETURN static void fail(const struct reading *r, const char *why,
-                          const char *detail)
+[[noreturn]] static void fail(const struct reading *r, const char *why,
+                              const char *detail)
 {
     checker_fail(r->place->checker, "I46",
                  "%s, revision %" PRIu64 ", second %" PRIi64

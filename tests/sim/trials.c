@@ -92,8 +92,8 @@ static bool coin(struct trial *t)
     return between(t, 0, 1) == 1;
 }
 
-NORETURN PRINTF_LIKE(2, 3) static void fail(struct trial *t, const char *fmt,
-                                            ...)
+[[noreturn]] PRINTF_LIKE(2, 3) static void fail(struct trial *t,
+                                                const char *fmt, ...)
 {
     char text[256];
     va_list args;

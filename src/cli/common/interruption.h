@@ -20,7 +20,7 @@ void interruption_init(void);
 /* End this process by a signal, so that a shell or a service manager sees why
  * it has ended. Process 1 exits with 128 + `number` instead. A signal handler
  * may call this. */
-_Noreturn void interruption_end_by(int number);
+[[noreturn]] void interruption_end_by(int number);
 
 /* From now on, only take note of SIGINT and SIGTERM. */
 void interruption_defer(void);

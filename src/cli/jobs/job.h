@@ -119,6 +119,6 @@ int job_exit_status(const struct job_outcome *outcome);
 int job_caught_signal(void);
 
 /* End this process by that signal, as interruption_end_by does. */
-_Noreturn void job_die_by_signal(void);
+[[noreturn]] void job_die_by_signal(void);
 
 #endif /* SRC_CLI_JOBS_JOB_H */

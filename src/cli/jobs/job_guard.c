@@ -93,8 +93,8 @@ static void redirect(int output)
 }
 
 /* Become the command, with the settings that the main process has inherited. */
-static _Noreturn void execute(const struct guard_plan *plan,
-                              const int lifeline[2])
+[[noreturn]] static void execute(const struct guard_plan *plan,
+                                 const int lifeline[2])
 {
     char *const *argv = plan->o.argv;
 

@@ -44,6 +44,6 @@ struct guard_plan {
 
 /* Run the job, report its outcome and exit. Call this in a new process, with
  * all signals blocked. */
-_Noreturn void job_guard_run(const struct guard_plan *plan);
+[[noreturn]] void job_guard_run(const struct guard_plan *plan);
 
 #endif /* SRC_CLI_JOBS_JOB_GUARD_H */

@@ -31,7 +31,7 @@ static void ignore_signals(void)
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-static _Noreturn void become_sweeper(int input, int output)
+[[noreturn]] static void become_sweeper(int input, int output)
 {
     /* The user's variables could change what the shell does. */
     char *const no_variables[] = {NULL};

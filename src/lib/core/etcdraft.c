@@ -4,8 +4,6 @@
 
 #include "src/lib/core/etcdraft.h"
 
-#include <assert.h>
-
 #include "src/base/bounds.h"
 #include "src/raft/confchange.h"
 

@@ -3,8 +3,6 @@
 
 #include "src/lib/member/future.h"
 
-#include <stdalign.h>
-
 #include "src/base/fatal.h"
 
 #define MILLISECOND UINT64_C(1000000) /* in nanoseconds */
@@ -54,7 +52,7 @@ static void free_future(struct etcdraft_member_future *f)
 uintptr_t future_thread_number(void)
 {
     static uintptr_t n_threads;
-    static _Thread_local uintptr_t number;
+    static thread_local uintptr_t number;
 
     if (number == 0) {
         number = __atomic_add_fetch(&n_threads, 1, __ATOMIC_RELAXED);

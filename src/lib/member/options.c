@@ -1,8 +1,6 @@
 /* Checks the options that a program passes to etcdraft_member_open, and
  * converts them to the form that the node needs. */
 
-#include <assert.h>
-
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/base/upgrade_step.h"

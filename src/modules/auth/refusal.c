@@ -2,8 +2,6 @@
 
 #include "src/modules/auth/refusal.h"
 
-#include <assert.h>
-
 #include "src/base/text.h"
 #include "src/base/upgrade_step.h"
 #include "src/kv/kvstore.h"

@@ -37,7 +37,7 @@ def revisions_of_responses(route, port, name, start, n_events):
 class Boundaries(unittest.TestCase):
     def setUp(self):
         if not etcd.is_built():
-            self.skipTest("this needs Go 1.26, and etcd's modules")
+            self.skipTest("this needs Go 1.27, and etcd's modules")
         directory = self.enterContext(tempfile.TemporaryDirectory())
         self.ports = [
             self.enterContext(etcd.Member(command + boundaries.FLAGS, directory)).port

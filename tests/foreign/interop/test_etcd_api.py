@@ -77,7 +77,7 @@ def post(node, path, body):
 class Conformance(unittest.TestCase):
     def setUp(self):
         if not etcd.is_built():
-            self.skipTest("this needs Go 1.26, and etcd's modules")
+            self.skipTest("this needs Go 1.27, and etcd's modules")
 
     def run_all(self, nodes):
         r = subprocess.run([os.path.join(etcd.BUILT, "conformance"), endpoints(nodes)],

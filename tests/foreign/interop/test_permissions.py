@@ -53,7 +53,7 @@ def table(command, directory, certs):
 class Permissions(unittest.TestCase):
     def test_every_call(self):
         if not etcd.is_built():
-            self.skipTest("this needs Go 1.26, and etcd's modules")
+            self.skipTest("this needs Go 1.27, and etcd's modules")
         with tempfile.TemporaryDirectory() as d:
             certs = os.path.join(d, "certs")
             make_certificates(certs)

@@ -14,7 +14,7 @@ prepare = etcd.is_built
 class RightsOfEtcd(unittest.TestCase):
     def test_random_requests(self):
         if not etcd.is_built():
-            self.skipTest("this needs Go 1.26, and etcd's modules")
+            self.skipTest("this needs Go 1.27, and etcd's modules")
         with tempfile.TemporaryDirectory() as d, etcd.Server(etcd.newest(), d) as server:
             users = RandomUsers(self, [server.port])
             users.run(int(os.environ.get("RIGHTS_REQUESTS", "2000")), users.by_etcd)

@@ -18,7 +18,7 @@ class Rolling(unittest.TestCase):
 
     def setUp(self):
         if not etcd.is_built():
-            self.skipTest("this needs Go 1.26, and etcd's modules")
+            self.skipTest("this needs Go 1.27, and etcd's modules")
 
     def restart(self, cluster, *flags):
         scheme = "https" if cluster.tls else "http"

@@ -74,7 +74,7 @@ def at_stop(member):
 class StreamRefusals(unittest.TestCase):
     def setUp(self):
         if not etcd.is_built():
-            self.skipTest("this needs Go 1.26, and etcd's modules")
+            self.skipTest("this needs Go 1.27, and etcd's modules")
         self.dir = self.enterContext(tempfile.TemporaryDirectory())
         self.etcds = [[release.server] for release in etcd.releases()]
 

@@ -33,7 +33,7 @@ def prepare():
 class SeaweedFS(unittest.TestCase):
     def test_store(self):
         if not prepare():
-            self.skipTest("this needs Go 1.26, and SeaweedFS's modules")
+            self.skipTest("this needs Go 1.27, and SeaweedFS's modules")
         with tempfile.TemporaryDirectory() as d, Member(d) as member:
             settings = {"SERVERS": "127.0.0.1:%d" % member.port, "TIMEOUT": "30s",
                         "USERNAME": USER, "PASSWORD": PASSWORD, "KEY_PREFIX": "seaweedfs.",

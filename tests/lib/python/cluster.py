@@ -614,10 +614,8 @@ def make_certificates(directory):
 
 
 def strict_context(ca):
-    """Return a TLS context with the checks that are the default since Python 3.13."""
-    context = ssl.create_default_context(cafile=ca)
-    context.verify_flags |= ssl.VERIFY_X509_STRICT
-    return context
+    """Return a TLS context that trusts `ca`. Python checks certificates with VERIFY_X509_STRICT."""
+    return ssl.create_default_context(cafile=ca)
 
 
 def tls_context(directory, has_cert=True):

@@ -1,7 +1,7 @@
 # A project that uses each target of the installed CMake package. scripts/check-install
 # builds it, with the version of the libraries in RELEASE.
 
-cmake_minimum_required(VERSION 3.19)
+cmake_minimum_required(VERSION 4.4)
 project(programs C CXX)
 
 foreach(unsuitable 0.999 999 0.1...0.2 0.1...<${RELEASE})
@@ -15,7 +15,7 @@ find_package(etcdraft 0.1 REQUIRED)
 find_package(etcdraft 0.1...${RELEASE} REQUIRED)
 find_package(etcdraft ${RELEASE} EXACT REQUIRED)
 
-set(CMAKE_CXX_STANDARD 17)
+set(CMAKE_CXX_STANDARD 23)
 add_compile_options(-Wall -Wextra -Werror -pedantic)
 
 add_executable(counter ../examples/counter.cc)

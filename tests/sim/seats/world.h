@@ -446,7 +446,7 @@ void clients_begin(struct world *w);
 
 /* --- check.c --- */
 
-NORETURN void fail(struct world *w, const char *rule, const char *fmt, ...)
+[[noreturn]] void fail(struct world *w, const char *rule, const char *fmt, ...)
     PRINTF_LIKE(3, 4);
 
 /* A process has started, or a volume has changed. */

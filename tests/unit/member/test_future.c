@@ -2,7 +2,6 @@
  * members in this process, which the test's thread runs while other threads
  * wait. */
 
-#include <stdalign.h>
 #include <stdatomic.h>
 #include <sys/wait.h>
 

@@ -28,7 +28,7 @@ extern const struct runner confchange_runner;
 extern const struct runner interaction_runner;
 
 /* Report an invalid script, and stop running it. */
-NORETURN void runner_fail(const char *fmt, ...) PRINTF_LIKE(1, 2);
+[[noreturn]] void runner_fail(const char *fmt, ...) PRINTF_LIKE(1, 2);
 
 /* The logger for the code under test. A fatal line stops the script; other
  * lines are ignored. */
