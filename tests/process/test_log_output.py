@@ -14,7 +14,6 @@ import machines
 from cluster import BINARY, PATIENCE, Cluster, Process, wait_for
 
 
-
 class LogOutput(unittest.TestCase):
     def start(self, cluster, stderr, env=None, **flags):
         """Start node 1 with the given stderr, and wait until it accepts writes."""

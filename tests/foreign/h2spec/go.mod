@@ -1,6 +1,6 @@
 module h2spec
 
-go 1.19
+go 1.27.0
 
 require github.com/summerwind/h2spec v2.2.1+incompatible
 

@@ -1,6 +1,6 @@
 module raftexample/bench/hashicorp
 
-go 1.22
+go 1.27.0
 
 require (
 	github.com/hashicorp/raft v1.7.2

@@ -1,6 +1,6 @@
 module programs
 
-go 1.26.6
+go 1.27.0
 
 require github.com/seaweedfs/seaweedfs v0.0.0-20261109003541-7506e5f91cd6
 
