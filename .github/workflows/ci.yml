@@ -44,10 +44,11 @@ jobs:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # earlier releases are built from the history
-      - if: env.RUN != ''
-        uses: mamba-org/setup-micromamba@v3
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - name: Install the languages whose versions in Debian are too old
+        run: .ci/languages
       - run: .ci/run ${RUN:+"$RUN"}
       - if: failure()
         uses: actions/upload-artifact@v7

@@ -34,6 +34,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - run: .ci/languages
       - run: scripts/tools check-dist
       - name: Run make dist twice, and test the files
         run: make check-dist
