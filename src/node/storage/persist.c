@@ -199,6 +199,26 @@ static void mark_witness_behind(struct persist *st)
     }
 }
 
+/* Return whether a backup occupies disk space, or is about to free it. */
+static bool has_space_holder(const struct persist *st)
+{
+    return st->n_space_holders > 0 || now_ns(st) < st->held_until_ns;
+}
+
+/* The log could not grow. A backup gives up when it sees that nothing is free,
+ * so we let writes wait for that. Without one, we have to refuse them. */
+static void note_shortage(struct persist *st)
+{
+    struct volume *v = &st->volume;
+
+    st->is_short = true;
+    v->use.log_free = 0;
+    if (!v->use.is_split) {
+        v->use.snapshot_free = 0;
+    }
+    v->plan.is_full |= v->use.is_split || !has_space_holder(st);
+}
+
 /* Report the result of the write to the node. If the log is missing, we report
  * nothing yet. The write stays in st->job until finish_check retries it. */
 static void finish_log_job(void *arg)
@@ -214,8 +234,7 @@ static void finish_log_job(void *arg)
         return;
     }
     if (job->is_short) {
-        st->is_short = true;
-        st->volume.plan.is_full = true;
+        note_shortage(st);
     }
     if (job->rc == 0 && needs_sync(w)) {
         t->last_ns = job->sync_ns;
@@ -224,7 +243,7 @@ static void finish_log_job(void *arg)
         t->slowest_ns = max_u64(t->slowest_ns, t->last_ns + FADE_NS) - FADE_NS;
         observe(&st->observer, NODE_SYNCED, job->sync_ns);
         st->logged += job->bytes;
-        st->volume.use.log += job->bytes;
+        volume_add_log(&st->volume.use, job->bytes);
         st->volume.n_snapshots += w->snapshot != NULL || w->marker != NULL;
     }
     if (job->rc == 0) {
@@ -436,17 +455,19 @@ static void finish_measuring(struct persist *st)
 
     job->use.has_failed_snapshot = v->use.has_failed_snapshot;
     v->use = job->use;
-    if (st->n_space_holders > 0 || now_ns(st) < st->held_until_ns) {
+    if (has_space_holder(st)) {
         v->use.held_by_backups =
             st->room - min_u64(st->room, volume_room(&v->use));
     } else {
         st->room = volume_room(&v->use);
     }
     v->plan = volume_plan(&v->use, st->segment_bytes);
-    v->plan.is_full |= st->is_short;
+    if (st->is_short) {
+        note_shortage(st);
+    }
     /* The log may have grown while the job was running, and the measurement may
      * have missed that. Add those bytes to be safe. */
-    v->use.log += st->logged - job->logged;
+    volume_add_log(&v->use, st->logged - job->logged);
 }
 
 static void count_space_holders(void *ctx, int change)
@@ -555,8 +576,9 @@ static void check_snapshot(void *ctx, const struct raft_snapshot *snap,
                            raftnode_written_cb *done, void *arg)
 {
     struct persist *st = ctx;
-    bool is_busy =
-        st->volume.plan.is_full || st->logged - st->checked_at > WAL_STEP_BYTES;
+    bool is_busy = st->volume.plan.is_full || st->is_short ||
+                   st->volume.use.held_by_backups > 0 ||
+                   st->logged - st->checked_at > WAL_STEP_BYTES;
 
     ASSERT(st->snapshot_job.done == NULL);
     if (!has_passed(st, st->snapshot_seen_ns,

@@ -33,6 +33,15 @@ uint64_t volume_room(const struct volume_use *use)
            (use->is_split ? 0 : use->log);
 }
 
+void volume_add_log(struct volume_use *use, uint64_t bytes)
+{
+    use->log += bytes;
+    use->log_free -= min_u64(use->log_free, bytes);
+    if (!use->is_split) {
+        use->snapshot_free = use->log_free;
+    }
+}
+
 struct volume_plan volume_plan(const struct volume_use *use,
                                uint64_t segment_bytes)
 {
@@ -40,6 +49,8 @@ struct volume_plan volume_plan(const struct volume_use *use,
     uint64_t shared_log = use->is_split ? 0 : use->log;
     uint64_t room = volume_room(use);
     uint64_t log_room = use->is_split ? use->log_free + use->log : room;
+    uint64_t log_free =
+        use->log_free + (use->is_split ? 0 : use->held_by_backups);
     uint64_t left = room - min_u64(room, 2 * use->newest);
     struct volume_plan p = volume_unlimited.plan;
 
@@ -54,7 +65,7 @@ struct volume_plan volume_plan(const struct volume_use *use,
     p.log_max = max_u64(p.log_max, SEGMENTS / LOG_SHARE * step);
     p.segment_bytes =
         min_u64(max_u64(p.log_max / SEGMENTS, step), segment_bytes);
-    p.is_full = use->log_free < 2 * p.segment_bytes + step ||
+    p.is_full = log_free < 2 * p.segment_bytes + step ||
                 log_room < SEGMENTS * step || left <= shared_log ||
                 use->log > log_room / 4 * 3 ||
                 (use->has_failed_snapshot && use->log > p.log_max);
@@ -83,7 +94,7 @@ uint64_t volume_spare(const struct volume *v, uint64_t state)
         return UINT64_MAX;
     }
     uint64_t space = use->snapshot_free + use->snapshots;
-    /* Also leave space for the log to grow until we measure again. */
+    /* Also leave space for the log to grow while a backup gives up. */
     uint64_t needed = 2 * max_u64(use->newest, state) +
                       (use->is_split ? 0 : min_u64(v->plan.log_max / 4, GiB));
 

@@ -15,7 +15,7 @@
  * A backup may use space that we do not need soon. Its file has no name, so we
  * cannot tell it from the files of other programs. But a backup gives up when
  * space gets scarce (volume_spare). So while a backup occupies space, we do not
- * let the room shrink.
+ * let the room shrink, and do not call the volume full.
  *
  * These files act on the plan:
  *
@@ -79,6 +79,9 @@ extern const struct volume volume_unlimited;
 /* Return how much of the snapshot volume is ours to use: its free space plus
  * the size of our files on it. */
 uint64_t volume_room(const struct volume_use *use);
+
+/* Account for `bytes` that the log has grown since we measured. */
+void volume_add_log(struct volume_use *use, uint64_t bytes);
 
 /* Compute the limits for the log and the snapshots from a measurement. This
  * does no I/O. `segment_bytes` is the segment size to use if there is plenty of

@@ -259,8 +259,8 @@ TEST(test_volume_that_another_program_fills_and_frees)
     overwrite(1, 100);
 }
 
-/* The limit falls only after the backup has ended, but a volume without space
- * for the log counts as full at once. */
+/* The limit falls, and the volume counts as full, only after the backup has
+ * ended. Until then, the missing space may be its own. */
 TEST(test_room_while_a_backup_holds_space)
 {
     (void)begin(1);
@@ -278,12 +278,57 @@ TEST(test_room_while_a_backup_holds_space)
     assert_int_equal(raftnode_spare_disk(node, max_data), 0);
     fill_volume(1);
     sim_run(c, 2);
+    assert_false(plan->is_full);
+    raftnode_count_space_holders(node, -1);
+    sim_run(c, 2);
     assert_true(plan->is_full);
     set_volume(1, VOLUME / 2);
-    raftnode_count_space_holders(node, -1);
     sim_run(c, 2);
     assert_false(plan->is_full);
     assert_true(plan->max_data <= VOLUME / 2 / 3);
+}
+
+TEST(test_writes_wait_for_the_space_of_a_backup)
+{
+    (void)begin(1);
+    struct raftnode *node = c->nodes[1].node;
+
+    set_volume(1, VOLUME);
+    sim_run(c, 2);
+    raftnode_count_space_holders(node, 1);
+    fill_volume(1);
+    struct sim_op *large = sim_put(c, 1, "/a", value_of(20000));
+
+    sim_settle(c);
+    assert_int_equal(raftnode_spare_disk(node, 0), 0);
+    sim_run(c, 2);
+    struct sim_op *small = sim_put(c, 1, "/b", "1");
+
+    sim_run(c, 2);
+    assert_false(large->done || small->done);
+    set_volume(1, VOLUME);
+    raftnode_count_space_holders(node, -1);
+    sim_run(c, 3);
+    assert_true(large->done && small->done);
+    assert_int_equal(large->rc, 0);
+    assert_int_equal(small->rc, 0);
+}
+
+/* We cannot measure while we save a snapshot, and the log grows most then. A
+ * backup has to learn of that before the disk is full. */
+TEST(test_spare_space_shrinks_with_the_log_between_measurements)
+{
+    (void)begin(1);
+    struct raftnode *node = c->nodes[1].node;
+
+    set_volume(1, VOLUME);
+    sim_run(c, 2);
+    uint64_t spare = raftnode_spare_disk(node, 0);
+    struct sim_op *op = sim_put(c, 1, "/k", value_of(20000));
+
+    sim_settle(c);
+    assert_true(op->done);
+    assert_true(raftnode_spare_disk(node, 0) + 20000 <= spare);
 }
 
 TEST(test_write_that_does_not_fit_waits)
