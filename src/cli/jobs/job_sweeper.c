@@ -31,6 +31,11 @@ static void ignore_signals(void)
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
+/* GCC's analyser takes the results of dup2 for descriptors that we leak. */
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wanalyzer-fd-leak"
+#endif
+
 [[noreturn]] static void become_sweeper(int input, int output)
 {
     /* The user's variables could change what the shell does. */
