@@ -12,7 +12,7 @@ import unittest
 
 import machines
 from clock import FEW_TICKS, TimedCluster
-from cluster import BINARY, ELECTION_S, NO_SYSTEM_CAS, PATIENCE, Cluster
+from cluster import BINARY, ELECTION_S, NO_SYSTEM_CAS, PATIENCE, Cluster, wait_for
 from seated import SeatedCluster
 from secret import SecretCluster
 
@@ -99,6 +99,7 @@ class Case(unittest.TestCase):
         """A permission must not be left for the day on which the last node starts."""
         start(c.nodes[:-1])
         c.pass_time(ELECTION_S)
+        wait_for(lambda: name in run("init", at(c.nodes[0]), "--timeout", "300ms").stderr, "the other nodes to connect")
         self.assert_init_fails(c.nodes[0], name)
         c.pass_time(4 * ELECTION_S)
         c.nodes[-1].start()
