@@ -619,6 +619,7 @@ static bool take_author(struct numbered *authors, struct bytes *in,
         }
         authors->n++;
     }
+    ASSERT(authors->names != NULL);
     *out = authors->names[number - 1];
     return true;
 }

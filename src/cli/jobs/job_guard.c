@@ -89,7 +89,9 @@ static void redirect(int output)
 
     (void)dup2(output, STDOUT_FILENO);
     (void)dup2(output, STDERR_FILENO);
-    (void)dup2(nothing, STDIN_FILENO);
+    if (nothing >= 0) {
+        (void)dup2(nothing, STDIN_FILENO);
+    }
 }
 
 /* Become the command, with the settings that the main process has inherited. */

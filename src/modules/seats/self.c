@@ -50,6 +50,10 @@ static struct addr numeric(const struct sockaddr *sa)
 static bool can_bind(const struct addrinfo *a)
 {
     int fd = socket(a->ai_family, SOCK_STREAM, 0);
+
+    if (fd < 0) {
+        return false;
+    }
     bool is_bound = bind(fd, a->ai_addr, a->ai_addrlen) == 0;
 
     (void)close(fd);
