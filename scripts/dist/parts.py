@@ -152,7 +152,7 @@ def linked_parts(build: Path) -> set[Part]:
         files |= {archive for archive, _ in members}
         # Link-time optimisation compiles our own code into temporary objects.
         files |= {file for file in re.findall(r"^LOAD (\S+\.o)$", text, re.M)
-                  if not file.endswith(".ltrans.o")}
+                  if not re.search(r"\.ltrans\.o$|/lto-llvm-", file)}
         if any(member == "llhttp.o" for _, member in members):
             files.add(str(LLHTTP))
     # make names the files that it has built by relative paths.
