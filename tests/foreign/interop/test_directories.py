@@ -73,10 +73,12 @@ class Directories(unittest.TestCase):
             node.put_surely("/k", "v")
             self.refuses_directory(node)
             node.start()
-            for _ in range(110):
+
+            def has_lost_its_start():
+                """The segment goes when both snapshots are past it, and only writes cause snapshots."""
                 node.put_surely("/big", b"x" * (1 << 20))
-            wait_for(lambda: not glob.glob(node.wal_dir + "/0000000000000000-*"),
-                     "the first segment to go")
+                return not glob.glob(node.wal_dir + "/0000000000000000-*")
+            wait_for(has_lost_its_start, "the first segment to go")
             self.refuses_directory(node)
             node.start()
             c.check_all({"/k": "v"})
