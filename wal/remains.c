@@ -64,8 +64,8 @@ struct reader {
  * same bytes as a hard state of term 1 or 2. We accept such a record as an
  * entry only at the next index of the log, where no commit index can point. We
  * accept it as a hard state only if no entry can be in its place, or if the
- * next record rules that out. Otherwise we skip it, as if it were unreadable.
- */
+ * next record shows that it is none. Otherwise we skip it, as if it were
+ * unreadable. */
 
 static bool is_next_index(const struct reader *r, uint64_t index)
 {
