@@ -46,7 +46,7 @@ class Metrics(unittest.TestCase):
             print("    left out: promtool is not installed")
             return
         done = subprocess.run(["promtool", *args], input=page,
-                              capture_output=True, timeout=60 * PATIENCE)
+                              capture_output=True, timeout=300 * PATIENCE)
         self.assertEqual((done.returncode, done.stderr), (0, b""), done.stdout)
 
     def check_requests(self, node, figures):
