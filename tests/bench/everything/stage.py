@@ -2,9 +2,9 @@
 
 import contextlib
 import os
-import select
 import subprocess
 import tempfile
+import threading
 import time
 
 from calls import Grpc
@@ -89,12 +89,13 @@ class Command:
 
     def finish(self):
         """Wait for a successful end. Popen.wait would poll if it had a time limit."""
-        fd = os.pidfd_open(self.proc.pid)
+        limit = threading.Timer(TIMEOUT_S, self.proc.kill)
+        limit.start()
         try:
-            select.select([fd], [], [], TIMEOUT_S)
+            self.proc.wait()
         finally:
-            os.close(fd)
-        if self.proc.poll() != 0:
+            limit.cancel()
+        if self.proc.returncode != 0:
             raise self.failure()
         return self
 
