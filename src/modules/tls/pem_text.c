@@ -11,17 +11,17 @@
 
 #include "src/base/text.h"
 #include "src/modules/tls/certificate.h"
+#include "src/modules/tls/name_field.h"
 
 #define DAY_S (UINT64_C(24) * 60 * 60)
 
 /* Append the common name, in a form that is safe to print. */
 static void put_name(struct buf *out, const X509 *cert)
 {
-    char name[CERTIFICATE_NAME_MAX + 1] = "";
+    struct bytes name = name_field(X509_get_subject_name(cert), NID_commonName);
 
-    (void)X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_commonName,
-                                    name, sizeof(name));
-    text_put_shown(out, text_bytes(name));
+    name.len = min_size(name.len, CERTIFICATE_NAME_MAX);
+    text_put_shown(out, name);
 }
 
 static uint64_t end_of(const X509 *cert)

@@ -18,6 +18,7 @@
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/modules/tls/certificate.h"
+#include "src/modules/tls/name_field.h"
 #include "src/server/secrets.h"
 #include "src/server/text_file.h"
 
@@ -387,13 +388,15 @@ static bool has_signed(const struct secret *s, X509 *cert)
 bool secret_issuer_of(const X509 *cert, char out[SECRET_CA_NAME_SIZE])
 {
     const X509_NAME *issuer = X509_get_issuer_name(cert);
+    struct bytes name = name_field(issuer, NID_commonName);
 
-    return X509_NAME_entry_count(issuer) == 1 &&
-           X509_NAME_get_text_by_NID(issuer, NID_commonName, NULL, 0) ==
-               SECRET_CA_NAME_SIZE - 1 &&
-           X509_NAME_get_text_by_NID(issuer, NID_commonName, out,
-                                     SECRET_CA_NAME_SIZE) > 0 &&
-           text_starts_with(text_bytes(out), CA_NAME_PREFIX) &&
+    if (X509_NAME_entry_count(issuer) != 1 ||
+        name.len != SECRET_CA_NAME_SIZE - 1) {
+        return false;
+    }
+    memcpy(out, name.data, name.len);
+    out[name.len] = '\0';
+    return text_starts_with(text_bytes(out), CA_NAME_PREFIX) &&
            strspn(out + strlen(CA_NAME_PREFIX), "0123456789abcdef") == 8;
 }
 
@@ -403,17 +406,15 @@ bool secret_issuer_of(const X509 *cert, char out[SECRET_CA_NAME_SIZE])
 static enum certified_kind claimed_kind(const X509 *cert)
 {
     char issuer[SECRET_CA_NAME_SIZE];
-    char unit[32] = "";
+    struct bytes unit =
+        name_field(X509_get_subject_name(cert), NID_organizationalUnitName);
 
     if (!secret_issuer_of(cert, issuer)) {
         return CERTIFIED_BY_OWN_CA;
     }
-    (void)X509_NAME_get_text_by_NID(X509_get_subject_name(cert),
-                                    NID_organizationalUnitName, unit,
-                                    sizeof(unit));
-    return strcmp(unit, units[CERTIFIED_NODE]) == 0   ? CERTIFIED_NODE
-           : strcmp(unit, units[CERTIFIED_ROOT]) == 0 ? CERTIFIED_ROOT
-                                                      : CERTIFIED_USER;
+    return text_is(unit, units[CERTIFIED_NODE])   ? CERTIFIED_NODE
+           : text_is(unit, units[CERTIFIED_ROOT]) ? CERTIFIED_ROOT
+                                                  : CERTIFIED_USER;
 }
 
 bool secret_is_self_issued(const X509 *cert)
