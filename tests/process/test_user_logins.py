@@ -122,8 +122,13 @@ class ClosedCluster(Case):
         url = self.c.listed[1].client_url
         self.assertEqual(self.tool("curl", "-sS", "--cacert", "ca.pem", "--cert", "shop.pem", url + "/shop/a").stdout,
                          "1")
-        etcdctl = ("etcdctl", "--endpoints", url, "--cacert", "ca.pem", "--cert", "shop.pem", "--key", "shop.pem")
-        self.assertEqual(self.tool(*etcdctl, "put", "/shop/b", "2").stdout, "OK\n")
+
+    @unittest.skipUnless(shutil.which("etcdctl"), "etcdctl is not installed")
+    def test_file_is_all_that_etcdctl_needs(self):
+        self.add("till", "--write", "/till/")
+        url = self.c.listed[1].client_url
+        etcdctl = ("etcdctl", "--endpoints", url, "--cacert", "ca.pem", "--cert", "till.pem", "--key", "till.pem")
+        self.assertEqual(self.tool(*etcdctl, "put", "/till/b", "2").stdout, "OK\n")
         self.assertIn("permission denied", self.tool(*etcdctl, "get", "/other").stderr)
 
     def test_urls_of_the_file(self):
