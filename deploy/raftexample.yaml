@@ -109,7 +109,7 @@ spec:
             weight: 100
       containers:
         - name: raftexample
-          image: "raftexample:0.9.0"
+          image: "raftexample:0.10.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: NAMESPACE

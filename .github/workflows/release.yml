@@ -1,4 +1,4 @@
-# For a tag such as v0.9.0, run the gate, build the files of the release, and test them.
+# For a tag such as v0.10.0, run the gate, build the files of the release, and test them.
 # If all of that passes, attach the files to the release page.
 name: Release
 

@@ -1,5 +1,5 @@
 apiVersion: v2
 name: raftexample
 description: A replicated key-value store whose members heal themselves
-version: 0.9.0
-appVersion: 0.9.0
+version: 0.10.0
+appVersion: 0.10.0

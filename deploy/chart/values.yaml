@@ -1,7 +1,7 @@
 # docs/kubernetes.md describes how to use this chart.
 
 # The image of the release, or one that `docker build` has made, in your registry.
-image: raftexample:0.9.0
+image: raftexample:0.10.0
 imagePullPolicy: IfNotPresent
 # Example: [{name: my-registry}]
 imagePullSecrets: []

@@ -150,9 +150,9 @@ MUST_CHECK int raft_check_storage(const struct raft_storage_trial *t,
 /* The version of this header. When the major number changes, you must recompile
  * your program. The major number is also part of the shared library's name. */
 #define RAFT_VERSION_MAJOR 0
-#define RAFT_VERSION_MINOR 9
+#define RAFT_VERSION_MINOR 10
 #define RAFT_VERSION_PATCH 0
-#define RAFT_VERSION       "0.9.0"
+#define RAFT_VERSION       "0.10.0"
 
 /* Return the version of the library that is in use at run time. */
 const char *raft_version(void);
