@@ -148,8 +148,9 @@ static int rewrite(struct seat_dir *d, const char *url, bool is_repeated,
     if (rc == ERR_INVALID) {
         (void)errmsg_text(
             em, rc,
-            "this member has received no data yet: restore a backup or, for an "
-            "empty cluster, delete the data directories of all members");
+            "this member has received no data yet: recover on a member that "
+            "has data, or restore a backup. Only for an empty cluster, move "
+            "the data directories of all members away");
     }
     if (rc == 0 && !is_repeated) {
         rc = note_old_cluster(d, url, &r.found, em);

@@ -200,9 +200,9 @@ static void explain_no_data(struct waiting *w, const struct census *s,
     } else if (s->used != NULL) {
         waiting_say(w, CAUSE_DISK,
                     "%s has unusable files, and no member has data: repair "
-                    "them, restore a backup or an archive, try raftexample "
-                    "recover DIR to see what can be saved, or delete them for "
-                    "an empty cluster, and restart it%s",
+                    "them, try raftexample recover DIR to see what can be "
+                    "saved, restore a backup or an archive, or move them away "
+                    "for an empty cluster, and restart it%s",
                     s->used->name, own);
     } else {
         waiting_say(w, CAUSE_LEADER, "waiting for a leader%s", own);

@@ -222,7 +222,7 @@ static struct announced follow(struct computer *c, const char *message,
                  c->flags.seats, c->flags.owner);
         return (struct announced){0};
     }
-    if (after(message, "delete them for an empty cluster") != NULL) {
+    if (after(message, "them away for an empty cluster") != NULL) {
         count(w, FACT_ADVICE_DELETE);
         restart_empty(w, read_names(w, message));
         return (struct announced){0};
@@ -261,7 +261,7 @@ static unsigned find_advising(struct world *w, unsigned machines)
             after(message_of(c), "run on ") != NULL ||
             after(message_of(c), REFERRAL) != NULL ||
             after(message_of(c), "restart it with the --members") != NULL ||
-            after(message_of(c), "delete them for an empty cluster") != NULL) {
+            after(message_of(c), "them away for an empty cluster") != NULL) {
             advising |= SEAT(c->number);
         }
     }
