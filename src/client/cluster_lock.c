@@ -11,13 +11,13 @@
 
 #include "src/client/cluster_lock.h"
 
-#include <inttypes.h>
 #include <time.h>
 
 #include "src/base/text.h"
 #include "src/base/upgrade_step.h"
 #include "src/client/follow.h"
 #include "src/client/lease_calls.h"
+#include "src/kv/lease_id.h"
 #include "src/os/platform.h"
 
 /* If we may not wait for the lock at all, we still give the cluster this long
@@ -342,8 +342,9 @@ static int wait_for_predecessor(struct cluster_lock *l, uint64_t until_ms,
     buf_reset(&l->holder);
     buf_printf(&l->holder,
                "%s, whose lock was deleted, but whose job may run until its "
-               "lease %" PRIx64 " ends",
-               buf_cstr(&l->predecessor.owner), (uint64_t)l->predecessor.lease);
+               "lease %s ends",
+               buf_cstr(&l->predecessor.owner),
+               lease_id_text_of(l->predecessor.lease).text);
     return may_wait(l, LOCK_WAIT_PREDECESSOR, until_ms) ? nap(l, em)
                                                         : ERR_CHANGED;
 }

@@ -10,6 +10,7 @@
 #include "src/client/key_calls.h"
 #include "src/client/lease_calls.h"
 #include "src/kv/kvstore.h"
+#include "src/kv/lease_id.h"
 
 #define QUEUE_MAX  10000 /* we read at most this many keys under NAME/ */
 #define HOLDER_MAX 100   /* we truncate the holder's name to this length */
@@ -47,7 +48,7 @@ static void set_ticket(struct buf *ticket, const struct lock_keys *k,
 {
     buf_reset(ticket);
     buf_append(ticket, k->queue.data, k->queue.len);
-    buf_printf(ticket, "%" PRIx64, (uint64_t)lease);
+    buf_append_str(ticket, lease_id_text_of(lease).text);
 }
 
 void lock_keys_set_lease(struct lock_keys *k, int64_t lease)
@@ -91,9 +92,10 @@ static void describe_writer(struct buf *out, const Etcd__KeyValue *kv)
     buf_reset(out);
     if (writer_of(kv) != WRITER_OTHER) {
         text_put_shown(out, value);
-    } else if (kv->lease > 0) {
-        buf_printf(out, "the client with the lease %" PRIx64,
-                   (uint64_t)kv->lease);
+    } else if (kv->lease != 0 &&
+               !lease_id_is_private(kv->lease, (uint64_t)kv->mod_revision)) {
+        buf_printf(out, "the client with the lease %s",
+                   lease_id_text_of(kv->lease).text);
     } else {
         buf_append_str(out, "a client that has written this key with a TTL");
     }
@@ -198,15 +200,8 @@ static struct bytes key_of(const Etcd__KeyValue *kv)
  * after its lease. Other keys there are data, or belong to other locks. */
 static bool is_ticket(const struct lock_keys *k, const Etcd__KeyValue *kv)
 {
-    struct bytes key = key_of(kv);
-    char id[24];
-
-    if (kv->lease == 0 || !key_begins_with(key, buf_bytes(&k->queue))) {
-        return false;
-    }
-    (void)snprintf(id, sizeof(id), "%" PRIx64, (uint64_t)kv->lease);
-    return text_is(
-        (struct bytes){key.data + k->queue.len, key.len - k->queue.len}, id);
+    return bytes_equal(lease_id_queue_of(key_of(kv), kv->lease),
+                       buf_bytes(&k->queue));
 }
 
 static void set_obstacle(struct lock_view *view, const Etcd__KeyValue *kv)

@@ -177,6 +177,20 @@ class Keys(Locks):
         self.assertEqual([p.wait_exit() for p in (first, ours, last)], [0, 0, 0])
         self.assertEqual(self.read("order").split(), ["first", "ours", "last"])
 
+    def test_holder_with_a_negative_lease_id(self):
+        """A client may choose its id. Go then names its ticket with a minus sign, and C with all 64 bits."""
+        self.node.call("lease/grant", ID=-42, TTL=3600)
+        for ticket in b"/l/-2a", b"/l/ffffffffffffffd6":
+            self.node.call("kv/put", key=ticket, lease=-42)
+            self.skips()
+            self.node.call("kv/deleterange", key=ticket)
+        self.node.call("lock/lock", name=b"/l", lease=-42)
+        self.assertEqual(list(stored(self.node)), [b"/l/-2a"])
+        waiter = self.lock("true")
+        waiter.wait_said("waiting for the client with the lease -2a")
+        self.node.call("lease/revoke", ID=-42)
+        self.assertEqual(waiter.wait_exit(), 0)
+
     def test_other_keys_below_the_name_are_no_obstacle(self):
         self.node.put("/l/abc", "data")
         self.hold(key="/l/1")

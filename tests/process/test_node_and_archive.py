@@ -106,11 +106,13 @@ class History(unittest.TestCase):
     def check_undo_with_leases(self, *source):
         """An overwritten key returns to its lease, unless that has ended."""
         leases = {key: self.grant() for key in ("/same", "/detached", "/ended", "/reused")}
+        leases["/negative"] = self.grant("-42")
         for key, lease in leases.items():
             self.put(key, "old", lease)
         moment = self.revision
         self.put("/same", "new", leases["/same"])
         self.put("/detached", "new")
+        self.put("/negative", "new")
         self.put("/ended", "new")
         for key in ("/ended", "/reused"):
             self.call("ben", "lease/revoke", ID=leases[key])
@@ -118,7 +120,7 @@ class History(unittest.TestCase):
         command("undo", self.url, "/", "--to", moment, "--yes", "--token", "ben", *source)
         self.assertEqual({key: self.get(key) for key in leases}, {
             "/same": ("old", leases["/same"]), "/detached": ("old", leases["/detached"]),
-            "/ended": ("new", "0"), "/reused": ("new", leases["/reused"])})
+            "/negative": ("old", "-42"), "/ended": ("new", "0"), "/reused": ("new", leases["/reused"])})
 
     def test_keys_of_a_revoked_lease_have_not_expired(self):
         for author in ("ben", "-"):

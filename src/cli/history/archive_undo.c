@@ -24,6 +24,7 @@
 #include "src/client/key_calls.h"
 #include "src/client/lease_calls.h"
 #include "src/kv/difference.h"
+#include "src/kv/lease_id.h"
 #include "src/kv/revision_times.h"
 
 /* The newest changes may not be in the archive yet. We wait up to 9 seconds for
@@ -34,6 +35,7 @@
 struct version {
     bool exists;
     int64_t lease;
+    bool has_private_lease;
     uint64_t ttl;   /* TTL of the lease, or 0 if we know it has ended */
     uint8_t *value; /* owned */
     size_t len;
@@ -86,6 +88,7 @@ static void set_version(struct version *v, const struct kv_pair *pair)
     *v = (struct version){.exists = pair != NULL};
     if (pair != NULL) {
         v->lease = pair->numbers.lease;
+        v->has_private_lease = lease_id_is_private(v->lease, pair->numbers.mod);
         v->ttl = pair->ttl;
         v->len = pair->value.len;
         v->value = xcalloc(1, v->len + 1);
@@ -384,8 +387,8 @@ static int read_archive(struct archive_undo *u, struct errmsg *em)
 
 /* Set v->ttl to 0 if the lease of `v` has ended. An archive only knows about
  * leases that still have keys, so we ask the cluster about the others. A
- * negative id means that X-TTL created the lease. Such a lease ends with its
- * key, so we need not ask. */
+ * private lease, which X-TTL has created, ends with its key, so we need not
+ * ask. */
 static int check_lease(const struct archive_undo *u, struct version *v,
                        struct errmsg *em)
 {
@@ -393,8 +396,9 @@ static int check_lease(const struct archive_undo *u, struct version *v,
         return 0;
     }
     struct lease_times t = {0};
-    int rc =
-        v->lease < 0 ? 0 : lease_call_times(&u->undo.c->to, v->lease, &t, em);
+    int rc = v->has_private_lease
+                 ? 0
+                 : lease_call_times(&u->undo.c->to, v->lease, &t, em);
 
     v->ttl = t.granted_s;
     return rc;
