@@ -220,7 +220,7 @@ static struct raft_snapshot *new_snapshot(const struct new_cluster *c,
         snap->members[snap->n_members++] = (struct snapshot_member){
             m->id, xstrdup(m->url), false, false, false};
     }
-    snap->always_one = o->n_cluster == 1 && c->attributes.len == 0;
+    snap->always_one = o->n_cluster == 1 && !c->is_survivor;
     if (c->attributes.len > 0) {
         snap->attributes = xmemdup(c->attributes.data, c->attributes.len);
         snap->attributes_len = (uint32_t)c->attributes.len;

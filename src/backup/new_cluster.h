@@ -42,6 +42,10 @@ struct new_cluster {
      * new epoch to it. */
     const struct lineage *lineage;
     bool is_recovery; /* the data comes from a member, not from a backup */
+    /* That member was one of several. Its settings may still list the others,
+     * so it must not look like a node that was started alone by mistake
+     * (src/node/members/directory_check.c). */
+    bool is_survivor;
     /* For a recovery, how far each reachable node had got. We fill in
      * mark.recovery ourselves. */
     const struct mark *marks;

@@ -38,6 +38,7 @@ int rewrite_finish(struct rewrite *r, struct new_cluster c,
     c.term = r->found.term + 1;
     c.lineage = &r->found.lineage;
     c.is_recovery = true;
+    c.is_survivor = true;
     c.parent = (struct new_cluster_parent){.is_recorded = parent == NULL};
     if (parent != NULL) {
         new_cluster_set_parent(&c, parent);

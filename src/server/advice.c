@@ -314,9 +314,9 @@ static void explain_single_node(const struct options *o, int rc,
     }
     (void)errmsg_add_advice(
         em, rc,
-        ". If you do not need this data, delete the directories %s, and "
-        "start again. To keep it, start this node with %s",
-        dirs, keep.text);
+        ". To keep the data, start this node with %s. Only if you do not need "
+        "it, delete the directories %s, and start again",
+        keep.text, dirs);
 }
 
 /* Add advice for a node with a damaged log. Without the log, we cannot tell

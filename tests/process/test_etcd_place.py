@@ -244,6 +244,15 @@ class EtcdPlace(unittest.TestCase):
         now = int(last.call("kv/range", key="Lw==")["header"]["revision"])
         self.assertGreater(now, revision + 10 ** 9)
 
+        # The unit file still lists all three.
+        self.assertEqual(last.stop(), 0)
+        last.start(last.flags(members))
+        last.wait_ready()
+        self.assertEqual(http(last.port, "GET", "/new").body, b"1")
+        self.assertEqual(last.stop(), 0)
+        last.start(flags)
+        last.wait_ready()
+
         # A member of the old cluster cannot return, and a new one can join.
         members[0].start(members[0].flags(members))
         new = Member(self, "d")

@@ -5,11 +5,12 @@ started alone before its cluster."""
 import json
 import os
 import shutil
+import subprocess
 import unittest
 
 import clock
 from clock import TimedCluster
-from cluster import Cluster, Node, free_port, wait_for
+from cluster import BINARY, Cluster, Node, free_port, wait_for
 
 prepare = clock.prepare
 
@@ -194,6 +195,24 @@ class TwoClusters(unittest.TestCase):
             fill(c[2], "/new", 1)
             wait_level_2(c)
             self.assertEqual(c[1].get("/new0").status, 200)
+
+    def test_recovered_survivor_starts_with_its_old_flags(self):
+        """Only the data of a node that has always been alone is refused."""
+        for size in (3, 1):
+            with self.subTest(size), Cluster(size) as old, Cluster(3, start=False) as c:
+                fill(old[1], "/kept", 1)
+                for node in old.nodes:
+                    node.kill()
+                subprocess.run([BINARY, "recover", old[1].wal_dir, "--id", "1", "--cluster", c[1].url,
+                                "--data-dir", c.data], check=True, capture_output=True)
+                c[1].start(wait=False)
+                if size == 1:
+                    self.assertEqual(c[1].wait_exit(), 1)
+                    c[1].wait_said("list of 3 members. To keep the data")
+                else:
+                    c[1].wait_said("this node is the only member of its cluster")
+                    c[1].wait_listening()
+                    self.assertEqual(c[1].get("/kept0").status, 200)
 
     def test_level_1(self):
         """One member with --level 1 keeps the others at level 1, which they log."""

@@ -263,6 +263,7 @@ static int create_member(const struct command_line *l, const struct options *o,
                             .term = s->term,
                             .lineage = &s->lineage,
                             .is_recovery = true,
+                            .is_survivor = roster_size(&s->roster) > 1,
                             .meter = &progress_line};
     struct buf text = {0};
     int rc;

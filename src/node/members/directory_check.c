@@ -3,7 +3,8 @@
  * cluster, and our clients would not notice.
  *
  * Other differences between --cluster and the data are normal, because members
- * get added and removed. addresses.c handles members that have moved. */
+ * get added and removed, and a survivor may have continued without the others.
+ * addresses.c handles members that have moved. */
 
 #include "src/node/members/state.h"
 

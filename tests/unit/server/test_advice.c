@@ -126,10 +126,10 @@ TEST(test_data_of_a_single_node_names_its_directories)
     (void)advise(&a, SITUATION_DATA_OF_ONE_MEMBER, ERR_INVALID, &em);
     assert_string_equal(
         em.text,
-        "FACT. If you do not need this data, delete the directories "
-        "/wal/raftexample-7 and ./raftexample-7-snap, and start again. To keep "
-        "it, start this node with --cluster 7=URL (add --moved if this URL is "
-        "new); the others then log how to join it");
+        "FACT. To keep the data, start this node with --cluster 7=URL (add "
+        "--moved if this URL is new); the others then log how to join it. Only "
+        "if you do not need it, delete the directories /wal/raftexample-7 and "
+        "./raftexample-7-snap, and start again");
 
     /* A long path is left out, not cut off. */
     memset(wal, 'x', sizeof(wal) - 1);
