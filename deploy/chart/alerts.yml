@@ -29,7 +29,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} is not healthy: {{ $labels.reason }}"
-          description: "This member refuses some or all requests. ALARM CORRUPT: its data differs from that of the other members, so replace this member. ALARM NOSPACE: delete keys or raise the limit, then deactivate the alarm."
+          description: "This member refuses some or all requests. ALARM CORRUPT: its data differs from that of the other members, so replace this member. ALARM NOSPACE: raise the limit or delete keys, then deactivate the alarm."
 
       - alert: RaftexampleNotReady
         expr: >-
@@ -191,7 +191,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: the data uses {{ $value | humanizePercentage }} of its limit"
-          description: "When the limit is reached, the cluster refuses writes that add data. raftexample status names the largest prefixes, and says whether --max-data or a disk sets the limit. Delete keys, or raise that limit. A higher limit needs more memory, and a disk three times its size."
+          description: "When the limit is reached, the cluster refuses writes that add data. raftexample status names the largest prefixes, and says whether --max-data or a disk sets the limit. Raise that limit, or delete keys. A higher limit needs more memory, and a disk three times its size."
 
       - alert: RaftexampleConnectionsNearLimit
         expr: raftexample_client_connections{job="raftexample"} / raftexample_client_connections_limit{job="raftexample"} > 0.9

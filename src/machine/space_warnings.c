@@ -52,9 +52,8 @@ static struct errmsg remedy_for_limit(const struct raftnode *rn,
 {
     struct errmsg remedy;
 
-    (void)errmsg_text(&remedy, 0, "%s, or %s",
-                      has_many_leases(d) ? "revoke leases" : "delete keys",
-                      space_way_to_room(rn).text);
+    (void)errmsg_text(&remedy, 0, "%s, or %s", space_way_to_room(rn).text,
+                      has_many_leases(d) ? "revoke leases" : "delete keys");
     return remedy;
 }
 

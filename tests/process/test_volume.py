@@ -130,7 +130,7 @@ class Volume(unittest.TestCase):
 
     def assert_blames_the_disk(self, node, code):
         (warning,) = node.status()["warning_details"]
-        self.assertEqual((warning["code"], warning["remedy"]), (code, "delete keys, or enlarge the disk"))
+        self.assertEqual((warning["code"], warning["remedy"]), (code, "enlarge the disk, or delete keys"))
         report = status(url_of(node))[1]
         self.assertEqual(report["warnings"], ["member 1: %(cause)s: %(remedy)s" % warning])
 

@@ -53,7 +53,7 @@ class Warnings(unittest.TestCase):
             c.wait_caught_up()
             near = details_of(c[1])["data_near_limit"]
             self.assertRegex(near["cause"], r"take 85 % of the 3\.3 MiB that --max-data of member 1 allows")
-            self.assertEqual(near["remedy"], "delete keys, or raise --max-data")
+            self.assertEqual(near["remedy"], "raise --max-data, or delete keys")
             self.assertEqual(c[1].status()["warnings"], [line_of(near)])
             self.assertEqual(json.loads(run("status", url, "--json"))["warnings"],
                              ["members 1, 2, 3: " + line_of(near)])

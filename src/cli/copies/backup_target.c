@@ -249,8 +249,8 @@ int backup_target_check_room(const struct backup_target *t, uint64_t size,
     }
     return errmsg_text(em, -ENOSPC,
                        "%s has %s free, but needs %s, so that this backup "
-                       "leaves room for the node: delete old backups and keep "
-                       "fewer, or store them elsewhere",
+                       "leaves room for the node: store the backups elsewhere, or "
+                       "delete old ones and keep fewer",
                        t->dir, size_text_of(space.free).text,
                        size_text_of(needed).text);
 }

@@ -378,8 +378,8 @@ static int check_room(const struct import_parts *parts, struct errmsg *em)
     }
     return errmsg_text(em, ERR_NO_SPACE,
                        "the import needs room for %s, but only %s are free: "
-                       "delete keys, or give the nodes more memory or a higher "
-                       "--max-data",
+                       "give the nodes more memory or a higher --max-data, or "
+                       "delete keys",
                        size_text_of(growth).text,
                        size_text_of(limit - min_u64(limit, used)).text);
 }
