@@ -82,7 +82,7 @@ class OwnAddress(unittest.TestCase):
             with self.subTest(host), network_of(1) as net:
                 m = net[1]
                 start(m, ["10.77.0.8", host], hosts=late + " db1")
-                m.wait_said("waiting: ")
+                self.assertRegex(m.wait_said("waiting: ")[0], "new address.* into --members")
                 m.run("ip", "addr", "add", late + "/24", "dev", "eth0")
                 wait_reachable(m, late)
 

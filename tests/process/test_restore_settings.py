@@ -61,6 +61,14 @@ class Settings(unittest.TestCase):
         self.assertIn("Do not run this command on the others", run("restore", self.backup, *members).stdout)
         self.assert_member("http://127.0.0.1:2", self.data)
 
+    def test_settings_list_only_the_lost_machines(self):
+        settings = "RAFTEXAMPLE_MEMBERS=http://%s:1,http://198.51.100.2:1\nRAFTEXAMPLE_DATA_DIR=" + self.data + "\n"
+        said = run("restore", self.backup, "--env-file", self.settings(settings % "198.51.100.1"), status=2).stderr
+        self.assertIn("has an address of this machine: put the new addresses into --members. If", said)
+        self.assertNotIn("198.51.100.1", said)
+        run("restore", self.backup, "--env-file", self.settings(settings % "127.0.0.1"))
+        self.assert_member("http://127.0.0.1:1", self.data)
+
     def test_fixed_ids(self):
         path = self.settings("RAFTEXAMPLE_ID=2\nRAFTEXAMPLE_CLUSTER=http://a:1,http://b:1\n")
         said = run("restore", self.backup, "--env-file", path, "--data-dir", self.data)

@@ -54,7 +54,7 @@ class Flags(unittest.TestCase):
                 ([two, "--if-empty=restore"], {}, "needs --archive"),
                 (["--members=db1"], {}, "--members: "),
                 ([two], {}, "several members could be"),
-                ([two], {"RAFTEXAMPLE_NAME": "c"}, "no member is c: set --name"),
+                ([two], {"RAFTEXAMPLE_NAME": "c"}, "no member is c: add this machine"),
                 (["--members=https://127.0.0.1:1"], {}, "https:// needs --secret, or --peer-cert")):
             with self.subTest(args), tempfile.TemporaryDirectory() as d:
                 done = subprocess.run([BINARY, *args], cwd=d, env={**os.environ, **env},

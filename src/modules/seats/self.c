@@ -206,15 +206,26 @@ static int look(const struct seating *g, char url[ADDR_URL_MAX],
     if (n == 1 || seat_dir_read_url(vfs_posix(), g->o->given.data_dir, url)) {
         return 0;
     }
-    bool may_appear = n == 0 && name == host;
-
+    if (n > 1) {
+        return errmsg_text(em, ERR_INVALID,
+                           "--members: several members could be %s: set --name "
+                           "to the listed name of this node, such as %s",
+                           name, seat_list_name(&g->list, url));
+    }
+    /* The settings often come from a machine that is lost. We suggest no listed
+     * name, because the others would look for us at that machine's address. */
+    if (name != host) {
+        return errmsg_text(em, ERR_INVALID,
+                           "--members: no member is %s: add this machine to "
+                           "the list, or correct --name",
+                           name);
+    }
     return errmsg_text(
-        em, may_appear ? ERR_PENDING : ERR_INVALID,
-        "--members: %s %s%s%s: set --name to a listed name, such as %s",
-        n > 1 ? "several members could be" : "no member is", name,
-        may_appear ? " or has an address of this machine" : "",
-        is_unresolved ? ", but some hosts do not resolve" : "",
-        g->list.items[0].name);
+        em, ERR_PENDING,
+        "--members: no member is %s or has an address of this machine%s: put "
+        "the new addresses into --members. If a listed URL does lead here, for "
+        "example through a mapped port, name that member in --name",
+        name, is_unresolved ? ", but some hosts do not resolve" : "");
 }
 
 /* Sleep for a second, and log the reason once a minute. The first message is
@@ -259,7 +270,11 @@ bool self_await_address(const struct seating *g, int rc,
     if (!is_late) {
         return false;
     }
-    wait_a_second(em);
+    struct errmsg why = *em;
+
+    (void)errmsg_add_advice(
+        &why, rc, "; if this machine has a new address, put it into --members");
+    wait_a_second(&why);
     /* If this machine had no address yet, we took our URL from the data
      * directory. It may since have been given the address of a different entry
      * in --members. In that case we give up and let the start fail. The next
