@@ -53,7 +53,7 @@ USES_pages     := base proto raft node kv machine net transport httpapi server v
 USES_etcdflags := base proto os wal snap node kv machine net server backup client \
                   src/modules/etcdapi/version.h
 USES_archiver  := base proto os node kv machine host server archive backup depot
-USES_protection := base proto os node host server
+USES_protection := base proto os node kv machine net host server
 USES_seating   := base os node net transport host server browser client init pages rpc seats tls \
                   src/depot/age_keys.h
 USES_init      := base proto node net transport server auth

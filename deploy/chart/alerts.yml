@@ -126,8 +126,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: the newest backup or archived state is {{ $value | humanizeDuration }} old"
-          description: "If all machines fail now, you lose all later writes. Run raftexample backup, and find out why the regular backups have stopped. With the Debian package, run: systemctl status raftexample-backup.timer raftexample-backup"
+          summary: "{{ $labels.instance }}: the data has had no backup and no archive for {{ $value | humanizeDuration }}"
+          description: "If all machines fail now, you lose all writes of that time. Run raftexample backup, and find out why there are no regular backups. With the Debian package, run: systemctl status raftexample-backup.timer raftexample-backup"
 
       - alert: RaftexampleClocksDiffer
         expr: max without (To) (abs(raftexample_clock_difference_seconds{job="raftexample"})) > 1

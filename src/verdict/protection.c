@@ -131,6 +131,8 @@ void verdict_judge_protection(const struct survey *s,
     for (size_t i = 0; i < s->n_members; i++) {
         if (s->members[i].status != NULL) {
             add_member(&r, s->members[i].status);
+            p->is_overdue |=
+                node_status_warns(s->members[i].status, WARNING_BACKUP_OLD);
         }
     }
     p->has_archive = r.n_archives > 0;

@@ -58,6 +58,7 @@ struct verdict_store {
 struct verdict_protection {
     bool has_archive;
     bool is_failing;   /* some member has a problem with its archive */
+    bool is_overdue;   /* some member warns that a backup is overdue */
     bool is_encrypted; /* the archives of all members are */
     /* These are Unix times, or 0 for never. */
     int64_t archived_until;

@@ -9,6 +9,7 @@ import subprocess
 import unittest
 
 import clock
+import machines
 from bucket import Bucket
 from clock import TimedCluster
 from cluster import wait_for
@@ -18,6 +19,7 @@ from test_lost_disks import start, wait_ready
 prepare = clock.prepare
 
 DAY_S = 86400
+NO_NETWORK = machines.missing(("unshare", "nsenter", "ip"))
 
 
 def protection(node):
@@ -84,8 +86,9 @@ class Backups(Case):
     def test_warning_after_two_days(self):
         c = self.cluster(1)
         c.start()
+        self.assertEqual(c[1].put("/a", "1").status, 204)
         c.pass_time(3 * DAY_S, 1000 * DAY_S)
-        self.assertFalse(has_old_backup(c[1]))  # nobody has asked for backups
+        self.assertFalse(has_old_backup(c[1]))  # on loopback, nobody has asked for backups
 
         command("backup", client_url(c[1]), c.dir + "/first")
         c.pass_time(2 * DAY_S - 3600, 1000 * DAY_S)
@@ -96,6 +99,40 @@ class Backups(Case):
 
         command("backup", client_url(c[1]), c.dir + "/second")
         self.assertFalse(has_old_backup(c[1]))
+
+    @unittest.skipIf(NO_NETWORK, NO_NETWORK)
+    def test_cluster_off_loopback_has_never_had_a_backup(self):
+        """The node listens on all addresses of a network namespace that has only loopback."""
+        self.enterContext(machines.Machines(0, None)).network.enter()
+        c = self.cluster(1, host="0.0.0.0", insecure=True, snapshot_count=5, history="1s")
+        c.start()
+        c.pass_time(3 * DAY_S, 1000 * DAY_S)
+        self.assertEqual(metric(c[1], "raftexample_newest_copy_age_seconds"), 0)  # it has nothing to lose
+
+        self.assertEqual(c[1].put("/a", "0").status, 204)
+        c.pass_time(2 * DAY_S - 3600, 1000 * DAY_S)
+        for i in range(20):
+            self.assertEqual(c[1].put("/a", str(i)).status, 204)
+        c.hurry_until(lambda: c[1].get("/a", headers={"X-Revision": "2"}).status == 410, "the compaction")
+        c[1].wait_snapshots()
+        self.assertNotIn("never had a backup", command("status", client_url(c[1])))
+        self.assertEqual(c[1].stop(), 0)
+        c[1].start()
+        c.pass_time(7200, 1000 * DAY_S)
+        self.assertRegex(command("status", client_url(c[1]), "--wait"),
+                         "warning: .* has had keys for 2 days, but has never had a backup")
+        self.assertAlmostEqual(metric(c[1], "raftexample_newest_copy_age_seconds"), 2 * DAY_S + 3600, delta=1800)
+
+        command("backup", client_url(c[1]), c.dir + "/first")
+        self.assertLess(metric(c[1], "raftexample_newest_copy_age_seconds"), 1800)
+
+        # A restored cluster counts from its own start, and not from the writes of the old one.
+        c.pass_time(3 * DAY_S, 1000 * DAY_S)
+        c[1].kill()
+        shutil.rmtree(c.data)
+        command("restore", c.dir + "/first", "--id", 1, "--cluster", c[1].url, "--data-dir", c.data)
+        c[1].start()
+        self.assertLess(metric(c[1], "raftexample_newest_copy_age_seconds"), 1800)
 
     def test_backup_that_is_not_stored_does_not_count(self):
         c = self.cluster(1)

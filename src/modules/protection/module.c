@@ -8,6 +8,9 @@
 
 #include "src/base/alloc.h"
 #include "src/base/warning.h"
+#include "src/kv/kvstore.h"
+#include "src/machine/machine.h"
+#include "src/machine/times.h"
 #include "src/modules/protection/protection.h"
 #include "src/os/vfs.h"
 #include "src/server/metric_text.h"
@@ -17,7 +20,22 @@
 struct own {
     struct server *s;
     struct protection protection;
+    /* Only this machine can reach us. Such a node is usually an experiment, so
+     * it expects no backups until it has had one. */
+    bool is_on_loopback;
 };
+
+static bool are_on_loopback(const struct addr *first,
+                            const struct more_addrs *more)
+{
+    bool are_all = first->must_be_loopback || addr_is_loopback(first);
+
+    for (size_t i = 0; i < more->n; i++) {
+        are_all &= more->items[i].must_be_loopback ||
+                   addr_is_loopback(&more->items[i]);
+    }
+    return are_all;
+}
 
 static int open_protection(struct server *s, void **out, struct errmsg *em)
 {
@@ -26,6 +44,9 @@ static int open_protection(struct server *s, void **out, struct errmsg *em)
         struct own *own = xcalloc(1, sizeof(*own));
 
         own->s = s;
+        own->is_on_loopback =
+            are_on_loopback(&s->o->listen_addr, &s->o->more_listen_addrs) &&
+            are_on_loopback(&s->o->client_addr, &s->o->more_client_addrs);
         *out = own;
     }
     return 0;
@@ -45,12 +66,33 @@ static void start(void *arg)
                     });
 }
 
+/* Return the time of the first write, or 0 if there has been none. The store
+ * may have forgotten it, for example before an upgrade from release 0.9. We
+ * then take the oldest time that it has, or else the present. */
+static uint64_t find_first_write(const struct raftnode *rn)
+{
+    const struct kvstore *store = machine_store(rn);
+    struct revision_origin oldest;
+
+    if (kvstore_revision(store) <= 1 && kvstore_len(store) == 0) {
+        return 0;
+    }
+    return machine_next_origin(rn, 0, &oldest) && oldest.second > 0
+               ? (uint64_t)oldest.second
+               : server_wall_s();
+}
+
 /* Return our state, updated with any backups or archives that this process has
  * just made. We cannot wait for the next tick, because a script may ask for the
  * status right after its backup. */
 static struct protection *current(struct own *own)
 {
-    protection_adopt(&own->protection, own->s->protection, server_wall_s());
+    struct hello_protection seen = own->s->protection;
+
+    if (!own->is_on_loopback && own->protection.known.first_write == 0) {
+        seen.first_write = find_first_write(own->s->host.node);
+    }
+    protection_adopt(&own->protection, seen, server_wall_s());
     return &own->protection;
 }
 
@@ -68,7 +110,8 @@ static void put_metrics(void *arg, struct buf *body)
                p->known.backup);
     metric_put(body, "raftexample_newest_copy_age_seconds", "gauge",
                "Age of the last backup or of the end of the archive, whichever "
-               "is newer. 0 if the cluster has never had a backup.",
+               "is newer. Without either, the age of the first write, or 0 on "
+"loopback.",
                protection_age_s(p, server_wall_s()));
 }
 
@@ -84,9 +127,18 @@ static void put_status(void *arg, struct buf *body)
 
 static void add_warnings(void *arg, struct warning_list *list)
 {
-    uint64_t age_s = protection_age_s(current(arg), server_wall_s());
+    const struct protection *p = current(arg);
+    uint64_t age_s = protection_age_s(p, server_wall_s());
 
-    if (age_s > PROTECTION_AGE_MAX_S) {
+    if (age_s <= PROTECTION_AGE_MAX_S) {
+        return;
+    }
+    if (p->known.backup == 0 && p->known.archive == 0) {
+        warning_add(list, WARNING_BACKUP_OLD,
+                    "the cluster has had keys for %" PRIu64
+                    " days, but has never had a backup",
+                    age_s / 86400);
+    } else {
         warning_add(list, WARNING_BACKUP_OLD,
                     "the newest backup or archived state is %" PRIu64
                     " days old",

@@ -9,6 +9,7 @@
 
 #define NOTE_BACKUP  "last-backup"
 #define NOTE_ARCHIVE "last-archived"
+#define NOTE_FIRST_WRITE "first-write"
 
 /* The archive time advances every second, but we only compare it with a limit
  * of two days. So we save it at most this often. We also wait this long before
@@ -38,14 +39,27 @@ void protection_adopt(struct protection *p, struct hello_protection other,
 {
     p->known.backup = closer(p->known.backup, other.backup, now_s);
     p->known.archive = closer(p->known.archive, other.archive, now_s);
+    if (other.first_write != 0 && (p->known.first_write == 0 ||
+                                   other.first_write < p->known.first_write)) {
+        p->known.first_write = other.first_write;
+    }
+}
+
+/* Return the time from which we expect the next backup, or 0 if we expect
+ * none. */
+static uint64_t start_of_wait(const struct hello_protection *t)
+{
+    return t->backup != 0 ? t->backup : t->first_write;
 }
 
 uint64_t protection_age_s(const struct protection *p, uint64_t now_s)
 {
-    if (p->known.backup == 0) {
+    uint64_t since = start_of_wait(&p->known);
+
+    if (since == 0) {
         return 0;
     }
-    return distance_s(closer(p->known.backup, p->known.archive, now_s), now_s);
+    return distance_s(closer(since, p->known.archive, now_s), now_s);
 }
 
 /* --- saving and loading the times --- */
@@ -76,6 +90,10 @@ static void write_notes(void *arg)
         p->rc = note_write(p->o.fs, p->o.dir, NOTE_ARCHIVE, p->saving.archive,
                            &p->em);
     }
+    if (p->rc == 0) {
+        p->rc = note_write(p->o.fs, p->o.dir, NOTE_FIRST_WRITE,
+                           p->saving.first_write, &p->em);
+    }
 }
 
 static void on_notes_written(void *arg)
@@ -94,13 +112,17 @@ static void on_notes_written(void *arg)
 
 static bool is_save_due(const struct protection *p, uint64_t now_s)
 {
-    if (p->is_saving || p->known.backup == 0) {
+    uint64_t since = start_of_wait(&p->known);
+
+    if (p->is_saving || since == 0) {
         return false;
     }
-    if (p->known.backup != p->saving.backup) {
+    if (since != start_of_wait(&p->saving) ||
+        p->known.backup != p->saving.backup) {
         return true;
     }
-    bool is_saved = p->known.backup == p->saved.backup &&
+    bool is_saved = since == start_of_wait(&p->saved) &&
+                    p->known.backup == p->saved.backup &&
                     p->known.archive == p->saved.archive;
 
     return !is_saved && distance_s(now_s, p->saved_s) >= SAVE_PAUSE_S;
@@ -113,6 +135,7 @@ void protection_init(struct protection *p, const struct protection_options *o)
     *p = (struct protection){.o = *o};
     p->known.backup = read_time(p, NOTE_BACKUP);
     p->known.archive = read_time(p, NOTE_ARCHIVE);
+    p->known.first_write = read_time(p, NOTE_FIRST_WRITE);
     p->saving = p->saved = p->known;
 }
 

@@ -3,7 +3,8 @@
  *
  * Backups are made by a program outside the cluster. If its timer is stopped or
  * its login is refused, we see no error. The backups just stop. The only way to
- * notice is to remember the last one, and to warn when it gets old.
+ * notice is to remember the last one, and to warn when it gets old. If the job
+ * has never worked, there is no last one, so we count from the first write.
  *
  * Only the member that served a backup knows about it. So each member announces
  * its times in its hello, and adopts newer ones from the others. It also saves
@@ -50,7 +51,7 @@ struct protection {
 void protection_init(struct protection *p, const struct protection_options *o);
 
 /* Update our backup and archive times from `other`, wherever its time is more
- * recent. */
+ * recent, and the time of the first write if it is earlier. */
 void protection_adopt(struct protection *p, struct hello_protection other,
                       uint64_t now_s);
 
@@ -58,9 +59,9 @@ void protection_adopt(struct protection *p, struct hello_protection other,
  * disk when needed. Call this regularly. */
 void protection_tick(struct protection *p, uint64_t now_s);
 
-/* Return how many seconds ago the data was last backed up or archived. Returns
- * 0 if the cluster has never had a backup, because we then have no reason to
- * expect one. */
+/* Return how many seconds ago the data was last backed up or archived, or else
+ * first written. Returns 0 if we know of no backup and no first write, because
+ * we then have no reason to expect a backup. */
 uint64_t protection_age_s(const struct protection *p, uint64_t now_s);
 
 #endif /* SRC_MODULES_PROTECTION_PROTECTION_H */

@@ -46,7 +46,7 @@ static void pass(uint64_t seconds)
 
 static void report(uint64_t id, uint64_t backup, uint64_t archive)
 {
-    protection_adopt(&members[id], (struct hello_protection){backup, archive},
+    protection_adopt(&members[id], (struct hello_protection){backup, archive, 0},
                      now_s);
     pass(0);
 }
@@ -74,6 +74,30 @@ TEST(test_no_age_without_a_backup)
 {
     report(1, 0, now_s);
     pass(9 * DAY);
+    expect_age(0);
+}
+
+static void report_first_write(uint64_t id)
+{
+    protection_adopt(&members[id],
+                     (struct hello_protection){.first_write = now_s}, now_s);
+    pass(0);
+}
+
+TEST(test_first_write_counts_until_there_is_a_copy)
+{
+    report_first_write(1);
+    pass(DAY);
+    report_first_write(2); /* a new member, which knows no older revision */
+    crash_all();
+    pass(2 * DAY);
+    expect_age(3 * DAY);
+
+    report(3, 0, now_s - 5);
+    expect_age(5);
+    pass(3 * DAY);
+    expect_age(3 * DAY + 5);
+    report(2, now_s, 0);
     expect_age(0);
 }
 

@@ -484,6 +484,28 @@ static size_t count_items(struct bytes array)
     return n;
 }
 
+TEST(test_overdue_backup_marks_the_protection)
+{
+    static const struct row both[] = {
+        {.status = {LEADS, FOLLOWS, FOLLOWS}},
+        {.status = {LEADS, FOLLOWS WARNS("backup_old"), FOLLOWS}},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(both); i++) {
+        struct buf page = {};
+        struct buf b = {};
+
+        put_page(&page, &both[i]);
+        verdict_put_json(&b, buf_bytes(&page), false);
+        struct bytes protection = json_field(buf_bytes(&b), "protection");
+
+        assert_true(text_is(json_field(protection, "severity"),
+                            i == 0 ? "\"good\"" : "\"warn\""));
+        buf_release(&b);
+        buf_release(&page);
+    }
+}
+
 TEST(test_stranger_sees_nothing_that_other_members_say)
 {
     static const struct row row = {.status = {LEADS WARNS("backup_old"),
