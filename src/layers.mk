@@ -34,7 +34,7 @@ ESSENTIAL := base proto os wal snap raft node net transport host kv machine http
 # What modules and commands build on.
 USES_rpc       := base proto net
 USES_depot     := base os net tls $(patsubst %,src/server/%.h,flag secrets text_file)
-USES_backup    := base proto os node kv machine depot src/server/advice.h src/server/options.h
+USES_backup    := base proto os node kv machine net depot src/server/advice.h src/server/options.h
 USES_archive   := base proto os kv backup depot httpapi/pair_json.h
 USES_seats     := base proto os wal node kv machine net archive backup depot src/server/options.h
 USES_client    := base proto os kv net rpc tls httpapi/spellings.h \
@@ -54,8 +54,9 @@ USES_etcdflags := base proto os wal snap node kv machine net server backup clien
                   src/modules/etcdapi/version.h
 USES_archiver  := base proto os node kv machine host server archive backup depot
 USES_protection := base proto os node kv machine net host server
+USES_trial     := base proto os machine host server backup
 USES_seating   := base os node net transport host server browser client init pages rpc seats tls \
-                  src/depot/age_keys.h
+                  src/backup/local_host.h src/depot/age_keys.h
 USES_init      := base proto node net transport server auth
 USES_compress  := base server
 USES_join      := base proto os wal node server client
@@ -77,4 +78,4 @@ DIR_member   := src/lib/member
 
 # What `make MODULES=` leaves out. The server calls its modules in this order.
 OPTIONAL := tls auth browser etcdapi changes init seating pages etcdflags archiver protection \
-            join compress cli rpc backup archive depot seats client verdict dump library member
+            trial join compress cli rpc backup archive depot seats client verdict dump library member

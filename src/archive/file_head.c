@@ -62,6 +62,7 @@ void file_head_print(struct buf *b, const struct file_head *h)
         (void)json_put_bytes(b, url);
     }
     buf_append_byte(b, ']');
+    head_put_text(b, "clients", h->clients);
     head_put_number(b, "keep", h->keep_s);
     if (h->parent.cluster[0] != '\0') {
         buf_printf(b,
@@ -236,6 +237,9 @@ static int head_member(struct json_reader *r, void *ctx)
     if (text_is(name, "name")) {
         return head_text(r, &h->name);
     }
+    if (text_is(name, "clients")) {
+        return head_text(r, &h->clients);
+    }
     if (text_is(name, "member")) {
         return head_number(r, UINT64_MAX, &h->member);
     }
@@ -298,6 +302,7 @@ void file_head_release(struct file_head *h)
 {
     xfree(h->name);
     xfree(h->urls);
+    xfree(h->clients);
     xfree(h->parent.folder);
     *h = (struct file_head){0};
 }

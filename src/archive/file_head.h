@@ -26,6 +26,7 @@ struct file_head {
     char *name;      /* --cluster-name */
     uint64_t member; /* id of the member that wrote the file */
     char *urls;      /* peer URLs, separated by commas */
+    char *clients;   /* client URLs of all members (src/backup/trial.h) */
     uint64_t keep_s; /* --archive-for, or 0 to keep files for ever */
     struct head_parent parent;
     struct corrections corrections; /* clock errors known to the member */

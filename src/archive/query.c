@@ -204,7 +204,8 @@ static void take_state(struct reading *r)
     out->is_partial = p->playback.is_partial;
     out->folder = catalog_path(c, p->source->source->folder->name);
     out->dir = path_of_state(r);
-    out->name = xstrdup(p->run->name);
+    out->original.name = xstrdup(p->run->name == NULL ? "" : p->run->name);
+    out->original.client_urls = xstrdup(p->run->clients);
     (void)snprintf(out->cluster, sizeof(out->cluster), "%s", p->run->cluster);
     for (size_t i = 0; i < r->all->n; i++) {
         out->bytes += run_bytes(&r->all->items[i]);
@@ -627,7 +628,7 @@ void archive_state_release(struct archive_state *s)
     kvstore_free(s->store);
     xfree(s->folder);
     xfree(s->dir);
-    xfree(s->name);
+    original_release(&s->original);
     xfree(s->later.dir);
     buf_release(&s->notes);
     for (size_t i = 0; i < s->n_choices; i++) {

@@ -11,6 +11,7 @@
 #define SRC_ARCHIVE_QUERY_H
 
 #include "src/archive/runs.h"
+#include "src/backup/trial.h"
 #include "src/os/time_text.h"
 
 /* The time or revision that a query asks for. If `second` is set, it means the
@@ -143,7 +144,7 @@ struct archive_state {
 
     char *dir; /* path to restore this state from; owned */
     char cluster[CLUSTER_ID_TEXT_SIZE]; /* id of the cluster, or empty */
-    char *name; /* name of the cluster, or NULL; owned */
+    struct original original;           /* its name and client URLs; owned */
     /* Warnings for the user, for example about missing changes. Each ends with
      * a newline. */
     struct buf notes;

@@ -88,8 +88,9 @@ static void identify(const struct runs *all, struct run *run)
         const struct file_head *head =
             &run->files.items[i].source->folder->head;
 
-        if (head->name != NULL) {
+        if (head->name != NULL || head->clients != NULL) {
             run->name = head->name;
+            run->clients = head->clients;
         }
         if (run->origin == NULL && head->parent.cluster[0] != '\0') {
             run->origin = &head->parent;

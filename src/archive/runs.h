@@ -68,6 +68,7 @@ struct run {
     /* The other fields are set by runs_relate. */
     const char *cluster;  /* the cluster's id; empty if unknown */
     const char *name;     /* name of the cluster, or NULL */
+    const char *clients;  /* its client URLs, or NULL */
     size_t cluster_index; /* see struct catalog_folder */
     /* The revision at which the cluster started, or 0 if unknown. Restoring the
      * same state twice gives two clusters with the same id, and this field

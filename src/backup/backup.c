@@ -79,6 +79,32 @@ int64_t backup_read_time(const uint8_t block[BACKUP_BLOCK])
                : 0;
 }
 
+#define NAME_LINE "cluster-name "
+
+void backup_put_name(const char *name, uint8_t block[BACKUP_BLOCK])
+{
+    size_t len = strlen((const char *)block);
+
+    if (strlen(name) < BACKUP_NAME_SIZE && strchr(name, '\n') == nullptr) {
+        (void)snprintf((char *)block + len, BACKUP_BLOCK - len,
+                       NAME_LINE "%s\n", name);
+    }
+}
+
+bool backup_read_name(const uint8_t block[BACKUP_BLOCK],
+                      char out[BACKUP_NAME_SIZE])
+{
+    ASSERT(block[BACKUP_BLOCK - 1] == '\0');
+    const char *at = strstr((const char *)block, "\n" NAME_LINE);
+
+    if (at == nullptr) {
+        return false;
+    }
+    at += strlen("\n" NAME_LINE);
+    (void)snprintf(out, BACKUP_NAME_SIZE, "%.*s", (int)strcspn(at, "\n"), at);
+    return true;
+}
+
 struct backup_hash {
     EVP_MD_CTX *ctx;
 };

@@ -35,6 +35,16 @@ void backup_put_time(int64_t second, uint8_t block[BACKUP_BLOCK]);
  * have this time. */
 int64_t backup_read_time(const uint8_t block[BACKUP_BLOCK]);
 
+/* Record in the header the --cluster-name, or "" if there is none. Call this
+ * last. We record nothing if the name is too long, or has several lines. */
+#define BACKUP_NAME_SIZE 256
+void backup_put_name(const char *name, uint8_t block[BACKUP_BLOCK]);
+
+/* Read that name from a block that has passed backup_read_head. Returns false
+ * if the header has none, as in backups from before release 0.10. */
+bool backup_read_name(const uint8_t block[BACKUP_BLOCK],
+                      char out[BACKUP_NAME_SIZE]);
+
 /* Compute a SHA-256 hash piece by piece. backup_hash_end stores the result in
  * `out`, unless that is NULL, and frees `h`. */
 struct backup_hash;

@@ -9,7 +9,8 @@
 
 #include "src/backup/backup_file.h"
 
-#include "src/backup/backup.h"
+#include "proto/attributes.h"
+#include "src/backup/trial.h"
 #include "src/backup/bolt_reader.h"
 #include "src/backup/etcd_database.h"
 #include "src/backup/packer.h"
@@ -41,6 +42,7 @@ static int find_content(const uint8_t head[BACKUP_BLOCK], uint64_t size,
     if (backup_read_head(head, &out->len)) {
         out->off = BACKUP_BLOCK;
         out->second = backup_read_time(head);
+        out->has_name = backup_read_name(head, out->name);
         is_complete = out->len <= size && backup_size(out->len) == size;
     } else if (etcd_database_begins(head)) {
         out->is_database = true;
@@ -238,6 +240,16 @@ static int64_t read_data(void *pass, uint8_t *out, size_t len,
     return rc < 0 ? rc : (int64_t)n;
 }
 
+static void list_clients(const struct raft_snapshot *snap, struct buf *out)
+{
+    struct bytes in = {snap->attributes, snap->attributes_len};
+    struct member_attributes m;
+
+    while (attributes_take(&in, &m)) {
+        original_add_member(m.client_urls, out);
+    }
+}
+
 /* Decode what follows the data. `lineage` may be NULL. */
 static int read_metadata(struct pass *p, struct backup_origin *origin,
                          struct lineage *lineage, struct errmsg *em)
@@ -265,6 +277,9 @@ static int read_metadata(struct pass *p, struct backup_origin *origin,
     if (lineage != NULL) {
         lineage_decode((struct bytes){snap->lineage, snap->lineage_len},
                        lineage);
+    }
+    if (p->b->client_urls != nullptr) {
+        list_clients(snap, p->b->client_urls);
     }
     raft_snapshot_unref(snap);
     return 0;

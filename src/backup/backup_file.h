@@ -9,8 +9,10 @@
 
 #include "proto/lineage.h"
 #include "proto/raftpb.h"
+#include "src/backup/backup.h"
 #include "src/base/err.h"
 
+struct buf;
 struct etcd_database;
 struct kvstore;
 struct meter;
@@ -25,10 +27,14 @@ struct backup_file {
     uint64_t len;
     /* When the backup was made, in seconds since 1970, or 0 if unknown. */
     int64_t second;
+    bool has_name; /* the file says which --cluster-name its cluster had */
+    char name[BACKUP_NAME_SIZE];
 
-    /* The caller may set these two before it reads the file. */
+    /* The caller may set these fields before it reads the file. */
     const struct meter *meter; /* is told how much we have read */
     bool skips_history;        /* load only the newest version of each key */
+    /* We add the client URLs of the members to this list (trial.h). */
+    struct buf *client_urls;
 };
 
 /* Detect the file's format, and check its length. Returns ERR_DAMAGED or a read

@@ -248,6 +248,7 @@ static int load(struct vfs_file *file, const struct backup_query *q,
     }
     s->file.meter = q->meter;
     s->file.skips_history = !q->needs_history;
+    s->file.client_urls = &s->client_urls;
     s->store = kvstore_new(0);
     rc = s->file.is_database ? load_database(q, s, em)
                              : backup_file_load(&s->file, s->store, &s->origin,
@@ -288,6 +289,7 @@ int backup_state_read(const struct backup_query *q, struct backup_state *out,
 void backup_state_release(struct backup_state *s)
 {
     lineage_release(&s->lineage);
+    buf_release(&s->client_urls);
     kvstore_free(s->store);
     s->store = NULL;
 }

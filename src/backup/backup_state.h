@@ -8,6 +8,7 @@
 #define SRC_BACKUP_BACKUP_STATE_H
 
 #include "src/backup/backup_file.h"
+#include "src/base/buf.h"
 
 struct age_keys;
 
@@ -28,6 +29,7 @@ struct backup_state {
     /* For an etcd database, only the index and the term are set. */
     struct backup_origin origin;
     struct lineage lineage; /* owned; empty for an etcd database */
+    struct buf client_urls; /* as in struct original; likewise */
     bool is_encrypted;
     /* The remaining fields are only set for an etcd database. `needs_auth` is
      * true if etcd required a login and we did not skip its users. Even then,

@@ -445,6 +445,7 @@ int new_cluster_replace(const struct new_cluster *given,
         return rc;
     }
     rc = c.parent.is_recorded ? 0 : note_parent(&c, o, em);
+    rc = rc < 0 ? rc : original_write(c.fs, o->snap_dir, &c.original, em);
     end_alarms(c.store, o->id, lg);
     if (!kvstore_has_revisions(c.store)) {
         kvstore_begin_revisions(c.store);
@@ -590,6 +591,11 @@ void new_cluster_report(const struct new_cluster *c, const struct options *o)
         (void)printf("%s\n", c->moment);
     } else {
         (void)printf("as of entry %" PRIu64 " of the old log\n", c->index);
+    }
+    struct errmsg refusal;
+
+    if (trial_check(&c->original, o, &refusal) < 0) {
+        (void)printf("it will not start yet: %s\n", refusal.text);
     }
     (void)puts(next_step(c, o));
 }

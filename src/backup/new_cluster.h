@@ -5,6 +5,7 @@
 #ifndef SRC_BACKUP_NEW_CLUSTER_H
 #define SRC_BACKUP_NEW_CLUSTER_H
 
+#include "src/backup/trial.h"
 #include "src/server/options.h"
 
 struct kvstore;
@@ -38,6 +39,7 @@ struct new_cluster {
      * `index` instead. */
     const char *moment;
     struct new_cluster_parent parent;
+    struct original original; /* the parent's name and client URLs; borrowed */
     /* The lineage (proto/lineage.h) that came with the data, or NULL. We add a
      * new epoch to it. */
     const struct lineage *lineage;

@@ -43,8 +43,13 @@ int rewrite_finish(struct rewrite *r, struct new_cluster c,
     if (parent != NULL) {
         new_cluster_set_parent(&c, parent);
     }
+    int rc =
+        original_read(r->fs, r->o->snap_dir, &r->found.roster, &c.original, em);
+
     /* offline_write deletes `recovering` once the snapshot is committed. */
-    return new_cluster_replace(&c, r->o, r->lg, em);
+    rc = rc < 0 ? rc : new_cluster_replace(&c, r->o, r->lg, em);
+    original_release(&c.original);
+    return rc;
 }
 
 void rewrite_close(struct rewrite *r)

@@ -32,4 +32,6 @@
 #define SEE_CHECK_LOCKS          UPGRADE_STEP("0.8", "check-locks")
 #define SEE_CHECK_RECOVERIES     UPGRADE_STEP("0.8", "check-recoveries")
 
+#define SEE_GIVE_TRIALS_A_PORT UPGRADE_STEP("0.9", "give-trials-a-port")
+
 #endif /* SRC_BASE_UPGRADE_STEP_H */

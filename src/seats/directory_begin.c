@@ -198,7 +198,8 @@ int seat_dir_restore(struct seat_dir *d, const char *url,
                             .index = max_u64(s->revision, 1),
                             .term = 1,
                             .stage = CLUSTER_FORMING,
-                            .parent.sum = s->sum};
+                            .parent.sum = s->sum,
+                            .original = s->original};
     struct newcomer m = {.id = self.id,
                          .seat = {.url = url,
                                   .cluster = &unknown,

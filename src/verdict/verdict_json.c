@@ -131,7 +131,8 @@ static void put_store(struct buf *b, const struct verdict_store *store)
 static void put_protection(struct buf *b, const struct verdict_protection *p)
 {
     buf_append_str(b, ",\"protection\":");
-    begin_object(b, p->is_failing || p->is_overdue ? VERDICT_WARN : VERDICT_GOOD);
+    begin_object(b,
+                 p->is_failing || p->is_overdue ? VERDICT_WARN : VERDICT_GOOD);
     put_string(b, "archive", buf_bytes(&p->archive));
     put_string(b, "backup", buf_bytes(&p->backup));
     put_string(b, "text", buf_bytes(&p->text));

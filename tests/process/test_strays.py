@@ -3,6 +3,7 @@ tests/faults/procedures/test_more_strays.py."""
 
 import clock
 import strays
+from cluster import free_port
 from strays import SNAPSHOTS, WAITS, command_in, url_of, ways_in
 from test_lost_disks import run
 
@@ -40,7 +41,7 @@ class StrayNodes(strays.Strays):
         keys |= self.fill(voters[0], "late", 5)
         standby.wipe()
         self.restore(standby)
-        standby.listing = [standby]
+        standby.listing, standby.port = [standby], free_port()
         standby.start(cluster_name="trial")
 
         def has_expired():
@@ -112,7 +113,7 @@ class StrayNodes(strays.Strays):
         self.back_up(a)
         trial.wipe()
         self.restore(trial)
-        trial.listing = [trial]
+        trial.listing, trial.port = [trial], free_port()
         trial.start(cluster_name="trial")
         self.put(trial, "/k/trial")
         self.assertEqual(trial.stop(), 0)

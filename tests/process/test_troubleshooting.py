@@ -78,10 +78,11 @@ class Troubleshooting(Guide):
             trial.lose_disk()
             trial.type("raftexample restore %s/cluster.backup --id 1 --cluster 1=https://10.0.0.3:12379 "
                        "--data-dir /var/lib/raftexample" % self.you.root)
-            trial.add_settings("RAFTEXAMPLE_MEMBERS=https://10.0.0.3:12379\nRAFTEXAMPLE_CLUSTER_NAME=trial\n")
+            trial.add_settings("RAFTEXAMPLE_MEMBERS=https://10.0.0.3:12379\nRAFTEXAMPLE_CLUSTER_NAME=trial\n"
+                               "RAFTEXAMPLE_PORT=12390\n")
             trial.type("systemctl start raftexample")
-            self.wait_until_succeeds("raftexample put 10.77.0.3:12380 /trial 1")
-            trial.type("sed -i '$d' /etc/default/raftexample\n" * 2 + "systemctl restart raftexample")
+            self.wait_until_succeeds("raftexample put 10.77.0.3:12390 /trial 1")
+            trial.type("sed -i '$d' /etc/default/raftexample\n" * 3 + "systemctl restart raftexample")
             self.wait_until_succeeds("raftexample status 2>&1 | grep 'for a moment'")
             return re.search(r"says: (.*stay in place.*)", self.you.type(status, status=1))[1]
 

@@ -180,8 +180,8 @@ void archive_moment_describe(const struct command_line *c,
     if (s->folder != NULL) {
         buf_printf(b, ", from %s", s->folder);
     }
-    if (s->name != NULL) {
-        buf_printf(b, " of the cluster %s", s->name);
+    if (s->original.name != NULL && s->original.name[0] != '\0') {
+        buf_printf(b, " of the cluster %s", s->original.name);
     }
 }
 

@@ -162,6 +162,12 @@ static void take_backup(struct source *s)
     state->revision = kvstore_revision(state->store);
     state->until = s->backup.file.second;
     state->dir = xstrdup(s->query.dir);
+    if (s->backup.file.has_name) {
+        state->original.name = xstrdup(s->backup.file.name);
+    }
+    if (s->backup.client_urls.len > 0) {
+        state->original.client_urls = xstrdup(buf_cstr(&s->backup.client_urls));
+    }
     if (cluster_identity_has_id(cluster)) {
         cluster_id_print(cluster, state->cluster);
     }

@@ -247,12 +247,12 @@ int backup_target_check_room(const struct backup_target *t, uint64_t size,
         !vfs_space(vfs_posix(), t->dir, &space) || space.free >= needed) {
         return 0;
     }
-    return errmsg_text(em, -ENOSPC,
-                       "%s has %s free, but needs %s, so that this backup "
-                       "leaves room for the node: store the backups elsewhere, or "
-                       "delete old ones and keep fewer",
-                       t->dir, size_text_of(space.free).text,
-                       size_text_of(needed).text);
+    return errmsg_text(
+        em, -ENOSPC,
+        "%s has %s free, but needs %s, so that this backup "
+        "leaves room for the node: store the backups elsewhere, or "
+        "delete old ones and keep fewer",
+        t->dir, size_text_of(space.free).text, size_text_of(needed).text);
 }
 
 /* Return the file to which the pieces of the backup are written. */

@@ -275,7 +275,8 @@ static int create_member(const struct command_line *l, const struct options *o,
         salvage_put_loss(s, &text);
     }
     new_cluster_set_parent(&c, &s->identity);
-    rc = service_dirs_make(l, o, em);
+    rc = original_read(vfs_posix(), old->snap_dir, &s->roster, &c.original, em);
+    rc = rc < 0 ? rc : service_dirs_make(l, o, em);
     if (rc == 0) {
         rc = new_cluster_write(&c, o, &command_logger, em);
         progress_line_clear();
@@ -286,6 +287,7 @@ static int create_member(const struct command_line *l, const struct options *o,
         salvage_put_exchange(old, o, &text);
         (void)fputs(buf_cstr(&text), stdout);
     }
+    original_release(&c.original);
     buf_release(&text);
     return rc;
 }

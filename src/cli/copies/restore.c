@@ -255,6 +255,7 @@ static int write_member(const struct source *s, const struct options *o,
         .term = position_of(s).term,
         .lineage = &s->backup.lineage,
         .parent.sum = is_exact ? s->state.sum : 0,
+        .original = s->state.original,
         .meter = &progress_line,
     };
     struct buf moment = {0};

@@ -235,7 +235,9 @@ int view_run(const struct command_line *c, struct errmsg *em)
     }
     rc = rc < 0 ? rc : make_token(&v, em);
     if (rc == 0) {
-        o.cluster_name = v.source.state.name;
+        const char *name = v.source.state.original.name;
+
+        o.cluster_name = name == NULL || name[0] == '\0' ? NULL : name;
         rc = server_fixed_run(&v.node, &o, &command_logger);
     }
     options_release(&o);

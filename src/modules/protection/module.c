@@ -111,7 +111,7 @@ static void put_metrics(void *arg, struct buf *body)
     metric_put(body, "raftexample_newest_copy_age_seconds", "gauge",
                "Age of the last backup or of the end of the archive, whichever "
                "is newer. Without either, the age of the first write, or 0 on "
-"loopback.",
+               "loopback.",
                protection_age_s(p, server_wall_s()));
 }
 

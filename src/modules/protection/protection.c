@@ -7,8 +7,8 @@
 #include "src/node/services.h"
 #include "src/node/storage/notes.h"
 
-#define NOTE_BACKUP  "last-backup"
-#define NOTE_ARCHIVE "last-archived"
+#define NOTE_BACKUP      "last-backup"
+#define NOTE_ARCHIVE     "last-archived"
 #define NOTE_FIRST_WRITE "first-write"
 
 /* The archive time advances every second, but we only compare it with a limit

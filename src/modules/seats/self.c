@@ -3,10 +3,10 @@
 
 #include "src/modules/seats/seating.h"
 
-#include <ifaddrs.h>
 #include <netdb.h>
 #include <unistd.h>
 
+#include "src/backup/local_host.h"
 #include "src/base/alloc.h"
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"
@@ -36,54 +36,6 @@ static bool is_same_host(const char *a, const char *b)
 
 /* --- the addresses of this machine --- */
 
-/* Return `sa` as text. The host is empty unless `sa` is an IP address. */
-static struct addr numeric(const struct sockaddr *sa)
-{
-    struct addr a = {.port = 0};
-
-    if (sa != NULL) {
-        (void)uv_ip_name(sa, a.host, sizeof(a.host));
-    }
-    return a;
-}
-
-static bool can_bind(const struct addrinfo *a)
-{
-    int fd = socket(a->ai_family, SOCK_STREAM, 0);
-
-    if (fd < 0) {
-        return false;
-    }
-    bool is_bound = bind(fd, a->ai_addr, a->ai_addrlen) == 0;
-
-    (void)close(fd);
-    return is_bound;
-}
-
-/* Return whether one of this machine's interfaces has the address `a`. Trying
- * to bind it is a poor test, because with ip_nonlocal_bind every address works.
- * We only fall back on that if a sandbox hides the interfaces. */
-static bool is_local(const struct addrinfo *a)
-{
-    struct addr wanted = numeric(a->ai_addr);
-    struct ifaddrs *all;
-    bool found = false;
-
-    if (addr_is_loopback(&wanted) || addr_is_any(&wanted)) {
-        return true;
-    }
-    if (getifaddrs(&all) != 0) {
-        return can_bind(a);
-    }
-    for (const struct ifaddrs *i = all; i != NULL && !found; i = i->ifa_next) {
-        struct addr own = numeric(i->ifa_addr);
-
-        found = addr_compare(&own, &wanted) == ADDR_SAME;
-    }
-    freeifaddrs(all);
-    return found;
-}
-
 /* A DNS lookup that finds out whether a host in --members is this machine. */
 struct inquiry {
     struct addr addr;
@@ -96,14 +48,10 @@ struct inquiry {
 static void inquire(void *arg)
 {
     struct inquiry *q = arg;
-    struct addrinfo *all = NULL;
+    int rc = local_host_check(&q->addr);
 
-    q->is_unresolved = getaddrinfo(q->addr.host, NULL, NULL, &all) != 0;
-    for (const struct addrinfo *a = all; a != NULL && !q->is_here;
-         a = a->ai_next) {
-        q->is_here = is_local(a);
-    }
-    uv_freeaddrinfo(all);
+    q->is_unresolved = rc < 0;
+    q->is_here = rc > 0;
 }
 
 /* Look up every host in `list`, and return an array of the results, which the
@@ -311,8 +259,9 @@ static bool is_own_name_hidden(const char *host)
     bool is_own = is_same_host(host, machine);
 
     for (const struct addrinfo *i = all; i != NULL; i = i->ai_next) {
-        struct addr a = numeric(i->ai_addr);
+        struct addr a = {};
 
+        (void)uv_ip_name(i->ai_addr, a.host, sizeof(a.host));
         is_hidden &= addr_is_loopback(&a);
         is_own |= strcmp(a.host, DEBIAN_OWN_ADDRESS) == 0;
     }

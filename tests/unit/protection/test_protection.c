@@ -46,8 +46,8 @@ static void pass(uint64_t seconds)
 
 static void report(uint64_t id, uint64_t backup, uint64_t archive)
 {
-    protection_adopt(&members[id], (struct hello_protection){backup, archive, 0},
-                     now_s);
+    protection_adopt(&members[id],
+                     (struct hello_protection){backup, archive, 0}, now_s);
     pass(0);
 }
 
