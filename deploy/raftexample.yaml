@@ -66,6 +66,8 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: raftexample
+  annotations:
+    raftexample/pod-checksum: 8e305131d6d9005a87075b45acd6c6dc93dac464cc0329a649ca05c80c678b58
   labels:
     app.kubernetes.io/instance: raftexample
     app.kubernetes.io/name: raftexample

@@ -66,3 +66,14 @@ the map in their place, and without those that the map sets to null. */}}
   {{- end }}
   {{- toYaml $fields }}
 {{- end }}
+
+{{- /* Takes a pod as lookup returns it. Print "true" if it is ready, and is not being deleted. */}}
+{{- define "raftexample.isReady" }}
+  {{- if not (.metadata).deletionTimestamp }}
+    {{- range (.status).conditions }}
+      {{- if and (eq .type "Ready") (eq .status "True") }}
+        {{- true }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}

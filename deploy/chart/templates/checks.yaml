@@ -47,6 +47,35 @@
     {{- fail (printf "replicas: with insecure, grow in two steps. First set members=%d and keep replicas=%d. Then use --set replicas=%d,members=0" $replicas $pods $replicas) }}
   {{- end }}
 
+  {{- /* Up to Kubernetes 1.36, an update stops the last pod without looking at the others. We
+  refuse if that would cost the majority. Waiting gains nothing if the majority is lost already,
+  or if there are fewer than three members. */}}
+  {{- $voters := min $pods $listed | int }}
+  {{- $checksum := get (.metadata.annotations | default dict) "raftexample/pod-checksum" }}
+  {{- if and (ge $voters 3) (ne .spec.updateStrategy.type "OnDelete") (ne $checksum (include "raftexample.podTemplate" $ | sha256sum)) }}
+    {{- $down := list }}
+    {{- range until $voters }}
+      {{- $pod := printf "%s-%d" $name . }}
+      {{- if not (lookup "v1" "Pod" $.Release.Namespace $pod | include "raftexample.isReady") }}
+        {{- $down = append $down $pod }}
+      {{- end }}
+    {{- end }}
+    {{- $last := printf "%s-%d" $name (sub $voters 1) }}
+    {{- if and (eq (len $down) (div (sub $voters 1) 2 | int)) (not (has $last $down)) }}
+      {{- $kubectl := printf "kubectl -n %s" $.Release.Namespace }}
+      {{- $patch := printf `%s patch statefulset %s -p '{"spec":{"updateStrategy":{"type":"%%s","rollingUpdate":null}}}'` $kubectl $name }}
+      {{- fail (list
+        (printf "this upgrade would restart %s while %s is not ready, so writes would stop. Repeat it when all pods are ready." $last (join " and " $down))
+        "If a pod needs the new settings to get ready, update it first:"
+        (printf (print "  " $patch) "OnDelete")
+        "  (repeat this helm upgrade)"
+        (printf "  %s delete pod %s" $kubectl (join " " $down))
+        "  (wait until all pods are ready)"
+        (printf (print "  " $patch) "RollingUpdate")
+      | join "\n") }}
+    {{- end }}
+  {{- end }}
+
   {{- /* With --reuse-values, `members` outlives a shrink, even if it was set to null. */}}
   {{- if and (gt $replicas $pods) (gt $replicas $members) }}
     {{- fail (printf "replicas: the new pods would not join, because members is %d. Use --set replicas=%d,members=0" $members $replicas) }}

@@ -1,10 +1,10 @@
 {{- $name := include "raftexample.name" . }}
-{{- $secrets := include "raftexample.secrets" . | fromYaml -}}
+{{- $checksum := dict "raftexample/pod-checksum" (include "raftexample.podTemplate" . | sha256sum) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  {{- include "raftexample.metadata" (list . dict) | nindent 2 }}
+  {{- include "raftexample.metadata" (list . (dict "annotations" $checksum)) | nindent 2 }}
 spec:
   replicas: {{ int .Values.replicas }}
   serviceName: {{ $name }}-members
@@ -14,6 +14,23 @@ spec:
     matchLabels:
       {{- include "raftexample.selector" . | nindent 6 }}
   template:
+    {{- include "raftexample.podTemplate" . }}
+  {{- /* Kubernetes refuses any change of this template, so it gets no common labels. */}}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}
+
+{{- /* checks.yaml compares the checksum of this part, to see whether an upgrade restarts the pods. */}}
+{{- define "raftexample.podTemplate" }}
+    {{- $secrets := include "raftexample.secrets" . | fromYaml }}
     metadata:
       {{- $own := dict "labels" .Values.podLabels "annotations" .Values.podAnnotations }}
       {{- include "raftexample.metadata" (list . $own) | nindent 6 }}
@@ -107,15 +124,4 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
       {{- end }}
-  {{- /* Kubernetes refuses any change of this template, so it gets no common labels. */}}
-  volumeClaimTemplates:
-    - metadata:
-        name: data
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests:
-            storage: {{ .Values.storage.size }}
+{{- end }}

@@ -7,6 +7,8 @@ import http.client
 import json
 import os
 import random
+import shlex
+import signal
 import socket
 import subprocess
 import threading
@@ -322,6 +324,36 @@ class StatefulSet(unittest.TestCase):
         with self.accident("drop insecure"), self.rolling():
             upgrade("insecure=false")
         self.assertNotEqual(Clients(self.kubelet, None).call(self.pod(0), "GET", "/w/")[0], 200)
+
+    def test_upgrade_while_a_pod_is_down(self):
+        """The node of pod 0 hangs. We follow the steps in the refusal, which replace that pod first."""
+        def is_down():
+            conditions = self.kubelet.call("GET", "pods/%s-0" % NAME)["status"]["conditions"]
+            return {"type": "Ready", "status": "False"}.items() <= conditions[0].items()
+
+        self.clients = self.stack.enter_context(Clients(self.kubelet, self.create_secret()))
+        with self.accident("install", stops_writes=True):
+            run("helm", "install", NAME, CHART, "--set", "secret=" + NAME)
+            self.init()
+        first, *others = (self.pod(i) for i in range(3))
+        first.container["livenessProbe"]["failureThreshold"] = 1000
+        os.kill(first.pid(), signal.SIGSTOP)
+        self.wait(is_down, "pod 0 to be down")
+
+        upgrade("service.labels.team=shop")  # restarts no pod
+        said = upgrade("image=raftexample:next", status=1)
+        self.assertIn("would restart raftexample-2 while raftexample-0 is not ready", said)
+        hold, delete, resume = (shlex.split(line) for line in said.splitlines() if line.startswith("  kubectl"))
+        run(*hold)
+        upgrade("image=raftexample:next")
+        run(*delete, "--grace-period=1")
+        self.wait_replaced([first])
+        self.wait(lambda: self.has_members(3), "pod 0 to be ready")
+        self.assertEqual([self.pod(1), self.pod(2)], others)
+        with self.accident("update the other pods"):
+            run(*resume)
+            self.wait_replaced(others)
+        self.assertEqual({p.container["image"] for p in self.kubelet.pods.values()}, {"raftexample:next"})
 
     def test_chart_with_tls(self):
         def list_fewer(n):
