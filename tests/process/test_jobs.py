@@ -74,6 +74,16 @@ class Inheritance(Locks):
                 seen = self.output(*start, *self.lock_words, *self.SHOW)
                 self.assertEqual(re.sub("RAFTEXAMPLE_FENCE=[0-9]+\0", "", seen), self.output(*start, *self.SHOW))
 
+    def test_commands_of_watch_and_register(self):
+        show = "grep SigIgn /proc/self/status >" + self.path("seen")
+        for words in ["watch", self.url, "/w", "--", "sh", "-c"], ["register", self.url, "/r", "up", "--check"]:
+            with self.subTest(words[0]):
+                self.touch("seen")
+                process = self.spawn("env", "--default-signal", BINARY, *words, show)
+                seen = wait_for(lambda: self.read("seen"), "the command")
+                self.assertEqual(seen.split(), ["SigIgn:", "0" * 16])
+                process.kill()
+
     def test_open_files(self):
         start = ["sh", "-c", 'exec "$@" 7</dev/null <&-', "sh"]
         show = ["sh", "-c", "for n in $(seq 0 99); do [ ! -e /proc/$$/fd/$n ] || echo $n; done"]

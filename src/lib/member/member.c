@@ -13,7 +13,6 @@
  * node again, and do not free its memory. */
 
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
@@ -22,6 +21,7 @@
 #include "src/base/warning.h"
 #include "src/host/fence.h"
 #include "src/lib/member/future.h"
+#include "src/lib/member/write_signals.h"
 #include "src/net/http.h"
 #include "src/node/services.h"
 #include "src/os/vfs.h"
@@ -401,17 +401,6 @@ static void init_host(struct etcdraft_member *m)
     m->wake.data = m;
 }
 
-/* Ignore a signal unless the program has a handler for it. We do not need the
- * signals for failed writes, because the write also returns an error. */
-static void ignore_signal(int number)
-{
-    struct sigaction now;
-
-    if (sigaction(number, NULL, &now) == 0 && now.sa_handler == SIG_DFL) {
-        (void)signal(number, SIG_IGN);
-    }
-}
-
 static void count_fork(void)
 {
     n_forks++;
@@ -458,8 +447,7 @@ open_member(const struct etcdraft_member_options *o, struct origin from)
         fail_start(m);
         return m;
     }
-    ignore_signal(SIGPIPE);
-    ignore_signal(SIGXFSZ);
+    write_signals_catch();
     m->host.loop = o->loop == NULL ? &m->own_loop : o->loop;
     rc = member_read_options(m, &m->why);
     init_host(m);

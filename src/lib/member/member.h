@@ -28,9 +28,10 @@
  * Processes. A member stays in the process that opened it. In a child of
  * fork(), etcdraft_member_run fails, and requests and etcdraft_member_close do
  * nothing. Calling chdir() does not affect relative paths that you passed
- * earlier. When you open a member, we ignore SIGPIPE and SIGXFSZ unless you
- * have handlers for them. If stdin, stdout or stderr is closed, we open
- * /dev/null in its place.
+ * earlier. Once you have opened a member, SIGPIPE and SIGXFSZ no longer end
+ * your process, but its children do not inherit that. If you have set an action
+ * for them, it stays. If stdin, stdout or stderr is closed, we open /dev/null
+ * in its place.
  *
  * Errors. If a member fails, your process keeps running. etcdraft_member_run
  * returns an error, and etcdraft_member_why tells you the reason. The process
