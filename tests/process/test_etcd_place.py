@@ -3,6 +3,8 @@ command lines that users of etcd often copy."""
 
 import json
 import os
+import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -10,7 +12,7 @@ import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-from cluster import (BINARY, PATIENCE, Closed, Process, free_port, http, make_certificates,
+from cluster import (BINARY, PATIENCE, ROOT, Closed, Process, free_port, http, make_certificates,
                      tls_context, wait_for)
 
 # The timers of cluster.STEADY, in ms.
@@ -73,6 +75,21 @@ class EtcdPlace(unittest.TestCase):
                            check=False)
         self.assertEqual(p.returncode, status, p.stdout + p.stderr)
         return p.stdout + p.stderr
+
+    def test_version_is_that_of_the_etcd_that_we_test_against(self):
+        def found(path, pattern):
+            return set(re.findall(pattern, pathlib.Path(ROOT, path).read_text()))
+        version, = found("tests/foreign/etcd/go.mod", r"go.etcd.io/etcd/\S+ v(\S+)")
+        self.assertEqual(found("tests/faults/robustness/go.mod", r"go.etcd.io/etcd/\S+ v(\S+)"), {version})
+        self.assertEqual(found("docs/kubernetes-store.md", r"(?:etcd:|imageTag: )([\d.]+)-0"), {version})
+        m = Member(self, "one")
+        m.start(m.flags([m]))
+        m.wait_ready()
+        self.assertIn("etcd Version: %s\n" % version, self.run_etcd("--version"))
+        self.assertEqual(m.call("maintenance/status")["version"], version)
+        said = json.loads(http(m.port, "GET", "/version").body)
+        self.assertEqual((said["etcdserver"], said["etcdcluster"]), (version, version.rpartition(".")[0] + ".0"))
+        self.assertIn('server_version="%s"' % version, http(m.port, "GET", "/metrics").body.decode())
 
     def test_names_that_look_like_advice_are_logged_unchanged(self):
         name = "kept.--history a new id"
