@@ -31,6 +31,7 @@
 #define SEE_CHECK_WRITES         UPGRADE_STEP("0.8", "check-writes")
 #define SEE_CHECK_LOCKS          UPGRADE_STEP("0.8", "check-locks")
 #define SEE_CHECK_RECOVERIES     UPGRADE_STEP("0.8", "check-recoveries")
+#define SEE_GIVE_TIMES_A_ZONE    UPGRADE_STEP("0.9", "give-times-a-zone")
 
 #define SEE_GIVE_TRIALS_A_PORT UPGRADE_STEP("0.9", "give-trials-a-port")
 

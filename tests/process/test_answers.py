@@ -1,11 +1,13 @@
 """Commands do not guess what was meant, and explain what they could not do."""
 
+import json
 import os
 import socket
 import subprocess
 import unittest
+from datetime import datetime, timedelta, timezone
 
-from cluster import BINARY, PATIENCE, Cluster
+from cluster import BINARY, PATIENCE, Cluster, wait_for
 from test_commands import client_url, command
 
 MISTYPED = {"TZ": "Asia/Tokio"}
@@ -25,14 +27,37 @@ class Answers(unittest.TestCase):
                           command(*words, self.url, "/k", env=MISTYPED, status=1))
         self.assertIn('"/k"', command("changes", self.url, "--json", "--since", "1h", env=MISTYPED))
 
-    def test_a_node_refuses_an_unknown_zone(self):
-        node = self.c[1]
-        node.stop()
-        node.start(env=MISTYPED)
+    def test_a_node_refuses_every_time_without_a_zone(self):
+        lines = {"Accept": "application/x-ndjson"}
+        requests = [("GET", "X-Revision", {}), ("GET", "X-Revision", lines), ("GET", "X-Revision", {"X-Versions": "1"}),
+                    ("GET", "X-Since", {}), ("GET", "X-Until", {"X-Since": "1"}),
+                    ("GET", "Last-Event-ID", {"Accept": "text/event-stream"}),
+                    ("POST", "X-Undo-To", {}), ("POST", "X-Undo-Key-To", {}),
+                    ("POST", "X-Since", {"X-Undo-By": "-"}), ("POST", "X-Until", {"X-Since": "1"})]
+        for method, field, others in requests:
+            for time in "00:00", "9:30:15.5", "2020-01-01", "2020-01-01 14:02", "2020-01-01T14:02:30":
+                with self.subTest(field, time=time, others=others):
+                    answer = self.c[1].http(method, "/k", headers={field: time, **others})
+                    self.assertEqual(answer.status, 400)
+                    self.assertIn(b"CHANGELOG.md#give-times-a-zone", answer.body)
+
+    def test_commands_send_the_zone_of_their_user(self):
+        """The node has another zone than the user, and does not even know it."""
+        self.c[1].stop()
+        self.c[1].start(env=MISTYPED)
         self.c.wait_ready()
-        for method, field in ("GET", "X-Revision"), ("GET", "X-Since"):
-            self.assertIn(b"unknown time zone", node.http(method, "/k", headers={field: "00:00"}).body)
-        self.assertEqual(node.get("/k").body, b"v")
+        second = int(datetime.fromisoformat(json.loads(command("changes", self.url, "--since", "1", "--json"))["time"]).timestamp())
+        wait_for(lambda: json.loads(self.c[1].get("/times").body)["now"] > second + 1, "a later second")
+        command("put", self.url, "/k", "later")
+        between = datetime.fromtimestamp(second + 1, timezone(timedelta(hours=-5)))
+        for typed in between.strftime("%F %T"), between.strftime("%T"):
+            def run(*words):
+                return command(*words, typed, env={"TZ": "EST5"})
+            self.assertEqual(json.loads(run("export", self.url, "/k", "--at"))["value"], "v")
+            self.assertNotIn("later", run("blame", self.url, "/k", "--at"))
+            self.assertEqual(json.loads(run("changes", self.url, "--json", "--since"))["value"], "later")
+            self.assertEqual(json.loads(run("changes", self.url, "--json", "--since", "1", "--until"))["value"], "v")
+            self.assertEqual(json.loads(run("undo", self.url, "/k", "--dry-run", "--json", "--to"))["value"], "v")
 
     def test_a_time_that_occurred_twice_is_refused(self):
         said = command("undo", self.url, "/k", "--to", "2020-10-25 02:30", "--yes", status=1,

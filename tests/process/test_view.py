@@ -146,7 +146,7 @@ class Small(unittest.TestCase):
             times = json.loads(v.http("GET", "/times").body)
             self.assertEqual(times["shown"], [shown, revision])
             self.assertEqual(v.value("/a", X_Revision=str(times["revision"])), b"5")
-            answer = v.http("GET", "/a", headers={"X-Revision": "2099-01-01"})
+            answer = v.http("GET", "/a", headers={"X-Revision": "2099-01-01T00:00Z"})
             self.assertEqual((answer.status, answer.body),
                              (400, b"the archive ends before this moment\n"))
             values = [json.loads(line).get("value") for line in v.http(
