@@ -32,6 +32,7 @@
 #define SEE_CHECK_LOCKS          UPGRADE_STEP("0.8", "check-locks")
 #define SEE_CHECK_RECOVERIES     UPGRADE_STEP("0.8", "check-recoveries")
 #define SEE_GIVE_TIMES_A_ZONE    UPGRADE_STEP("0.9", "give-times-a-zone")
+#define SEE_CHECK_REDIRECTIONS   UPGRADE_STEP("0.9", "check-redirections")
 
 #define SEE_GIVE_TRIALS_A_PORT UPGRADE_STEP("0.9", "give-trials-a-port")
 

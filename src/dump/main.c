@@ -4,6 +4,7 @@
 
 #include "src/dump/dump.h"
 #include "src/os/memory_guard.h"
+#include "src/os/private_stdout.h"
 #include "src/os/vfs.h"
 
 static void print(void *ctx, struct bytes text)
@@ -23,8 +24,9 @@ static int run(const struct dump_options *o)
     struct errmsg em = {{0}};
 
     memory_guard_start("raftexample-dump");
-    int rc = dump_run(o, &em);
+    int rc = private_stdout_ensure(&em);
 
+    rc = rc < 0 ? rc : dump_run(o, &em);
     /* An incomplete dump, for example on a full disk, must not look
      * complete. */
     if (fflush(stdout) != 0 || ferror(stdout) != 0) {

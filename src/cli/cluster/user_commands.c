@@ -26,6 +26,7 @@
 #include "src/modules/tls/pem_text.h"
 #include "src/modules/tls/secret.h"
 #include "src/modules/tls/tls.h"
+#include "src/os/private_stdout.h"
 #include "src/os/time_text.h"
 #include "src/server/text_file.h"
 
@@ -409,6 +410,9 @@ int user_add(const struct command_line *c, struct errmsg *em)
     struct adding a = {.c = c, .name = c->words[1]};
     int rc = check_arguments(c, em);
 
+    if (rc == 0 && c->password) {
+        rc = private_stdout_ensure(em);
+    }
     rc = rc < 0 ? rc : prepare(&a, em);
     rc = rc < 0 ? rc : record(&a, em);
     /* We ask now, while we still have our connection to this member. */

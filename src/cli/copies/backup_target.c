@@ -14,6 +14,7 @@
 #include "src/cli/common/progress_line.h"
 #include "src/cli/copies/backup_keep.h"
 #include "src/depot/depot.h"
+#include "src/os/private_stdout.h"
 
 /* A node needs this many times the size of its data in free space, for its next
  * snapshot, its log and its history (src/node/storage/volume.h). With less, it
@@ -58,6 +59,8 @@ static int parse_destination(struct backup_target *out, const char *name,
             em, ERR_INVALID,
             "stdout is a terminal: write the backup to a file or a pipe; with "
             "docker or kubectl exec, leave out -t");
+    } else {
+        return private_stdout_ensure(em);
     }
     return 0;
 }

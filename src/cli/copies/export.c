@@ -16,6 +16,7 @@
 #include "src/cli/copies/export_folder.h"
 #include "src/cli/copies/export_output.h"
 #include "src/cli/history/changes.h"
+#include "src/os/private_stdout.h"
 
 /* Calls `cb` with a JSON line for each key that the command selects. All lines
  * are from one revision. */
@@ -137,10 +138,10 @@ static int print_keys(const struct command_line *c, key_source *source,
                       struct errmsg *em)
 {
     uint64_t n_keys = 0;
+    int rc = private_stdout_ensure(em);
 
     progress_line_yield_to_output();
-    int rc = source(c, print_line, &n_keys, em);
-
+    rc = rc < 0 ? rc : source(c, print_line, &n_keys, em);
     progress_line_clear();
     rc = rc < 0 ? rc : export_output_finish(em);
     if (rc == 0) {

@@ -23,6 +23,7 @@
 #include "src/kv/users.h"
 #include "src/os/memory.h"
 #include "src/os/memory_guard.h"
+#include "src/os/private_stdout.h"
 #include "src/server/module.h"
 #include "src/server/server_fixed.h"
 
@@ -233,6 +234,7 @@ int view_run(const struct command_line *c, struct errmsg *em)
         v.node.on_open = on_open;
         rc = read_data(&v, em);
     }
+    rc = rc < 0 ? rc : private_stdout_ensure(em); /* we print the token */
     rc = rc < 0 ? rc : make_token(&v, em);
     if (rc == 0) {
         const char *name = v.source.state.original.name;

@@ -11,6 +11,7 @@
 #include "src/cli/history/changes.h"
 #include "src/cli/terminal.h"
 #include "src/kv/kvstore.h"
+#include "src/os/private_stdout.h"
 
 /* Flush the output, and print to stderr which revision was read. */
 static int finish(const struct source *s, struct errmsg *em)
@@ -82,6 +83,10 @@ int changes_of_archive(const struct command_line *c, struct errmsg *em)
         return errmsg_text(
             em, ERR_USAGE,
             "--follow needs the URL of a running cluster, not an archive");
+    }
+    rc = private_stdout_ensure(em);
+    if (rc < 0) {
+        return rc;
     }
     source_open(&p.source, c);
     if (p.source.is_backup) {

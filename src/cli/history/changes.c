@@ -25,6 +25,7 @@
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/survey.h"
+#include "src/os/private_stdout.h"
 
 #define DAY       86400 /* seconds */
 #define FOLLOW_MS 250   /* pause between the requests of --follow */
@@ -635,9 +636,14 @@ int changes_run(const struct command_line *c, struct errmsg *em)
             em, ERR_USAGE,
             "--follow has no end: leave out --follow or --until");
     }
+    int rc = private_stdout_ensure(em);
+
+    if (rc < 0) {
+        return rc;
+    }
     history_printer_init(&p, c->json, UINT64_MAX);
     p.activity = c->follow ? NULL : "listing";
-    int rc = c->follow ? list_and_follow(c, &p, em) : list_once(c, &p, em);
+    rc = c->follow ? list_and_follow(c, &p, em) : list_once(c, &p, em);
 
     history_printer_release(&p);
     return terminal_allow_closed_pipe(rc);
