@@ -33,6 +33,7 @@
 #define SEE_CHECK_RECOVERIES     UPGRADE_STEP("0.8", "check-recoveries")
 #define SEE_GIVE_TIMES_A_ZONE    UPGRADE_STEP("0.9", "give-times-a-zone")
 #define SEE_CHECK_REDIRECTIONS   UPGRADE_STEP("0.9", "check-redirections")
+#define SEE_CHECK_PURPOSES       UPGRADE_STEP("0.9", "check-purposes")
 
 #define SEE_GIVE_TRIALS_A_PORT UPGRADE_STEP("0.9", "give-trials-a-port")
 

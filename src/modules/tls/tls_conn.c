@@ -120,6 +120,36 @@ static bool is_harmless_date(int error, const X509 *cert)
             secret_is_self_issued(cert));
 }
 
+/* Return the purpose that we demand of the other end's certificates. */
+static enum tls_purpose purpose_of_other(const struct tls_conn *c)
+{
+    return c->url != nullptr || tls_expects_servers(&c->t->o) ? TLS_AS_SERVER
+                                                              : TLS_AS_CLIENT;
+}
+
+/* Return why the extensions of a certificate in the other end's chain rule it
+ * out, or nullptr. */
+static const char *find_unfit_extension(const struct tls_conn *c, X509 *cert,
+                                        bool is_leaf)
+{
+    int at = X509_get_ext_by_NID(cert, NID_netscape_cert_type, -1);
+
+    /* OpenSSL counts this extension as handled, but we ignore what it says. */
+    if (at >= 0 && X509_EXTENSION_get_critical(X509_get_ext(cert, at)) == 1) {
+        return "its nsCertType is critical" SEE_CHECK_PURPOSES;
+    }
+    /* In place of etcd, we must also keep out what etcd has kept out. */
+    if (!c->t->o.is_etcd) {
+        return nullptr;
+    }
+    if (c->url == nullptr && !tls_rules_allows(cert, TLS_AS_CLIENT)) {
+        return "it lacks the purpose clientAuth" SEE_CHECK_PURPOSES;
+    }
+    return is_leaf || tls_rules_is_ca(cert)
+               ? nullptr
+               : "this CA lacks basicConstraints" SEE_CHECK_PURPOSES;
+}
+
 /* Apply our own rules to the other end's certificate, which has a valid chain.
  * Returns why we refuse it, or NULL. */
 static const char *find_objection(const struct tls_conn *c, X509 *cert)
@@ -213,6 +243,11 @@ int tls_on_verified(int ok, X509_STORE_CTX *v)
     if (!ok && is_leaf && is_harmless_date(error, cert)) {
         X509_STORE_CTX_set_error(v, X509_V_OK);
         return 1;
+    }
+    if (ok && (!tls_rules_allows(cert, purpose_of_other(c)) ||
+               (reason = find_unfit_extension(c, cert, is_leaf)) != nullptr)) {
+        error = X509_V_ERR_INVALID_PURPOSE;
+        ok = 0;
     }
     if (ok && tls_rules_is_revoked(v, cert)) {
         error = X509_V_ERR_CERT_REVOKED;

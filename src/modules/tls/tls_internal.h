@@ -63,8 +63,8 @@ static inline bool tls_expects_servers(const struct tls_options *o)
 }
 
 /* OpenSSL's verify callback. It is called for each certificate in the other
- * end's chain, starting with the CA. We add our checks for revocation,
- * allowed names and kinds of certificates. */
+ * end's chain, starting with the CA. We add our checks for purposes,
+ * revocation, allowed names and kinds of certificates. */
 int tls_on_verified(int ok, X509_STORE_CTX *v);
 
 /* Enable session resumption on `ctx`. The sessions are stored in struct tls,

@@ -1,0 +1,23 @@
+"""The real etcd accepts exactly the certificates that our table says, at both of its ports."""
+
+import tempfile
+import unittest
+
+import certificate_kinds as kinds
+import etcd
+
+prepare = etcd.is_built
+
+
+class Table(unittest.TestCase):
+    def test_table_is_true(self):
+        if not etcd.is_built():
+            self.skipTest("etcd cannot be built")
+        with tempfile.TemporaryDirectory() as directory:
+            clients, peers = kinds.try_all([etcd.newest().server], directory)
+        self.assertEqual(clients, kinds.ACCEPTED)
+        self.assertEqual(peers, kinds.ACCEPTED)
+
+
+if __name__ == "__main__":
+    unittest.main()
