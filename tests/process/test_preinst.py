@@ -15,7 +15,7 @@ from cluster import BINARY, NO_SYSTEM_CAS, ROOT, Process, wait_for
 
 VARIABLES = pathlib.Path(ROOT, "deploy/chart/variables.txt").read_text()
 OF_COMMANDS = {"URL", "LOGIN", "TOKEN", "USER", "PASSWORD", "CACERT", "CLIENT_CERT", "CLIENT_KEY"}
-MISSING = machines.missing(("unshare", "nsenter", "ip", "ss", "openssl"))
+MISSING = machines.missing(("unshare", "nsenter", "ip", "ss", "openssl", "dpkg"))
 
 # In these settings, the machine has the address 10.0.0.1.
 PLAIN = "MEMBERS=http://10.0.0.1:12379"
