@@ -63,13 +63,13 @@ class Leases(Releases):
                 self.assertAlmostEqual(self.left(node, FORGOTTEN), TTL / 2, delta=300)
 
     def test_renewal_after_a_snapshot(self):
-        """Release 0.8 drops the preface of a snapshot under 1 MiB, and with it the remaining times. Its
-        leases may then end late, but not early. When it renews one, the next leader must not lose the renewal."""
+        """The last release reads the remaining times from our snapshot. When it renews a lease, the next leader
+        must not lose the renewal."""
         with cluster_of(OLD, {"snapshot_count": 20, "snapshot_catchup_entries": 1}) as c:
             self.use_up_half(c)
             self.catch_up_by_snapshot(c, c[3])
             self.hand_over(c, c[3])
-            self.assertGreater(self.left(c[3], FORGOTTEN), TTL / 2 - 300)
+            self.assertAlmostEqual(self.left(c[3], FORGOTTEN), TTL / 2, delta=300)
             c[3].call("lease/keepalive", ID=RENEWED)
             self.hand_over(c, c[1])
             self.assertGreater(self.left(c[1], RENEWED), TTL * 0.9)

@@ -1,34 +1,61 @@
-"""The log gets no login while a member runs the last release, which could not apply it."""
+"""A cluster with a secret is upgraded node by node. Its logins keep working, and the commands of both
+releases can give out and end further ones at any point."""
 
 import os
+import re
 import subprocess
+import unittest
 
 import clock
-from cluster import BINARY
-from released import OLD, Releases, cluster_of
-from secret import Secret
+from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, wait_for
+from released import OLD, Releases
+from secret import SecretCluster
 
 prepare = clock.prepare
 
 
 class Logins(Releases):
-    def test_user_add_waits_for_the_last_member(self):
-        with cluster_of(OLD) as c:
-            secret = Secret(os.path.join(c.dir, "secret"))
-            flags = {"secret": secret.path, "insecure": True}
+    def command(self, program, node, *words, login=None):
+        credentials = {"RAFTEXAMPLE_LOGIN": login} if login else {"RAFTEXAMPLE_SECRET": self.c.secret.path}
+        return subprocess.run([program, *words], cwd=self.c.dir, capture_output=True, text=True, timeout=60 * PATIENCE,
+                              env={**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_URL": node.client_url, **credentials})
 
-            def add_user():
-                return subprocess.run([BINARY, "user", "add", "localhost:%d" % c[1].port, "shop", "--write", "/shop/",
-                                       "--secret", secret.path], cwd=c.dir, capture_output=True, text=True, timeout=60)
+    def must(self, *args, **more):
+        done = self.command(*args, **more)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
 
-            c.start()
-            self.upgrade(c, c[1], c[2], **flags)
-            self.assertIn("member 3 runs an older release", add_user().stderr)
-            self.assertFalse(os.path.exists(os.path.join(c.dir, "shop.pem")))
-            for node in c.nodes:
-                self.assertEqual(node.call("auth/status")["authRevision"], "1")
+    def status_with(self, node, token):
+        return node.get("/shop/a", headers={"Authorization": token}).status
 
-            self.upgrade(c, c[3], **flags)
-            c.hurry_until(lambda: add_user().returncode == 0, "the login")
-            for node in c.nodes:
-                self.assertEqual(node.call("auth/user/list")["users"], ["shop"])
+    def check_new_login(self, program, node, name):
+        self.must(program, node, "user", "add", name, "--read", "/shop/")
+        for member in self.c.nodes:
+            self.assertEqual(self.must(program, member, "get", "/shop/a", login=name + ".pem"), "1")
+        self.must(program, node, "user", "remove", name)
+        for member in self.c.nodes:
+            wait_for(lambda: self.command(program, member, "get", "/shop/a", login=name + ".pem").returncode == 1, "the refusal")
+
+    def test_logins_during_an_upgrade(self):
+        c = self.c = self.enterContext(SecretCluster(3, {"bcrypt_cost": 4}, start=False))
+        for node in c.nodes:
+            node.binary = OLD
+        c.start()
+        first = c.nodes[0]
+        self.must(OLD, first, "user", "add", "shop", "--write", "/shop/")
+        self.must(OLD, first, "put", "/shop/a", "1", login="shop.pem")
+        password = re.search("password: (.*)", self.must(OLD, first, "user", "add", "anna", "--read", "/shop/", "--password"))[1]
+        token = first.call("auth/authenticate", name="anna", password=password)["token"]
+
+        for node in c.nodes:
+            self.upgrade(c, node)
+            self.check_new_login(OLD, node, "old-" + node.name)
+            self.check_new_login(BINARY, c.nodes[-1], "new-" + node.name)
+            self.check_new_login(BINARY, node, "newer-" + node.name)
+            for member in c.nodes:
+                self.assertEqual(self.must(BINARY, member, "get", "/shop/a", login="shop.pem"), "1")
+                self.assertEqual(self.status_with(member, token), 200)
+
+
+if __name__ == "__main__":
+    unittest.main()

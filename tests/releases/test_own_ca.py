@@ -1,4 +1,4 @@
-"""A cluster with an own CA upgrades node by node, although its peer ports get stricter."""
+"""A cluster with an own CA upgrades node by node."""
 
 import unittest
 

@@ -16,7 +16,8 @@ import printed
 from cluster import BINARY, wait_for
 from released import OLD, OLD_COMMIT, Releases
 
-LAST, PRESENT = "1", "2"  # the versions of our packages of both releases
+LAST, PRESENT = "0.9", "0.10"  # the versions of our packages of both releases
+OPEN = "0.8"  # a version whose nodes did not check their ports
 TIMER = "raftexample-backup.timer"
 SERVICE = "raftexample-backup.service"
 BACKUPS = "/var/lib/raftexample-backups"
@@ -43,6 +44,10 @@ class Package(Releases):
         """dpkg runs the scripts of an upgrade even if the version is installed already."""
         self.type("dpkg -i %s.deb" % version)
 
+    def run_last_release(self, version=LAST):
+        self.install(version)
+        self.type("systemctl enable --now raftexample")
+
     def state(self, unit):
         return self.type("systemctl show --value -p ActiveState " + unit).strip()
 
@@ -64,7 +69,7 @@ class Package(Releases):
         self.assertNotIn(STEP, self.type("dpkg -i %s.deb" % PRESENT))
 
     def test_upgrade_leaves_the_node_enabled_or_running(self):
-        self.install(LAST)
+        self.run_last_release()
         for is_enabled in ("enabled", "disabled"):
             old = self.node()
             self.install(PRESENT)
@@ -76,8 +81,8 @@ class Package(Releases):
         old = self.node()
         self.assertIn(advice, self.type("! dpkg -i %s.deb 2>&1" % PRESENT))
         self.assertEqual(self.node(), old)
-        self.type("dpkg-query -W -f '${Version} ${Status}' raftexample", LAST + " install ok installed")
-        wait_for(lambda: self.terminal.run("systemctl restart raftexample")[0] == 0, "a restart to be allowed")
+        self.type("dpkg-query -W -f '${Version} ${Status}' raftexample", OPEN + " install ok installed")
+        wait_for(lambda: "=no" in self.type("systemctl show -p RefuseManualStop raftexample"), "a restart to be allowed")
 
     def drop_in(self, unit, *lines):
         self.type("mkdir -p /etc/systemd/system/%s.service.d" % unit)
@@ -86,7 +91,8 @@ class Package(Releases):
 
     def test_upgrade_checks_what_the_units_add(self):
         """tests/process/test_preinst.py has the settings that are in the file."""
-        self.install(LAST)
+        packages.pack(OLD_COMMIT, OLD, OPEN, "%s/%s.deb" % (self.dir, OPEN))
+        self.run_last_release(OPEN)
         self.drop_in("raftexample", "Environment=RAFTEXAMPLE_HOST=0.0.0.0")
         self.assert_upgrade_is_stopped("RAFTEXAMPLE_INSECURE=true to /etc/default/raftexample")
         self.drop_in("raftexample", "ExecStart=", "ExecStart=/usr/bin/raftexample --members-from loopback")
@@ -100,18 +106,19 @@ class Package(Releases):
         self.type("echo RAFTEXAMPLE_INSECURE=true >>/etc/default/etcd")
         self.install(PRESENT)
 
-    def test_upgrade_asks_the_node_for_users(self):
-        self.install(LAST)
-        self.set_node("RAFTEXAMPLE_HOST=0.0.0.0", "RAFTEXAMPLE_AUTO_TLS=true")
-        self.assert_upgrade_is_stopped("no certificates, tokens or users")
+    def test_node_that_has_only_users_is_upgraded(self):
+        """Its settings look as if clients had no way to log in."""
+        self.run_last_release()
+        self.set_node("RAFTEXAMPLE_HOST=0.0.0.0", "RAFTEXAMPLE_AUTO_TLS=true", "RAFTEXAMPLE_INSECURE=true")
         for call, body in (("user/add", '{"name":"root","password":"word"}'),
                            ("user/grant", '{"user":"root","role":"root"}'), ("enable", "{}")):
             self.type("curl -fk --retry 9 --retry-all-errors -d '%s' https://127.0.0.1:9121/v3/auth/%s" % (body, call))
+        self.set_node("RAFTEXAMPLE_INSECURE=false")
         self.install(PRESENT)
         self.assertEqual(self.state("raftexample"), "active")
 
     def test_enabled_timer_keeps_running(self):
-        self.install(LAST)
+        self.run_last_release()
         self.type("systemctl enable --now " + TIMER)
         for _ in ("from the last release", "from this release"):
             self.install(PRESENT)
@@ -137,7 +144,7 @@ class Package(Releases):
         self.type("stat -c %a {0} {0}/*".format(BACKUPS), "700\n600")
 
     def test_timer_that_was_turned_off_stays_off(self):
-        self.install(LAST)
+        self.run_last_release()
         for _ in ("from the last release", "from this release"):
             self.type("systemctl enable --now %s && systemctl disable --now %s" % (TIMER, TIMER))
             self.install(PRESENT)
@@ -161,7 +168,7 @@ class Package(Releases):
         self.assertEqual(len(self.backups()), 2)
 
     def test_upgrade_lets_a_backup_finish(self):
-        self.install(LAST)
+        self.run_last_release()
         self.type("mkdir /etc/systemd/system/%s.d" % SERVICE)
         self.type("""printf '[Service]\\nExecStartPre=sh -c "until [ -e /run/go ]; do sleep 0.1; done"\\n' """
                   ">/etc/systemd/system/%s.d/slow.conf" % SERVICE)

@@ -93,17 +93,13 @@ class FirstDay(unittest.TestCase):
         images.push_program(self.box, OLD_IMAGE, OLD, "/raftexample")
         os.mkdir(self.box.home / "old")
         self.terminal.type(f"git -C '{ROOT}' archive {OLD_COMMIT} deploy/chart | tar -x -C old")
-        self.terminal.type(f"helm install raftexample old/deploy/chart --set image={OLD_IMAGE}")
-        store = Installation(self.node)
+        self.terminal.type(f"helm install raftexample old/deploy/chart --set image={OLD_IMAGE},secret=raftexample")
+        self.terminal.type(INIT)
+        store = Installation(self.node, tls=self.tls)
         store.check("the chart and the program of the last release")
         volumes, cluster = store.volumes(), store.status(store.pods()[0])["cluster"]
 
-        pods = store.pod_ids()
-        self.terminal.type("! helm upgrade raftexample deploy/chart --reuse-values --set image=" + IMAGE)
-        self.assertEqual(store.pod_ids(), pods)
-
-        for what, values in (("this chart, with the old program", "--set insecure=true"),
-                             ("this image", "--set image=" + IMAGE)):
+        for what, values in ("this chart, with the old program", ""), ("this image", "--set image=" + IMAGE):
             pods = store.pod_ids()
             self.terminal.type("helm upgrade raftexample deploy/chart --reuse-values " + values)
             store.check(what)

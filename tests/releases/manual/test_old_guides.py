@@ -1,8 +1,7 @@
 """The guides of the last release for real machines still work, with its units and its settings.
 
 That release has tests that type every block of these guides. We run them on the present
-program. They only get the variables that the changelog's steps ask for, and test_old_scripts.py shows
-what happens without those.
+program.
 """
 
 import os
@@ -19,44 +18,18 @@ FILES = ["process/test_guides", "process/test_troubleshooting", "faults/procedur
          "faults/procedures/test_members_with_tls", "faults/procedures/test_secure",
          "faults/procedures/test_two_servers", "faults/procedures/test_watching"]
 
-# Every guide begins with a new cluster, so all tests get this.
-RUN_INIT = {"RAFTEXAMPLE_IF_EMPTY": "found"}
-PROTECT_OPEN_PORTS = {"RAFTEXAMPLE_INSECURE": "true"}
-GIVE_A_URL = {"RAFTEXAMPLE_URL": "http://127.0.0.1:9121"}
-
-FURTHER_STEPS = {
-    "test_add_remove_and_lose_the_majority": PROTECT_OPEN_PORTS,
-    "test_single_voter_with_a_copy": PROTECT_OPEN_PORTS,
-    "test_lost_disk": PROTECT_OPEN_PORTS,
-    "test_add_tls_and_renew": PROTECT_OPEN_PORTS,
-    "test_damaged_log_of_a_single_node": GIVE_A_URL,
-    "test_grow_a_single_node": GIVE_A_URL,
-    "test_keep_the_keys_of_a_single_node": GIVE_A_URL,
-}
-
-# These tests start a new machine before the others list it, so they need the step "Check certificates". A
-# node without TLS refuses that variable, so we add it to the guide's settings for TLS.
-NEED_PEER_NAMES = {"test_standby", "test_grow_and_shrink", "test_remove_a_standby", "test_main_site_returns"}
-PEER_CA = "RAFTEXAMPLE_PEER_CA=/etc/raftexample/ca.pem\n"
-PEER_NAMES = "RAFTEXAMPLE_PEER_NAMES=10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4,10.0.0.5\n"
-
-# These tests type a command that no variable mends. They must fail there, and name this step.
+# These tests do what a step of the changelog forbids. They must fail there, and name this step.
 REFUSED = {
-    "test_backups_and_the_archive": "log-in",
-    "test_add_tls_and_renew": "give-a-url",
-    "test_cluster_restores_itself": "run-init",
+    "test_two_histories": "give-trials-a-port",
 }
 
 LEFT_OUT = {
-    "test_every_block_has_a_test",  # runs no program
+    "test_every_block_has_a_test",  # these four run no program
+    "test_every_procedure_is_followed_on_one_cluster_or_has_a_reason",
+    "test_every_unit_cron_line_and_container_line_is_run",
+    "test_three_machines_take_at_most_15_steps",
     "test_nodes_on_your_own_computer",  # expects the old version; test_old_scripts.py types these blocks
-    "test_two_histories",  # expects the old words of a message
 }
-
-
-def replace(path, old, new):
-    file = pathlib.Path(path)
-    file.write_text(file.read_text().replace(old, new))
 
 
 @unittest.skipIf(old_manual.MISSING, old_manual.MISSING)
@@ -64,21 +37,17 @@ class Guides(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.tree = old_manual.unpack(cls)
-        cls.tree_with_names = old_manual.unpack(cls)
-        replace(cls.tree_with_names + "/docs/run.md", PEER_CA, PEER_CA + PEER_NAMES)
 
     def follow(self, file, name):
         folder, module = os.path.split(file)
-        tree = self.tree_with_names if name in NEED_PEER_NAMES else self.tree
-        return subprocess.run([tree + "/tests/process/run", "-d", tree + "/tests/" + folder, BINARY,
-                               module + "." + name], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              env={**os.environ, **RUN_INIT, **FURTHER_STEPS.get(name, {})})
+        return subprocess.run([self.tree + "/tests/process/run", "-d", self.tree + "/tests/" + folder, BINARY, module + "." + name],
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
     def test_all(self):
         tests = [(file, name) for file in FILES
                  for name in re.findall(r"def (test_\w+)", pathlib.Path(self.tree, "tests", file + ".py").read_text())
                  if name not in LEFT_OUT]
-        self.assertLessEqual({*FURTHER_STEPS, *NEED_PEER_NAMES, *REFUSED}, {name for _, name in tests})
+        self.assertLessEqual(set(REFUSED), {name for _, name in tests})
         with ThreadPoolExecutor(3) as pool:
             for (_, name), done in zip(tests, pool.map(lambda test: self.follow(*test), tests)):
                 with self.subTest(name):

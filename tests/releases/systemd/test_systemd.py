@@ -103,26 +103,20 @@ class Systemd(Guide):
         self.check_next_backup(self.first, "after-the-restore")
 
     def test_cluster_of_the_last_guide_is_upgraded(self):
-        self.set_up_old_cluster(has_tls=True)
-        self.first.type("systemctl start raftexample-backup\nsystemctl enable --now " + TIMER)
-        self.start_writer("https --cacert certs/admin/ca.pem --cert certs/admin/client.pem --key certs/admin/client.key")
+        self.set_up_old_cluster(has_secret=True)
+        self.first.type("systemctl start raftexample-backup")
+        self.start_writer("https --cacert ca.pem --cert shop.pem")
         self.upgrade()
         self.check_writes()
-        self.assertEqual([computer.timer_state() for computer in self.three], ["active", "inactive", "inactive"])
+        self.assert_is_closed(self.three)
+        self.assertEqual([computer.timer_state() for computer in self.three], ["active"] * 3)
         self.assertEqual(len(self.first.backups()), 1)
         self.you.type("grep -ac hello %s" % self.copy_next_backup(self.first))
 
     @follows("upgrade.md", "From 0.8")
     def test_open_cluster_is_upgraded_and_closed(self):
-        self.set_up_old_cluster(has_tls=False)
+        self.set_up_old_cluster(has_secret=False)
         self.start_writer("http")
-        node = self.first.node_pid()
-        self.assertIn("RAFTEXAMPLE_INSECURE=true", self.first.type("! apt-get install -y %s/new.deb 2>&1" % self.dir))
-        self.assertEqual(self.first.node_pid(), node)
-
-        for computer in self.three:
-            computer.add_settings(*blocks("upgrade.md", "From 0.8"))
-        self.you.type("export RAFTEXAMPLE_URL=http://${RAFTEXAMPLE_URL//,/,http://}")
         self.upgrade()
 
         self.you.type(blocks("run.md", "Make a secret")[0])
@@ -184,22 +178,28 @@ class Systemd(Guide):
 
     # --- with the last release ---
 
-    def set_up_old_cluster(self, has_tls):
-        reset, settings, start = old_blocks("Start the nodes")
-        variables, check = old_blocks("Connect")
-        if not has_tls:
-            settings = "".join(settings.splitlines(keepends=True)[:2]).replace("https", "http")
-            variables, check = variables.splitlines()[0], check.partition("$ curl")[0]
+    def set_up_old_cluster(self, has_secret):
+        """Without a secret, the cluster has the setting with which it once came from 0.8."""
+        settings, start = old_blocks("Start the nodes")
+        variables, = old_blocks("Connect")
         for computer in (self.you, *self.three):
             computer.install("old")
-        for block in old_blocks("Make certificates"):
-            self.you.type(block)
-        self.type_on_all(reset)
+        if has_secret:
+            create, copy = old_blocks("Make a secret")
+            self.you.type(create)
+            self.type_for_each(copy)
+        else:
+            insecure, = blocks("upgrade.md", "From 0.8")
+            settings = "".join(settings.splitlines(keepends=True)[:2]).replace("https", "http") + self.filled_in(insecure)
+            variables = "export RAFTEXAMPLE_URL=" + ",".join("http://%s:12380" % computer.address for computer in self.three)
         for computer in self.three:
             computer.add_settings(settings)
         self.type_on_all(start)
         self.you.type(variables)
-        self.you.type(check)
+        for block in old_blocks("Begin the cluster"):
+            self.you.type(block)
+        if has_secret:
+            self.you.type(old_blocks("Give out logins")[0])
 
     def upgrade(self):
         may_restart, _, wait = blocks("upgrade.md", "Rolling restart")
