@@ -234,6 +234,24 @@ static bool has_all_writes(const struct census *s, const struct contact *c)
     return !report_lacks_writes(&c->r, &s->best->r);
 }
 
+/* The voter `m` does not run. Look for a node that has its files all the same,
+ * because the operator may then get them back. */
+static void find_files_of(struct census *s, const struct contacts *all,
+                          const struct seat *m)
+{
+    for_each_contact (c, all) {
+        if (c->r.id != m->id || !report_has_history(&c->r) ||
+            !is_on_line(s, c)) {
+            continue;
+        }
+        if (strcmp(c->url, m->url) != 0) {
+            s->misplaced = c;
+        } else if (c->r.lost_index != 0) {
+            s->n_rolled_back++;
+        }
+    }
+}
+
 static void count_voters(struct census *s, const struct contacts *all)
 {
     for (size_t i = 0; i < s->best->r.members.n; i++) {
@@ -244,6 +262,8 @@ static void count_voters(struct census *s, const struct contacts *all)
         if (m->is_voter && c != NULL) {
             s->n_with_data++;
             s->has_candidate |= has_all_writes(s, c);
+        } else if (m->is_voter) {
+            find_files_of(s, all, m);
         }
     }
 }

@@ -32,6 +32,10 @@ struct census {
     /* How many voters `best` knows of, and how many of them still have their
      * data. */
     size_t n_voters, n_with_data;
+    size_t n_rolled_back; /* voters that do not run because of a rollback */
+    /* This node has the files of a voter that belongs at another URL, and that
+     * we find nowhere else. */
+    const struct contact *misplaced;
     /* At least one voter has all committed writes, and so may campaign. */
     bool has_candidate;
 

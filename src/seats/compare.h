@@ -32,6 +32,9 @@ bool report_has_history(const struct seat_report *r);
 /* Return whether the node has data, but has not finished loading it. */
 bool report_is_loading(const struct seat_report *r);
 
+/* Return whether the node's cluster was made by a recovery or a restore. */
+bool report_has_begun_anew(const struct seat_report *r);
+
 /* Return whether no client has ever written to the node's store, so that it is
  * as good as none. A restored or recovered store is never empty. */
 bool report_is_empty(const struct seat_report *r);

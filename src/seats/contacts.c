@@ -93,7 +93,10 @@ void contacts_release(struct contacts *all)
 
 static bool has_expired(const struct contacts *all, const struct contact *c)
 {
-    return c->seat == NULL && c->kept.state == 0 && c->until < all->now;
+    bool is_awaited =
+        c->kept.state != 0 || (c->had_data && all->self->r.state == SEAT_EMPTY);
+
+    return c->seat == NULL && !is_awaited && c->until < all->now;
 }
 
 void contacts_tick(struct contacts *all)
@@ -213,6 +216,11 @@ void contact_forget(struct contact *c)
 const struct seat_report *contact_shown(const struct contact *c)
 {
     return c->kept.state != 0 ? &c->kept : &c->r;
+}
+
+const char *contact_failure(const struct contact *c)
+{
+    return c->r.state == 0 ? c->failure : "it is loading";
 }
 
 bool contact_has_lost_data(const struct contact *c)

@@ -33,6 +33,9 @@ struct contact {
     /* Call number of the GET that produced `r`. Unlike a tick, it shows for
      * sure whether we asked before or after some other event. */
     uint64_t known_call;
+    /* It had data when it last answered. An
+     * empty node waits for such a contact, even after `until`. */
+    bool had_data;
     bool must_hail;  /* we have news for it, and have not called it yet */
     bool has_called; /* it has called us, and we have not reacted yet */
     /* An earlier report that forbids our node to serve, or to move to a new
@@ -108,6 +111,9 @@ void contact_forget(struct contact *c);
 /* Return the report that our decisions about `c` should use: c->kept if there
  * is one, and otherwise c->r. */
 const struct seat_report *contact_shown(const struct contact *c);
+
+/* Return why we cannot see the data of `c`, which must be silent or loading. */
+const char *contact_failure(const struct contact *c);
 
 /* Return whether `c` answers, but no longer has the data in c->kept. */
 bool contact_has_lost_data(const struct contact *c);

@@ -11,6 +11,7 @@
 #include "src/machine/steps.h"
 #include "src/machine/times.h"
 #include "src/node/members/members.h"
+#include "src/node/members/rollback.h"
 #include "src/node/services.h"
 #include "src/seats/waiting_internal.h"
 
@@ -99,6 +100,7 @@ void describe_node(struct waiting *w)
     r->term = raftnode_term(rn);
     r->last_term = raftnode_last_entry(rn).term;
     r->last_index = raftnode_last_entry(rn).index;
+    r->lost_index = rollback_lost_index(rn);
     describe_members(r, rn);
     lineage_copy(&r->lineage, machine_lineage(rn));
     r->is_loaded |= has_loaded(rn);
@@ -119,6 +121,7 @@ void describe_ended_node(struct waiting *w)
     }
     r->leader = RAFT_NONE;
     r->is_serving = false;
+    r->lost_index = 0;
 }
 
 void describe_files(struct waiting *w)
@@ -168,7 +171,7 @@ void describe_nothing(struct waiting *w)
 {
     struct seat_report *r = w->self;
 
-    r->term = r->last_term = r->last_index = 0;
+    r->term = r->last_term = r->last_index = r->lost_index = 0;
     r->commit = r->revision = r->sum = r->n_unsure = r->n_present = 0;
     r->written_at = 0;
     r->is_loaded = r->is_founding = r->is_disputed = false;

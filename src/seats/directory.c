@@ -10,6 +10,7 @@
 #include <inttypes.h>
 
 #include "src/base/alloc.h"
+#include "src/node/members/members.h"
 #include "src/node/members/offline.h"
 #include "src/node/storage/notes.h"
 #include "src/node/storage/owner.h"
@@ -354,6 +355,11 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
         return rc;
     }
     d->state = find_state(d, has);
+    if (d->state == SEAT_DIR_DAMAGED && d->is_set_back &&
+        note_read(d->cfg.fs, d->snap_dir, NOTE_SET_BACK, &d->lost_index, NULL) <
+            0) {
+        d->lost_index = 0;
+    }
     if (d->state == SEAT_DIR_DAMAGED || d->state == SEAT_DIR_WORN) {
         return 0;
     }

@@ -65,6 +65,9 @@ struct seat_dir {
     /* The files are readable, and only count as damaged because they have lost
      * entries (see seat_dir_mark_set_back). */
     bool is_set_back;
+    /* The index that the log had reached before that. It is 0 if we do not know
+     * it, or if the disk is worn. */
+    uint64_t lost_index;
     uint64_t id;    /* member id of the data, or 0 if there is none */
     char *log_dir;  /* path of raftexample-ID; owned */
     char *snap_dir; /* path of raftexample-ID-snap; owned */
@@ -128,6 +131,11 @@ MUST_CHECK int seat_dir_set_unreadable(struct seat_dir *d, int rc,
  * We write this to disk, because a restart would not detect it again. */
 MUST_CHECK int seat_dir_mark_set_back(struct seat_dir *d, const char *why,
                                       struct errmsg *em);
+
+/* Remove that record, if there is one. `d` changes only at the next
+ * seat_dir_inspect. */
+MUST_CHECK int seat_dir_unmark_set_back(const struct seat_dir *d,
+                                        struct errmsg *em);
 
 /* Create empty directories for the new member `id`, which must be in `members`.
  * To create a new cluster, pass only that member, and a `cluster` without an

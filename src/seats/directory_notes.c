@@ -204,6 +204,14 @@ int seat_dir_mark_set_back(struct seat_dir *d, const char *why,
     return seat_dir_inspect(d, em);
 }
 
+int seat_dir_unmark_set_back(const struct seat_dir *d, struct errmsg *em)
+{
+    if (!d->is_set_back) {
+        return 0;
+    }
+    return note_write(d->cfg.fs, d->snap_dir, NOTE_UNUSABLE, 0, em);
+}
+
 /* --- the file `histories` --- */
 
 int seat_dir_write_histories(struct seat_dir *d, struct bytes content,

@@ -125,16 +125,6 @@ static int note_old_cluster(struct seat_dir *d, const char *url,
     return seat_note_write(d->cfg.fs, d->snap_dir, note, em);
 }
 
-/* Data that has lost entries must not rejoin its old cluster, but it is fine
- * for a new one. So remove the file that marks it as unusable. */
-static int unmark_set_back(const struct seat_dir *d, struct errmsg *em)
-{
-    if (!d->is_set_back) {
-        return 0;
-    }
-    return note_write(d->cfg.fs, d->snap_dir, NOTE_UNUSABLE, 0, em);
-}
-
 /* Rewrite the directories. If we repeat an interrupted recovery, the file
  * `seat` has the old cluster's id already. */
 static int rewrite(struct seat_dir *d, const char *url, bool is_repeated,
@@ -158,8 +148,9 @@ static int rewrite(struct seat_dir *d, const char *url, bool is_repeated,
     if (rc == 0) {
         rc = rewrite_begin(&r, em);
     }
+    /* Data that has lost entries is fine for a new cluster. */
     if (rc == 0) {
-        rc = unmark_set_back(d, em);
+        rc = seat_dir_unmark_set_back(d, em);
     }
     if (rc == 0) {
         rc = write_recovered(d, &r, marks, n_marks, em);

@@ -16,6 +16,12 @@
 static_assert(sizeof(TOO_OLD) <= sizeof((struct contact){0}.failure),
               "advice is never cut");
 
+/* Return whether a new cluster may be created beside the data in `r`. */
+static bool is_harmless(const struct waiting *w, const struct seat_report *r)
+{
+    return r->is_founding || sides_is_stranger(&w->all, r);
+}
+
 /* --- responses of other nodes --- */
 
 /* The node that creates a cluster learns the cluster's id only after it has
@@ -127,6 +133,9 @@ static void take_report(struct waiting *w, struct contact *c,
          (r->has_permission && !c->r.has_permission))) {
         waiting_doubt(w);
     }
+    if (r->state != 0) {
+        c->had_data = report_has_files(r) && !is_harmless(w, r);
+    }
     seat_report_release(&c->r);
     c->r = *r;
     c->known_call = c->call;
@@ -182,12 +191,10 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
 void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
 {
     struct contact *c = contacts_meet(&w->all, from);
-    bool is_harmless =
-        c != NULL && (c->r.is_founding || sides_is_stranger(&w->all, &c->r));
 
     /* A node that sends raft messages has data, which may belong to our
      * cluster. So we put off creating a new one. */
-    if (is_raft && !is_harmless) {
+    if (is_raft && (c == NULL || !is_harmless(w, &c->r))) {
         w->called_at = w->all.now;
         waiting_doubt(w);
     }

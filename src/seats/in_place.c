@@ -206,7 +206,8 @@ static bool check_log(const struct waiting *w, const struct census *s,
     if (is_ahead(w, s->unseated)) {
         buf_printf(why,
                    "%s has a newer log, in files that do not belong to its "
-                   "peer URL: attach each volume to its own machine, or run "
+                   "peer URL: give each machine its own address and volume "
+                   "again, or run "
                    "the command there with --choose",
                    s->unseated->name);
         return false;

@@ -121,6 +121,42 @@ static bool needs_recovery(const struct census *s)
     return s->silent == NULL && s->closed == NULL && !s->has_candidate;
 }
 
+/* Append why no leader can be elected, and how the operator can keep all data.
+ * The text ends with the condition under which a recovery is right. */
+static void put_cause_of_recovery(const struct waiting *w,
+                                  const struct census *s,
+                                  const struct contact *survivor,
+                                  struct buf *out)
+{
+    size_t n_lost = s->n_voters - s->n_with_data - s->n_silent;
+
+    if (2 * s->n_with_data > s->n_voters) {
+        buf_printf(out,
+                   "all voters lack writes that %s has. Check their "
+                   "volumes. If they were set back",
+                   survivor->name);
+    } else if (s->misplaced != NULL) {
+        const struct seat *owner =
+            seat_list_find_id(&s->best->r.members, s->misplaced->r.id);
+
+        buf_printf(out,
+                   "the data of %s is on %s. Give each machine its own address "
+                   "and volume again. If you cannot",
+                   seat_list_name(w->cfg.list, owner->url), s->misplaced->name);
+    } else if (s->n_rolled_back == n_lost) {
+        buf_printf(
+            out,
+            "%zu of %zu voters were rolled back, and no voter has all "
+            "that they had. Check their volumes. If the newer ones are lost",
+            n_lost, s->n_voters);
+    } else {
+        buf_printf(out,
+                   "%zu of %zu voters have no data. Check their volumes. "
+                   "If they are lost",
+                   n_lost, s->n_voters);
+    }
+}
+
 static void advise_recovery(struct waiting *w, const struct census *s)
 {
     const struct contact *survivor = s->best;
@@ -136,17 +172,7 @@ static void advise_recovery(struct waiting *w, const struct census *s)
         reports_order_logs(&s->unseated->r, &survivor->r) > 0) {
         survivor = s->unseated;
     }
-    if (2 * s->n_with_data > s->n_voters) {
-        buf_printf(&text,
-                   "all voters lack writes that %s has. Check their "
-                   "volumes. If they were set back",
-                   survivor->name);
-    } else {
-        buf_printf(&text,
-                   "%zu of %zu voters have no data. Check their volumes. "
-                   "If they are lost",
-                   s->n_voters - s->n_with_data - s->n_silent, s->n_voters);
-    }
+    put_cause_of_recovery(w, s, survivor, &text);
     buf_append_str(&text, ", ");
     if (!conflict_put_referral(&w->all, survivor, &text)) {
         buf_printf(&text, "run on %s: ", survivor->name);
@@ -155,6 +181,24 @@ static void advise_recovery(struct waiting *w, const struct census *s)
     }
     waiting_say(w, CAUSE_RECOVER, "%s", buf_cstr(&text));
     buf_release(&text);
+}
+
+/* We are about to join the history of `line`. Return whether keeping ours
+ * instead would give up the writes of some other node. The others may not know
+ * of these writes, and then refer the operator to our advice. */
+static bool knows_further_writes(const struct waiting *w,
+                                 const struct contact *line)
+{
+    if (line == w->all.self || !report_has_history(w->self)) {
+        return false;
+    }
+    for_each_contact (c, &w->all) {
+        if (sides_is_loser(&w->all, c, w->self) &&
+            !reports_on_one_line(contact_shown(line), &c->r)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* If the operator has to choose between two histories, explain the choice and
@@ -178,7 +222,9 @@ static bool explain_conflict(struct waiting *w, const struct census *s)
      * discard writes on another node. */
     if (needs_recovery(s) && s->line != NULL &&
         report_has_history(contact_shown(s->line))) {
-        other = sides_find_loser(&w->all, contact_shown(s->line));
+        other = knows_further_writes(w, s->line)
+                    ? w->all.self
+                    : sides_find_loser(&w->all, contact_shown(s->line));
     }
     if (other != NULL) {
         conflict_say(w, s->line, other);
@@ -193,8 +239,9 @@ static void explain_no_data(struct waiting *w, const struct census *s,
 {
     if (s->unseated != NULL) {
         waiting_say(w, CAUSE_RECOVER,
-                    "no node can run with the files that it has. Attach each "
-                    "volume to its own machine, or run on %s: raftexample "
+                    "no node can run with the files that it has. Give each "
+                    "machine its own address and volume again, or run on %s: "
+                    "raftexample "
                     "recover DIR --in-place --choose%s",
                     s->unseated->name, own);
     } else if (s->used != NULL) {
@@ -220,6 +267,10 @@ static void explain_silent(struct waiting *w, const struct census *s,
             buf_printf(&others, "%s%s", others.len == 0 ? "; also for " : ", ",
                        c->name);
         }
+    }
+    if (s->silent->seat == NULL && s->silent->had_data &&
+        w->phase == PHASE_EMPTY) {
+        buf_append_str(&others, ". If it is gone for good, restart this node");
     }
     waiting_say(w, s->best != NULL ? CAUSE_LEADER : CAUSE_MEMBERS,
                 "waiting for %s, which may have data: %s%s%s", s->silent->name,
@@ -341,7 +392,7 @@ void leaderless_decide(struct waiting *w, enum seat_recover request)
         decide_with_leader(w, s.leader);
     } else if (may_found(&s)) {
         founding_decide(w, &s);
-    } else if (s.known_at > 0) {
+    } else if (s.known_at > 0 && !rolled_back_decide(w, &s)) {
         explain_no_leader(w, &s);
     }
 }

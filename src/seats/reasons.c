@@ -161,13 +161,21 @@ void waiting_lack_majority(struct waiting *w)
 
 void waiting_report_progress(struct waiting *w)
 {
+    const struct contact *unmet = guard_find_unmet(w);
     uint64_t id = w->self->id;
     const char *why;
 
     w->st.lists_differ = seat_leader_lists_differ(w->leader);
-    w->st.awaits_later = w->st.is_leaderless = false;
-    if (raftnode_is_forming(w->rn) ||
-        (raftnode_is_learner(w->rn, id) && !raftnode_is_copy(w->rn, id))) {
+    w->st.is_leaderless = false;
+    w->st.awaits_later = unmet != nullptr && unmet->known_at != 0;
+    if (w->st.awaits_later) {
+        waiting_say(w, CAUSE_LEADER,
+                    "waiting for %s, which may have data: %s. Most machines in "
+                    "--members have not joined this cluster. Start them, or "
+                    "take them off the list",
+                    unmet->name, contact_failure(unmet));
+    } else if (raftnode_is_forming(w->rn) || (raftnode_is_learner(w->rn, id) &&
+                                              !raftnode_is_copy(w->rn, id))) {
         waiting_say(w, CAUSE_VOTE, "waiting until %s",
                     id_list_contains(raftnode_voters(w->rn), id)
                         ? "the new members have caught up and vote"

@@ -78,6 +78,9 @@ struct seat_report {
     /* Raft found that this node's log conflicts with a leader's. The files must
      * be kept. */
     bool is_disputed;
+    /* If the sender knows that its disk was rolled back, this is the index that
+     * its log had reached (rolled_back.c). Otherwise it is 0. */
+    uint64_t lost_index;
     /* The nodes whose writes a recovery of the sender would give up. Only the
      * sender may know of them, for example if they have lost their disks. */
     struct seat_list losers;

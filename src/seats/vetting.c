@@ -1,5 +1,5 @@
 /* Holds raft back until we have compared our history with the other nodes. We
- * do that in two ways.
+ * do that in three ways.
  *
  * First, the node ignores a peer's messages until that peer's report shows that
  * it has the same history (src/node/members/admission.h). Histories can diverge
@@ -9,11 +9,15 @@
  * Second, while another node may have writes that we lack, the node neither
  * campaigns nor votes for a candidate that lacks them too. Raft's own voting
  * rule is enough as long as disks never lose data. But if disks were rolled
- * back, those nodes could elect a leader without the writes. */
+ * back, those nodes could elect a leader without the writes.
+ *
+ * Third, the node does not count the vote of a peer whose disk was rolled back,
+ * unless that peer knows it, and so votes with care (rolled_back.c). */
 
 #include "src/base/text.h"
 #include "src/node/members/admission.h"
 #include "src/node/members/members.h"
+#include "src/node/members/rollback.h"
 #include "src/node/services.h"
 #include "src/seats/waiting_internal.h"
 
@@ -132,6 +136,22 @@ static void vet_peers(struct waiting *w)
     }
 }
 
+/* A peer that was rolled back stops at our next hello. But we may have learned
+ * of its position from another peer since our last one. */
+static void doubt_peers(struct waiting *w)
+{
+    const struct admission *a;
+
+    for (size_t i = 0; (a = admission_at(w->rn, i)) != NULL; i++) {
+        const struct contact *c = find_response(w, a);
+
+        admission_doubt(w->rn, a->id,
+                        c != NULL && c->r.lost_index == 0 &&
+                            c->r.last_index <
+                                rollback_position_of(w->rn, a->id));
+    }
+}
+
 bool vetting_has_newcomer(const struct waiting *w)
 {
     const struct admission *a;
@@ -217,9 +237,10 @@ void vetting_step(struct waiting *w)
     ASSERT(w->rn != NULL);
     if (w->phase != PHASE_LOADING) {
         vet_peers(w);
+        doubt_peers(w);
     }
     list_members_in_touch(w);
-    uint64_t required = images_step(w) ? UINT64_MAX : find_required_index(w);
+    uint64_t required = find_required_index(w);
 
     w->has_acted |= w->holds_campaign && required == 0;
     w->holds_campaign = required != 0;

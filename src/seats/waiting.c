@@ -9,6 +9,7 @@
  *   EMPTY       OPENING     all nodes are empty, and we are first (founding.c)
  *   any closed  OPENING     a leader gives us a member id (exchange.c)
  *   UNUSABLE    OPENING     we try again after a read error
+ *   UNUSABLE    REOPENING   all members have shown their logs (rolled_back.c)
  *   OPENING     LOADING     the server has opened the node (waiting_started)
  *   LOADING     COMPARING   the node has applied its log (guard.c)
  *   COMPARING   SERVING     no node blocks us, and there is a leader (guard.c)
@@ -135,7 +136,13 @@ static void use_foreign_files(struct waiting *w)
     const struct seat *owner = seat_list_find(w->cfg.list, url);
 
     if (owner != NULL) {
-        waiting_give_up(w, "this directory is a copy of ", owner->name);
+        struct errmsg why;
+
+        (void)errmsg_text(&why, 0,
+                          "this directory is a copy of %s, or their addresses "
+                          "or volumes are swapped",
+                          owner->name);
+        waiting_give_up(w, why.text, "");
     } else {
         waiting_enter(w, PHASE_AWAY);
         w->moved.n = 0;
@@ -181,6 +188,7 @@ void waiting_use_directory(struct waiting *w)
          * report the data, because it may have writes that the others lack. */
         if (d->is_set_back) {
             describe_files(w);
+            w->self->lost_index = d->lost_index;
         }
     } else if (d->url[0] != '\0' && strcmp(d->url, w->cfg.url) != 0) {
         use_foreign_files(w);
@@ -435,7 +443,8 @@ void waiting_configure(struct waiting *w, struct raftnode_config *cfg)
                                        .is_listed = w->all.self->seat != NULL,
                                        .cluster = d->cluster,
                                        .name_at = name_in_list,
-                                       .names = w->cfg.list};
+                                       .names = w->cfg.list,
+                                       .shown = w->shown};
 }
 
 void waiting_started(struct waiting *w, struct raftnode *rn)
@@ -483,9 +492,16 @@ static void fail_node(struct waiting *w, enum situation failure,
     struct errmsg em;
 
     waiting_give_up(w, "", why);
+    w->shown = (struct shown_logs){};
     if (failure == SITUATION_ENTRIES_LOST) {
         (void)waiting_check(w, seat_dir_mark_set_back(w->cfg.dir, why, &em),
                             &em);
+        w->self->lost_index = w->cfg.dir->lost_index;
+        /* If the node has failed at its start, we have yet to describe its
+         * files. We can read them once the server has closed them. */
+        if (!w->self->is_loaded) {
+            waiting_enter(w, PHASE_REOPENING);
+        }
     } else if (failure == SITUATION_ENTRIES_DIFFER) {
         w->self->is_disputed = true;
         waiting_say(w, CAUSE_CONFLICT, "%s; the files stay in place", why);

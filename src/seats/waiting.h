@@ -92,7 +92,7 @@ struct waiting_status {
      * object. */
     const char *reason;
     bool lists_differ; /* some node has a different --members */
-    /* There is no leader, and a node that comes after us in --members does not
+    /* We cannot serve while a node that comes after us in --members does not
      * answer. /readyz?ordered then succeeds, so that Kubernetes starts the next
      * pod. */
     bool awaits_later;

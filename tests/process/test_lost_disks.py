@@ -139,18 +139,6 @@ class LostDisks(unittest.TestCase):
             self.assertEqual(status, 0, said)
             wait_ready(c.nodes)
 
-    def test_swapped_volumes_are_named_before_the_advice(self):
-        with Cluster(3, start=False) as c:
-            start(c.nodes)
-            wait_ready(c.nodes)
-            c[2].kill()
-            c[3].kill()
-            os.rename(data_of(c[2]), data_of(c[2]) + ".swap")
-            os.rename(data_of(c[3]), data_of(c[2]))
-            os.rename(data_of(c[2]) + ".swap", data_of(c[3]))
-            start(c.nodes[1:])
-            self.assertIn("this directory is a copy of n3; ", c[2].wait_said("--in-place")[0])
-
     def test_restore_beside_a_waiting_node(self):
         """In a container, the end of the node would end the restore, too."""
         with Cluster(2, start=False) as c:

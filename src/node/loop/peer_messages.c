@@ -375,7 +375,8 @@ int raftnode_step(struct raftnode *rn, const struct raft_message *m)
     if (rn->condition != RAFTNODE_RUNNING) {
         return ERR_STOPPED;
     }
-    if (founding_refuses(rn, m) || !admission_screen(rn, m)) {
+    if (founding_refuses(rn, m) || !admission_screen(rn, m) ||
+        !rollback_screen(rn, m)) {
         return ERR_REFUSED;
     }
     if (rn->membership.is_joining && !joining_screen(rn, &part)) {

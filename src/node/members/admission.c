@@ -69,7 +69,7 @@ static struct admission *add(struct raftnode *rn, uint64_t id)
 
 void members_report_hello(struct raftnode *rn, const struct hello *h)
 {
-    struct kept_indexes kept = rollback_read_hello(rn, h);
+    struct kept_indexes kept = rollback_read_hello(h);
     struct admission *a = find(rn, h->id);
 
     greeting_on_hello(rn, h);
@@ -77,7 +77,7 @@ void members_report_hello(struct raftnode *rn, const struct hello *h)
         if (a != NULL) {
             forget_peer(rn, a); /* the peer was restarted without --members */
         }
-        rollback_check(rn, h->id, kept);
+        rollback_check(rn, h->id, &kept);
         return;
     }
     if (a == NULL && (a = add(rn, h->id)) == NULL) {
@@ -89,13 +89,13 @@ void members_report_hello(struct raftnode *rn, const struct hello *h)
      * So we must be sure that the peer shares our history. Our last comparison
      * may be out of date, so we ask for a new one first. */
     bool has_new_claim =
-        a->state == ADMISSION_ADMITTED && rollback_has_happened(rn, kept);
+        a->state == ADMISSION_ADMITTED && rollback_has_happened(rn, &kept);
 
     if (a->process != h->process || has_new_claim) {
         a->process = h->process;
         ask_for_comparison(rn, a);
     } else if (a->state == ADMISSION_ADMITTED) {
-        rollback_check(rn, a->id, kept);
+        rollback_check(rn, a->id, &kept);
     }
 }
 
@@ -135,7 +135,8 @@ void admission_decide(struct raftnode *rn, uint64_t id, bool is_on_one_line)
     }
     ASSERT(a->state == ADMISSION_UNCOMPARED);
     a->state = ADMISSION_ADMITTED;
-    rollback_check(rn, id, a->kept);
+    a->term = raftnode_term(rn);
+    rollback_check(rn, id, &a->kept);
     greeting_plan(rn, id);
     release_heartbeat(rn, a);
 }
@@ -145,6 +146,50 @@ void admission_decide(struct raftnode *rn, uint64_t id, bool is_on_one_line)
 void admission_hold_votes(struct raftnode *rn, uint64_t index)
 {
     rn->members->vote_index_min = index;
+}
+
+void admission_doubt(struct raftnode *rn, uint64_t id, bool is_doubted)
+{
+    struct admission *a = find(rn, id);
+
+    ASSERT(a != NULL);
+    a->is_doubted = is_doubted;
+}
+
+/* Return whether a peer says that our disk was rolled back, and we have yet to
+ * compare its history. That can take long if it is loading its data. */
+static bool has_open_claim(const struct raftnode *rn)
+{
+    for (size_t i = 0; i < rn->members->n_admissions; i++) {
+        const struct admission *a = &rn->members->admissions[i];
+
+        if (a->state == ADMISSION_UNCOMPARED &&
+            rollback_has_happened(rn, &a->kept)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return whether `m` is part of an election that we must stay out of. `a` is
+ * the record of its sender, or NULL. */
+static bool is_held_vote(const struct raftnode *rn, const struct admission *a,
+                         const struct raft_message *m)
+{
+    switch (m->type) {
+    case RAFT_MSG_PRE_VOTE:
+    case RAFT_MSG_VOTE:
+        return m->index < rn->members->vote_index_min || has_open_claim(rn);
+    case RAFT_MSG_PRE_VOTE_RESP:
+        return (a != NULL && a->is_doubted) || has_open_claim(rn);
+    case RAFT_MSG_VOTE_RESP:
+        /* If we have admitted the sender during this election, its hello has
+         * come too late to cast doubt on the votes that we have counted. */
+        return (a != NULL && (a->is_doubted || m->term <= a->term)) ||
+               has_open_claim(rn);
+    default:
+        return false;
+    }
 }
 
 bool admission_screen(struct raftnode *rn, const struct raft_message *m)
@@ -158,8 +203,7 @@ bool admission_screen(struct raftnode *rn, const struct raft_message *m)
         m->type == RAFT_MSG_HEARTBEAT) {
         a->heartbeat = (struct held_heartbeat){m->term, m->commit, rn->now};
     }
-    if ((m->type == RAFT_MSG_PRE_VOTE || m->type == RAFT_MSG_VOTE) &&
-        m->index < rn->members->vote_index_min) {
+    if (is_held_vote(rn, a, m)) {
         return false;
     }
     /* Always let forwarded writes and reads through, because nobody would

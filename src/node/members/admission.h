@@ -23,7 +23,7 @@
 #ifndef SRC_NODE_MEMBERS_ADMISSION_H
 #define SRC_NODE_MEMBERS_ADMISSION_H
 
-#include "src/base/common.h"
+#include "proto/hello.h"
 
 struct raftnode;
 
@@ -34,11 +34,11 @@ enum admission_state {
     ADMISSION_ABSENT,
 };
 
-/* Two commit indexes from a peer's last hello. rollback.c uses them to detect
+/* The commit indexes from a peer's last hello. rollback.c uses them to detect
  * that a disk was rolled back. */
 struct kept_indexes {
-    uint64_t its;  /* highest committed index on the peer's disk */
-    uint64_t ours; /* highest index that the peer has seen us report */
+    uint64_t its;             /* highest committed index on the peer's disk */
+    struct hello_peers peers; /* what it remembers of the other members */
 };
 
 /* A heartbeat that arrived before its sender was admitted. */
@@ -54,6 +54,8 @@ struct admission {
     enum admission_state state;
     uint64_t since;    /* tick at which the state last became UNCOMPARED */
     uint64_t heard_at; /* tick of the peer's last hello or message */
+    uint64_t term;     /* our term when we last admitted the peer */
+    bool is_doubted;   /* see admission_doubt */
     struct kept_indexes kept;
     /* See admission_set_first_call. We reset this to 0 whenever the state
      * becomes UNCOMPARED. */
@@ -78,6 +80,9 @@ void admission_set_first_call(struct raftnode *rn, uint64_t id, uint64_t call);
  * its hello may prove that our disk was rolled back. The node then fails with
  * SITUATION_ENTRIES_LOST. */
 void admission_decide(struct raftnode *rn, uint64_t id, bool is_on_one_line);
+
+/* Ignore the votes of the peer `id`, or count them again. */
+void admission_doubt(struct raftnode *rn, uint64_t id, bool is_doubted);
 
 /* Ignore requests for our vote from candidates whose log ends before `index`.
  * With 0, Raft alone decides. */

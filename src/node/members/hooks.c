@@ -39,6 +39,7 @@ void members_tick(struct raftnode *rn)
         rn->members->followed_at = rn->now;
     }
     admission_tick(rn);
+    rollback_tick(rn);
     addresses_tick(rn);
     leaving_tick(rn);
     identity_tick(rn);

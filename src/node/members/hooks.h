@@ -120,6 +120,10 @@ void joining_on_loss(struct raftnode *rn);
  * does not start again with a shorter one. The caller then stops the node. */
 void rollback_note(struct raftnode *rn, uint64_t reached);
 
+/* Return whether to process a peer's message, although our disk may have been
+ * rolled back. This can stop the node. */
+bool rollback_screen(struct raftnode *rn, const struct raft_message *m);
+
 /* Return whether to process a peer's message. We drop it if we have not
  * verified that the peer shares our history (admission.h). */
 bool admission_screen(struct raftnode *rn, const struct raft_message *m);

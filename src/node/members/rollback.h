@@ -1,23 +1,28 @@
-/* Lets src/seats decide when we tell a peer that its disk was set back
- * (rollback.c). The peer then gives up its vote for good. That is needless if
- * all voters are running, and one of them still has the entries. */
+/* Tells src/seats what the node knows about disks that were rolled back
+ * (rollback.c). */
 
 #ifndef SRC_NODE_MEMBERS_ROLLBACK_H
 #define SRC_NODE_MEMBERS_ROLLBACK_H
 
-#include "src/base/common.h"
+#include "proto/raftpb.h"
 
 struct raftnode;
 
-/* Return the highest committed index that the member `id` has reported, even
- * before our last start. Returns 0 if we know of none. */
+/* Return whether a log that ends with `a` is more up to date than one that ends
+ * with `b` [Raft 5.4.1]. */
+static inline bool entry_id_is_newer(struct entry_id a, struct entry_id b)
+{
+    return a.term != b.term ? a.term > b.term : a.index > b.index;
+}
+
+/* Return the highest committed index that the member `id` has reported to us or
+ * to one of our peers, even before our last start. Returns 0 if we know of
+ * none. */
 uint64_t rollback_position_of(const struct raftnode *rn, uint64_t id);
 
-/* Leave the positions of our peers out of our hellos, or send them again. A new
- * node sends them. */
-void rollback_withhold(struct raftnode *rn, bool withholds);
-
-/* Forget that the log of the member `id` has been longer than it is now. */
-void rollback_excuse(struct raftnode *rn, uint64_t id);
+/* If we know that our own disk was rolled back, return the index that our log
+ * had reached. Returns 0 otherwise, and again once a new leader has brought us
+ * up to date. */
+uint64_t rollback_lost_index(const struct raftnode *rn);
 
 #endif /* SRC_NODE_MEMBERS_ROLLBACK_H */

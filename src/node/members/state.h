@@ -89,7 +89,7 @@ struct members {
     uint64_t vote_index_min; /* see admission_hold_votes */
     /* The commit indexes that our peers have reported (rollback.c). */
     struct hello_peers peers;
-    bool withholds_peers; /* see rollback_withhold */
+    uint64_t lost_index; /* see rollback_lost_index */
     struct hello_upload upload;
     struct hello_archive archive;
     struct hello_protection protection;
@@ -366,21 +366,26 @@ void admission_tick(struct raftnode *rn);
 
 /* Load what we know of our peers' logs. Returns ERR_INVALID if an earlier run
  * has found that our own log lacks entries. With --members, the node starts,
- * but has failed with SITUATION_ENTRIES_LOST. */
+ * but has failed with SITUATION_ENTRIES_LOST unless raftnode_seat.shown has
+ * these entries. */
 MUST_CHECK int rollback_init(struct raftnode *rn,
                              const struct raftnode_recovered *found,
                              struct errmsg *em);
 
-struct kept_indexes rollback_read_hello(const struct raftnode *rn,
-                                        const struct hello *h);
+/* Notice that we have caught up after our disk was rolled back. */
+void rollback_tick(struct raftnode *rn);
+
+struct kept_indexes rollback_read_hello(const struct hello *h);
 
 /* Return whether a peer remembers a commit index from us that is beyond the end
  * of our log. */
-bool rollback_has_happened(const struct raftnode *rn, struct kept_indexes kept);
+bool rollback_has_happened(const struct raftnode *rn,
+                           const struct kept_indexes *kept);
 
-/* Remember the commit index that the peer `id` has reported, and check whether
- * our disk was rolled back. If it was, the node fails, unless it has a fixed id
- * and is still joining. */
-void rollback_check(struct raftnode *rn, uint64_t id, struct kept_indexes kept);
+/* Remember the commit indexes that the peer `id` has reported, and check
+ * whether our disk was rolled back. If it was, the node fails, unless it has a
+ * fixed id and is still joining. */
+void rollback_check(struct raftnode *rn, uint64_t id,
+                    const struct kept_indexes *kept);
 
 #endif /* SRC_NODE_MEMBERS_STATE_H */

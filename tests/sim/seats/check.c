@@ -372,10 +372,16 @@ void check_confirmed(struct computer *c, struct write write)
     note_holders(c, write.revision);
 }
 
-void check_excuse(struct world *w, uint64_t revision)
+void check_excuse(struct world *w, unsigned survivors)
 {
+    uint64_t revision = 0;
     size_t n = 0;
 
+    for_each_computer (c, w) {
+        if ((survivors & SEAT(c->number)) != 0) {
+            revision = max_u64(revision, c->drive->revision);
+        }
+    }
     for (size_t i = 0; i < w->n_writes; i++) {
         if (w->writes[i].revision <= revision) {
             w->writes[n++] = w->writes[i];

@@ -58,6 +58,12 @@
     X(IMAGE_LIMIT, "image: nobody remembers, and writes are lost")             \
     X(IMAGE_RESTARTED, "image: that follower has restarted")                   \
     X(IMAGE_DISPUTED, "image: their last holder waits with its files")         \
+    X(OUTGROWN, "outgrown: a disk from before growing waits for the others")   \
+    X(BLACKOUT_ONE, "blackout: one disk is rolled back")                       \
+    X(BLACKOUT_MANY, "blackout: several disks are rolled back")                \
+    X(BLACKOUT_HIDDEN, "blackout: the rollback is known only second-hand")     \
+    X(BLACKOUT_LATE, "blackout: a machine boots much later")                   \
+    X(BLACKOUT_RECOVERED, "blackout: a known loss needs a person")             \
     X(SLEEPER, "sleeper: votes again")                                         \
     X(DAMAGE_2_OF_5, "damage: two of five heal")                               \
     X(DAMAGE_2_OF_3, "damage: two of three wait")                              \

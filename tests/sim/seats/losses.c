@@ -1,5 +1,4 @@
-/* Scenes (scenes.h) in which disks are lost, damaged, copied, or set back to an
- * old state. */
+/* Scenes (scenes.h) in which disks are lost, damaged or copied. */
 
 #include "proto/raftpb.h"
 #include "src/node/state.h"
@@ -289,107 +288,6 @@ void scene_clone(struct world *w)
     }
     settle(w, all);
     EXPECT(w, kind == FACT_CLONE_NAME_MOVES || c->id == id);
-}
-
-static void set_back(struct computer *c)
-{
-    drive_swap(c);
-    accident(c->world, c, FACT_SET_BACK);
-}
-
-/* The limit of the design: the image meets only a member that has never seen
- * its later state. The writes since the image are lost, but the files of their
- * last holder stay. The holder follows the other history only if both histories
- * have used the same new term. */
-static void meet_nobody(struct world *w, struct computer *c,
-                        struct computer *lagging, struct computer *holder)
-{
-    unsigned two = SEAT(c->number) | SEAT(lagging->number);
-    uint64_t common_term = lagging->node->applying.term;
-    uint64_t held_term;
-    size_t n_writes;
-
-    process_stop(lagging);
-    run_ms(w, 3000);
-    await_writes(w, 4);
-    held_term = holder->node->applying.term;
-    process_stop(holder);
-    set_back(c);
-    n_writes = w->n_writes;
-    check_excuse(w, max_u64(c->drive->revision, lagging->drive->revision));
-    w->counts->facts[FACT_IMAGE_LIMIT] += w->n_writes < n_writes;
-    holder->drive->is_diverged = true;
-    w->confirming->term = w->confirming->applied = 0;
-    /* Data from before release 0.8 has no epochs. Then only the terms in the
-     * log or in a snapshot can show that the holder has another history. */
-    if (chance(w, 50)) {
-        c->flags.reports_no_epochs = true;
-        lagging->flags.reports_no_epochs = true;
-        holder->flags.reports_no_epochs = true;
-    }
-    start_all(w, two);
-    /* After many writes, the holder needs a snapshot. */
-    for (unsigned n = chance(w, 50) ? 1 : 50; n > 0; n--) {
-        await_writes(w, 2);
-    }
-    bool looks_alike =
-        common_term < held_term && held_term <= w->confirming->term;
-    process_start(holder);
-    run_ms(w, 10000);
-    EXPECT(w, looks_alike || holder->node == NULL ||
-                  holder->node->applying.term <= held_term);
-    EXPECT(w, !holder->drive->has_left);
-    if (holder->node == NULL && waits_for(holder, "cluster")) {
-        count(w, FACT_IMAGE_DISPUTED);
-        /* The majority seems lost, but a recovery would drop one history. */
-        process_stop(lagging);
-        AWAIT(w, waits_for(c, "cluster"), 15000);
-        EXPECT(w, !recover_end(c, recover_begin(c, true)));
-    }
-}
-
-/* The disk of a member is set back to an earlier state. */
-void scene_image(struct world *w)
-{
-    unsigned all = found(w, 3);
-    struct computer *c = pick(w, all);
-    struct computer *lagging = pick(w, without(all, c));
-    struct computer *holder = pick(w, without(without(all, c), lagging));
-    enum fact kind = (enum fact)draw(w, FACT_IMAGE_LEADER, FACT_IMAGE_LIMIT);
-    bool has_restarted = kind == FACT_IMAGE_FOLLOWER && chance(w, 70);
-    /* A follower that has restarted gives the holder some time to return. */
-    bool is_excused = has_restarted && chance(w, 50);
-    uint64_t id = c->id;
-
-    c->spare = drive_clone(c->drive);
-    if (kind == FACT_IMAGE_LIMIT) {
-        meet_nobody(w, c, lagging, holder);
-        return;
-    }
-    w->is_calm = true;
-    await_writes(w, 6);
-    run_ms(w, 6000); /* more than the interval of the hellos */
-    if (kind == FACT_IMAGE_FOLLOWER) {
-        cut_off(w, SEAT(lagging->number));
-        run_ms(w, 3000);
-        await_writes(w, 2);
-        process_stop(holder);
-    }
-    set_back(c);
-    if (has_restarted) {
-        process_stop(lagging);
-        process_start(lagging);
-        count(w, FACT_IMAGE_RESTARTED);
-    }
-    heal_cuts(w);
-    process_start(c);
-    if (kind == FACT_IMAGE_FOLLOWER) {
-        KEEP(w, leader_of(w, all) == NULL, is_excused ? 8000 : 60000);
-        process_start(holder);
-    }
-    settle(w, all);
-    EXPECT(w, is_excused || c->id > id);
-    count(w, kind);
 }
 
 /* A member is away while all others are replaced at their URLs. That takes five

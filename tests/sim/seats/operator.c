@@ -28,6 +28,14 @@ struct computer *pick(struct world *w, unsigned seats)
     return &w->computers[n];
 }
 
+unsigned pick_many(struct world *w, unsigned machines, unsigned n)
+{
+    while (count_seats(machines) > n) {
+        machines = without(machines, pick(w, machines));
+    }
+    return machines;
+}
+
 unsigned without(unsigned seats, const struct computer *c)
 {
     return seats & ~SEAT(c->number);
@@ -158,13 +166,13 @@ void lose_data(struct computer *c)
 
 void lose_everything(struct world *w, unsigned all, bool is_kept)
 {
-    uint64_t revision = w->writes[w->n_writes - 1].revision;
+    size_t n_archived = is_kept ? w->n_writes : 0;
 
     run_ms(w, 4000); /* an archive may lack the last 3 s */
     for_each_of (c, w, all) {
         drive_wipe(c);
     }
-    check_excuse(w, is_kept ? revision : 0);
+    w->n_writes = n_archived;
     w->confirming = NULL;
 }
 
@@ -302,12 +310,7 @@ bool recover_end(struct computer *c, struct vfs_file *lock)
 
 void expect_heir(struct world *w, unsigned survivors)
 {
-    uint64_t revision = 0;
-
-    for_each_of (c, w, survivors) {
-        revision = max_u64(revision, c->drive->revision);
-    }
-    check_excuse(w, revision);
+    check_excuse(w, survivors);
     w->n_heirs = 1;
 }
 

@@ -622,6 +622,21 @@ void process_crash(struct computer *c)
     }
 }
 
+void process_cut_power(struct computer *c)
+{
+    struct sim_vfs *disk = c->drive->disk;
+
+    c->is_supervised = false;
+    if (c->is_running) {
+        accident(c->world, c, FACT_POWER);
+        sim_vfs_kill(disk);
+        sim_vfs_fail_from(disk, 1, -EIO);
+        finish(c);
+        process_cancel_crash(c);
+        sim_vfs_crash(disk, SIM_CRASH_DROP, &c->world->rng);
+    }
+}
+
 void process_terminate(struct computer *c)
 {
     c->is_supervised = false;

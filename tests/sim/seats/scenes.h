@@ -4,7 +4,8 @@
  * their helpers are in these files:
  *
  *   operator.c   the steps and expectations that scenes share
- *   losses.c     lost, damaged, copied and old disks
+ *   losses.c     lost, damaged and copied disks
+ *   rollbacks.c  disks that return from older images
  *   beginnings.c founding, recovery and archives
  *   lists.c      changes of --members, and rolling updates
  *   replace.c    `member replace` for a dead machine
@@ -76,6 +77,9 @@ static inline unsigned count_seats(unsigned seats)
 
 /* Return one of the machines in `seats`, which must not be empty. */
 struct computer *pick(struct world *w, unsigned seats);
+
+/* Return `n` of the `machines`, or all if there are fewer. */
+unsigned pick_many(struct world *w, unsigned machines, unsigned n);
 
 /* Return the machine in `seats` that leads in the highest term, or NULL. The
  * second function waits for one. */
@@ -199,6 +203,8 @@ unsigned follow_advice(struct world *w, unsigned machines);
     X(volume)                                                                  \
     X(clone)                                                                   \
     X(image)                                                                   \
+    X(outgrown)                                                                \
+    X(blackout)                                                                \
     X(sleeper)                                                                 \
     X(damage)                                                                  \
     X(rot)                                                                     \

@@ -466,7 +466,7 @@ void scene_resized(struct world *w)
 /* --- clones --- */
 
 /* Machines are made from the image of a lone node. Unless its store is empty,
- * a person must choose. If they are cut off at first, each gets own writes. */
+ * a person must choose. If each runs alone at first, it gets own writes. */
 void scene_clones(struct world *w)
 {
     unsigned all = FIRST(3);
@@ -487,11 +487,10 @@ void scene_clones(struct world *w)
     } else {
         for_each_of (c, w, all) {
             cut_off(w, SEAT(c->number));
-        }
-        run_with(w, all, all, OWNER_PRODUCTION);
-        for_each_of (c, w, all) {
+            run_with(w, SEAT(c->number), SEAT(c->number), OWNER_PRODUCTION);
             await_confirmed(w, SEAT(c->number), 1);
         }
+        run_with(w, all, all, OWNER_PRODUCTION);
         heal_cuts(w);
         expect_stopped(w, all);
         (void)follow_advice(w, all);

@@ -27,14 +27,6 @@ static unsigned owned(struct world *w, unsigned machines)
     return machines;
 }
 
-static unsigned pick_many(struct world *w, unsigned machines, unsigned n)
-{
-    while (count_seats(machines) > n) {
-        machines = without(machines, pick(w, machines));
-    }
-    return machines;
-}
-
 /* --- drives --- */
 
 static void wipe(struct world *w, struct site *s)

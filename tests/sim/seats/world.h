@@ -350,6 +350,9 @@ void process_start(struct computer *c);
 void process_crash(struct computer *c);
 void process_stop(struct computer *c);
 
+/* End the process, and lose all that it has not synced. It stays down. */
+void process_cut_power(struct computer *c);
+
 /* Stop the process as after SIGTERM. It stays down. */
 void process_terminate(struct computer *c);
 
@@ -468,8 +471,9 @@ bool check_has_all(struct computer *c);
 
 bool check_is_member(const struct cluster *cl, uint64_t id);
 
-/* Excuse the loss of the confirmed writes after `revision`. */
-void check_excuse(struct world *w, uint64_t revision);
+/* Excuse the loss of the confirmed writes that no drive of the machines in
+ * `survivors` has. */
+void check_excuse(struct world *w, unsigned survivors);
 void check_release(struct world *w);
 
 #endif /* TESTS_SIM_SEATS_WORLD_H */

@@ -225,6 +225,52 @@ TEST(test_held_vote_goes_only_to_a_log_that_is_long_enough)
     assert_true(raftnode_is_leader(node(3)));
 }
 
+/* Return whether member 2 would pass a message of member 1 on to raft. */
+static bool is_heard(enum raft_message_type type, uint64_t term)
+{
+    struct raft_message m = {.type = type, .from = 1, .to = 2, .term = term};
+
+    return admission_screen(node(2), &m);
+}
+
+TEST(test_vote_of_a_doubted_peer_is_not_counted)
+{
+    start_admitted();
+    uint64_t next = node(2)->term + 1;
+
+    admission_doubt(node(2), 1, true);
+    assert_false(is_heard(RAFT_MSG_PRE_VOTE_RESP, next));
+    assert_false(is_heard(RAFT_MSG_VOTE_RESP, next));
+    assert_true(does_2_follow());
+    admission_doubt(node(2), 1, false);
+    assert_true(is_heard(RAFT_MSG_PRE_VOTE_RESP, next));
+    assert_true(is_heard(RAFT_MSG_VOTE_RESP, next));
+}
+
+TEST(test_vote_counts_only_in_a_term_after_the_admission)
+{
+    start_admitted();
+    assert_false(is_heard(RAFT_MSG_VOTE_RESP, node(2)->term));
+    assert_true(is_heard(RAFT_MSG_VOTE_RESP, node(2)->term + 1));
+}
+
+/* The peer that makes the claim may need minutes to load its data. */
+TEST(test_no_vote_while_a_claim_of_a_longer_log_is_open)
+{
+    start_admitted();
+    uint64_t next = node(2)->term + 1;
+    struct hello h = sim_node_hello(&c->nodes[3]);
+
+    h.list = LIST;
+    h.peers = (struct hello_peers){.ids = {2}, .kept = {1000}};
+    members_report_hello(node(2), &h);
+    assert_false(is_heard(RAFT_MSG_VOTE, next));
+    assert_false(is_heard(RAFT_MSG_VOTE_RESP, next));
+    admission_decide(node(2), 3, false);
+    assert_true(is_heard(RAFT_MSG_VOTE, next));
+    assert_true(is_heard(RAFT_MSG_VOTE_RESP, next));
+}
+
 TEST(test_held_leader_keeps_leading)
 {
     start();

@@ -2,6 +2,8 @@
  * process, and one of them gets an earlier copy of its disk. */
 
 #include "src/base/alloc.h"
+#include "src/node/members/hooks.h"
+#include "src/node/members/rollback.h"
 #include "src/node/members/state.h"
 #include "src/node/storage/positions.h"
 #include "tests/lib/sim_cluster.h"
@@ -178,6 +180,101 @@ TEST(test_loss_that_a_heartbeat_shows_is_remembered)
     sim_crash(c, 3, SIM_CRASH_DROP);
     expect_no_start(c);
 }
+
+TEST(test_position_is_passed_on)
+{
+    struct sim_cluster *c = CLUSTER(.n = 3, .level = 3);
+
+    sim_run(c, 5 * SIM_ELECTION_TICKS);
+    struct hello h = sim_node_hello(&c->nodes[2]);
+
+    h.peers = (struct hello_peers){.ids = {3}, .kept = {1000}};
+    members_report_hello(c->nodes[1].node, &h);
+    assert_int_equal(rollback_position_of(c->nodes[1].node, 3), 1000);
+}
+
+/* --- voting again, with --members --- */
+
+/* Start member 3 again after it has noticed the loss, as src/seats does once
+ * all voters have shown their logs. Member 1 is still down. */
+static struct sim_cluster *resume_3(struct shown_logs *shown)
+{
+    struct sim_cluster *c = restart_3(77, true);
+    struct raftnode *rn = c->nodes[3].node;
+
+    shown->term = raftnode_term(c->nodes[2].node);
+    shown->newest = (struct entry_id){shown->term, rollback_lost_index(rn)};
+    sim_stop(c, 3);
+    c->o.seats[3].shown = *shown;
+    start_3(c);
+    return c;
+}
+
+TEST(test_vote_goes_only_to_the_newest_log)
+{
+    struct shown_logs shown;
+    struct sim_cluster *c = resume_3(&shown);
+    const char *why;
+
+    assert_true(raftnode_alive(c->nodes[3].node, &why));
+    assert_int_equal(raftnode_leader(c->nodes[2].node), RAFT_NONE);
+    sim_stop(c, 2);
+    sim_start_now(c, 1, false);
+    assert_int_equal(sim_elect(c), 1);
+    sim_expect(c, 3, "/a", "1");
+    sim_run(c, 3);
+    assert_int_equal(rollback_lost_index(c->nodes[3].node), 0);
+    assert_false(
+        vfs_exists(sim_vfs_base(c->nodes[3].disk), "snap/" NOTE_SET_BACK));
+}
+
+TEST(test_no_vote_in_a_term_that_was_shown)
+{
+    struct shown_logs shown;
+    struct raftnode *rn = resume_3(&shown)->nodes[3].node;
+    struct raft_message m = {.type = RAFT_MSG_VOTE,
+                             .term = shown.term,
+                             .log_term = shown.newest.term,
+                             .index = shown.newest.index};
+
+    assert_false(rollback_screen(rn, &m));
+    m.term++;
+    assert_true(rollback_screen(rn, &m));
+}
+
+TEST(test_own_vote_does_not_elect_an_older_log)
+{
+    struct shown_logs shown;
+    struct raftnode *rn = resume_3(&shown)->nodes[3].node;
+    struct raft_message m = {.type = RAFT_MSG_VOTE_RESP,
+                             .term = shown.term + 1};
+
+    assert_false(rollback_screen(rn, &m));
+}
+
+TEST(test_leader_of_a_term_that_was_shown_is_not_followed)
+{
+    struct shown_logs shown;
+    struct raftnode *rn = resume_3(&shown)->nodes[3].node;
+    struct raft_message m = {.type = RAFT_MSG_HEARTBEAT, .term = shown.term};
+
+    assert_false(rollback_screen(rn, &m));
+    assert_int_equal(raftnode_get_failure(rn), SITUATION_ENTRIES_LOST);
+}
+
+TEST(test_restart_before_catching_up_needs_the_logs_again)
+{
+    struct shown_logs shown;
+    struct sim_cluster *c = resume_3(&shown);
+
+    sim_stop(c, 3);
+    c->o.seats[3].shown = (struct shown_logs){};
+    sim_start_now(c, 3, false);
+    assert_int_equal(raftnode_get_failure(c->nodes[3].node),
+                     SITUATION_ENTRIES_LOST);
+}
+
+/* --- false alarms, and the table of positions --- */
 
 TEST(test_crash_is_no_rollback)
 {

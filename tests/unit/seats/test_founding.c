@@ -98,6 +98,21 @@ TEST(test_caller_with_data_prevents_a_founding)
     expect_waiting("recover", "");
 }
 
+TEST(test_caller_with_data_is_awaited_however_long_it_reboots)
+{
+    start_first();
+    set_running(5, 0);
+    waiting_called(w, text_bytes(URL(5)), false);
+    expect_waiting("recover", "");
+    others[5].state = 0;
+    run(200 * TIMEOUT);
+    expect_waiting("members", URL(5) ", which may have data: it is off. If it "
+                                     "is gone for good, restart this node");
+    start();
+    run(6 * TIMEOUT);
+    assert_int_equal(st->order, WAITING_OPEN);
+}
+
 TEST(test_empty_seat_of_an_old_release_prevents_a_founding)
 {
     start_first();
