@@ -27,6 +27,8 @@
 /* We cannot watch for the end of a lease without keys, so we ask this often. */
 #define NAP_MS 200
 
+#define LOOK_MS 60000 /* least time between two reads during a watch */
+
 /* After a restore we wait for one TTL, but at most this long. A holder that can
  * reach the cluster needs far less to learn of it, and there is nothing that an
  * operator could delete to end this wait. */
@@ -260,14 +262,38 @@ static uint64_t next_duty_ms(const struct cluster_lock *l)
     return min_u64(renewal_due_ms(l), patience_ends_ms(l));
 }
 
+struct lock_watch {
+    struct cluster_lock *l;
+    struct buf obstacle; /* that of the view with which we began */
+    uint64_t look_ms;    /* when we next read the lock */
+};
+
+/* A watch can fail without a sign, for example in a proxy that hangs. So now
+ * and then we read the lock, while the watch stays open. Returns whether the
+ * watch is still the right one. */
+static bool is_view_unchanged(struct lock_watch *w, struct errmsg *em)
+{
+    struct cluster_lock *l = w->l;
+    uint64_t revision = l->view.revision;
+    uint64_t fence = l->view.fence;
+
+    w->look_ms = platform_uptime_ms() + LOOK_MS;
+    return repeat(l, try_look, em) == 0 && l->view.has_ticket &&
+           l->view.revision >= revision && l->view.fence == fence &&
+           bytes_equal(buf_bytes(&l->view.obstacle), buf_bytes(&w->obstacle));
+}
+
 /* Implements follow.on_due. If the renewal fails, we end the watch. The next
  * step then tries again, and reports the error. */
 static int renew_during_watch(void *ctx, uint64_t *due_ms, struct errmsg *em)
 {
-    struct cluster_lock *l = ctx;
+    struct lock_watch *w = ctx;
+    struct cluster_lock *l = w->l;
 
+    l->is_view_current = false;
     if (platform_uptime_ms() >= patience_ends_ms(l) ||
-        repeat(l, try_renewal, em) != 0) {
+        repeat(l, try_renewal, em) != 0 ||
+        (platform_uptime_ms() >= w->look_ms && !is_view_unchanged(w, em))) {
         return FOLLOW_STOP;
     }
     *due_ms = next_duty_ms(l);
@@ -279,9 +305,11 @@ static int renew_during_watch(void *ctx, uint64_t *due_ms, struct errmsg *em)
  * because the next look shows what we have missed. Returns 0 or ERR_STOPPED. */
 static int watch(struct cluster_lock *l, struct errmsg *em)
 {
-    const struct buf *obstacle = &l->view.obstacle;
+    struct lock_watch w = {.l = l, .look_ms = platform_uptime_ms() + LOOK_MS};
+
+    buf_append(&w.obstacle, l->view.obstacle.data, l->view.obstacle.len);
     const struct bytes keys[] = {
-        buf_bytes(obstacle->len > 0 ? obstacle : &l->keys.name),
+        buf_bytes(w.obstacle.len > 0 ? &w.obstacle : &l->keys.name),
         buf_bytes(&l->keys.ticket)};
     struct follow f = {.cluster = l->cluster,
                        .source = follow_keys,
@@ -290,9 +318,10 @@ static int watch(struct cluster_lock *l, struct errmsg *em)
                        .revision = l->view.revision,
                        .due_ms = next_duty_ms(l),
                        .on_due = renew_during_watch,
-                       .ctx = l};
+                       .ctx = &w};
     int rc = follow_run(&f, em);
 
+    buf_release(&w.obstacle);
     l->is_view_current = false;
     return rc == ERR_STOPPED ? rc : 0;
 }

@@ -136,6 +136,7 @@ static void follow_member(struct follow *f)
 int follow_run(struct follow *f, struct errmsg *em)
 {
     f->result = 0;
+    f->n_moves_at_start = f->cluster->n_moves;
     while (f->result == 0) {
         maybe_call_on_due(f);
         if (f->result == 0) {

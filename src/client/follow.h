@@ -61,7 +61,8 @@ struct follow {
     int (*on_due)(void *ctx, uint64_t *due_ms, struct errmsg *em);
     void *ctx;
 
-    /* Private to follow.c. */
+    /* Private to follow.c and its sources. */
+    uint64_t n_moves_at_start; /* cluster->n_moves when follow_run began */
     uint64_t n_moves;  /* cluster->n_moves when we called the source */
     bool has_answered; /* the source has called follow_confirm */
     int result;        /* of follow_run; 0 until it is decided */
@@ -82,7 +83,7 @@ follow_source follow_prefix;
 MUST_CHECK int follow_prefix_from_now(struct follow *f, struct errmsg *em);
 
 /* Stops with FOLLOW_STOP as soon as one of `keys` is written or deleted, and
- * with FOLLOW_LOST if its watch breaks. It reports no changes to on_event, and
+ * with FOLLOW_LOST if its member fails. It reports no changes to on_event, and
  * also works with a real etcd. */
 follow_source follow_keys;
 

@@ -15,9 +15,9 @@
 /* Our watches have a line at least every 15 s, even if no key changes. */
 #define PREFIX_SILENCE_MS 20000
 
-/* etcd's watches are silent while nothing changes, and so is a connection that
- * a firewall has dropped. So we trust one only for this long. */
-#define KEYS_SILENCE_MS 60000
+/* We ask etcd's watches for progress notifications. A real etcd sends one only
+ * every 10 or 11 minutes. */
+#define KEYS_SILENCE_MS (12 * 60000)
 
 /* The pause after such a watch has broken, in case the next one breaks too. */
 #define BROKEN_MS 100
@@ -135,8 +135,9 @@ static int take_watch_line(void *ctx, struct bytes line, struct errmsg *em)
                            w->to->url,
                            error_text_quote(w->to->long_text, line).text);
     }
-    /* The member confirms each key with one line. */
-    if (++w->n_lines == w->f->n_keys) {
+    /* The member confirms each key with one line. Later lines only show that
+     * it is still there. */
+    if (++w->n_lines >= w->f->n_keys) {
         return follow_report(w->f, FOLLOW_REACHED, (struct bytes){0}, em);
     }
     return 0;
@@ -148,10 +149,17 @@ int follow_keys(struct follow *f, const struct endpoint *to, struct errmsg *em)
     struct http_answer a;
     struct buf body = {0};
 
+    /* etcd's API cannot prove that the cluster still has the history of our
+     * revision. So we use it only at the member that has just given it to us. */
+    if (f->n_moves != f->n_moves_at_start) {
+        return follow_end(f, FOLLOW_LOST, em);
+    }
     for (size_t i = 0; i < f->n_keys; i++) {
         json_field_put_base64(&body, "{\"create_request\":{", "key",
                               f->keys[i]);
-        buf_printf(&body, ",\"start_revision\":\"%" PRIu64 "\"}}\n",
+        buf_printf(&body,
+                   ",\"start_revision\":\"%" PRIu64
+                   "\",\"progress_notify\":true}}\n",
                    f->revision + 1);
     }
     const struct http_call call = {.method = "POST",
@@ -165,8 +173,6 @@ int follow_keys(struct follow *f, const struct endpoint *to, struct errmsg *em)
     http_answer_release(&a);
     buf_release(&body);
     if (w.n_lines > 0 && rc != ERR_STOPPED && f->result == 0) {
-        /* The member may have been set back to an older state meanwhile, which
-         * a new watch would not show. */
         rc = rc == ERR_TIMED_OUT ? 0 : roaming_sleep(f->cluster, BROKEN_MS, em);
         return rc < 0 ? rc : follow_end(f, FOLLOW_LOST, em);
     }

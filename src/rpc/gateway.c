@@ -60,17 +60,24 @@ static void count_call(struct gateway_call *gc)
     http_exchange_hold(gc->x, sizeof(*gc) + gc->out.cap + gc->held.cap);
 }
 
+/* A watch goes on until one side closes the connection. But some streams end
+ * with their requests, such as that of lease renewals. We have the whole body
+ * by now, so the client can use its connection again after those. */
 static void begin_stream(struct gateway_call *gc)
 {
-    if (!gc->is_streaming) {
-        gc->is_streaming = true;
-        if (gc->call.method->sends_many) {
-            http_stream_begin(gc->x, 200,
-                              "Content-Type: " JSON "\r\n"
-                              "X-Accel-Buffering: no\r\n");
-        } else {
-            http_stream_begin_finite(gc->x, 200, "Content-Type: " JSON "\r\n");
-        }
+    const struct rpc_method *m = gc->call.method;
+    const char *fields = m->sends_many ? "Content-Type: " JSON "\r\n"
+                                         "X-Accel-Buffering: no\r\n"
+                                       : "Content-Type: " JSON "\r\n";
+
+    if (gc->is_streaming) {
+        return;
+    }
+    gc->is_streaming = true;
+    if (!m->sends_many || m->is_read || m->on_half_close != nullptr) {
+        http_stream_begin_finite(gc->x, 200, fields);
+    } else {
+        http_stream_begin(gc->x, 200, fields);
     }
 }
 

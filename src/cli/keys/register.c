@@ -33,6 +33,11 @@
  * the key would make us run the check without a break. */
 #define REACTION_MS 100
 
+/* The longest pause after our watch has broken. All services of a member lose
+ * their watches at once, and the next member must not get all their handshakes
+ * at once. With the default TTL, each of them simply waits for its round. */
+#define RECONNECTION_MS 3000
+
 /* We print a line whenever we go from one of these to another. */
 enum standing {
     STARTING,
@@ -245,7 +250,9 @@ static void watch_key(struct service *s)
     int rc = registration_follow(&s->key, f, &ignored);
 
     if (rc == FOLLOW_STOP || rc == FOLLOW_LOST || rc == ERR_NEW_CLUSTER) {
-        s->due_ms = min_u64(s->due_ms, platform_uptime_ms() + REACTION_MS);
+        uint64_t pause_ms = rc == FOLLOW_LOST ? RECONNECTION_MS : REACTION_MS;
+
+        s->due_ms = min_u64(s->due_ms, platform_uptime_ms() + pause_ms);
     }
 }
 
