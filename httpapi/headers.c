@@ -50,6 +50,7 @@ static const struct header {
     {"X-Limit", READ, false, "a list"},
     {"X-Longer-Names", UNDO, true, "an undo of several keys"},
     {"X-Member", MEMBER, true, "a change of members"},
+    {"X-Position", READ, false, "a list or a watch"},
     {"X-Prefix", READ | UNDOS | FOLDER, false,
      "GET, an undo, or DELETE with X-Recursive"},
     {"X-Recursive", UNDO | FOLDER, true, "DELETE"},

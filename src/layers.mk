@@ -25,7 +25,7 @@ USES_net       := base
 USES_transport := base proto net src/os/time_text.h
 USES_host      := base os node net transport
 USES_httpapi   := base proto kv net src/node/raftnode.h src/node/services.h src/node/policy/startup.h src/node/members/members.h \
-                  $(patsubst %,src/machine/%.h,machine moment requests times) src/os/time_text.h
+                  $(patsubst %,src/machine/%.h,epochs machine moment requests times) src/os/time_text.h
 USES_server    := base proto os wal node kv machine net transport host httpapi
 
 # The folders of every build.
@@ -38,7 +38,7 @@ USES_backup    := base proto os node kv machine net depot src/server/advice.h sr
 USES_archive   := base proto os kv backup depot httpapi/pair_json.h
 USES_seats     := base proto os wal node kv machine net archive backup depot src/server/options.h
 USES_client    := base proto os kv net rpc tls httpapi/spellings.h \
-                  httpapi/foreign_paths.h httpapi/page_paths.h \
+                  httpapi/foreign_paths.h httpapi/log_position.h httpapi/page_paths.h \
                   $(patsubst %,src/server/%.h,flag options text_file)
 USES_verdict   := base client src/os/time_text.h src/archive/survivor.h src/seats/list.h
 

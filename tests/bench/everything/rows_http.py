@@ -174,6 +174,11 @@ def watch_changes(stage):
     watch(stage, {"Last-Event-ID": 1})
 
 
+@row("http: watch of past changes, with positions", "large")
+def watch_positions(stage):
+    watch(stage, {"Last-Event-ID": 1, "X-Position": "0-0"})
+
+
 @row("http: preview and delete a folder", "large", writes=True)
 def delete_folder(stage):
     c, n = client(stage), stage.store.n // 4

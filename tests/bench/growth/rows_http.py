@@ -180,7 +180,7 @@ def http_keys_watched(stage, n):
     old = fill(stage, n)
     fill(stage, n)
     with stage.measured():
-        for headers in ({}, {"Last-Event-ID": old}):
+        for headers in ({}, {"Last-Event-ID": old}, {"Last-Event-ID": old, "X-Position": "0-0"}):
             watcher = stage.client(Http)
             watcher.send("GET", [(APP, WATCH | headers)])
             watcher.read_events(b"event: put", n)
