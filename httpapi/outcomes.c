@@ -5,6 +5,8 @@
 
 #include "src/base/upgrade_step.h"
 
+/* Each 503 has this field. It tells our commands that the response is not that
+ * of a proxy, so that they may send a write to another member. */
 #define RETRY "Retry-After: 1\r\n"
 
 static bool tags_match(const struct route_tags *tags, uint64_t revision)
@@ -44,6 +46,7 @@ struct route_answer route_stopping(void)
 {
     return (struct route_answer){
         .status = 503,
+        .fields = RETRY,
         .text = "this node is shutting down: use another node",
         .close = true,
     };
@@ -128,7 +131,7 @@ struct route_answer route_outcome(const struct route *r, int outcome)
          {503, RETRY,
           "the disk of this node does not respond: use another node", false}},
         {ERR_CORRUPT,
-         {503, NULL,
+         {503, RETRY,
           "the alarm CORRUPT is active for the data of this node: use another "
           "node",
           false}},
@@ -188,7 +191,7 @@ struct route_answer route_outcome(const struct route *r, int outcome)
           "has caught up: start the new member, and try again",
           false}},
         {ERR_SELF_REMOVED,
-         {503, NULL,
+         {503, RETRY,
           "this node has been removed from the cluster: use another node",
           true}},
     };

@@ -456,6 +456,7 @@ void command_line_release(struct command_line *c)
     for (size_t i = 0; i < c->n_urls; i++) {
         xfree(c->urls[i]);
     }
+    member_choice_release(&c->choice);
     xfree(c->member_argv);
     local_node_release(&c->node);
     buf_release(&c->typed_connection);

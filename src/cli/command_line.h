@@ -8,6 +8,7 @@
 
 #include "src/cli/local_node.h"
 #include "src/client/credentials.h"
+#include "src/client/member_choice.h"
 #include "src/server/flag.h"
 #include "src/depot/age_keys.h"
 
@@ -69,6 +70,7 @@ struct command_line {
     char *urls[COMMAND_URLS_MAX]; /* words[0] split into full URLs; owned */
     size_t n_urls;                /* 0 if words[0] is a path, or is missing */
     struct endpoint to;           /* the member to call, one of `urls` */
+    struct member_choice choice;  /* of `to`, if there are several URLs */
     enum url_source url_source;
     struct credentials credentials;
     struct local_node node; /* the node on this machine */

@@ -6,6 +6,7 @@
 #include <time.h>
 #include <uv.h>
 
+#include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
@@ -15,9 +16,7 @@
 #include "src/cli/local_time.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/connections.h"
 #include "src/client/error_text.h"
-#include "src/client/health.h"
 #include "src/client/real_etcd.h"
 #include "src/client/survey.h"
 #include "src/os/memory_guard.h"
@@ -26,25 +25,28 @@
 
 /* --- running a command --- */
 
-/* Choose the first healthy member in the list of URLs or, if there is none, the
- * first one that responds. */
-static void choose_member(struct command_line *line)
+/* Choose the member with which the command begins. If a URL leads to the wrong
+ * cluster, we remove it, because some commands go through the list again. */
+static int choose_member(struct command_line *line, struct errmsg *em)
 {
-    struct errmsg why;
-    size_t n = line->n_urls;
-    size_t i = health_find(&line->to, line->urls, n, false, &why);
+    for (;;) {
+        struct url_check check;
+        size_t i;
+        int rc = member_choice_make(&line->choice, &line->to, line->urls,
+                                    line->n_urls, &i, &check, em);
 
-    if (i == n) {
-        i = health_find(&line->to, line->urls, n, true, &why);
+        if (rc < 0 || check.owner == nullptr) {
+            return rc;
+        }
+        (void)fprintf(stderr,
+                      "raftexample %s: skipping " MEMBER_CHOICE_FOREIGN "\n",
+                      line->command->name, line->urls[i], check.owner);
+        member_choice_release(&line->choice);
+        xfree(line->urls[i]);
+        line->n_urls--;
+        memmove(line->urls + i, line->urls + i + 1,
+                (line->n_urls - i) * sizeof(*line->urls));
     }
-    if (i < n) {
-        line->to.url = line->to.chosen = line->urls[i];
-        line->to.spare_urls = line->urls + i + 1;
-        line->to.n_spare_urls = n - i - 1;
-    }
-    /* The member may be about to stop. If it refuses a new connection, we know
-     * that a write has had no effect, and can send it to the next URL. */
-    connection_pool_disconnect(line->to.pool);
 }
 
 /* Print which cluster the command is about to change, and where its URL came
@@ -122,11 +124,11 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
     int rc = local_time_check(line, (int64_t)time(NULL), em);
 
     rc = rc < 0 ? rc : read_keys(line, em);
+    if (rc == 0 && line->n_urls > 1 && !c->tries_all && !line->follow) {
+        rc = choose_member(line, em);
+    }
     if (rc < 0) {
         return rc;
-    }
-    if (line->n_urls > 1 && !c->tries_all && !line->follow) {
-        choose_member(line);
     }
     if (c->names_cluster) {
         name_cluster(line);

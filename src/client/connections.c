@@ -18,7 +18,7 @@
 #define IDLE_MAX_MS 1000
 
 struct connection_pool {
-    /* There are only as many as there have been requests at one time. */
+    /* There are only as many as have been open at one time. */
     struct connection *first;
     struct known_names names;
     bool keeps_idle; /* IDLE_MAX_MS does not apply */
@@ -66,10 +66,15 @@ static void free_connection(struct connection *c)
     xfree(c);
 }
 
+static bool is_open(const struct connection *c)
+{
+    return c->client != nullptr && http_client_is_ready(c->client);
+}
+
 static bool is_open_to(const struct connection *c, const struct addr *addr)
 {
-    return c->client != NULL && http_client_is_ready(c->client) &&
-           addr_equal(&c->addr, addr) && c->addr.is_tls == addr->is_tls;
+    return is_open(c) && addr_equal(&c->addr, addr) &&
+           c->addr.is_tls == addr->is_tls;
 }
 
 void connection_aim(struct connection *c, const struct http_client_options *o)
@@ -93,11 +98,13 @@ void connection_drop(struct connection *c)
 
 /* --- taking and giving back --- */
 
-/* Return an idle connection, or NULL. We prefer one that is open to `addr`. */
+/* Return an idle connection that is open to `addr`, or else one that is closed,
+ * or NULL. A question to another member must not cost us the connection to the
+ * member that we are using. */
 static struct connection *find_idle(struct connection_pool *pool,
                                     const struct addr *addr)
 {
-    struct connection *found = NULL;
+    struct connection *closed = nullptr;
 
     for (struct connection *c = pool->first; c != NULL; c = c->next) {
         if (c->user != NULL) {
@@ -108,11 +115,12 @@ static struct connection *find_idle(struct connection_pool *pool,
             connection_drop(c);
         }
         (void)uv_run(&c->loop, UV_RUN_NOWAIT);
-        if (found == NULL || is_open_to(c, addr)) {
-            found = c;
+        if (is_open_to(c, addr)) {
+            return c;
         }
+        closed = is_open(c) ? closed : c;
     }
-    return found;
+    return closed;
 }
 
 int connection_take(struct connection_pool *pool, const struct addr *addr,
@@ -165,6 +173,14 @@ void connection_pool_keep_idle(struct connection_pool *pool)
     pool->keeps_idle = true;
 }
 
+bool connection_pool_is_open_to(struct connection_pool *pool,
+                                const struct addr *addr)
+{
+    const struct connection *c = find_idle(pool, addr);
+
+    return c != nullptr && is_open(c);
+}
+
 void connection_pool_prepare(struct connection_pool *pool,
                              const struct addr *addr)
 {
@@ -187,12 +203,14 @@ bool connection_pool_is_resolving(const struct connection_pool *pool)
     return false;
 }
 
-void connection_pool_disconnect(struct connection_pool *pool)
+void connection_pool_keep_only(struct connection_pool *pool,
+                               const struct addr *addr)
 {
     for (struct connection *c = pool->first; c != NULL; c = c->next) {
-        ASSERT(c->user == NULL);
-        connection_drop(c);
-        (void)uv_run(&c->loop, UV_RUN_NOWAIT);
+        if (c->user == nullptr && (addr == nullptr || !is_open_to(c, addr))) {
+            connection_drop(c);
+            (void)uv_run(&c->loop, UV_RUN_NOWAIT);
+        }
     }
 }
 
@@ -201,7 +219,7 @@ void connection_pool_free(struct connection_pool *pool)
     if (pool == NULL) {
         return;
     }
-    connection_pool_disconnect(pool);
+    connection_pool_keep_only(pool, nullptr);
     /* The thread of a lookup still uses this memory, and may take a minute. */
     if (connection_pool_is_resolving(pool)) {
         return;

@@ -42,13 +42,18 @@ struct connection_pool *connection_pool_new(void);
  * only if you can cope with a lost request. */
 void connection_pool_keep_idle(struct connection_pool *pool);
 
-/* Close the sockets of all connections, so that the next request opens a new
- * one. No request may be running. We still remember the addresses. */
-void connection_pool_disconnect(struct connection_pool *pool);
+/* Close the sockets of all idle connections, except for those to `addr`, which
+ * may be NULL. We still remember the addresses. */
+void connection_pool_keep_only(struct connection_pool *pool,
+                               const struct addr *addr);
 
 /* Close all connections. `pool` may be NULL. We do not wait for a name server
  * that is slow, so call this only when the process is about to end. */
 void connection_pool_free(struct connection_pool *pool);
+
+/* Return whether a request to `addr` would find an open connection. */
+bool connection_pool_is_open_to(struct connection_pool *pool,
+                                const struct addr *addr);
 
 /* Look up the host of `addr` in the background, unless we have done so lately.
  * We can then connect to it even if all name servers have failed by then. */

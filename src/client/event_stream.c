@@ -30,6 +30,7 @@ struct stream_item event_stream_take(struct event_stream *s, struct bytes line)
     if (line.len == 0) {
         item.news = s->id != 0 ? STREAM_REACHED : STREAM_NOTHING;
         item.revision = s->id;
+        item.position = s->position;
         *s = (struct event_stream){0};
     } else if (text_is(line, "event: reset")) {
         item.news = STREAM_RESET;
@@ -37,6 +38,8 @@ struct stream_item event_stream_take(struct event_stream *s, struct bytes line)
         s->change = change_named(line);
     } else if (take_name(&line, "id: ")) {
         (void)text_get_u64(line, UINT64_MAX, &s->id);
+    } else if (take_name(&line, "position: ")) {
+        (void)log_position_parse(line, &s->position);
     } else if (s->change != STREAM_NOTHING && take_name(&line, "data: ")) {
         bool is_renewal =
             s->change == STREAM_PUT && json_field_is_true(line, "renewed");

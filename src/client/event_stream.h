@@ -4,7 +4,7 @@
 #ifndef SRC_CLIENT_EVENT_STREAM_H
 #define SRC_CLIENT_EVENT_STREAM_H
 
-#include "src/base/common.h"
+#include "httpapi/log_position.h"
 
 enum stream_news {
     STREAM_NOTHING, /* the line completes nothing */
@@ -19,14 +19,16 @@ enum stream_news {
 
 /* The event that we are reading. Initialize this with {0}. */
 struct event_stream {
-    enum stream_news change; /* its kind, if it is a change */
-    uint64_t id;             /* or 0 */
+    enum stream_news change;      /* its kind, if it is a change */
+    uint64_t id;                  /* or 0 */
+    struct log_position position; /* or zeros */
 };
 
 struct stream_item {
     enum stream_news news;
-    struct bytes json; /* describes a change; points into the line */
-    uint64_t revision; /* for STREAM_REACHED */
+    struct bytes json;            /* describes a change; points into the line */
+    uint64_t revision;            /* for STREAM_REACHED */
+    struct log_position position; /* of `revision`, or zeros */
 };
 
 /* Take the next line, without its line feed. We ignore lines that we do not

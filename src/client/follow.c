@@ -16,22 +16,16 @@ int follow_end(struct follow *f, int result, const struct errmsg *em)
     return ERR_STOPPED;
 }
 
-int follow_confirm(struct follow *f, struct errmsg *em)
-{
-    if (f->has_answered) {
-        return 0;
-    }
-    int rc = roaming_check_again(f->cluster, f->due_ms, em);
-
-    f->has_answered = rc == 0;
-    return rc;
-}
-
-/* A callback moves on if our member fails one of its requests. The source would
- * take much longer to notice that, so we end its request. */
+/* We move on if our member fails a request of a callback, or if our first
+ * member is back. The source knows nothing of that, so we end its request. */
 static bool has_moved(const struct follow *f)
 {
     return f->cluster->n_moves != f->n_moves;
+}
+
+bool follow_is_open(const struct follow *f)
+{
+    return f->has_answered && !has_moved(f);
 }
 
 static int tell_caller(struct follow *f, enum follow_kind kind,
@@ -46,18 +40,17 @@ static int tell_caller(struct follow *f, enum follow_kind kind,
 int follow_report(struct follow *f, enum follow_kind kind, struct bytes json,
                   struct errmsg *em)
 {
+    f->has_answered = true;
     int rc = tell_caller(f, kind, json, em);
 
     if (rc != 0) {
         return follow_end(f, rc, em);
     }
-    if (has_moved(f)) {
-        return errmsg_text(em, ERR_EOF, "the member has failed");
-    }
-    if (kind == FOLLOW_REACHED) {
+    if (kind == FOLLOW_REACHED && !has_moved(f)) {
         roaming_note_progress(f->cluster);
     }
-    return 0;
+    return has_moved(f) ? errmsg_text(em, ERR_EOF, "we have left the member")
+                        : 0;
 }
 
 /* --- the appointment --- */
@@ -103,14 +96,16 @@ static int call_source(struct follow *f, struct errmsg *em)
 
     to.url = url;
     to.limit = &limit;
-    f->has_answered = false;
+    to.position = &f->position;
     int rc = f->source(f, &to, em);
 
     xfree(url);
-    if (rc < 0 && rc != ERR_STOPPED && f->has_answered && f->result == 0) {
+    if (rc < 0 && rc != ERR_STOPPED && f->has_answered && f->result == 0 &&
+        !has_moved(f)) {
         f->why = *em;
         f->result = tell_caller(f, FOLLOW_BROKEN, (struct bytes){0}, &f->why);
     }
+    f->has_answered = false;
     return rc;
 }
 

@@ -50,6 +50,9 @@ struct follow {
     const struct bytes *keys; /* what the source follows; borrowed */
     size_t n_keys;
     uint64_t revision; /* all changes up to here have been reported */
+    /* Identifies the history to which `revision` belongs. A member that has
+     * another one refuses to continue. */
+    struct log_position position;
 
     /* `json` describes a change, as in docs/http-api.md. If this is NULL, we
      * stop at the first FOLLOW_PUT or FOLLOW_DELETE. */
@@ -63,15 +66,19 @@ struct follow {
 
     /* Private to follow.c and its sources. */
     uint64_t n_moves_at_start; /* cluster->n_moves when follow_run began */
-    uint64_t n_moves;  /* cluster->n_moves when we called the source */
-    bool has_answered; /* the source has called follow_confirm */
-    int result;        /* of follow_run; 0 until it is decided */
-    struct errmsg why; /* the message for `result` */
+    uint64_t n_moves;          /* cluster->n_moves when we called the source */
+    bool has_answered;         /* the source has called follow_report */
+    int result;                /* of follow_run; 0 until it is decided */
+    struct errmsg why;         /* the message for `result` */
 };
 
 /* Follow the changes until a callback has had enough, or until we give up like
  * roaming_repeat without a time limit. */
 MUST_CHECK int follow_run(struct follow *f, struct errmsg *em);
+
+/* Return whether the current member is sending us its changes. This is for
+ * on_due. */
+bool follow_is_open(const struct follow *f);
 
 /* --- sources (follow_sources.c) --- */
 
@@ -88,10 +95,6 @@ MUST_CHECK int follow_prefix_from_now(struct follow *f, struct errmsg *em);
 follow_source follow_keys;
 
 /* --- for the authors of sources --- */
-
-/* Call this when the member has begun to answer, before you believe it. The
- * cluster may have been replaced just before the request. */
-MUST_CHECK int follow_confirm(struct follow *f, struct errmsg *em);
 
 /* Pass an event to the caller of follow_run. After an error, the source must
  * return. */

@@ -38,11 +38,6 @@ struct prefix_watch {
 static int take_event_line(void *ctx, struct bytes line, struct errmsg *em)
 {
     struct prefix_watch *w = ctx;
-    int rc = follow_confirm(w->f, em);
-
-    if (rc < 0) {
-        return rc;
-    }
     struct stream_item item = event_stream_take(&w->stream, line);
 
     switch (item.news) {
@@ -56,6 +51,9 @@ static int take_event_line(void *ctx, struct bytes line, struct errmsg *em)
         return follow_report(w->f, FOLLOW_DELETE, item.json, em);
     case STREAM_REACHED:
         w->f->revision = max_u64(w->f->revision, item.revision);
+        if (item.position.epoch != 0) {
+            w->f->position = item.position;
+        }
         return follow_report(w->f, FOLLOW_REACHED, (struct bytes){0}, em);
     case STREAM_RESET:
         return follow_end(w->f, FOLLOW_LOST, em);
@@ -86,16 +84,19 @@ int follow_prefix(struct follow *f, const struct endpoint *to,
 
     http_answer_release(&a);
     line_splitter_release(&lines);
-    return report_end(to, rc, em);
+    return a.status == 410 ? follow_end(f, FOLLOW_LOST, em)
+                           : report_end(to, rc, em);
 }
 
 static int try_revision(void *ctx, struct errmsg *em)
 {
     struct follow *f = ctx;
-    const struct endpoint *to = &f->cluster->to;
-    int rc = f->revision == 0 ? survey_check_release(to, em) : 0;
+    struct endpoint to = f->cluster->to;
+    int rc = f->revision == 0 ? survey_check_release(&to, em) : 0;
 
-    return rc < 0 ? rc : key_revision(to, f->keys[0], &f->revision, em);
+    f->position = (struct log_position){};
+    to.position = &f->position;
+    return rc < 0 ? rc : key_revision(&to, f->keys[0], &f->revision, em);
 }
 
 int follow_prefix_from_now(struct follow *f, struct errmsg *em)
@@ -118,11 +119,6 @@ static int take_watch_line(void *ctx, struct bytes line, struct errmsg *em)
 
     if (line.len == 0) {
         return 0;
-    }
-    int rc = follow_confirm(w->f, em);
-
-    if (rc < 0) {
-        return rc;
     }
     if (json_field(result, "events").len > 0) {
         return follow_end(w->f, FOLLOW_STOP, em);
@@ -150,7 +146,8 @@ int follow_keys(struct follow *f, const struct endpoint *to, struct errmsg *em)
     struct buf body = {0};
 
     /* etcd's API cannot prove that the cluster still has the history of our
-     * revision. So we use it only at the member that has just given it to us. */
+     * revision. So we use it only at the member that has just given it to us.
+     */
     if (f->n_moves != f->n_moves_at_start) {
         return follow_end(f, FOLLOW_LOST, em);
     }

@@ -10,11 +10,6 @@
 #include "src/client/json_field.h"
 #include "src/client/real_etcd.h"
 
-/* Timeouts for when we have other members to try. The timer restarts after we
- * have sent the request, so a hanging member can cost twice this time. */
-#define BRIEF_MS   500
-#define PATIENT_MS 2500
-
 /* Extract the reason for a failed check from a /health or /livez response into
  * *why. Returns false if the response gives no reason. */
 static bool find_reason(const struct endpoint *to, struct buf *body,
@@ -33,13 +28,6 @@ static bool find_reason(const struct endpoint *to, struct buf *body,
     return why->text[0] != '\0';
 }
 
-/* Return whether the member has responded by refusing the TLS handshake. */
-static bool is_tls_alert(int rc)
-{
-    return rc == ERR_TLS_ALERT || rc == ERR_TLS_ALERT_NO_CERT ||
-           rc == ERR_TLS_ALERT_UNKNOWN_CA;
-}
-
 static int check_within(const struct endpoint *to, bool alive,
                         uint64_t silence_ms, struct errmsg *em)
 {
@@ -55,7 +43,7 @@ static int check_within(const struct endpoint *to, bool alive,
     anonymous.login = NULL;
     rc = http_call(&anonymous, &c, &a, em);
     status = a.status;
-    if (is_tls_alert(rc)) {
+    if (http_call_is_tls_alert(rc)) {
         why = *em;
         rc = alive ? 0
                    : errmsg_text(em, rc,
@@ -83,7 +71,7 @@ int health_check(const struct endpoint *to, bool alive, struct errmsg *em)
 size_t health_find(const struct endpoint *to, char *const *urls, size_t n,
                    bool alive, struct errmsg *why)
 {
-    static const uint64_t limits_ms[] = {BRIEF_MS, PATIENT_MS};
+    static const uint64_t limits_ms[] = {HEALTH_BRIEF_MS, HEALTH_PATIENT_MS};
     struct endpoint member = *to;
     struct errmsg ignored;
 
@@ -109,11 +97,21 @@ size_t health_find(const struct endpoint *to, char *const *urls, size_t n,
     return n;
 }
 
+bool health_passes(const struct endpoint *to, const char *url)
+{
+    struct endpoint member = *to;
+    struct errmsg ignored;
+
+    member.url = url;
+    member.long_text = nullptr;
+    return check_within(&member, false, HEALTH_PATIENT_MS, &ignored) == 0;
+}
+
 bool health_is_silent(const struct endpoint *to)
 {
     struct errmsg ignored;
 
-    return check_within(to, true, BRIEF_MS, &ignored) == ERR_TIMED_OUT;
+    return check_within(to, true, HEALTH_BRIEF_MS, &ignored) == ERR_TIMED_OUT;
 }
 
 int health_print(const struct endpoint *to, bool alive, struct errmsg *em)

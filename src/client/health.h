@@ -8,6 +8,11 @@
 
 struct endpoint;
 
+/* Timeouts for when we have other members to try. The timer restarts after we
+ * have sent the request, so a hanging member can cost twice this time. */
+#define HEALTH_BRIEF_MS   500
+#define HEALTH_PATIENT_MS 2500
+
 /* Return 0 if the member can serve clients, and otherwise an error. If `alive`
  * is set, we only check that its process responds. */
 MUST_CHECK int health_check(const struct endpoint *to, bool alive,
@@ -20,6 +25,10 @@ MUST_CHECK int health_check(const struct endpoint *to, bool alive,
  * only if no other member passes. */
 size_t health_find(const struct endpoint *to, char *const *urls, size_t n,
                    bool alive, struct errmsg *why);
+
+/* Return whether the member at `url` is healthy, and says so within a few
+ * seconds. */
+bool health_passes(const struct endpoint *to, const char *url);
 
 /* Return whether the member hangs, which means that it neither responds nor
  * refuses the connection within about a second. */

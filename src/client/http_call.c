@@ -1,10 +1,7 @@
-/* Decides with which token, and to which member, a request is sent (see
- * http_call.h). We only repeat a request that has had no effect, because either
- * its token or its connection was refused. */
+/* Decides with which token a request is sent (see http_call.h). We only repeat
+ * a request that has had no effect, because its token was refused. */
 
 #include "src/client/http_call.h"
-
-#include <uv.h>
 
 /* Log in unless we already have a token, and send the request with it. */
 static int send_as_user(const struct endpoint *to, const struct http_call *c,
@@ -23,8 +20,8 @@ static int send_as_user(const struct endpoint *to, const struct http_call *c,
     return http_exchange(&as_user, c, out, em);
 }
 
-static int call_member(const struct endpoint *to, const struct http_call *c,
-                       struct http_answer *out, struct errmsg *em)
+int http_call(const struct endpoint *to, const struct http_call *c,
+              struct http_answer *out, struct errmsg *em)
 {
     if (to->token != NULL || to->login == NULL) {
         return http_exchange(to, c, out, em);
@@ -34,21 +31,6 @@ static int call_member(const struct endpoint *to, const struct http_call *c,
     if (rc == 0 && login_has_expired(to->login, out)) {
         http_answer_release(out);
         rc = send_as_user(to, c, out, em);
-    }
-    return rc;
-}
-
-int http_call(const struct endpoint *to, const struct http_call *c,
-              struct http_answer *out, struct errmsg *em)
-{
-    size_t n = to->url == to->chosen ? to->n_spare_urls : 0;
-    int rc = call_member(to, c, out, em);
-    struct endpoint spare = *to;
-
-    for (size_t i = 0; rc == UV_ECONNREFUSED && i < n; i++) {
-        http_answer_release(out);
-        spare.url = to->spare_urls[i];
-        rc = call_member(&spare, c, out, em);
     }
     return rc;
 }

@@ -33,8 +33,10 @@ struct running_call {
     bool is_foreign;            /* the response does not match c->success */
     struct line_splitter lines; /* for c->on_line */
     struct connection *conn;
-    uv_timer_t timer; /* for to->limit->time_ms */
-    uv_poll_t waker;  /* for to->limit->wake_fd, if has_waker is set */
+    uv_timer_t timer;   /* for to->limit->time_ms */
+    uv_check_t stepper; /* see on_step */
+    int n_steps;
+    uv_poll_t waker; /* for to->limit->wake_fd, if has_waker is set */
     bool has_waker;
 };
 
@@ -49,11 +51,13 @@ static struct running_call *call_on(void *ctx)
 static void finish_call(struct running_call *r, int rc)
 {
     r->rc = rc;
+    r->answer->may_be_sent = http_client_may_have_sent(r->conn->client);
     if (rc < 0) {
         connection_drop(r->conn);
     }
     uv_stop(&r->conn->loop);
     uv_close((uv_handle_t *)&r->timer, NULL);
+    uv_close((uv_handle_t *)&r->stepper, nullptr);
     if (r->has_waker) {
         uv_close((uv_handle_t *)&r->waker, NULL);
     }
@@ -76,6 +80,25 @@ static void on_time_over(uv_timer_t *h)
     }
     uv_update_time(h->loop); /* `extend` may have taken long */
     (void)uv_timer_start(&r->timer, on_time_over, more_ms, 0);
+}
+
+/* A new connection takes up to three round trips: for TCP, for TLS, and for the
+ * request. We give the server the whole time limit for each. Otherwise a busy
+ * machine would throw away handshakes that are almost done, and get busier. */
+static void on_step(uv_check_t *h)
+{
+    struct running_call *r = h->data;
+    struct sockaddr_storage peer;
+
+    http_client_where(r->conn->client, &peer);
+    int n_steps =
+        (peer.ss_family != 0) + http_client_may_have_sent(r->conn->client);
+
+    if (n_steps > r->n_steps) {
+        r->n_steps = n_steps;
+        uv_update_time(h->loop);
+        (void)uv_timer_start(&r->timer, on_time_over, r->to->limit->time_ms, 0);
+    }
 }
 
 static void on_woken(uv_poll_t *h, int status, int events)
@@ -110,9 +133,14 @@ static void on_response(void *ctx, const struct http_head *head)
                                     "application/x-ndjson");
 
     r->answer->status = head->status;
+    r->answer->invites_retry = http_head_count(head, "Retry-After") > 0;
     r->is_foreign =
         head->status == 200 && (r->c->success == SUCCESS_NO_CONTENT ||
                                 (r->c->success == SUCCESS_LIST && !is_list));
+    if (r->to->position != nullptr) {
+        (void)log_position_parse(http_head_field(head, LOG_POSITION_FIELD),
+                                 r->to->position);
+    }
     if (r->c->field != NULL) {
         struct bytes value = http_head_field(head, r->c->field);
 
@@ -246,6 +274,10 @@ static void send_request(struct running_call *r, const struct addr *addr,
                        .ops = &ops,
                        .ctx = r->conn});
     put_authorization(&fields, r->to, r->c->target);
+    if (r->to->position != nullptr && strcmp(r->c->method, "GET") == 0) {
+        buf_printf(&fields, LOG_POSITION_FIELD ": %s\r\n",
+                   log_position_print(*r->to->position).text);
+    }
     if (r->c->fields != NULL) {
         buf_append_str(&fields, r->c->fields);
     }
@@ -264,18 +296,25 @@ static void send_request(struct running_call *r, const struct addr *addr,
 static int run_request(struct running_call *r, const struct addr *addr,
                        struct tls *tls)
 {
+    const struct call_limit *limit = r->to->limit;
+    bool has_fixed_limit =
+        limit != nullptr && limit->time_ms > 0 && limit->extend == nullptr;
     int rc = connection_take(r->to->pool, addr, r, &r->conn, r->em);
 
     if (rc < 0) {
         return rc;
     }
     (void)uv_timer_init(&r->conn->loop, &r->timer);
-    r->timer.data = r;
-    if (r->to->limit != NULL) {
-        apply_limit(r, r->to->limit);
+    (void)uv_check_init(&r->conn->loop, &r->stepper);
+    r->timer.data = r->stepper.data = r;
+    if (limit != nullptr) {
+        apply_limit(r, limit);
     }
     line_splitter_init(&r->lines, r->c->on_line, r->c->ctx);
     send_request(r, addr, tls);
+    if (has_fixed_limit && !http_client_may_have_sent(r->conn->client)) {
+        (void)uv_check_start(&r->stepper, on_step);
+    }
     (void)uv_run(&r->conn->loop, UV_RUN_DEFAULT); /* until finish_call */
     connection_give_back(r->conn);
     rc = r->rc < 0 ? r->rc : line_splitter_end(&r->lines, r->em);

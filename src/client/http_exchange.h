@@ -1,12 +1,12 @@
 /* Sends one HTTP request to one server, and blocks until the response is
- * complete. Most callers want http_call.h, which also logs in and tries other
- * members.
+ * complete. Most callers want http_call.h, which also logs in.
  *
  * The process must ignore SIGPIPE. */
 
 #ifndef SRC_CLIENT_HTTP_EXCHANGE_H
 #define SRC_CLIENT_HTTP_EXCHANGE_H
 
+#include "httpapi/log_position.h"
 #include "src/base/buf.h"
 #include "src/base/err.h"
 #include "src/client/refusal.h"
@@ -16,6 +16,7 @@ struct connection_pool;
 struct credentials;
 struct login;
 struct login_file;
+struct member_choice;
 struct tls;
 
 /* Lets a caller interrupt a blocking call, after a time or on an event. */
@@ -62,12 +63,13 @@ struct endpoint {
     struct credentials *credentials;
     struct buf *long_text;          /* see error_text.h; may be NULL */
     const struct call_limit *limit; /* applies to each call; may be NULL */
-    /* If the connection is refused, http_call tries the spare URLs. It does so
-     * only while `url` equals `chosen`, so you can copy the endpoint and change
-     * `url` to reach one specific member. */
-    const char *chosen;
-    char *const *spare_urls;
-    size_t n_spare_urls;
+    /* If set, a member serves a list or a watch only if its history contains
+     * this position. We then replace it with that of the response. */
+    struct log_position *position;
+    /* Lets cluster_call move on to other members (member_choice.h). May be
+     * NULL. It applies only while `url` points to its URL, so you can copy the
+     * endpoint and change `url` to reach one specific member. */
+    struct member_choice *choice;
 };
 
 /* Return the path in a URL, or "" if it has none. */
@@ -115,6 +117,8 @@ struct http_answer {
     int status;
     /* Why the request was refused. It is REFUSAL_OTHER after a success. */
     enum refusal refusal;
+    bool may_be_sent;   /* false if the server cannot have got the request */
+    bool invites_retry; /* the response has the field Retry-After */
     bool has_body;
     struct buf body; /* empty if a callback has received it */
     struct buf field;

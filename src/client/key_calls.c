@@ -192,6 +192,15 @@ int key_revision(const struct endpoint *to, struct bytes prefix,
  * to its end. */
 #define LARGE_BODY_BYTES (256 * KiB)
 
+/* Pass on the result `rc` of a request that a write needs, and say so in `em`
+ * if we could not even connect. */
+static int note_unsent(int rc, struct errmsg *em)
+{
+    return cluster_was_not_reached(rc)
+               ? errmsg_prefix(em, rc, "nothing was sent")
+               : rc;
+}
+
 /* Pass on the result `rc` of a write. If the write failed but may still have
  * taken effect, say so in `em` and return ERR_OUTCOME_UNKNOWN. */
 static int note_outcome(int rc, struct errmsg *em)
@@ -200,7 +209,7 @@ static int note_outcome(int rc, struct errmsg *em)
                ? errmsg_prefix(em, ERR_OUTCOME_UNKNOWN,
                                "the change may have happened, so it was not "
                                "sent again")
-               : rc;
+               : note_unsent(rc, em);
 }
 
 bool key_path_may_be_refused(struct bytes path)
@@ -347,7 +356,7 @@ int key_write(const struct endpoint *to, const struct key_write *w,
                    ? write_exact(to, w, key, out, em)
                    : rc;
     }
-    rc = key_get(to, key, &found, em);
+    rc = note_unsent(key_get(to, key, &found, em), em);
     if (found != NULL) {
         key = (struct bytes){found->kvs[0]->key.data, found->kvs[0]->key.len};
     }

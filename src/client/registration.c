@@ -8,6 +8,10 @@
 #include "src/client/lease_calls.h"
 #include "src/os/platform.h"
 
+/* While our watch is open, we read the key only this often. That is for a watch
+ * that has failed without a sign, for example in a proxy that hangs. */
+#define LOOK_MS 60000
+
 void registration_release(struct registration *r)
 {
     buf_release(&r->stored);
@@ -86,6 +90,7 @@ static int look(struct registration *r, Etcd__RangeResponse **found,
         kv == NULL ? r->key : (struct bytes){kv->key.data, kv->key.len};
 
     set_state(r, state_of(r, kv));
+    r->looked_ms = platform_uptime_ms();
     buf_reset(&r->stored);
     buf_append(&r->stored, name.data, name.len);
     if (kv != NULL && (*found)->header != NULL) {
@@ -199,15 +204,25 @@ static int write_if_allowed(struct registration *r, const Etcd__KeyValue *kv,
     return is_allowed > 0 ? write_key(r, kv, em) : is_allowed;
 }
 
+/* Return whether the key is ours, and our watch would tell us of a change. A
+ * round then costs the cluster only the renewal. */
+static bool is_surely_ours(const struct registration *r)
+{
+    return r->state == REGISTRATION_OURS && r->lease != 0 &&
+           r->watch != nullptr && follow_is_open(r->watch) &&
+           platform_uptime_ms() < r->looked_ms + LOOK_MS;
+}
+
 static int try_keep(void *ctx, struct errmsg *em)
 {
     struct registration *r = ctx;
     Etcd__RangeResponse *found = NULL;
     int rc = renew(r, em);
 
-    if (rc == 0) {
-        rc = look(r, &found, em);
+    if (rc < 0 || is_surely_ours(r)) {
+        return rc;
     }
+    rc = look(r, &found, em);
     if (rc == 0) {
         rc = write_if_allowed(r, found == NULL ? NULL : found->kvs[0], em);
     }
@@ -262,8 +277,10 @@ int registration_follow(struct registration *r, struct follow f,
     f.keys = &key;
     f.n_keys = 1;
     f.revision = r->revision;
+    r->watch = &f;
     int rc = follow_run(&f, em);
 
+    r->watch = nullptr;
     buf_release(&name);
     return rc;
 }

@@ -48,6 +48,8 @@ struct registration {
     uint64_t checked_ms; /* the argument of registration_keep */
     struct buf stored;   /* the key, in the spelling that the cluster has */
     uint64_t revision;   /* at which we have seen `state` */
+    uint64_t looked_ms;  /* when we last read the key */
+    const struct follow *watch; /* during registration_follow, or NULL */
 };
 
 /* Free the memory. The key stays in the cluster until its lease ends. */

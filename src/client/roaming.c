@@ -15,6 +15,8 @@
 #include "src/client/connections.h"
 #include "src/client/credentials.h"
 #include "src/client/error_text.h"
+#include "src/client/health.h"
+#include "src/client/member_choice.h"
 #include "src/os/platform.h"
 
 #define PATIENCE_MS     1000
@@ -22,7 +24,17 @@
 /* The first limit if we know only one URL, and so have nothing else to try. */
 #define PATIENCE_ALONE_MS 5000
 
-#define LIST_MS 5000 /* least time between two requests for the list */
+/* The least time between two requests for the list. If we know only one URL, we
+ * must learn of a second member before the first one leaves. */
+#define LIST_MS       30000
+#define LIST_ALONE_MS 5000
+
+/* The least pause before a review of our place. It doubles up to the maximum
+ * while reviews change nothing. Each command adds a random time of up to the
+ * same length, so that a member that is back does not get all of them at once.
+ */
+#define REVIEW_MS     15000
+#define REVIEW_MAX_MS 80000
 
 /* The pause before we try the next member. It is longer once an outage has
  * lasted for LONG_OUTAGE_MS, because a whole fleet may be waiting with us. */
@@ -52,20 +64,38 @@
  * machine is suspended, but a lease does not. */
 #define SLEEP_MS 1000
 
+static void plan_review(struct roaming *r, uint64_t pause_ms)
+{
+    r->review_pause_ms = min_u64(pause_ms, REVIEW_MAX_MS);
+    r->review_ms = platform_uptime_ms() + r->review_pause_ms +
+                   rng_below(&r->rng, r->review_pause_ms);
+}
+
 void roaming_init(struct roaming *r, const char *title,
                   const struct endpoint *first, char *const *given,
                   size_t n_given)
 {
+    const struct member_choice *choice = first->choice;
+    uint64_t seed = 0;
+
     *r = (struct roaming){
         .to = *first,
         .limit = {.time_ms = PATIENCE_MS, .wake_fd = -1},
         .patience_ms = PATIENCE_MS,
-        .cluster = NO_CLUSTER_ID,
+        .cluster = choice == nullptr ? NO_CLUSTER_ID : choice->cluster,
         .title = title,
         .began_ms = platform_uptime_ms(),
         .slow_ms = n_given == 1 ? PATIENCE_ALONE_MS : PATIENCE_MS,
     };
-    url_ring_init(&r->ring, given, n_given, first->url);
+    if (choice == nullptr) {
+        (void)uv_random(nullptr, nullptr, &seed, sizeof(seed), 0, nullptr);
+    }
+    rng_seed(&r->rng, seed);
+    url_ring_init(&r->ring, given, n_given, seed);
+    if (choice != nullptr) {
+        url_ring_move_to(&r->ring, choice->url);
+    }
+    plan_review(r, REVIEW_MS);
     r->has_urls_of_login =
         first->login_file != NULL &&
         url_ring_has_given(&r->ring, buf_bytes(&first->login_file->urls));
@@ -102,6 +132,23 @@ int roaming_sleep(const struct roaming *r, uint64_t ms, struct errmsg *em)
     return 0;
 }
 
+static void close_other_connections(struct roaming *r)
+{
+    struct addr addr;
+
+    if (endpoint_addr(&r->to, &addr, nullptr) == 0) {
+        connection_pool_keep_only(r->to.pool, &addr);
+    }
+}
+
+static bool is_connected(struct roaming *r)
+{
+    struct addr addr;
+
+    return endpoint_addr(&r->to, &addr, nullptr) == 0 &&
+           connection_pool_is_open_to(r->to.pool, &addr);
+}
+
 /* --- which cluster a URL leads to --- */
 
 /* An announced URL that has not worked from here may lead anywhere, so we draw
@@ -133,26 +180,64 @@ static int report_other_cluster(const struct roaming *r, struct errmsg *em)
                        r->to.url);
 }
 
+/* Decide whether the cluster that has sent `list` becomes ours. */
+static int adopt_cluster(struct roaming *r,
+                         const Etcd__MemberListResponse *list,
+                         struct errmsg *em)
+{
+    struct url_check check;
+    int rc = member_choice_check(&r->to, list, r->ring.urls, r->ring.n_given, 0,
+                                 &check, em);
+
+    close_other_connections(r);
+    if (check.owner != nullptr) {
+        return errmsg_text(em, ERR_NO_LEADER, "skipping " MEMBER_CHOICE_FOREIGN,
+                           r->to.url, check.owner);
+    }
+    r->is_in_doubt = !check.has_majority;
+    return rc;
+}
+
+/* Decide whether we can use the member that has sent `list`. */
+static int check_cluster(struct roaming *r,
+                         const Etcd__MemberListResponse *list,
+                         uint64_t name_hash, struct errmsg *em)
+{
+    uint64_t id = cluster_id_of(list);
+
+    if (id == r->cluster) {
+        return 0;
+    }
+    if (r->cluster == NO_CLUSTER_ID) {
+        return adopt_cluster(r, list, em);
+    }
+    if (id == NO_CLUSTER_ID) {
+        return errmsg_text(em, ERR_NO_LEADER, "%s has not joined a cluster yet",
+                           r->to.url);
+    }
+    if (name_hash != r->name_hash) {
+        return errmsg_text(em, ERR_NO_LEADER,
+                           "%s now belongs to a cluster with another "
+                           "--cluster-name: to use that one, start this "
+                           "command again",
+                           r->to.url);
+    }
+    return report_other_cluster(r, em);
+}
+
 /* Ask the current member for the member list, and keep it if it is that of our
- * cluster. The first cluster that tells us its id becomes ours. */
+ * cluster. */
 static int list_members(struct roaming *r, struct errmsg *em)
 {
     Etcd__MemberListResponse *list;
-    int rc = cluster_members(&r->to, &list, em);
+    uint64_t name_hash;
+    int rc = cluster_members_and_name(&r->to, &list, &name_hash, em);
 
     r->listed_ms = platform_uptime_ms();
-    if (rc < 0) {
-        return rc;
-    }
-    uint64_t id = cluster_id_of(list);
-
-    if (r->cluster != NO_CLUSTER_ID && id == NO_CLUSTER_ID) {
-        rc = errmsg_text(em, ERR_NO_LEADER, "%s has not joined a cluster yet",
-                         r->to.url);
-    } else if (r->cluster != NO_CLUSTER_ID && id != r->cluster) {
-        rc = report_other_cluster(r, em);
-    } else if (list->n_members > 0) {
-        r->cluster = id;
+    rc = rc < 0 ? rc : check_cluster(r, list, name_hash, em);
+    if (rc == 0 && list->n_members > 0) {
+        r->cluster = cluster_id_of(list);
+        r->name_hash = name_hash;
         url_ring_set_members(&r->ring, list);
         look_up_members(r);
     }
@@ -188,7 +273,9 @@ int roaming_check(struct roaming *r, uint64_t until_ms, struct errmsg *em)
     if (r->is_replaced) {
         return report_other_cluster(r, em);
     }
-    if (r->is_checked) {
+    /* If the connection has ended since our last request, another process may
+     * be at this URL now. */
+    if (r->is_checked && is_connected(r)) {
         return 0;
     }
     int rc =
@@ -207,15 +294,10 @@ int roaming_check(struct roaming *r, uint64_t until_ms, struct errmsg *em)
     }
     /* As long as we have no cluster, there is nothing to compare. If the server
      * refuses to list members, the real request shows better what is wrong. */
-    r->is_checked = rc == 0 || (r->cluster == NO_CLUSTER_ID &&
-                                rc != ERR_STOPPED && !may_pass(rc));
+    r->is_checked =
+        rc == 0 || (r->cluster == NO_CLUSTER_ID && rc != ERR_STOPPED &&
+                    rc != ERR_TWO_CLUSTERS && !may_pass(rc));
     return r->is_checked ? 0 : rc;
-}
-
-int roaming_check_again(struct roaming *r, uint64_t until_ms, struct errmsg *em)
-{
-    r->is_checked = false;
-    return roaming_check(r, until_ms, em);
 }
 
 void roaming_accept_new_cluster(struct roaming *r)
@@ -224,6 +306,78 @@ void roaming_accept_new_cluster(struct roaming *r)
     r->is_replaced = false;
     r->cluster = NO_CLUSTER_ID;
     r->trouble = (struct roaming_trouble){0};
+}
+
+/* --- reviewing our place while all is well --- */
+
+static void move_to(struct roaming *r, const char *url)
+{
+    url_ring_move_to(&r->ring, url);
+    r->to.url = r->ring.current;
+    r->is_checked = false;
+    r->n_moves++;
+    plan_review(r, REVIEW_MS);
+    close_other_connections(r);
+}
+
+/* Most of the user's URLs did not answer when we chose our cluster. If they are
+ * back, and show that we have chosen the wrong one, we go over to theirs. */
+static void review_cluster(struct roaming *r)
+{
+    size_t n = r->ring.n_given;
+    Etcd__MemberListResponse *list;
+    struct url_check check = {};
+    struct errmsg ignored;
+
+    if (cluster_members(&r->to, &list, &ignored) == 0 &&
+        member_choice_check(&r->to, list, r->ring.urls, n,
+                            2 * r->patience_ms / n, &check, &ignored) == 0) {
+        r->is_in_doubt = !check.has_majority;
+    }
+    cluster_free(list);
+    if (check.owner != nullptr && health_passes(&r->to, check.owner)) {
+        move_to(r, check.owner);
+        r->is_replaced = true;
+    }
+}
+
+/* Without this, a rolling restart would leave all commands at the members that
+ * were restarted first. */
+static void return_to_first_url(struct roaming *r)
+{
+    struct endpoint first = r->to;
+    Etcd__MemberListResponse *list = nullptr;
+    struct errmsg ignored;
+
+    first.url = r->ring.urls[0];
+    if (strcmp(first.url, r->to.url) != 0 && health_passes(&r->to, first.url) &&
+        cluster_members(&first, &list, &ignored) == 0 &&
+        cluster_id_of(list) == r->cluster) {
+        move_to(r, first.url);
+    }
+    cluster_free(list);
+}
+
+/* The caller may have a lease to renew, so other members get little time. */
+static void review(struct roaming *r)
+{
+    uint64_t time_ms = r->limit.time_ms;
+
+    r->limit.time_ms = r->patience_ms;
+    plan_review(r, 2 * r->review_pause_ms);
+    if (r->is_in_doubt) {
+        review_cluster(r);
+    }
+    if (!r->is_replaced) {
+        return_to_first_url(r);
+    }
+    r->limit.time_ms = time_ms;
+    close_other_connections(r);
+}
+
+bool roaming_is_settled(const struct roaming *r)
+{
+    return r->n_moves == 0 || r->review_pause_ms > REVIEW_MS;
 }
 
 void roaming_note_progress(struct roaming *r)
@@ -235,9 +389,14 @@ void roaming_note_progress(struct roaming *r)
         r->trouble = (struct roaming_trouble){0};
     }
     r->has_worked = true;
-    if (platform_uptime_ms() >= r->listed_ms + LIST_MS &&
-        list_and_measure(r, NULL) == ERR_NEW_CLUSTER) {
-        r->is_checked = false;
+    uint64_t pause_ms = r->ring.n == 1 ? LIST_ALONE_MS : LIST_MS;
+
+    if (platform_uptime_ms() >= r->listed_ms + pause_ms &&
+        list_and_measure(r, NULL) < 0) {
+        r->is_checked = r->cluster == NO_CLUSTER_ID;
+    } else if (platform_uptime_ms() >= r->review_ms &&
+               r->to.choice == nullptr) {
+        review(r);
     }
 }
 
@@ -284,24 +443,17 @@ static void note_failure(struct roaming *r, int rc, const struct errmsg *em)
     if (t->weight != WEIGHT_REFUSAL) {
         t->n_refusals = 0;
     }
-    if (rc == ERR_TIMED_OUT) {
+    if (rc == ERR_TIMED_OUT || rc == ERR_NOT_SENT) {
         r->slow_ms = min_u64(max_u64(r->slow_ms, r->patience_ms) * 5 / 4,
                              PATIENCE_MAX_MS);
     }
-}
-
-static bool is_about_login(int rc)
-{
-    return rc == ERR_AUTH_FAILED || rc == ERR_TLS_ALERT ||
-           rc == ERR_TLS_ALERT_NO_CERT || rc == ERR_TLS_ALERT_UNKNOWN_CA ||
-           rc == ERR_TLS_UNKNOWN_CA || rc == ERR_TLS_BAD_CERT;
 }
 
 /* Return whether a login that has worked is refused, and its file may be about
  * to be replaced. */
 static bool awaits_new_login(const struct roaming *r)
 {
-    return r->has_worked && is_about_login(r->trouble.rc) &&
+    return r->has_worked && cluster_has_refused_login(r->trouble.rc) &&
            credentials_are_in_files(&r->to) &&
            platform_uptime_ms() < r->trouble.refused_ms + NEW_LOGIN_MS;
 }
@@ -378,10 +530,7 @@ int roaming_move_on(struct roaming *r, int rc, uint64_t until_ms,
     if (!may_pass(rc) || r->trouble.n_failures % r->ring.n == 0) {
         read_login_again(r);
     }
-    url_ring_advance(&r->ring);
-    r->to.url = r->ring.current;
-    r->is_checked = false;
-    r->n_moves++;
+    move_to(r, url_ring_next(&r->ring));
     if (should_give_up(r, until_ms)) {
         return give_up(r, em);
     }

@@ -1,25 +1,31 @@
 /* Keeps a long-running command in touch with its cluster.
  *
- * Most commands talk to one member, and fail if that member fails. Commands
+ * Most commands try each of their URLs at most once (member_choice.h). Commands
  * such as `lock` and `watch` must outlive any member, even if they were given
  * only one URL, and may start before the cluster does. So we ask the cluster
  * for the client URLs of its members, and move on to the next URL whenever a
  * request fails or hangs. We keep our connection and the members' addresses
  * (connections.h), and read the login again if it is refused (credentials.h).
  *
+ * Each command begins at a random one of the user's URLs, and returns there
+ * when that member is healthy again. So the commands of a fleet spread over the
+ * members, and do so again after a restart.
+ *
  * An announced URL such as localhost:12380 can lead to another cluster from
- * here. So we check the cluster's id each time that we move on.
+ * here. So we check the cluster's id each time that we connect.
  *
  * A restored cluster has a new id, too. If no URL leads to our cluster any
  * more, and one that we trust leads to another, then our cluster has been
  * replaced. Its revisions and leases mean nothing in the new one, so all
- * requests fail until the caller has agreed to start over.
+ * requests fail until the caller has agreed to start over. A cluster with
+ * another --cluster-name, such as a trial, never replaces ours.
  *
  * All times are those of platform_uptime_ms. */
 
 #ifndef SRC_CLIENT_ROAMING_H
 #define SRC_CLIENT_ROAMING_H
 
+#include "src/base/rng.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/url_ring.h"
 
@@ -70,11 +76,17 @@ struct roaming {
     uint64_t slow_ms;   /* what a request may take if the network is slow */
     size_t n_missed;    /* checks in a row that have not found our cluster */
     bool is_checked;    /* to.url has led to our cluster since we moved there */
+    uint64_t name_hash; /* of our cluster's --cluster-name */
+    struct rng rng;
+    uint64_t review_ms;       /* when we next look for a better place */
+    uint64_t review_pause_ms; /* the least time since the last look */
+    bool is_in_doubt; /* at most half of the user's URLs vouch for `cluster` */
     bool is_replaced;
     bool has_worked; /* a request has succeeded */
 };
 
-/* Begin at the member `first`, which is one of the user's URLs `given`. This
+/* Begin at one of the user's URLs `given`, with the credentials of `first`. If
+ * the command has chosen a member already, we stay there until it fails. This
  * sends nothing yet. While we wait for the cluster, we say so once on stderr,
  * after `title`, such as "raftexample lock". It is borrowed, and NULL keeps us
  * silent. */
@@ -102,6 +114,10 @@ MUST_CHECK int roaming_repeat(struct roaming *r, uint64_t until_ms,
  * revisions and leases of the old one. */
 void roaming_accept_new_cluster(struct roaming *r);
 
+/* Return false for 15 to 30 s after we have moved. Thousands of commands may
+ * have moved with us, so any connection that can wait should do so. */
+bool roaming_is_settled(const struct roaming *r);
+
 /* Sleep for `ms`. Returns ERR_STOPPED as soon as limit.wake_fd is readable. */
 MUST_CHECK int roaming_sleep(const struct roaming *r, uint64_t ms,
                              struct errmsg *em);
@@ -114,12 +130,8 @@ MUST_CHECK int roaming_sleep(const struct roaming *r, uint64_t ms,
 MUST_CHECK int roaming_check(struct roaming *r, uint64_t until_ms,
                              struct errmsg *em);
 
-/* Like roaming_check, but ask in any case. */
-MUST_CHECK int roaming_check_again(struct roaming *r, uint64_t until_ms,
-                                   struct errmsg *em);
-
 /* Record that the current member works, and now and then ask it for the members
- * again. */
+ * again. This may also move us to another member. */
 void roaming_note_progress(struct roaming *r);
 
 /* Record that a check or a request has failed with `rc` and the message in

@@ -130,7 +130,8 @@ int survey_check_release(const struct endpoint *to, struct errmsg *em)
 
     if (rc == 0) {
         rc = node_status_check_release(s.own, to->url, em);
-    } else if (rc == ERR_TIMED_OUT || rc == UV_ETIMEDOUT) {
+    } else if (rc == ERR_TIMED_OUT || rc == UV_ETIMEDOUT ||
+               rc == ERR_NOT_SENT) {
         *em = why;
     } else {
         rc = 0;

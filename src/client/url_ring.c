@@ -5,6 +5,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
+#include "src/base/rng.h"
 #include "src/base/text.h"
 
 /* Return the position of `url`, or ring->n if it has none. */
@@ -35,15 +36,33 @@ static void keep_first(struct url_ring *ring, size_t n)
     }
 }
 
+/* Call this when the ring has only the user's URLs. The same URLs always get
+ * the same order. */
+static void shuffle_given(struct url_ring *ring)
+{
+    struct rng rng;
+
+    ring->n_given = ring->n;
+    rng_seed(&rng, ring->seed);
+    for (size_t i = 1; ring->seed != 0 && i < ring->n; i++) {
+        size_t other = (size_t)rng_below(&rng, i + 1);
+        char *url = ring->urls[i];
+
+        ring->urls[i] = ring->urls[other];
+        ring->urls[other] = url;
+    }
+}
+
 void url_ring_init(struct url_ring *ring, char *const *given, size_t n_given,
-                   const char *first)
+                   uint64_t seed)
 {
     ASSERT(n_given > 0);
-    *ring = (struct url_ring){.current = xstrdup(first)};
+    *ring = (struct url_ring){.seed = seed};
     for (size_t i = 0; i < n_given; i++) {
         add(ring, text_bytes(given[i]));
     }
-    ring->n_given = ring->n;
+    shuffle_given(ring);
+    ring->current = xstrdup(ring->urls[0]);
 }
 
 void url_ring_release(struct url_ring *ring)
@@ -55,12 +74,14 @@ void url_ring_release(struct url_ring *ring)
 
 bool url_ring_has_given(const struct url_ring *ring, struct bytes list)
 {
-    size_t i = 0;
+    size_t n = 0;
 
-    while (i < ring->n_given && text_is(text_cut(&list, ','), ring->urls[i])) {
-        i++;
+    for (; list.len > 0; n++) {
+        if (find(ring, text_cut(&list, ',')) >= ring->n_given) {
+            return false;
+        }
     }
-    return i == ring->n_given && list.len == 0;
+    return n == ring->n_given;
 }
 
 void url_ring_set_given(struct url_ring *ring, struct bytes list)
@@ -68,11 +89,12 @@ void url_ring_set_given(struct url_ring *ring, struct bytes list)
     struct url_ring old = *ring;
 
     ASSERT(list.len > 0);
-    *ring = (struct url_ring){.current = xstrdup(old.current)};
+    *ring =
+        (struct url_ring){.current = xstrdup(old.current), .seed = old.seed};
     while (list.len > 0) {
         add(ring, text_cut(&list, ','));
     }
-    ring->n_given = ring->n;
+    shuffle_given(ring);
     for (size_t i = old.n_given; i < old.n; i++) {
         add(ring, text_bytes(old.urls[i]));
     }
@@ -103,10 +125,17 @@ bool url_ring_is_at_given(const struct url_ring *ring)
     return find(ring, text_bytes(ring->current)) < ring->n_given;
 }
 
-void url_ring_advance(struct url_ring *ring)
+const char *url_ring_next(const struct url_ring *ring)
 {
     size_t next = find(ring, text_bytes(ring->current)) + 1;
 
+    return ring->urls[next < ring->n ? next : 0];
+}
+
+void url_ring_move_to(struct url_ring *ring, const char *url)
+{
+    char *copy = xstrdup(url);
+
     xfree(ring->current);
-    ring->current = xstrdup(ring->urls[next < ring->n ? next : 0]);
+    ring->current = copy;
 }

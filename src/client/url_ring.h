@@ -1,6 +1,9 @@
 /* The URLs at which a command may find its cluster, in the order in which it
  * tries them: first those that the user gave us, then those that the members
- * have announced, and then the first again. */
+ * have announced, and then the first again.
+ *
+ * Thousands of commands may have the same list. So each of them shuffles the
+ * user's URLs. They then spread over the members, also when one fails. */
 
 #ifndef SRC_CLIENT_URL_RING_H
 #define SRC_CLIENT_URL_RING_H
@@ -13,14 +16,15 @@ struct url_ring {
     char **urls;
     size_t n;
     size_t n_given; /* how many of `urls` come from the user; at least 1 */
-    /* The URL that we are using. It stays valid until url_ring_advance, even if
+    /* The URL that we are using. It stays valid until url_ring_move_to, even if
      * it is no longer among `urls`. */
     char *current;
+    uint64_t seed; /* decides the order of the user's URLs */
 };
 
-/* Begin with the user's URLs, at the one that equals `first`. */
+/* Begin at the first of the user's URLs. The seed 0 keeps their order. */
 void url_ring_init(struct url_ring *ring, char *const *given, size_t n_given,
-                   const char *first);
+                   uint64_t seed);
 void url_ring_release(struct url_ring *ring);
 
 /* Return whether the user's URLs are exactly those in `list`, which has commas
@@ -38,6 +42,9 @@ void url_ring_set_members(struct url_ring *ring,
 /* Return whether the current URL is one of the user's. */
 bool url_ring_is_at_given(const struct url_ring *ring);
 
-void url_ring_advance(struct url_ring *ring);
+/* Return the URL that comes after the current one. */
+const char *url_ring_next(const struct url_ring *ring);
+
+void url_ring_move_to(struct url_ring *ring, const char *url);
 
 #endif /* SRC_CLIENT_URL_RING_H */

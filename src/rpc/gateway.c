@@ -221,11 +221,15 @@ static void put_error(struct buf *b, enum rpc_status status, const char *text,
     end_error(b, reason);
 }
 
-static void respond(struct http_exchange *x, int status, struct bytes body)
+/* Unlike etcd's, our status 503 promises that a write has had no effect. Our
+ * commands recognize that by Retry-After. */
+static void respond(struct http_exchange *x, int status, const char *fields,
+                    struct bytes body)
 {
     http_respond(x, &(struct http_response){
                         .status = status,
                         .content_type = JSON,
+                        .fields = status == 503 ? "Retry-After: 1\r\n" : fields,
                         .body = body,
                     });
 }
@@ -290,7 +294,7 @@ static void refuse(struct gateway_call *gc, enum rpc_status status,
     } else {
         put_error(&gc->out, status, text, gc->call.reason);
     }
-    respond(gc->x, http_status(status), buf_bytes(&gc->out));
+    respond(gc->x, http_status(status), nullptr, buf_bytes(&gc->out));
 }
 
 static void free_call(struct gateway_call *gc)
@@ -320,7 +324,7 @@ static void gateway_end_call(struct rpc_call *call, enum rpc_status status,
     } else if (status != RPC_OK) {
         refuse(gc, status, text);
     } else {
-        respond(gc->x, 200, buf_bytes(&gc->out));
+        respond(gc->x, 200, call->http_fields, buf_bytes(&gc->out));
     }
     free_call(gc);
 }
@@ -557,7 +561,7 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
         struct buf b = {0};
 
         put_error(&b, RPC_NOT_FOUND, "Not Found", NULL);
-        respond(x, 404, buf_bytes(&b));
+        respond(x, 404, nullptr, buf_bytes(&b));
         buf_release(&b);
         return;
     }

@@ -263,7 +263,7 @@ class OneMember(unittest.TestCase):
             check, _ = listener.accept()
         with process, check:
             self.assertIn(b"GET /health", check.recv(4096))
-            check.sendall(b'HTTP/1.1 200 OK\r\nContent-Length: 17\r\n\r\n{"health":"true"}')
+            check.sendall(b'HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 17\r\n\r\n{"health":"true"}')
             return process.wait(60 * PATIENCE)
 
     def test_member_that_stops_after_it_was_chosen(self):

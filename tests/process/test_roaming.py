@@ -7,6 +7,7 @@ import hashlib
 import os
 import pty
 import select
+import shutil
 import socket
 import subprocess
 import threading
@@ -171,6 +172,30 @@ class Connections(Commands):
         self.pass_time_until(lambda: relay.n_requests > before[1] + 4, 0.25)
         self.assertEqual(len(relay.clients), before[0])
 
+    def test_steady_state_needs_no_new_connection(self):
+        """A service, a holder and a waiting client each have one connection for their requests, and one for
+        their watch. The node keeps the real time, so their watches stay silent."""
+        self.c = self.enterContext(SecretCluster(1, start=False))
+        relay = Relay(self, self.c[1].port)
+        url = self.c.flags["client_url"] = "https://127.0.0.1:%d" % relay.port
+        self.c.start()
+        login = ("--secret", self.c.secret.path)
+        holder = self.hold(url, *login)
+        self.spawn("lock", url, *login, "/l", "--ttl", "1000s", "--", "true").wait_said("is taken")
+        self.spawn("register", url, *login, "/s", "here", "--ttl", "1000s").wait_said("is registered")
+
+        def is_steady():
+            """The first renewal needs a connection, and so does a command that is held up for a moment."""
+            before = len(relay.clients)
+            for _ in range(2):
+                n_requests = relay.n_requests
+                self.pass_time(201)
+                # Each has renewed its lease, read its keys, and listed the members.
+                wait_for(lambda n=n_requests: relay.n_requests >= n + 9 or self.pass_time(0.1), "the renewals")
+            return len(relay.clients) == before
+        wait_for(is_steady, "renewals without a new connection")
+        self.assert_job_ends_well(holder)
+
     def test_short_command_keeps_its_connection(self):
         self.c = self.enterContext(Cluster(1))
         relay = Relay(self, self.c[1].port)
@@ -231,6 +256,103 @@ class Connections(Commands):
         self.renew(relay)
         self.assert_job_ends_well(holder)
         self.assertEqual(self.c[1].get("/l").status, 404)
+
+
+class Spreading(Commands):
+    def test_commands_spread_again_after_a_rolling_restart(self):
+        """Three relays stand for the members. Each service has two connections."""
+        self.c = self.enterContext(Cluster(1, start=False))
+        relays = [Relay(self, self.c[1].port) for _ in range(3)]
+        urls = ["http://127.0.0.1:%d" % relay.port for relay in relays]
+        self.c[1].start(client_url=urls[0])
+        self.c.wait_ready()
+        commands = []
+
+        def spread():
+            return [sum(client.fileno() >= 0 for client in relay.clients) for relay in relays]
+
+        def is_settled():
+            return sum(spread()) == 2 * len(commands)
+        while not commands or 0 in spread():
+            self.assertLess(len(commands), 60)
+            commands.append(self.spawn("register", ",".join(urls), "/s%d" % len(commands), "v", "--ttl", "100s"))
+            commands[-1].wait_said("is registered")
+            self.pass_time_until(is_settled, 5)
+        before = spread()
+        for i, relay in enumerate(relays):
+            relay.close()
+            self.pass_time_until(lambda i=i: spread()[i] == 0 and is_settled(), 5)
+            relays[i] = Relay(self, self.c[1].port, port=relay.port)
+        self.pass_time_until(lambda: spread() == before, 5)
+
+
+class Rollback(Commands):
+    """The node returns to an image, and uses the same revisions for other writes."""
+
+    def setUp(self):
+        super().setUp()
+        self.c = self.enterContext(Cluster(1))
+        self.node, self.url = self.c[1], url_of(self.c[1])
+        self.node.put("/w/a", "v1")
+        self.restart(lambda: shutil.copytree(self.c.data, self.path("image")))
+
+    def restart(self, meanwhile):
+        self.node.stop()
+        meanwhile()
+        self.node.start()
+        self.c.wait_ready()
+
+    def write_others(self):
+        for i in range(5):
+            self.node.put("/other", str(i))
+
+    def roll_back(self):
+        shutil.rmtree(self.c.data)
+        os.rename(self.path("image"), self.c.data)
+
+    def deploy_after_rollback(self, command):
+        command.pause()
+        self.restart(self.roll_back)
+        self.node.put("/w/a", "v3")
+        self.write_others()
+        self.write_others()
+        command.resume()
+
+    def test_command_of_a_watch_runs_again(self):
+        self.write_others()
+        self.node.put("/w/a", "v2")
+        watch = self.spawn("watch", self.url, "/w/", "--", BINARY, "get", self.url, "/w/a")
+        watch.wait_said("v2")
+        self.deploy_after_rollback(watch)
+        watch.wait_said("v3")
+
+    def test_rollback_of_what_only_the_command_has_seen(self):
+        """The watch has its revision from before the image, and its command reads a later one."""
+        script = 'touch started; until [ -e go ]; do sleep 0.01; done; "$0" get "$1" /w/a; ' + POLITE
+        watch = self.spawn("watch", self.url, "/w/", "--", "sh", "-c", script, BINARY, self.url)
+        wait_for(lambda: os.path.exists(self.path("started")), "the run")
+        shutil.rmtree(self.path("image"))
+        self.restart(lambda: shutil.copytree(self.c.data, self.path("image")))
+        self.node.put("/w/a", "v2")
+        self.write("go", "")
+        wait_for(lambda: watch.log() == "v2", "the first value")
+        self.restart(self.roll_back)
+        self.write("done", "")
+        wait_for(lambda: watch.log() == "v2v1", "the second run")
+
+    def test_commands_that_print_changes_fail(self):
+        commands = [self.watch(self.url, "/w/"), self.spawn("changes", self.url, "/w/", "--follow")]
+        self.restart(lambda: None)  # a new leader continues the same history
+        self.write_others()
+        self.node.put("/w/a", "v2")
+        for command in commands:
+            command.wait_said("v2")
+        commands[1].pause()
+        self.deploy_after_rollback(commands[0])
+        commands[1].resume()
+        for command in commands:
+            self.assertEqual(command.wait_exit(), 1)
+            self.assertIn("rolled back", command.log().splitlines()[-1])
 
 
 class Names(Commands):

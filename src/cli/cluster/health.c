@@ -214,6 +214,9 @@ int health_run(const struct command_line *c, struct errmsg *em)
     if (has_url_of_image(c)) {
         return check_first_process(c->alive, em);
     }
-    to.n_spare_urls = 0; /* no failover: the output names this member */
+    if (c->n_urls > 1) {
+        to.url = c->urls[health_find(&to, c->urls, c->n_urls, c->alive, em) %
+                         c->n_urls];
+    }
     return health_print(&to, c->alive, em);
 }

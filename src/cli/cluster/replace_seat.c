@@ -351,7 +351,6 @@ int replace_seat(const struct command_line *c, struct errmsg *em)
     struct replacement r = {.c = c, .to = c->to, .name = c->words[1]};
     uint64_t answered_ms = uv_hrtime() / 1000000;
     struct errmsg printed = {{0}};
-    size_t n_failures = 0;
     int rc;
 
     while ((rc = take_step(&r, em)) < 0) {
@@ -360,7 +359,7 @@ int replace_seat(const struct command_line *c, struct errmsg *em)
         if (rc == ERR_PENDING) {
             answered_ms = now_ms;
         } else if (may_pass(&r, rc) && now_ms - answered_ms < RETRY_MS) {
-            r.to.url = c->urls[n_failures++ % c->n_urls];
+            (void)member_choice_move_on(&r.to, &(unsigned){0});
         } else {
             break;
         }

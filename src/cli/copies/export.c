@@ -96,7 +96,7 @@ static int list_remaining(const struct command_line *c, struct exporter *e,
         (void)snprintf(e->at, sizeof(e->at), "%" PRIu64, revision);
         e->can_resume = true;
     }
-    if (n_before > 0 && a.status == 410) {
+    if (n_before > 0 && a.status == 410 && a.refusal != REFUSAL_ROLLED_BACK) {
         (void)errmsg_text(
             em, rc,
             "the export is incomplete, because writes have "
@@ -114,13 +114,16 @@ static int list_cluster(const struct command_line *c, history_line_cb *cb,
                         void *ctx, struct errmsg *em)
 {
     struct exporter e = {.cb = cb, .ctx = ctx};
+    struct log_position position = {}; /* ties e.at to one history */
+    struct command_line line = *c;
     int rc = history_moment(&c->to, "--at", c->at, e.at, em);
 
     if (rc < 0) {
         return rc;
     }
+    line.to.position = &position;
     do {
-        rc = list_remaining(c, &e, em);
+        rc = list_remaining(&line, &e, em);
     } while (rc < 0 && e.can_resume && !e.has_cb_failed);
     buf_release(&e.last);
     return rc;

@@ -40,6 +40,7 @@ struct writer {
     const struct import_part *part;
     struct buf body;
     bool is_uncertain; /* an attempt may have written it */
+    bool may_try_next; /* the last one has had no effect, see cluster_calls.h */
     int result;
 };
 
@@ -130,7 +131,7 @@ static int find_lost_write(const struct writer *w, const struct endpoint *to,
 /* Return whether the member has clearly refused a request. */
 static bool is_refusal(int rc)
 {
-    return rc == ERR_REFUSED || rc == ERR_AUTH_FAILED || rc == ERR_OVERLOADED ||
+    return rc == ERR_REFUSED || rc == ERR_AUTH_FAILED ||
            rc == ERR_PERMISSION_DENIED || rc == ERR_TOO_LARGE ||
            rc == ERR_NOT_FOUND || rc == ERR_CHANGED;
 }
@@ -138,13 +139,21 @@ static bool is_refusal(int rc)
 static int send_part(struct writer *w, const struct endpoint *to,
                      struct errmsg *em)
 {
-    Etcd__TxnResponse *r;
-    int rc = cluster_post(to, import_parts_target(w->parts), buf_cstr(&w->body),
-                          &etcd__txn_response__descriptor, &r, em);
+    const struct http_call call = {.method = "POST",
+                                   .target = import_parts_target(w->parts),
+                                   .body = buf_cstr(&w->body)};
+    struct http_answer a;
+    Etcd__TxnResponse *r = nullptr;
+    int rc = cluster_call(to, &call, &a, em);
 
+    w->may_try_next = rc < 0 && cluster_may_try_next(rc, &a);
+    if (rc == 0) {
+        rc = cluster_read_answer(to, buf_bytes(&a.body),
+                                 &etcd__txn_response__descriptor, &r, em);
+    }
+    http_answer_release(&a);
     if (rc < 0) {
-        w->is_uncertain |= cluster_was_interrupted(rc) ||
-                           !(is_refusal(rc) || cluster_may_answer_later(rc));
+        w->is_uncertain |= !w->may_try_next && !is_refusal(rc);
         return rc;
     }
     uint64_t revision = r->header == NULL ? 0 : (uint64_t)r->header->revision;
@@ -171,11 +180,14 @@ static int attempt(void *writer, struct errmsg *em)
     if (w->body.len == 0) {
         rc = import_parts_encode(w->parts, w->part, to, &w->body, em);
     }
+    w->may_try_next = rc < 0 && !is_refusal(rc);
     w->result = rc < 0 ? rc : send_part(w, to, em);
     if (interruption_is_pending() && !w->is_uncertain) {
         return 0;
     }
-    return is_refusal(w->result) || !w->can_repeat ? 0 : w->result;
+    bool is_final = is_refusal(w->result) || !w->can_repeat;
+
+    return is_final && !w->may_try_next ? 0 : w->result;
 }
 
 static int write_part(struct writer *w, struct errmsg *em)

@@ -277,11 +277,7 @@ static int write_out(struct history_printer *p, struct errmsg *em)
 int history_print(void *printer, struct bytes line, struct errmsg *em)
 {
     struct history_printer *p = printer;
-    int rc = p->follow != NULL ? follow_confirm(p->follow, em) : 0;
 
-    if (rc < 0) {
-        return rc;
-    }
     if (!change_line_read(&p->line, line)) {
         return errmsg_text(em, ERR_MALFORMED,
                            "the response has a line that is not a change of a "
@@ -619,9 +615,7 @@ static int list_and_follow(const struct command_line *c,
     int rc = roaming_repeat(&w.cluster, ROAMING_NO_END, try_period, &w, em);
 
     if (rc == 0) {
-        p->follow = &f;
         rc = follow_run(&f, em);
-        p->follow = NULL;
     }
     roaming_release(&w.cluster);
     return rc;

@@ -15,7 +15,6 @@
 
 struct command_line;
 struct endpoint;
-struct follow;
 struct http_answer;
 struct http_call;
 
@@ -106,8 +105,6 @@ struct history_printer {
      * response, and n_repeated is how many of them to skip. */
     uint64_t n_received;
     uint64_t n_repeated;
-    /* With --follow, we confirm each response here before we print it. */
-    struct follow *follow;
     /* An undo leaves a key alone if its last change is not being undone. We
      * count those keys in n_kept, and collect their text in `kept` to print at
      * the end. We skip keys that were last written at or before revision

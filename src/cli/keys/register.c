@@ -241,7 +241,7 @@ static int run_round_in_watch(void *ctx, uint64_t *due_ms, struct errmsg *em)
     return s->may_watch ? 0 : FOLLOW_DUE;
 }
 
-/* A watch that fails is no error, because each round reads the key anyway. */
+/* A watch that fails is no error, because the next round then reads the key. */
 static void watch_key(struct service *s)
 {
     const struct follow f = {
@@ -254,6 +254,14 @@ static void watch_key(struct service *s)
 
         s->due_ms = min_u64(s->due_ms, platform_uptime_ms() + pause_ms);
     }
+}
+
+/* A watch takes a second connection. After a member has failed, the renewals of
+ * all its services need their handshakes first. We can do without the watch for
+ * a while, if our rounds are frequent. */
+static bool is_watch_worth_it(const struct service *s)
+{
+    return roaming_is_settled(&s->cluster) || s->ttl_ms / 5 > RECONNECTION_MS;
 }
 
 /* Besides a signal, the end of a check that we could not kill also wakes us. */
@@ -320,7 +328,7 @@ static int serve(struct service *s, struct errmsg *em)
     s->failure = begin(s, em);
     while (s->failure == 0 && job_caught_signal() == 0) {
         run_round(s);
-        if (s->may_watch) {
+        if (s->may_watch && is_watch_worth_it(s)) {
             watch_key(s);
         }
         await_round(s);

@@ -90,7 +90,8 @@ static int follow_from_now(struct follow *f, struct errmsg *em)
     if (rc == FOLLOW_LOST) {
         return errmsg_text(em, ERR_REFUSED,
                            "the changes after revision %" PRIu64 " are not "
-                           "stored: read the keys again, and start a new watch",
+                           "stored, or the cluster was rolled back: read the "
+                           "keys again, and start a new watch",
                            f->revision);
     }
     return rc;

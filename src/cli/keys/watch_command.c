@@ -6,8 +6,8 @@
  * cause only one more run.
  *
  * We need not know what has changed. So if the cluster has forgotten the
- * changes since our revision, or has been restored, we simply run the command.
- * A write that only renews a key with a TTL is no change. */
+ * changes since our revision, or has been restored or rolled back, we simply
+ * run the command. A write that only renews a key with a TTL is no change. */
 
 #include "src/cli/keys/watch_command.h"
 
@@ -33,6 +33,7 @@ struct follower {
      * failed run should be repeated. */
     struct follow follow;
     uint64_t pause_ms; /* after a failed run; 0 after a success */
+    uint64_t epoch;    /* in which the last run began; 0 once we are watching */
     bool has_run;
 };
 
@@ -76,6 +77,23 @@ static void plan_retry(struct follower *f, int status)
                   status, f->pause_ms / 1000);
 }
 
+/* Implements follow.on_event. The command may have read changes that came after
+ * our position, and that a rollback has removed before we could see them. A
+ * rollback begins a new epoch (httpapi/log_position.h). So if one has begun
+ * between the start of the run and that of our watch, we run the command again.
+ */
+static int take_event(void *ctx, enum follow_kind kind, struct bytes,
+                      struct errmsg *)
+{
+    struct follower *f = ctx;
+    bool may_be_lost = f->epoch != 0 && f->epoch != f->follow.position.epoch;
+
+    f->epoch = 0;
+    return may_be_lost || kind == FOLLOW_PUT || kind == FOLLOW_DELETE
+               ? FOLLOW_STOP
+               : 0;
+}
+
 /* Go round once. Returns 0 to go on, and else an exit status or an error. */
 static int run_and_wait(struct follower *f, struct errmsg *em)
 {
@@ -91,6 +109,7 @@ static int run_and_wait(struct follower *f, struct errmsg *em)
         return status;
     }
     f->has_run = true;
+    f->epoch = f->follow.position.epoch;
     plan_retry(f, status);
     rc = follow_run(&f->follow, em);
     return rc < 0 ? rc : 0;
@@ -114,7 +133,9 @@ int watch_and_run(const struct command_line *c, struct errmsg *em)
     f.follow = (struct follow){.cluster = &f.cluster,
                                .source = follow_prefix,
                                .keys = &prefix,
-                               .n_keys = 1};
+                               .n_keys = 1,
+                               .on_event = take_event,
+                               .ctx = &f};
     while (rc == 0) {
         rc = run_and_wait(&f, em);
         if (rc == ERR_NEW_CLUSTER) {

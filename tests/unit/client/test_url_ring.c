@@ -18,7 +18,7 @@ static void expect_round(struct url_ring *ring, const char *hosts)
     struct buf seen = {0};
 
     for (size_t i = 0; i < ring->n; i++) {
-        url_ring_advance(ring);
+        url_ring_move_to(ring, url_ring_next(ring));
         char host = ring->current[strlen("https://")];
 
         buf_printf(&seen, "%c",
@@ -43,7 +43,8 @@ TEST(test_announced_urls_follow_the_given_ones)
     char *const given[] = {url_a, url_b};
     struct url_ring ring;
 
-    url_ring_init(&ring, given, 2, url_b);
+    url_ring_init(&ring, given, 2, 0);
+    url_ring_move_to(&ring, url_b);
     expect_round(&ring, "AB");
     announce(&ring, url_c, url_a);
     expect_round(&ring, "cAB");
@@ -55,9 +56,9 @@ TEST(test_current_url_may_leave_the_ring)
     char *const given[] = {url_a};
     struct url_ring ring;
 
-    url_ring_init(&ring, given, 1, url_a);
+    url_ring_init(&ring, given, 1, 0);
     announce(&ring, url_b, url_c);
-    url_ring_advance(&ring);
+    url_ring_move_to(&ring, url_b);
     announce(&ring, url_c, plain_d);
     assert_string_equal(ring.current, url_b);
     expect_round(&ring, "Ac");
@@ -70,11 +71,35 @@ TEST(test_given_urls_are_replaced)
     const struct bytes list = text_bytes("https://c:1,https://e:1");
     struct url_ring ring;
 
-    url_ring_init(&ring, given, 1, url_a);
+    url_ring_init(&ring, given, 1, 0);
     announce(&ring, url_b, url_c);
     assert_false(url_ring_has_given(&ring, list));
     url_ring_set_given(&ring, list);
     assert_true(url_ring_has_given(&ring, list));
     expect_round(&ring, "CEb");
     url_ring_release(&ring);
+}
+
+/* The order must also survive a login file that is read again. */
+TEST(test_seeds_spread_the_first_and_the_second_url)
+{
+    char *const given[] = {url_a, url_b, url_c};
+    const struct bytes list = text_bytes("https://a:1,https://b:1,https://c:1");
+    size_t host = strlen("https://");
+    unsigned n_orders[3][3] = {};
+
+    for (uint64_t seed = 1; seed <= 600; seed++) {
+        struct url_ring ring;
+
+        url_ring_init(&ring, given, 3, seed);
+        assert_true(url_ring_has_given(&ring, list));
+        url_ring_set_given(&ring, list);
+        assert_string_equal(ring.urls[0], ring.current);
+        n_orders[ring.urls[0][host] - 'a'][ring.urls[1][host] - 'a']++;
+        url_ring_release(&ring);
+    }
+    for (size_t first = 0; first < 3; first++) {
+        assert_true(n_orders[first][(first + 1) % 3] > 70);
+        assert_true(n_orders[first][(first + 2) % 3] > 70);
+    }
 }
