@@ -1,0 +1,124 @@
+"""Run thousands of commands `register` against three nodes with a secret and the default
+settings, in real time. They get a network namespace of their own, so that the kernel counts only
+their connections. This needs root, and about 1.5 MB of memory for each service.
+
+FLEET is the number of services, and FLEET_SECONDS the time for which we observe them."""
+
+import fcntl
+import os
+import pathlib
+import socket
+import struct
+import subprocess
+import time
+import unittest
+
+from cluster import BINARY, NO_SYSTEM_CAS, Process, wait_for
+from secret import SecretCluster, SecretSeat
+
+N_SERVICES = int(os.environ.get("FLEET", "5000"))
+SECONDS = int(os.environ.get("FLEET_SECONDS", "120"))
+BATCH = 100  # services that start at once
+
+SIOCSIFFLAGS, IFF_UP = 0x8914, 1
+
+
+def n_connections_opened():
+    lines = pathlib.Path("/proc/thread-self/net/snmp").read_text(encoding="utf-8").splitlines()
+    names, values = (line.split() for line in lines if line.startswith("Tcp:"))
+    return int(values[names.index("ActiveOpens")])
+
+
+class FavouredSeat(SecretSeat):
+    def command(self, **flags):
+        return ["nice", "-n", "-20", *super().command(**flags)]
+
+
+class UntimedCluster(SecretCluster):
+    def __init__(self):
+        super().__init__(3, {"tick_ms": 100, "election_ticks": 10})
+
+    def add_seat(self):
+        self.nodes.append(FavouredSeat(self, len(self.nodes) + 1))
+        return self.nodes[-1]
+
+    def env_of(self, _, env):
+        return env
+
+    def wait_ready(self):
+        for node in self.running():
+            node.wait(node.is_ready, node.name + " to be ready")
+
+
+@unittest.skipUnless(os.geteuid() == 0, "needs root")
+class Fleet(unittest.TestCase):
+    def setUp(self):
+        self.enter_own_network()
+        self.c = self.enterContext(UntimedCluster())
+        first = self.c.listed[0]
+        wait_for(lambda: first.run("member", "list").stdout.count(b"https://") == 6, "the client URLs")
+        self.assertEqual(first.run("user", "add", "web", "--write", "/services/").returncode, 0)
+        self.log = pathlib.Path(self.c.dir, "services.log")
+        Process(str(self.log)).spawn(["true"]).wait_exit()  # so that a failed test keeps the log
+        self.services = []
+        self.addCleanup(self.kill_services)
+        while len(self.services) < N_SERVICES:
+            self.start_services(min(BATCH, N_SERVICES - len(self.services)))
+            wait_for(lambda: self.store()[1] == len(self.services), "the services")
+        self.wait_spread()
+
+    def enter_own_network(self):
+        outside = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
+        self.addCleanup(os.close, outside)
+        os.unshare(os.CLONE_NEWNET)
+        self.addCleanup(os.setns, outside)
+        with socket.socket() as s:
+            fcntl.ioctl(s, SIOCSIFFLAGS, struct.pack("16sH22x", b"lo", IFF_UP))
+
+    def start_services(self, n):
+        """Real services have machines of their own, so ours must not keep the nodes from running."""
+        with self.log.open("ab") as log:
+            for _ in range(n):
+                self.services.append(subprocess.Popen(
+                    ["chrt", "--idle", "0", BINARY, "register", "/services/%d" % len(self.services), "10.0.0.11:8080"],
+                    stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.c.dir,
+                    env={**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_LOGIN": "web.pem"}))
+
+    def kill_services(self):
+        for service in self.services:
+            service.kill()
+        for service in self.services:
+            service.wait()
+
+    def spread(self):
+        """Return the number of clients' connections at each node."""
+        lines = pathlib.Path("/proc/thread-self/net/tcp").read_text(encoding="utf-8").splitlines()
+        ports = [int(row[2].split(":")[1], 16) for row in map(str.split, lines[1:]) if row[3] == "01"]
+        return [ports.count(node.port) for node in self.c.nodes]
+
+    def wait_spread(self):
+        """Wait until the services have stopped connecting for longer than a TTL, and each has one connection
+        for its watch, and one for its renewals."""
+        last = [n_connections_opened(), time.monotonic()]
+
+        def is_settled():
+            if (opened := n_connections_opened()) != last[0]:
+                last[:] = opened, time.monotonic()
+            return time.monotonic() > last[1] + 20 and sum(self.spread()) == 2 * N_SERVICES
+        wait_for(is_settled, "the services to settle", 400)
+
+    def store(self):
+        """Return the revision, and the number of services' keys."""
+        r = self.c.wait_leader().call("kv/range", key=b"/services/", range_end=b"/services0", count_only=True)
+        return int(r["header"]["revision"]), int(r.get("count", 0))
+
+    def observe(self):
+        """Return the connections that are opened in SECONDS, and the cores that the nodes use."""
+        opened, cpu_s, began = n_connections_opened(), [n.cpu_s() for n in self.c.nodes], time.monotonic()
+        time.sleep(SECONDS)
+        opened = n_connections_opened() - opened
+        cpu_s = [node.cpu_s() - before for node, before in zip(self.c.nodes, cpu_s)]
+        cores = sum(cpu_s) / (time.monotonic() - began)
+        print("    %d services for %d s: %d new connections, %s s of processor time of the nodes (%.2f cores)"
+              % (N_SERVICES, SECONDS, opened, " + ".join("%.1f" % s for s in cpu_s), cores))
+        return opened, cores
