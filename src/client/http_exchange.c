@@ -36,7 +36,8 @@ struct running_call {
     uv_timer_t timer;   /* for to->limit->time_ms */
     uv_check_t stepper; /* see on_step */
     int n_steps;
-    uv_poll_t waker; /* for to->limit->wake_fd, if has_waker is set */
+    bool is_timer_fresh; /* the loop has not polled since the timer began */
+    uv_poll_t waker;     /* for to->limit->wake_fd, if has_waker is set */
     bool has_waker;
 };
 
@@ -69,6 +70,11 @@ static void on_time_over(uv_timer_t *h)
     const struct call_limit *limit = r->to->limit;
     uint64_t more_ms = limit->extend == NULL ? 0 : limit->extend(limit->ctx);
 
+    /* If we got no processor for all that time, our output has not even left,
+     * so the server is not to blame. */
+    if (r->is_timer_fresh) {
+        more_ms = limit->time_ms;
+    }
     if (more_ms == 0) {
         finish_call(r, errmsg_text(r->em, ERR_TIMED_OUT,
                                    "%s%s has not answered in time",
@@ -94,7 +100,8 @@ static void on_step(uv_check_t *h)
     int n_steps =
         (peer.ss_family != 0) + http_client_may_have_sent(r->conn->client);
 
-    if (n_steps > r->n_steps) {
+    r->is_timer_fresh = n_steps > r->n_steps;
+    if (r->is_timer_fresh) {
         r->n_steps = n_steps;
         uv_update_time(h->loop);
         (void)uv_timer_start(&r->timer, on_time_over, r->to->limit->time_ms, 0);
@@ -312,7 +319,9 @@ static int run_request(struct running_call *r, const struct addr *addr,
     }
     line_splitter_init(&r->lines, r->c->on_line, r->c->ctx);
     send_request(r, addr, tls);
-    if (has_fixed_limit && !http_client_may_have_sent(r->conn->client)) {
+    if (has_fixed_limit) {
+        r->n_steps = http_client_may_have_sent(r->conn->client) ? 2 : 0;
+        r->is_timer_fresh = true;
         (void)uv_check_start(&r->stepper, on_step);
     }
     (void)uv_run(&r->conn->loop, UV_RUN_DEFAULT); /* until finish_call */
