@@ -17,7 +17,7 @@ import cluster
 from clock import TimedCluster
 from cluster import BINARY, NO_SYSTEM_CAS, Cluster, Process, free_port, wait_for
 from secret import SecretCluster
-from test_key_commands import run, url_of
+from test_key_commands import Proxy, run, url_of
 from test_lock import POLITE
 
 DAY_S = 24 * 3600
@@ -339,6 +339,18 @@ class Rollback(Commands):
         self.restart(self.roll_back)
         self.write("done", "")
         wait_for(lambda: watch.log() == "v2v1", "the second run")
+
+    def test_export_does_not_join_two_histories(self):
+        """Its list breaks off after the first key."""
+        self.node.put("/w/b", "lost")
+
+        def roll_back_once(_, response):
+            if b'"/w/b"' not in response or not os.path.exists(self.path("image")):
+                return None
+            self.restart(self.roll_back)
+            self.node.put("/w/b", "other")
+            return response.partition(b'{"key":"/w/b"')[0]
+        self.assertIn("rolled back", run("export", Proxy(self, self.node, roll_back_once).url, "/w/", status=1))
 
     def test_commands_that_print_changes_fail(self):
         commands = [self.watch(self.url, "/w/"), self.spawn("changes", self.url, "/w/", "--follow")]

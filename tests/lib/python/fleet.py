@@ -114,11 +114,12 @@ class Fleet(unittest.TestCase):
 
     def observe(self):
         """Return the connections that are opened in SECONDS, and the cores that the nodes use."""
+        revision, _ = self.store()
         opened, cpu_s, began = n_connections_opened(), [n.cpu_s() for n in self.c.nodes], time.monotonic()
         time.sleep(SECONDS)
         opened = n_connections_opened() - opened
         cpu_s = [node.cpu_s() - before for node, before in zip(self.c.nodes, cpu_s)]
         cores = sum(cpu_s) / (time.monotonic() - began)
-        print("    %d services for %d s: %d new connections, %s s of processor time of the nodes (%.2f cores)"
-              % (N_SERVICES, SECONDS, opened, " + ".join("%.1f" % s for s in cpu_s), cores))
+        print("    %d services for %d s: %d new connections, %d new revisions, %s s of processor time (%.2f cores)"
+              % (N_SERVICES, SECONDS, opened, self.store()[0] - revision, " + ".join("%.1f" % s for s in cpu_s), cores))
         return opened, cores
