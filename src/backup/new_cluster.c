@@ -596,6 +596,7 @@ void new_cluster_report(const struct new_cluster *c, const struct options *o)
 
     if (trial_check(&c->original, o, &refusal) < 0) {
         (void)printf("it will not start yet: %s\n", refusal.text);
+    } else {
+        (void)puts(next_step(c, o));
     }
-    (void)puts(next_step(c, o));
 }
