@@ -236,8 +236,12 @@ static struct announced follow(struct computer *c, const char *message,
     }
     const char *second = must_be_after(w, message, ". Or keep ");
 
-    if (is_step(w, first, "stop ") && !is_step(w, second, "stop ")) {
-        fail(w, "advice", "the first way ends the service: %s", message);
+    bool ends_service =
+        is_step(w, first, "stop ") && !is_step(w, second, "stop ");
+
+    if (ends_service && read_losses(w, first).n >= read_losses(w, second).n) {
+        fail(w, "advice",
+             "the first way ends the service, and saves no write: %s", message);
     }
     bool stays = n_steps > FICKLE_STEPS && is_step(w, second, "stop ");
 
