@@ -31,10 +31,15 @@ static bool forces(enum seat_recover request)
            request == SEAT_RECOVER_CHOSEN_FORCED;
 }
 
-void in_place_put_command(const struct seat_report *r, struct buf *out)
+void in_place_put_recover(const struct seat_report *r, struct buf *out)
 {
     buf_append_str(out, "raftexample recover");
     text_put_shell_word(out, r->path[0] != '\0' ? r->path : "DIR");
+}
+
+void in_place_put_command(const struct seat_report *r, struct buf *out)
+{
+    in_place_put_recover(r, out);
     buf_append_str(out, " --in-place");
 }
 
@@ -175,6 +180,12 @@ static bool check_need(const struct waiting *w, const struct census *s,
     }
     if (w->rn == NULL && w->phase != PHASE_STOPPED && !overrules) {
         buf_append_str(why, w->st.reason);
+        if (w->st.cause == CAUSE_ABSENT && s->best != NULL) {
+            buf_printf(why,
+                       ". If it is lost for good, run on %s: ", s->best->name);
+            in_place_put_command(&s->best->r, why);
+            buf_append_str(why, " --force");
+        }
         return false;
     }
     return true;

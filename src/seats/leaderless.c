@@ -151,9 +151,10 @@ static void put_cause_of_recovery(const struct waiting *w,
             n_lost, s->n_voters);
     } else {
         buf_printf(out,
-                   "%zu of %zu voters have no data. Check their volumes. "
+                   "%zu of %zu voters have no data%s. Check their volumes. "
                    "If they are lost",
-                   n_lost, s->n_voters);
+                   n_lost, s->n_voters,
+                   s->n_rolled_back > 0 ? ", or were rolled back" : "");
     }
 }
 
@@ -238,19 +239,26 @@ static void explain_no_data(struct waiting *w, const struct census *s,
                             const char *own)
 {
     if (s->unseated != NULL) {
+        struct buf command = {};
+
+        in_place_put_command(&s->unseated->r, &command);
         waiting_say(w, CAUSE_RECOVER,
                     "no node can run with the files that it has. Give each "
                     "machine its own address and volume again, or run on %s: "
-                    "raftexample "
-                    "recover DIR --in-place --choose%s",
-                    s->unseated->name, own);
+                    "%s --choose%s",
+                    s->unseated->name, buf_cstr(&command), own);
+        buf_release(&command);
     } else if (s->used != NULL) {
+        struct buf command = {};
+
+        in_place_put_recover(&s->used->r, &command);
         waiting_say(w, CAUSE_DISK,
                     "%s has unusable files, and no member has data: repair "
-                    "them, try raftexample recover DIR to see what can be "
+                    "them, try %s to see what can be "
                     "saved, restore a backup or an archive, or move them away "
                     "for an empty cluster, and restart it%s",
-                    s->used->name, own);
+                    s->used->name, buf_cstr(&command), own);
+        buf_release(&command);
     } else {
         waiting_say(w, CAUSE_LEADER, "waiting for a leader%s", own);
     }
@@ -287,6 +295,18 @@ static bool is_cut_off(const struct waiting *w, const struct census *s)
            s->n_voters > 0 && 2 * s->n_with_data <= s->n_voters;
 }
 
+static void explain_away(struct waiting *w)
+{
+    struct buf command = {};
+
+    in_place_put_command(w->self, &command);
+    waiting_say(w, CAUSE_LEADER,
+                "%s. A move needs the data of most members, and none at the "
+                "URL of another. If the others are lost, run %s --choose",
+                w->problem.text, buf_cstr(&command));
+    buf_release(&command);
+}
+
 static bool has_data(const struct census *s)
 {
     return s->best != NULL &&
@@ -320,12 +340,7 @@ static void explain_no_leader(struct waiting *w, const struct census *s)
     } else if (s->silent != NULL) {
         explain_silent(w, s, own);
     } else if (w->phase == PHASE_AWAY && s->n_voters == 0) {
-        waiting_say(
-            w, CAUSE_LEADER,
-            "%s. A move needs the data of most members, and none at the URL of "
-            "another. If the others are lost, run raftexample recover DIR "
-            "--in-place --choose",
-            w->problem.text);
+        explain_away(w);
     } else if (has_data(s)) {
         waiting_say(w, CAUSE_LEADER, "waiting for a leader: %s has data%s",
                     s->best->name, own);

@@ -30,6 +30,7 @@ static const struct {
     [CAUSE_MEMBERS] = {.word = "members", .is_normal = true},
     [CAUSE_FOUNDER] = {.word = "founder", .is_normal = true},
     [CAUSE_LEADER] = {.word = "leader", .is_normal = true},
+    [CAUSE_ABSENT] = {.word = "absent", .is_normal = true},
     [CAUSE_SEAT] = {.word = "seat", .is_normal = true},
     [CAUSE_DATA] = {.word = "data", .is_normal = true},
     [CAUSE_VOTE] = {.word = "vote", .is_normal = true},
@@ -169,7 +170,7 @@ void waiting_report_progress(struct waiting *w)
     w->st.is_leaderless = false;
     w->st.awaits_later = unmet != nullptr && unmet->known_at != 0;
     if (w->st.awaits_later) {
-        waiting_say(w, CAUSE_LEADER,
+        waiting_say(w, CAUSE_ABSENT,
                     "waiting for %s, which may have data: %s. Most machines in "
                     "--members have not joined this cluster. Start them, or "
                     "take them off the list",

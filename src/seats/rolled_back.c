@@ -126,7 +126,7 @@ static void reopen(struct waiting *w, struct shown_logs shown)
 static void say_missing(struct waiting *w, const struct contact *rolled_back,
                         const struct contact *missing)
 {
-    waiting_say(w, CAUSE_LEADER,
+    waiting_say(w, CAUSE_ABSENT,
                 "%s was rolled back, so it votes only once all members have "
                 "shown their logs. Waiting for %s: %s",
                 rolled_back->name, missing->name, contact_failure(missing));

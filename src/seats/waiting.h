@@ -64,6 +64,7 @@ enum waiting_cause {
     CAUSE_MEMBERS, /* no data was found, but not all nodes have answered */
     CAUSE_FOUNDER, /* all nodes are empty, and one is creating the cluster */
     CAUSE_LEADER,  /* there is no leader, or it does not reach us */
+    CAUSE_ABSENT,  /* we cannot serve until a certain node shows its data */
     CAUSE_SEAT,    /* we are asking the leader for a member id */
     CAUSE_DATA,    /* our data is being loaded, restored or recovered */
     CAUSE_VOTE,    /* new members are catching up */

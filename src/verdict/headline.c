@@ -26,6 +26,7 @@ struct tally {
     size_t last_ill; /* index of one of them */
     size_t n_unknown;
     int n_unknown_voters;
+    int n_waiting_voters; /* their processes answer, but they cannot vote */
     const struct survey_member *corrupt; /* one such member, or NULL */
 };
 
@@ -42,6 +43,7 @@ static struct tally count_members(const struct survey *s)
         } else if (m->state != SURVEY_UP) {
             t.n_ill++;
             t.last_ill = i;
+            t.n_waiting_voters += m->is_voter && m->state == SURVEY_WAITING;
         }
         t.corrupt = m->is_corrupt ? m : t.corrupt;
     }
@@ -172,6 +174,24 @@ static void judge_working(const struct survey *s, const struct tally *t,
     explain_safety(s, t, v);
 }
 
+static void explain_no_majority(const struct survey *s, const struct tally *t,
+                                struct verdict *v)
+{
+    int n_live = count_live_voters(s);
+
+    if (t->n_waiting_voters > 0) {
+        verdict_explain(v, "Only %d of %d voters can vote, and %d %s waiting.",
+                        n_live, s->n_voters, t->n_waiting_voters,
+                        t->n_waiting_voters == 1 ? "is" : "are");
+        verdict_explain(v, "Nothing can be written.");
+        return;
+    }
+    verdict_explain(v, "Member %s reaches %d of %d voters.", s->own->label,
+                    n_live, s->n_voters);
+    verdict_explain(v, "Nothing can be written until %d answer.",
+                    s->n_voters / 2 + 1);
+}
+
 void verdict_judge_members(const struct survey *s, struct verdict *v)
 {
     struct tally t = count_members(s);
@@ -182,9 +202,7 @@ void verdict_judge_members(const struct survey *s, struct verdict *v)
         verdict_announce(v, VERDICT_BAD,
                          s->leader == NULL ? NO_LEADER : NOT_ALL_UP,
                          "No majority");
-        verdict_explain(v, "Member %s reaches %d of %d voters.", s->own->label,
-                        n_live, s->n_voters);
-        verdict_explain(v, "Nothing can be written until %d answer.", majority);
+        explain_no_majority(s, &t, v);
     } else if (s->leader != NULL) {
         judge_working(s, &t, v);
     } else if (t.n_unknown_voters > 0) {

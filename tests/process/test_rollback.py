@@ -7,7 +7,7 @@ import struct
 
 import strays
 from cluster import ELECTION_S
-from strays import url_of
+from strays import command_in, url_of, ways_in
 
 
 def saved_position(node, member):
@@ -62,7 +62,10 @@ class Rollback(strays.Strays):
         a.kill()  # it knows of the rollback after a restart, too
         self.start([a])
         self.c.wait_reason(a, "Waiting for db2: ")
-        self.assertIn("Waiting for db2: ", self.command("status", url_of(c))[1])
+        for command in ("status", "health"):
+            self.assertIn("Waiting for db2: ", self.command(command, url_of(c))[1])
+        self.c.hurry_until(lambda: "Only 1 of 3 voters can vote, and 1 is waiting." in
+                           self.command("status", url_of(c))[1], "status to count the node that waits")
         self.start([b])
         self.wait_keys([a, b, c], keys)
         self.wait_voting([a, b, c])
@@ -72,9 +75,35 @@ class Rollback(strays.Strays):
         a, _, c, keys = self.roll_back_two()
         self.start([a, c])
         self.c.wait_reason(c, "Waiting for db2: ")
+        self.c.wait_reason(a, "Waiting for db2: ")
         self.assertIn("db2 does not run", self.refused("recover", c.data, "--in-place"))
-        self.must("recover", c.data, "--in-place", "--force")
+        self.must(*command_in(self.refused("recover", a.data, "--in-place").partition("run on db3")[2]))
         self.wait_keys([a, c], keys)
+
+    def test_way_that_loses_no_write_comes_first(self):
+        """Two machines return from the same moment, and serve before the third has started."""
+        a, b, c = self.found()
+        self.lead(c)
+        keys = self.fill(c, "early", 2)
+        self.wait_keys([a, b], keys)
+        for node in (a, b):
+            node.kill()
+            strays.copy_files(node.data, node.data + ".image")
+        self.start([a, b])
+        keys |= self.fill(c, "late", 3)
+        c.kill()
+        self.set_back([a, b])
+        self.start([a, b])
+        self.wait_keys([a, b], {"/k/early0", "/k/early1"})
+        self.start([c])
+        self.c.wait_reason(c, "Or keep the data of db")
+        self.c.wait_reason(c, "(restart db3 with an empty directory)")
+        first, _ = ways_in(c.waits_for())
+        for node in (a, b):
+            node.stop()
+        self.must(*command_in(first))
+        self.start([a, b])
+        self.wait_keys([a, b, c], keys)
 
     def test_swapped_addresses(self):
         a, b, c = nodes = self.found()
@@ -93,6 +122,7 @@ class Rollback(strays.Strays):
             for node in nodes:
                 self.c.wait_reason(node, "Give each machine its own address and volume again")
             self.assertIn("this directory is a copy of db2, or their addresses or volumes are swapped", a.waits_for())
+            self.assertIn("raftexample recover %s/db" % self.c.dir, a.waits_for())
             said = self.command("status", url_of(c))[1]
             self.assertIn("its own address and volume", said)
             self.assertNotIn("no data", said)

@@ -109,7 +109,7 @@ class Salvage(unittest.TestCase):
             node.kill()
             damage(node.data, "/k090")
             node.start(wait=False)
-            c.wait_reason(node, "raftexample recover DIR")
+            c.wait_reason(node, "raftexample recover %s to see" % node.data)
 
             offer = command("recover", node.data, status=1)
             for flags in (["--in-place"], ["--in-place", "--salvage"]):

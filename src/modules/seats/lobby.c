@@ -89,9 +89,9 @@ static void put_unhealthy(struct seating *g, struct buf *b)
     buf_append_str(b, "}\n");
 }
 
-/* Answer /readyz while we are waiting for something, and /health while our data
- * conflicts with another node's. In all other cases we return 0, and the usual
- * handlers answer. */
+/* Answer /readyz while we are waiting for something, and /health while that
+ * depends on the data of a certain node. In all other cases we return 0, and
+ * the usual handlers answer. */
 int seating_readyz(void *own, enum module_port port, struct bytes path,
                    struct buf *body, const char **type)
 {
@@ -99,7 +99,8 @@ int seating_readyz(void *own, enum module_port port, struct bytes path,
 
     (void)port;
     if (body != NULL && text_is(path, "/health") &&
-        g->status->cause == CAUSE_CONFLICT) {
+        (g->status->cause == CAUSE_CONFLICT ||
+         g->status->cause == CAUSE_ABSENT)) {
         put_unhealthy(own, body);
         *type = "application/json";
         return 503;

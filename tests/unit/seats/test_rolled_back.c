@@ -38,11 +38,11 @@ TEST(test_node_starts_once_all_logs_are_shown)
     start_rolled_back();
     set_log(1, (struct entry_id){5, 70})->term = 9;
     run(200 * TIMEOUT);
-    expect_waiting("leader", "db2 was rolled back, so it votes only once all "
+    expect_waiting("absent", "db2 was rolled back, so it votes only once all "
                              "members have shown their logs. Waiting for db3: "
                              "it is off");
     set_running(3, 0)->is_loaded = false;
-    expect_waiting("leader", "Waiting for db3: it is loading");
+    expect_waiting("absent", "Waiting for db3: it is loading");
     set_log(3, (struct entry_id){6, 60});
     run(TIMEOUT);
     assert_int_equal(st->order, WAITING_OPEN);
@@ -58,7 +58,8 @@ TEST(test_voter_without_its_log_needs_a_person)
     start_rolled_back();
     set_log(1, (struct entry_id){5, 70});
     set_empty(3);
-    expect_waiting("recover", "2 of 3 voters have no data");
+    expect_waiting("recover",
+                   "2 of 3 voters have no data, or were rolled back");
 }
 
 TEST(test_entries_that_no_log_has_need_a_person)
@@ -83,7 +84,7 @@ TEST(test_non_voter_is_awaited_too)
     set_log(1, (struct entry_id){5, 70})->members =
         (struct seat_list){with_learner, ARRAY_LEN(with_learner)};
     set_log(3, (struct entry_id){5, 60});
-    expect_waiting("leader", "Waiting for " URL(4));
+    expect_waiting("absent", "Waiting for " URL(4));
     set_empty(4);
     run(TIMEOUT);
     assert_int_equal(st->order, WAITING_OPEN);
