@@ -179,6 +179,23 @@ void member_choice_release(struct member_choice *c)
     xfree(c->url);
 }
 
+bool member_choice_excludes(const struct endpoint *to, const char *url)
+{
+    const struct member_choice *c = to->choice;
+    Etcd__MemberListResponse *list = nullptr;
+    struct errmsg ignored;
+
+    if (c == nullptr || c->cluster == NO_CLUSTER_ID ||
+        strcmp(url, c->url) == 0) {
+        return false;
+    }
+    bool is_ours = ask(to, url, HEALTH_PATIENT_MS, &list, &ignored) == 0 &&
+                   cluster_id_of(list) == c->cluster;
+
+    cluster_free(list);
+    return !is_ours;
+}
+
 /* A member that is not healthy would make us wait as long as the last one. */
 static bool can_take_over(const struct endpoint *to, const char *url)
 {

@@ -59,6 +59,10 @@ MUST_CHECK int member_choice_make(struct member_choice *c, struct endpoint *to,
                                   struct url_check *out, struct errmsg *em);
 void member_choice_release(struct member_choice *c);
 
+/* Return true if `to` has chosen a cluster, and `url` does not prove to lead
+ * there. This is for commands that go through the URLs themselves. */
+bool member_choice_excludes(const struct endpoint *to, const char *url);
+
 /* Let `to` use the next healthy member of the same cluster. Returns false if
  * there is none, or if `to` has no choice. We note in *tried, which is 0 for a
  * new request, which members have had their turn. */

@@ -71,6 +71,14 @@ class OtherCluster(Commands):
         self.assertIn("507", run("put", full.url + "," + url_of(other), "/k", "v", status=1))
         self.assertEqual(stored(other), {})
 
+    def test_failed_backup_is_not_taken_from_another_cluster(self):
+        """The first member lists the second URL, so only its failure makes the command look there."""
+        other = self.start_other()
+        self.left[0].put("/production", "v")
+        failing = Proxy(self, self.left[0], lambda request, _: refusal(500) if b"/snapshot" in request else None)
+        run("backup", ",".join((failing.url, url_of(other), url_of(self.left[1]))), self.path("backup"))
+        self.assertIn(b"/production", run("export", self.path("backup")))
+
     def test_trial_does_not_replace_a_cluster_that_is_down(self):
         service = self.spawn("register", self.urls, "/s", "here")
         service.wait_said("is registered")

@@ -293,25 +293,32 @@ static int receive_patiently(struct backup *b, struct errmsg *em)
 }
 
 /* Receive the backup from the first healthy member. If that fails, try the
- * other members in turn. */
+ * other members of its cluster in turn. */
 static int receive_any(struct backup *b, const struct command_line *c,
                        struct errmsg *em)
 {
     struct errmsg why = {{0}};
     size_t first = health_find(&c->to, c->urls, c->n_urls, false, &why);
+    bool has_tried = false;
     int rc = -1;
 
     b->from = c->to;
     for (size_t i = 0;
          rc < 0 && i < c->n_urls && backup_target_can_reset(&b->to); i++) {
-        if (i > 0) {
+        const char *url = c->urls[(first + i) % c->n_urls];
+
+        if (member_choice_excludes(&c->to, url)) {
+            continue;
+        }
+        if (has_tried) {
             (void)fprintf(stderr, "raftexample backup: %s\n", em->text);
         }
         rc = backup_target_reset(&b->to, em);
         if (rc < 0) {
             return rc;
         }
-        b->from.url = c->urls[(first + i) % c->n_urls];
+        b->from.url = url;
+        has_tried = true;
         rc = receive_patiently(b, em);
     }
     if (rc == 0 && first == c->n_urls) {
