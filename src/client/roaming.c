@@ -198,10 +198,31 @@ static int adopt_cluster(struct roaming *r,
     return rc;
 }
 
+/* Return whether the cluster that has sent `list` has taken the place of ours.
+ * If it was not made from our data, it must have most of the user's URLs.
+ * Otherwise we would go over to any stray cluster whenever ours restarts, and a
+ * lock would have a holder in each. */
+static bool is_successor(struct roaming *r,
+                         const Etcd__MemberListResponse *list,
+                         struct cluster_origin origin)
+{
+    struct url_check check;
+    struct errmsg ignored;
+
+    if (origin.name_hash != r->name_hash) {
+        return false;
+    }
+    return origin.is_heir ||
+           (member_choice_check(&r->to, list, r->ring.urls, r->ring.n_given,
+                                r->patience_ms / r->ring.n_given, &check,
+                                &ignored) == 0 &&
+            check.owner == nullptr && check.has_majority);
+}
+
 /* Decide whether we can use the member that has sent `list`. */
 static int check_cluster(struct roaming *r,
                          const Etcd__MemberListResponse *list,
-                         uint64_t name_hash, struct errmsg *em)
+                         struct cluster_origin origin, struct errmsg *em)
 {
     uint64_t id = cluster_id_of(list);
 
@@ -215,11 +236,10 @@ static int check_cluster(struct roaming *r,
         return errmsg_text(em, ERR_NO_LEADER, "%s has not joined a cluster yet",
                            r->to.url);
     }
-    if (name_hash != r->name_hash) {
+    if (!is_successor(r, list, origin)) {
         return errmsg_text(em, ERR_NO_LEADER,
-                           "%s now belongs to a cluster with another "
-                           "--cluster-name: to use that one, start this "
-                           "command again",
+                           "%s leads to another cluster, and no member of ours "
+                           "serves: check that most of them are running",
                            r->to.url);
     }
     return report_other_cluster(r, em);
@@ -230,14 +250,14 @@ static int check_cluster(struct roaming *r,
 static int list_members(struct roaming *r, struct errmsg *em)
 {
     Etcd__MemberListResponse *list;
-    uint64_t name_hash;
-    int rc = cluster_members_and_name(&r->to, &list, &name_hash, em);
+    struct cluster_origin origin;
+    int rc = cluster_members_and_origin(&r->to, r->cluster, &list, &origin, em);
 
     r->listed_ms = platform_uptime_ms();
-    rc = rc < 0 ? rc : check_cluster(r, list, name_hash, em);
+    rc = rc < 0 ? rc : check_cluster(r, list, origin, em);
     if (rc == 0 && list->n_members > 0) {
         r->cluster = cluster_id_of(list);
-        r->name_hash = name_hash;
+        r->name_hash = origin.name_hash;
         url_ring_set_members(&r->ring, list);
         look_up_members(r);
     }

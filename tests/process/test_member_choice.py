@@ -6,6 +6,7 @@ import unittest
 
 import test_roaming
 from cluster import Cluster, free_port, wait_for
+from seated import SeatedCluster
 from secret import SecretCluster
 from test_key_commands import Proxy, run, stored, url_of
 from test_roaming import Commands, Relay
@@ -59,7 +60,7 @@ class OtherCluster(Commands):
     def test_unrelated_clusters_are_refused(self):
         other = self.enterContext(Cluster(1))[1]
         for urls in url_of(other, *self.left), url_of(*self.left, other):
-            for name, *rest in ("put", "/k", "v"), ("get", "/k"), ("lock", "/l", "--", "true"), ("watch", "/k"):
+            for name, *rest in ("put", "/k", "v"), ("get", "/k"), ("lock", "/l", "--", "true"), ("watch", "/k"), ("health",):
                 said = run(name, urls, *rest, status=1)
                 self.assertIn("belong to different clusters", said)
                 self.assertIn(url_of(other), said)
@@ -80,12 +81,18 @@ class OtherCluster(Commands):
         self.assertIn(b"/production", run("export", self.path("backup")))
 
     def test_trial_does_not_replace_a_cluster_that_is_down(self):
+        self.expect_no_replacement(cluster_name="trial")
+
+    def test_stray_cluster_does_not_replace_one_that_is_down(self):
+        self.expect_no_replacement()
+
+    def expect_no_replacement(self, **flags):
         service = self.spawn("register", self.urls, "/s", "here")
         service.wait_said("is registered")
         watch = self.watch(self.urls, "/k")
         service.pause()
         watch.pause()
-        trial = self.start_other(cluster_name="trial")
+        trial = self.start_other(**flags)
         for node in self.left:
             node.kill()
         service.resume()
@@ -100,6 +107,19 @@ class OtherCluster(Commands):
         self.c.wait_leader().put("/key", "v")
         watch.wait_said("/key")
         self.assertEqual(stored(trial), {})
+
+    def test_service_goes_over_to_the_one_survivor_of_a_recovery(self):
+        """The survivor has only one of the URLs, but it can prove where its data comes from."""
+        c = self.enterContext(SeatedCluster(3))
+        survivor, *lost = c.nodes
+        service = self.spawn("register", url_of(*c.nodes), "/s", "here")
+        service.wait_said("is registered")
+        for node in lost:
+            node.kill()
+        c.wait_reason(survivor, "no majority")
+        with c.hurried():
+            run("recover", survivor.data, "--in-place", "--force")
+        self.pass_time_until(lambda: service.said("is registered again"))
 
     def test_service_notices_another_cluster_on_a_new_connection(self):
         """The service knows only the URL that changes hands, and sees no request fail."""
