@@ -34,7 +34,7 @@
 #define SEE_GIVE_TIMES_A_ZONE    UPGRADE_STEP("0.9", "give-times-a-zone")
 #define SEE_CHECK_REDIRECTIONS   UPGRADE_STEP("0.9", "check-redirections")
 #define SEE_CHECK_PURPOSES       UPGRADE_STEP("0.9", "check-purposes")
-
-#define SEE_GIVE_TRIALS_A_PORT UPGRADE_STEP("0.9", "give-trials-a-port")
+#define SEE_GIVE_TRIALS_A_PORT   UPGRADE_STEP("0.9", "give-trials-a-port")
+#define SEE_SHORTEN_THE_LIST     UPGRADE_STEP("0.9", "shorten-the-list")
 
 #endif /* SRC_BASE_UPGRADE_STEP_H */

@@ -24,7 +24,7 @@ def state_in(backup):
 
 
 class BrokenMember(BaseHTTPRequestHandler):
-    """A member that seems healthy, and sends server.lines as its backup."""
+    """A member of the cluster of server.node that seems healthy, and sends server.lines as its backup."""
 
     def log_message(self, *_):
         pass
@@ -40,7 +40,10 @@ class BrokenMember(BaseHTTPRequestHandler):
 
     def do_POST(self):
         self.rfile.read(int(self.headers["Content-Length"]))
-        self.respond("".join(json.dumps(line) + "\n" for line in self.server.lines))
+        if self.path == "/v3/cluster/member/list":
+            self.respond(json.dumps(self.server.node.call("cluster/member/list")))
+        else:
+            self.respond("".join(json.dumps(line) + "\n" for line in self.server.lines))
 
 
 def blob(data, remaining):
@@ -115,7 +118,7 @@ class Buckets(unittest.TestCase):
 
     def broken_member(self, *lines):
         server = self.enterContext(HTTPServer(("127.0.0.1", 0), BrokenMember))
-        server.lines = lines
+        server.lines, server.node = lines, self.cluster[1]
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         self.addCleanup(server.shutdown)
         return "http://127.0.0.1:%d" % server.server_port

@@ -122,7 +122,7 @@ class Snapshot(unittest.TestCase):
             subprocess.run(["cp", "-al", c.data, backup], check=True)
             newest = max(os.listdir(c[1].wal_dir), key=lambda n: (n.endswith(".wal"), n))
             old = {}
-            for path in glob.glob(backup + "/*/*-*"):
+            for path in glob.glob(backup + "/*/" + "[0-9a-f]" * 16 + "-*"):
                 # Ignore the last segment, and snapshots that are being written.
                 if os.path.basename(path) != newest and not path.endswith(".tmp"):
                     with open(path, "rb") as f:

@@ -149,7 +149,7 @@ def list_pages(stage):
 
 @row("http: changes", "large random")
 def changes(stage):
-    read_lines(stage, client(stage), "GET", KEYS, {"X-Since": 1, "X-Until": stage.revision()},
+    read_lines(stage, client(stage), "GET", KEYS, {"X-Since": 1, "X-Until": stage.revision(), "X-Position": "0-0"},
                stage.store.n, stage.store.bytes)
 
 

@@ -121,8 +121,9 @@ def http_versions_listed(stage, n):
 @row()
 def http_changes_in_pages(stage, n):
     revisions = write_versions(stage, n)
+    page = {"X-Limit": 1, "X-Position": "0-0"}
     with stage.measured():
-        pages = stage.http.many("GET", ((APP, {"X-Since": r - 1, "X-Limit": 1}) for r in revisions))
+        pages = stage.http.many("GET", ((APP, page | {"X-Since": r - 1}) for r in revisions))
     assert n_lines(*pages) == n
 
 

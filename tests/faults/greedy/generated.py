@@ -312,6 +312,7 @@ HEADER_VALUES: dict[str, tuple[str, Callable[[Draft], object]]] = {
     "x-undo-key-to": ("undo-key", Draft.past),
     "x-undo-to": ("undo", Draft.past),
     "x-until": ("changes undo-some", lambda d: d.store.revision),
+    "x-position": ("list watch", lambda d: "0-0"),
     "x-versions": ("get", lambda d: 100),
     **dict.fromkeys(["hasleader", "grpc-metadata-hasleader"], ("rpc", lambda d: "true")),
     **{name.lower(): ("websocket", lambda d, value=value: value)
