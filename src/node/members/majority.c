@@ -7,6 +7,9 @@
  * corrupt voters. We only check changes that remove a running voter or add a
  * voter that is down. An operator can force any change.
  *
+ * A voter that has not caught up (readiness.c) counts as down, because it
+ * acknowledges no new entries. Its disk may be full, for example.
+ *
  * The leader checks each change just before it adds it to the log. If it
  * refuses a change that another member has forwarded, it sends the reason back
  * in a log entry that changes nothing.
@@ -97,7 +100,8 @@ struct after {
     size_t n_sound; /* voters that are running and not corrupt */
     bool had_sound; /* a running, uncorrupted voter exists now */
     bool is_worse;  /* we lose a running voter or gain an absent one */
-    bool is_open;   /* some voter may be running but has not responded yet */
+    bool is_open;   /* some voter may be about to respond or to catch up */
+    bool has_lag;   /* some voter is connected, but has not caught up */
     char away[128]; /* ids and names of absent voters, as many as fit */
 };
 
@@ -124,11 +128,14 @@ static void count_voter(const struct raftnode *rn,
 {
     bool voted = id_list_contains(&rn->conf_state.voters, m->id);
     bool votes = votes_after(rn, cc, m->id);
-    bool open = voted && may_still_respond(rn, m);
-    bool up = is_up(rn, m);
+    bool behind = voted && is_up(rn, m) && readiness_is_behind(rn, m);
+    bool open = (voted && may_still_respond(rn, m)) ||
+                (behind && !readiness_stays_behind(rn, m->id));
+    bool up = is_up(rn, m) && !behind;
     bool sound = up && !raftnode_distrusts(rn, m->id);
 
     a->is_open |= open;
+    a->has_lag |= votes && behind;
     a->n += votes;
     a->n_up += votes && up;
     a->n_sound += votes && sound;
@@ -209,6 +216,12 @@ static bool refuse_change(struct raftnode *rn, const struct conf_change_v2 *cc)
         (void)errmsg_text(&em, 0,
                           "writes would stop: all other connected voters have "
                           "the alarm CORRUPT. Replace these first");
+    } else if (a.has_lag) {
+        (void)errmsg_text(&em, 0,
+                          "writes would stop: %zu of %zu voters would be up to "
+                          "date; behind or away: %s. Let these catch up or "
+                          "remove them first",
+                          a.n_up, a.n, a.away);
     } else {
         (void)errmsg_text(
             &em, 0,

@@ -138,6 +138,23 @@ static struct member_state assess_member(const struct raftnode *rn,
     return s;
 }
 
+bool readiness_is_behind(const struct raftnode *rn,
+                         const struct roster_member *m)
+{
+    struct member_state s = assess_member(rn, m);
+
+    return s.lacks == MEMBER_LACKS_ENTRIES || s.lacks == MEMBER_LACKS_SNAPSHOT;
+}
+
+bool readiness_stays_behind(const struct raftnode *rn, uint64_t id)
+{
+    const struct follower *f = roster_follower(&rn->roster, id);
+    const struct progress_sample *then = &f->samples[0];
+
+    return f->is_sampled && rn->now - then->at >= rn->cfg.election_ticks &&
+           rawnode_progress_of(rn->raw, id).match < then->commit;
+}
+
 /* --- state of all members --- */
 
 /* Return how many more of `voters` may fail while the member `without` is down.

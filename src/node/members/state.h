@@ -244,6 +244,14 @@ bool majority_store_refusal(struct raftnode *rn, const struct conf_change *cc);
 
 void readiness_tick(struct raftnode *rn);
 
+/* Return whether we lead, and `m` is connected but has not caught up. */
+bool readiness_is_behind(const struct raftnode *rn,
+                         const struct roster_member *m);
+
+/* Return whether member `id` lacks entries that we, as the leader, had already
+ * committed an election timeout ago. */
+bool readiness_stays_behind(const struct raftnode *rn, uint64_t id);
+
 /* --- leaving.c: a node that was removed --- */
 
 void leaving_begin(struct raftnode *rn);

@@ -10,6 +10,7 @@
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
+#include "src/node/members/members.h"
 #include "src/node/state.h"
 #include "tests/lib/sim_corruption.h"
 #include "tests/lib/test.h"
@@ -364,6 +365,23 @@ TEST(test_others_continue_beside_a_full_volume)
     set_volume(full, 4 * VOLUME);
     sim_run(c, 400); /* the leader pauses after snapshots that have failed */
     sim_expect_equal_maps(c);
+}
+
+TEST(test_full_voter_does_not_count_in_a_membership_change)
+{
+    uint64_t leader = begin(3);
+    uint64_t full = sim_other(leader);
+    uint64_t third = 6 - leader - full;
+
+    fill_volume(full);
+    assert_int_equal(put(leader, 0, 20000), 0);
+    sim_run(c, 4 * SIM_ELECTION_TICKS);
+    assert_int_equal(sim_member_now(c, leader, REQUEST_REMOVE_MEMBER, third),
+                     ERR_UNHEALTHY);
+    assert_contains(members_explain_refusal(c->nodes[leader].node), "behind");
+    assert_int_equal(put(leader, 1, 10), 0);
+    assert_int_equal(sim_member_now(c, leader, REQUEST_REMOVE_MEMBER, full), 0);
+    assert_int_equal(put(leader, 2, 10), 0);
 }
 
 /* The leader's snapshot has more history than the member has space for. */
