@@ -129,7 +129,8 @@ struct route_answer route_outcome(const struct route *r, int outcome)
           false}},
         {ERR_DISK_HANGS,
          {503, RETRY,
-          "the disk of this node does not respond: use another node", false}},
+          "the disk of this node is full or does not respond: use another node",
+          false}},
         {ERR_CORRUPT,
          {503, RETRY,
           "the alarm CORRUPT is active for the data of this node: use another "

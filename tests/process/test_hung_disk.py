@@ -2,6 +2,7 @@
 another member becomes leader, and the node recovers without help."""
 
 import errno
+import http.client
 import json
 import os
 
@@ -9,6 +10,7 @@ import test_disk
 from clock import TimedCluster
 from cluster import Cluster, request_bytes, wait_for
 from test_disk import WithShim
+from test_watches import Stream, of_etcd, text64
 
 prepare = test_disk.prepare
 
@@ -89,6 +91,35 @@ class HungDisk(WithShim):
                 self.assertEqual(node.put("/k", "x").status, 503)
             self.assertEqual(c.wait_leader(), leader)
             self.returns(c, node)
+
+    def test_follower_sends_away_clients_that_wait_for_changes(self):
+        with TimedCluster(3, start=False) as c:
+            self.start(c)
+            leader, node = c.wait_leader(), c.followers()[0]
+            lock = json.dumps({"name": text64("/l")})
+            with Stream(leader, "POST", "/v3/lock/lock", lock) as holder:
+                self.assertEqual(holder.begin(), 200)
+            with (Stream(node, "GET", "/w/", headers={"Accept": "text/event-stream"}) as events,
+                  of_etcd(node) as watch, Stream(node, "POST", "/v3/lock/lock", lock) as waiter):
+                self.assertEqual((events.begin(), watch.begin()), (200, 200))
+                events.until(b"synced")
+                watch.until(b"created")
+                tickets = json.dumps({"key": text64("/l/"), "range_end": text64("/l0")})
+                wait_for(lambda: b'"count":"2"' in node.http("POST", "/v3/kv/range", tickets).body,
+                         "two tickets")
+                self.hang(node)
+                with c.hurried():
+                    self.assertEqual(waiter.begin(), 503)
+                    watch.until(b"request timed out")
+                    self.assertRaises(http.client.IncompleteRead, events.answer.read, 500)
+                    self.assertEqual(leader.put("/k", "new").status, 204)
+                    self.assertIn(b"disk", node.http("POST", "/v3/kv/range", tickets).body)
+            self.returns(c, node)
+            with of_etcd(node) as watch:
+                watch.begin()
+                watch.until(b"created")
+                leader.put("/w/k", "v")
+                watch.until(b"events")
 
     def test_all_disks_hang(self):
         with TimedCluster(3, start=False) as c:

@@ -8,7 +8,8 @@
  *
  * If the write takes longer than a whole election timeout, we do not campaign.
  * As the leader, we stop sending, so that the others elect a new leader. After
- * that we refuse requests, because clients can use another member.
+ * that we refuse requests, because clients can use another member. If that
+ * lasts, the APIs also end their watches (raftnode_is_left_behind).
  *
  * When the disk responds again, we continue where we left off.
  *
@@ -161,6 +162,9 @@ void hung_disk_tick(struct raftnode *rn)
     }
     if (is_hung) {
         rn->writer.hung_since = rn->writer.began_at;
+    }
+    if (!hung_disk_redirects_clients(rn)) {
+        rn->last.disk_served = rn->now;
     }
     if (must_probe(rn)) {
         propose_empty(rn);
