@@ -58,6 +58,19 @@ static bool is_listed(const Etcd__MemberListResponse *list, const char *url)
     return is;
 }
 
+bool member_choice_displaces(const Etcd__MemberListResponse *list,
+                             const Etcd__MemberListResponse *old)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < old->n_members; i++) {
+        const Etcd__Member *m = old->members[i];
+
+        n += m->n_clienturls > 0 && is_listed(list, m->clienturls[0]);
+    }
+    return 2 * n > old->n_members;
+}
+
 static int refuse_two_clusters(const char *one, const char *other,
                                const char *how, struct errmsg *em)
 {

@@ -37,6 +37,11 @@ MUST_CHECK int member_choice_check(const struct endpoint *to,
                                    uint64_t limit_ms, struct url_check *out,
                                    struct errmsg *em);
 
+/* Return whether the members in `list` have the addresses of most members in
+ * `old`. */
+bool member_choice_displaces(const Etcd__MemberListResponse *list,
+                             const Etcd__MemberListResponse *old);
+
 /* The member that a short command is using. Long ones have roaming.h. */
 struct member_choice {
     /* We overwrite this text when we move on, so that all copies of the

@@ -108,6 +108,7 @@ void roaming_release(struct roaming *r)
 {
     url_ring_release(&r->ring);
     xfree(r->last_good);
+    cluster_free(r->members);
 }
 
 static void say(const struct roaming *r, const char *text)
@@ -199,9 +200,9 @@ static int adopt_cluster(struct roaming *r,
 }
 
 /* Return whether the cluster that has sent `list` has taken the place of ours.
- * If it was not made from our data, it must have most of the user's URLs.
- * Otherwise we would go over to any stray cluster whenever ours restarts, and a
- * lock would have a holder in each. */
+ * If it was not made from our data, it must have most of our members'
+ * addresses, or of the user's URLs. Otherwise we would go over to any stray
+ * cluster whenever ours restarts, and a lock would have a holder in each. */
 static bool is_successor(struct roaming *r,
                          const Etcd__MemberListResponse *list,
                          struct cluster_origin origin)
@@ -213,6 +214,8 @@ static bool is_successor(struct roaming *r,
         return false;
     }
     return origin.is_heir ||
+           (r->members != nullptr &&
+            member_choice_displaces(list, r->members)) ||
            (member_choice_check(&r->to, list, r->ring.urls, r->ring.n_given,
                                 r->patience_ms / r->ring.n_given, &check,
                                 &ignored) == 0 &&
@@ -260,6 +263,9 @@ static int list_members(struct roaming *r, struct errmsg *em)
         r->name_hash = origin.name_hash;
         url_ring_set_members(&r->ring, list);
         look_up_members(r);
+        cluster_free(r->members);
+        r->members = list;
+        return 0;
     }
     cluster_free(list);
     return rc;

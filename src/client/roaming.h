@@ -76,7 +76,8 @@ struct roaming {
     uint64_t slow_ms;   /* what a request may take if the network is slow */
     size_t n_missed;    /* checks in a row that have not found our cluster */
     bool is_checked;    /* to.url has led to our cluster since we moved there */
-    uint64_t name_hash; /* of our cluster's --cluster-name */
+    Etcd__MemberListResponse *members; /* of our cluster, or NULL; owned */
+    uint64_t name_hash;                /* of our cluster's --cluster-name */
     struct rng rng;
     uint64_t review_ms;       /* when we next look for a better place */
     uint64_t review_pause_ms; /* the least time since the last look */

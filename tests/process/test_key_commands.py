@@ -253,25 +253,27 @@ class OneMember(unittest.TestCase):
             self.assertEqual(json.loads(run("get", self.url, key, "--json"))["version"], 1)
 
     def run_while_the_first_stops(self, command, *args):
-        """Return the exit status of a command whose first URL passes one health check,
+        """Return the exit status and the output of a command whose first URL passes one health check,
         and then refuses connections."""
         with socket.create_server(("127.0.0.1", 0)) as listener:
             listener.settimeout(60 * PATIENCE)
             urls = "127.0.0.1:%d,%s" % (listener.getsockname()[1], self.url)
-            process = subprocess.Popen([BINARY, command, urls, *args], stdout=subprocess.DEVNULL,
+            process = subprocess.Popen([BINARY, command, urls, *args], stdout=subprocess.PIPE,
                                        stderr=subprocess.DEVNULL)
             check, _ = listener.accept()
         with process, check:
             self.assertIn(b"GET /health", check.recv(4096))
             check.sendall(b'HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 17\r\n\r\n{"health":"true"}')
-            return process.wait(60 * PATIENCE)
+            return process.wait(60 * PATIENCE), process.stdout.read().decode()
 
     def test_member_that_stops_after_it_was_chosen(self):
-        """A refused connection has carried no request, so the next URL gets it. Only health
+        """A refused connection has carried no request, so the next URL gets it. health
         must not report the answer of one member under the URL of another."""
-        self.assertEqual(self.run_while_the_first_stops("put", "/chosen", "v"), 0)
+        self.assertEqual(self.run_while_the_first_stops("put", "/chosen", "v")[0], 0)
         self.assertEqual(self.node.get("/chosen").body, b"v")
-        self.assertEqual(self.run_while_the_first_stops("health"), 1)
+        status, said = self.run_while_the_first_stops("health")
+        self.assertEqual(status, 0)
+        self.assertIn(self.url + " is healthy", said)
 
     def test_watch_that_breaks_inside_a_revision(self):
         """The watch then continues at the URL that the member announces."""

@@ -214,9 +214,6 @@ int health_run(const struct command_line *c, struct errmsg *em)
     if (has_url_of_image(c)) {
         return check_first_process(c->alive, em);
     }
-    if (c->n_urls > 1) {
-        to.url = c->urls[health_find(&to, c->urls, c->n_urls, c->alive, em) %
-                         c->n_urls];
-    }
+    to.choice = nullptr; /* the answer must be that of the URL that we print */
     return health_print(&to, c->alive, em);
 }
