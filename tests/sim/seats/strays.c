@@ -5,6 +5,7 @@
  * truth.h checks the general rules. In addition, each scene checks which
  * machines serve in the end, and whether an operator had to step in. */
 
+#include "src/backup/offline_read.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "tests/sim/seats/scenes.h"
@@ -429,6 +430,15 @@ void scene_images(struct world *w)
     count(w, FACT_IMAGES);
 }
 
+static bool has_uncommitted_entries(const struct drive *d)
+{
+    struct offline_state s = {};
+    bool has = drive_read(d, d->id, &s) && s.n_uncommitted > 0;
+
+    offline_state_release(&s);
+    return has;
+}
+
 /* A cluster grows or shrinks. Then one machine is set back to an image from
  * before, with the --members of that time. The others must go on. */
 void scene_resized(struct world *w)
@@ -451,9 +461,10 @@ void scene_resized(struct world *w)
     run_with(w, SEAT(c->number), old, OWNER_PRODUCTION);
     expect_undisturbed(w, without(all, c));
     /* A lone node serves until it is called, so it may get writes of its own.
-     */
+     * It may also be stopped before it has committed one. */
     if (keys_count_missing(&c->drive->known,
-                           &pick(w, without(all, c))->drive->known) == 0) {
+                           &pick(w, without(all, c))->drive->known) == 0 &&
+        (c->node != NULL || !has_uncommitted_entries(c->drive))) {
         expect_writes(w, all, &wanted);
     }
     EXPECT(w, !is_serving(c) ||
