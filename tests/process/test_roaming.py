@@ -11,6 +11,7 @@ import shutil
 import socket
 import subprocess
 import threading
+import time
 import unittest
 
 import cluster
@@ -273,17 +274,26 @@ class Spreading(Commands):
 
         def is_settled():
             return sum(spread()) == 2 * len(commands)
+
+        def pass_time_until(condition):
+            """A jump of the clock during a request would time it out, and move the service."""
+            def step():
+                n_requests = [relay.n_requests for relay in relays]
+                time.sleep(0.2)
+                if n_requests == [relay.n_requests for relay in relays]:
+                    self.pass_time(15)
+            wait_for(lambda: condition() or step(), "the effect of the time")
         while not commands or 0 in spread():
             self.assertLess(len(commands), 60)
             commands.append(self.spawn("register", ",".join(urls), "/s%d" % len(commands), "v", "--ttl", "100s"))
             commands[-1].wait_said("is registered")
-            self.pass_time_until(is_settled, 5)
+            pass_time_until(is_settled)
         before = spread()
         for i, relay in enumerate(relays):
             relay.close()
-            self.pass_time_until(lambda i=i: spread()[i] == 0 and is_settled(), 5)
+            pass_time_until(lambda i=i: spread()[i] == 0 and is_settled())
             relays[i] = Relay(self, self.c[1].port, port=relay.port)
-        self.pass_time_until(lambda: spread() == before, 5)
+        pass_time_until(lambda: spread() == before)
 
 
 class Rollback(Commands):
