@@ -107,3 +107,13 @@ bool standby_end_wait(struct standby *sb, uint64_t number)
     uv_mutex_unlock(&sb->lock);
     return is_mine;
 }
+
+/* The other thread has told us of its write with uv_async_send, which already
+ * orders its accesses before ours. But ThreadSanitizer cannot see the atomic
+ * instructions inside libuv. So we take the lock that the other thread has
+ * released after its write. A suppression would also hide real races. */
+void standby_acquire_write(struct standby *sb)
+{
+    uv_mutex_lock(&sb->lock);
+    uv_mutex_unlock(&sb->lock);
+}

@@ -48,4 +48,8 @@ uint64_t standby_begin_wait(struct standby *sb);
  * over the event loop. */
 bool standby_end_wait(struct standby *sb, uint64_t number);
 
+/* Call this on the loop's thread before using the results of a write for which
+ * standby_end_wait has returned false on the other thread. */
+void standby_acquire_write(struct standby *sb);
+
 #endif /* SRC_HOST_STANDBY_H */

@@ -19,7 +19,10 @@ static void finish_worker_job(void *arg)
 
 static void on_late_job(uv_async_t *h)
 {
-    finish_worker_job(container_of(h, struct worker, late));
+    struct worker *w = container_of(h, struct worker, late);
+
+    standby_acquire_write(w->standby);
+    finish_worker_job(w);
 }
 
 void worker_init_brief(struct worker *w, struct host *h, struct standby *sb)

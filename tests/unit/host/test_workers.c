@@ -126,3 +126,60 @@ TEST(test_loop_goes_on_while_a_brief_job_hangs)
     assert_false(is_here(&job.done_on));
     uv_sem_destroy(&goes_on);
 }
+
+/* Each of these writes takes long enough for the standby to take over. */
+#define SLOW_WRITES   8
+#define SLOW_WRITE_MS (2 * STANDBY_MS + 5)
+
+struct writes {
+    unsigned n_written;
+    unsigned n_done;
+    uv_async_t busy; /* keeps waking the loop, as the job pools do */
+};
+
+static void write_slowly(void *arg)
+{
+    struct writes *w = arg;
+
+    uv_sleep(SLOW_WRITE_MS);
+    w->n_written++;
+}
+
+static void on_written(void *arg)
+{
+    struct writes *w = arg;
+
+    assert_int_equal(w->n_written, ++w->n_done);
+    if (w->n_done < SLOW_WRITES) {
+        seam.run(seam.ctx, true, write_slowly, on_written, w);
+        return;
+    }
+    uv_close((uv_handle_t *)&w->busy, nullptr);
+    worker_close(&worker, nullptr);
+}
+
+static void on_busy(uv_async_t *h)
+{
+    assert_int_equal(uv_async_send(h), 0);
+    uv_sleep(2);
+}
+
+/* A loop that is awake for another handle may find the end of a late job
+ * without reading its wake-up descriptor again. That descriptor then does not
+ * order the two threads, and ThreadSanitizer must still see what does. */
+TEST(test_busy_loop_sees_what_a_late_job_has_written)
+{
+    struct writes w = {};
+
+    /* libuv looks at its handles in the order of their creation, so ours must
+     * come before the worker's. */
+    worker_close(&worker, nullptr);
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    assert_int_equal(uv_async_init(&loop, &w.busy, on_busy), 0);
+    worker_init_brief(&worker, &host, &standby);
+
+    assert_int_equal(uv_async_send(&w.busy), 0);
+    seam.run(seam.ctx, true, write_slowly, on_written, &w);
+    standby_run(&standby, run_loop, nullptr);
+    assert_int_equal(w.n_done, SLOW_WRITES);
+}
