@@ -210,7 +210,7 @@ static size_t entries_of_next_probe(struct node *n)
 {
     const struct message_queue *q;
 
-    node_receive(n, MSG(HEARTBEAT_RESP, 2, 1, .term = 1));
+    node_receive(n, MSG(HEARTBEAT_RESP, 2, 1, .term = n->r->term));
     q = read_messages(n);
     assert_int_equal(q->len, 1);
     return q->items[0].entries.len;
@@ -232,6 +232,26 @@ TEST(test_lost_probe_is_repeated_with_its_entries)
         node_receive_rc(n, MSG(APP_RESP, 2, 1, .term = 1, .index = 77)),
         ERR_LOG_MISMATCH);
     assert_int_equal(entries_of_next_probe(n), 1);
+}
+
+/* The member may have founding entries of another group after ours. So the
+ * repetition of a probe keeps the entry that would show this, until the member
+ * has acknowledged something [raft-rules PR-10]. */
+TEST(test_probe_after_the_founding_entries_keeps_one_entry)
+{
+    for (uint64_t term = 1; term <= 2; term++) {
+        struct node *n = LEADER(.voters = IDS(1, 2, 3), .log = TERMS(1, term),
+                                .hs = {.term = 2});
+
+        rawnode_probe_once(n->raw);
+        node_propose(n, "a");
+        rawnode_report_unreachable(n->raw, 2);
+        (void)drop_messages(n);
+        assert_int_equal(entries_of_next_probe(n), 2);
+        assert_int_equal(entries_of_next_probe(n), term == 1 ? 1 : 0);
+        tracker_progress(&n->r->trk, 2)->match = 1;
+        assert_int_equal(entries_of_next_probe(n), 0);
+    }
 }
 
 /* A restored group may begin with the time in milliseconds as its term. Neither
