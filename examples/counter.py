@@ -13,8 +13,7 @@ from typing import Any
 # These mirror the structs in <etcdraft/member.h>. We leave out the last fields if we do
 # not need them.
 class Command(c.Structure):
-    _fields_ = [("data", c.c_void_p), ("len", c.c_size_t), ("index", c.c_uint64),
-                ("answer", c.c_void_p)]
+    _fields_ = [("data", c.c_void_p), ("len", c.c_size_t), ("index", c.c_uint64), ("answer", c.c_void_p)]
 
 
 class Result(c.Structure):
@@ -27,9 +26,16 @@ Done = c.CFUNCTYPE(None, c.c_void_p, c.POINTER(Result))
 
 
 class Options(c.Structure):
-    _fields_ = [("id", c.c_uint64), ("dir", c.c_char_p), ("members", c.c_char_p),
-                ("address", c.c_char_p), ("ctx", c.c_void_p), ("apply", Apply),
-                ("save", Copy), ("load", Copy)]
+    _fields_ = [
+        ("id", c.c_uint64),
+        ("dir", c.c_char_p),
+        ("members", c.c_char_p),
+        ("address", c.c_char_p),
+        ("ctx", c.c_void_p),
+        ("apply", Apply),
+        ("save", Copy),
+        ("load", Copy),
+    ]
 
 
 lib = c.CDLL("libetcdraft-member.so.0")

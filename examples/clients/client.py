@@ -35,8 +35,14 @@ LOGIN = os.getenv("RAFTEXAMPLE_LOGIN")
 
 # After these errors, a request may succeed if we send it again. The last two mean that a response
 # was cut off.
-TEMPORARY = (ConnectionFailedError, ConnectionTimeoutError, requests.ConnectionError,
-             requests.Timeout, requests.exceptions.ChunkedEncodingError, json.JSONDecodeError)
+TEMPORARY = (
+    ConnectionFailedError,
+    ConnectionTimeoutError,
+    requests.ConnectionError,
+    requests.Timeout,
+    requests.exceptions.ChunkedEncodingError,
+    json.JSONDecodeError,
+)
 
 
 def encode(text: str) -> str:
@@ -65,11 +71,16 @@ def check_status(response: requests.Response, **_: Any) -> None:
 
 def connect(url: str) -> Etcd3Client:
     address = urllib.parse.urlsplit(url if "://" in url else "https://" + url)
-    client = Etcd3Client(address.hostname or "", address.port or 443, address.scheme,
-                         ca_cert=LOGIN or os.getenv("RAFTEXAMPLE_CACERT"),
-                         cert_cert=LOGIN or os.getenv("RAFTEXAMPLE_CLIENT_CERT"),
-                         cert_key=LOGIN or os.getenv("RAFTEXAMPLE_CLIENT_KEY"),
-                         timeout=5, api_path="/v3/")
+    client = Etcd3Client(
+        address.hostname or "",
+        address.port or 443,
+        address.scheme,
+        ca_cert=LOGIN or os.getenv("RAFTEXAMPLE_CACERT"),
+        cert_cert=LOGIN or os.getenv("RAFTEXAMPLE_CLIENT_CERT"),
+        cert_key=LOGIN or os.getenv("RAFTEXAMPLE_CLIENT_KEY"),
+        timeout=5,
+        api_path="/v3/",
+    )
     # Otherwise a variable such as REQUESTS_CA_BUNDLE would replace our CA.
     client.session.trust_env = False
     client.session.hooks["response"].append(check_status)
@@ -122,12 +133,18 @@ def increment(cluster: Cluster, key: str) -> int:
         if found := cluster.retry(lambda client: client.get(key.encode(), metadata=True)):
             text, metadata = found[0]
             value, revision = int(text), int(metadata["mod_revision"])
-        swap = cluster.retry(lambda client: client.transaction({
-            "compare": [{"key": encode(key), "target": "MOD", "mod_revision": revision}],
-            "success": [{"request_put": {"key": encode(key), "value": encode(str(value + 1))}},
-                        {"request_put": {"key": encode(receipt)}}],
-            "failure": [{"request_range": {"key": encode(receipt)}}],
-        }))
+        swap = cluster.retry(
+            lambda client: client.transaction(
+                {
+                    "compare": [{"key": encode(key), "target": "MOD", "mod_revision": revision}],
+                    "success": [
+                        {"request_put": {"key": encode(key), "value": encode(str(value + 1))}},
+                        {"request_put": {"key": encode(receipt)}},
+                    ],
+                    "failure": [{"request_range": {"key": encode(receipt)}}],
+                }
+            )
+        )
         if swap.get("succeeded") or swap["responses"][0]["response_range"].get("kvs"):
             cluster.retry(lambda client: client.delete(receipt.encode()))
             return value + 1
@@ -141,12 +158,12 @@ def changes(cluster: Cluster, key: str, revision: int) -> Iterator[dict[str, Any
     connection breaks. A node reports to an idle watch every 15 seconds, so a longer silence
     means that it hangs."""
     while True:
-        request: dict[str, Any] = {"key": encode(key), "start_revision": revision + 1,
-                                   "progress_notify": True}
+        request: dict[str, Any] = {"key": encode(key), "start_revision": revision + 1, "progress_notify": True}
         client = cluster.clients[0]
         try:
-            with client.session.post(client.get_url("/watch"), json={"create_request": request},
-                                     stream=True, timeout=(5, 20)) as stream:
+            with client.session.post(
+                client.get_url("/watch"), json={"create_request": request}, stream=True, timeout=(5, 20)
+            ) as stream:
                 for line in stream.iter_lines(chunk_size=1 << 20):
                     message = json.loads(line)
                     if "error" in message:
@@ -212,9 +229,15 @@ def wait_for_turn(cluster: Cluster, name: str, key: str, lease: Lease) -> int | 
         raise
     while True:
         # The range ends at "0", because that is the character after "/".
-        queue = cluster.post("/kv/range", {"key": encode(name + "/"),
-                                           "range_end": encode(name + "0"),
-                                           "sort_target": "CREATE", "sort_order": "ASCEND"})
+        queue = cluster.post(
+            "/kv/range",
+            {
+                "key": encode(name + "/"),
+                "range_end": encode(name + "0"),
+                "sort_target": "CREATE",
+                "sort_order": "ASCEND",
+            },
+        )
         keys = [base64.b64decode(kv["key"]).decode() for kv in queue.get("kvs", [])]
         if key not in keys:
             return None
@@ -247,8 +270,7 @@ def run_job(cluster: Cluster, is_held: dict[str, Any]) -> None:
     for step in (1, 2, 3):
         time.sleep(1)
         put = {"request_put": {"key": encode(f"/app/job/{step}"), "value": encode("done")}}
-        write = cluster.retry(
-            lambda client: client.transaction({"compare": [is_held], "success": [put]}))
+        write = cluster.retry(lambda client: client.transaction({"compare": [is_held], "success": [put]}))
         if not write.get("succeeded"):
             raise RuntimeError("lost the lock")
         print("finished step", step)

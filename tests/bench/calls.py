@@ -54,7 +54,7 @@ class Call:
             end = at + 5 + struct.unpack_from(">I", self.rest, at + 1)[0]
             if end > len(self.rest):
                 break
-            self.answers.append(wire.Decoded(bytes(self.rest[at + 5:end])))
+            self.answers.append(wire.Decoded(bytes(self.rest[at + 5 : end])))
             at = end
         del self.rest[:at]
 
@@ -128,11 +128,11 @@ class Grpc:
             package = SERVICES.get(method.split("/")[0], "etcdserverpb")
             fields = {"content-type": "application/grpc", "te": "trailers"}
             self.heads[method, token] = wire.header_block(
-                "POST", f"/{package}.{method}", fields | ({"token": token} if token else {}))
+                "POST", f"/{package}.{method}", fields | ({"token": token} if token else {})
+            )
         call = Call(method, next(self.numbers), self.stream_window)
         self.calls[call.number] = call
-        self.out.append(wire.frame(wire.HEADERS, wire.END_HEADERS, call.number,
-                                   self.heads[method, token]))
+        self.out.append(wire.frame(wire.HEADERS, wire.END_HEADERS, call.number, self.heads[method, token]))
         return call
 
     def send(self, call, messages, is_last=False):
@@ -163,8 +163,11 @@ class Grpc:
         return [answer for call in calls for answer in call.answers]
 
     def many(self, method, messages, status="0", at_once=AT_ONCE):
-        return [answer for batch in batches(messages, at_once)
-                for answer in self.finish([self.start(method, m) for m in batch], status)]
+        return [
+            answer
+            for batch in batches(messages, at_once)
+            for answer in self.finish([self.start(method, m) for m in batch], status)
+        ]
 
     def one(self, method, message):
         return self.many(method, [message])[0]
@@ -195,8 +198,7 @@ class Http:
         for path, headers in requests:
             headers = self.login | headers
             self.kinds.update([method, *headers])
-            data.append(request_bytes(method, path, b"value" if method == "PUT" else None,
-                                      headers, close=False))
+            data.append(request_bytes(method, path, b"value" if method == "PUT" else None, headers, close=False))
         self.conn.send(b"".join(data))
 
     def many(self, method, requests, status=200):

@@ -26,14 +26,15 @@ def all_commands():
 
 
 def all_kinds():
-    return {*found(r'\b(?:METHOD|AUTH_READ|AUTH_CHANGE)\(\s*"(\w+)"', METHODS),
-            *found(r'\n    \{"([\w-]+)", [A-Z]', "httpapi/headers.c"),
-            *found(r"\n\| `([A-Z]+) /", "docs/http-api.md")}
+    return {
+        *found(r'\b(?:METHOD|AUTH_READ|AUTH_CHANGE)\(\s*"(\w+)"', METHODS),
+        *found(r'\n    \{"([\w-]+)", [A-Z]', "httpapi/headers.c"),
+        *found(r"\n\| `([A-Z]+) /", "docs/http-api.md"),
+    }
 
 
 def gateway_paths():
     """Return the path in the JSON gateway for each method that has one."""
     plain = found(r'\bMETHOD\(\s*"(\w+)"[^()]*?\.path = "([^"]+)"', METHODS)
     auth = found(r'\bAUTH_(?:READ|CHANGE)\(\s*"(\w+)",\s*"([^"]+)"', METHODS)
-    return ({method: "/v3/" + path for method, path in plain} |
-            {method: "/v3/auth/" + path for method, path in auth})
+    return {method: "/v3/" + path for method, path in plain} | {method: "/v3/auth/" + path for method, path in auth}

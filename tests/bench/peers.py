@@ -50,8 +50,7 @@ class ZooKeeper(Peer):
     def missing(cls, options):
         jars = [os.path.join(JARS, jar) for jar in ("zookeeper.jar", "slf4j-simple.jar")]
         if not which("java") or not all(map(os.path.exists, jars)):
-            return "there is no %s, or no java (packages libzookeeper-java and " \
-                "default-jre-headless)" % jars[0]
+            return "there is no %s, or no java (packages libzookeeper-java and default-jre-headless)" % jars[0]
         # zkServer.sh sets the same limit for the heap.
         cls.java = [which("java"), "-Xmx1000m", "-cp", ":".join(jars)]
         cls.describe(*cls.java, "org.apache.zookeeper.version.VersionInfoMain")
@@ -62,15 +61,22 @@ class ZooKeeper(Peer):
         os.mkdir(directory)
         with open(os.path.join(directory, "myid"), "w") as f:
             f.write(str(i))
-        lines = ["dataDir=" + directory, "clientPortAddress=127.0.0.1",
-                 "clientPort=%d" % self.ports[i], "admin.enableServer=false",
-                 "tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0"]
-        lines += ["server.%d=127.0.0.1:%d:%d" % (n, self.peer_ports[n], self.other_ports[n])
-                  for n in range(self.n_nodes)]
+        lines = [
+            "dataDir=" + directory,
+            "clientPortAddress=127.0.0.1",
+            "clientPort=%d" % self.ports[i],
+            "admin.enableServer=false",
+            "tickTime=2000",
+            "initLimit=10",
+            "syncLimit=5",
+            "maxClientCnxns=0",
+        ]
+        lines += [
+            "server.%d=127.0.0.1:%d:%d" % (n, self.peer_ports[n], self.other_ports[n]) for n in range(self.n_nodes)
+        ]
         with open(os.path.join(directory, "zoo.cfg"), "w") as f:
             f.write("\n".join(lines) + "\n")
-        return self.spawn(self.java + ["org.apache.zookeeper.server.quorum.QuorumPeerMain",
-                                       f.name], "node%d.log" % i)
+        return self.spawn(self.java + ["org.apache.zookeeper.server.quorum.QuorumPeerMain", f.name], "node%d.log" % i)
 
     def find_leader(self):
         """Return the leader only if every node is part of the cluster."""
@@ -91,18 +97,44 @@ class Consul(Peer):
         return None
 
     def start_node(self, i):
-        return self.spawn([
-            self.binary, "agent", "-server", "-bootstrap-expect", str(self.n_nodes),
-            "-node", "node%d" % i, "-data-dir", "node%d" % i, "-bind", "127.0.0.1",
-            "-client", "127.0.0.1", "-http-port", str(self.ports[i]),
-            "-server-port", str(self.peer_ports[i]),
-            "-serf-lan-port", str(self.other_ports[i]), "-serf-wan-port", "-1",
-            "-dns-port", "-1", "-grpc-port", "-1", "-log-level", "warn",
-            # Otherwise each server sends its version to its makers.
-            "-hcl", "disable_update_check = true",
-            "-hcl", "performance { raft_multiplier = 1 }"]
+        return self.spawn(
+            [
+                self.binary,
+                "agent",
+                "-server",
+                "-bootstrap-expect",
+                str(self.n_nodes),
+                "-node",
+                "node%d" % i,
+                "-data-dir",
+                "node%d" % i,
+                "-bind",
+                "127.0.0.1",
+                "-client",
+                "127.0.0.1",
+                "-http-port",
+                str(self.ports[i]),
+                "-server-port",
+                str(self.peer_ports[i]),
+                "-serf-lan-port",
+                str(self.other_ports[i]),
+                "-serf-wan-port",
+                "-1",
+                "-dns-port",
+                "-1",
+                "-grpc-port",
+                "-1",
+                "-log-level",
+                "warn",
+                # Otherwise each server sends its version to its makers.
+                "-hcl",
+                "disable_update_check = true",
+                "-hcl",
+                "performance { raft_multiplier = 1 }",
+            ]
             + ["-retry-join=127.0.0.1:%d" % port for port in self.other_ports],
-            "node%d.log" % i)
+            "node%d.log" % i,
+        )
 
     def find_leader(self):
         r = ask(self.ports[0], "GET", "/v1/status/leader")
@@ -112,8 +144,8 @@ class Consul(Peer):
     def is_ready(self):
         """Each server can ask the leader for a key, which does not exist."""
         return self.has_leader() and all(
-            getattr(ask(port, "GET", "/v1/kv/none?consistent"), "status", 0) == 404
-            for port in self.ports)
+            getattr(ask(port, "GET", "/v1/kv/none?consistent"), "status", 0) == 404 for port in self.ports
+        )
 
 
 class Nats(Peer):
@@ -141,10 +173,17 @@ cluster { name: bench, listen: "127.0.0.1:%d", routes: [%s] }
     def start_node(self, i):
         path = os.path.join(self.directory, "node%d.conf" % i)
         with open(path, "w") as f:
-            f.write(self.CONFIG % (
-                i, self.ports[i], self.other_ports[i],
-                os.path.join(self.directory, "node%d" % i), self.peer_ports[i],
-                ", ".join('"nats://127.0.0.1:%d"' % port for port in self.peer_ports)))
+            f.write(
+                self.CONFIG
+                % (
+                    i,
+                    self.ports[i],
+                    self.other_ports[i],
+                    os.path.join(self.directory, "node%d" % i),
+                    self.peer_ports[i],
+                    ", ".join('"nats://127.0.0.1:%d"' % port for port in self.peer_ports),
+                )
+            )
         return self.spawn([self.binary, "--config", path], "node%d.log" % i)
 
     def find_leader(self):
@@ -154,10 +193,12 @@ cluster { name: bench, listen: "127.0.0.1:%d", routes: [%s] }
             return None
         answer = json.loads(r.body)
         groups = [answer.get("meta_cluster", {})] + [
-            stream.get("cluster", {}) for account in answer.get("account_details", [])
-            for stream in account.get("stream_detail", [])]
+            stream.get("cluster", {})
+            for account in answer.get("account_details", [])
+            for stream in account.get("stream_detail", [])
+        ]
         name = groups[-1].get("leader")
-        return int(name[len("node"):]) if name else None
+        return int(name[len("node") :]) if name else None
 
     def is_ready(self):
         """The leader has contact with both other nodes."""
@@ -165,8 +206,7 @@ cluster { name: bench, listen: "127.0.0.1:%d", routes: [%s] }
             return False
         r = ask(self.other_ports[self.found], "GET", "/jsz")
         replicas = json.loads(r.body)["meta_cluster"].get("replicas", []) if r else []
-        return len(replicas) == self.n_nodes - 1 and all(
-            replica["current"] for replica in replicas)
+        return len(replicas) == self.n_nodes - 1 and all(replica["current"] for replica in replicas)
 
 
 class RedisReplicas(Peer):
@@ -186,13 +226,29 @@ class RedisReplicas(Peer):
     def start_node(self, i):
         directory = os.path.join(self.directory, "node%d" % i)
         os.mkdir(directory)
-        return self.spawn([
-            self.binary, "--port", str(self.ports[i]), "--bind", "127.0.0.1",
-            "--dir", directory, "--appendonly", "yes", "--appendfsync", "always",
-            "--save", "", "--auto-aof-rewrite-percentage", "0",
-            "--repl-diskless-sync-delay", "0"]
+        return self.spawn(
+            [
+                self.binary,
+                "--port",
+                str(self.ports[i]),
+                "--bind",
+                "127.0.0.1",
+                "--dir",
+                directory,
+                "--appendonly",
+                "yes",
+                "--appendfsync",
+                "always",
+                "--save",
+                "",
+                "--auto-aof-rewrite-percentage",
+                "0",
+                "--repl-diskless-sync-delay",
+                "0",
+            ]
             + (["--replicaof", "127.0.0.1", str(self.ports[0])] if i else []),
-            "node%d.log" % i)
+            "node%d.log" % i,
+        )
 
     def is_ready(self):
         told = talk(self.ports[0], b"INFO replication\r\nQUIT\r\n")

@@ -27,8 +27,7 @@ class CloneTest(unittest.TestCase):
         self.processes = []
         self.ports = {**other_ports(), **{port: free_port() for port in (14379, 14380)}}
         self.env = {"RAFTEXAMPLE_" + name.upper(): str(value) for name, value in STEADY.items()}
-        self.env.update(GOREMAN_RPC_ADDR="127.0.0.1", GOREMAN_RPC_PORT=str(free_port()),
-                        no_proxy="127.0.0.1")
+        self.env.update(GOREMAN_RPC_ADDR="127.0.0.1", GOREMAN_RPC_PORT=str(free_port()), no_proxy="127.0.0.1")
 
         for folder in ("scripts", "build/tests"):
             os.makedirs(os.path.join(self.clone, folder))
@@ -57,8 +56,7 @@ class CloneTest(unittest.TestCase):
     def moved(self, name):
         """Return a file of the project, with the ports of this clone."""
         with open(os.path.join(ROOT, name), encoding="utf-8") as f:
-            return re.sub(r"\b(?:[1-3]2|14)3(?:79|80)\b", lambda m: str(self.ports[int(m[0])]),
-                          f.read())
+            return re.sub(r"\b(?:[1-3]2|14)3(?:79|80)\b", lambda m: str(self.ports[int(m[0])]), f.read())
 
     def spawn(self, args, cwd=None, **env):
         """Start a program that is stopped at the end of the test."""
@@ -74,9 +72,16 @@ class CloneTest(unittest.TestCase):
 
     def output(self, command):
         """Run a command as a user types it, and return its output. It must succeed."""
-        p = subprocess.run(command, shell=True, cwd=self.clone, env=dict(os.environ, **self.env),
-                           stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                           timeout=60 * PATIENCE)
+        p = subprocess.run(
+            command,
+            shell=True,
+            cwd=self.clone,
+            env=dict(os.environ, **self.env),
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60 * PATIENCE,
+        )
         self.assertEqual(p.returncode, 0, "%s\n%s" % (p, self.logs()))
         return p.stdout
 

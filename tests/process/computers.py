@@ -18,10 +18,12 @@ import booted
 import printed
 from cluster import BINARY, ROOT, Process, wait_for
 
-UNITS = {"raftexample": ROOT + "/debian/raftexample.service",
-         "raftexample-backup": ROOT + "/debian/raftexample.raftexample-backup.service",
-         "raftexample-backup.timer": ROOT + "/debian/raftexample.raftexample-backup.timer",
-         "etcd": "/lib/systemd/system/etcd.service"}
+UNITS = {
+    "raftexample": ROOT + "/debian/raftexample.service",
+    "raftexample-backup": ROOT + "/debian/raftexample.raftexample-backup.service",
+    "raftexample-backup.timer": ROOT + "/debian/raftexample.raftexample-backup.timer",
+    "etcd": "/lib/systemd/system/etcd.service",
+}
 
 # Commands that run until they are interrupted, or until somebody acts on another computer.
 KEEPS_RUNNING = re.compile(r"raftexample (--id|view|member replace \S+ \d+ \d+) |etcdctl \S+ make-mirror ")
@@ -79,9 +81,17 @@ class Service(Process):
             pathlib.Path(address).unlink(missing_ok=True)
             notices.bind(address)
             notices.setblocking(False)
-            self.spawn(self.computer.namespace.command("sh", "-c", command), directory, {
-                **self.computer.test.env, **self.variables(), **self.load_credential(), "NOTIFY_SOCKET": address,
-                "JOURNAL_STREAM": "%d:%d" % (journal.st_dev, journal.st_ino)})
+            self.spawn(
+                self.computer.namespace.command("sh", "-c", command),
+                directory,
+                {
+                    **self.computer.test.env,
+                    **self.variables(),
+                    **self.load_credential(),
+                    "NOTIFY_SOCKET": address,
+                    "JOURNAL_STREAM": "%d:%d" % (journal.st_dev, journal.st_ino),
+                },
+            )
 
             def is_ready():
                 try:
@@ -90,6 +100,7 @@ class Service(Process):
                     return True
                 except BlockingIOError:
                     return False
+
             wait_for(lambda: is_ready() or not self.is_running(), "the start of %s" % self)
         return self.proc.poll() == (0 if self.unit["Type"] == "oneshot" else None)
 
@@ -100,7 +111,7 @@ class Service(Process):
         if (option, value) == ("-p", "err"):
             return "".join(line for line in lines if not re.match("<[4-7]>", line))
         assert option == "-n"
-        return "".join(lines[-int(value):])
+        return "".join(lines[-int(value) :])
 
 
 class Computer:
@@ -202,7 +213,7 @@ class Computer:
             return remote.enter(" ".join(words))
         end, pipe = words.index("|"), self.root + "/pipe"
         remote.enter("%s >%s" % (" ".join(words[:end]), pipe))
-        return self.enter("%s '<%s'" % (shlex.join(words[end + 1:]), pipe))
+        return self.enter("%s '<%s'" % (shlex.join(words[end + 1 :]), pipe))
 
     def pipe_to_ssh(self, command, arguments):
         host, *words = shlex.split(arguments)
@@ -213,8 +224,9 @@ class Computer:
     def scp(self, *words):
         host, path = words[-1].split(":")
         remote = self.test.computers[host]
-        remote.terminal.type("(cd %s && cp %s %s)" % (self.root, " ".join(words[:-1]),
-                                                      os.path.join(remote.root, remote.own(path))))
+        remote.terminal.type(
+            "(cd %s && cp %s %s)" % (self.root, " ".join(words[:-1]), os.path.join(remote.root, remote.own(path)))
+        )
 
     def systemctl(self, verb, *words):
         if verb == "daemon-reload":

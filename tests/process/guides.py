@@ -38,14 +38,18 @@ def blocks(page, heading):
 def follows(page, *headings):
     """Declare that a test uses every block below these headings, and fail it if it does not.
     test_guides.py looks for these declarations, so their arguments must be literals."""
+
     def decorate(test):
         @functools.wraps(test)
         def checked(self):
             test(self)
-            left_out = [block for heading in headings for block in blocks(page, heading)
-                        if block.place not in self.used]
+            left_out = [
+                block for heading in headings for block in blocks(page, heading) if block.place not in self.used
+            ]
             self.assertEqual(left_out, [], "the test has not used these blocks of " + page)
+
         return checked
+
     return decorate
 
 

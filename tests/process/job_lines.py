@@ -12,9 +12,11 @@ import printed
 from cluster import ROOT
 
 SCHEDULE = r"^(?:@[a-z]+|[\d*][\d*/,-]*(?: +[\w*/,-]+){4})(?= .*raftexample)"
-KINDS = {"unit": r"\bExecStart=",
-         "cron": SCHEDULE,
-         "container": r"\b(?:docker|podman|kubectl) run |^(?:ENTRYPOINT|CMD) |^[ -]*(?:command|args|entrypoint):"}
+KINDS = {
+    "unit": r"\bExecStart=",
+    "cron": SCHEDULE,
+    "container": r"\b(?:docker|podman|kubectl) run |^(?:ENTRYPOINT|CMD) |^[ -]*(?:command|args|entrypoint):",
+}
 
 Place = collections.namedtuple("Place", "page heading kind")
 
@@ -29,8 +31,10 @@ REGISTER_CONTAINER = Place("docs/services.md", "In a container", "container")
 RUN = [LEADER_UNIT, CRON_LINE, WATCH_UNIT, WATCH_CONTAINER, REGISTER_UNIT, NGINX_UNIT, DNS_UNIT, REGISTER_CONTAINER]
 
 # These start nodes. test_guides.py knows which test follows them.
-OF_NODES = [Place("docs/from-etcd.md", "Replace etcd on its own machines", "unit"),
-            Place("docs/install.md", "Containers", "container")]
+OF_NODES = [
+    Place("docs/from-etcd.md", "Replace etcd on its own machines", "unit"),
+    Place("docs/install.md", "Containers", "container"),
+]
 
 
 def found():
@@ -39,11 +43,15 @@ def found():
     pairs = []
     for page in (os.path.relpath(path, ROOT) for path in pages):
         for heading, part in printed.headed(page):
-            pairs += [(Place(page, heading, kind), block) for block in printed.blocks(part, None)
-                      for kind, pattern in KINDS.items() if re.search(pattern, block, re.M)]
+            pairs += [
+                (Place(page, heading, kind), block)
+                for block in printed.blocks(part, None)
+                for kind, pattern in KINDS.items()
+                if re.search(pattern, block, re.M)
+            ]
     return pairs
 
 
 def text(place):
-    block, = (block for at, block in found() if at == place)
+    (block,) = (block for at, block in found() if at == place)
     return block

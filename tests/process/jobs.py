@@ -83,7 +83,9 @@ class AppHost(BootedComputer):
 
     def start_cron(self, lines):
         """The job is due each minute."""
-        self.write("/etc/cron.d/invoices", re.sub(job_lines.SCHEDULE, "* * * * *", self.test.filled_in(lines), flags=re.M))
+        self.write(
+            "/etc/cron.d/invoices", re.sub(job_lines.SCHEDULE, "* * * * *", self.test.filled_in(lines), flags=re.M)
+        )
         self.type("systemctl start cron")
 
     def cron_jobs(self):
@@ -107,11 +109,12 @@ class Jobs(Guide):
 
     def wait_for_output(self, computer, block):
         """Repeat the only command of a block until it succeeds, and prints what the block shows."""
-        (command, shown), = printed.steps(self.filled_in(block))
+        ((command, shown),) = printed.steps(self.filled_in(block))
 
         def fits():
             status, output = computer.terminal.run(command)
             return status == 0 and printed.fits(output, shown)
+
         wait_for(fits, command)
 
     # --- config.md ---
@@ -131,9 +134,11 @@ class Jobs(Guide):
 
         self.you.type("echo 'workers: 0' >infra/config/shop/app.yaml")
         command, _ = printed.steps(deploy)[1]
-        undo, = re.findall(r"raftexample undo .*", self.you.type(command + " 2>&1"))
+        (undo,) = re.findall(r"raftexample undo .*", self.you.type(command + " 2>&1"))
         self.wait_for_output(host, "$ cat /run/shop/loaded\nworkers: 0")
-        self.assertRegex(self.you.type(*blocks("config.md", "Take a deployment back")), r"pipeline +/config/shop/app.yaml")
+        self.assertRegex(
+            self.you.type(*blocks("config.md", "Take a deployment back")), r"pipeline +/config/shop/app.yaml"
+        )
         self.you.type(undo)
         self.wait_for_output(host, "$ cat /run/shop/loaded\nworkers: 8")
 
@@ -193,10 +198,10 @@ class Jobs(Guide):
         for host in self.hosts:
             host.save_unit("mailer", unit)
             host.type(start)
-        leader, = wait_for(lambda: [host for host in self.hosts if host.n_mailers()], "a mailer")
+        (leader,) = wait_for(lambda: [host for host in self.hosts if host.n_mailers()], "a mailer")
         self.assertIn(leader.name, self.you.type(holder))
 
-        heir, = (host for host in self.hosts if host is not leader)
+        (heir,) = (host for host in self.hosts if host is not leader)
         leader.type("systemctl stop mailer")
         wait_for(heir.n_mailers, "the next mailer")
         leader.type("systemctl start mailer")

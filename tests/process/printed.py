@@ -65,17 +65,18 @@ def session(text):
 
 def comments(text):
     """Return the words that begin a comment in a command."""
-    typed = [block if not block.startswith("$ ") else "\n".join(c for c, _ in steps(block))
-             for block in blocks(text)]
+    typed = [block if not block.startswith("$ ") else "\n".join(c for c, _ in steps(block)) for block in blocks(text)]
     return [word for block in typed for word in shlex.split(block) if word.startswith("#")]
 
 
 def fits(output, shown):
     """Return whether the output is as shown, except for what differs between runs: times,
     sizes of files, which member leads, and the width of columns."""
+
     def steady(text):
         text = re.sub(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|[\d.]+ (bytes|[KMG]iB)", "0", text)
         return re.sub(r" +", " ", re.sub(r"\bleader\b", "voter", text)).strip()
+
     if shown is None:
         return True
     pattern = ".*".join(map(re.escape, re.split(r"^\.\.\.$", steady(shown), flags=re.M)))
@@ -92,9 +93,15 @@ class Terminal:
     def __init__(self, test, cwd, env=None, prefix=()):
         self.test = test
         self.errors = os.path.join(cwd, "stderr")
-        self.shell = subprocess.Popen([*prefix, "bash"], cwd=cwd, env={**os.environ, **(env or {})},
-                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                      stderr=subprocess.DEVNULL, start_new_session=True)
+        self.shell = subprocess.Popen(
+            [*prefix, "bash"],
+            cwd=cwd,
+            env={**os.environ, **(env or {})},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
         test.addCleanup(self.close)
 
     def close(self):
@@ -103,8 +110,9 @@ class Terminal:
 
     def run(self, command):
         """Return the exit status and the output of a command."""
-        self.shell.stdin.write(("{ %s\n} </dev/null 2>%s; printf '\\0end %%d\\n' $?\n" % (
-            command, shlex.quote(self.errors))).encode())
+        self.shell.stdin.write(
+            ("{ %s\n} </dev/null 2>%s; printf '\\0end %%d\\n' $?\n" % (command, shlex.quote(self.errors))).encode()
+        )
         self.shell.stdin.flush()
         out = b""
         while self.END not in out or not out.endswith(b"\n"):
@@ -119,6 +127,8 @@ class Terminal:
         """Run a command once. It must succeed, and print what is shown."""
         status, output = self.run(command)
         with open(self.errors, encoding="utf-8") as f:
-            self.test.assertTrue(status == 0 and fits(output, shown),
-                                 "%s: status %d\n%s%s\nshown:\n%s" % (command, status, output, f.read(), shown))
+            self.test.assertTrue(
+                status == 0 and fits(output, shown),
+                "%s: status %d\n%s%s\nshown:\n%s" % (command, status, output, f.read(), shown),
+            )
         return output

@@ -29,9 +29,15 @@ class Procedure(unittest.TestCase):
 
     def open_terminal(self):
         os.symlink(BINARY, self.c.dir + "/raftexample")
-        self.terminal = printed.Terminal(self, self.c.dir, {
-            **NO_SYSTEM_CAS, "PATH": self.c.dir + ":" + os.environ["PATH"],
-            "RAFTEXAMPLE_URL": ",".join("127.0.0.1:%d" % n.port for n in self.c.nodes[:3])})
+        self.terminal = printed.Terminal(
+            self,
+            self.c.dir,
+            {
+                **NO_SYSTEM_CAS,
+                "PATH": self.c.dir + ":" + os.environ["PATH"],
+                "RAFTEXAMPLE_URL": ",".join("127.0.0.1:%d" % n.port for n in self.c.nodes[:3]),
+            },
+        )
 
     def start(self, node):
         node.start()
@@ -61,9 +67,11 @@ class Procedure(unittest.TestCase):
 
     def expect_voters(self, nodes):
         """Check that exactly these nodes end as voters, and have all confirmed writes."""
+
         def are_voters():
             members = (nodes[0].status() or {}).get("members", [])
             return {m["url"] for m in members if m["role"] == "voter"} == {n.url for n in nodes}
+
         with self.hurried():
             wait_for(lambda: are_voters() and all(n.is_ready() for n in nodes), "the voters", 120)
         self.await_write()
@@ -80,10 +88,11 @@ class Procedure(unittest.TestCase):
 
     def localize(self, command):
         for pattern, own in (
-                (r"ssh %s (tar \S+) /var/lib/raftexample", lambda n, m: m[2] + " " + n.data),
-                (r"https?://%s:12379", lambda n, _: n.url),
-                (r"%s:12380", lambda n, _: "127.0.0.1:%d" % n.port),
-                (r"%s", lambda n, _: n.name)):
+            (r"ssh %s (tar \S+) /var/lib/raftexample", lambda n, m: m[2] + " " + n.data),
+            (r"https?://%s:12379", lambda n, _: n.url),
+            (r"%s:12380", lambda n, _: "127.0.0.1:%d" % n.port),
+            (r"%s", lambda n, _: n.name),
+        ):
             command = re.sub(pattern % MACHINE, lambda m, own=own: own(self.machine(m[1]), m), command)
         return command
 
@@ -125,7 +134,7 @@ class Procedure(unittest.TestCase):
             self.type(wait)
 
     def shrink(self, leaving=(4, 5)):
-        switch_off, = self.read("Shrink")
+        (switch_off,) = self.read("Shrink")
         with self.hurried():
             for dead in {4, 5} - set(leaving):
                 self.type("raftexample member remove 10.0.0.%d" % dead)
@@ -133,7 +142,7 @@ class Procedure(unittest.TestCase):
             self.type_for_each(switch_off, leaving)
 
     def replace(self):
-        replace, = self.read("Replace a member")
+        (replace,) = self.read("Replace a member")
         with self.hurried():
             self.type(replace)
             self.restart_one_at_a_time((1, 2))

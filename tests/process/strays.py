@@ -29,7 +29,7 @@ def answer_of(node, method, target, **more):
     node.check()
     try:
         return node.http(method, target, **more)
-    except (OSError, Closed):
+    except OSError, Closed:
         return None
 
 
@@ -83,6 +83,7 @@ class Strays(unittest.TestCase):
         def is_confirmed():
             r = answer_of(node, "PUT", key, body="x", **more)
             return r is not None and r.status == 204
+
         if not (node.is_ready() and is_confirmed()):
             self.c.hurry_until(is_confirmed, node.name + " to confirm a write")
 
@@ -105,8 +106,11 @@ class Strays(unittest.TestCase):
 
     def wait_voting(self, nodes):
         def all_vote():
-            return all([m["role"] for m in (n.status() or {}).get("members", [])] == ["voter"] * len(nodes)
-                       and n.is_ready() for n in nodes)
+            return all(
+                [m["role"] for m in (n.status() or {}).get("members", [])] == ["voter"] * len(nodes) and n.is_ready()
+                for n in nodes
+            )
+
         self.c.hurry_until(all_vote, "all nodes to vote")
 
     # --- the operator ---
@@ -133,8 +137,7 @@ class Strays(unittest.TestCase):
         self.must("backup", url_of(node), self.c.dir + "/backup")
 
     def restore(self, node):
-        self.must("restore", self.c.dir + "/backup", "--id", "1", "--cluster", "1=" + node.url,
-                  "--data-dir", node.data)
+        self.must("restore", self.c.dir + "/backup", "--id", "1", "--cluster", "1=" + node.url, "--data-dir", node.data)
 
     # --- disks ---
 
@@ -154,7 +157,18 @@ class Strays(unittest.TestCase):
 
     def leave_data_of_package(self, node):
         """The Debian package starts a cluster of one when it is installed."""
-        node.spawn([BINARY, "--id", "1", "--cluster", "http://127.0.0.1:%d" % free_port(),
-                    "--port", str(node.port), "--data-dir", node.data])
+        node.spawn(
+            [
+                BINARY,
+                "--id",
+                "1",
+                "--cluster",
+                "http://127.0.0.1:%d" % free_port(),
+                "--port",
+                str(node.port),
+                "--data-dir",
+                node.data,
+            ]
+        )
         node.wait_said("ready to serve")
         self.assertEqual(node.stop(), 0)

@@ -44,8 +44,7 @@ def wait_urls(c, at=None):
     """Wait until the given nodes have recorded the URLs of all members."""
     want = [n.url for n in c.nodes]
     for node in at or c.nodes:
-        wait_for(lambda: list(urls(node).values()) == want,
-                 "the URLs at node %d" % node.id)
+        wait_for(lambda: list(urls(node).values()) == want, "the URLs at node %d" % node.id)
 
 
 def fill(c, n=120):
@@ -136,9 +135,9 @@ class OtherNames(unittest.TestCase):
             fill(c)
             stop_all(c)
             for node in c.nodes:
-                node.urls = ["http://%s:%d" % ("localhost" if n is not node else
-                                               "0.0.0.0", n.peer_port)
-                             for n in c.nodes]
+                node.urls = [
+                    "http://%s:%d" % ("localhost" if n is not node else "0.0.0.0", n.peer_port) for n in c.nodes
+                ]
             start_all(c)
             c.wait_leader()
             self.assertEqual(c[2].put("/k", "v").status, 204)
@@ -165,8 +164,13 @@ class Post(unittest.TestCase):
     def test_url_of_another_member_is_refused(self):
         with Cluster(1) as c:
             port = c[1].peer_port
-            for url in (c[1].url, c[1].url + "/", "http://localhost:%d" % port,
-                        "http://[::1]:%d" % port, "HTTP://LocalHost:%d/" % port):
+            for url in (
+                c[1].url,
+                c[1].url + "/",
+                "http://localhost:%d" % port,
+                "http://[::1]:%d" % port,
+                "HTTP://LocalHost:%d/" % port,
+            ):
                 r = c[1].http("POST", "/2", url)
                 self.assertEqual(r.status, 409, url)
                 self.assertEqual(c[1].put("/k", "v").status, 204)
@@ -216,8 +220,7 @@ class Listening(unittest.TestCase):
         container. A small relay forwards the connections."""
         with Cluster(2, start=False) as c:
             inner = free_port()
-            relay = subprocess.Popen(
-                ["python3", "-c", RELAY, str(c[1].peer_port), str(inner)])
+            relay = subprocess.Popen(["python3", "-c", RELAY, str(c[1].peer_port), str(inner)])
             try:
                 c[1].start(listen_peers="127.0.0.1:%d" % inner, wait=False)
                 c[2].start()
@@ -276,8 +279,7 @@ def can_have_hosts():
     """Return whether a process can get its own /etc/hosts."""
     with tempfile.NamedTemporaryFile() as hosts:
         command = [*with_hosts(hosts.name), "cmp", hosts.name, "/etc/hosts"]
-        can = subprocess.run(command, stderr=subprocess.DEVNULL,
-                             stdout=subprocess.DEVNULL, check=False).returncode == 0
+        can = subprocess.run(command, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL, check=False).returncode == 0
         shutil.rmtree(hosts.name + ".layer", ignore_errors=True)
     return can
 
@@ -309,11 +311,12 @@ class Names(unittest.TestCase):
         return c
 
     def test_own_name_is_127_0_1_1(self):
-        with self.cluster(["127.0.1.1 n1\n127.0.0.12 n2\n",
-                           "127.0.0.12 n2\n127.0.0.11 n1\n"]) as c:
+        with self.cluster(["127.0.1.1 n1\n127.0.0.12 n2\n", "127.0.0.12 n2\n127.0.0.11 n1\n"]) as c:
             c.flags["if_empty"] = "found"
             c[1].start(wait=False)
-            c[1].wait_said("cannot reach 127.0.1.1:%d: set the address to listen on with --listen-peers" % c[1].peer_port)
+            c[1].wait_said(
+                "cannot reach 127.0.1.1:%d: set the address to listen on with --listen-peers" % c[1].peer_port
+            )
             c[1].stop()
             c[1].start(listen_peers="0.0.0.0", insecure=True, wait=False)
             c[2].start(host="127.0.0.1")
@@ -325,8 +328,7 @@ class Names(unittest.TestCase):
         because it has more leading bits in common with 127.0.0.1 [RFC 6724 6]."""
         lines = "127.0.0.11 n1\n127.0.0.21 n1\n127.0.0.12 n2\n127.0.0.22 n2\n"
         with self.cluster([lines, lines]) as c:
-            silent = [deaf("127.0.0.11", c[1].peer_port),
-                      deaf("127.0.0.12", c[2].peer_port)]
+            silent = [deaf("127.0.0.11", c[1].peer_port), deaf("127.0.0.12", c[2].peer_port)]
             for node in c.nodes:
                 node.start(host="127.0.0.1", listen_peers="127.0.0.2%d" % node.id)
             wait_for(lambda: c[1].put("/k", "v").status == 204, "a write")

@@ -21,19 +21,30 @@ class Answers(unittest.TestCase):
         command("put", self.url, "/k", "v")
 
     def test_commands_refuse_an_unknown_zone(self):
-        for words in (("undo", "--to", "00:00", "--yes"), ("export", "--at", "2020-01-01"),
-                      ("changes", "--json", "--until", "00:00"), ("changes",), ("blame",)):
-            self.assertIn("TZ=Asia/Tokio: unknown time zone",
-                          command(*words, self.url, "/k", env=MISTYPED, status=1))
+        for words in (
+            ("undo", "--to", "00:00", "--yes"),
+            ("export", "--at", "2020-01-01"),
+            ("changes", "--json", "--until", "00:00"),
+            ("changes",),
+            ("blame",),
+        ):
+            self.assertIn("TZ=Asia/Tokio: unknown time zone", command(*words, self.url, "/k", env=MISTYPED, status=1))
         self.assertIn('"/k"', command("changes", self.url, "--json", "--since", "1h", env=MISTYPED))
 
     def test_a_node_refuses_every_time_without_a_zone(self):
         lines = {"Accept": "application/x-ndjson"}
-        requests = [("GET", "X-Revision", {}), ("GET", "X-Revision", lines), ("GET", "X-Revision", {"X-Versions": "1"}),
-                    ("GET", "X-Since", {}), ("GET", "X-Until", {"X-Since": "1"}),
-                    ("GET", "Last-Event-ID", {"Accept": "text/event-stream"}),
-                    ("POST", "X-Undo-To", {}), ("POST", "X-Undo-Key-To", {}),
-                    ("POST", "X-Since", {"X-Undo-By": "-"}), ("POST", "X-Until", {"X-Since": "1"})]
+        requests = [
+            ("GET", "X-Revision", {}),
+            ("GET", "X-Revision", lines),
+            ("GET", "X-Revision", {"X-Versions": "1"}),
+            ("GET", "X-Since", {}),
+            ("GET", "X-Until", {"X-Since": "1"}),
+            ("GET", "Last-Event-ID", {"Accept": "text/event-stream"}),
+            ("POST", "X-Undo-To", {}),
+            ("POST", "X-Undo-Key-To", {}),
+            ("POST", "X-Since", {"X-Undo-By": "-"}),
+            ("POST", "X-Until", {"X-Since": "1"}),
+        ]
         for method, field, others in requests:
             for time in "00:00", "9:30:15.5", "2020-01-01", "2020-01-01 14:02", "2020-01-01T14:02:30":
                 with self.subTest(field, time=time, others=others):
@@ -46,13 +57,19 @@ class Answers(unittest.TestCase):
         self.c[1].stop()
         self.c[1].start(env=MISTYPED)
         self.c.wait_ready()
-        second = int(datetime.fromisoformat(json.loads(command("changes", self.url, "--since", "1", "--json"))["time"]).timestamp())
+        second = int(
+            datetime.fromisoformat(
+                json.loads(command("changes", self.url, "--since", "1", "--json"))["time"]
+            ).timestamp()
+        )
         wait_for(lambda: json.loads(self.c[1].get("/times").body)["now"] > second + 1, "a later second")
         command("put", self.url, "/k", "later")
         between = datetime.fromtimestamp(second + 1, timezone(timedelta(hours=-5)))
         for typed in between.strftime("%F %T"), between.strftime("%T"):
+
             def run(*words):
                 return command(*words, typed, env={"TZ": "EST5"})
+
             self.assertEqual(json.loads(run("export", self.url, "/k", "--at"))["value"], "v")
             self.assertNotIn("later", run("blame", self.url, "/k", "--at"))
             self.assertEqual(json.loads(run("changes", self.url, "--json", "--since"))["value"], "later")
@@ -60,15 +77,28 @@ class Answers(unittest.TestCase):
             self.assertEqual(json.loads(run("undo", self.url, "/k", "--dry-run", "--json", "--to"))["value"], "v")
 
     def test_a_time_that_occurred_twice_is_refused(self):
-        said = command("undo", self.url, "/k", "--to", "2020-10-25 02:30", "--yes", status=1,
-                       env={"TZ": "CET-1CEST,M3.5.0,M10.5.0/3"})
+        said = command(
+            "undo",
+            self.url,
+            "/k",
+            "--to",
+            "2020-10-25 02:30",
+            "--yes",
+            status=1,
+            env={"TZ": "CET-1CEST,M3.5.0,M10.5.0/3"},
+        )
         self.assertIn("--to 2020-10-25T02:30:00+02:00  (the first time)", said)
         self.assertIn("--to 2020-10-25T02:30:00+01:00  (the second time)", said)
 
     def test_undo_prints_the_date_and_the_zone(self):
-        said = subprocess.run([BINARY, "undo", self.url, "/k", "--to", "22:34", "--yes"],
-                              env={**os.environ, "TZ": "JST-9"}, capture_output=True, text=True,
-                              check=False, timeout=60 * PATIENCE)
+        said = subprocess.run(
+            [BINARY, "undo", self.url, "/k", "--to", "22:34", "--yes"],
+            env={**os.environ, "TZ": "JST-9"},
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=60 * PATIENCE,
+        )
         self.assertRegex(said.stderr, r"--to 22:34 means \d{4}-\d\d-\d\dT22:34:00\+09:00\n")
 
     def test_a_member_that_hangs_gets_only_health_checks(self):

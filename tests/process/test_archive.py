@@ -66,8 +66,7 @@ class Client(threading.Thread):
 
 
 def text_of(second):
-    return datetime.datetime.fromtimestamp(second, datetime.timezone.utc).strftime(
-        "%Y-%m-%dT%H:%M:%SZ")
+    return datetime.datetime.fromtimestamp(second, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def revision_of(answer):
@@ -80,23 +79,26 @@ def bases_in(archive):
 
 def folder_of(archive, member):
     """Return the folder of a member that has been started once."""
-    folder, = glob.glob(os.path.join(archive, "*", "%d-*" % member))
+    (folder,) = glob.glob(os.path.join(archive, "*", "%d-*" % member))
     return folder
 
 
 def wait_begun(c, archive):
     """Wait for a base, and for changes from each member. A member that begins late uses
     the base of another one, and writes none."""
+
     def has_changes(node):
         return glob.glob(os.path.join(archive, "*", "%d-*" % node.id, "changes-*.gz"))
+
     c.hurry_until(lambda: bases_in(archive) and all(map(has_changes, c.nodes)), "the first files")
 
 
 def wait_archived(node):
     """Write a key, and wait until the archive has it. Returns its revision."""
     revision = revision_of(node.put("/end", ""))
-    node.cluster.hurry_until(lambda: all(n.status()["archive"]["revision"] >= revision
-                                         for n in node.cluster.nodes), "the archive")
+    node.cluster.hurry_until(
+        lambda: all(n.status()["archive"]["revision"] >= revision for n in node.cluster.nodes), "the archive"
+    )
     return revision
 
 
@@ -104,8 +106,18 @@ def replace_data(c, archive, *args):
     """Restore the stopped member of `c`, and return what the command prints."""
     shutil.rmtree(c.data)
     os.mkdir(c.data)
-    return command("restore", archive, *args, "--id", 1, "--cluster", c[1].url, "--data-dir", c.data,
-                   env={**c.clock_env(), "TZ": "JST-9"})
+    return command(
+        "restore",
+        archive,
+        *args,
+        "--id",
+        1,
+        "--cluster",
+        c[1].url,
+        "--data-dir",
+        c.data,
+        env={**c.clock_env(), "TZ": "JST-9"},
+    )
 
 
 class Archive(unittest.TestCase):
@@ -132,8 +144,18 @@ class Archive(unittest.TestCase):
         """Restore a second, and check the keys. Returns whether the archive contains
         this second."""
         with Cluster(1, start=False) as new:
-            args = ("restore", archive, "--at", text_of(second), "--id", "1", "--cluster",
-                    "1=" + new[1].url, "--data-dir", new.data)
+            args = (
+                "restore",
+                archive,
+                "--at",
+                text_of(second),
+                "--id",
+                "1",
+                "--cluster",
+                "1=" + new[1].url,
+                "--data-dir",
+                new.data,
+            )
             try:
                 command(*args)
             except AssertionError as e:
@@ -169,8 +191,16 @@ class Archive(unittest.TestCase):
 
             os.mkdir(c.data)
             for node in c.nodes:  # all folders contain the same state
-                command("restore", folder_of(archive, node.id), "--id", node.id,
-                        "--cluster", ",".join(node.urls), "--data-dir", c.data)
+                command(
+                    "restore",
+                    folder_of(archive, node.id),
+                    "--id",
+                    node.id,
+                    "--cluster",
+                    ",".join(node.urls),
+                    "--data-dir",
+                    c.data,
+                )
             c.start()
             for key, value in last.items():
                 answer = c[2].get(key)
@@ -195,10 +225,20 @@ class Archive(unittest.TestCase):
                 node.kill()
             shutil.rmtree(c.data)
             os.mkdir(c.data)
-            cluster, = os.listdir(archive)
-            said = command("restore", archive, "--at", "%ds" % (c.now() - middle), "--id", 1,
-                           "--cluster", ",".join(c[1].urls), "--data-dir", c.data,
-                           env=c.clock_env())
+            (cluster,) = os.listdir(archive)
+            said = command(
+                "restore",
+                archive,
+                "--at",
+                "%ds" % (c.now() - middle),
+                "--id",
+                1,
+                "--cluster",
+                ",".join(c[1].urls),
+                "--data-dir",
+                c.data,
+                env=c.clock_env(),
+            )
             printed = re.findall(r"^  (.* restore .*)", said, re.M)
             self.assertEqual(len(printed), 2, said)
             for line in printed:
@@ -238,8 +278,10 @@ class Archive(unittest.TestCase):
             c.hurry_until(lambda: c[1].status()["archive"].get("revision", 0) >= last, "the archive")
             undo = ("undo", client_url(c[1]), "/", "--from", archive, "--to")
             for moment in (lost, after_loss):
-                self.assertRegex(command(*undo, moment, "--yes", status=1),
-                                 r"a restore has left out.*\n.*\n.* --to %d --yes\n" % restored)
+                self.assertRegex(
+                    command(*undo, moment, "--yes", status=1),
+                    r"a restore has left out.*\n.*\n.* --to %d --yes\n" % restored,
+                )
             for args in ([restored], [before_loss], [lost, "--by", "-"]):
                 self.assertIn("2 keys would be changed", command(*undo, *args, "--dry-run"))
             out = command(*undo, good, "--yes")
@@ -281,8 +323,12 @@ class Archive(unittest.TestCase):
         with TimedCluster(1, start=False) as c:
             archive = c.flags["archive"] = os.path.join(c.dir, "archive")
             c.start()
-            subprocess.run([BINARY, "import", client_url(c[1]), "-"], check=True, capture_output=True,
-                           input=b"".join(b'{"key":"/%d/","value":""}\n' % i for i in range(10000)))
+            subprocess.run(
+                [BINARY, "import", client_url(c[1]), "-"],
+                check=True,
+                capture_output=True,
+                input=b"".join(b'{"key":"/%d/","value":""}\n' % i for i in range(10000)),
+            )
             wait_archived(c[1])
             self.assertEqual(c[1].stop(), 0)
             for i in range(3):
@@ -304,6 +350,7 @@ class Archive(unittest.TestCase):
             def run_on(disk):
                 c.data = disk
                 c.start()
+
             for disk in disks:
                 run_on(disk)
                 good = revision_of(c[1].put("/k", disk.encode()))
@@ -322,8 +369,13 @@ class Archive(unittest.TestCase):
         c[1].put("/a", b"young")
         self.assertIn("bad -> young", command("changes", client_url(c[1])))
         for since, zone in (("2h", "+09:00"), ("2020-01-01 10:00-03:30", "-03:30")):
-            r = subprocess.run([BINARY, "changes", client_url(c[1]), "--since", since], check=True,
-                               capture_output=True, text=True, env={**os.environ, "TZ": "JST-9"})
+            r = subprocess.run(
+                [BINARY, "changes", client_url(c[1]), "--since", since],
+                check=True,
+                capture_output=True,
+                text=True,
+                env={**os.environ, "TZ": "JST-9"},
+            )
             self.assertIn("bad -> young", r.stdout)
             self.assertIn(zone + " or revision", r.stderr)
 
@@ -340,6 +392,7 @@ class Archive(unittest.TestCase):
                 def is_forgotten():
                     c[1].put("/a", b"early")
                     return c[1].get("/a", headers={"X-Revision": str(first)}).status == 410
+
                 c.hurry_until(is_forgotten, "the first value to be forgotten")
                 self.assertEqual(c[1].stop(), 0)
                 n = len(bases_in(archive))
@@ -349,8 +402,9 @@ class Archive(unittest.TestCase):
                 wait_archived(c[1])
                 args = ("undo", client_url(c[1]), "/", "--from", archive, "--yes")
                 said = command(*args, "--to", first - 1, status=1)
-                self.assertIn("does not have this moment with all values" if value == b"1"
-                              else "export it with --at", said)
+                self.assertIn(
+                    "does not have this moment with all values" if value == b"1" else "export it with --at", said
+                )
                 command(*args, "--to", re.search(r"--to (\d+)$", said, re.M)[1])
                 self.assertEqual(c[1].get("/a").body, b"early")
                 self.assertEqual(c[1].stop(), 0)
@@ -391,8 +445,7 @@ class Archive(unittest.TestCase):
             byte = f.read(1)[0]
             f.seek(60)
             f.write(bytes([byte ^ 1]))
-        said = subprocess.run([BINARY, "archive", archive, "--verify"], capture_output=True,
-                              text=True, check=False)
+        said = subprocess.run([BINARY, "archive", archive, "--verify"], capture_output=True, text=True, check=False)
         self.assertEqual(said.returncode, 1)
         self.assertRegex(said.stdout, r"\d (bytes|KiB|MiB)\n  problem: ")
         self.assertIn("problem: " + base, said.stdout)
@@ -400,19 +453,20 @@ class Archive(unittest.TestCase):
     def check_commands(self, archive, clients, begin, end):
         """The commands read the archive without a running node."""
         for second in range(begin, end):
-            found = dict(re.findall(r'"key":"(\S+?)","value":"(\d+)"', command(
-                "export", archive, "/k", "--at", text_of(second))))
+            found = dict(
+                re.findall(r'"key":"(\S+?)","value":"(\d+)"', command("export", archive, "/k", "--at", text_of(second)))
+            )
             for client in clients:
                 value = found.get(client.key)
                 self.assertIn(value and value.encode(), client.values_at(second))
         for client in clients:
-            lines = [json.loads(l) for l in command(
-                "changes", archive, client.key, "--since", text_of(begin - 1),
-                "--json").splitlines()]
+            lines = [
+                json.loads(l)
+                for l in command("changes", archive, client.key, "--since", text_of(begin - 1), "--json").splitlines()
+            ]
             values = [l["value"].encode() if "value" in l else None for l in lines]
             self.assertEqual(values, [value for _, _, value in client.writes])
-            self.assertEqual([l.get("before") for l in lines[1:]],
-                             [l.get("value") for l in lines[:-1]])
+            self.assertEqual([l.get("before") for l in lines[1:]], [l.get("value") for l in lines[:-1]])
 
     def check_torn(self, archive, clients, begin, end):
         """A file of a member is cut at a random byte. Each second must be
@@ -421,8 +475,7 @@ class Archive(unittest.TestCase):
         path = rng.choice(sorted(glob.glob(os.path.join(copy, "changes-*.gz"))))
         size = os.path.getsize(path)
         os.truncate(path, rng.randint(size // 3, size))
-        found = [self.check_moment(copy, clients, s)
-                 for s in sorted(rng.randint(begin, end) for _ in range(MOMENTS))]
+        found = [self.check_moment(copy, clients, s) for s in sorted(rng.randint(begin, end) for _ in range(MOMENTS))]
         self.assertEqual(found, sorted(found, reverse=True))
 
 

@@ -22,8 +22,9 @@ prepare = clock.prepare
 
 
 def output(*args, data=None, **env):
-    return subprocess.run(args, input=data, capture_output=True, check=True,
-                          env={**os.environ, **env}, timeout=60 * PATIENCE).stdout
+    return subprocess.run(
+        args, input=data, capture_output=True, check=True, env={**os.environ, **env}, timeout=60 * PATIENCE
+    ).stdout
 
 
 @unittest.skipUnless(shutil.which("age"), "age is not installed")
@@ -55,8 +56,22 @@ class ArchiveKey(unittest.TestCase):
         output(BINARY, "secret", directory + "/secret")
         pathlib.Path(directory, "tokens").write_text("- read\n")
         node = Process(directory + "/node.log").spawn(
-            [BINARY, "--members", "https://127.0.0.1:%d" % free_port(), "--port", str(free_port()), "--secret", "secret",
-             "--tokens", "tokens", "--archive", "archive", *self.flag], directory)
+            [
+                BINARY,
+                "--members",
+                "https://127.0.0.1:%d" % free_port(),
+                "--port",
+                str(free_port()),
+                "--secret",
+                "secret",
+                "--tokens",
+                "tokens",
+                "--archive",
+                "archive",
+                *self.flag,
+            ],
+            directory,
+        )
         self.addCleanup(lambda: node.is_running() and node.kill())
         node.wait(lambda: node.said("ready to serve"), "the node")
 
@@ -73,13 +88,25 @@ class ArchiveKey(unittest.TestCase):
 
     def test_recover_says_why_it_cannot_compare(self):
         self.assertEqual(self.c[1].stop(), 0)
-        cases = (((self.archive,), "may have more: .*--archive-key"),
-                 ((self.archive, "--archive-key", self.other), "may have more: .*encrypted"),
-                 ((self.archive + "s",), "may have more: .*archives: "),
-                 ((self.archive, *self.flag), "has no newer changes"))
+        cases = (
+            ((self.archive,), "may have more: .*--archive-key"),
+            ((self.archive, "--archive-key", self.other), "may have more: .*encrypted"),
+            ((self.archive + "s",), "may have more: .*archives: "),
+            ((self.archive, *self.flag), "has no newer changes"),
+        )
         for i, (flags, reason) in enumerate(cases):
-            self.assertRegex(command("recover", self.c[1].wal_dir, *ALONE, "--data-dir",
-                                     "%s/new%d" % (self.c.dir, i), "--archive", *flags), reason)
+            self.assertRegex(
+                command(
+                    "recover",
+                    self.c[1].wal_dir,
+                    *ALONE,
+                    "--data-dir",
+                    "%s/new%d" % (self.c.dir, i),
+                    "--archive",
+                    *flags,
+                ),
+                reason,
+            )
 
     def test_verify_accepts_plain_histories_from_before_the_key(self):
         def run_for_a_while():
@@ -144,7 +171,7 @@ class ArchiveKey(unittest.TestCase):
 
     def test_a_renamed_folder_is_refused(self):
         self.assertEqual(self.c[1].stop(), 0)
-        folder, = glob.glob(self.archive + "/*/*")
+        (folder,) = glob.glob(self.archive + "/*/*")
         os.rename(folder, folder + ".old")
         self.assertIn("original names", command("export", self.archive, *self.flag, status=1))
         self.assertIn("FILE is missing", command("export", self.archive, status=1))
@@ -176,11 +203,22 @@ class ArchiveKey(unittest.TestCase):
             for value in "first", "second":
                 self.c[1].put("/n", value)
                 output(BINARY, "backup", client_url(self.c[1]), "s3://b/p/", "--keep", "1", *self.flag, **env)
-            (name, stored), = bucket.objects.items()
+            ((name, stored),) = bucket.objects.items()
             self.assertIn(b"second", self.decrypt(stored))
             self.assertEqual(self.c[1].stop(), 0)
-            output(BINARY, "restore", "s3://b/" + name, "--id", "1", "--cluster", self.c[1].url,
-                   "--data-dir", self.c.dir + "/restored", *self.flag, **env)
+            output(
+                BINARY,
+                "restore",
+                "s3://b/" + name,
+                "--id",
+                "1",
+                "--cluster",
+                self.c[1].url,
+                "--data-dir",
+                self.c.dir + "/restored",
+                *self.flag,
+                **env,
+            )
 
     def test_plain_backup_in_a_bucket_is_not_restored_with_a_key(self):
         """Anybody who can write to the bucket may have put it there."""
@@ -201,7 +239,7 @@ class ArchiveKey(unittest.TestCase):
         for i in range(2):
             self.c[1].put("/n", str(i))
             command("backup", url, folder, "--keep", 1, *self.flag)
-        kept, = pathlib.Path(folder).iterdir()
+        (kept,) = pathlib.Path(folder).iterdir()
         variables = pathlib.Path(self.c.dir, "variables")
         variables.write_text("RAFTEXAMPLE_ARCHIVE_KEY='%s'\n" % self.key)
         variables.chmod(0o600)
@@ -244,9 +282,12 @@ class ArchiveKey(unittest.TestCase):
                 self.c[1].put("/n", "value%d" % i)
                 output(BINARY, "backup", url, "s3://b/", "--keep", "2", *public, **bucket.env, TMPDIR=temporary)
                 if i == 0:
-                    (name, stored), = bucket.objects.items()
-                    others = {"raftexample-00000000-20200101T000000Z-1.backup": stored,
-                              name[:21] + "20200101T000000Z-1.backup": b"not a backup", "mine": stored}
+                    ((name, stored),) = bucket.objects.items()
+                    others = {
+                        "raftexample-00000000-20200101T000000Z-1.backup": stored,
+                        name[:21] + "20200101T000000Z-1.backup": b"not a backup",
+                        "mine": stored,
+                    }
                     bucket.objects.update(others)
             self.assertLessEqual(others.keys(), bucket.objects.keys())
             kept = [self.decrypt(data) for name, data in bucket.objects.items() if name not in others]

@@ -42,8 +42,7 @@ class AutoTls(unittest.TestCase):
             self.assertEqual(leader.put("/a", "1").status, 204)
             for node in c.nodes:
                 self.assertEqual(node.get("/a").body, b"1")
-            self.assertEqual(sorted(os.listdir(os.path.join(c.data, "fixtures"))),
-                             ["client", "peer"])
+            self.assertEqual(sorted(os.listdir(os.path.join(c.data, "fixtures"))), ["client", "peer"])
             before = files(c, "client")
             self.assertEqual(sorted(before), ["cert.pem", "key.pem"])
             leader.stop()
@@ -70,15 +69,19 @@ class AutoTls(unittest.TestCase):
             self.assertEqual(http(node.port, "GET", "/health", tls=strict_context(cert)).status, 200)
             for host in ("127.0.0.1", "localhost"):
                 url = "https://%s:%d" % (host, node.port)
-                out = subprocess.run(["curl", "-sS", "--cacert", cert, url + "/health"],
-                                     capture_output=True, check=True, text=True)
+                out = subprocess.run(
+                    ["curl", "-sS", "--cacert", cert, url + "/health"], capture_output=True, check=True, text=True
+                )
                 self.assertIn('"health":"true"', out.stdout)
                 # Go resolves localhost only with /etc/hosts.
                 if host == "127.0.0.1" and shutil.which("etcdctl") is not None:
                     out = subprocess.run(
                         ["etcdctl", "--endpoints", url, "--cacert", cert, "put", "a", "b"],
-                        capture_output=True, check=True, text=True,
-                        env=dict(os.environ, ETCDCTL_API="3"))
+                        capture_output=True,
+                        check=True,
+                        text=True,
+                        env=dict(os.environ, ETCDCTL_API="3"),
+                    )
                     self.assertEqual(out.stdout, "OK\n")
 
     def test_member_with_a_ca_takes_no_such_certificate(self):

@@ -38,8 +38,10 @@ class BackupFiles(unittest.TestCase):
         run("backup", self.url, self.backup)
 
     def assert_is_readable(self, source, *flags, **env):
-        self.assertRegex(run("archive", source, "--verify", *flags, **env).stdout,
-                         r"(?s)revision 6, 5 keys.* 3\.0 hours ago.*checksum verified")
+        self.assertRegex(
+            run("archive", source, "--verify", *flags, **env).stdout,
+            r"(?s)revision 6, 5 keys.* 3\.0 hours ago.*checksum verified",
+        )
         self.assertEqual(exported(source, *flags, **env), self.OLD)
         self.assertIn("nothing to undo", run("undo", self.url, "/", "--from", source, "--yes", *flags, **env).stdout)
 
@@ -52,8 +54,12 @@ class BackupFiles(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("etcdctl"), "etcdctl is not installed")
     def test_snapshot_of_etcdctl(self):
-        subprocess.run(["etcdctl", "--endpoints", self.url, "snapshot", "save", self.snapshot], check=True,
-                       capture_output=True, env={**os.environ, "ETCDCTL_API": "3"})
+        subprocess.run(
+            ["etcdctl", "--endpoints", self.url, "snapshot", "save", self.snapshot],
+            check=True,
+            capture_output=True,
+            env={**os.environ, "ETCDCTL_API": "3"},
+        )
         self.assert_is_readable(self.snapshot)
 
     def test_places_and_forms(self):
@@ -75,15 +81,21 @@ class BackupFiles(unittest.TestCase):
         self.assertIn("a backup has no changes", run("changes", self.backup, status=1).stderr)
         path = pathlib.Path(self.backup)
         path.write_bytes(path.read_bytes().replace(b"\ntime 1", b"\ntime 2"))
-        for args in (undo, ("archive", self.backup, "--verify"), ("export", self.backup), ("view", self.backup),
-                     ("restore", self.backup, "--etcd-snapshot", self.snapshot)):
+        for args in (
+            undo,
+            ("archive", self.backup, "--verify"),
+            ("export", self.backup),
+            ("view", self.backup),
+            ("restore", self.backup, "--etcd-snapshot", self.snapshot),
+        ):
             self.assertIn("checksum is wrong", run(*args, status=1).stderr)
         self.assertFalse(os.path.exists(self.snapshot))
 
     def test_frames_carry_the_backup_without_an_encoding(self):
         run("put", self.url, "/large", "x" * 100000)
-        answer = http(self.c[1].port, "POST", "/v3/maintenance/snapshot", b"{}",
-                      {"Accept": "application/vnd.raftexample.frames"})
+        answer = http(
+            self.c[1].port, "POST", "/v3/maintenance/snapshot", b"{}", {"Accept": "application/vnd.raftexample.frames"}
+        )
         rest, messages = answer.body, []
         while rest:
             self.assertEqual(rest[0], 0)
@@ -98,15 +110,22 @@ class BackupFiles(unittest.TestCase):
         """We feed the command until it has worked long enough to show its progress."""
         mine, theirs = pty.openpty()
         self.addCleanup(os.close, mine)
-        with subprocess.Popen([BINARY, "export", "-"], stdin=subprocess.PIPE, stderr=theirs, bufsize=0,
-                              env={**os.environ, "TERM": "xterm"}) as command:
+        with subprocess.Popen(
+            [BINARY, "export", "-"],
+            stdin=subprocess.PIPE,
+            stderr=theirs,
+            bufsize=0,
+            env={**os.environ, "TERM": "xterm"},
+        ) as command:
             os.close(theirs)
             while not select.select([mine], [], [], 0.1)[0]:
                 command.stdin.write(bytes(65536))
         shown = b""
         while not shown.endswith(b"\n"):
             shown += os.read(mine, 4096)
-        self.assertRegex(shown, rb"^(copying the backup: \d+ MiB\x1b\[K\r)+\x1b\[Kraftexample export: - is not a backup")
+        self.assertRegex(
+            shown, rb"^(copying the backup: \d+ MiB\x1b\[K\r)+\x1b\[Kraftexample export: - is not a backup"
+        )
 
     def test_undo(self):
         for key in ("/c/changed", "/c/created", "/other"):

@@ -55,9 +55,13 @@ class Backups(WithShim):
     def restored(self, *args, **how):
         """Restore a backup into a new cluster, and return the value of its counter."""
         with Cluster(1, start=False) as new:
-            r = subprocess.run([BINARY, "restore", *args, "--id", "1", "--cluster",
-                                "1=" + new[1].url, "--data-dir", new.data],
-                               capture_output=True, check=False, timeout=60 * PATIENCE, **how)
+            r = subprocess.run(
+                [BINARY, "restore", *args, "--id", "1", "--cluster", "1=" + new[1].url, "--data-dir", new.data],
+                capture_output=True,
+                check=False,
+                timeout=60 * PATIENCE,
+                **how,
+            )
             self.assertEqual(r.returncode, 0, r.stderr)
             self.assertEqual(os.listdir(new.data).count("raftexample-1"), 1)
             self.assertFalse([n for n in os.listdir(new.data) if n.endswith(".part")])
@@ -86,9 +90,13 @@ class Backups(WithShim):
 
     def test_files_of_others(self):
         mine = self.back_up()
-        others = {"notes", "raftexample-20200101T000000Z.backup",
-                  "raftexample-20200101T000000Z-before-upgrade.backup",
-                  mine.replace(".backup", "-keep.backup"), mine[:-7] + ".bak"}
+        others = {
+            "notes",
+            "raftexample-20200101T000000Z.backup",
+            "raftexample-20200101T000000Z-before-upgrade.backup",
+            mine.replace(".backup", "-keep.backup"),
+            mine[:-7] + ".bak",
+        }
         for name in others:
             with open(os.path.join(self.dir, name), "wb") as f:
                 if name.startswith("raftexample-2020"):
@@ -108,8 +116,9 @@ class Backups(WithShim):
         """Simultaneous backups to a directory are all kept. If they go to the same
         file, only the first succeeds."""
         with Cluster(1) as c:
-            procs = [start_command("backup", url, self.dir, "--keep", 9)
-                     for url in (self.url, client_url(c[1]), self.url)]
+            procs = [
+                start_command("backup", url, self.dir, "--keep", 9) for url in (self.url, client_url(c[1]), self.url)
+            ]
             names = {os.path.basename(saved(finish(p))) for p in procs}
         self.assertEqual(self.kept(), names)
         self.assertGreaterEqual(len(names), 2)
@@ -133,8 +142,7 @@ class Backups(WithShim):
     def test_full_disk(self):
         before = {self.back_up(), self.back_up()}
         env = self.env(self.c)
-        for call, error in (("write_errno", errno.ENOSPC), ("sync_errno", errno.EDQUOT),
-                            ("sync_errno", errno.EIO)):
+        for call, error in (("write_errno", errno.ENOSPC), ("sync_errno", errno.EDQUOT), ("sync_errno", errno.EIO)):
             self.disk[call] = error
             said = command("backup", self.url, self.dir, "--keep", 1, env=env, status=1)
             self.disk[call] = 0
@@ -147,10 +155,26 @@ class Backups(WithShim):
         backup is complete and named."""
         old = os.path.join(self.dir, self.back_up())
         self.write()
-        r = subprocess.run(["unshare", "--mount", "sh", "-c",
-                            'mount --bind "$0" "$0" && exec "$@"', old,
-                            BINARY, "backup", self.url, self.dir, "--keep", "1"],
-                           capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
+        r = subprocess.run(
+            [
+                "unshare",
+                "--mount",
+                "sh",
+                "-c",
+                'mount --bind "$0" "$0" && exec "$@"',
+                old,
+                BINARY,
+                "backup",
+                self.url,
+                self.dir,
+                "--keep",
+                "1",
+            ],
+            capture_output=True,
+            text=True,
+            timeout=60 * PATIENCE,
+            check=False,
+        )
         self.assertEqual(r.returncode, 1, r.stderr)
         self.assertIn("delete " + old, r.stderr)
         self.assertTrue(os.path.exists(saved(r.stdout)), r.stdout)
@@ -184,8 +208,17 @@ class Backups(WithShim):
                 for node in c.nodes[:2]:
                     shutil.rmtree(node.wal_dir)
                     shutil.rmtree(node.snap_dir)
-                    command("restore", backup, "--id", node.id, "--cluster",
-                            ",".join(node.urls), "--data-dir", c.data, env=c.clock_env())
+                    command(
+                        "restore",
+                        backup,
+                        "--id",
+                        node.id,
+                        "--cluster",
+                        ",".join(node.urls),
+                        "--data-dir",
+                        c.data,
+                        env=c.clock_env(),
+                    )
                     node.start()
                 c.hurry_until(lambda: c[1].put("/second/0", "2").status == 204, "a leader")
                 for i in range(after):
@@ -211,8 +244,13 @@ class Backups(WithShim):
             self.assertTrue(name.endswith("-%s.backup" % revision), name)
             c[2].kill()
             c[3].kill()
-            r = subprocess.run([BINARY, "backup", urls[0], os.path.join(self.dir, "old")],
-                               capture_output=True, check=True, text=True, timeout=60 * PATIENCE)
+            r = subprocess.run(
+                [BINARY, "backup", urls[0], os.path.join(self.dir, "old")],
+                capture_output=True,
+                check=True,
+                text=True,
+                timeout=60 * PATIENCE,
+            )
             self.assertIn("the last writes may be missing", r.stderr)
 
     def test_member_without_files(self):
@@ -220,13 +258,17 @@ class Backups(WithShim):
         replace other backups in the directory."""
         before = [self.back_up(), self.back_up()]
         os.rename(self.c[1].wal_dir, self.c[1].wal_dir + ".away")
-        self.c.hurry_until(lambda: self.c[1].page("/health").status == 503,
-                           "the member to miss its log")
+        self.c.hurry_until(lambda: self.c[1].page("/health").status == 503, "the member to miss its log")
         path = saved(command("backup", self.url, self.dir, "--keep", 1))
         self.assertEqual(self.kept(), {*before, os.path.basename(path)})
         self.assertEqual(self.restored(path), self.n_written)
-        r = subprocess.run([BINARY, "backup", self.url, "-"], capture_output=True, check=True,
-                           timeout=60 * PATIENCE, env=dict(os.environ, TMPDIR=self.dir + "/nothing"))
+        r = subprocess.run(
+            [BINARY, "backup", self.url, "-"],
+            capture_output=True,
+            check=True,
+            timeout=60 * PATIENCE,
+            env=dict(os.environ, TMPDIR=self.dir + "/nothing"),
+        )
         self.assertEqual(self.restored("-", input=r.stdout), self.n_written)
 
     # --- pipes ---
@@ -237,8 +279,13 @@ class Backups(WithShim):
         self.write()
         urls = "http://127.0.0.1:%d,%s" % (free_port(), self.url)
         for tmp in (self.dir, os.path.join(self.dir, "nothing")):
-            r = subprocess.run([BINARY, "backup", urls, "-"], capture_output=True, check=True,
-                               timeout=60 * PATIENCE, env=dict(os.environ, TMPDIR=tmp))
+            r = subprocess.run(
+                [BINARY, "backup", urls, "-"],
+                capture_output=True,
+                check=True,
+                timeout=60 * PATIENCE,
+                env=dict(os.environ, TMPDIR=tmp),
+            )
             self.assertEqual(self.kept(), set())
             self.assertEqual(self.restored("-", input=r.stdout), self.n_written)
             fifo = os.path.join(self.c.dir, "fifo")
@@ -293,8 +340,11 @@ class Backups(WithShim):
 
     def test_without_users(self):
         self.write()
-        for call, body in (("user/add", {"name": "root", "password": "x"}),
-                           ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
+        for call, body in (
+            ("user/add", {"name": "root", "password": "x"}),
+            ("user/grant", {"user": "root", "role": "root"}),
+            ("enable", {}),
+        ):
             self.assertEqual(self.c[1].http("POST", "/v3/auth/" + call, json.dumps(body)).status, 200)
         path = saved(command("backup", self.url, self.dir, env={"RAFTEXAMPLE_USER": "root:x"}))
         self.assertEqual(self.restored(path, "--without-users"), 1)
@@ -305,8 +355,9 @@ class Backups(WithShim):
         said = command("backup", self.url, os.path.join(self.dir, "new/"), status=1)
         self.assertIn("create it first", said)
         self.assertIn("s3://BUCKET", command("backup", self.url, "s3:bucket/file", status=2))
-        said = command("restore", "-", "--id", 1, "--cluster", "http://127.0.0.1:9021",
-                       "--data-dir", self.dir, status=1)
+        said = command(
+            "restore", "-", "--id", 1, "--cluster", "http://127.0.0.1:9021", "--data-dir", self.dir, status=1
+        )
         self.assertIn("not a backup of raftexample", said)
         self.assertEqual(self.kept(), set())
 

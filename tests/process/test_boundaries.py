@@ -15,8 +15,7 @@ ONE = Shape(1, False)
 class Boundaries(unittest.TestCase):
     def setUp(self):
         directory = self.enterContext(tempfile.TemporaryDirectory())
-        self.port = self.enterContext(
-            etcd.Member([BINARY, "etcd", *boundaries.FLAGS], directory)).port
+        self.port = self.enterContext(etcd.Member([BINARY, "etcd", *boundaries.FLAGS], directory)).port
 
     def expect(self, scene, whole, fragments=None):
         played = boundaries.play(scene, self.port, (Chunks, Frames, Lines, Messages))
@@ -30,8 +29,11 @@ class Boundaries(unittest.TestCase):
         self.expect(boundaries.revisions_of_10000_events, [Shape(10000, False)] * 3)
 
     def test_deletion_of_several_mb(self):
-        self.expect(boundaries.deletion_of_several_mb, [ONE] * 12 + [Shape(12, False)],
-                    [ONE] * 12 + [Shape(5, True), Shape(4, True), Shape(3, False)])
+        self.expect(
+            boundaries.deletion_of_several_mb,
+            [ONE] * 12 + [Shape(12, False)],
+            [ONE] * 12 + [Shape(5, True), Shape(4, True), Shape(3, False)],
+        )
 
     def test_observer_of_large_values(self):
         sizes = [70000, 300001, boundaries.VALUE_MAX]

@@ -25,8 +25,9 @@ class Uploads(unittest.TestCase):
         self.bucket = self.enterContext(Bucket())
 
     def command(self, *args, status=0, **env):
-        r = subprocess.run([BINARY, *args], capture_output=True, text=True, timeout=120,
-                           env={**os.environ, **self.bucket.env, **env})
+        r = subprocess.run(
+            [BINARY, *args], capture_output=True, text=True, timeout=120, env={**os.environ, **self.bucket.env, **env}
+        )
         self.assertEqual(r.returncode, status, r.stderr)
         return r.stdout + r.stderr
 
@@ -52,6 +53,7 @@ class Uploads(unittest.TestCase):
 
     def test_bucket_refuses_an_unsigned_field(self):
         """All other tests rely on this rule of Amazon."""
+
         def add_field(handler):
             handler.headers["Content-Type"] = "text/plain"
 
@@ -90,8 +92,12 @@ class Uploads(unittest.TestCase):
         with Cluster(1, start=False) as new:
             for lock, cause in (KMS_DISABLED, "KMS key"), (CUSTOMER_KEY, "SSE-C"):
                 self.bucket.locked["f"] = lock
-                self.assertIn(cause, self.command("restore", "s3://b/f", "--id", "1", "--cluster", new[1].url,
-                                                  "--data-dir", new.data, status=1))
+                self.assertIn(
+                    cause,
+                    self.command(
+                        "restore", "s3://b/f", "--id", "1", "--cluster", new[1].url, "--data-dir", new.data, status=1
+                    ),
+                )
                 self.assertIn("already exists", self.backup(self.small, status=1))
 
     def test_archive_goes_on_when_each_first_response_is_lost(self):

@@ -64,8 +64,13 @@ class Buckets(unittest.TestCase):
         self.addCleanup(self.bucket.__exit__)
 
     def command(self, *args, status=0, **env):
-        r = subprocess.run([BINARY, *args], capture_output=True, text=True, timeout=120,
-                           env={**os.environ, **NO_SYSTEM_CAS, **self.bucket.env, **env})
+        r = subprocess.run(
+            [BINARY, *args],
+            capture_output=True,
+            text=True,
+            timeout=120,
+            env={**os.environ, **NO_SYSTEM_CAS, **self.bucket.env, **env},
+        )
         self.assertEqual(r.returncode, status, r.stderr)
         self.assertNotIn(SECRET, r.stdout + r.stderr)
         return r.stdout + r.stderr
@@ -79,8 +84,7 @@ class Buckets(unittest.TestCase):
         self.assertEqual(list(self.bucket.objects), ["x y/ä+"])
         self.assertIn("already exists", self.backup("s3://b/x y/ä+", status=1))
         with Cluster(1, start=False) as new:
-            restore = ["restore", "s3://b/x y/ä+", "--id", "1", "--cluster", new[1].url,
-                       "--data-dir", new.data]
+            restore = ["restore", "s3://b/x y/ä+", "--id", "1", "--cluster", new[1].url, "--data-dir", new.data]
             whole = self.bucket.objects["x y/ä+"]
             self.bucket.objects["x y/ä+"] = whole[:-1] + bytes([whole[-1] ^ 1])
             self.assertIn("checksum", self.command(*restore, status=1))
@@ -103,7 +107,7 @@ class Buckets(unittest.TestCase):
         names = []
         for i in range(3):
             self.assertEqual(self.cluster[1].put("/k", str(i)).status, 204)
-            names.append(self.backup("s3://b/p/", "--keep", "2").split(": ")[0][len("s3://b/"):])
+            names.append(self.backup("s3://b/p/", "--keep", "2").split(": ")[0][len("s3://b/") :])
         self.assertEqual(set(self.bucket.objects), {"p/other", *names[1:]})
 
     def test_streamed_backup_needs_only_the_right_to_write(self):
@@ -139,9 +143,9 @@ class Buckets(unittest.TestCase):
     def test_streamed_backup_that_cannot_be_restored_replaces_none(self):
         self.assertEqual(self.cluster[1].put("/k", "swordfish").status, 204)
         self.backup("s3://b/p/")
-        (name, good), = self.bucket.objects.items()
+        ((name, good),) = self.bucket.objects.items()
         at = good.index(b"swordfish")
-        bad = good[:at - 16] + b"\xff" * 16 + good[at:-32]
+        bad = good[: at - 16] + b"\xff" * 16 + good[at:-32]
         url = self.broken_member(blob(bad, 32), blob(hashlib.sha256(bad).digest(), 0))
         said = self.command("backup", url, "s3://b/p/", "--keep", "1", status=1, **NO_TMP)
         self.assertIn("--keep has deleted no backup", said)
@@ -155,8 +159,9 @@ class Buckets(unittest.TestCase):
             self.assertEqual(node.put("/a", "1").status, 204)
             self.assertFalse(node.status()["archive"]["ok"])
             self.assertIn("InvalidAccessKeyId", node.status()["archive"]["reason"])
-            self.assertNotIn(SECRET, node.log() + "".join(
-                node.page(path).body.decode() for path in ("/", "/status", "/metrics")))
+            self.assertNotIn(
+                SECRET, node.log() + "".join(node.page(path).body.decode() for path in ("/", "/status", "/metrics"))
+            )
             node.kill()
             node.start(self.bucket.env, wait=False, archive="s3://key:%s@b/p" % SECRET)
             self.assertNotEqual(node.wait_exit(), 0)
@@ -200,27 +205,37 @@ class Buckets(unittest.TestCase):
             c.wait_ready()
             self.assertEqual(node.put("/a", "1").status, 204)
             wait_for(lambda: node.status()["archive"]["revision"] > 1, "the archive")
-            undo = start_command("undo", client_url(node), "/", "--to", 1, "--yes",
-                                 "--from", "s3://b/p", env=late.env)
+            undo = start_command("undo", client_url(node), "/", "--to", 1, "--yes", "--from", "s3://b/p", env=late.env)
             wait_for(lambda: undo.poll() is not None or len(late.requests) > 1, "a second listing")
             late.objects = self.bucket.objects
             finish(undo)
             self.assertEqual(node.get("/a").status, 404)
 
     def test_credentials(self):
-        self.assertIn("403 SignatureDoesNotMatch: correct the secret key",
-                      self.backup("s3://b/f", status=1, AWS_SECRET_ACCESS_KEY="wrong"))
+        self.assertIn(
+            "403 SignatureDoesNotMatch: correct the secret key",
+            self.backup("s3://b/f", status=1, AWS_SECRET_ACCESS_KEY="wrong"),
+        )
         with Bucket() as sts, open(self.certs + "/token", "w") as token:
             print("WEB", file=token, flush=True)
-            self.backup("s3://b/f", AWS_ACCESS_KEY_ID="", AWS_WEB_IDENTITY_TOKEN_FILE=token.name,
-                        AWS_ROLE_ARN="arn:aws:iam::1:role/a", AWS_ENDPOINT_URL_STS=sts.url)
+            self.backup(
+                "s3://b/f",
+                AWS_ACCESS_KEY_ID="",
+                AWS_WEB_IDENTITY_TOKEN_FILE=token.name,
+                AWS_ROLE_ARN="arn:aws:iam::1:role/a",
+                AWS_ENDPOINT_URL_STS=sts.url,
+            )
         self.assertEqual((list(self.bucket.objects), sts.objects), (["f"], {}))
 
     def test_pod_identity_avoids_the_proxy(self):
         with Bucket() as agent:
-            self.backup("s3://b/f", AWS_ACCESS_KEY_ID="", AWS_CONTAINER_AUTHORIZATION_TOKEN="POD",
-                        AWS_CONTAINER_CREDENTIALS_FULL_URI=agent.url + "/v1/credentials",
-                        http_proxy=self.bucket.url)
+            self.backup(
+                "s3://b/f",
+                AWS_ACCESS_KEY_ID="",
+                AWS_CONTAINER_AUTHORIZATION_TOKEN="POD",
+                AWS_CONTAINER_CREDENTIALS_FULL_URI=agent.url + "/v1/credentials",
+                http_proxy=self.bucket.url,
+            )
         self.assertEqual(self.bucket.proxied, ["GET", "PUT"])
 
     def test_proxy(self):
@@ -231,13 +246,21 @@ class Buckets(unittest.TestCase):
         login = "anna:@" + SECRET + "++%-!"
         self.bucket.proxy_login = "Basic " + base64.b64encode(login.encode()).decode()
         self.backup("s3://b/plain", AWS_ENDPOINT_URL="http://" + endpoint, http_proxy=proxy)
-        self.backup("s3://b/tunnel", AWS_ENDPOINT_URL="https://" + endpoint, https_proxy=proxy,
-                    AWS_CA_BUNDLE=self.certs + "/ca.pem")
+        self.backup(
+            "s3://b/tunnel",
+            AWS_ENDPOINT_URL="https://" + endpoint,
+            https_proxy=proxy,
+            AWS_CA_BUNDLE=self.certs + "/ca.pem",
+        )
         self.backup("s3://b/direct", http_proxy=proxy, no_proxy="a.example, 127.0.0.1")
         self.assertEqual(self.bucket.proxied, ["GET", "PUT", "CONNECT"])
         self.assertEqual(set(self.bucket.objects), {"plain", "tunnel", "direct"})
 
-        self.assertIn("set AWS_CA_BUNDLE", self.backup(
-            "s3://b/", status=1, AWS_ENDPOINT_URL="https://" + endpoint, https_proxy=proxy))
-        self.assertIn("refused with status 407", self.backup(
-            "s3://b/", status=1, AWS_ENDPOINT_URL="https://" + endpoint, https_proxy=self.bucket.url))
+        self.assertIn(
+            "set AWS_CA_BUNDLE",
+            self.backup("s3://b/", status=1, AWS_ENDPOINT_URL="https://" + endpoint, https_proxy=proxy),
+        )
+        self.assertIn(
+            "refused with status 407",
+            self.backup("s3://b/", status=1, AWS_ENDPOINT_URL="https://" + endpoint, https_proxy=self.bucket.url),
+        )

@@ -66,7 +66,9 @@ class Capacity(unittest.TestCase):
         self.assertLess(got, printed_figure * ROUNDING)
 
     def check_store(self, node, row):
-        node.wait(lambda: metric(node, "history_limit_bytes") < row["old versions"] * ROUNDING, "the limit of the history")
+        node.wait(
+            lambda: metric(node, "history_limit_bytes") < row["old versions"] * ROUNDING, "the limit of the history"
+        )
         self.assert_rounds_to(metric(node, "history_limit_bytes"), row["old versions"])
         self.assert_rounds_to(metric(node, "data_limit_bytes"), row["keys and values"])
 
@@ -85,7 +87,10 @@ class Capacity(unittest.TestCase):
         """Nodes get a fixed use of memory, because a sanitizer would change the real one."""
         for row in table("What a node holds"):
             memory = row["memory"]
-            for column, resident in (("connections", 4 * UNITS["MiB"]), ("connections if memory is short", memory // 8 * 7)):
+            for column, resident in (
+                ("connections", 4 * UNITS["MiB"]),
+                ("connections if memory is short", memory // 8 * 7),
+            ):
                 with self.subTest(row, column=column), node_with(memory, row["disk"], resident) as node:
                     self.assert_rounds_to(connection_limit(node), row[column])
 

@@ -21,8 +21,14 @@ from test_history import FakeMember, answer
 
 def run(*args, **kw):
     """Run a command, and return its exit status and both of its outputs."""
-    return subprocess.run([BINARY, *map(str, args)], capture_output=True, text=True, check=False,
-                          timeout=60 * PATIENCE, **{"input": "", **kw})
+    return subprocess.run(
+        [BINARY, *map(str, args)],
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=60 * PATIENCE,
+        **{"input": "", **kw},
+    )
 
 
 def keys_in(result):
@@ -36,8 +42,7 @@ class AbortingNode(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_GET(self):
-        is_rest = (self.headers["X-After"] == '{"key_base64":"L2svYQ=="}'
-                   and self.headers["X-Revision"] == "7")
+        is_rest = self.headers["X-After"] == '{"key_base64":"L2svYQ=="}' and self.headers["X-Revision"] == "7"
         body = b'{"key":"/k/b"}\n' if is_rest else b'{"key":"/k/a"}\n{"ke'
         self.send_response(self.server.status if is_rest else 200)
         self.send_header("Content-Type", "application/x-ndjson")
@@ -95,9 +100,11 @@ class WithArchive(unittest.TestCase):
         """Set a key with exactly this name, or delete it. Returns the revision."""
         fields = {"key": key} if value is None else {"key": key, "value": value}
         r = self.c[1].http(
-            "POST", "/v3/kv/" + ("deleterange" if value is None else "put"),
+            "POST",
+            "/v3/kv/" + ("deleterange" if value is None else "put"),
             json.dumps({k: base64.b64encode(v.encode()).decode() for k, v in fields.items()}).encode(),
-            headers={"Authorization": "Bearer " + by})
+            headers={"Authorization": "Bearer " + by},
+        )
         self.revision = int(json.loads(r.body)["header"]["revision"])
         return self.revision
 
@@ -119,39 +126,68 @@ class Prefixes(WithArchive):
         for key in keys:
             self.put(key, "new")
         self.wait_archived()
-        for prefix, expected in (("/my keys/", spaces), ("/my%20keys/", spaces),
-                                 ("/straße/", letters), ("/stra%C3%9Fe/", letters),
-                                 ("/a%2f", ["/a%2Fb"]), ("x%20", ["x%20y"]), ("x ", ["x y"])):
+        for prefix, expected in (
+            ("/my keys/", spaces),
+            ("/my%20keys/", spaces),
+            ("/straße/", letters),
+            ("/stra%C3%9Fe/", letters),
+            ("/a%2f", ["/a%2Fb"]),
+            ("x%20", ["x%20y"]),
+            ("x ", ["x y"]),
+        ):
             with self.subTest(prefix):
                 for source in self.sources:
                     self.assertEqual(keys_in(self.command("export", source, prefix)), expected)
-                    self.assertEqual(keys_in(self.command("changes", source, prefix, "--since", old,
-                                                          "--json")), expected)
+                    self.assertEqual(
+                        keys_in(self.command("changes", source, prefix, "--since", old, "--json")), expected
+                    )
                 for source in self.undo_sources:
-                    self.assertEqual(keys_in(self.command("undo", self.url, prefix, "--to", old, *source,
-                                                          "--prefix", "--dry-run", "--json")), expected)
+                    self.assertEqual(
+                        keys_in(
+                            self.command(
+                                "undo", self.url, prefix, "--to", old, *source, "--prefix", "--dry-run", "--json"
+                            )
+                        ),
+                        expected,
+                    )
 
     def test_single_keys(self):
         """blame and import --from also accept each spelling."""
         self.put("/my keys/a", "text")
         self.assertRegex(self.command("blame", self.url, "/my%20keys/a").stdout, "anna  1  text\n")
         self.assertIn("no such key", self.command("blame", self.url, "/my%20keys/b").stderr)
-        run("import", self.url, "-", "--from", "/my%20keys/", "--to", "/copy/", env=self.env,
-            input=self.command("export", self.url, "/my%20keys/").stdout)
+        run(
+            "import",
+            self.url,
+            "-",
+            "--from",
+            "/my%20keys/",
+            "--to",
+            "/copy/",
+            env=self.env,
+            input=self.command("export", self.url, "/my%20keys/").stdout,
+        )
         self.assertEqual(keys_in(self.command("export", self.url, "/copy/")), ["/copy/a"])
 
     def test_same_lines(self):
         self.put("/a", "1")
         old = self.put("/b", "1")
-        for key, value, by in (("/a", "2", "anna"), ("/b", None, "anna"), ("/c", "3", "anna"),
-                               ("/d", "4", "anna"), ("/d", "5", "ben")):
+        for key, value, by in (
+            ("/a", "2", "anna"),
+            ("/b", None, "anna"),
+            ("/c", "3", "anna"),
+            ("/d", "4", "anna"),
+            ("/d", "5", "ben"),
+        ):
             self.put(key, value, by)
         self.wait_archived()
         changes = [self.command("changes", s, "--since", old, "--json").stdout for s in self.sources]
         self.assertEqual(changes[0].count("\n"), 5)
         self.assertEqual(*changes)
-        undos = [self.command("undo", self.url, "/", "--to", old, "--by", "anna", "--dry-run", "--json",
-                              *s).stdout for s in self.undo_sources]
+        undos = [
+            self.command("undo", self.url, "/", "--to", old, "--by", "anna", "--dry-run", "--json", *s).stdout
+            for s in self.undo_sources
+        ]
         self.assertEqual(undos[0].count("\n"), 4)
         self.assertEqual(*undos)
 
@@ -209,15 +245,16 @@ class Typos(WithArchive):
         """An undo that selects nothing fails, unless its prefix and its author exist."""
         for source in self.undo_sources:
             for words, status, text in (
-                    (["/confg/"], 1, "no key begins with /confg/"),
-                    (["config/"], 1, "use /config/"),
-                    (["/confg/", "--by", "anna"], 1, "no key begins with /confg/"),
-                    (["/config/", "--by", "ana"], 1, 'their authors are "anna", "ben"\n'),
-                    (["/", "--by", "-"], 1, '"-" has not changed these keys'),
-                    (["/first", "--by", "anna"], 1, "nor has anybody else"),
-                    (["/first"], 0, "there is nothing to undo"),
-                    (["/gone/"], 0, "there is nothing to undo"),
-                    (["/gone/", "--by", "anna"], 0, "there is nothing to undo")):
+                (["/confg/"], 1, "no key begins with /confg/"),
+                (["config/"], 1, "use /config/"),
+                (["/confg/", "--by", "anna"], 1, "no key begins with /confg/"),
+                (["/config/", "--by", "ana"], 1, 'their authors are "anna", "ben"\n'),
+                (["/", "--by", "-"], 1, '"-" has not changed these keys'),
+                (["/first", "--by", "anna"], 1, "nor has anybody else"),
+                (["/first"], 0, "there is nothing to undo"),
+                (["/gone/"], 0, "there is nothing to undo"),
+                (["/gone/", "--by", "anna"], 0, "there is nothing to undo"),
+            ):
                 for mode in (["--dry-run"], ["--yes"], ["--yes", "--json"]):
                     with self.subTest(words, source=source, mode=mode):
                         r = self.command("undo", self.url, *words, "--to", self.old, *source, *mode)
@@ -228,11 +265,12 @@ class Typos(WithArchive):
         """An empty list is explained on stderr. The status stays 0 for scripts."""
         for source in self.sources:
             for words, text in (
-                    (["export", "/confg/"], "no key begins with /confg/"),
-                    (["export", "config/"], "use /config/"),
-                    (["changes", "/confg/", "--since", self.old], "no key begins with /confg/"),
-                    (["changes", "/first", "--since", self.old], "no changes in this period"),
-                    (["changes", "--by", "ana", "--since", self.old], 'their authors are "anna", "ben"')):
+                (["export", "/confg/"], "no key begins with /confg/"),
+                (["export", "config/"], "use /config/"),
+                (["changes", "/confg/", "--since", self.old], "no key begins with /confg/"),
+                (["changes", "/first", "--since", self.old], "no changes in this period"),
+                (["changes", "--by", "ana", "--since", self.old], 'their authors are "anna", "ben"'),
+            ):
                 with self.subTest(words, source=source):
                     r = self.command(words[0], source, *words[1:])
                     self.assertEqual((r.returncode, r.stdout), (0, ""))
@@ -266,8 +304,12 @@ class Periods(WithArchive):
     def test_until_and_by(self):
         """A revision in --until is the last one of the period, and a time is after it."""
         for source in self.sources:
-            for flags, expected in ((["--until", self.last], "abc"), (["--until", self.time], "abc"),
-                                    (["--by", "ben"], "cd"), (["--by", "anna", "--until", self.time], "ab")):
+            for flags, expected in (
+                (["--until", self.last], "abc"),
+                (["--until", self.time], "abc"),
+                (["--by", "ben"], "cd"),
+                (["--by", "anna", "--until", self.time], "ab"),
+            ):
                 with self.subTest(flags, source=source):
                     r = self.command("changes", source, "/p/", "--since", self.since, "--json", *flags)
                     self.assertEqual(keys_in(r), ["/p/" + name for name in expected])
@@ -301,10 +343,8 @@ class Periods(WithArchive):
 
     def test_until_an_uncertain_time(self):
         """The copy of the archive records that the clock was wrong for all changes."""
-        copy = shutil.copytree(self.archive, self.archive + "-copy",
-                               ignore=shutil.ignore_patterns("*.part"))
-        doubt = {"revision": self.revision, "after": "2001-01-01T00:00:00Z",
-                 "until": "2099-01-01T00:00:00Z"}
+        copy = shutil.copytree(self.archive, self.archive + "-copy", ignore=shutil.ignore_patterns("*.part"))
+        doubt = {"revision": self.revision, "after": "2001-01-01T00:00:00Z", "until": "2099-01-01T00:00:00Z"}
         for path in glob.glob(copy + "/*/*/changes-*.gz"):
             with gzip.open(path) as f:
                 head, lines = json.loads(f.readline()), f.read()
@@ -318,13 +358,14 @@ class Periods(WithArchive):
 
     def test_usage_errors(self):
         for words, text in (
-                (["changes", self.archive, "--follow"], "needs the URL of a running cluster"),
-                (["changes", self.url, "--follow", "--until", "1m"], "--follow has no end"),
-                (["changes", self.url, "--until", "1h"], "--until 1h is before --since 10m"),
-                (["changes", self.archive, "--since", 5, "--until", 4], "--until 4 is before --since 5"),
-                (["changes", self.url, "--until", "10m\r\nX: y"], "--until"),
-                (["changes", self.url, "--since", "yesterday"], "--since"),
-                (["undo", self.url, "/", "--to", "1m", "--until", "2m", "--yes"], "is before --to 1m")):
+            (["changes", self.archive, "--follow"], "needs the URL of a running cluster"),
+            (["changes", self.url, "--follow", "--until", "1m"], "--follow has no end"),
+            (["changes", self.url, "--until", "1h"], "--until 1h is before --since 10m"),
+            (["changes", self.archive, "--since", 5, "--until", 4], "--until 4 is before --since 5"),
+            (["changes", self.url, "--until", "10m\r\nX: y"], "--until"),
+            (["changes", self.url, "--since", "yesterday"], "--since"),
+            (["undo", self.url, "/", "--to", "1m", "--until", "2m", "--yes"], "is before --to 1m"),
+        ):
             with self.subTest(words):
                 r = self.command(*words)
                 self.assertEqual((r.returncode, r.stdout), (2, ""))
@@ -336,8 +377,14 @@ class Output(WithArchive):
         mine, theirs = pty.openpty()
         self.addCleanup(os.close, mine)
         self.addCleanup(os.close, theirs)
-        subprocess.run([BINARY, *map(str, args)], stdout=theirs, stderr=subprocess.DEVNULL, check=True,
-                       env={**self.env, "TERM": "xterm", "NO_COLOR": "", **env}, timeout=60 * PATIENCE)
+        subprocess.run(
+            [BINARY, *map(str, args)],
+            stdout=theirs,
+            stderr=subprocess.DEVNULL,
+            check=True,
+            env={**self.env, "TERM": "xterm", "NO_COLOR": "", **env},
+            timeout=60 * PATIENCE,
+        )
         os.write(theirs, b"END")
         out = b""
         while not out.endswith(b"END"):
@@ -353,8 +400,12 @@ class Output(WithArchive):
             args = ("changes", source, "--since", old)
             out = self.in_terminal(*args)
             self.assertIn("      x\r\n\033[31m    - y\033[m\r\n\033[32m    + z\033[m\r\n\033[31m2", out)
-            for plain in (self.in_terminal(*args, NO_COLOR="1"), self.in_terminal(*args, TERM="dumb"),
-                          self.in_terminal(*args, "--json"), self.command(*args).stdout):
+            for plain in (
+                self.in_terminal(*args, NO_COLOR="1"),
+                self.in_terminal(*args, TERM="dumb"),
+                self.in_terminal(*args, "--json"),
+                self.command(*args).stdout,
+            ):
                 self.assertIn("/first", plain)
                 self.assertNotIn("\033", plain)
 
@@ -362,8 +413,10 @@ class Output(WithArchive):
         first = self.put("/a", "x\ny\n")
         second = self.put("/a", 'x\n"z"\n', "ben")
         lines = map(json.loads, self.command("blame", self.url, "/a", "--json").stdout.splitlines())
-        self.assertEqual([(l["line"], l["text"], l["by"], l["revision"], "time" in l) for l in lines],
-                         [(1, "x", "anna", first, True), (2, '"z"', "ben", second, True)])
+        self.assertEqual(
+            [(l["line"], l["text"], l["by"], l["revision"], "time" in l) for l in lines],
+            [(1, "x", "anna", first, True), (2, '"z"', "ben", second, True)],
+        )
 
 
 class Script(FakeMember):
@@ -402,8 +455,16 @@ class Follow(unittest.TestCase):
     def test_response_breaks_off(self):
         """Each change is printed once. Changes that are no longer stored end the command."""
         changes = [(3, "b"), (3, "c"), (4, "d")]
-        r, keys = self.with_script([(2, [(2, "a")], False), (4, changes[:2], True), (4, changes[:1], True),
-                                    (4, changes, False), (5, [(5, "e")], False)], "--follow")
+        r, keys = self.with_script(
+            [
+                (2, [(2, "a")], False),
+                (4, changes[:2], True),
+                (4, changes[:1], True),
+                (4, changes, False),
+                (5, [(5, "e")], False),
+            ],
+            "--follow",
+        )
         self.assertEqual((keys, r.returncode), ("/a/b/c/d/e", 1))
         self.assertIn("does not go back", r.stderr)
 
@@ -442,8 +503,11 @@ class Follow(unittest.TestCase):
         with Cluster(3) as c:
             first, second = c.followers()
             second.put("/k/0", b"")
-            with subprocess.Popen([BINARY, "changes", client_url(first) + "," + client_url(second), "/k/",
-                                   "--follow", "--json"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as p:
+            with subprocess.Popen(
+                [BINARY, "changes", client_url(first) + "," + client_url(second), "/k/", "--follow", "--json"],
+                stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+            ) as p:
                 limit = threading.Timer(60 * PATIENCE, p.kill)
                 limit.start()
                 self.addCleanup(limit.cancel)

@@ -13,9 +13,15 @@ from cluster import BINARY, Cluster, Node, free_port
 
 def run(*args, env=None, cwd=None):
     clean = {k: v for k, v in os.environ.items() if not k.startswith("RAFTEXAMPLE_")}
-    return subprocess.run([BINARY] + list(args), capture_output=True, text=True,
-                          timeout=60, env=dict(clean, **(env or {})), cwd=cwd,
-                          stdin=subprocess.DEVNULL)
+    return subprocess.run(
+        [BINARY] + list(args),
+        capture_output=True,
+        text=True,
+        timeout=60,
+        env=dict(clean, **(env or {})),
+        cwd=cwd,
+        stdin=subprocess.DEVNULL,
+    )
 
 
 class Usage(unittest.TestCase):
@@ -24,11 +30,26 @@ class Usage(unittest.TestCase):
         for words in (("help", "flags"), ("flags", "--help")):
             p = run(*words)
             self.assertEqual(p.returncode, 0)
-            for name in ("id", "cluster", "port", "join", "host", "data-dir",
-                         "snapshot-count", "snapshot-catchup-entries", "tick-ms",
-                         "election-ticks", "heartbeat-ticks", "request-timeout",
-                         "client-timeout", "max-value-size", "log-level",
-                         "log-format", "version", "help"):
+            for name in (
+                "id",
+                "cluster",
+                "port",
+                "join",
+                "host",
+                "data-dir",
+                "snapshot-count",
+                "snapshot-catchup-entries",
+                "tick-ms",
+                "election-ticks",
+                "heartbeat-ticks",
+                "request-timeout",
+                "client-timeout",
+                "max-value-size",
+                "log-level",
+                "log-format",
+                "version",
+                "help",
+            ):
                 self.assertIn("--" + name, p.stdout)
         p = run("--version")
         self.assertEqual(p.returncode, 0)
@@ -67,6 +88,7 @@ class Usage(unittest.TestCase):
 
     def test_log_levels_and_formats(self):
         import json
+
         with Cluster(1, {"log_level": "error"}) as c:
             self.assertEqual(c[1].log(), "")
         with Cluster(1, {"log_format": "json", "log_level": "debug"}) as c:
@@ -132,12 +154,15 @@ class Usage(unittest.TestCase):
                 if not shutil.which("setpriv"):
                     self.skipTest("root writes everywhere, and there is no setpriv")
                 real = c[1].command
-                c[1].command = lambda **f: ["setpriv", "--reuid=65534", "--regid=65534",
-                                            "--clear-groups"] + real(**f)
+                c[1].command = lambda **f: ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] + real(**f)
                 os.chmod(c.dir, 0o755)
-                if subprocess.run(["setpriv", "--reuid=65534", "--regid=65534",
-                                   "--clear-groups", BINARY, "--version"],
-                                  capture_output=True).returncode != 0:
+                if (
+                    subprocess.run(
+                        ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", BINARY, "--version"],
+                        capture_output=True,
+                    ).returncode
+                    != 0
+                ):
                     self.skipTest("user nobody cannot run the program")
             os.chmod(c.data, 0o555)
             self.refused(c[1], c.data)
@@ -158,8 +183,8 @@ class Usage(unittest.TestCase):
                 self.skipTest("an instrumented build")
 
         def readelf(flag):
-            return subprocess.run(["readelf", flag, "-W", BINARY],
-                                  capture_output=True, text=True).stdout
+            return subprocess.run(["readelf", flag, "-W", BINARY], capture_output=True, text=True).stdout
+
         segments = readelf("-l")
         self.assertIn("GNU_RELRO", segments)
         stack = [l for l in segments.splitlines() if "GNU_STACK" in l]

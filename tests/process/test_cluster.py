@@ -68,8 +68,7 @@ class ClusterScript(CloneTest):
         for name in ("sleep", "curl"):
             os.symlink(shutil.which("true"), os.path.join(tools, name))
         port = free_port()
-        self.write("Procfile", "node: echo started; exec %s 300 # --port %d\n"
-                   % (shutil.which("sleep"), port))
+        self.write("Procfile", "node: echo started; exec %s 300 # --port %d\n" % (shutil.which("sleep"), port))
         for attempt in range(100):
             self.start(PATH=tools + os.pathsep + os.environ["PATH"])
             self.wait_for(lambda: self.script.said("node | started"), "the node")
@@ -106,9 +105,10 @@ class ClusterScript(CloneTest):
         self.assertEqual(self.output(get), "hello")
 
         self.output(re.search(r"raftexample2: (kill \d+)\n", self.said())[1])
-        directory, restart = self.wait_for(lambda: re.search(
-            r"raftexample2 ended .* in (.*) with\nscripts/cluster: +(.*)\n", self.said()),
-            "the command that starts the node again").groups()
+        directory, restart = self.wait_for(
+            lambda: re.search(r"raftexample2 ended .* in (.*) with\nscripts/cluster: +(.*)\n", self.said()),
+            "the command that starts the node again",
+        ).groups()
         self.assertTrue(os.path.samefile(directory, self.clone))
         self.assertEqual(self.output(put.replace("hello", "again")), "")
 
@@ -133,8 +133,7 @@ class ClusterScript(CloneTest):
         self.start_nodes()
         # Kill a follower, so that the others need no election.
         victim = json.loads(http(self.ports[12379], "GET", "/status").body)["leader"] % 3 + 1
-        os.kill(int(re.search(r"raftexample%d: kill (\d+)" % victim, self.said())[1]),
-                signal.SIGKILL)
+        os.kill(int(re.search(r"raftexample%d: kill (\d+)" % victim, self.said())[1]), signal.SIGKILL)
         self.wait_for(lambda: "raftexample%d ended (status 137)" % victim in self.said(), "its end")
         self.assertNotIn("Killed", self.said())  # a message of bash
         self.assertEqual(http(self.client_ports[victim % 3], "PUT", "/b", "2").status, 204)
@@ -149,19 +148,20 @@ class ClusterScript(CloneTest):
         self.start_nodes()
         self.assertIn("raftexample3 ended (status 0)", self.said())
         self.assertIn("2 of 3 nodes are up", self.said())
-        self.assertEqual(re.findall(r"(\w+): kill \d+\n", self.said()),
-                         ["raftexample1", "raftexample2"])
+        self.assertEqual(re.findall(r"(\w+): kill \d+\n", self.said()), ["raftexample1", "raftexample2"])
         self.stop(signal.SIGINT)
 
     def test_procfile_as_people_save_it(self):
         """The Procfile has a byte-order mark, CR LF, comments, quotes, variables, and
         no newline at the end."""
         peer, port = free_port(), free_port()
-        self.write("Procfile",
-                   "\ufeff# raftexample9: ./raftexample --port 1\r\n\r\n"
-                   "alone: ./raftexample --id 1 --cluster 'http://127.0.0.1:%d' "
-                   '--port "${MY_PORT}" # that is all\r\n'
-                   "other : sleep 1000" % peer)
+        self.write(
+            "Procfile",
+            "\ufeff# raftexample9: ./raftexample --port 1\r\n\r\n"
+            "alone: ./raftexample --id 1 --cluster 'http://127.0.0.1:%d' "
+            '--port "${MY_PORT}" # that is all\r\n'
+            "other : sleep 1000" % peer,
+        )
         self.start_nodes(MY_PORT=str(port))
         self.assertEqual(http(port, "PUT", "/k", "v").status, 204)
         self.assertIn("curl http://127.0.0.1:%d/key" % port, self.said())
@@ -176,8 +176,9 @@ class ClusterScript(CloneTest):
             if shutil.which(words[0]) is None:
                 continue
             with self.subTest(shell):
-                p = subprocess.run([*words, "scripts/cluster"], cwd=self.clone, text=True,
-                                   capture_output=True, timeout=60)
+                p = subprocess.run(
+                    [*words, "scripts/cluster"], cwd=self.clone, text=True, capture_output=True, timeout=60
+                )
                 self.assertEqual((p.returncode, p.stderr), (1, ""), p)
                 self.assertIn("the Procfile has no line", p.stdout)
 
@@ -188,8 +189,7 @@ class ClusterScript(CloneTest):
             s.listen()
             self.start()
             self.assertEqual(self.script.wait_exit(), 1, self.said())
-        self.assertIn("port %d of raftexample3 is in use" % self.client_ports[2],
-                      self.said())
+        self.assertIn("port %d of raftexample3 is in use" % self.client_ports[2], self.said())
 
     def test_unknown_runner_is_a_clear_line(self):
         self.start(RUNNER="nothing")
@@ -201,8 +201,13 @@ class ClusterScript(CloneTest):
         self.need_demo()
         self.start_nodes("--demo")
         url = "http://127.0.0.1:%d" % self.client_ports[1]
-        p = subprocess.run([BINARY, "changes", url, "/config/", "--since", "50m"], text=True,
-                           capture_output=True, timeout=60, check=True)
+        p = subprocess.run(
+            [BINARY, "changes", url, "/config/", "--since", "50m"],
+            text=True,
+            capture_output=True,
+            timeout=60,
+            check=True,
+        )
         self.assertRegex(p.stdout, r' carla +/config/gateway/routes.json\n(.*\n)* +\+ +"timeout": "10s"\n')
         self.assertRegex(p.stdout, r' ben +/config/gateway/routes.json\n(.*\n)* +\+ +"weight": 5,\n')
 
@@ -214,6 +219,10 @@ class ClusterScript(CloneTest):
         (minute, most), (_, next_most) = minutes.most_common(2)
         self.assertGreater(most, 3 * next_most)
         since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(60 * minute))
-        changes = http(self.client_ports[1], "GET", "/prices/", headers={
-            "Accept": "application/x-ndjson", "X-Since": since, "X-Limit": "72"}).body.splitlines()
+        changes = http(
+            self.client_ports[1],
+            "GET",
+            "/prices/",
+            headers={"Accept": "application/x-ndjson", "X-Since": since, "X-Limit": "72"},
+        ).body.splitlines()
         self.assertEqual([json.loads(line)["value"] for line in changes], ["0.00"] * 72)

@@ -44,8 +44,7 @@ class Help(unittest.TestCase):
         for name in names():
             with self.subTest(name):
                 text = help_of(name)
-                self.assertRegex(text, r"^example: raftexample %s .*\nusage: +raftexample %s "
-                                 % (name, name))
+                self.assertRegex(text, r"^example: raftexample %s .*\nusage: +raftexample %s " % (name, name))
                 self.assertEqual(command("help", *name.split()), text)
                 if name != "etcd":
                     self.assertEqual([line for line in text.splitlines()[1:] if len(line) > 80], [])
@@ -76,8 +75,9 @@ class Help(unittest.TestCase):
                 self.assertEqual(own_flags(name) - described, set())
 
     def test_reference(self):
-        made = subprocess.run([os.path.join(ROOT, "scripts", "reference"), BINARY],
-                              capture_output=True, text=True, check=True).stdout
+        made = subprocess.run(
+            [os.path.join(ROOT, "scripts", "reference"), BINARY], capture_output=True, text=True, check=True
+        ).stdout
         self.assertEqual(read("docs/commands.md"), made, "run make reference")
 
     def test_usage_errors(self):
@@ -92,14 +92,20 @@ class Help(unittest.TestCase):
                     self.assertLessEqual(len(text.splitlines()), 3, text)
 
     def test_typos(self):
-        for typed, meant in (("chnages", "changes"), ("member lst", "member list"),
-                             ("members", "member list"), ("rollback", "undo"),
-                             ("move leader", "move-leader"), ("--data-dri x", "--data-dir"),
-                             ("undo --dryrun", "--dry-run")):
+        for typed, meant in (
+            ("chnages", "changes"),
+            ("member lst", "member list"),
+            ("members", "member list"),
+            ("rollback", "undo"),
+            ("move leader", "move-leader"),
+            ("--data-dri x", "--data-dir"),
+            ("undo --dryrun", "--dry-run"),
+        ):
             with self.subTest(typed):
                 self.assertRegex(command(*typed.split(), status=2), 'did you mean "?%s"?\\?' % meant)
-        self.assertEqual(command("xyzzy", status=2),
-                         "raftexample: xyzzy: no such command: raftexample --help lists them\n")
+        self.assertEqual(
+            command("xyzzy", status=2), "raftexample: xyzzy: no such command: raftexample --help lists them\n"
+        )
 
 
 class Examples(unittest.TestCase):
@@ -120,21 +126,26 @@ class Examples(unittest.TestCase):
         if name not in ("etcd", "view"):
             urls = "" if self.env else "%s,%s" % (DOWN, client_url(self.c[1]))
             line = line.replace("localhost:12380", urls)
-        line = re.sub(r"\b(12380|12390|\d2379)\b",
-                      lambda m: str(self.ports.setdefault(m[0], free_port())), line)
-        return subprocess.Popen("exec %s %s" % (shlex.quote(BINARY), line), shell=True,
-                                cwd=self.c.dir, stdin=subprocess.DEVNULL, text=True,
-                                stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                env=dict(os.environ, ETCD_LISTEN_PEER_URLS="http://127.0.0.1:%d"
-                                         % free_port(), **self.env))
+        line = re.sub(r"\b(12380|12390|\d2379)\b", lambda m: str(self.ports.setdefault(m[0], free_port())), line)
+        return subprocess.Popen(
+            "exec %s %s" % (shlex.quote(BINARY), line),
+            shell=True,
+            cwd=self.c.dir,
+            stdin=subprocess.DEVNULL,
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            env=dict(os.environ, ETCD_LISTEN_PEER_URLS="http://127.0.0.1:%d" % free_port(), **self.env),
+        )
 
     def serve(self, name, port):
         proc = self.start(name)
         self.addCleanup(proc.kill)
         url = "localhost:%d" % self.ports[port]
         wait_for(lambda: proc.poll() is not None or not is_free(self.ports[port]), name)
-        wait_for(lambda: proc.poll() is not None or start_command("health", url).communicate()[0],
-                 name + " to be healthy")
+        wait_for(
+            lambda: proc.poll() is not None or start_command("health", url).communicate()[0], name + " to be healthy"
+        )
         proc.send_signal(signal.SIGTERM)
         finish(proc)
 
@@ -168,8 +179,12 @@ class Examples(unittest.TestCase):
         finish(self.start("recover"))
 
     def run_archive(self):
-        wait_for(lambda: all(node.status()["archive"]["ok"] and node.status()["archive"]["revision"] > 1
-                             for node in self.c.nodes), "the archive")
+        wait_for(
+            lambda: all(
+                node.status()["archive"]["ok"] and node.status()["archive"]["revision"] > 1 for node in self.c.nodes
+            ),
+            "the archive",
+        )
         finish(self.start("archive"))
 
     def run_user_add(self):
@@ -218,7 +233,8 @@ class Examples(unittest.TestCase):
         for name in ("export", "changes"):
             self.assertIn(prefix + "k", command(name, url, prefix))
         env = {"RAFTEXAMPLE_URL": url}
-        keys, archive = (shlex.split(line)[1:] for line in re.findall(
-            r"^  (.*)", command("export", prefix, status=2, env=env), re.M))
+        keys, archive = (
+            shlex.split(line)[1:] for line in re.findall(r"^  (.*)", command("export", prefix, status=2, env=env), re.M)
+        )
         self.assertNotIn("/config/colour", command(*keys, env=env))
         wait_for(lambda: "/config/colour" in command(*archive, env=env), "the key in the archive")

@@ -28,9 +28,14 @@ def client_url(node):
 
 
 def start_command(*args, env=None):
-    return subprocess.Popen([BINARY, *map(str, args)], stdin=subprocess.DEVNULL,
-                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                            env=dict(os.environ, **(env or {})))
+    return subprocess.Popen(
+        [BINARY, *map(str, args)],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        env=dict(os.environ, **(env or {})),
+    )
 
 
 def finish(proc, status=0, end=60):
@@ -90,8 +95,7 @@ def revision(node, key):
 def make_members(name, source, cluster):
     """Create the data directories of a cluster that has not started."""
     for node in cluster.nodes:
-        command(*name, source, "--id", node.id, "--cluster", ",".join(node.urls),
-                "--data-dir", cluster.data)
+        command(*name, source, "--id", node.id, "--cluster", ",".join(node.urls), "--data-dir", cluster.data)
 
 
 class Backups(unittest.TestCase):
@@ -136,8 +140,9 @@ class Backups(unittest.TestCase):
                 self.assertEqual(f.read(), content)
 
             make_members(["restore"], backup, new)
-            said = command("restore", backup, "--id", 1, "--cluster",
-                           ",".join(new[1].urls), "--data-dir", new.data, status=1)
+            said = command(
+                "restore", backup, "--id", 1, "--cluster", ",".join(new[1].urls), "--data-dir", new.data, status=1
+            )
             self.assertIn("has data", said)
             new.start()
             for node in new.nodes:
@@ -152,8 +157,7 @@ class Backups(unittest.TestCase):
                 backup = os.path.join(old.dir, "backup-%d" % node.id)
                 put_all(old[1], {"/k": b"%d" % node.id})
                 command("backup", client_url(old[1]), backup)
-                command("restore", backup, "--id", node.id, "--cluster", ",".join(node.urls),
-                        "--data-dir", new.data)
+                command("restore", backup, "--id", node.id, "--cluster", ",".join(node.urls), "--data-dir", new.data)
                 node.start()
             for node in new.nodes:
                 node.wait_said("Restore all members from one backup")
@@ -166,9 +170,11 @@ class Backups(unittest.TestCase):
             command("backup", client_url(c[1]), backup)
             with open(backup, "rb") as f:
                 content = f.read()
-            for damage, says in ((content[:-600], "incomplete"),
-                                 (content[:2000] + b"?" + content[2001:], "checksum"),
-                                 (b"?" * 9000, "not a backup")):
+            for damage, says in (
+                (content[:-600], "incomplete"),
+                (content[:2000] + b"?" + content[2001:], "checksum"),
+                (b"?" * 9000, "not a backup"),
+            ):
                 with open(backup, "wb") as f:
                     f.write(damage)
                 said = command("restore", backup, *ALONE, "--data-dir", new.data, status=1)
@@ -178,9 +184,18 @@ class Backups(unittest.TestCase):
     def back_up_from(self, *blobs):
         """Run `backup` with a server that sends these parts of a file. Returns what the
         command says. It must fail, and leave no file."""
-        lines = [json.dumps({"result": {"remaining_bytes": str(sum(map(len, blobs[i + 1:]))),
-                                        "blob": base64.b64encode(blob).decode()}}) + "\n"
-                 for i, blob in enumerate(blobs)]
+        lines = [
+            json.dumps(
+                {
+                    "result": {
+                        "remaining_bytes": str(sum(map(len, blobs[i + 1 :]))),
+                        "blob": base64.b64encode(blob).decode(),
+                    }
+                }
+            )
+            + "\n"
+            for i, blob in enumerate(blobs)
+        ]
 
         class Member(http.server.BaseHTTPRequestHandler):
             def do_POST(self):
@@ -193,8 +208,7 @@ class Backups(unittest.TestCase):
             def log_message(self, *args):
                 pass
 
-        with tempfile.TemporaryDirectory() as folder, \
-                http.server.HTTPServer(("127.0.0.1", 0), Member) as server:
+        with tempfile.TemporaryDirectory() as folder, http.server.HTTPServer(("127.0.0.1", 0), Member) as server:
             threading.Thread(target=server.serve_forever, daemon=True).start()
             try:
                 url = "http://127.0.0.1:%d" % server.server_port
@@ -219,8 +233,7 @@ class Backups(unittest.TestCase):
             with open(path, "rb") as f:
                 content = bytearray(f.read()[:-32])
         content[2000] ^= 1
-        self.assertIn("cannot be restored",
-                      self.back_up_from(content, hashlib.sha256(content).digest()))
+        self.assertIn("cannot be restored", self.back_up_from(content, hashlib.sha256(content).digest()))
 
     def test_recover_from_one_of_three(self):
         pairs = {"/k/%d" % i: b"%d" % i for i in range(200)}
@@ -232,8 +245,7 @@ class Backups(unittest.TestCase):
             lease = old[1].put("/lease", "x", headers={"X-TTL": "1h"})
             self.assertEqual(lease.status, 204)
             old.wait_caught_up()
-            said = command("recover", old[3].wal_dir, *ALONE, "--data-dir", new.data,
-                           status=1)
+            said = command("recover", old[3].wal_dir, *ALONE, "--data-dir", new.data, status=1)
             self.assertIn("is running", said)
             for node in old.nodes:
                 node.kill()
@@ -243,8 +255,17 @@ class Backups(unittest.TestCase):
             self.assertEqual(os.listdir(new.data), [])
             make_members(["recover"], old[3].wal_dir, new)
             self.assertEqual(files_of(old.data), before)
-            said = command("recover", old[3].wal_dir, "--id", 1, "--cluster",
-                           ",".join(old[1].urls), "--data-dir", old.data, status=1)
+            said = command(
+                "recover",
+                old[3].wal_dir,
+                "--id",
+                1,
+                "--cluster",
+                ",".join(old[1].urls),
+                "--data-dir",
+                old.data,
+                status=1,
+            )
             self.assertIn("has data", said)
             self.assertEqual(files_of(old.data), before)
             new.start()
@@ -260,7 +281,6 @@ class Backups(unittest.TestCase):
                 whole.start()
                 check_all(whole[1], {**pairs, "/lease": b"x"})
 
-
     @unittest.skipUnless(os.geteuid() == 0, "only root can give files away")
     def test_files_made_by_root_belong_to_the_service(self):
         with Cluster(1) as old:
@@ -272,10 +292,8 @@ class Backups(unittest.TestCase):
                 with self.subTest(name), tempfile.TemporaryDirectory() as service:
                     os.chown(service, 4321, 1234)
                     for data in (service, os.path.join(service, "a", "b")):
-                        command(name, source, "--id", 1, "--cluster", old[1].urls[0],
-                                "--data-dir", data)
-                    made = [os.path.join(path, n) for path, folders, files
-                            in os.walk(service) for n in folders + files]
+                        command(name, source, "--id", 1, "--cluster", old[1].urls[0], "--data-dir", data)
+                    made = [os.path.join(path, n) for path, folders, files in os.walk(service) for n in folders + files]
                     self.assertGreater(len(made), 10)
                     owners = {p: (os.stat(p).st_uid, os.stat(p).st_gid) for p in made}
                     self.assertEqual(set(owners.values()), {(4321, 1234)}, owners)
@@ -300,8 +318,7 @@ class Members(unittest.TestCase):
                 node.wait_said("has added this node")
             # The same command line works again, also when the member that it names is
             # stopped.
-            wait_for(lambda: [m["role"] for m in c[1].status()["members"]]
-                     == ["voter"] * 5, "five voters")
+            wait_for(lambda: [m["role"] for m in c[1].status()["members"]] == ["voter"] * 5, "five voters")
             by_client.stop()
             c[1].stop()
             put_all(c[2], {"/a": b"2"})
@@ -333,8 +350,7 @@ class Members(unittest.TestCase):
                 self.assertIn("leads", command("move-leader", client_url(node), target.id))
             wait_for(lambda: c.leader() is target, "the new leader")
             self.assertEqual(list(members(c[1])), [1, 2, 3])
-            wait_for(lambda: [l.split()[1] for l in members(c[1]).values()].count("leader") == 1,
-                     "one leader")
+            wait_for(lambda: [l.split()[1] for l in members(c[1]).values()].count("leader") == 1, "one leader")
             self.assertIn(client_url(c[3]), members(c[1])[3])
             peer = "http://127.0.0.1:%d" % free_port()
             said = command("member", "add", url, 4, peer)
@@ -350,15 +366,27 @@ class Members(unittest.TestCase):
             self.assertIn("use the client URL", said)
             # Adding a running member under another id is refused, because it would lose
             # its own id.
-            for peer_url, says in ((peer, "already exists at %s" % c[3].url),
-                                   ("127.0.0.1:1", "http://host:port"),
-                                   (client_url(c[1]), "is the client URL of a member"),
-                                   (peer.replace("http", "https"), "https://")):
-                said = command("member", "add", url, 3 if peer_url == peer else 5,
-                               peer_url, status=1)
+            for peer_url, says in (
+                (peer, "already exists at %s" % c[3].url),
+                ("127.0.0.1:1", "http://host:port"),
+                (client_url(c[1]), "is the client URL of a member"),
+                (peer.replace("http", "https"), "https://"),
+            ):
+                said = command("member", "add", url, 3 if peer_url == peer else 5, peer_url, status=1)
                 self.assertIn(says, said)
-            said = command("--id", 3, "--cluster", "3=" + peer, "--port", free_port(),
-                           "--data-dir", os.path.join(c.dir, "3"), "--join", url, status=1)
+            said = command(
+                "--id",
+                3,
+                "--cluster",
+                "3=" + peer,
+                "--port",
+                free_port(),
+                "--data-dir",
+                os.path.join(c.dir, "3"),
+                "--join",
+                url,
+                status=1,
+            )
             self.assertIn("already exists at %s" % c[3].url, said)
             said = command("move-leader", url, 4, status=1)
             self.assertIn("not a voter", said)
@@ -374,8 +402,14 @@ class Members(unittest.TestCase):
         with Cluster(1) as c:
             certs = os.path.join(c.dir, "certs")
             make_certificates(certs)
-            said = command("member", "add", client_url(c[1]), 2, c.add_node(2).url, env={
-                "RAFTEXAMPLE_CLIENT_CERT": certs + "/node.pem", "RAFTEXAMPLE_CLIENT_KEY": certs + "/node.key"})
+            said = command(
+                "member",
+                "add",
+                client_url(c[1]),
+                2,
+                c.add_node(2).url,
+                env={"RAFTEXAMPLE_CLIENT_CERT": certs + "/node.pem", "RAFTEXAMPLE_CLIENT_KEY": certs + "/node.key"},
+            )
             self.assertIn("--join --port PORT --data-dir DIR\n", said)
 
     def test_replace_the_leader_under_writes(self):
@@ -396,8 +430,10 @@ class Members(unittest.TestCase):
             new.start(join=client_url(other))
             out = finish(proc)
             self.assertIn("member %d is removed" % old.id, out)
-            self.assertEqual(out.splitlines()[-1].split("--cluster ")[1], ",".join(
-                "%d=%s" % (n.id, n.url) for n in c.nodes if n is not old))
+            self.assertEqual(
+                out.splitlines()[-1].split("--cluster ")[1],
+                ",".join("%d=%s" % (n.id, n.url) for n in c.nodes if n is not old),
+            )
             self.assertEqual(old.wait_exit(), 0)
             n = len(writer.acked)
             wait_for(lambda: len(writer.acked) > n + 20, "further writes")
@@ -467,10 +503,11 @@ class Members(unittest.TestCase):
             command("member", "remove", url, 5)
             old.kill()
             for old_id, new_id, peer_url, says in (
-                    (old.id, 5, old.url, "belongs to a removed member"),
-                    (old.id, 4, "ftp://db4", "is not a peer URL"),
-                    (old.id, 4, other.url, "already"),
-                    (5, 6, "http://127.0.0.1:1", "member add %s 6 http://127.0.0.1:1" % url)):
+                (old.id, 5, old.url, "belongs to a removed member"),
+                (old.id, 4, "ftp://db4", "is not a peer URL"),
+                (old.id, 4, other.url, "already"),
+                (5, 6, "http://127.0.0.1:1", "member add %s 6 http://127.0.0.1:1" % url),
+            ):
                 self.assertIn(says, command("member", "replace", url, old_id, new_id, peer_url, status=1))
             listed = members(other)
             self.assertEqual(sorted(listed), [1, 2, 3, 4])
@@ -508,11 +545,31 @@ class Security(unittest.TestCase):
     def make_certificate(self, folder):
         """Make a self-signed certificate that serves as CA, too."""
         files = [os.path.join(folder, n) for n in ("cert.pem", "key.pem")]
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                        "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2",
-                        "-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1",
-                        "-out", files[0], "-keyout", files[1]],
-                       check=True, capture_output=True, timeout=60)
+        subprocess.run(
+            [
+                "openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                "ec_paramgen_curve:prime256v1",
+                "-nodes",
+                "-days",
+                "2",
+                "-subj",
+                "/CN=test",
+                "-addext",
+                "subjectAltName=IP:127.0.0.1",
+                "-out",
+                files[0],
+                "-keyout",
+                files[1],
+            ],
+            check=True,
+            capture_output=True,
+            timeout=60,
+        )
         return files
 
     def test_tls_and_tokens(self):
@@ -521,40 +578,53 @@ class Security(unittest.TestCase):
             tokens = os.path.join(c.dir, "tokens")
             with open(tokens, "w") as f:
                 f.write("%s read,write,members\n" % hashlib.sha256(b"secret").hexdigest())
-            c.flags.update(cert=cert, key=key, peer_cert=cert, peer_key=key, peer_ca=cert,
-                           tokens=tokens)
+            c.flags.update(cert=cert, key=key, peer_cert=cert, peer_key=key, peer_ca=cert, tokens=tokens)
             c[1].urls = ["1=https://127.0.0.1:%d" % c[1].peer_port]
             c[1].start()
             url = "https://127.0.0.1:%d" % c[1].port
             client = ["--cacert", cert]
             allowed = client + ["--token=secret"]
-            wait_for(lambda: " leader " in command("member", "list", url, *allowed),
-                     "a leader")
-            command("backup", url, os.path.join(c.dir, "backup"), *client,
-                    env={"RAFTEXAMPLE_TOKEN": "secret"})
+            wait_for(lambda: " leader " in command("member", "list", url, *allowed), "a leader")
+            command("backup", url, os.path.join(c.dir, "backup"), *client, env={"RAFTEXAMPLE_TOKEN": "secret"})
             needed = "requires a token: set --token or RAFTEXAMPLE_TOKEN"
             plain = url.replace("https", "http")
             other = self.make_certificate(c.data)[0]
             new = c.dir + "/new"
             for args, says in (
-                    (["member", "list", url], "set --cacert to the CA"),
-                    (["member", "list", url, "--cacert", other], "set --cacert to the CA"),
-                    (["member", "list", plain], "write https://"),
-                    (["member", "remove", url, 9, *client], needed),
-                    (["backup", url, new, *client], needed),
-                    (["backup", url, new, *client, "--token=x"], "not accept the token"),
-                    (["--id", 9, "--cluster", "9=http://127.0.0.1:%d" % free_port(),
-                      "--data-dir", new, "--join", url], "set --client-ca to the CA")):
+                (["member", "list", url], "set --cacert to the CA"),
+                (["member", "list", url, "--cacert", other], "set --cacert to the CA"),
+                (["member", "list", plain], "write https://"),
+                (["member", "remove", url, 9, *client], needed),
+                (["backup", url, new, *client], needed),
+                (["backup", url, new, *client, "--token=x"], "not accept the token"),
+                (
+                    ["--id", 9, "--cluster", "9=http://127.0.0.1:%d" % free_port(), "--data-dir", new, "--join", url],
+                    "set --client-ca to the CA",
+                ),
+            ):
                 with self.subTest(args):
                     self.assertIn(says, command(*args, status=1))
             for asked in (url, c[1].urls[0][2:]):
-                said = command("--id", 9, "--cluster", "9=https://127.0.0.1:%d" % free_port(),
-                               "--peer-cert", cert, "--peer-key", key, "--peer-ca", cert,
-                               "--data-dir", new, "--join", asked, status=1)
+                said = command(
+                    "--id",
+                    9,
+                    "--cluster",
+                    "9=https://127.0.0.1:%d" % free_port(),
+                    "--peer-cert",
+                    cert,
+                    "--peer-key",
+                    key,
+                    "--peer-ca",
+                    cert,
+                    "--data-dir",
+                    new,
+                    "--join",
+                    asked,
+                    status=1,
+                )
                 self.assertIn("add this node with raftexample member add", said)
             node = c.add_node(len(c.nodes) + 1)
-            said = command("member", "add", url, node.id, "https://127.0.0.1:%d" %
-                           node.peer_port, *allowed)
+            said = command("member", "add", url, node.id, "https://127.0.0.1:%d" % node.peer_port, *allowed)
             self.start_as_printed(node, said.splitlines()[-1].split()[1:])
             self.wait_listed(url, allowed, node)
 
@@ -569,12 +639,17 @@ class Security(unittest.TestCase):
             url = "https://127.0.0.1:%d" % c[1].port
             command("put", url, "/a", 1, "--cacert", cert, "--cert", cert, "--key", key)
             for flags, says in (
-                    ("--cacert <(cat $2) --key <(cat $3)", " leader .* up"),
-                    ("--env-file <(echo RAFTEXAMPLE_CACERT=$2) --key $3", " leader .* up"),
-                    ("--cacert $2 --key <(false)", "pipe is empty")):
+                ("--cacert <(cat $2) --key <(cat $3)", " leader .* up"),
+                ("--env-file <(echo RAFTEXAMPLE_CACERT=$2) --key $3", " leader .* up"),
+                ("--cacert $2 --key <(false)", "pipe is empty"),
+            ):
                 script = '"$0" member list $1 --cert <(cat $2) ' + flags
-                r = subprocess.run(["bash", "-c", script, BINARY, url, cert, key],
-                                   capture_output=True, text=True, timeout=60 * PATIENCE)
+                r = subprocess.run(
+                    ["bash", "-c", script, BINARY, url, cert, key],
+                    capture_output=True,
+                    text=True,
+                    timeout=60 * PATIENCE,
+                )
                 self.assertRegex(r.stdout + r.stderr, says)
             self.make_certificate(c.dir)
             c[1].wait_said("is a pipe")
@@ -592,6 +667,7 @@ class Security(unittest.TestCase):
                 def is_shown(value):
                     command("put", *args, value)
                     return value.encode() in (watch.stdout.buffer.read() or b"")
+
                 try:
                     wait_for(lambda: is_shown("first"), "the watch")
                     c[1].kill()
@@ -612,15 +688,13 @@ class Security(unittest.TestCase):
             os.mkdir(backups)
             backup = ["backup", url, backups, "--keep", 7]
             env = {"RAFTEXAMPLE_USER": "root:secret", "RAFTEXAMPLE_CACERT": cert}
-            wait_for(lambda: " leader " in command("member", "list", url, env=env),
-                     "a leader")
+            wait_for(lambda: " leader " in command("member", "list", url, env=env), "a leader")
             self.assertIn("checksum verified", command(*backup, env=env))
 
             def call(path, body):
                 """Send a request to etcd's JSON gateway."""
                 context = ssl.create_default_context(cafile=cert)
-                request = urllib.request.Request(url + "/v3/auth/" + path,
-                                                 json.dumps(body).encode())
+                request = urllib.request.Request(url + "/v3/auth/" + path, json.dumps(body).encode())
                 urllib.request.urlopen(request, timeout=10 * PATIENCE, context=context).close()
 
             call("user/add", {"name": "root", "password": "secret"})
@@ -630,43 +704,44 @@ class Security(unittest.TestCase):
             self.assertIn("checksum verified", command(*backup, env=env))
             file = os.path.join(c.dir, "client.env")
             with open(file, "w") as f:
-                f.write("BACKUP_KEEP=7\nRAFTEXAMPLE_USER=root\n"
-                        "RAFTEXAMPLE_PASSWORD='secret'\nRAFTEXAMPLE_CACERT=%s\n" % cert)
+                f.write(
+                    "BACKUP_KEEP=7\nRAFTEXAMPLE_USER=root\n"
+                    "RAFTEXAMPLE_PASSWORD='secret'\nRAFTEXAMPLE_CACERT=%s\n" % cert
+                )
             os.chmod(file, 0o644)
             self.assertIn("chmod 600", command(*backup, "--env-file", file, status=2))
             os.chmod(file, 0o600)
             self.assertIn("checksum verified", command(*backup, "--env-file", file))
             self.assertIn(" leader ", command("member", "list", url, "--env-file", file))
             env["RAFTEXAMPLE_USER"] = "root:wrong"
-            self.assertIn("refuses to log in the user root: ",
-                          command(*backup, env=env, status=1))
+            self.assertIn("refuses to log in the user root: ", command(*backup, env=env, status=1))
             self.assertIn("is healthy", command("health", url, env=env))
             del env["RAFTEXAMPLE_USER"]
-            self.assertIn("RAFTEXAMPLE_USER=NAME:PASSWORD",
-                          command(*backup, env=env, status=1))
+            self.assertIn("RAFTEXAMPLE_USER=NAME:PASSWORD", command(*backup, env=env, status=1))
 
     def test_what_a_port_speaks_and_asks_for(self):
         with Cluster(1, start=False) as c:
             cert, key = self.make_certificate(c.dir)
             url = "https://127.0.0.1:%d" % c[1].port
             c[1].start()
-            self.assertIn("this port does not use TLS: use http://",
-                          command("member", "list", url, status=1))
+            self.assertIn("this port does not use TLS: use http://", command("member", "list", url, status=1))
             c[1].stop()
             c[1].start(cert=cert, key=key, client_ca=cert)
             client = ["--cacert", cert]
-            self.assertIn("the server requires a certificate: set --cert and --key",
-                          command("member", "list", url, *client, status=1))
+            self.assertIn(
+                "the server requires a certificate: set --cert and --key",
+                command("member", "list", url, *client, status=1),
+            )
             command("member", "list", url, *client, "--cert", cert, "--key", key)
             other_cert, other_key = self.make_certificate(c.data)
-            self.assertIn("does not trust the CA that issued",
-                          command("member", "list", url, *client, "--cert", other_cert,
-                                  "--key", other_key, status=1))
+            self.assertIn(
+                "does not trust the CA that issued",
+                command("member", "list", url, *client, "--cert", other_cert, "--key", other_key, status=1),
+            )
 
     def wait_listed(self, url, allowed, node):
         client = "https://127.0.0.1:%d" % node.port
-        wait_for(lambda: client in command("member", "list", url, *allowed),
-                 "member %d" % node.id)
+        wait_for(lambda: client in command("member", "list", url, *allowed), "member %d" % node.id)
 
     def start_as_printed(self, node, words):
         """Start a node with a printed command line, after replacing the
@@ -682,28 +757,34 @@ class Security(unittest.TestCase):
 
 class Usage(unittest.TestCase):
     def test_errors(self):
-        for args, says in ((["member"], "member replace"),
-                           (["member", "lst"], "member lst: no such command"),
-                           (["member", "remove", "http://127.0.0.1:1", "0"], "member id"),
-                           (["backup", "a", "http://127.0.0.1:1"], '"a" is not a URL'),
-                           (["backup", "http://127.0.0.1:1"], "missing"),
-                           (["move-leader", "a:1", "2", "c"], "too many"),
-                           (["restore", *ALONE], "FILE|ARCHIVE|- is missing"),
-                           (["restore", "x"], "--id and --cluster are missing"),
-                           (["recover", "x"], "recover old-data --id 1 --cluster 1=http://"),
-                           (["restore", "x", *ALONE, "--uncommitted"], "no such flag")):
+        for args, says in (
+            (["member"], "member replace"),
+            (["member", "lst"], "member lst: no such command"),
+            (["member", "remove", "http://127.0.0.1:1", "0"], "member id"),
+            (["backup", "a", "http://127.0.0.1:1"], '"a" is not a URL'),
+            (["backup", "http://127.0.0.1:1"], "missing"),
+            (["move-leader", "a:1", "2", "c"], "too many"),
+            (["restore", *ALONE], "FILE|ARCHIVE|- is missing"),
+            (["restore", "x"], "--id and --cluster are missing"),
+            (["recover", "x"], "recover old-data --id 1 --cluster 1=http://"),
+            (["restore", "x", *ALONE, "--uncommitted"], "no such flag"),
+        ):
             self.assertIn(says, command(*args, status=2))
-        for args, says in ((["member", "list", "127.0.0.1:1"], "http://127.0.0.1:1: connect"),
-                           (["restore", "/", *ALONE], "raftexample recover"),
-                           (["recover", BINARY, *ALONE], "raftexample restore"),
-                           (["restore", "/nonexistent", *ALONE], "No such file")):
+        for args, says in (
+            (["member", "list", "127.0.0.1:1"], "http://127.0.0.1:1: connect"),
+            (["restore", "/", *ALONE], "raftexample recover"),
+            (["recover", BINARY, *ALONE], "raftexample restore"),
+            (["restore", "/nonexistent", *ALONE], "No such file"),
+        ):
             self.assertIn(says, command(*args, status=1))
 
     def test_help(self):
-        for args, says in ((["backup"], "RAFTEXAMPLE_TOKEN"),
-                           (["member"], "  member list  "),
-                           (["member", "add"], "--cacert"),
-                           (["restore"], "--cluster"),
-                           (["recover"], "--uncommitted"),
-                           (["recover"], "create a member of a new cluster after")):
+        for args, says in (
+            (["backup"], "RAFTEXAMPLE_TOKEN"),
+            (["member"], "  member list  "),
+            (["member", "add"], "--cacert"),
+            (["restore"], "--cluster"),
+            (["recover"], "--uncommitted"),
+            (["recover"], "create a member of a new cluster after"),
+        ):
             self.assertIn(says, command(*args, "--help"))

@@ -28,8 +28,7 @@ DUMP = os.path.join(os.path.dirname(BINARY), "raftexample-dump")
 def unread_bytes(port):
     """Return how much the kernel has received for the connections of a port."""
     rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
-    return sum(int(row[4].split(":")[1], 16) for row in rows
-               if row[1].endswith(":%04X" % port) and row[3] != "0A")
+    return sum(int(row[4].split(":")[1], 16) for row in rows if row[1].endswith(":%04X" % port) and row[3] != "0A")
 
 
 def heap_bytes(process):
@@ -45,8 +44,12 @@ def write_keys(node, size):
 
 class Container(unittest.TestCase):
     def setUp(self):
-        if subprocess.run(["prlimit", "--data=%d" % data_limit(MEMORY), BINARY, "--version"],
-                          capture_output=True, check=False).returncode != 0:
+        if (
+            subprocess.run(
+                ["prlimit", "--data=%d" % data_limit(MEMORY), BINARY, "--version"], capture_output=True, check=False
+            ).returncode
+            != 0
+        ):
             self.skipTest("a sanitizer needs more memory")
         self.stack = contextlib.ExitStack()
         self.addCleanup(self.stack.close)
@@ -65,8 +68,15 @@ class Container(unittest.TestCase):
         return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str((group or self.group) / "cgroup.procs"), *command]
 
     def run_inside(self, *command, group=None, stdin=""):
-        return subprocess.run(self.inside(*command, group=group), input=stdin, stdout=subprocess.DEVNULL,
-                              stderr=subprocess.PIPE, text=True, check=False, env={**os.environ, "TMPDIR": self.disk})
+        return subprocess.run(
+            self.inside(*command, group=group),
+            input=stdin,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+            text=True,
+            check=False,
+            env={**os.environ, "TMPDIR": self.disk},
+        )
 
     def new_node(self):
         return self.stack.enter_context(Cluster(1, start=False))[1]
@@ -142,8 +152,13 @@ class Container(unittest.TestCase):
         self.assertEqual(self.start(node, **flags).get("/large").body, value)
 
     def test_flags_that_exceed_the_memory(self):
-        flags = {"max_data": "10GiB", "history_bytes": "10GiB", "history": "24h",
-                 "snapshot_count": 10 ** 9, "snapshot_catchup_entries": 10 ** 9}
+        flags = {
+            "max_data": "10GiB",
+            "history_bytes": "10GiB",
+            "history": "24h",
+            "snapshot_count": 10**9,
+            "snapshot_catchup_entries": 10**9,
+        }
         node = self.start(self.new_node(), **flags)
         self.assertEqual(write_keys(node, 60 * MiB), 1)
         self.assertLess(write_keys(node, 2 * MEMORY), 0.5)
@@ -160,11 +175,21 @@ class Container(unittest.TestCase):
             followers.append(Process("%s/log%d" % (self.disk, i)).spawn(self.inside(BINARY, *words)))
             self.stack.callback(followers[-1].kill)
         wait_for(lambda: node.put("/k/first", b"2") and all(f.said("/k/first") for f in followers), "their start")
-        neighbour = self.stack.enter_context(subprocess.Popen(self.inside(sys.executable, "-Sc", """if True:
+        neighbour = self.stack.enter_context(
+            subprocess.Popen(
+                self.inside(
+                    sys.executable,
+                    "-Sc",
+                    """if True:
             import mmap, sys
             heap, shared = b"x" * (16 << 20), mmap.mmap(-1, 92 << 20, mmap.MAP_SHARED | mmap.MAP_POPULATE)
             print(flush=True)
-            sys.stdin.read()"""), stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+            sys.stdin.read()""",
+                ),
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+            )
+        )
         neighbour.stdout.readline()
         for _ in range(10):  # a guard would measure again after so many bytes
             node.put("/k/large", b"x" * MiB)
@@ -185,23 +210,42 @@ class Container(unittest.TestCase):
         subprocess.run(["cp", "-r", self.disk + "/data", self.disk + "/old"], check=True)
         self.start(node)
 
-        sidecar = self.stack.enter_context(subprocess.Popen(
-            self.inside(sys.executable, "-c", "import sys; b = b'x' * %d; print(flush=True); sys.stdin.read()"
-                        % (MEMORY * 3 // 4 - heap_bytes(node.proc))), stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        sidecar = self.stack.enter_context(
+            subprocess.Popen(
+                self.inside(
+                    sys.executable,
+                    "-c",
+                    "import sys; b = b'x' * %d; print(flush=True); sys.stdin.read()"
+                    % (MEMORY * 3 // 4 - heap_bytes(node.proc)),
+                ),
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+            )
+        )
         sidecar.stdout.readline()
         member = ["--id", "1", "--cluster", "1=" + node.url, "--data-dir", self.disk + "/new"]
         needs = []
-        for command in ([BINARY, "archive", backup], [BINARY, "archive", archive, "--verify"],
-                        [BINARY, "export", archive], [BINARY, "view", backup],
-                        [BINARY, "restore", backup, *member], [BINARY, "recover", self.disk + "/old", *member],
-                        [BINARY, "undo", url, "/k/", "--from", backup, "--dry-run"],
-                        [BINARY, "import", url, "-"], [DUMP, self.disk + "/old"]):
+        for command in (
+            [BINARY, "archive", backup],
+            [BINARY, "archive", archive, "--verify"],
+            [BINARY, "export", archive],
+            [BINARY, "view", backup],
+            [BINARY, "restore", backup, *member],
+            [BINARY, "recover", self.disk + "/old", *member],
+            [BINARY, "undo", url, "/k/", "--from", backup, "--dry-run"],
+            [BINARY, "import", url, "-"],
+            [DUMP, self.disk + "/old"],
+        ):
             with self.subTest(command=command):
                 refusal = self.run_inside(*command, stdin=export)
                 self.assertEqual(refusal.returncode, 1, refusal.stderr)
-                needs.append(int(re.search(r"not enough memory: the command needs [a-z ]+ (\d+) MiB", refusal.stderr)[1]))
+                needs.append(
+                    int(re.search(r"not enough memory: the command needs [a-z ]+ (\d+) MiB", refusal.stderr)[1])
+                )
         self.assertAlmostEqual(needs[0], 26, delta=4)
-        self.assertEqual(self.run_inside(BINARY, "archive", backup, group=self.new_group("alone", 32 * MiB)).returncode, 0)
+        self.assertEqual(
+            self.run_inside(BINARY, "archive", backup, group=self.new_group("alone", 32 * MiB)).returncode, 0
+        )
 
         # These need little memory.
         for command in (["health", url], ["status", url], ["backup", url, "-"], ["export", url]):

@@ -30,6 +30,7 @@ class Core(unittest.TestCase):
                 """The next leader refuses this until it is connected to node 3 again."""
                 r = c[1].http("DELETE", "/1")
                 return None if r.status == 409 else r
+
             self.assertEqual(wait_for(remove, "node 3 to be connected").status, 204)
             self.assertEqual(c[1].wait_exit(), 0)
             c.wait_caught_up()
@@ -49,8 +50,7 @@ class Core(unittest.TestCase):
         node."""
         if "--cert " in run("help", "flags").stdout:
             self.skipTest("this build has all modules")
-        for args in (["--cert", "f"], ["--tokens=f"], ["backup", "http://127.0.0.1:1", "f"],
-                     ["etcd"]):
+        for args in (["--cert", "f"], ["--tokens=f"], ["backup", "http://127.0.0.1:1", "f"], ["etcd"]):
             p = run(*args)
             self.assertEqual(p.returncode, 2, args)
             self.assertIn("in this build, which has no modules", p.stderr)

@@ -20,8 +20,13 @@ class Deletion(unittest.TestCase):
                 etag = node.put(key, "v").headers["etag"]
 
             body = json.dumps({"key": base64.b64encode(b"/k").decode()})
-            for method, path in (("DELETE", "/k"), ("PUT", "/k"), ("DELETE", "/%d" % node.id),
-                                 ("POST", "/v3/kv/put"), ("POST", "/v3/kv/deleterange")):
+            for method, path in (
+                ("DELETE", "/k"),
+                ("PUT", "/k"),
+                ("DELETE", "/%d" % node.id),
+                ("POST", "/v3/kv/put"),
+                ("POST", "/v3/kv/deleterange"),
+            ):
                 r = node.http(method, path, body, DRY_RUN)
                 self.assertEqual(r.status, 400, r)
                 self.assertIn(b"nothing was changed", r.body)

@@ -10,8 +10,23 @@ import unittest
 
 from cluster import ROOT
 
-TOOLS = ("sh", "env", "cat", "chmod", "comm", "dirname", "find", "grep", "mktemp", "mv", "rm",
-         "sed", "sort", "tail", "tr")
+TOOLS = (
+    "sh",
+    "env",
+    "cat",
+    "chmod",
+    "comm",
+    "dirname",
+    "find",
+    "grep",
+    "mktemp",
+    "mv",
+    "rm",
+    "sed",
+    "sort",
+    "tail",
+    "tr",
+)
 PROGRAMS = "make protoc-c curl bash openssl patch ps python3".split()
 # These two stand-ins fail for the headers and libraries in the file "lacks".
 COMPILER = '#!/bin/sh\n! grep -qFf "${0%/*}/lacks"\n'
@@ -73,8 +88,14 @@ class Deps(unittest.TestCase):
 
     def run_as(self, uid, command, **env):
         self.stand_in("id", "#!/bin/sh\necho %d\n" % uid)
-        return subprocess.run(["sh", "-c", command], cwd=ROOT, capture_output=True, text=True,
-                              timeout=60, env={"PATH": self.dir.name, "DPKG_ROOT": self.root, **env})
+        return subprocess.run(
+            ["sh", "-c", command],
+            cwd=ROOT,
+            capture_output=True,
+            text=True,
+            timeout=60,
+            env={"PATH": self.dir.name, "DPKG_ROOT": self.root, **env},
+        )
 
     def asked(self):
         """Return the arguments of the stand-ins since the last call."""
@@ -92,11 +113,12 @@ class Deps(unittest.TestCase):
     def test_each_system_installs_only_what_is_missing(self):
         self.stand_in("sudo", SUDO)
         for manager, want in (
-                ("apt-get", "sudo apt-get install .*=600 node-llhttp libyaml-dev libcrypt-dev"),
-                ("dnf", "sudo dnf install -y llhttp-devel libyaml-devel libxcrypt-devel"),
-                ("apk", "sudo apk add --update-cache llhttp-dev yaml-dev musl-dev"),
-                ("pacman", "sudo pacman -S --needed --noconfirm llhttp libyaml libxcrypt"),
-                ("brew", "brew install llhttp libyaml libxcrypt")):
+            ("apt-get", "sudo apt-get install .*=600 node-llhttp libyaml-dev libcrypt-dev"),
+            ("dnf", "sudo dnf install -y llhttp-devel libyaml-devel libxcrypt-devel"),
+            ("apk", "sudo apk add --update-cache llhttp-dev yaml-dev musl-dev"),
+            ("pacman", "sudo pacman -S --needed --noconfirm llhttp libyaml libxcrypt"),
+            ("brew", "brew install llhttp libyaml libxcrypt"),
+        ):
             with self.subTest(manager):
                 self.stand_in(manager, MANAGER)
                 self.lack("llhttp.h", "yaml-0.1", "crypt.h")
@@ -171,10 +193,13 @@ class Deps(unittest.TestCase):
         os.remove(self.path("curl"))
         self.lack("uv.h", "zlib")
         for env, want in (
-                ({}, "libuv, zlib: run scripts/deps, which installs libuv-dev zlib-dev"),
-                ({"MODULES": ""}, "libuv: run scripts/deps, which installs libuv-dev"),
-                ({"MODULES": "", "CC": "none"},
-                 "compiler: run scripts/deps, which installs gcc musl-dev. The compiler must know C23, as GCC 16 and clang 22 do")):
+            ({}, "libuv, zlib: run scripts/deps, which installs libuv-dev zlib-dev"),
+            ({"MODULES": ""}, "libuv: run scripts/deps, which installs libuv-dev"),
+            (
+                {"MODULES": "", "CC": "none"},
+                "compiler: run scripts/deps, which installs gcc musl-dev. The compiler must know C23, as GCC 16 and clang 22 do",
+            ),
+        ):
             p = self.run_as(0, "scripts/deps --check", **env)
             self.assertEqual((p.returncode, p.stdout, self.asked()), (1, "missing: %s\n" % want, ""))
 
@@ -186,11 +211,14 @@ class Deps(unittest.TestCase):
         with open(os.path.join(units, "old.service"), "w"):
             pass
         self.stand_in("apt-get", SERVER)
-        self.stand_in("systemctl", "#!/bin/sh\necho \"$@\" >>\"${0%/*}/asked\"\n")
+        self.stand_in("systemctl", '#!/bin/sh\necho "$@" >>"${0%/*}/asked"\n')
         off = "disable new.service\ndisable new.socket\n"
         started = "started old.service\nstarted old\n"
-        for own, want in ((None, started + off), ("#!/bin/sh\nexit 101\n", off),
-                          ("#!/bin/sh\nexit 0\n", started + off)):
+        for own, want in (
+            (None, started + off),
+            ("#!/bin/sh\nexit 101\n", off),
+            ("#!/bin/sh\nexit 0\n", started + off),
+        ):
             for fails in (False, True):
                 with self.subTest(own=own, fails=fails):
                     for name in ("new.service", "new.socket"):

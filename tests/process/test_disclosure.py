@@ -15,8 +15,19 @@ from test_commands import client_url, command
 prepare = clock.prepare
 
 ADMIN = {"Authorization": "Bearer secret-of-the-administrator"}
-PAGES = ("/", "/status", "/members", "/metrics", "/health", "/readyz?verbose", "/livez?verbose",
-         "/version", "/debug/vars", "/raft/probing", "/raft/seat")
+PAGES = (
+    "/",
+    "/status",
+    "/members",
+    "/metrics",
+    "/health",
+    "/readyz?verbose",
+    "/livez?verbose",
+    "/version",
+    "/debug/vars",
+    "/raft/probing",
+    "/raft/seat",
+)
 VIEWS = ("application/vnd.raftexample.cluster+json", "application/vnd.raftexample.use+json")
 CALLS = ("maintenance/hash", "maintenance/status", "maintenance/alarm", "cluster/member/list")
 
@@ -101,6 +112,15 @@ class Disclosure(unittest.TestCase):
         revision = self.archive()["point"]["revision"]
         self.write("5678")
         with self.c.hurried(0.01):
-            command("undo", client_url(self.node), "/pin", "--to", revision, "--yes", "--from", self.c.flags["archive"],
-                    env={"RAFTEXAMPLE_TOKEN": "secret-of-the-administrator"})
+            command(
+                "undo",
+                client_url(self.node),
+                "/pin",
+                "--to",
+                revision,
+                "--yes",
+                "--from",
+                self.c.flags["archive"],
+                env={"RAFTEXAMPLE_TOKEN": "secret-of-the-administrator"},
+            )
         self.assertEqual(self.node.get("/pin", headers=ADMIN).body, b"1234")

@@ -101,8 +101,7 @@ class Damage(unittest.TestCase):
             node.start()
             self.check_all(node, 99)  # the damaged record contained the last key
             self.assertTrue(glob.glob(path + "*.broken"), os.listdir(node.wal_dir))
-            wait_for(lambda: [l for l in node.said(os.path.basename(path)) if "offset" in l],
-                     "the line about it")
+            wait_for(lambda: [l for l in node.said(os.path.basename(path)) if "offset" in l], "the line about it")
             self.assertEqual(node.put("/after", "x").status, 204)
             node.kill()
             node.start()
@@ -118,20 +117,21 @@ class Damage(unittest.TestCase):
             self.assertFalse(os.path.exists(node.wal_dir))
 
     def test_damaged_snapshot_falls_back(self):
-        with self.one_node_with_100_keys(snapshot_count=30,
-                                         snapshot_catchup_entries=1000) as c:
+        with self.one_node_with_100_keys(snapshot_count=30, snapshot_catchup_entries=1000) as c:
             node = c[1]
+
             # A snapshot file is valid only when the log has its marker, which is
             # written later. On a slow disk, one snapshot takes as long as many writes.
             def has_three():
                 for i in range(30):
                     self.assertEqual(node.put("/more", "%d" % i).status, 204)
                 return len(node.said("snapshot saved")) >= 3
+
             wait_for(has_three, "3 snapshots")
             node.wait_snapshots()
             last = node.status()["snapshot_index"]
             node.kill()
-            snap, = glob.glob(os.path.join(node.snap_dir, "*-%016x.snap2" % last))
+            (snap,) = glob.glob(os.path.join(node.snap_dir, "*-%016x.snap2" % last))
             with open(snap, "r+b") as f:
                 f.seek(30)
                 byte = f.read(1)[0]
@@ -150,8 +150,7 @@ class Deleted(unittest.TestCase):
         return json.loads(node.page("/health").body).get("reason")
 
     def wait_noticed(self, node):
-        node.cluster.hurry_until(lambda: "deleted or moved" in (self.reason(node) or ""),
-                                 "its notice")
+        node.cluster.hurry_until(lambda: "deleted or moved" in (self.reason(node) or ""), "its notice")
         node.wait_said("error")
 
     def test_moved_away_and_back(self):
@@ -230,8 +229,9 @@ class BadSectors(WithShim):
     def test_start_uses_the_older_snapshot(self):
         with Cluster(1, dict(snapshot_count=5)) as c:
             node = c[1]
-            wait_for(lambda: node.put("/k", "old").status == 204 and len(node.said("snapshot saved")) >= 3,
-                     "3 snapshots")
+            wait_for(
+                lambda: node.put("/k", "old").status == 204 and len(node.said("snapshot saved")) >= 3, "3 snapshots"
+            )
             self.assertEqual(node.put("/k", "kept").status, 204)
             node.wait_snapshots()
             self.assertEqual(node.stop(), 0)
@@ -267,7 +267,7 @@ class Faults(WithShim):
         for i in range(20):
             try:
                 answers.append(node.put("/bad%d" % i, "x", timeout=10).status)
-            except (OSError, Closed):
+            except OSError, Closed:
                 pass
             if not node.is_running():
                 break
@@ -302,8 +302,7 @@ class Faults(WithShim):
             c.wait_ready()
             self.assertEqual(c[1].put("/k", "v").status, 204)
             self.disk["sync_errno"] = errno.EIO
-            self.assertEqual(wait_for(
-                lambda: c[2].put("/k", "w").status == 204 and 204, "a write"), 204)
+            self.assertEqual(wait_for(lambda: c[2].put("/k", "w").status == 204 and 204, "a write"), 204)
             self.assertEqual(bad.wait_exit(), 1)
             self.assertEqual(c[3].get("/k").body, b"w")
             self.disk.heal()

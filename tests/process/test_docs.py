@@ -33,8 +33,11 @@ class Names(unittest.TestCase):
 
     def test_files(self):
         for name, text in self.pages.items():
-            for path in re.findall(r"`((?:src|proto|wal|snap|transport|httpapi|tests|scripts)"
-                                   r"/[^` ]*)`", text):
+            for path in re.findall(
+                r"`((?:src|proto|wal|snap|transport|httpapi|tests|scripts)"
+                r"/[^` ]*)`",
+                text,
+            ):
                 with self.subTest(name, path=path):
                     pattern = path.replace("STEM", "*")
                     self.assertTrue(glob.glob(os.path.join(ROOT, pattern)))
@@ -46,8 +49,7 @@ class Names(unittest.TestCase):
                 with open(path, encoding="utf-8") as f:
                     source += f.read()
         names = set(re.findall(r"\w+", source))
-        for name in re.findall(r"`([a-z]+(?:_[a-z0-9]+)+)(?:\(\))?`",
-                               self.pages["dev/architecture.md"]):
+        for name in re.findall(r"`([a-z]+(?:_[a-z0-9]+)+)(?:\(\))?`", self.pages["dev/architecture.md"]):
             with self.subTest(name):
                 self.assertTrue(name in names)
 
@@ -105,8 +107,11 @@ class Docs(unittest.TestCase):
     def follow(self, name):
         """Type the commands of a page once each, on a new cluster."""
         with Cluster(3) as c:
-            ports = {"%d23%d" % (node.id, end): str(port) for node in c.nodes
-                     for end, port in ((79, node.peer_port), (80, node.port))}
+            ports = {
+                "%d23%d" % (node.id, end): str(port)
+                for node in c.nodes
+                for end, port in ((79, node.peer_port), (80, node.port))
+            }
             text = re.sub(r"\b[1-3]23(?:79|80)\b", lambda m: ports[m[0]], printed.page("docs/" + name))
             os.symlink(BINARY, os.path.join(c.data, "raftexample"))
             wait_for(lambda: all((n.status() or {}).get("pending") == [] for n in c.nodes), "the nodes")

@@ -13,9 +13,9 @@ DUMP = os.path.join(os.path.dirname(BINARY), "raftexample-dump")
 
 
 def dump(*args, **kw):
-    return subprocess.run([DUMP] + list(args), stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                          timeout=60, **kw)
+    return subprocess.run(
+        [DUMP] + list(args), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=60, **kw
+    )
 
 
 def member_changes(node):
@@ -65,21 +65,18 @@ class Dump(unittest.TestCase):
             for _ in range(2):
                 lines = self.lines(c.data)
                 puts = [l for l in lines if l["kind"] == "entry" and l["type"] == "put"]
-                self.assertEqual([l["key"] for l in puts],
-                                 ["/k%d" % i for i in range(50)])
-                self.assertEqual([bytes.fromhex(l["value_hex"]) for l in puts],
-                                 [b"v\xff%d" % i for i in range(50)])
+                self.assertEqual([l["key"] for l in puts], ["/k%d" % i for i in range(50)])
+                self.assertEqual([bytes.fromhex(l["value_hex"]) for l in puts], [b"v\xff%d" % i for i in range(50)])
                 snaps = [l for l in lines if l["kind"] == "snapshot"]
                 self.assertTrue(snaps)
                 self.assertEqual(snaps[-1]["members"], [{"id": 1, "url": c[1].url}])
                 self.assertEqual(lines[-1]["kind"], "start")
                 self.assertEqual(lines[-1]["index"], snaps[-1]["index"])
-                after = lines[lines.index(snaps[-1]):]
+                after = lines[lines.index(snaps[-1]) :]
                 pairs = {l["key"]: value(l) for l in after if l["kind"] in ("pair", "key")}
                 self.assertGreaterEqual(len(pairs), 20)
                 self.assertEqual(len(pairs), snaps[-1]["keys"])
-                self.assertEqual(pairs, {"/k%d" % i: b"v\xff%d" % i
-                                         for i in range(len(pairs))})
+                self.assertEqual(pairs, {"/k%d" % i: b"v\xff%d" % i for i in range(len(pairs))})
                 if c[1].is_running():
                     c[1].kill()
             before = everything(c.data)
@@ -99,33 +96,31 @@ class Dump(unittest.TestCase):
             node.wait_snapshots()
             lines = self.lines(c.data)
             txns = [l for l in lines if l["kind"] == "entry" and l["type"] == "txn"]
-            self.assertEqual([list(l["success"][0]) for l in txns],
-                             [["put"], ["put"], ["delete_range"]])
+            self.assertEqual([list(l["success"][0]) for l in txns], [["put"], ["put"], ["delete_range"]])
             self.assertEqual(txns[0]["success"][0]["put"]["ttl"], 1000)
             # The condition covers all spellings of the key: /b%FF, /b%ff, and the byte
             # itself.
             self.assertEqual([c["result"] for c in txns[1]["compare"]], ["EQUAL"] * 3)
             snaps = [l for l in lines if l["kind"] == "snapshot"]
             self.assertEqual({l["state"] for l in snaps}, {"ok"})
-            after = lines[lines.index(snaps[-1]):]
+            after = lines[lines.index(snaps[-1]) :]
             leases = [l for l in after if l["kind"] == "lease"]
             self.assertEqual([l["ttl"] for l in leases], [1000])
             keys = {l["key"]: l for l in after if l["kind"] == "key"}
             self.assertEqual(sorted(keys), ["/k", "/lock"])
             self.assertEqual(keys["/lock"]["lease"], leases[0]["lease"])
-            self.assertEqual(keys["/k"]["revision"],
-                             keys["/k"]["created"] + keys["/k"]["version"] - 1)
+            self.assertEqual(keys["/k"]["revision"], keys["/k"]["created"] + keys["/k"]["version"] - 1)
             changes = [l for l in after if l["kind"] == "change"]
-            self.assertEqual([l["change"] for l in changes[:4]],
-                             ["put", "put", "delete", "put"])
+            self.assertEqual([l["change"] for l in changes[:4]], ["put", "put", "delete", "put"])
 
     def test_damage_has_a_line_and_status_1(self):
         with Cluster(1) as c:
             for i in range(5):
                 self.assertEqual(c[1].put("/k%d" % i, "v").status, 204)
             c[1].kill()
-            entries = [l for l in self.lines(c.data) if l["kind"] == "record"
-                       and l.get("entry", {}).get("key") == "/k2"]
+            entries = [
+                l for l in self.lines(c.data) if l["kind"] == "record" and l.get("entry", {}).get("key") == "/k2"
+            ]
             path = os.path.join(c[1].wal_dir, "0" * 16 + "-" + "0" * 16 + ".wal")
             with open(path, "r+b") as f:
                 f.seek(entries[0]["offset"] + 30)
@@ -135,8 +130,7 @@ class Dump(unittest.TestCase):
             before = everything(c.data)
             lines = self.lines(c.data, status=1)
             ends = [l for l in lines if l["kind"] == "end"]
-            self.assertEqual([(e["state"], e["offset"]) for e in ends],
-                             [("damaged", entries[0]["offset"])])
+            self.assertEqual([(e["state"], e["offset"]) for e in ends], [("damaged", entries[0]["offset"])])
             r = dump(c.data)
             self.assertEqual(r.returncode, 1)
             self.assertIn(b"STOPS HERE", r.stdout)
@@ -148,9 +142,14 @@ class Dump(unittest.TestCase):
             c[1].wait_said(ends[0]["why"].split(": ", 1)[1])
 
     def test_usage_and_output(self):
-        for args, status in (((), 2), (("--nope", "."), 2), ((".", "."), 2),
-                             (("--help",), 0), (("--version",), 0),
-                             (("/nonexistent",), 1)):
+        for args, status in (
+            ((), 2),
+            (("--nope", "."), 2),
+            ((".", "."), 2),
+            (("--help",), 0),
+            (("--version",), 0),
+            (("/nonexistent",), 1),
+        ):
             r = dump(*args)
             self.assertEqual(r.returncode, status, args)
             self.assertEqual(bool(r.stderr), status != 0, args)

@@ -28,8 +28,9 @@ def random_request(rng, keys, key, value):
     keys[key] = value
     if kind == "PUT":
         return request_bytes("PUT", key, value, close=False), (204, None)
-    body = json.dumps({"key": base64.b64encode(key.encode()).decode(),
-                       "value": base64.b64encode(value).decode()}).encode()
+    body = json.dumps(
+        {"key": base64.b64encode(key.encode()).decode(), "value": base64.b64encode(value).decode()}
+    ).encode()
     return request_bytes("POST", "/v3/kv/put", body, close=False), (200, None)
 
 
@@ -64,8 +65,7 @@ class Api(unittest.TestCase):
 
     def test_pipelined_writes_keep_their_order(self):
         with self.node.conn() as c:
-            c.send(b"".join(request_bytes("PUT", "/same", b"%d" % i, close=False)
-                            for i in range(100)))
+            c.send(b"".join(request_bytes("PUT", "/same", b"%d" % i, close=False) for i in range(100)))
             for i in range(100):
                 self.assertEqual(c.response().status, 204)
         self.assertEqual(self.node.get("/same").body, b"99")
@@ -91,8 +91,7 @@ class Api(unittest.TestCase):
                     data = data[n:]
                 for request, (status, value) in zip(requests, expected):
                     r = c.response()
-                    self.assertEqual((r.status, r.body if value else None), (status, value),
-                                     request)
+                    self.assertEqual((r.status, r.body if value else None), (status, value), request)
 
     def test_keep_alive(self):
         with KeepAlive(self.node) as k:
@@ -112,14 +111,15 @@ class Api(unittest.TestCase):
             self.assertEqual(self.node.http("DELETE", target).status, 404)
 
     def test_pages(self):
-        pages = {path: self.node.page(path)
-                 for path in ("/health", "/status", "/members", "/version")}
+        pages = {path: self.node.page(path) for path in ("/health", "/status", "/members", "/version")}
         for path, r in pages.items():
             self.assertEqual(r.status, 200, path)
             json.loads(r.body)
         self.assertEqual(self.node.page("/none").status, 404)
-        wait_for(lambda: any(sorted(n.status()["progress"]) == ["1", "2", "3"]
-                             for n in self.c.nodes), "the page of the leader")
+        wait_for(
+            lambda: any(sorted(n.status()["progress"]) == ["1", "2", "3"] for n in self.c.nodes),
+            "the page of the leader",
+        )
 
 
 class Removal(unittest.TestCase):
@@ -148,7 +148,7 @@ class Removal(unittest.TestCase):
                 later.send(request_bytes("GET", "/k"))
                 r = later.response()
                 self.assertEqual(r.status, 503, r)
-            except (ConnectionError, Closed):
+            except ConnectionError, Closed:
                 pass  # it has exited already
             self.assertEqual(c[3].wait_exit(), 0)
 
@@ -165,21 +165,20 @@ class Shutdown(unittest.TestCase):
             c[3].kill()
             waiting = node.conn()
             waiting.send(request_bytes("PUT", "/k", b"w"))
-            wait_for(lambda: node.status()["pending_proposals"] > 0 or
-                     node.status()["role"] != "leader", "the write to wait")
+            wait_for(
+                lambda: node.status()["pending_proposals"] > 0 or node.status()["role"] != "leader", "the write to wait"
+            )
             node.signal(15)
-            wait_for(lambda: node.said("SIGTERM") or not node.is_running(),
-                     "the signal to arrive")
+            wait_for(lambda: node.said("SIGTERM") or not node.is_running(), "the signal to arrive")
             try:
-                idle.send(request_bytes("GET", "/k", close=False,
-                                        headers={"X-Consistency": "local"}))
+                idle.send(request_bytes("GET", "/k", close=False, headers={"X-Consistency": "local"}))
                 r = idle.response()
                 self.assertEqual(r.status, 200, r)
                 self.assertTrue(idle.is_closed())
-            except (ConnectionError, Closed):
+            except ConnectionError, Closed:
                 pass  # it has exited already
             try:
                 self.assertIn(waiting.response().status, (503, 504))
-            except (ConnectionError, Closed):
+            except ConnectionError, Closed:
                 pass
             self.assertEqual(node.wait_exit(), 0)

@@ -20,8 +20,10 @@ class Certificates(unittest.TestCase):
     def test_members_accept_each_other(self):
         """OpenSSL's own rules would refuse each of these certificates as that of a server."""
         names = "key usage nonRepudiation", "any purpose", "Netscape's type for clients"
-        members = [kinds.Member(self.dir, "n%d" % i, kinds.make(self.dir, "n%d" % i, kinds.KINDS[name]))
-                   for i, name in enumerate(names)]
+        members = [
+            kinds.Member(self.dir, "n%d" % i, kinds.make(self.dir, "n%d" % i, kinds.KINDS[name]))
+            for i, name in enumerate(names)
+        ]
         for member in members:
             member.start([BINARY, "etcd"], members)
             self.addCleanup(member.kill)

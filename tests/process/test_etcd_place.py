@@ -12,8 +12,7 @@ import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-from cluster import (BINARY, PATIENCE, ROOT, Closed, Process, free_port, http, make_certificates,
-                     tls_context, wait_for)
+from cluster import BINARY, PATIENCE, ROOT, Closed, Process, free_port, http, make_certificates, tls_context, wait_for
 
 # The timers of cluster.STEADY, in ms.
 STEADY_ETCD = {"ETCD_HEARTBEAT_INTERVAL": "20", "ETCD_ELECTION_TIMEOUT": "10000"}
@@ -36,13 +35,21 @@ class Member(Process):
         return url(self.peer_port, self.scheme)
 
     def flags(self, members, *more):
-        return ["--name", self.name,
-                "--listen-client-urls", url(self.port, self.scheme),
-                "--advertise-client-urls", url(self.port, self.scheme),
-                "--listen-peer-urls", self.peer_url,
-                "--initial-advertise-peer-urls", self.peer_url,
-                "--initial-cluster", ",".join("%s=%s" % (m.name, m.peer_url) for m in members),
-                *more]
+        return [
+            "--name",
+            self.name,
+            "--listen-client-urls",
+            url(self.port, self.scheme),
+            "--advertise-client-urls",
+            url(self.port, self.scheme),
+            "--listen-peer-urls",
+            self.peer_url,
+            "--initial-advertise-peer-urls",
+            self.peer_url,
+            "--initial-cluster",
+            ",".join("%s=%s" % (m.name, m.peer_url) for m in members),
+            *more,
+        ]
 
     def start(self, flags=(), env=None):
         self.spawn([self.test.etcd, *flags], self.test.dir, {**STEADY_ETCD, **(env or {})})
@@ -70,16 +77,23 @@ class EtcdPlace(unittest.TestCase):
         os.symlink(BINARY, self.etcd)
 
     def run_etcd(self, *args, status=0, env=None):
-        p = subprocess.run([self.etcd, *args], cwd=self.dir, capture_output=True, text=True,
-                           timeout=60 * PATIENCE, env=dict(os.environ, **(env or {})),
-                           check=False)
+        p = subprocess.run(
+            [self.etcd, *args],
+            cwd=self.dir,
+            capture_output=True,
+            text=True,
+            timeout=60 * PATIENCE,
+            env=dict(os.environ, **(env or {})),
+            check=False,
+        )
         self.assertEqual(p.returncode, status, p.stdout + p.stderr)
         return p.stdout + p.stderr
 
     def test_version_is_that_of_the_etcd_that_we_test_against(self):
         def found(path, pattern):
             return set(re.findall(pattern, pathlib.Path(ROOT, path).read_text()))
-        version, = found("tests/foreign/etcd/go.mod", r"go.etcd.io/etcd/\S+ v(\S+)")
+
+        (version,) = found("tests/foreign/etcd/go.mod", r"go.etcd.io/etcd/\S+ v(\S+)")
         self.assertEqual(found("tests/faults/robustness/go.mod", r"go.etcd.io/etcd/\S+ v(\S+)"), {version})
         self.assertEqual(found("docs/kubernetes-store.md", r"(?:etcd:|imageTag: )([\d.]+)-0"), {version})
         m = Member(self, "one")
@@ -108,16 +122,21 @@ class EtcdPlace(unittest.TestCase):
         self.assertRegex(m.log(), '"warn".*--max-txn-ops=100000 is not in force: .* uses 10000"')
         read = {"request_range": {"key": "aw=="}}
         self.assertEqual(len(m.call("kv/txn", success=[read] * 10000)["responses"]), 10000)
-        for txn in ({"success": [read] * 10001}, {"compare": [{"key": "aw=="}] * 12000},
-                    {"failure": [{"request_txn": {"success": [read] * 12000}}]}):
+        for txn in (
+            {"success": [read] * 10001},
+            {"compare": [{"key": "aw=="}] * 12000},
+            {"failure": [{"request_txn": {"success": [read] * 12000}}]},
+        ):
             r = http(m.port, "POST", "/v3/kv/txn", json.dumps(txn))
-            self.assertEqual((r.status, json.loads(r.body)["message"]),
-                             (400, "etcdserver: too many operations in txn request"))
+            self.assertEqual(
+                (r.status, json.loads(r.body)["message"]), (400, "etcdserver: too many operations in txn request")
+            )
 
     def test_revision_mode_does_not_compact_at_once(self):
         m = Member(self, "one")
-        m.start(m.flags([m], "--auto-compaction-mode=revision", "--auto-compaction-retention=10",
-                        "--election-timeout=100"))
+        m.start(
+            m.flags([m], "--auto-compaction-mode=revision", "--auto-compaction-retention=10", "--election-timeout=100")
+        )
         m.wait_ready()
         first = m.call("kv/put", key="aw==")["header"]["revision"]
         for _ in range(50):
@@ -130,8 +149,9 @@ class EtcdPlace(unittest.TestCase):
     def test_errors_name_the_flags_of_etcd(self):
         m = Member(self, "one")
         m.port = m.peer_port
-        self.assertIn("--listen-client-urls: %d is this node's peer port" % m.port,
-                      self.run_etcd(*m.flags([m]), status=1))
+        self.assertIn(
+            "--listen-client-urls: %d is this node's peer port" % m.port, self.run_etcd(*m.flags([m]), status=1)
+        )
 
     def test_names_with_spaces_and_umlauts(self):
         members = [Member(self, n) for n in ("Büro 1", "Bob's rack keys", "東京")]
@@ -150,8 +170,15 @@ class EtcdPlace(unittest.TestCase):
         members = [Member(self, n) for n in ("infra2", "infra1", "infra3")]
         for m in members:
             # The order of the list differs between the members.
-            m.start(m.flags([m] + [o for o in members if o is not m], "--enable-pprof",
-                            "--logger=zap", "--initial-cluster-state", "new"))
+            m.start(
+                m.flags(
+                    [m] + [o for o in members if o is not m],
+                    "--enable-pprof",
+                    "--logger=zap",
+                    "--initial-cluster-state",
+                    "new",
+                )
+            )
         for m in members:
             m.wait_ready()
         members[0].wait_said("no effect in this program: enable-pprof, logger")
@@ -159,8 +186,12 @@ class EtcdPlace(unittest.TestCase):
         self.assertEqual(http(members[0].port, "PUT", "/a", "1").status, 204)
         for path in ("/v2/keys/lock?prevExist=false", "/v1/kv/lock?acquire=1"):
             self.assertEqual(http(members[0].port, "PUT", path, "value=1").status, 404)
-        wait_for(lambda: {n: m["ID"] for n, m in members[0].members().items()} ==
-                 {"infra1": "1", "infra2": "2", "infra3": "3"}, "their names")
+        wait_for(
+            lambda: (
+                {n: m["ID"] for n, m in members[0].members().items()} == {"infra1": "1", "infra2": "2", "infra3": "3"}
+            ),
+            "their names",
+        )
 
         # If there is data, flags about the cluster are ignored.
         first = members[0]
@@ -172,12 +203,20 @@ class EtcdPlace(unittest.TestCase):
         # Use the variables that `etcdctl member add` prints. The new node may be
         # started before it is added.
         new = Member(self, "infra4")
-        env = {"ETCD_NAME": new.name, "ETCD_INITIAL_CLUSTER_STATE": "existing",
-               "ETCD_INITIAL_ADVERTISE_PEER_URLS": new.peer_url,
-               "ETCD_INITIAL_CLUSTER": ",".join("%s=%s" % (m.name, m.peer_url)
-                                                for m in members + [new])}
-        args = ["--listen-client-urls", url(new.port), "--listen-peer-urls", new.peer_url,
-                "--wal-dir", os.path.join(self.dir, "log")]
+        env = {
+            "ETCD_NAME": new.name,
+            "ETCD_INITIAL_CLUSTER_STATE": "existing",
+            "ETCD_INITIAL_ADVERTISE_PEER_URLS": new.peer_url,
+            "ETCD_INITIAL_CLUSTER": ",".join("%s=%s" % (m.name, m.peer_url) for m in members + [new]),
+        }
+        args = [
+            "--listen-client-urls",
+            url(new.port),
+            "--listen-peer-urls",
+            new.peer_url,
+            "--wal-dir",
+            os.path.join(self.dir, "log"),
+        ]
         new.start(args, env)
         self.assertEqual(new.wait_exit(), 1)
         new.wait_said("etcdctl member add NAME --peer-urls=" + new.peer_url)
@@ -201,17 +240,21 @@ class EtcdPlace(unittest.TestCase):
         more = ("--initial-cluster-state=auto", "--heartbeat-interval=20", "--election-timeout=500")
         for m in members:
             m.start(m.flags(members, *more))
-        wait_for(lambda: last.said("ready to serve") and http(last.port, "PUT", "/a", "1").status == 204,
-                 "a write")
+        wait_for(lambda: last.said("ready to serve") and http(last.port, "PUT", "/a", "1").status == 204, "a write")
         last.kill()
         shutil.rmtree(os.path.join(self.dir, "c.etcd"))
         last.start(last.flags(members, *more))
-        wait_for(lambda: last.said("ready to serve") and http(last.port, "GET", "/a").body == b"1",
-                 "the data")
+        wait_for(lambda: last.said("ready to serve") and http(last.port, "GET", "/a").body == b"1", "the data")
 
         def command(*words):
-            return subprocess.run([BINARY, *words], capture_output=True, text=True, check=False,
-                                  env={"RAFTEXAMPLE_URL": url(first.port)}, timeout=60 * PATIENCE)
+            return subprocess.run(
+                [BINARY, *words],
+                capture_output=True,
+                text=True,
+                check=False,
+                env={"RAFTEXAMPLE_URL": url(first.port)},
+                timeout=60 * PATIENCE,
+            )
 
         def table():
             rows = [line.split() for line in command("member", "list").stdout.splitlines()]
@@ -222,10 +265,8 @@ class EtcdPlace(unittest.TestCase):
         self.assertEqual(rows["c"][2:4], [last.peer_url, url(last.port)])
         self.assertGreater(int(rows["c"][4]), 3)
         wait_for(lambda: command("move-leader", "c").stdout == "member c leads\n", "c to lead")
-        wait_for(lambda: 'no member has the name "d"' in command("member", "remove", "d").stderr,
-                 "the refusal")
-        self.assertIn("--in-place", self.run_etcd(*first.flags(members, *more, "--force-new-cluster"),
-                                                  status=1))
+        wait_for(lambda: 'no member has the name "d"' in command("member", "remove", "d").stderr, "the refusal")
+        self.assertIn("--in-place", self.run_etcd(*first.flags(members, *more, "--force-new-cluster"), status=1))
 
     def test_forced_new_cluster(self):
         """One of three members continues alone, once for each use of the flag."""
@@ -259,7 +300,7 @@ class EtcdPlace(unittest.TestCase):
             self.assertEqual(http(last.port, "GET", "/%d" % i).body, b"1")
         self.assertEqual(http(last.port, "PUT", "/new", "1").status, 204)
         now = int(last.call("kv/range", key="Lw==")["header"]["revision"])
-        self.assertGreater(now, revision + 10 ** 9)
+        self.assertGreater(now, revision + 10**9)
 
         # The unit file still lists all three.
         self.assertEqual(last.stop(), 0)
@@ -313,18 +354,17 @@ class EtcdPlace(unittest.TestCase):
     def test_no_first_start_beside_etcd(self):
         """A member without data is refused while another one responds like etcd.
         tests/foreign/backups does the same with the data of a real etcd."""
+
         class Etcd(BaseHTTPRequestHandler):
             def do_GET(self):
                 body = b'{"etcdserver":"3.5.21","etcdcluster":"3.5.0"}'
-                self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s"
-                                 % (len(body), body))
+                self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
 
         members = own, _, other = [Member(self, n) for n in "abc"]
         with HTTPServer(("127.0.0.1", other.peer_port), Etcd) as server:
             threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
             for state in ("new", "existing"):
-                said = self.run_etcd(*own.flags(members, "--initial-cluster-state", state),
-                                     status=1)
+                said = self.run_etcd(*own.flags(members, "--initial-cluster-state", state), status=1)
                 self.assertIn("the member at %s still runs etcd" % other.peer_url, said)
                 self.assertFalse(os.path.exists(os.path.join(self.dir, "a.etcd")))
             server.shutdown()
@@ -339,8 +379,9 @@ class EtcdPlace(unittest.TestCase):
             m.wait_ready()
         moved = members[1]
         # The first snapshot records the URLs of the founders.
-        wait_for(lambda: json.loads(http(moved.peer_port, "GET", "/status").body)["pending"] == [],
-                 "the first snapshot")
+        wait_for(
+            lambda: json.loads(http(moved.peer_port, "GET", "/status").body)["pending"] == [], "the first snapshot"
+        )
         for other in (members[0], members[2]):  # also without the previous leader
             self.assertEqual(moved.stop(), 0)
             moved.peer_port = free_port()
@@ -363,10 +404,15 @@ class EtcdPlace(unittest.TestCase):
         """Start a member only with variables, as Debian's service does."""
         node = Member(self, "host1")
         second = free_port()
-        node.start(env={"ETCD_NAME": "host1", "ETCD_DATA_DIR": os.path.join(self.dir, "d"),
-                        "ETCD_LISTEN_CLIENT_URLS": url(node.port),
-                        "ETCD_ADVERTISE_CLIENT_URLS": url(node.port),
-                        "ETCD_LISTEN_PEER_URLS": "%s,%s" % (node.peer_url, url(second))})
+        node.start(
+            env={
+                "ETCD_NAME": "host1",
+                "ETCD_DATA_DIR": os.path.join(self.dir, "d"),
+                "ETCD_LISTEN_CLIENT_URLS": url(node.port),
+                "ETCD_ADVERTISE_CLIENT_URLS": url(node.port),
+                "ETCD_LISTEN_PEER_URLS": "%s,%s" % (node.peer_url, url(second)),
+            }
+        )
         node.wait_ready()
         for port in (node.peer_port, second):
             self.assertEqual(http(port, "GET", "/readyz").body, b"ok\n")
@@ -396,26 +442,29 @@ class EtcdPlace(unittest.TestCase):
         files = {n: os.path.join(certs, n) for n in ("node.pem", "node.key", "ca.pem")}
         node = Member(self, "cp1", "https")
         metrics, second = free_port(), free_port()
-        node.start([
-            "--advertise-client-urls=" + url(node.port, "https"),
-            "--cert-file=" + files["node.pem"],
-            "--client-cert-auth=true",
-            "--data-dir=" + os.path.join(self.dir, "data"),
-            "--feature-gates=InitialCorruptCheck=true",
-            "--initial-advertise-peer-urls=" + node.peer_url,
-            "--initial-cluster=cp1=" + node.peer_url,
-            "--key-file=" + files["node.key"],
-            "--listen-client-urls=%s,%s" % (url(node.port, "https"), url(second, "https")),
-            "--listen-metrics-urls=" + url(metrics),
-            "--listen-peer-urls=" + node.peer_url,
-            "--name=cp1",
-            "--peer-cert-file=" + files["node.pem"],
-            "--peer-client-cert-auth=true",
-            "--peer-key-file=" + files["node.key"],
-            "--peer-trusted-ca-file=" + files["ca.pem"],
-            "--snapshot-count=10000",
-            "--trusted-ca-file=" + files["ca.pem"],
-            "--watch-progress-notify-interval=5s"])
+        node.start(
+            [
+                "--advertise-client-urls=" + url(node.port, "https"),
+                "--cert-file=" + files["node.pem"],
+                "--client-cert-auth=true",
+                "--data-dir=" + os.path.join(self.dir, "data"),
+                "--feature-gates=InitialCorruptCheck=true",
+                "--initial-advertise-peer-urls=" + node.peer_url,
+                "--initial-cluster=cp1=" + node.peer_url,
+                "--key-file=" + files["node.key"],
+                "--listen-client-urls=%s,%s" % (url(node.port, "https"), url(second, "https")),
+                "--listen-metrics-urls=" + url(metrics),
+                "--listen-peer-urls=" + node.peer_url,
+                "--name=cp1",
+                "--peer-cert-file=" + files["node.pem"],
+                "--peer-client-cert-auth=true",
+                "--peer-key-file=" + files["node.key"],
+                "--peer-trusted-ca-file=" + files["ca.pem"],
+                "--snapshot-count=10000",
+                "--trusted-ca-file=" + files["ca.pem"],
+                "--watch-progress-notify-interval=5s",
+            ]
+        )
         node.wait_ready()
         for probe in ("/livez", "/readyz", "/health?serializable=true"):
             self.assertEqual(http(metrics, "GET", probe).status, 200, probe)
@@ -432,9 +481,14 @@ class EtcdPlace(unittest.TestCase):
         node.start(node.flags([node, away], "--listen-metrics-urls=" + url(metrics)))
         wait_for(lambda: "serves clients at" in node.log(), "its ports")
         for port in (node.port, node.peer_port, metrics):
-            for page, status in (("/livez", 200), ("/health?serializable=true", 200),
-                                 ("/health", 503), ("/readyz", 503), ("/metrics", 200),
-                                 ("/version", 200)):
+            for page, status in (
+                ("/livez", 200),
+                ("/health?serializable=true", 200),
+                ("/health", 503),
+                ("/readyz", 503),
+                ("/metrics", 200),
+                ("/version", 200),
+            ):
                 with self.subTest(port=port, page=page):
                     self.assertEqual(http(port, "GET", page, timeout=3).status, status)
 
@@ -443,8 +497,9 @@ class EtcdPlace(unittest.TestCase):
         self.assertIn("etcd Version: 3.", self.run_etcd("--version"))
         self.assertIn("--initial-cluster", self.run_etcd("--help"))
         self.assertIn("no such flag", self.run_etcd("--nmae=a", status=2))
-        self.assertIn("is not in --initial-cluster",
-                      self.run_etcd("--name=a", "--initial-cluster=b=http://127.0.0.1:1", status=1))
+        self.assertIn(
+            "is not in --initial-cluster", self.run_etcd("--name=a", "--initial-cluster=b=http://127.0.0.1:1", status=1)
+        )
         data = os.path.join(self.dir, "data")
         os.makedirs(os.path.join(data, "member", "wal"))
         self.assertIn("the data of an etcd server", self.run_etcd("--data-dir", data, status=1))

@@ -35,8 +35,16 @@ def prepare():
     """Build the example, and return its path. None if the libraries are missing."""
     if not all(map(os.path.exists, ARCHIVES)):
         return None
-    return compiled("replicated_log", [SOURCE, *ARCHIVES], "-std=gnu23", "-Wall", "-Wextra",
-                    "-Werror", "-I", os.path.join(LIBRARIES, "include"))
+    return compiled(
+        "replicated_log",
+        [SOURCE, *ARCHIVES],
+        "-std=gnu23",
+        "-Wall",
+        "-Wextra",
+        "-Werror",
+        "-I",
+        os.path.join(LIBRARIES, "include"),
+    )
 
 
 class Member(Process):
@@ -131,8 +139,7 @@ class Example(unittest.TestCase):
 
     def request(self, line):
         """Send a request to random members until one accepts it."""
-        return wait_for(lambda: ask(rng.choice(self.group).port, line) is not None,
-                        line)
+        return wait_for(lambda: ask(rng.choice(self.group).port, line) is not None, line)
 
     def check(self, port, clients):
         text = wait_for(lambda: ask(port, "read", 30), "read from %d" % port)
@@ -182,12 +189,14 @@ class Example(unittest.TestCase):
             added to the log."""
             counts = {self.check(m.port, clients) for m in self.group}
             return len(counts) == 1 and counts.pop()
+
         n_lines = wait_for(same_count, "the same lines on all members")
         acked = sum(len(c.acked) for c in clients)
         self.assertGreater(acked, 0)
-        print("    %d s, %d lines appended, %d of them acknowledged, %d in the log, "
-              "%d reads" % (SECONDS, sum(c.n for c in clients), acked, n_lines,
-                            sum(c.n_reads for c in clients)))
+        print(
+            "    %d s, %d lines appended, %d of them acknowledged, %d in the log, "
+            "%d reads" % (SECONDS, sum(c.n for c in clients), acked, n_lines, sum(c.n_reads for c in clients))
+        )
 
 
 if __name__ == "__main__":

@@ -27,7 +27,8 @@ class ExampleMember(unittest.TestCase):
 
     def start(self, i):
         self.processes[i] = Process(self.output(i)).spawn(
-            [PROGRAM, str(i), os.path.join(self.dir, "data%d" % i), self.members])
+            [PROGRAM, str(i), os.path.join(self.dir, "data%d" % i), self.members]
+        )
 
     def kill(self, *members):
         for i in members:
@@ -89,13 +90,24 @@ class ExampleSqlite(unittest.TestCase):
         return rows
 
     def test_refused_lines_have_no_effect(self):
-        for line in ("INSERT INTO t VALUES (2); INSERT INTO t VALUES (1)",
-                     "INSERT OR ROLLBACK INTO t VALUES (1)", "INSERT INTO t VALUES (random())",
-                     "SELECT 1; DELETE FROM t", "COMMIT", "RELEASE command", "VACUUM",
-                     "CREATE TABLE temp.u (a)", "PRAGMA query_only = 1", "DROP TABLE applied",
-                     "ALTER TABLE applied RENAME TO u", "UPDATE applied SET n = 0",
-                     "CREATE TRIGGER u AFTER UPDATE ON applied BEGIN DELETE FROM t; END",
-                     ".later", ".add 0 nowhere", "nonsense"):
+        for line in (
+            "INSERT INTO t VALUES (2); INSERT INTO t VALUES (1)",
+            "INSERT OR ROLLBACK INTO t VALUES (1)",
+            "INSERT INTO t VALUES (random())",
+            "SELECT 1; DELETE FROM t",
+            "COMMIT",
+            "RELEASE command",
+            "VACUUM",
+            "CREATE TABLE temp.u (a)",
+            "PRAGMA query_only = 1",
+            "DROP TABLE applied",
+            "ALTER TABLE applied RENAME TO u",
+            "UPDATE applied SET n = 0",
+            "CREATE TRIGGER u AFTER UPDATE ON applied BEGIN DELETE FROM t; END",
+            ".later",
+            ".add 0 nowhere",
+            "nonsense",
+        ):
             self.assertRegex(ask(self.data, line)[0], "^error: ", line)
         self.must("ALTER TABLE t RENAME TO renamed")
         self.assertEqual(self.must("SELECT a FROM renamed"), ["1"])

@@ -9,8 +9,18 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import (BINARY, NO_SYSTEM_CAS, PATIENCE, Cluster, free_port, http, make_certificates, tls_context,
-                     wait_for, with_hosts)
+from cluster import (
+    BINARY,
+    NO_SYSTEM_CAS,
+    PATIENCE,
+    Cluster,
+    free_port,
+    http,
+    make_certificates,
+    tls_context,
+    wait_for,
+    with_hosts,
+)
 from test_addresses import can_have_hosts
 
 FOREIGN = "192.0.2.1"  # addresses of TEST-NET-1 are never assigned
@@ -27,43 +37,59 @@ class Refusals(unittest.TestCase):
     def refused(self, *args, env=None, before=()):
         """Return the error of a node that must exit with status 2, and leave its directory empty."""
         with tempfile.TemporaryDirectory() as d:
-            done = subprocess.run([*before, BINARY, *args], cwd=d, capture_output=True, text=True,
-                                  env={**os.environ, **NO_SYSTEM_CAS, **(env or {})}, timeout=30 * PATIENCE)
+            done = subprocess.run(
+                [*before, BINARY, *args],
+                cwd=d,
+                capture_output=True,
+                text=True,
+                env={**os.environ, **NO_SYSTEM_CAS, **(env or {})},
+                timeout=30 * PATIENCE,
+            )
             self.assertEqual((done.returncode, os.listdir(d)), (2, []), done.stderr)
             return done.stderr
 
     def test_peer_port(self):
         url = "http://%s:1" % FOREIGN
-        for args in (["--cluster", url],
-                     ["--cluster", url, "--join"],
-                     ["--cluster", url, "--join", "http://127.0.0.1:1"],
-                     ["--cluster", "https://%s:1" % FOREIGN, "--peer-auto-tls"],
-                     ["--cluster", url, "--cert", self.cert, "--key", self.key, "--client-ca", self.ca],
-                     ["--members", "a=%s,b=http://127.0.0.1:1" % url, "--name", "a"],
-                     ["--listen-peers", "0.0.0.0"],
-                     ["--listen-peers", "::"],
-                     ["--listen-peers", "127.0.0.1,[2001:db8::1]:1,::1"]):
+        for args in (
+            ["--cluster", url],
+            ["--cluster", url, "--join"],
+            ["--cluster", url, "--join", "http://127.0.0.1:1"],
+            ["--cluster", "https://%s:1" % FOREIGN, "--peer-auto-tls"],
+            ["--cluster", url, "--cert", self.cert, "--key", self.key, "--client-ca", self.ca],
+            ["--members", "a=%s,b=http://127.0.0.1:1" % url, "--name", "a"],
+            ["--listen-peers", "0.0.0.0"],
+            ["--listen-peers", "::"],
+            ["--listen-peers", "127.0.0.1,[2001:db8::1]:1,::1"],
+        ):
             with self.subTest(args):
                 self.assertRegex(self.refused(*args), "the peer port .* --secret .* --peer-ca.* --insecure")
 
     def test_client_port(self):
-        for args in (["--host", "0.0.0.0"],
-                     ["--host", "127.0.0.1,::ffff:" + FOREIGN],
-                     ["--host", "0.0.0.0", "--tokens", os.devnull],
-                     ["--host", "127.0.0.1,http://0.0.0.0:1", "--cert", self.cert, "--key", self.key],
-                     ["--host", "::", "--members", "a=http://127.0.0.1:1", "--name", "a"],
-                     ["--host", "0.0.0.0", "--insecure=false"]):
+        for args in (
+            ["--host", "0.0.0.0"],
+            ["--host", "127.0.0.1,::ffff:" + FOREIGN],
+            ["--host", "0.0.0.0", "--tokens", os.devnull],
+            ["--host", "127.0.0.1,http://0.0.0.0:1", "--cert", self.cert, "--key", self.key],
+            ["--host", "::", "--members", "a=http://127.0.0.1:1", "--name", "a"],
+            ["--host", "0.0.0.0", "--insecure=false"],
+        ):
             with self.subTest(args):
                 self.assertRegex(self.refused(*args), "the client port .* --secret .* --cert.* --insecure")
 
     def test_flags_of_etcd(self):
         peers = "https://%s:1" % FOREIGN
-        for args in (["--listen-client-urls=http://0.0.0.0:1", "--advertise-client-urls=http://%s:1" % FOREIGN],
-                     ["--listen-client-http-urls=http://0.0.0.0:1"],
-                     ["--listen-peer-urls=http://0.0.0.0:1"],
-                     ["--listen-peer-urls=" + peers, "--initial-advertise-peer-urls=" + peers,
-                      "--initial-cluster=default=" + peers,
-                      "--peer-cert-file=" + self.cert, "--peer-key-file=" + self.key]):
+        for args in (
+            ["--listen-client-urls=http://0.0.0.0:1", "--advertise-client-urls=http://%s:1" % FOREIGN],
+            ["--listen-client-http-urls=http://0.0.0.0:1"],
+            ["--listen-peer-urls=http://0.0.0.0:1"],
+            [
+                "--listen-peer-urls=" + peers,
+                "--initial-advertise-peer-urls=" + peers,
+                "--initial-cluster=default=" + peers,
+                "--peer-cert-file=" + self.cert,
+                "--peer-key-file=" + self.key,
+            ],
+        ):
             with self.subTest(args):
                 self.assertRegex(self.refused("etcd", *args), "RAFTEXAMPLE_SECRET .* RAFTEXAMPLE_INSECURE=true")
 
@@ -72,16 +98,20 @@ class Refusals(unittest.TestCase):
             self.skipTest("needs root, for an /etc/hosts of the node's own")
         hosts = pathlib.Path(self.certs, "hosts")
         hosts.write_text("127.0.0.2 both\n{0} both\n{0} localhost\n127.0.1.1 own\n".format(FOREIGN))
-        for args in (["--host", "both"],
-                     ["--host", "localhost"],
-                     ["--members", "a=http://own:1", "--name", "a"]):  # would listen on all addresses
+        for args in (
+            ["--host", "both"],
+            ["--host", "localhost"],
+            ["--members", "a=http://own:1", "--name", "a"],
+        ):  # would listen on all addresses
             with self.subTest(args):
                 self.assertIn("is not on loopback", self.refused(*args, before=with_hosts(str(hosts))))
 
     def test_unknown_and_removed_variables(self):
-        for name, says in (("RAFTEXAMPLE_TOKENS_FILE", "did you mean RAFTEXAMPLE_TOKENS?"),
-                           ("RAFTEXAMPLE_COLOR", "correct or remove this variable"),
-                           ("RAFTEXAMPLE_MEMBERS_FROM", "was removed")):
+        for name, says in (
+            ("RAFTEXAMPLE_TOKENS_FILE", "did you mean RAFTEXAMPLE_TOKENS?"),
+            ("RAFTEXAMPLE_COLOR", "correct or remove this variable"),
+            ("RAFTEXAMPLE_MEMBERS_FROM", "was removed"),
+        ):
             for args in ([], ["--members", "http://127.0.0.1:1"], ["etcd"]):
                 with self.subTest((name, args)):
                     self.assertIn(says, self.refused(*args, env={name: "x"}))
@@ -104,15 +134,22 @@ class Logins(unittest.TestCase):
         self.assertEqual(http(self.local, "POST", "/v3/" + path, json.dumps(fields)).status, 200)
 
     def status_command(self, user):
-        return subprocess.run([BINARY, "status", "https://127.0.0.1:%d" % self.c[1].port, "--cacert",
-                               self.c.flags["peer_ca"]], env={**os.environ, "RAFTEXAMPLE_USER": user},
-                              capture_output=True, text=True, timeout=60 * PATIENCE)
+        return subprocess.run(
+            [BINARY, "status", "https://127.0.0.1:%d" % self.c[1].port, "--cacert", self.c.flags["peer_ca"]],
+            env={**os.environ, "RAFTEXAMPLE_USER": user},
+            capture_output=True,
+            text=True,
+            timeout=60 * PATIENCE,
+        )
 
     def test_port_opens_for_users_once_they_are_enabled(self):
         self.start()
         self.assertEqual(http(self.local, "PUT", "/k", "v").status, 204)
-        for r in (self.ask("GET", "/k"), self.ask("GET", "/k", headers={"Authorization": "Bearer x"}),
-                  self.ask("POST", "/v3/auth/enable", "{}")):
+        for r in (
+            self.ask("GET", "/k"),
+            self.ask("GET", "/k", headers={"Authorization": "Bearer x"}),
+            self.ask("POST", "/v3/auth/enable", "{}"),
+        ):
             self.assertEqual(r.status, 401)
             self.assertIn(b"raftexample user add", r.body)
 

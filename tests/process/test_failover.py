@@ -43,8 +43,12 @@ def begin(c):
     """Start a cluster with node 1 as leader."""
     c.flags.update(SLOW)
     c.start()
-    command("move-leader", "%s://127.0.0.1:%d" % ("https" if c.tls else "http", c[1].port), 1,
-            *(["--cacert", c.flags["peer_ca"]] if c.tls else []))
+    command(
+        "move-leader",
+        "%s://127.0.0.1:%d" % ("https" if c.tls else "http", c[1].port),
+        1,
+        *(["--cacert", c.flags["peer_ca"]] if c.tls else []),
+    )
     wait_for(lambda: {n.status()["leader"] for n in c.nodes} == {1}, "node 1 to lead")
     c.wait_ready()
 
@@ -68,8 +72,7 @@ class Failover(unittest.TestCase):
 
             def go_on():
                 marks = [w.done + 5 for w in writers]
-                wait_for(lambda: all(w.done >= mark for w, mark in zip(writers, marks)),
-                         "the writers to go on")
+                wait_for(lambda: all(w.done >= mark for w, mark in zip(writers, marks)), "the writers to go on")
 
             with c[2].conn() as watch:
                 watch.send(request_bytes("GET", "/seen", None, {"Accept": "text/event-stream"}))

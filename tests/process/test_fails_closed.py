@@ -50,11 +50,27 @@ def grpc(node, method, message, *headers, size=None):
     """Call a method, and return the headers and trailers of the response. With `size`, announce
     a message of that many bytes, of which `message` is only the beginning."""
     return subprocess.run(
-        ["curl", "-s", "-m", "60", "--http2-prior-knowledge", "-D", "-", "-o", os.devnull,
-         "-H", "Content-Type: application/grpc", *("-H" + h for h in headers), "--data-binary", "@-",
-         "http://127.0.0.1:%d/%s" % (node.port, method)],
-        input=b"\0" + (size or len(message)).to_bytes(4, "big") + message, stdout=subprocess.PIPE,
-        check=False).stdout.decode()
+        [
+            "curl",
+            "-s",
+            "-m",
+            "60",
+            "--http2-prior-knowledge",
+            "-D",
+            "-",
+            "-o",
+            os.devnull,
+            "-H",
+            "Content-Type: application/grpc",
+            *("-H" + h for h in headers),
+            "--data-binary",
+            "@-",
+            "http://127.0.0.1:%d/%s" % (node.port, method),
+        ],
+        input=b"\0" + (size or len(message)).to_bytes(4, "big") + message,
+        stdout=subprocess.PIPE,
+        check=False,
+    ).stdout.decode()
 
 
 def restart(node, **flags):
@@ -134,9 +150,9 @@ class RulesOfMembers(unittest.TestCase):
 
     def test_revoked_certificates(self):
         with Cluster(3, start=False, certs="certs") as c:
+
             def certificates(*args):
-                subprocess.run([ROOT + "/scripts/certificates", c.certs, *args], check=True,
-                               stdout=subprocess.DEVNULL)
+                subprocess.run([ROOT + "/scripts/certificates", c.certs, *args], check=True, stdout=subprocess.DEVNULL)
 
             def login(name):
                 certificates("--client", name)
@@ -147,11 +163,12 @@ class RulesOfMembers(unittest.TestCase):
             def status(node, context):
                 try:
                     return http(node.port, "GET", "/a", tls=context).status
-                except (ssl.SSLError, OSError):
+                except ssl.SSLError, OSError:
                     return None
 
             def install(before=""):
                 return write(c.dir + "/crl.pem", before + pathlib.Path(c.certs, "crl.pem").read_text(encoding="ascii"))
+
             alice, bob, carol = map(login, ("alice", "bob", "carol"))
             certificates("--revoke", "alice")
             c.flags["client_ca"] = c.flags["peer_ca"]
@@ -192,8 +209,10 @@ class Refusals(unittest.TestCase):
         self.assertEqual(self.call("kv/range", key=b64("/shop/"), range_end=b64("/shop0")).status, 200)
         names = self.node.get("/", headers=SHOP | {"Accept": "application/x-ndjson", "X-Delimiter": "/"})
         self.assertEqual(names.body, b'{"key":"/shop"}\n{"folder":"/shop/"}\n')
-        self.assertIn("permission denied", command("undo", self.url, "/shop", "--to", "2", "--dry-run",
-                                                   "--token", "shop", status=1))
+        self.assertIn(
+            "permission denied",
+            command("undo", self.url, "/shop", "--to", "2", "--dry-run", "--token", "shop", status=1),
+        )
 
     def test_lease_of_a_neighbour(self):
         for lease, key, status in ((1, "/shop", 200), (2, "/shopping", 403)):
@@ -207,15 +226,20 @@ class Refusals(unittest.TestCase):
         said = "shop may not write /billing/vat: give the token the right write"
         self.assertIn(said.encode(), self.node.put("/billing/vat", "19", headers=SHOP).body)
         self.assertIn(said, command("put", self.url, "/billing/vat", "19", "--token", "shop", status=1))
-        answer = json.loads(self.call("kv/txn", success=[{"request_put": {"key": b64(key)}}
-                                                         for key in ("/shop/a", "/billing/vat")]).body)
+        answer = json.loads(
+            self.call(
+                "kv/txn", success=[{"request_put": {"key": b64(key)}} for key in ("/shop/a", "/billing/vat")]
+            ).body
+        )
         self.assertEqual(answer["message"], "etcdserver: permission denied")
         self.assertIn(said, answer["refusal"])
         head = grpc(self.node, "etcdserverpb.KV/Put", b"\x0a\x0c/billing/vat", "Authorization: shop")
         self.assertIn("grpc-message: etcdserver: permission denied\r\n", head)
         self.assertIn(said, head)
-        self.assertIn("shop may not call MemberRemove: give the token the right members",
-                      json.loads(self.call("cluster/member/remove", ID=7).body)["refusal"])
+        self.assertIn(
+            "shop may not call MemberRemove: give the token the right members",
+            json.loads(self.call("cluster/member/remove", ID=7).body)["refusal"],
+        )
 
     def test_keys_stay_text(self):
         for key in ("/a\n\x1b[2Jb", "/user name is empty", "/" + "\x01" * 4000):
@@ -232,28 +256,44 @@ class Refusals(unittest.TestCase):
         def peak_mib():
             status = pathlib.Path("/proc/%d/status" % self.node.proc.pid).read_text(encoding="ascii")
             return int(status.split("VmHWM:")[1].split()[0]) // 1024
+
         tiny_fields = b"\x78\x00" * 1000000
         before = peak_mib()
-        for method in ("etcdserverpb.Lease/LeaseGrant", "etcdserverpb.Watch/Watch", "etcdserverpb.KV/Txn",
-                       "etcdserverpb.Auth/Authenticate", "grpc.health.v1.Health/Check"):
-            self.assertIn("user name is empty", grpc(self.node, method, tiny_fields[:100], size=len(tiny_fields)), method)
+        for method in (
+            "etcdserverpb.Lease/LeaseGrant",
+            "etcdserverpb.Watch/Watch",
+            "etcdserverpb.KV/Txn",
+            "etcdserverpb.Auth/Authenticate",
+            "grpc.health.v1.Health/Check",
+        ):
+            self.assertIn(
+                "user name is empty", grpc(self.node, method, tiny_fields[:100], size=len(tiny_fields)), method
+            )
         for method in ("Lease/LeaseGrant", "Lease/LeaseKeepAlive", "Watch/Watch", "Maintenance/Alarm"):
-            self.assertIn("cannot be decoded",
-                          grpc(self.node, "etcdserverpb." + method, tiny_fields, "Authorization: admin"), method)
+            self.assertIn(
+                "cannot be decoded",
+                grpc(self.node, "etcdserverpb." + method, tiny_fields, "Authorization: admin"),
+                method,
+            )
         urls = json.dumps({"peerURLs": [""] * 600000}, separators=(",", ":"))
         for headers, text in (({}, b"user name is empty"), (ADMIN, b"cannot be decoded")):
             self.assertIn(text, self.node.http("POST", "/v3/cluster/member/add", urls, headers).body)
         self.assertLess(peak_mib() - before, 40)
         self.assertIn("user name is empty", grpc(self.node, "etcdserverpb.KV/Put", b"\xff"))
-        self.node.call("kv/txn", SHOP, success=[{"request_put": {"key": b"/shop/%d" % i, "value": bytes(10000)}}
-                                                for i in range(128)])
+        self.node.call(
+            "kv/txn",
+            SHOP,
+            success=[{"request_put": {"key": b"/shop/%d" % i, "value": bytes(10000)}} for i in range(128)],
+        )
 
 
 class Copies(unittest.TestCase):
     def test_backup_has_no_key_for_tokens(self):
         with Cluster(1, {"bcrypt_cost": 4}) as c, Cluster(3, start=False) as copy:
+
             def status(node, token):
                 return node.get("/a", headers={"Authorization": token}).status
+
             enable_users(c[1])
             token = log_in(c[1])
             backup, archive = c.dir + "/b.backup", c.dir + "/archive"

@@ -34,8 +34,7 @@ class MemberIsDown(unittest.TestCase):
             with self.subTest("the first user"):
                 self.assertEqual(add_user(node).status, 200)
             with self.subTest("alarms"):
-                answer = node.call("maintenance/alarm", action="ACTIVATE", alarm="NOSPACE",
-                                   memberID=node.id)
+                answer = node.call("maintenance/alarm", action="ACTIVATE", alarm="NOSPACE", memberID=node.id)
                 self.assertEqual([a["alarm"] for a in answer["alarms"]], ["NOSPACE"])
 
     def test_features_do_not_wait_for_a_member_that_has_never_started(self):
@@ -60,7 +59,7 @@ class MemberIsDown(unittest.TestCase):
                 node.start()
             c.wait_caught_up()
             for i in range(12):
-                r = c[1].put("/k%d" % i, b"x" * 2 ** 19)
+                r = c[1].put("/k%d" % i, b"x" * 2**19)
                 if r.status != 204:
                     break
             self.assertEqual(r.status, 507)

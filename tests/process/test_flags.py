@@ -39,22 +39,20 @@ class Flags(unittest.TestCase):
                 r = node.http("POST", "/v3/kv/txn", puts(301))
                 self.assertIn(b"too many operations", r.body)
             # Repeat writes until one waits for the disk.
-            wait_for(lambda: leader.put("/a", "1").status and leader.said("slow request stats"),
-                     "slow request stats")
+            wait_for(lambda: leader.put("/a", "1").status and leader.said("slow request stats"), "slow request stats")
 
     def test_names_and_revoked_certificates(self):
         with Cluster(1, start=False) as c:
             certs = os.path.join(c.dir, "certs")
             make_certificates(certs)
-            files = {"cert": certs + "/node.pem", "key": certs + "/node.key",
-                     "client_ca": certs + "/ca.pem"}
+            files = {"cert": certs + "/node.pem", "key": certs + "/node.key", "client_ca": certs + "/ca.pem"}
             second = free_port()
             hosts = "127.0.0.1,127.0.0.1:%d" % second
 
             def may_read(port):
                 try:
                     return http(port, "GET", "/livez", tls=tls_context(certs)).status == 200
-                except (OSError, Closed):
+                except OSError, Closed:
                     return False
 
             c[1].start(host=hosts, client_names="127.0.0.1", **files)
@@ -73,12 +71,12 @@ class Flags(unittest.TestCase):
     def revoke(self, certs):
         """Revoke the node's certificate, and return the CA's revocation list."""
         with open(certs + "/ca.cnf", "w", encoding="utf-8") as f:
-            f.write("[ca]\ndefault_ca = d\n[d]\ndatabase = %s/index\ndefault_md = sha256\n"
-                    "default_crl_days = 1\n" % certs)
+            f.write(
+                "[ca]\ndefault_ca = d\n[d]\ndatabase = %s/index\ndefault_md = sha256\ndefault_crl_days = 1\n" % certs
+            )
         with open(certs + "/index", "w", encoding="utf-8"):
             pass
-        ca = ["openssl", "ca", "-config", certs + "/ca.cnf", "-cert", certs + "/ca.pem",
-              "-keyfile", certs + "/ca.key"]
+        ca = ["openssl", "ca", "-config", certs + "/ca.cnf", "-cert", certs + "/ca.pem", "-keyfile", certs + "/ca.key"]
         for more in (["-revoke", certs + "/node.pem"], ["-gencrl", "-out", certs + "/crl"]):
             subprocess.run(ca + more, check=True, capture_output=True, timeout=60)
         return certs + "/crl"

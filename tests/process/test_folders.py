@@ -62,8 +62,9 @@ class WithFolder(unittest.TestCase):
         """Make these the only keys, below /c/. Return the revision."""
         delete_all(self.node)
         for name, value in files.items():
-            r = self.node.http("POST", "/v3/kv/put",
-                               json.dumps({"key": b64(b"/c/" + os.fsencode(name)), "value": b64(value)}).encode())
+            r = self.node.http(
+                "POST", "/v3/kv/put", json.dumps({"key": b64(b"/c/" + os.fsencode(name)), "value": b64(value)}).encode()
+            )
             self.assertEqual(r.status, 200, r.body)
         return json.loads(r.body)["header"]["revision"]
 
@@ -127,8 +128,22 @@ class Export(WithFolder):
         self.assertEqual(sorted(os.listdir(self.dir)), [LIST, "db", "file", "other"])
 
     def test_keys_that_cannot_be_files(self):
-        bad = ["", "../up", "x/./y", "/abs", "x//y", "x/", "nul\0", "n" * 256, "d/" * 2100 + "f", ".git/config",
-               "x/.GIT", LIST, ".raftexample-new/0", "a"]
+        bad = [
+            "",
+            "../up",
+            "x/./y",
+            "/abs",
+            "x//y",
+            "x/",
+            "nul\0",
+            "n" * 256,
+            "d/" * 2100 + "f",
+            ".git/config",
+            "x/.GIT",
+            LIST,
+            ".raftexample-new/0",
+            "a",
+        ]
         self.set_keys(dict.fromkeys([*bad, "a.b", "a/b/c", "good"], b"1"))
         lines = self.export(status=1).stderr.splitlines()[:-1]
         self.assertCountEqual([line.split(": ")[0] for line in lines], ["/c/" + n.replace("\0", r"\x00") for n in bad])
@@ -159,8 +174,10 @@ class Export(WithFolder):
         for version in (b"1", b"2"):
             files = {"%d/%d" % (i % 7, i + int(version)): version for i in range(50)}
             self.set_keys(files)
-            exports = [subprocess.Popen([BINARY, "export", self.url, "/c/", "--into", self.dir],
-                                        stdout=subprocess.DEVNULL) for _ in range(4)]
+            exports = [
+                subprocess.Popen([BINARY, "export", self.url, "/c/", "--into", self.dir], stdout=subprocess.DEVNULL)
+                for _ in range(4)
+            ]
             self.assertEqual([e.wait(60 * PATIENCE) for e in exports], [0] * 4)
             self.assertEqual(read_files(self.dir), files)
 
@@ -180,9 +197,15 @@ class FailedExport(WithFolder):
 
     def test_signal_before_the_first_key(self):
         for number in (signal.SIGINT, signal.SIGTERM):
-            with socket.create_server(("127.0.0.1", 0)) as silent, subprocess.Popen(
-                    [BINARY, "export", "http://127.0.0.1:%d" % silent.getsockname()[1]], stdout=subprocess.PIPE,
-                    preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as export, silent.accept()[0]:
+            with (
+                socket.create_server(("127.0.0.1", 0)) as silent,
+                subprocess.Popen(
+                    [BINARY, "export", "http://127.0.0.1:%d" % silent.getsockname()[1]],
+                    stdout=subprocess.PIPE,
+                    preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+                ) as export,
+                silent.accept()[0],
+            ):
                 export.send_signal(number)
                 self.check_refused(export.stdout.read())
                 self.assertEqual(export.wait(), -number)
@@ -200,8 +223,13 @@ class FailedExport(WithFolder):
         self.set_keys({str(i): b"x" * 100 for i in range(3)})
         size = run("export", self.url).stdout.index("\n") + 1
         with tempfile.TemporaryFile() as f:
-            subprocess.run([BINARY, "export", self.url], stdout=f, stderr=subprocess.DEVNULL, check=False,
-                           preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (size, size)))
+            subprocess.run(
+                [BINARY, "export", self.url],
+                stdout=f,
+                stderr=subprocess.DEVNULL,
+                check=False,
+                preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (size, size)),
+            )
             f.seek(0)
             self.check_refused(f.read())
 
@@ -213,8 +241,9 @@ class Import(WithFolder):
         return r
 
     def test_what_is_left_out(self):
-        write_files(self.dir, dict.fromkeys([".git/config", "sub/.git", "sub/a", ".env", LIST, ".raftexample-new/0"],
-                                            b"1"))
+        write_files(
+            self.dir, dict.fromkeys([".git/config", "sub/.git", "sub/a", ".env", LIST, ".raftexample-new/0"], b"1")
+        )
         os.symlink("sub/a", self.path("file"))
         os.symlink(self.path("sub"), self.path("folder"))
         self.load()
@@ -229,9 +258,14 @@ class Import(WithFolder):
 
     def test_refusals(self):
         write_files(self.top, {"app/a": b"1", "app/.git/config": b"token", "app2/secret": b"1"})
-        for target, reason in (("../app2/secret", "leaves the folder"), ("..", "leaves the folder"),
-                               (".git/config", "a file of git"), ("none", "points to nothing"),
-                               (".", "leads back"), ("z", "symbolic links")):
+        for target, reason in (
+            ("../app2/secret", "leaves the folder"),
+            ("..", "leaves the folder"),
+            (".git/config", "a file of git"),
+            ("none", "points to nothing"),
+            (".", "leads back"),
+            ("z", "symbolic links"),
+        ):
             os.symlink(target, self.path("z"))
             self.assertRegex(self.load(status=1).stderr, "app/z/?: .*" + reason)
             os.remove(self.path("z"))
@@ -287,8 +321,11 @@ class RoundTrip(unittest.TestCase):
             self.assertEqual(node.run("export", "/config/", "--into", copy, env=stranger).returncode, 1)
             self.assertEqual(read_files(copy), files)
 
-            with subprocess.Popen([BINARY, "watch", "/config/", "--", BINARY, "export", "/config/", "--into", copy],
-                                  env={**os.environ, **NO_SYSTEM_CAS, **reader}, stdout=subprocess.DEVNULL) as watch:
+            with subprocess.Popen(
+                [BINARY, "watch", "/config/", "--", BINARY, "export", "/config/", "--into", copy],
+                env={**os.environ, **NO_SYSTEM_CAS, **reader},
+                stdout=subprocess.DEVNULL,
+            ) as watch:
                 try:
                     for _ in range(2):
                         files = deploy()

@@ -23,8 +23,16 @@ MALFORMED = {"400", "405", "431", "501", "grpc 3", "grpc 12", "reset 1", "ended"
 
 # We send these without a real URL or version, so that the cluster stays as it is. A write with
 # Content-Range is always refused.
-REFUSED = ("Cluster/MemberAdd", "Cluster/MemberUpdate", "MemberAddRequest.", "MemberUpdateRequest.",
-           "Maintenance/Downgrade", "DowngradeRequest.", "?vote", "content-range")
+REFUSED = (
+    "Cluster/MemberAdd",
+    "Cluster/MemberUpdate",
+    "MemberAddRequest.",
+    "MemberUpdateRequest.",
+    "Maintenance/Downgrade",
+    "DowngradeRequest.",
+    "?vote",
+    "content-range",
+)
 
 
 def prepared_store(loop, node):
@@ -48,8 +56,7 @@ def is_understood(loop, node, kind):
     """The gateway also has the status 400 for a failed precondition, so we then ask gRPC."""
     draft = Draft(kind, prepared_store(loop, node), kind)
     # A name may be too long. A lock or campaign with the known name would wait.
-    draft.picks = {"long": False, "since": "lately",
-                   "known name": "Lock" not in kind and "Campaign" not in kind}
+    draft.picks = {"long": False, "since": "lately", "known name": "Lock" not in kind and "Campaign" not in kind}
     call = draft.call()
     return any(first_answer(loop, node, api, call) not in MALFORMED for api in draft.apis[::-1])
 
@@ -76,5 +83,6 @@ class GreedyKinds(unittest.TestCase):
 
     def test_a_node_understands_each_kind(self):
         with Cluster(1) as c, closing(Loop(None)) as loop:
-            self.assertEqual([kind for kind in KINDS if not kind.startswith(REFUSED) and
-                              not is_understood(loop, c[1], kind)], [])
+            self.assertEqual(
+                [kind for kind in KINDS if not kind.startswith(REFUSED) and not is_understood(loop, c[1], kind)], []
+            )

@@ -16,12 +16,14 @@ from cluster import BINARY, ROOT, wait_for
 from guides import Guide, blocks, follows
 
 # Pages of which a test reads all blocks by other means than guides.follows.
-READ_BY = {"tutorial.md": "tests/process/test_readme.py",
-           "keys.md": "tests/process/test_docs.py",  # and test_recipes.py
-           "history.md": "tests/process/test_docs.py",
-           "import.md": "tests/process/test_docs.py",
-           "etcd-api.md": "tests/process/test_docs.py",
-           "kubernetes.md": "tests/foreign/kubelet/test_kubernetes_page.py"}
+READ_BY = {
+    "tutorial.md": "tests/process/test_readme.py",
+    "keys.md": "tests/process/test_docs.py",  # and test_recipes.py
+    "history.md": "tests/process/test_docs.py",
+    "import.md": "tests/process/test_docs.py",
+    "etcd-api.md": "tests/process/test_docs.py",
+    "kubernetes.md": "tests/foreign/kubelet/test_kubernetes_page.py",
+}
 
 # The numbers of blocks below the headings that no test declares with guides.follows.
 NOT_FOLLOWED = {
@@ -45,9 +47,12 @@ def guides():
 
 def procedures():
     """Return the pairs of page and heading of all sections that have a block, or numbered steps."""
-    return {(path.name, heading) for path in pathlib.Path(ROOT, "docs").glob("*.md")
-            for heading, text in printed.headed("docs/" + path.name)
-            if printed.blocks(text, None) or re.search(r"^1\. ", text, re.M)}
+    return {
+        (path.name, heading)
+        for path in pathlib.Path(ROOT, "docs").glob("*.md")
+        for heading, text in printed.headed("docs/" + path.name)
+        if printed.blocks(text, None) or re.search(r"^1\. ", text, re.M)
+    }
 
 
 def followed(folder="tests"):
@@ -65,10 +70,15 @@ class EveryBlock(unittest.TestCase):
 
     def test_every_block_has_a_test(self):
         declared = followed()
-        others = {(page, heading): len(blocks(page, heading)) for page in guides() - set(READ_BY)
-                  for heading in printed.parts("docs/" + page) if (page, heading) not in declared}
-        self.assertEqual({place: n for place, n in others.items() if n}, NOT_FOLLOWED,
-                         "type the new blocks in a test with @follows")
+        others = {
+            (page, heading): len(blocks(page, heading))
+            for page in guides() - set(READ_BY)
+            for heading in printed.parts("docs/" + page)
+            if (page, heading) not in declared
+        }
+        self.assertEqual(
+            {place: n for place, n in others.items() if n}, NOT_FOLLOWED, "type the new blocks in a test with @follows"
+        )
         for page, test in READ_BY.items():
             self.assertIn(page, printed.page(test))
 
@@ -82,8 +92,11 @@ class EveryBlock(unittest.TestCase):
         self.assertCountEqual(found, listed, "follow each procedure in %s, or list it in left_out.py there" % folder)
 
     def test_every_unit_cron_line_and_container_line_is_run(self):
-        self.assertCountEqual([place for place, _ in job_lines.found()], job_lines.RUN + job_lines.OF_NODES,
-                              "run the new lines in tests/faults/supervised")
+        self.assertCountEqual(
+            [place for place, _ in job_lines.found()],
+            job_lines.RUN + job_lines.OF_NODES,
+            "run the new lines in tests/faults/supervised",
+        )
 
     def test_three_machines_take_at_most_15_steps(self):
         """A step is a command, or the edit of a file. One that is repeated on each machine is
@@ -154,8 +167,8 @@ class Guides(Guide):
             self.you.type("raftexample --id %d --cluster %s --port %d2380" % (n, peers, n))
         self.export_variables()
         os.symlink(BINARY, self.you.root + "/raftexample")
-        status, = blocks("monitoring.md", "At a glance")
-        (command, shown), = printed.steps(self.filled_in(status))
+        (status,) = blocks("monitoring.md", "At a glance")
+        ((command, shown),) = printed.steps(self.filled_in(status))
         # A follower may lack the last entry for a moment.
         wait_for(lambda: printed.fits(self.you.type(command), shown), command)
         for heading in ("Health checks", "Leaving out a check"):

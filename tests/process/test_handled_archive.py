@@ -39,7 +39,7 @@ class HandledArchive(unittest.TestCase):
             yield path, int(parts[2]), int(parts[4])
 
     def file_with(self, revision):
-        path, = (path for path, first, last in self.files() if first < revision <= last)
+        (path,) = (path for path, first, last in self.files() if first < revision <= last)
         return path
 
     def problems(self, flags=("--verify",)):
@@ -53,8 +53,12 @@ class HandledArchive(unittest.TestCase):
         """Each command refuses the last state, and names `revision`, which it can read."""
         new = os.path.join(self.c.dir, "new")
         snapshot = os.path.join(self.c.dir, "snapshot.db")
-        for name, *flags in (["export"], ["view", "--port", free_port()], ["restore", "--etcd-snapshot", snapshot],
-                             ["restore", "--id", 1, "--cluster", self.c[1].url, "--data-dir", new]):
+        for name, *flags in (
+            ["export"],
+            ["view", "--port", free_port()],
+            ["restore", "--etcd-snapshot", snapshot],
+            ["restore", "--id", 1, "--cluster", self.c[1].url, "--data-dir", new],
+        ):
             said = command(name, self.archive, *flags, status=1)
             self.assertIn("are damaged or missing", said)
             self.assertNotIn('"key"', said)
@@ -72,7 +76,7 @@ class HandledArchive(unittest.TestCase):
         self.assertIn("left out: 2 later revisions", replace_data(self.c, self.archive, "--at", self.first))
 
     def test_each_attempt_at_a_restore_is_a_cluster_of_its_own(self):
-        lost, = glob.glob(self.archive + "/*")
+        (lost,) = glob.glob(self.archive + "/*")
         for attempt in 1, 2:
             replace_data(self.c, lost)
             self.c.start()
@@ -84,7 +88,7 @@ class HandledArchive(unittest.TestCase):
 
     def test_a_damaged_file(self):
         os.truncate(self.file_with(self.second), 9)
-        span, = json.loads(self.problems(["--json"]))["spans"]
+        (span,) = json.loads(self.problems(["--json"]))["spans"]
         self.assertEqual(span["last_revision"], self.first)
         command("export", self.archive, "--at", span["to"])
         self.check_refusals(self.first)
@@ -96,7 +100,9 @@ class HandledArchive(unittest.TestCase):
         with Bucket() as bucket:
             for path in pathlib.Path(self.archive).glob("*/*/*"):
                 bucket.objects[str(path.relative_to(self.archive))] = path.read_bytes()
-            r = subprocess.run([BINARY, "export", "s3://b"], env=bucket.env, capture_output=True, text=True, check=False)
+            r = subprocess.run(
+                [BINARY, "export", "s3://b"], env=bucket.env, capture_output=True, text=True, check=False
+            )
         self.assertEqual((r.returncode, r.stdout), (1, '{"error":"this export has failed\n'))
         self.assertEqual(re.findall(r"--at (\d+)", r.stderr), [str(self.first)])
 
@@ -132,7 +138,7 @@ class HandledArchive(unittest.TestCase):
         self.assertEqual(command("changes", self.archive, "--since", zero).count("/end"), 3)
 
     def test_a_base_is_named(self):
-        base, = bases_in(self.archive)
+        (base,) = bases_in(self.archive)
         self.assertIn("revision %d," % self.second, replace_data(self.c, base, "--at", self.second))
         self.assertIn("all later changes are left out", replace_data(self.c, base))
         self.c.start()

@@ -39,8 +39,7 @@ def answer(text, meanwhile, *args):
     """Run a command in a terminal, give an answer, and return the output."""
     mine, theirs = pty.openpty()
     try:
-        p = subprocess.Popen([BINARY, *args], stdin=theirs, stdout=subprocess.PIPE,
-                             stderr=subprocess.STDOUT)
+        p = subprocess.Popen([BINARY, *args], stdin=theirs, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         out = b""
         while not out.endswith(b"[y/N] "):
             piece = os.read(p.stdout.fileno(), 4096)
@@ -72,8 +71,7 @@ class Undo(unittest.TestCase):
                 w.start()
             revision = revision_of(c[1])
             # Delete a prefix as etcd's clients do: from /config/ to /config0.
-            r = c[2].http("POST", "/v3/kv/deleterange",
-                          b'{"key":"L2NvbmZpZy8=","range_end":"L2NvbmZpZzA="}')
+            r = c[2].http("POST", "/v3/kv/deleterange", b'{"key":"L2NvbmZpZy8=","range_end":"L2NvbmZpZzA="}')
             self.assertEqual(json.loads(r.body)["deleted"], "2000")
             self.assertEqual(keys_of(c[3], "/config/"), {})
             out = command("undo", client_url(c[3]) + "/config/", "--to", revision, "--yes")
@@ -100,11 +98,11 @@ class Undo(unittest.TestCase):
             write_lines(path, {key: "new" for key in keys})
             command("import", url, path)
             for prefix, n in (("app/with b", 1), ("/", 2)):
-                self.assertIn("%d key" % n, command("undo", url, prefix, "--to", revision,
-                                                    "--prefix", "--yes"))
+                self.assertIn("%d key" % n, command("undo", url, prefix, "--to", revision, "--prefix", "--yes"))
             lines = command("export", url).splitlines()
-            self.assertEqual({pair["key"]: pair["value"] for pair in map(json.loads, lines)},
-                             {key: "old" for key in keys})
+            self.assertEqual(
+                {pair["key"]: pair["value"] for pair in map(json.loads, lines)}, {key: "old" for key in keys}
+            )
 
     def test_question(self):
         """The command shows the changes and asks before it makes them. If a key changes
@@ -114,15 +112,22 @@ class Undo(unittest.TestCase):
             c[1].put("/a/1", b"old")
             revision = revision_of(c[1])
             c[1].put("/a/1", b"new")
-            self.assertIn("no terminal", command("undo", url, "/a/", "--to", revision,
-                                                 status=1))
+            self.assertIn("no terminal", command("undo", url, "/a/", "--to", revision, status=1))
             for typed, meanwhile, text, after in (
-                    ("\n", None, "no keys were changed", b"new"),
-                    ("y\n", b"theirs", "review the changes", b"theirs"),
-                    ("y\n", None, "1 key is as it was at revision ", b"old")):
+                ("\n", None, "no keys were changed", b"new"),
+                ("y\n", b"theirs", "review the changes", b"theirs"),
+                ("y\n", None, "1 key is as it was at revision ", b"old"),
+            ):
                 with self.subTest(typed, meanwhile=meanwhile):
-                    out = answer(typed, meanwhile and (lambda v=meanwhile: c[1].put("/a/1", v)),
-                                 "undo", url, "/a/", "--to", revision)
+                    out = answer(
+                        typed,
+                        meanwhile and (lambda v=meanwhile: c[1].put("/a/1", v)),
+                        "undo",
+                        url,
+                        "/a/",
+                        "--to",
+                        revision,
+                    )
                     self.assertIn("restore 1 key as it was at revision %s? [y/N]" % revision, out)
                     self.assertIn(text, out)
                     self.assertEqual(c[1].get("/a/1").body, after)
@@ -201,8 +206,7 @@ class Clock(unittest.TestCase):
             command("changes", self.url, "--since", "10m")
             self.assertEqual(OtherClock.seen[-1]["X-Since"], "2001-09-09T01:36:40Z")
             n = len(OtherClock.seen)
-            for args in (("undo", self.url, "/", "--to", "10m", "--yes"),
-                         ("export", self.url, "--at", "10m")):
+            for args in (("undo", self.url, "/", "--to", "10m", "--yes"), ("export", self.url, "--at", "10m")):
                 self.assertIn("the clocks of the members differ", command(*args, status=1))
             self.assertEqual(len(OtherClock.seen), n)
 
@@ -224,13 +228,13 @@ class Step(unittest.TestCase):
 
             def times():
                 return json.loads(c[1].http("GET", "/times").body)
+
             wait_for(lambda: "uncertain" in times(), "the step to be in the log")
             second = times()["rows"][-1][0]
             self.assertEqual(times()["uncertain"][-1], [second, second + 2])
             self.assertIn('"good"', command("export", url, "--at", "30m"))
             self.assertIn('"good"', command("export", url, "--at", time_text(second)))
-            self.assertIn("a clock was wrong",
-                          command("export", url, "--at", time_text(second + 1), status=1))
+            self.assertIn("a clock was wrong", command("export", url, "--at", time_text(second + 1), status=1))
 
 
 def time_text(second):
@@ -243,8 +247,12 @@ class Access(unittest.TestCase):
         with Cluster(1, start=False) as c:
             path = os.path.join(c.dir, "tokens")
             with open(path, "w", encoding="utf-8") as f:
-                for token, rights in (("all", "read,write"), ("mine", "read,write /a/"),
-                                      ("reader", "read /a/"), ("writer", "write /a/")):
+                for token, rights in (
+                    ("all", "read,write"),
+                    ("mine", "read,write /a/"),
+                    ("reader", "read /a/"),
+                    ("writer", "write /a/"),
+                ):
                     f.write("%s %s\n" % (hashlib.sha256(token.encode()).hexdigest(), rights))
             node = c.nodes[0].start(tokens=path)
             c.wait_ready()
@@ -252,20 +260,32 @@ class Access(unittest.TestCase):
                 for key in ("/a/k", "/b/k"):
                     node.put(key, value.encode(), headers={"Authorization": "Bearer all"})
             for token, method, prefix, status in (
-                    ("mine", "GET", "/a/", 200), ("mine", "GET", "/b/", 403),
-                    ("mine", "GET", "/", 403), ("reader", "GET", "/a/", 200),
-                    ("writer", "GET", "/a/", 403), ("none", "GET", "/a/", 401),
-                    ("reader", "POST", "/a/", 403), ("writer", "POST", "/a/", 403),
-                    ("mine", "POST", "/b/", 403), ("mine", "POST", "/", 400),
-                    ("none", "POST", "/a/", 401), ("mine", "POST", "/a/", 200)):
+                ("mine", "GET", "/a/", 200),
+                ("mine", "GET", "/b/", 403),
+                ("mine", "GET", "/", 403),
+                ("reader", "GET", "/a/", 200),
+                ("writer", "GET", "/a/", 403),
+                ("none", "GET", "/a/", 401),
+                ("reader", "POST", "/a/", 403),
+                ("writer", "POST", "/a/", 403),
+                ("mine", "POST", "/b/", 403),
+                ("mine", "POST", "/", 400),
+                ("none", "POST", "/a/", 401),
+                ("mine", "POST", "/a/", 200),
+            ):
                 with self.subTest(token, method=method, prefix=prefix):
-                    r = node.http(method, prefix, headers=dict(
-                        NDJSON, Authorization="Bearer " + token,
-                        **({"X-Since": "1"} if method == "GET" else {"X-Undo-To": "3"})))
+                    r = node.http(
+                        method,
+                        prefix,
+                        headers=dict(
+                            NDJSON,
+                            Authorization="Bearer " + token,
+                            **({"X-Since": "1"} if method == "GET" else {"X-Undo-To": "3"}),
+                        ),
+                    )
                     self.assertEqual(r.status, status)
             for key, value in (("/a/k", b"1"), ("/b/k", b"2")):
-                self.assertEqual(node.get(key, headers={"Authorization": "Bearer all"}).body,
-                                 value)
+                self.assertEqual(node.get(key, headers={"Authorization": "Bearer all"}).body, value)
 
 
 class Authors(unittest.TestCase):
@@ -277,8 +297,7 @@ class Authors(unittest.TestCase):
         path = os.path.join(c.dir, "tokens")
         with open(path, "w", encoding="utf-8") as f:
             for name in ("deploy", "ben"):
-                f.write("%s:%s read,write\n" % (
-                    name, hashlib.sha256(name.encode()).hexdigest()))
+                f.write("%s:%s read,write\n" % (name, hashlib.sha256(name.encode()).hexdigest()))
         self.archive = os.path.join(c.dir, "archive")
         c.nodes[0].start(tokens=path, archive=self.archive)
         c.wait_ready()
@@ -293,8 +312,7 @@ class Authors(unittest.TestCase):
         return command(*args, "--token", "ben", status=status)
 
     def values(self):
-        return {p["key"]: p["value"] for p in
-                map(json.loads, self.run_as_ben("export", self.url).splitlines())}
+        return {p["key"]: p["value"] for p in map(json.loads, self.run_as_ben("export", self.url).splitlines())}
 
     def test_undo(self):
         for i in range(300):
@@ -308,22 +326,21 @@ class Authors(unittest.TestCase):
         self.put("deploy", "/a/006", "nonsense")
         self.put("ben", "/a/new", "good")
         args = ("undo", self.url, "/a/", "--to", revision)
-        self.assertIn('their authors are "deploy", "ben"',
-                      self.run_as_ben(*args, "--by", "deplo", "--yes", status=1))
+        self.assertIn('their authors are "deploy", "ben"', self.run_as_ben(*args, "--by", "deplo", "--yes", status=1))
         out = self.run_as_ben(*args, "--by", "deploy", "--dry-run")
         self.assertRegex(out, r"\nkept: /a/005 was written by ben at 2\S* \S*\n299 keys would be")
         out = self.run_as_ben(*args, "--by=deploy", "--yes")
         self.assertIn("kept: /a/005 was written by ben at ", out)
         self.assertIn("the changes of deploy in 309 keys are undone", out)
-        self.assertEqual(self.values(), dict(
-            before, **{"/a/005": "better", "/a/006": "better", "/a/new": "good"}))
-
+        self.assertEqual(self.values(), dict(before, **{"/a/005": "better", "/a/006": "better", "/a/new": "good"}))
 
     def test_undo_from_archive(self):
         """The node has forgotten the moment, and the archive has it."""
         self.put("ben", "/first", "1")
-        wait_for(lambda: subprocess.run([BINARY, "export", self.archive], check=False,
-                                        capture_output=True).returncode == 0, "a base")
+        wait_for(
+            lambda: subprocess.run([BINARY, "export", self.archive], check=False, capture_output=True).returncode == 0,
+            "a base",
+        )
         for key in ("/a/1", "/a/2", "/a/3", "/a/4"):
             self.put("ben", key, "good")
         revision = json.loads(self.run_as_ben("export", self.url, "/a/4"))["revision"]
@@ -334,8 +351,9 @@ class Authors(unittest.TestCase):
         self.put("deploy", "/a/3", "nonsense")
         self.c[1].http("DELETE", "/a/4", headers={"Authorization": "Bearer deploy"})
         wait_for(lambda: self.c[1].status()["archive"]["revision"] == revision + 8, "archive")
-        r = self.c[1].http("POST", "/v3/kv/compaction", b'{"revision":%d}' % (revision + 8),
-                           headers={"Authorization": "Bearer ben"})
+        r = self.c[1].http(
+            "POST", "/v3/kv/compaction", b'{"revision":%d}' % (revision + 8), headers={"Authorization": "Bearer ben"}
+        )
         self.assertEqual(r.status, 200)
         args = ("undo", self.url, "/a/", "--to", revision, "--by", "deploy", "--yes")
         self.assertIn("an archive may have it", self.run_as_ben(*args, status=1))
@@ -343,8 +361,9 @@ class Authors(unittest.TestCase):
         out = self.run_as_ben(*args, "--from", self.archive)
         self.assertIn("kept: /a/2 was written by ben at ", out)
         self.assertIn("the changes of deploy in 4 keys are undone", out)
-        self.assertEqual(self.values(), {"/first": "1", "/a/1": "good", "/a/2": "better",
-                                         "/a/3": "better", "/a/4": "good"})
+        self.assertEqual(
+            self.values(), {"/first": "1", "/a/1": "good", "/a/2": "better", "/a/3": "better", "/a/4": "good"}
+        )
 
 
 class Transfer(unittest.TestCase):
@@ -366,15 +385,17 @@ class Transfer(unittest.TestCase):
                 command("import", url, path, "--dry-run"),
                 "newer: /a  2 -> 1\n/b  new: 1\n"
                 "2 keys would be set: 1 new, 1 with another value, 0 unchanged\n"
-                "1 of them were written after the export\n")
+                "1 of them were written after the export\n",
+            )
             self.assertEqual(keys_of(c[1]), now)
             self.assertIn("no keys were set", answer("n\n", None, "import", url, path))
             self.assertEqual(keys_of(c[1]), now)
             out = answer("y\n", lambda: c[1].put("/a", b"3"), "import", url, path)
             self.assertIn("nothing was changed: another client has changed the keys", out)
             self.assertEqual(keys_of(c[1]), {"/a": "3"})
-            self.assertEqual(command("import", url, path, "--missing"),
-                             "1 keys are set\nskipped, because they already exist: 1\n")
+            self.assertEqual(
+                command("import", url, path, "--missing"), "1 keys are set\nskipped, because they already exist: 1\n"
+            )
             self.assertEqual(keys_of(c[1]), {"/a": "3", "/b": "1"})
             command("import", url, path, "--yes")
             self.assertEqual(keys_of(c[1]), {"/a": "1", "/b": "1"})
@@ -386,23 +407,30 @@ class Transfer(unittest.TestCase):
                 c[1].put("/a", bytes([value]))
             revision = revision_of(c[1])
             c[1].http("POST", "/v3/kv/compaction", b'{"revision":%s}' % revision.encode())
-            self.assertIn("an archive may have it",
-                          command("export", client_url(c[1]), "--at", "2", status=1))
+            self.assertIn("an archive may have it", command("export", client_url(c[1]), "--at", "2", status=1))
 
     def test_round_trip(self):
         """Exported values with any bytes can be imported under another name, with their
         remaining time."""
         with Cluster(1) as c:
             url = client_url(c[1])
-            values = {"/a/text": "ü\n".encode(), "/a/bytes": bytes(range(256)), "/a/empty": b"",
-                      "/a/large": b"x" * 1000000}
+            values = {
+                "/a/text": "ü\n".encode(),
+                "/a/bytes": bytes(range(256)),
+                "/a/empty": b"",
+                "/a/large": b"x" * 1000000,
+            }
             for key, value in values.items():
                 c[1].put(key, value)
             c[1].put("/a/timed", b"t", headers={"X-TTL": "500s"})
             lines = command("export", url, "/a/")
-            p = subprocess.run([BINARY, "import", url, "-", "--from", "/a/", "--to", "/b/"],
-                               input=lines.encode(), capture_output=True, check=True,
-                               timeout=60)
+            p = subprocess.run(
+                [BINARY, "import", url, "-", "--from", "/a/", "--to", "/b/"],
+                input=lines.encode(),
+                capture_output=True,
+                check=True,
+                timeout=60,
+            )
             self.assertEqual(p.stdout, b"5 keys are set\n")
             for key, value in values.items():
                 self.assertEqual(c[1].get(key.replace("/a/", "/b/")).body, value)
@@ -421,6 +449,5 @@ class Transfer(unittest.TestCase):
             path = os.path.join(c.dir, "pairs")
             with open(path, "w", encoding="utf-8") as f:
                 f.write(command("export", url, "/a/", "--at", revision))
-            self.assertEqual(command("import", url, path),
-                             "1 keys are set\nskipped, because they have expired: 1\n")
+            self.assertEqual(command("import", url, path), "1 keys are set\nskipped, because they have expired: 1\n")
             self.assertEqual(keys_of(c[1]), {"/a/data": "1"})

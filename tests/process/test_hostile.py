@@ -21,24 +21,19 @@ class Hostile(Serving):
             "zeros": bytes(100000),
             "a long line": b"G" * 100000,
             "pipeline": b"POST /raft HTTP/1.1\r\nHost: t\r\nContent-Length: 9\r\n\r\ngarbage!!",
-            "a whole identity, then garbage":
-                b"POST /raft HTTP/1.1\r\nHost: t\r\nX-Etcd-Cluster-Id: 1000\r\n"
-                b"X-Raft-To: 1\r\nX-Server-From: 2\r\nX-Server-Version: 3.4.23\r\n"
-                b"X-Min-Cluster-Version: 3.0.0\r\nContent-Type: application/protobuf\r\n"
-                b"Content-Length: 9\r\n\r\n\xff\xff\xff\xff\xff\xff\xff\xff\xff",
-            "a length of 2^63":
-                b"POST /raft/snapshot HTTP/1.1\r\nHost: t\r\nX-Etcd-Cluster-Id: 1000\r\n"
-                b"X-Raft-To: 1\r\nX-Server-From: 2\r\nX-Server-Version: 3.4.23\r\n"
-                b"X-Min-Cluster-Version: 3.0.0\r\nContent-Length: 20\r\n\r\n"
-                + struct.pack(">Q", 1 << 63) + b"x" * 12,
-            "another cluster":
-                b"GET /raft/stream/message/2 HTTP/1.1\r\nHost: t\r\n"
-                b"X-Etcd-Cluster-Id: dead\r\nX-Raft-To: 1\r\nX-Server-From: 2\r\n"
-                b"X-Server-Version: 3.4.23\r\nX-Min-Cluster-Version: 3.0.0\r\n\r\n",
-            "a stranger":
-                b"GET /raft/stream/message/99 HTTP/1.1\r\nHost: t\r\n"
-                b"X-Etcd-Cluster-Id: 1000\r\nX-Raft-To: 1\r\nX-Server-From: 99\r\n"
-                b"X-Server-Version: 3.4.23\r\nX-Min-Cluster-Version: 3.0.0\r\n\r\n",
+            "a whole identity, then garbage": b"POST /raft HTTP/1.1\r\nHost: t\r\nX-Etcd-Cluster-Id: 1000\r\n"
+            b"X-Raft-To: 1\r\nX-Server-From: 2\r\nX-Server-Version: 3.4.23\r\n"
+            b"X-Min-Cluster-Version: 3.0.0\r\nContent-Type: application/protobuf\r\n"
+            b"Content-Length: 9\r\n\r\n\xff\xff\xff\xff\xff\xff\xff\xff\xff",
+            "a length of 2^63": b"POST /raft/snapshot HTTP/1.1\r\nHost: t\r\nX-Etcd-Cluster-Id: 1000\r\n"
+            b"X-Raft-To: 1\r\nX-Server-From: 2\r\nX-Server-Version: 3.4.23\r\n"
+            b"X-Min-Cluster-Version: 3.0.0\r\nContent-Length: 20\r\n\r\n" + struct.pack(">Q", 1 << 63) + b"x" * 12,
+            "another cluster": b"GET /raft/stream/message/2 HTTP/1.1\r\nHost: t\r\n"
+            b"X-Etcd-Cluster-Id: dead\r\nX-Raft-To: 1\r\nX-Server-From: 2\r\n"
+            b"X-Server-Version: 3.4.23\r\nX-Min-Cluster-Version: 3.0.0\r\n\r\n",
+            "a stranger": b"GET /raft/stream/message/99 HTTP/1.1\r\nHost: t\r\n"
+            b"X-Etcd-Cluster-Id: 1000\r\nX-Raft-To: 1\r\nX-Server-From: 99\r\n"
+            b"X-Server-Version: 3.4.23\r\nX-Min-Cluster-Version: 3.0.0\r\n\r\n",
         }
         with Cluster(3) as c:
             self.check_serves(c)
@@ -53,7 +48,7 @@ class Hostile(Serving):
                                 conn.send(data)
                                 conn.sock.shutdown(socket.SHUT_WR)
                                 conn.is_closed(5)
-                            except (ConnectionError, OSError):
+                            except ConnectionError, OSError:
                                 pass
                 self.check_serves(c)
             self.assertEqual(c.wait_leader().status()["term"], term)
@@ -77,8 +72,7 @@ class Hostile(Serving):
                 c.force_founding()
                 self.note_memory(c[1])
                 with KeepAlive(c[1]) as k:
-                    self.assertEqual(k.put_many(
-                        ("/k%d" % i, b"x" * 10000) for i in range(500)), 500)
+                    self.assertEqual(k.put_many(("/k%d" % i, b"x" * 10000) for i in range(500)), 500)
                 self.check_serves(c)
                 self.limit_memory(c[1], 128 * MiB)
 
@@ -88,8 +82,7 @@ class Hostile(Serving):
                 with c.nodes[i % 3].conn() as conn:
                     conn.send(request_bytes("PUT", "/k%d" % i, b"v", close=False) * 5)
             self.check_serves(c)
-            wait_for(lambda: all(n.status()["pending_proposals"] == 0
-                                 for n in c.nodes), "nothing pending")
+            wait_for(lambda: all(n.status()["pending_proposals"] == 0 for n in c.nodes), "nothing pending")
 
 
 if __name__ == "__main__":

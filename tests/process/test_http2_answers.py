@@ -38,14 +38,28 @@ class EarlyAnswers(unittest.TestCase):
             for token, method, path, size, status in REQUESTS:
                 with open(body, "wb") as f:
                     f.write(b"x" * size)
-                command = ["curl", "-s", "-o", os.devnull, "-w", "%{http_version} %{http_code}",
-                           "-m", "60", *options, "-u", "any:" + token, "-X", method,
-                           "--data-binary", "@" + body,
-                           "%s://127.0.0.1:%d%s" % ("https" if certs else "http", node.port, path)]
+                command = [
+                    "curl",
+                    "-s",
+                    "-o",
+                    os.devnull,
+                    "-w",
+                    "%{http_version} %{http_code}",
+                    "-m",
+                    "60",
+                    *options,
+                    "-u",
+                    "any:" + token,
+                    "-X",
+                    method,
+                    "--data-binary",
+                    "@" + body,
+                    "%s://127.0.0.1:%d%s" % ("https" if certs else "http", node.port, path),
+                ]
                 with self.subTest(method=method, path=path, size=size, status=status):
                     got = collections.Counter(
-                        subprocess.run(command, stdout=subprocess.PIPE).stdout.decode()
-                        for _ in range(TIMES))
+                        subprocess.run(command, stdout=subprocess.PIPE).stdout.decode() for _ in range(TIMES)
+                    )
                     self.assertEqual(got, {"2 " + status: TIMES})
 
     def test_with_tls(self):
@@ -62,12 +76,33 @@ class Sigterm(unittest.TestCase):
         with Cluster(1, certs="certs") as c:
             node = c.nodes[0]
             for _ in range(5):
-                writers = [subprocess.Popen(
-                    ["curl", "-s", "-Z", "--parallel-max", "20", "-m", "60", "-o", os.devnull,
-                     "--cacert", os.path.join(c.certs, "ca.pem"), "-X", "PUT", "-d", "x" * 10000,
-                     "-w", "%{size_request} %{http_code} %{errormsg}\n",
-                     "https://127.0.0.1:%d/a[1-1000]" % node.port],
-                    stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) for _ in range(3)]
+                writers = [
+                    subprocess.Popen(
+                        [
+                            "curl",
+                            "-s",
+                            "-Z",
+                            "--parallel-max",
+                            "20",
+                            "-m",
+                            "60",
+                            "-o",
+                            os.devnull,
+                            "--cacert",
+                            os.path.join(c.certs, "ca.pem"),
+                            "-X",
+                            "PUT",
+                            "-d",
+                            "x" * 10000,
+                            "-w",
+                            "%{size_request} %{http_code} %{errormsg}\n",
+                            "https://127.0.0.1:%d/a[1-1000]" % node.port,
+                        ],
+                        stdout=subprocess.PIPE,
+                        stderr=subprocess.DEVNULL,
+                    )
+                    for _ in range(3)
+                ]
                 first = node.applied()
                 wait_for(lambda: node.applied() > first + 100, "writes")
                 self.assertEqual(node.stop(), 0)

@@ -12,8 +12,7 @@ PROGRAM = os.path.join(os.path.dirname(BINARY), "tests", "check_http")
 
 class HttpTable(unittest.TestCase):
     def check(self, what, port, node):
-        p = subprocess.run([PROGRAM, what, str(port)], capture_output=True,
-                           text=True, timeout=600 * PATIENCE)
+        p = subprocess.run([PROGRAM, what, str(port)], capture_output=True, text=True, timeout=600 * PATIENCE)
         print("    " + p.stdout.splitlines()[-2] if p.returncode == 0 else "")
         self.assertEqual(p.returncode, 0, p.stdout[-4000:] + p.stderr)
         self.assertTrue(node.is_running())

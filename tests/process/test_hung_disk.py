@@ -33,8 +33,7 @@ class HungDisk(WithShim):
         conn = node.conn()
         self.addCleanup(conn.close)
         conn.send(request_bytes("PUT", "/hang", b"x"))
-        node.cluster.hurry_until(lambda: self.reason(node) == "the disk does not answer",
-                                 "node %d to say so" % node.id)
+        node.cluster.hurry_until(lambda: self.reason(node) == "the disk does not answer", "node %d to say so" % node.id)
         return conn
 
     def reason(self, node):
@@ -43,8 +42,8 @@ class HungDisk(WithShim):
     def wait_s(self, node):
         """Return the duration of the current write from the metrics."""
         name = b"raftexample_disk_wait_seconds "
-        line, = [l for l in node.page("/metrics").body.splitlines() if l.startswith(name)]
-        return float(line[len(name):])
+        (line,) = [l for l in node.page("/metrics").body.splitlines() if l.startswith(name)]
+        return float(line[len(name) :])
 
     def returns(self, c, node):
         """The disk responds again. The node must recover without help, and catch up."""
@@ -60,8 +59,7 @@ class HungDisk(WithShim):
             self.start(c)
             old = c.wait_leader()
             waiting = self.hang(old)
-            new = c.hurry_until(lambda: c.leader() not in (None, old) and c.leader(),
-                                "another leader")
+            new = c.hurry_until(lambda: c.leader() not in (None, old) and c.leader(), "another leader")
             old.wait_said("handing leadership to %x" % new.id)
             self.assertEqual(new.put("/k", "new").status, 204)
             # The old leader has found the new one, and serves requests that need no
@@ -99,14 +97,16 @@ class HungDisk(WithShim):
             lock = json.dumps({"name": text64("/l")})
             with Stream(leader, "POST", "/v3/lock/lock", lock) as holder:
                 self.assertEqual(holder.begin(), 200)
-            with (Stream(node, "GET", "/w/", headers={"Accept": "text/event-stream"}) as events,
-                  of_etcd(node) as watch, Stream(node, "POST", "/v3/lock/lock", lock) as waiter):
+            with (
+                Stream(node, "GET", "/w/", headers={"Accept": "text/event-stream"}) as events,
+                of_etcd(node) as watch,
+                Stream(node, "POST", "/v3/lock/lock", lock) as waiter,
+            ):
                 self.assertEqual((events.begin(), watch.begin()), (200, 200))
                 events.until(b"synced")
                 watch.until(b"created")
                 tickets = json.dumps({"key": text64("/l/"), "range_end": text64("/l0")})
-                wait_for(lambda: b'"count":"2"' in node.http("POST", "/v3/kv/range", tickets).body,
-                         "two tickets")
+                wait_for(lambda: b'"count":"2"' in node.http("POST", "/v3/kv/range", tickets).body, "two tickets")
                 self.hang(node)
                 with c.hurried():
                     self.assertEqual(waiter.begin(), 503)
@@ -162,6 +162,7 @@ class HungDisk(WithShim):
                 except OSError as e:
                     self.assertEqual(e.errno, errno.ENXIO)  # the node has not opened it
                     return None
+
             pipe = wait_for(find_reader, "the node to read its tokens")
             write_tokens(path, "- read")
             os.close(pipe)  # the disk responds, and the file has new content by now

@@ -26,8 +26,9 @@ def b64(data):
 def stored(node):
     """Return all keys with their values, as bytes."""
     r = node.http("POST", "/v3/kv/range", b'{"key":"AA==","range_end":"AA=="}')
-    return {base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", ""))
-            for kv in json.loads(r.body).get("kvs", [])}
+    return {
+        base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", "")) for kv in json.loads(r.body).get("kvs", [])
+    }
 
 
 def delete_all(node):
@@ -76,14 +77,20 @@ class Formats(WithNode):
     def test_consul(self):
         with open(CONSUL, encoding="utf-8") as f:
             text = f.read()
-        expected = {b"app/bytes": b"\xff\0\1", b"app/empty": b"", b"app/folder/": b"",
-                    b"app/greeting": b"hello", "app/straße <1>".encode(): b"two\nlines"}
+        expected = {
+            b"app/bytes": b"\xff\0\1",
+            b"app/empty": b"",
+            b"app/folder/": b"",
+            b"app/greeting": b"hello",
+            "app/straße <1>".encode(): b"two\nlines",
+        }
         for form in (text, as_lines(json.loads(text))):
             self.check(form, expected, "1 keys have flags of Consul")
 
     @unittest.skipUnless(all(map(shutil.which, ("etcd", "etcdctl", "jq"))), "no etcd, or no jq")
     def test_etcdctl(self):
         with etcd.Server(etcd.Release("3.4", "etcd", "etcdctl", "etcdctl"), self.dir) as server:
+
             def ctl(*args):
                 return etcd.run("etcdctl", "--endpoints=127.0.0.1:%d" % server.port, *args)
 
@@ -96,8 +103,7 @@ class Formats(WithNode):
                 ctl("put", os.fsdecode(key), os.fsdecode(value))
             text = export()
             document = json.loads(text)
-            for form in (text, json.dumps(document, indent=2), json.dumps(document["kvs"]),
-                         as_lines(document["kvs"])):
+            for form in (text, json.dumps(document, indent=2), json.dumps(document["kvs"]), as_lines(document["kvs"])):
                 self.check(form, expected)
             self.check(export("--limit", 1), {b"/a": b"hello"}, "lacks some keys")
             self.assertIn("--keys-only", self.load(export("--keys-only"), "--yes", status=1).stderr)
@@ -131,8 +137,13 @@ class Formats(WithNode):
                     self.assertEqual(load(text.encode(encoding)).returncode, 0)
                     self.assertEqual(stored(self.node), {"/stra\u00dfe".encode(): "\U0001f600".encode()})
         halves = [marked.replace("\U0001f600", half).encode("utf-16-le", "surrogatepass") for half in "\ud83d\ude00"]
-        for data in (*halves, marked.encode("utf-32-le"), marked.encode("utf-32-be"),
-                     line.encode("utf-16-le"), line.encode("utf-16-be")):
+        for data in (
+            *halves,
+            marked.encode("utf-32-le"),
+            marked.encode("utf-32-be"),
+            line.encode("utf-16-le"),
+            line.encode("utf-16-be"),
+        ):
             with self.subTest(data):
                 self.assertIn("save the file in UTF-8", load(data).stderr)
                 self.assertEqual(stored(self.node), {})
@@ -141,8 +152,14 @@ class Formats(WithNode):
         """Values are text, even if they look like base64."""
         objects = [{"key": "/a", "value": "abcd"}, {"key_base64": "/w==", "value_base64": "AA=="}]
         lines = as_lines(objects)
-        for form in (lines, lines.replace("\n", "\r\n\r\n"), "\ufeff" + lines, json.dumps(objects),
-                     json.dumps(objects, indent=2), "[%s]\n[]\n%s" % tuple(lines.splitlines())):
+        for form in (
+            lines,
+            lines.replace("\n", "\r\n\r\n"),
+            "\ufeff" + lines,
+            json.dumps(objects),
+            json.dumps(objects, indent=2),
+            "[%s]\n[]\n%s" % tuple(lines.splitlines()),
+        ):
             with self.subTest(form):
                 self.check(form, {b"/a": b"abcd", b"\xff": b"\0"})
         self.check("", {})
@@ -151,29 +168,28 @@ class Formats(WithNode):
         """The message has the line and the reason, and nothing of the file is written."""
         good = '{"key":"/a","value":"1"}'
         for bad, reason in (
-                ('{"key":"/b"}', '"value" is missing'),
-                ('{"value":"1"}', '"key" is missing'),
-                ('{"key":"","value":"1"}', "the key is empty"),
-                ('{"key":"/b","value":5}', '"value" is not a string'),
-                ('{"key":"/b","value_base64":"?"}', '"value_base64" is not base64'),
-                ('{"key":"/b","value":"","value_base64":""}', '"value_base64" repeats'),
-                ('{"key":"/b","value":"1","ttl":"5m"}', '"ttl" is not a whole number'),
-                ('{"key":"/b","value":"1","ttl":99999999999}', '"ttl" is not a whole number, or is out'),
-                ('{"key":"b","flags":0,"value":"a text"}', '"value" is not base64'),
-                ('{"key":"/b.c","mod_revision":2}', '"key" or "value" is not base64'),
-                ('{"key":"/b","value":"\\udcff"}', "invalid JSON: an invalid escape"),
-                ('{"key":"/b","value":"1"', "invalid JSON: } or , is expected"),
-                ("/b=1", "invalid JSON: a value is expected"),
-                ('"/b"', "an object such as")):
+            ('{"key":"/b"}', '"value" is missing'),
+            ('{"value":"1"}', '"key" is missing'),
+            ('{"key":"","value":"1"}', "the key is empty"),
+            ('{"key":"/b","value":5}', '"value" is not a string'),
+            ('{"key":"/b","value_base64":"?"}', '"value_base64" is not base64'),
+            ('{"key":"/b","value":"","value_base64":""}', '"value_base64" repeats'),
+            ('{"key":"/b","value":"1","ttl":"5m"}', '"ttl" is not a whole number'),
+            ('{"key":"/b","value":"1","ttl":99999999999}', '"ttl" is not a whole number, or is out'),
+            ('{"key":"b","flags":0,"value":"a text"}', '"value" is not base64'),
+            ('{"key":"/b.c","mod_revision":2}', '"key" or "value" is not base64'),
+            ('{"key":"/b","value":"\\udcff"}', "invalid JSON: an invalid escape"),
+            ('{"key":"/b","value":"1"', "invalid JSON: } or , is expected"),
+            ("/b=1", "invalid JSON: a value is expected"),
+            ('"/b"', "an object such as"),
+        ):
             with self.subTest(bad):
-                self.assertIn("line 3: " + reason,
-                              self.load("%s\n\n%s\n%s\n" % (good, bad, good), status=1).stderr)
-        self.assertIn('line 2, item 2: "value" is missing',
-                      self.load('[%s,\n{"key":"/b"}]' % good, status=1).stderr)
-        self.assertIn("line 2: invalid JSON: ] or , is expected",
-                      self.load("[%s\n" % good, status=1).stderr)
-        self.assertIn("line 1: its key does not begin with /x/",
-                      self.load(good, "--from", "/x/", "--to", "/y/", status=1).stderr)
+                self.assertIn("line 3: " + reason, self.load("%s\n\n%s\n%s\n" % (good, bad, good), status=1).stderr)
+        self.assertIn('line 2, item 2: "value" is missing', self.load('[%s,\n{"key":"/b"}]' % good, status=1).stderr)
+        self.assertIn("line 2: invalid JSON: ] or , is expected", self.load("[%s\n" % good, status=1).stderr)
+        self.assertIn(
+            "line 1: its key does not begin with /x/", self.load(good, "--from", "/x/", "--to", "/y/", status=1).stderr
+        )
         self.assertIn("No such file", run("import", self.url, self.path + "-none").stderr)
         self.assertEqual(stored(self.node), {})
 
@@ -194,8 +210,12 @@ class Limits(WithNode):
         self.assertEqual(stored(self.node), before)
 
     def test_small_limits(self):
-        for flags, size in (({"max_value_size": "64KiB"}, 1000), ({"max_value_size": "64"}, 64),
-                            ({"max_txn_ops": 64}, 1), ({"max_txn_ops": 1}, 1)):
+        for flags, size in (
+            ({"max_value_size": "64KiB"}, 1000),
+            ({"max_value_size": "64"}, 64),
+            ({"max_txn_ops": 64}, 1),
+            ({"max_txn_ops": 1}, 1),
+        ):
             with self.subTest(flags):
                 self.start(**flags)
                 for i in range(110):
@@ -213,8 +233,14 @@ class Limits(WithNode):
     def test_key_without_a_path(self):
         """A Put of etcd's API can have a few bytes more than an ordinary transaction."""
         self.start(max_value_size="1KiB")
-        size = next(n for n in range(1024, 0, -1) if self.node.http(
-            "POST", "/v3/kv/put", json.dumps({"key": b64(b"k"), "value": b64(b"x" * n)}).encode()).status == 200)
+        size = next(
+            n
+            for n in range(1024, 0, -1)
+            if self.node.http(
+                "POST", "/v3/kv/put", json.dumps({"key": b64(b"k"), "value": b64(b"x" * n)}).encode()
+            ).status
+            == 200
+        )
         text = run("export", self.url).stdout
         delete_all(self.node)
         self.load(text)
@@ -224,16 +250,19 @@ class Limits(WithNode):
         self.start(max_value_size="1KiB")
         for key in ("/big", "big"):
             for size, shown in ((1025, "1.0 KiB"), (3000000, "2.9 MiB")):
-                self.assertIn("%s, with a value of %s, needs a larger --max-value-size" % (key, shown),
-                              self.load(as_lines([{"key": key, "value": "x" * size}]), status=1).stderr)
+                self.assertIn(
+                    "%s, with a value of %s, needs a larger --max-value-size" % (key, shown),
+                    self.load(as_lines([{"key": key, "value": "x" * size}]), status=1).stderr,
+                )
 
     def test_large_current_values(self):
         self.start(max_value_size="4MiB")
         keys = ["/d/1", "/d/2"]
         for key in keys:
             self.node.put(key, b"x" * (4 << 20))
-        self.assertIn("2 with another value",
-                      self.load(as_lines({"key": k, "value": "x"} for k in keys), "--dry-run").stdout)
+        self.assertIn(
+            "2 with another value", self.load(as_lines({"key": k, "value": "x"} for k in keys), "--dry-run").stdout
+        )
 
 
 class Scripts(WithNode):

@@ -66,9 +66,12 @@ class WithRelay(WithFolder):
         self.addCleanup(relay.shutdown)
         self.save(lines_of(pairs))
         with subprocess.Popen(
-                [BINARY, "import", "http://127.0.0.1:%d" % relay.server_port, self.path, "--prune", "/app/", "--yes"],
-                stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
-                preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as self.process:
+            [BINARY, "import", "http://127.0.0.1:%d" % relay.server_port, self.path, "--prune", "/app/", "--yes"],
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+            text=True,
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+        ) as self.process:
             said = self.process.communicate(timeout=60 * PATIENCE)[1]
         self.assertEqual(self.process.returncode, status, said)
         return said
@@ -99,13 +102,24 @@ class OneTransaction(WithRelay):
 
     def test_any_change_since_the_plan_stops_it(self):
         """The import changes 000, keeps 001, deletes 002, and creates `new`."""
-        for method, key in (("PUT", "000"), ("DELETE", "000"), ("PUT", "001"), ("DELETE", "001"),
-                            ("PUT", "002"), ("DELETE", "002"), ("PUT", "new"), ("PUT", "stranger")):
+        for method, key in (
+            ("PUT", "000"),
+            ("DELETE", "000"),
+            ("PUT", "001"),
+            ("DELETE", "001"),
+            ("PUT", "002"),
+            ("DELETE", "002"),
+            ("PUT", "new"),
+            ("PUT", "stranger"),
+        ):
             with self.subTest(method, key=key):
                 self.prune(version("old"), "/app/", "--yes")
                 before = self.revision()
-                said = self.deploy({"/app/000": "new", "/app/001": "old", "/app/new": "new"}, status=1,
-                                   before=lambda n: self.node.http(method, "/app/" + key, b"" if method == "PUT" else None))
+                said = self.deploy(
+                    {"/app/000": "new", "/app/001": "old", "/app/new": "new"},
+                    status=1,
+                    before=lambda n: self.node.http(method, "/app/" + key, b"" if method == "PUT" else None),
+                )
                 self.assertIn("nothing was changed: another client has changed", said)
                 self.assertEqual(self.revision(), before + 1)
                 self.assertEqual(undo_commands(said), [])
@@ -121,6 +135,7 @@ class OneTransaction(WithRelay):
 
     def test_lost_response(self):
         """The import finds its own write, even if it only deletes, or others have written since."""
+
         def lose(n):
             if n == 1:
                 for key in ("/other", "/app/later", "/other"):
@@ -137,8 +152,12 @@ class OneTransaction(WithRelay):
 
     def test_lost_refusal(self):
         self.fill(version("old"))
-        said = self.deploy(version("new"), status=1, after=lambda n: "lose" if n == 1 else None,
-                           before=lambda n: n == 1 and self.node.put("/app/000", b"new"))
+        said = self.deploy(
+            version("new"),
+            status=1,
+            after=lambda n: "lose" if n == 1 else None,
+            before=lambda n: n == 1 and self.node.put("/app/000", b"new"),
+        )
         self.assertIn("nothing was changed", said)
         self.assertEqual(undo_commands(said), [])
 
@@ -159,7 +178,9 @@ class Parts(WithRelay):
         self.fill(self.OLD)
 
     def test_undo_leaves_out_other_writers(self):
-        said = self.deploy(self.NEW, before=lambda n: self.node.put("/app/lock%d" % n, b"1", headers=TTL) if n > 1 else 0)
+        said = self.deploy(
+            self.NEW, before=lambda n: self.node.put("/app/lock%d" % n, b"1", headers=TTL) if n > 1 else 0
+        )
         self.assertRegex(said, r"this import has \d+ parts")
         locks = {key: "1" for key in self.pairs() if "lock" in key}
         self.assertEqual(len(undo_commands(said)), len(locks) + 1)
@@ -229,7 +250,9 @@ class Checks(WithFolder):
         c.wait_ready()
         url = "http://127.0.0.1:%d" % c[1].port
         for flag in ("--dry-run", "--yes"):
-            r = run("import", url, "-", flag, "--token", "deploy", input=lines_of({**version("x" * 500, 30), "/z": "1"}))
+            r = run(
+                "import", url, "-", flag, "--token", "deploy", input=lines_of({**version("x" * 500, 30), "/z": "1"})
+            )
             self.assertEqual(r.returncode, 1, r.stderr)
             self.assertIn("permission denied", r.stderr)
         self.assertEqual(c[1].get("/app/000").status, 404)
@@ -238,11 +261,13 @@ class Checks(WithFolder):
             return {"requestPut": {"key": b64(key), "value": b64(b"x" * size), **more}}
 
         # The call that writes does not rely on a check before it.
-        for operations, reason in (([put(b"/z")], b"permission denied"),
-                                   ([put(b"/app/b", 1025)], b"too large"),
-                                   ([put(b"/app/%d" % i, 1000) for i in range(6)], b"too large"),
-                                   ([put(b"/app/b", prev_kv=True)], b"cannot be decoded"),
-                                   ([{"requestRange": {"key": b64(b"/app/b")}}], b"cannot be decoded")):
+        for operations, reason in (
+            ([put(b"/z")], b"permission denied"),
+            ([put(b"/app/b", 1025)], b"too large"),
+            ([put(b"/app/%d" % i, 1000) for i in range(6)], b"too large"),
+            ([put(b"/app/b", prev_kv=True)], b"cannot be decoded"),
+            ([{"requestRange": {"key": b64(b"/app/b")}}], b"cannot be decoded"),
+        ):
             body = json.dumps({"success": [put(b"/app/a"), *operations]}).encode()
             self.assertIn(reason, c[1].http("POST", WRITE, body, {"Authorization": "Bearer deploy"}).body)
         self.assertEqual(c[1].get("/app/a").status, 404)
@@ -264,10 +289,14 @@ class Showing(WithFolder):
         text = lines_of({"/app/000": "new", "/app/001": "old"}) + as_lines([{"key": "/app/b", "value_base64": "/w=="}])
         flags = ("--prune", "/app/", "--json", "--exit-code")
         for flag in ("--dry-run", "--yes"):
-            self.assertEqual([json.loads(line) for line in self.load(text, *flags, flag, status=3).stdout.splitlines()],
-                             [{"key": "/app/000", "action": "change", "before": "old", "value": "new"},
-                              {"key": "/app/b", "action": "create", "value_base64": "/w=="},
-                              {"key": "/app/002", "action": "delete", "before": "old"}])
+            self.assertEqual(
+                [json.loads(line) for line in self.load(text, *flags, flag, status=3).stdout.splitlines()],
+                [
+                    {"key": "/app/000", "action": "change", "before": "old", "value": "new"},
+                    {"key": "/app/b", "action": "create", "value_base64": "/w=="},
+                    {"key": "/app/002", "action": "delete", "before": "old"},
+                ],
+            )
         self.assertEqual(self.load(text, *flags, "--dry-run").stdout, "")
 
     def test_keys_far_apart(self):

@@ -53,8 +53,14 @@ class Progress(WithFolder):
         self.addCleanup(os.close, mine)
         self.addCleanup(os.close, theirs)
         with open(os.path.join(self.dir, "stdout"), "wb") as out:
-            subprocess.run([BINARY, command, "http://127.0.0.1:%d" % relay.server_port, *words], stdout=out,
-                           stderr=theirs, env=dict(os.environ, TERM="xterm"), check=True, timeout=60 * PATIENCE)
+            subprocess.run(
+                [BINARY, command, "http://127.0.0.1:%d" % relay.server_port, *words],
+                stdout=out,
+                stderr=theirs,
+                env=dict(os.environ, TERM="xterm"),
+                check=True,
+                timeout=60 * PATIENCE,
+            )
         os.write(theirs, b"END")
         shown = b""
         while not shown.endswith(b"END"):

@@ -29,8 +29,14 @@ def undo(text, **variables):
     """Paste these commands into a shell."""
     commands = undo_commands(text)
     assert commands, text
-    r = subprocess.run(["bash", "-ec", "\n".join(commands)], env=dict(os.environ, **variables),
-                       capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
+    r = subprocess.run(
+        ["bash", "-ec", "\n".join(commands)],
+        env=dict(os.environ, **variables),
+        capture_output=True,
+        text=True,
+        timeout=60 * PATIENCE,
+        check=False,
+    )
     assert r.returncode == 0, r
 
 
@@ -78,9 +84,17 @@ class Unchanged(WithFolder):
         self.assertIn("1 of the unchanged keys would be written", self.load(text, "--dry-run").stdout)
         self.assertEqual(self.load(text).stdout, "6 keys are set\n")
         now = self.exported()
-        self.assertEqual({key: (p["version"], "ttl" in p) for key, p in now.items()},
-                         {"/same": (1, False), "/empty": (1, False), "/new": (1, False), "/other": (2, False),
-                          "/gains": (2, True), "/keeps": (2, True)})
+        self.assertEqual(
+            {key: (p["version"], "ttl" in p) for key, p in now.items()},
+            {
+                "/same": (1, False),
+                "/empty": (1, False),
+                "/new": (1, False),
+                "/other": (2, False),
+                "/gains": (2, True),
+                "/keeps": (2, True),
+            },
+        )
 
     def test_key_keeps_its_lease(self):
         self.node.put("/lock", b"me", headers=TTL)
@@ -105,8 +119,9 @@ class Prune(WithFolder):
         self.fill({**old, **outside})
         before = revision_of(self.node)
         plan = self.prune(new, "/app/", "--dry-run").stdout.splitlines()
-        self.assertEqual([line for line in plan if line.startswith("delete: ")],
-                         ["delete: " + key for key in old if key not in new])
+        self.assertEqual(
+            [line for line in plan if line.startswith("delete: ")], ["delete: " + key for key in old if key not in new]
+        )
         self.assertEqual(plan[-1], "1298 keys would be deleted")
         self.check_refused(lines_of(new), "--yes to delete 1298 keys below /app/", "--prune", "/app/")
         self.assertEqual(revision_of(self.node), before)
@@ -122,12 +137,18 @@ class Prune(WithFolder):
     def test_wrong_files(self):
         self.fill({"/app/a": "1", "/app/b": "1"})
         good = lines_of({"/app/a": "2"})
-        limited = json.dumps({"header": {}, "more": True,
-                              "kvs": [{"key": b64(b"/app/a"), "mod_revision": 2, "value": b64(b"2")}]})
-        for text, reason in (("", "the file is empty"), ("\n", "the file is empty"), ("[]", "the file is empty"),
-                             (lines_of({"/other/a": "1"}), "no key below /app/"),
-                             (good + good[:-5], "line 2"), (good + '{"key":"/app/b"}', "line 2"),
-                             (limited, "needs a complete file")):
+        limited = json.dumps(
+            {"header": {}, "more": True, "kvs": [{"key": b64(b"/app/a"), "mod_revision": 2, "value": b64(b"2")}]}
+        )
+        for text, reason in (
+            ("", "the file is empty"),
+            ("\n", "the file is empty"),
+            ("[]", "the file is empty"),
+            (lines_of({"/other/a": "1"}), "no key below /app/"),
+            (good + good[:-5], "line 2"),
+            (good + '{"key":"/app/b"}', "line 2"),
+            (limited, "needs a complete file"),
+        ):
             for flag in ("--yes", "--dry-run"):
                 with self.subTest(text, flag=flag):
                     self.check_refused(text, reason, "--prune", "/app/", flag)

@@ -16,8 +16,10 @@ from cluster import BINARY, ELECTION_S, NO_SYSTEM_CAS, PATIENCE, Cluster, wait_f
 from seated import SeatedCluster
 from secret import SecretCluster
 
-ALL_EMPTY = ("all members are empty: mount their volumes, or run raftexample init for a new cluster "
-             "(coming from 0.8? See CHANGELOG.md#run-init)")
+ALL_EMPTY = (
+    "all members are empty: mount their volumes, or run raftexample init for a new cluster "
+    "(coming from 0.8? See CHANGELOG.md#run-init)"
+)
 CREATED = "created a new cluster\n"
 EXISTS = "the cluster already exists, so nothing was changed\n"
 WAIT = {"if_empty": "wait"}
@@ -25,8 +27,13 @@ REQUEST = {"Content-Type": "application/vnd.raftexample.init"}
 
 
 def run(*words, env=None):
-    return subprocess.run([BINARY, *words], capture_output=True, text=True, timeout=120 * PATIENCE,
-                          env={**os.environ, **NO_SYSTEM_CAS, **(env or {})})
+    return subprocess.run(
+        [BINARY, *words],
+        capture_output=True,
+        text=True,
+        timeout=120 * PATIENCE,
+        env={**os.environ, **NO_SYSTEM_CAS, **(env or {})},
+    )
 
 
 def at(node):
@@ -63,8 +70,15 @@ class Case(unittest.TestCase):
         for node in c.nodes:
             c.hurry_until(lambda: ALL_EMPTY.encode() in node.get("/k").body, "the reason")
             node.wait_said(ALL_EMPTY)
-            for r in (node.get("/k"), node.get_local("/k"), node.put("/k", "new"), node.get("/"),
-                      node.get("/status"), node.get("/health"), node.http("POST", "/v3/kv/range", '{"key":"YQ=="}')):
+            for r in (
+                node.get("/k"),
+                node.get_local("/k"),
+                node.put("/k", "new"),
+                node.get("/"),
+                node.get("/status"),
+                node.get("/health"),
+                node.http("POST", "/v3/kv/range", '{"key":"YQ=="}'),
+            ):
                 self.assertEqual(r.status, 503, r)
             self.assertEqual(json.loads(node.page("/status").body)["reason"], ALL_EMPTY)
         for words in (["status"], ["health"], ["get", "/k"], ["ls"]):
@@ -200,19 +214,35 @@ class OffLoopback(unittest.TestCase):
             yield m
 
     def test_nodes_wait(self):
-        for flags in (["--members", self.PEER_URL], ["--cluster", self.PEER_URL],
-                      ["--members", self.PEER_URL, "--if-empty", "restore", "--archive", "ARCHIVE"]):
-            with self.subTest(flags), tempfile.TemporaryDirectory() as archive, \
-                    self.node("--port", "2379", *(archive if f == "ARCHIVE" else f for f in flags)) as m:
+        for flags in (
+            ["--members", self.PEER_URL],
+            ["--cluster", self.PEER_URL],
+            ["--members", self.PEER_URL, "--if-empty", "restore", "--archive", "ARCHIVE"],
+        ):
+            with (
+                self.subTest(flags),
+                tempfile.TemporaryDirectory() as archive,
+                self.node("--port", "2379", *(archive if f == "ARCHIVE" else f for f in flags)) as m,
+            ):
                 m.wait_said(ALL_EMPTY)
                 with self.assertRaisesRegex(AssertionError, "use http://"):
                     m.run(BINARY, "init", "10.77.0.1:2379")
                 self.assertIn(CREATED, m.run(BINARY, "init", self.CLIENT_URL))
 
     def test_etcd_flags_ask_for_a_new_cluster(self):
-        with self.node("etcd", "--listen-peer-urls", self.PEER_URL, "--initial-advertise-peer-urls", self.PEER_URL,
-                       "--initial-cluster", "default=" + self.PEER_URL, "--listen-client-urls", self.CLIENT_URL,
-                       "--advertise-client-urls", self.CLIENT_URL) as m:
+        with self.node(
+            "etcd",
+            "--listen-peer-urls",
+            self.PEER_URL,
+            "--initial-advertise-peer-urls",
+            self.PEER_URL,
+            "--initial-cluster",
+            "default=" + self.PEER_URL,
+            "--listen-client-urls",
+            self.CLIENT_URL,
+            "--advertise-client-urls",
+            self.CLIENT_URL,
+        ) as m:
             m.wait(lambda: m.run(BINARY, "health", self.CLIENT_URL, check=False), "the cluster")
 
 
@@ -249,8 +279,12 @@ class Urls(Case):
     def test_settings_of_a_member_are_enough(self):
         with SecretCluster(1, WAIT, start=False) as c:
             node = c.nodes[0].start()
-            settings = {"RAFTEXAMPLE_MEMBERS": node.url, "RAFTEXAMPLE_PORT": str(node.port),
-                        "RAFTEXAMPLE_SECRET": c.secret.path, "RAFTEXAMPLE_DATA_DIR": node.data}
+            settings = {
+                "RAFTEXAMPLE_MEMBERS": node.url,
+                "RAFTEXAMPLE_PORT": str(node.port),
+                "RAFTEXAMPLE_SECRET": c.secret.path,
+                "RAFTEXAMPLE_DATA_DIR": node.data,
+            }
             path = os.path.join(c.dir, "settings")
             with open(path, "w", encoding="ascii") as f:
                 f.writelines("%s=%s\n" % pair for pair in settings.items())

@@ -27,7 +27,7 @@ def proc_file(pid, name):
 def children(pid):
     try:
         return [int(child) for child in proc_file(pid, "task/%d/children" % pid).split()]
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return []
 
 
@@ -38,9 +38,10 @@ def tree(pid):
 def has_our_name(pid):
     """Return whether killall, pidof or `pkill -f` would choose this process."""
     try:
-        return ("raftexample" in proc_file(pid, "comm") + proc_file(pid, "cmdline")
-                or os.path.samefile("/proc/%d/exe" % pid, BINARY))
-    except (FileNotFoundError, ProcessLookupError):
+        return "raftexample" in proc_file(pid, "comm") + proc_file(pid, "cmdline") or os.path.samefile(
+            "/proc/%d/exe" % pid, BINARY
+        )
+    except FileNotFoundError, ProcessLookupError:
         return False
 
 
@@ -54,8 +55,15 @@ def kill_together(pids):
 
 class Inheritance(Locks):
     # Prints all that a process inherits. It is no shell, because a shell changes some of that.
-    SHOW = ["grep", "-ahE", "^(Umask|SigIgn|SigBlk|Max )|=|^-?[0-9]+$", "/proc/self/status",
-            "/proc/self/limits", "/proc/self/oom_score_adj", "/proc/self/environ"]
+    SHOW = [
+        "grep",
+        "-ahE",
+        "^(Umask|SigIgn|SigBlk|Max )|=|^-?[0-9]+$",
+        "/proc/self/status",
+        "/proc/self/limits",
+        "/proc/self/oom_score_adj",
+        "/proc/self/environ",
+    ]
 
     def setUp(self):
         super().setUp()
@@ -64,8 +72,15 @@ class Inheritance(Locks):
         self.lock_words = [BINARY, "lock", self.url, "/l", "--env-file", self.path("settings"), "--"]
 
     def output(self, *words):
-        return subprocess.run(words, env={"PATH": os.environ["PATH"], "TZ": "UTC"}, umask=0o027,
-                              stdin=subprocess.DEVNULL, capture_output=True, text=True, check=True).stdout
+        return subprocess.run(
+            words,
+            env={"PATH": os.environ["PATH"], "TZ": "UTC"},
+            umask=0o027,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            check=True,
+        ).stdout
 
     def test_settings(self):
         for signals in (["--default-signal"], ["--ignore-signal=PIPE,CHLD,HUP,XFSZ", "--block-signal=USR1,CHLD"]):
@@ -105,8 +120,10 @@ class Killing(Locks):
 
     def test_group_ends_even_if_the_sweeper_is_killed_too(self):
         """The job has closed all files that it might have inherited."""
-        holder = self.hold("exec %s -Sc 'import os; os.closerange(3, 1000); os.system(\"%s\")'" % (
-            sys.executable, "exec 9>alive; flock -s 9; sleep 100 & touch started; wait"))
+        holder = self.hold(
+            "exec %s -Sc 'import os; os.closerange(3, 1000); os.system(\"%s\")'"
+            % (sys.executable, "exec 9>alive; flock -s 9; sleep 100 & touch started; wait")
+        )
         kill_together(tree(holder.proc.pid)[:3])
         wait_for(lambda: not self.is_job_alive(), "the end of the job")
 
@@ -121,18 +138,45 @@ class Killing(Locks):
     @unittest.skipUnless(os.geteuid() == 0, "only root can mount")
     def test_lock_needs_no_shell(self):
         hide_shell = 'mount --bind /dev/null "$(realpath /bin/sh)" && exec "$@"'
-        self.assertEqual(subprocess.check_output(["unshare", "--mount", "sh", "-c", hide_shell, "sh", BINARY, "lock",
-                                                  self.url, "/l", "--", "echo", "ran"]), b"ran\n")
+        self.assertEqual(
+            subprocess.check_output(
+                [
+                    "unshare",
+                    "--mount",
+                    "sh",
+                    "-c",
+                    hide_shell,
+                    "sh",
+                    BINARY,
+                    "lock",
+                    self.url,
+                    "/l",
+                    "--",
+                    "echo",
+                    "ran",
+                ]
+            ),
+            b"ran\n",
+        )
 
 
 class Daemons(Locks):
     def test_script_restarts_its_daemon(self):
         """`kill -0` finds a zombie too, so the script hangs unless we reap the daemon."""
         self.touch("pids")
-        self.spawn(BINARY, "watch", self.url, "/w/", "--", "sh", "-c", """
+        self.spawn(
+            BINARY,
+            "watch",
+            self.url,
+            "/w/",
+            "--",
+            "sh",
+            "-c",
+            """
             old=$(tail -n 1 pids)
             [ -z "$old" ] || { kill "$old" && echo "$old" >>ended; while kill -0 "$old"; do sleep 0.01; done; }
-            sleep 100 & echo $! >>pids""")
+            sleep 100 & echo $! >>pids""",
+        )
         wait_for(lambda: self.read("pids"), "the first daemon")
         self.node.put("/w/a", "x")
         wait_for(lambda: len(self.read("pids").split()) == 2, "the second daemon")
@@ -146,8 +190,13 @@ class CtrlC(Locks):
     def start(self, *job):
         self.terminal, theirs = pty.openpty()
         self.addCleanup(os.close, self.terminal)
-        holder = subprocess.Popen(["setsid", "--ctty", BINARY, "lock", self.url, "/l", "--ttl", "150s", "--", *job],
-                                  cwd=self.c.dir, stdin=theirs, stdout=theirs, stderr=theirs)
+        holder = subprocess.Popen(
+            ["setsid", "--ctty", BINARY, "lock", self.url, "/l", "--ttl", "150s", "--", *job],
+            cwd=self.c.dir,
+            stdin=theirs,
+            stdout=theirs,
+            stderr=theirs,
+        )
         os.close(theirs)
         self.addCleanup(holder.wait)
         self.addCleanup(holder.kill)
@@ -210,8 +259,16 @@ class ProcessOne(Locks):
 
     def test_waiting_for_a_member(self):
         """Some of these have handlers of their own by then."""
-        for line in ("lock %s /l -- true", "watch %s /w/", "watch %s /w/ -- true", "changes %s --follow",
-                     "register %s /s v", "export %s", "backup %s file", "init %s"):
+        for line in (
+            "lock %s /l -- true",
+            "watch %s /w/",
+            "watch %s /w/ -- true",
+            "changes %s --follow",
+            "register %s /s v",
+            "export %s",
+            "backup %s file",
+            "init %s",
+        ):
             for number in self.SIGNALS:
                 with self.subTest(line, signal=number.name), socket.create_server(("127.0.0.1", 0)) as silent:
                     silent.settimeout(60 * PATIENCE)
@@ -245,7 +302,7 @@ class ProcessOne(Locks):
         box, pid = self.contain("import %s fifo" % self.url)
         with box.wait(lambda: self.open_writer("fifo"), "the command to read"):
             subprocess.run(["nsenter", "--target", str(pid), "--pid", "sh", "-c", "sleep 100 &"], check=True)
-            orphan, = children(pid)
+            (orphan,) = children(pid)
             os.kill(orphan, signal.SIGKILL)
             box.wait(lambda: not children(pid), "the orphan to be reaped")
 

@@ -59,18 +59,37 @@ class Joining(unittest.TestCase):
             self.assertEqual((r.status, json.loads(r.body)["healthy"]), (503, False))
             self.assertIn(why, json.loads(r.body)["reason"])
         for ask in (node.get, node.page):
-            self.assertEqual([ask(path).status for path in
-                              ("/livez", "/metrics", "/version", "/health", "/readyz")],
-                             [200, 200, 200, 503, 503])
+            self.assertEqual(
+                [ask(path).status for path in ("/livez", "/metrics", "/version", "/health", "/readyz")],
+                [200, 200, 200, 503, 503],
+            )
             self.assertIn(why, ask("/health").body.decode())
         if ETCDCTL:
-            for args in (["member", "list"], ["get", "--consistency=s", "/k"],
-                         ["endpoint", "status"], ["lease", "list"], ["alarm", "list"]):
+            for args in (
+                ["member", "list"],
+                ["get", "--consistency=s", "/k"],
+                ["endpoint", "status"],
+                ["lease", "list"],
+                ["alarm", "list"],
+            ):
                 # etcdctl prints each refusal, and repeats its request until its time limit.
-                with node.cluster.hurried(), subprocess.Popen(
-                        [ETCDCTL, "--endpoints", "127.0.0.1:%d" % node.port, "--dial-timeout=60s",
-                         "--command-timeout=60s", *args], env={"ETCDCTL_API": "3"},
-                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as p:
+                with (
+                    node.cluster.hurried(),
+                    subprocess.Popen(
+                        [
+                            ETCDCTL,
+                            "--endpoints",
+                            "127.0.0.1:%d" % node.port,
+                            "--dial-timeout=60s",
+                            "--command-timeout=60s",
+                            *args,
+                        ],
+                        env={"ETCDCTL_API": "3"},
+                        stdout=subprocess.PIPE,
+                        stderr=subprocess.STDOUT,
+                        text=True,
+                    ) as p,
+                ):
                     is_told = any("joins a cluster" in line for line in p.stdout)
                     p.kill()
                 self.assertTrue(is_told, args)
@@ -86,8 +105,9 @@ class Joining(unittest.TestCase):
                     if r.status == 200:
                         answers.append(json.loads(r.body))
                 return node.get("/readyz").status == 200 and answers
-            except (OSError, Closed):
+            except OSError, Closed:
                 return False
+
         wait_for(is_ready, "the new member")
         return answers
 
@@ -95,8 +115,7 @@ class Joining(unittest.TestCase):
         self.assertGreater(len(answers), 0)
         for a in answers:
             self.assertEqual(a["header"]["cluster_id"], before["cluster_id"])
-            self.assertGreaterEqual(int(a["header"].get("revision", before["revision"])),
-                                    int(before["revision"]))
+            self.assertGreaterEqual(int(a["header"].get("revision", before["revision"])), int(before["revision"]))
             self.assertEqual(len(a.get("members", range(n_members))), n_members)
 
     def test_new_member(self):
@@ -187,8 +206,8 @@ class Joining(unittest.TestCase):
             def members():
                 r = node.http("POST", "/v3/cluster/member/list", "{}")
                 return r.status == 200 and json.loads(r.body)["members"]
-            self.assertEqual([m.get("peerURLs") for m in wait_for(members, "the members")],
-                             [[first.url], [node.url]])
+
+            self.assertEqual([m.get("peerURLs") for m in wait_for(members, "the members")], [[first.url], [node.url]])
 
 
 if __name__ == "__main__":

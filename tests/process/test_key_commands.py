@@ -20,15 +20,19 @@ from cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
 
 
 def url_of(*nodes):
-    return ",".join("%s://127.0.0.1:%d" % ("https" if n.cluster.tls else "http", n.port)
-                    for n in nodes)
+    return ",".join("%s://127.0.0.1:%d" % ("https" if n.cluster.tls else "http", n.port) for n in nodes)
 
 
 def run(*args, status=0, stdin=b"", env=None):
     """Return the output of a command as bytes, or its error text if `status` is not 0."""
-    r = subprocess.run([BINARY, *(a if isinstance(a, bytes) else str(a) for a in args)],
-                       input=stdin, capture_output=True, timeout=60 * PATIENCE, check=False,
-                       env={**os.environ, **(env or {})})
+    r = subprocess.run(
+        [BINARY, *(a if isinstance(a, bytes) else str(a) for a in args)],
+        input=stdin,
+        capture_output=True,
+        timeout=60 * PATIENCE,
+        check=False,
+        env={**os.environ, **(env or {})},
+    )
     assert r.returncode == status, (args, r)
     return r.stdout if status == 0 else r.stderr.decode()
 
@@ -38,8 +42,9 @@ def at_terminal(*args, answer=None, env=None):
     when the command asks, and returns the text to type."""
     mine, theirs = pty.openpty()
     variables = {k: v for k, v in os.environ.items() if k != "NO_COLOR"}
-    with subprocess.Popen([BINARY, *args], stdin=theirs, stdout=theirs, stderr=theirs,
-                          env={**variables, "TERM": "xterm", **(env or {})}) as proc:
+    with subprocess.Popen(
+        [BINARY, *args], stdin=theirs, stdout=theirs, stderr=theirs, env={**variables, "TERM": "xterm", **(env or {})}
+    ) as proc:
         os.close(theirs)
         said = b""
         try:
@@ -55,8 +60,10 @@ def at_terminal(*args, answer=None, env=None):
 
 
 def stored(node):
-    return {base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", ""))
-            for kv in node.call("kv/range", key=b"\0", range_end=b"\0").get("kvs", [])}
+    return {
+        base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", ""))
+        for kv in node.call("kv/range", key=b"\0", range_end=b"\0").get("kvs", [])
+    }
 
 
 def start_watch(test, c, *args, env=None):
@@ -102,7 +109,7 @@ class Proxy:
                 request += data
                 node.sendall(data)
             elif (cut := self.edit(request, response + data)) is not None:
-                client.sendall(cut[len(response):])
+                client.sendall(cut[len(response) :])
                 return
             else:
                 response += data
@@ -117,9 +124,26 @@ class OneMember(unittest.TestCase):
         self.url = url_of(self.node)
 
     def test_typed_names_are_those_of_etcdctl_and_curl(self):
-        names = ["/a", "/my keys/a b", "/straße", "/a?b=c", "/a#b", "/50%", "/x y#z 5%", "/q?r s",
-                 "/a%2Fb", "/b%20c", "/1", "/health", "/times", "/", "/v1/kv/x?cas=0", "a",
-                 "app/ä b", "/" + "long" * 1000]
+        names = [
+            "/a",
+            "/my keys/a b",
+            "/straße",
+            "/a?b=c",
+            "/a#b",
+            "/50%",
+            "/x y#z 5%",
+            "/q?r s",
+            "/a%2Fb",
+            "/b%20c",
+            "/1",
+            "/health",
+            "/times",
+            "/",
+            "/v1/kv/x?cas=0",
+            "a",
+            "app/ä b",
+            "/" + "long" * 1000,
+        ]
         for name in names:
             with self.subTest(name[:20]):
                 run("get", self.url, name, status=1)
@@ -135,8 +159,13 @@ class OneMember(unittest.TestCase):
                 self.assertIn("there is no key", run("del", self.url, name, status=1))
 
     def test_keys_that_curl_has_created(self):
-        for path, name in (("/a%23b", "/a#b"), ("/50%25", "/50%"), ("/stra%c3%9fe", "/straße"),
-                           ("/my%20key", "/my%20key"), ("/q%20r?s%20t", "/q r?s t")):
+        for path, name in (
+            ("/a%23b", "/a#b"),
+            ("/50%25", "/50%"),
+            ("/stra%c3%9fe", "/straße"),
+            ("/my%20key", "/my%20key"),
+            ("/q%20r?s%20t", "/q r?s t"),
+        ):
             with self.subTest(path):
                 self.node.put(path, "curl")
                 self.assertEqual(run("get", self.url, name), b"curl")
@@ -154,16 +183,32 @@ class OneMember(unittest.TestCase):
         self.assertIn("add --prefix", run("del", self.url, "/a/", status=1))
 
     def test_get_accepts_what_ls_prints(self):
-        keys = [b"/a\nb", b"/a%0Ab", b"/\x1b[2J", b"/\xff", b"/nul\0", b"/\xc2\x9b", b"$'x'", b"-n",
-                b"/it's\\x41\t", b"/my keys/a", b"/my%20keys/a", b"http://localhost:1/a", "“a”".encode(),
-                "–a".encode(), b"user:7", b"localhost:1/a"]
+        keys = [
+            b"/a\nb",
+            b"/a%0Ab",
+            b"/\x1b[2J",
+            b"/\xff",
+            b"/nul\0",
+            b"/\xc2\x9b",
+            b"$'x'",
+            b"-n",
+            b"/it's\\x41\t",
+            b"/my keys/a",
+            b"/my%20keys/a",
+            b"http://localhost:1/a",
+            "“a”".encode(),
+            "–a".encode(),
+            b"user:7",
+            b"localhost:1/a",
+        ]
         for i, key in enumerate(keys):
             self.node.call("kv/put", key=key, value=b"%d" % i)
         lines = run("ls", self.url).splitlines()
-        self.assertEqual([run("get", line, env={"RAFTEXAMPLE_URL": self.url}) for line in lines],
-                         [b"%d" % keys.index(key) for key in sorted(keys)])
-        self.assertEqual(len([json.loads(l) for l in run("ls", self.url, "--json").splitlines()]),
-                         len(keys))
+        self.assertEqual(
+            [run("get", line, env={"RAFTEXAMPLE_URL": self.url}) for line in lines],
+            [b"%d" % keys.index(key) for key in sorted(keys)],
+        )
+        self.assertEqual(len([json.loads(l) for l in run("ls", self.url, "--json").splitlines()]), len(keys))
 
     def test_values_are_bytes(self):
         for key in ("/plain", "not plain"):
@@ -182,9 +227,18 @@ class OneMember(unittest.TestCase):
         watch = start_watch(self, self.c, self.url)
         self.node.call("kv/put", key=("/w" + odd).encode(), value=odd.encode())
         watch.wait_said("  put  ")
-        outputs = [watch.log().encode()] + [at_terminal(args[0], self.url, *args[1:])[1] for args in (
-            ["get", "/v"], ["get", "/v", "--json"], ["ls"], ["ls", "--json"], ["get", "/x" + odd],
-            ["put", "/x" + odd, "1"], ["del", "/x" + odd])]
+        outputs = [watch.log().encode()] + [
+            at_terminal(args[0], self.url, *args[1:])[1]
+            for args in (
+                ["get", "/v"],
+                ["get", "/v", "--json"],
+                ["ls"],
+                ["ls", "--json"],
+                ["get", "/x" + odd],
+                ["put", "/x" + odd, "1"],
+                ["del", "/x" + odd],
+            )
+        ]
         for said in outputs:
             self.assertIn(b"[2J", said)
             self.assertNotRegex(said.decode(), "[\x1b\x9b\x7f\r]")
@@ -201,8 +255,7 @@ class OneMember(unittest.TestCase):
             self.assertEqual(json.loads(listed.body)["ttl"], 3600)
             run("put", self.url, key, "3", "--if-revision", revision)
             for args in (("put", self.url, key, "4"), ("del", self.url, key)):
-                self.assertIn("does not have revision",
-                              run(*args, "--if-revision", revision, status=1))
+                self.assertIn("does not have revision", run(*args, "--if-revision", revision, status=1))
             self.assertEqual(run("get", self.url, key), b"3")
             run("del", self.url, key, "--if-revision", revision + 1)
         self.assertEqual(stored(self.node), {})
@@ -221,6 +274,7 @@ class OneMember(unittest.TestCase):
         def yes_after_a_write():
             self.node.call("kv/put", key="/ö 5%/new".encode(), value=b"v")
             return b"y\n"
+
         self.assertIn(b"none were deleted", at_terminal(*args, answer=yes_after_a_write)[1])
         self.assertEqual(len(stored(self.node)), 6)
         self.assertIn(b"4 keys are deleted", at_terminal(*args, answer=lambda: b"y\n")[1])
@@ -230,26 +284,41 @@ class OneMember(unittest.TestCase):
     def test_usage_errors(self):
         self.node.put("/a", "1")
         for name, *args in (
-                ["get"], ["get", ""], ["put", "", "v"], ["put", "/a", "v", "--ttl", "soon"],
-                ["put", "/a", "v", "--ttl", "0s"], ["put", "/a", "v", "--if-revision", "x"],
-                ["put", "/a", "v", "--if-revision", "2", "--if-missing"], ["put", "/a", "v", "w"],
-                ["del"], ["del", "", "--prefix", "--yes"],
-                ["del", "/", "--prefix", "--yes", "--if-revision", "2"]):
+            ["get"],
+            ["get", ""],
+            ["put", "", "v"],
+            ["put", "/a", "v", "--ttl", "soon"],
+            ["put", "/a", "v", "--ttl", "0s"],
+            ["put", "/a", "v", "--if-revision", "x"],
+            ["put", "/a", "v", "--if-revision", "2", "--if-missing"],
+            ["put", "/a", "v", "w"],
+            ["del"],
+            ["del", "", "--prefix", "--yes"],
+            ["del", "/", "--prefix", "--yes", "--if-revision", "2"],
+        ):
             run(name, self.url, *args, status=2)
         self.assertEqual(at_terminal("put", self.url, "/a")[0], 2)
         self.assertEqual(stored(self.node), {b"/a": b"1"})
 
     def test_peer_port(self):
-        for name, *args in (["get", "/a"], ["put", "/a", "1"], ["del", "/a"], ["ls"], ["ls", "/a"],
-                            ["watch"], ["watch", "/status"], ["status"]):
+        for name, *args in (
+            ["get", "/a"],
+            ["put", "/a", "1"],
+            ["del", "/a"],
+            ["ls"],
+            ["ls", "/a"],
+            ["watch"],
+            ["watch", "/status"],
+            ["status"],
+        ):
             self.assertIn("not the peer URL", run(name, self.node.url, *args, status=1))
 
     def test_write_without_a_response_is_not_repeated(self):
-        proxy = Proxy(self, self.node, lambda request, _: (
-            b"" if request.startswith((b"PUT", b"POST /v3/kv/txn")) else None))
+        proxy = Proxy(
+            self, self.node, lambda request, _: b"" if request.startswith((b"PUT", b"POST /v3/kv/txn")) else None
+        )
         for key in ("/plain", "/not plain"):
-            self.assertIn("may have happened",
-                          run("put", proxy.url + "," + self.url, key, "v", status=1))
+            self.assertIn("may have happened", run("put", proxy.url + "," + self.url, key, "v", status=1))
             self.assertEqual(json.loads(run("get", self.url, key, "--json"))["version"], 1)
 
     def run_while_the_first_stops(self, command, *args):
@@ -258,8 +327,9 @@ class OneMember(unittest.TestCase):
         with socket.create_server(("127.0.0.1", 0)) as listener:
             listener.settimeout(60 * PATIENCE)
             urls = "127.0.0.1:%d,%s" % (listener.getsockname()[1], self.url)
-            process = subprocess.Popen([BINARY, command, urls, *args], stdout=subprocess.PIPE,
-                                       stderr=subprocess.DEVNULL)
+            process = subprocess.Popen(
+                [BINARY, command, urls, *args], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+            )
             check, _ = listener.accept()
         with process, check:
             self.assertIn(b"GET /health", check.recv(4096))
@@ -279,16 +349,20 @@ class OneMember(unittest.TestCase):
         """The watch then continues at the URL that the member announces."""
         for key in ("/a/1", "/a/2", "/a/3"):
             self.node.put(key, "v")
-        proxy = Proxy(self, self.node, lambda _, response: (
-            response.partition(b'"/a/2"')[0] if b"event: delete" in response else None))
+        proxy = Proxy(
+            self,
+            self.node,
+            lambda _, response: response.partition(b'"/a/2"')[0] if b"event: delete" in response else None,
+        )
         watch = start_watch(self, self.c, proxy.url, "/a/")
         run("del", self.url, "/a/", "--prefix", "--yes")
         self.node.put("/a/end", "v")
         watch.wait_said("/a/end")
         self.assertTrue(watch.said("continuing after revision"))
-        self.assertEqual([line.split()[1:] for line in watch.said("/a/")],
-                         [["delete", "/a/1"], ["delete", "/a/2"], ["delete", "/a/3"],
-                          ["put", "/a/end", "v"]])
+        self.assertEqual(
+            [line.split()[1:] for line in watch.said("/a/")],
+            [["delete", "/a/1"], ["delete", "/a/2"], ["delete", "/a/3"], ["put", "/a/end", "v"]],
+        )
 
     def test_watch_fails_if_changes_are_lost(self):
         watch = start_watch(self, self.c, self.url, "/a")
@@ -305,11 +379,13 @@ class OneMember(unittest.TestCase):
 
     def test_watch_does_not_begin_in_another_cluster(self):
         """Its URL leads elsewhere after it has read the revision. The member announces another."""
+
         def replace(request, response):
             if b"X-Limit" in request and b'"old"' in response:
                 proxy.node = other[1]
                 return response
             return None
+
         with Cluster(1) as other:
             self.node.put("/a", "old")
             for value in ("foreign", "foreign", "foreign"):
@@ -347,6 +423,7 @@ class Clusters(unittest.TestCase):
             def write(node, key):
                 run("put", url_of(node), key, "v")
                 watch.wait_said(key)
+
             run("member", "add", url_of(old), 2, new.url)
             new.start()
             run("member", "promote", url_of(old), 2)
@@ -381,6 +458,7 @@ class Clusters(unittest.TestCase):
                 for _ in range(3):
                     keys.append("/k/%d" % len(keys))
                     run("put", urls, keys[-1], "v", env=env)
+
             write(url_of(leader))
             first.kill()
             urls = url_of(first, second, leader)
@@ -391,8 +469,9 @@ class Clusters(unittest.TestCase):
             self.assertEqual(run("get", urls, "/k/0", env=env), b"v")
             run("del", urls, "/k/0", env=env)
             self.assertIn(b"5 keys", run("del", urls, "/k/", "--prefix", "--yes", env=env))
-            self.assertIn("does not accept the token",
-                          run("watch", urls, env={**env, "RAFTEXAMPLE_TOKEN": "x"}, status=1))
+            self.assertIn(
+                "does not accept the token", run("watch", urls, env={**env, "RAFTEXAMPLE_TOKEN": "x"}, status=1)
+            )
 
     def test_user_with_the_right_for_one_folder(self):
         with Cluster(1) as c:
@@ -401,9 +480,15 @@ class Clusters(unittest.TestCase):
                 node.call("auth/user/add", name=user, password="secret")
                 node.call("auth/role/add", name=user)
                 node.call("auth/user/grant", user=user, role=user)
-            node.call("auth/role/grant", name="anna", perm={
-                "permType": "READWRITE", "key": base64.b64encode("/ä b/".encode()).decode(),
-                "range_end": base64.b64encode("/ä b0".encode()).decode()})
+            node.call(
+                "auth/role/grant",
+                name="anna",
+                perm={
+                    "permType": "READWRITE",
+                    "key": base64.b64encode("/ä b/".encode()).decode(),
+                    "range_end": base64.b64encode("/ä b0".encode()).decode(),
+                },
+            )
             node.put("/secret", "v")
             node.call("auth/enable")
             env = {"RAFTEXAMPLE_USER": "anna:secret"}
@@ -417,8 +502,7 @@ class Clusters(unittest.TestCase):
             run("del", url, "/ä b/", "--prefix", "--yes", env=env)
             wait_for(lambda: len(watch.said("/ä b/")) == 4, "all changes")
             for name, *args in (["get"], ["put", "x"], ["del"], ["ls"], ["watch"]):
-                self.assertIn("permission denied",
-                              run(name, url, "/secret", *args, env=env, status=1))
+                self.assertIn("permission denied", run(name, url, "/secret", *args, env=env, status=1))
 
 
 if __name__ == "__main__":

@@ -34,6 +34,7 @@ def parse_pair(line):
         if name + "_base64" in o:
             return base64.b64decode(o[name + "_base64"], validate=True)
         return o[name].encode() if name in o else None
+
     return member("key"), member("value"), o
 
 
@@ -64,15 +65,14 @@ class Watch:
             headers = dict(EVENTS)
             if self.last_id is not None:
                 headers["Last-Event-ID"] = str(self.last_id)
-            self.conn = http.client.HTTPConnection("127.0.0.1", node.port,
-                                                   timeout=60 * PATIENCE)
+            self.conn = http.client.HTTPConnection("127.0.0.1", node.port, timeout=60 * PATIENCE)
             try:
                 self.conn.request("GET", self.prefix, headers=headers)
                 self.sock = self.conn.sock  # gone after the response
                 r = self.conn.getresponse()
                 if r.status == 200:
                     self.read(r)
-            except (OSError, http.client.HTTPException, ValueError):
+            except OSError, http.client.HTTPException, ValueError:
                 pass
             self.conn.close()
 
@@ -185,8 +185,7 @@ class Keys:
         self.assertEqual(self.request("PUT", "/1", "", X_TTL="0s").status, 204)
         self.assertEqual(self.request("GET", "/1").status, 404)
         members = json.loads(self.c[1].page("/members").body)
-        self.assertEqual(len(members["members"] if "members" in members else members),
-                         self.n)
+        self.assertEqual(len(members["members"] if "members" in members else members), self.n)
 
     def test_expiry(self):
         self.assertEqual(self.request("PUT", "/ttl/a", "a", X_TTL="1s").status, 204)
@@ -195,16 +194,26 @@ class Keys:
         self.assertEqual(self.request("PUT", "/ttl/c", "d", X_TTL="2h").status, 204)
         self.c.hurry_until(lambda: self.request("GET", "/ttl/a").status == 404, "the expiry")
         pairs, _ = self.list("/ttl/")
-        self.assertEqual([(k, v, o.get("ttl")) for k, v, o in pairs],
-                         [(b"/ttl/b", b"c", None), (b"/ttl/c", b"d", 7200)])
+        self.assertEqual(
+            [(k, v, o.get("ttl")) for k, v, o in pairs], [(b"/ttl/b", b"c", None), (b"/ttl/c", b"d", 7200)]
+        )
 
     def test_every_kind_of_bytes(self):
-        texts = ["", "\0", '"\\/\b\f\n\r\t', "\x7f\x80\xa0", "äöü €", "😀",
-                 "\u2028\u2029\ufeff\uffff", "a\r\n\r\ndata: x\n\n", "null", "{}"]
+        texts = [
+            "",
+            "\0",
+            '"\\/\b\f\n\r\t',
+            "\x7f\x80\xa0",
+            "äöü €",
+            "😀",
+            "\u2028\u2029\ufeff\uffff",
+            "a\r\n\r\ndata: x\n\n",
+            "null",
+            "{}",
+        ]
         values = [t.encode() for t in texts] + [bytes(range(256))]
         for _ in range(100):
-            values.append(bytes(rng.choices(b"a\"\\\x00\xc3\xa4\xe2\x82\xac\xf0\x9f\x98\x80\xff",
-                                            k=rng.randrange(12))))
+            values.append(bytes(rng.choices(b'a"\\\x00\xc3\xa4\xe2\x82\xac\xf0\x9f\x98\x80\xff', k=rng.randrange(12))))
         want = {}
         with KeepAlive(self.c[1]) as k:
             for i, v in enumerate(values):
@@ -220,20 +229,34 @@ class Keys:
         self.assertEqual(w.state(), want)
 
     def test_keys_as_people_type_them(self):
-        keys = ["/typed", "/typed/", "/typed//", "/typed?x=1&y", "/typed/%20", "/typed/a+b",
-                "/typed/ä", "/typed/'q'", '/typed/"', "/typed/\\", "/typed/{a}", "/typed/../b",
-                "/typed/~", "/typed/*", "/typed/[1]", "/typed/" + "x" * 4000]
+        keys = [
+            "/typed",
+            "/typed/",
+            "/typed//",
+            "/typed?x=1&y",
+            "/typed/%20",
+            "/typed/a+b",
+            "/typed/ä",
+            "/typed/'q'",
+            '/typed/"',
+            "/typed/\\",
+            "/typed/{a}",
+            "/typed/../b",
+            "/typed/~",
+            "/typed/*",
+            "/typed/[1]",
+            "/typed/" + "x" * 4000,
+        ]
         for i, key in enumerate(keys):
             raw = key.encode()
-            self.assertEqual(self.request("PUT", raw.decode("latin-1"), str(i)).status, 204,
-                             key)
+            self.assertEqual(self.request("PUT", raw.decode("latin-1"), str(i)).status, 204, key)
         pairs, _ = self.list("/typed")
-        self.assertEqual({k.decode(): int(v) for k, v, _ in pairs},
-                         {k.replace("%20", " "): i for i, k in enumerate(keys)})
+        self.assertEqual(
+            {k.decode(): int(v) for k, v, _ in pairs}, {k.replace("%20", " "): i for i, k in enumerate(keys)}
+        )
         self.assertEqual([k for k, _, _ in pairs], sorted(k for k, _, _ in pairs))
         for key in keys:
-            self.assertEqual(self.request("DELETE", key.encode().decode("latin-1")).status,
-                             204, key)
+            self.assertEqual(self.request("DELETE", key.encode().decode("latin-1")).status, 204, key)
         self.assertEqual(self.list("/typed")[0], [])
 
     def test_pages_of_one_revision(self):
@@ -252,16 +275,17 @@ class Keys:
             self.request("PUT", "/pages/%02d" % (len(got) + 1), "new")
             self.request("PUT", "/pages/new%d" % len(got), "new")
             self.request("DELETE", "/pages/24")
-        self.assertEqual([(k, v) for k, v, _ in got],
-                         [(b"/pages/%02d" % i, b"old") for i in range(25)])
+        self.assertEqual([(k, v) for k, v, _ in got], [(b"/pages/%02d" % i, b"old") for i in range(25)])
         future = str(int(headers["X_Revision"]) + 1000000)
         self.assertEqual(self.request("GET", "/", **NDJSON, X_Revision=future).status, 400)
 
     def test_folders(self):
         """Open folders one after the other, as users do when they browse."""
-        want = {b"/shop/%s/%d" % (kind, i): b"%d" % i
-                for kind in (b"hats", b"shirts/red", "b\xf6den".encode("latin-1"))
-                for i in range(3)}
+        want = {
+            b"/shop/%s/%d" % (kind, i): b"%d" % i
+            for kind in (b"hats", b"shirts/red", "b\xf6den".encode("latin-1"))
+            for i in range(3)
+        }
         want[b"/shop/open"] = b"yes"
         with KeepAlive(self.c[1]) as k:
             for key, value in want.items():
@@ -275,8 +299,9 @@ class Keys:
             for line in r.body.splitlines():
                 o = json.loads(line)
                 if "keys" in o:
-                    name = (o["folder"].encode() if "folder" in o
-                            else base64.b64decode(o["folder_base64"], validate=True))
+                    name = (
+                        o["folder"].encode() if "folder" in o else base64.b64decode(o["folder_base64"], validate=True)
+                    )
                     todo.append((name, o["keys"]))
                     n_there += o["keys"]
                 else:
@@ -319,7 +344,8 @@ class Keys:
             port = free_port()
             config = os.path.join(self.c.dir, "nginx-%s.conf" % version)
             with open(config, "w") as f:
-                f.write("""daemon off; master_process off; pid nginx.pid; error_log stderr;
+                f.write(
+                    """daemon off; master_process off; pid nginx.pid; error_log stderr;
                     events {}
                     http {
                         access_log off;
@@ -333,9 +359,10 @@ class Keys:
                                 proxy_http_version %s;
                             }
                         }
-                    }""" % (self.c[1].port, port, version))
-            proxy = subprocess.Popen(["nginx", "-p", self.c.dir, "-c", config],
-                                     stderr=subprocess.DEVNULL)
+                    }"""
+                    % (self.c[1].port, port, version)
+                )
+            proxy = subprocess.Popen(["nginx", "-p", self.c.dir, "-c", config], stderr=subprocess.DEVNULL)
             try:
                 wait_for(lambda: not is_free(port), "nginx")
                 self.check_one_connection(port, value)
@@ -352,9 +379,9 @@ class Keys:
                 left = 50
                 while left > 0:
                     r = k.get("/counter")
-                    r = k.request("PUT", "/counter", b"%d" % (int(r.body) + 1),
-                                  {"If-Match": r.headers["etag"]})
+                    r = k.request("PUT", "/counter", b"%d" % (int(r.body) + 1), {"If-Match": r.headers["etag"]})
                     left -= r.status == 204
+
         threads = [threading.Thread(target=count) for _ in range(6)]
         for t in threads:
             t.start()
@@ -384,9 +411,10 @@ class Keys:
         wait_for(lambda: "synced" in again.names(), "the changes")
         again.halt()
         # The expiry is over, so the repeated event has no `ttl`.
-        self.assertEqual([(name, at, data.replace(b',"ttl":1', b""))
-                          for name, at, data in again.events[:4] + w.events[2:]],
-                         again.events[:4] * 2)
+        self.assertEqual(
+            [(name, at, data.replace(b',"ttl":1', b"")) for name, at, data in again.events[:4] + w.events[2:]],
+            again.events[:4] * 2,
+        )
 
 
 class OneNode(Keys, unittest.TestCase):
@@ -412,10 +440,11 @@ class Faults(Serving):
                     i += 1
                     try:
                         r = rng.choice(c.running()).put("/w/%d" % (i % 7), b"%d" % i)
-                    except (OSError, Closed, IndexError):
+                    except OSError, Closed, IndexError:
                         continue
                     if r.status == 204:
                         acked.append((revision(r), i))
+
             writer = threading.Thread(target=write)
             writer.start()
             try:
@@ -433,14 +462,12 @@ class Faults(Serving):
             w.halt()
             self.assertNotIn("reset", w.names())
             self.assertGreater(w.n_connections, 1)
-            seen = [(at, int(parse_pair(data)[1])) for name, at, data in w.events
-                    if name == "put"]
+            seen = [(at, int(parse_pair(data)[1])) for name, at, data in w.events if name == "put"]
             self.assertEqual(seen, sorted(set(seen)))
             self.assertEqual(set(acked) - set(seen), set())
             # Each revision is one write, so no revision may be missing, whether its
             # write was acknowledged or not.
-            self.assertEqual([at for at, _ in seen],
-                             list(range(seen[0][0], seen[0][0] + len(seen))))
+            self.assertEqual([at for at, _ in seen], list(range(seen[0][0], seen[0][0] + len(seen))))
 
     def test_slow_watch(self):
         """A slow watch does not use memory of the node, and finally receives the
@@ -450,14 +477,13 @@ class Faults(Serving):
                 slow.send(b"GET /s HTTP/1.0\r\nAccept: text/event-stream\r\n\r\n")
                 while b"synced" not in slow.data:
                     self.assertTrue(slow._more())
-                k.put_many(("/s%d" % (i % 3), b"%06d" % i + b"x" * 50000)
-                           for i in range(300))
+                k.put_many(("/s%d" % (i % 3), b"%06d" % i + b"x" * 50000) for i in range(300))
                 self.note_memory(c[1])
-                k.put_many(("/s%d" % (i % 3), b"%06d" % i + b"x" * 50000)
-                           for i in range(300, 1500))
+                k.put_many(("/s%d" % (i % 3), b"%06d" % i + b"x" * 50000) for i in range(300, 1500))
                 self.limit_memory(c[1], 20e6)
-                while not re.search(rb'event: put\n(id: \d+\n)?data: {"key":"/s2","value":"001499',
-                                    slow.data[-400000:]):
+                while not re.search(
+                    rb'event: put\n(id: \d+\n)?data: {"key":"/s2","value":"001499', slow.data[-400000:]
+                ):
                     self.assertTrue(slow._more())
                 self.assertIn(b"event: reset\n", slow.data)
 
@@ -482,6 +508,7 @@ class Faults(Serving):
                 r = node.http("GET", "/h", headers=dict(NDJSON, **{"X-Revision": str(first)}))
                 self.assertIn(r.status, (200, 410))
                 return r.status == 410
+
             wait_for(is_compacted, "the compaction")
             w = Watch([node], "/h", first)
             wait_for(lambda: "synced" in w.names(), "the state")

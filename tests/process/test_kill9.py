@@ -47,6 +47,7 @@ class Kill9(unittest.TestCase):
             c.wait_leader()
             for w in writers:
                 w.check(c.nodes)
-            print("    %d cycles, %d writes acknowledged, %d refused, %d unknown" % (
-                CYCLES, acked(), sum(len(w.refused) for w in writers),
-                sum(w.unknown for w in writers)))
+            print(
+                "    %d cycles, %d writes acknowledged, %d refused, %d unknown"
+                % (CYCLES, acked(), sum(len(w.refused) for w in writers), sum(w.unknown for w in writers))
+            )

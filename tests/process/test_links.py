@@ -9,13 +9,11 @@ import unittest
 
 import clock
 from clock import FEW_TICKS, TimedCluster
-from cluster import (ELECTION_S, Conn, free_port, preloaded_library, preloading, request_bytes,
-                     wait_for)
+from cluster import ELECTION_S, Conn, free_port, preloaded_library, preloading, request_bytes, wait_for
 
 # A link heartbeat: type 8, to node 0 (docs/dev/formats.md).
 HEARTBEAT = b"\x08\x08\x10\x00"
-SNAPSHOTS = {"tick_ms": 1000, "election_ticks": 1000, "snapshot_count": 1,
-             "snapshot_catchup_entries": 1}
+SNAPSHOTS = {"tick_ms": 1000, "election_ticks": 1000, "snapshot_count": 1, "snapshot_catchup_entries": 1}
 
 
 def prepare():
@@ -99,14 +97,15 @@ class Links(unittest.TestCase):
                 node.start()
             # Read a stream as node 3 would, until four heartbeats have arrived.
             with Conn(c[1].peer_port) as link:
-                link.send(b"GET /raft/stream/message/3 HTTP/1.1\r\nHost: t\r\n"
-                          b"X-Etcd-Cluster-Id: 1000\r\nX-Raft-To: 1\r\n"
-                          b"X-Server-From: 3\r\nX-Server-Version: 3.4.23\r\n"
-                          b"X-Min-Cluster-Version: 3.0.0\r\n\r\n")
+                link.send(
+                    b"GET /raft/stream/message/3 HTTP/1.1\r\nHost: t\r\n"
+                    b"X-Etcd-Cluster-Id: 1000\r\nX-Raft-To: 1\r\n"
+                    b"X-Server-From: 3\r\nX-Server-Version: 3.4.23\r\n"
+                    b"X-Min-Cluster-Version: 3.0.0\r\n\r\n"
+                )
                 got = b""
                 while got.count(HEARTBEAT) < 4:
-                    wait_for(lambda: select.select([link.sock], [], [], 0)[0]
-                             or c.pass_time(0.4, 100), "a heartbeat")
+                    wait_for(lambda: select.select([link.sock], [], [], 0)[0] or c.pass_time(0.4, 100), "a heartbeat")
                     more = link.sock.recv(4096)
                     self.assertTrue(more, got)
                     got += more
@@ -146,8 +145,7 @@ class Links(unittest.TestCase):
         new.urls[1] = url
         self.assertEqual(c[1].http("POST", "/2", url).status, 204)
         new.start(listen_peers="127.0.0.1:%d" % new.peer_port)
-        wait_for(lambda: c[1].said("snapshot not delivered") or c.pass_time(1),
-                 "a failed snapshot")
+        wait_for(lambda: c[1].said("snapshot not delivered") or c.pass_time(1), "a failed snapshot")
         return new
 
     def test_refused_snapshots_become_rare(self):
@@ -184,8 +182,7 @@ class Links(unittest.TestCase):
             node.start(env=preloading(prepare(), {"TEST_SILENT": "1"}))
             node.wait_said("a lookup hangs")
             c.pass_time(90)
-            c.hurry_until(lambda: node.said("resolve: the name server does not answer"),
-                          "the warning")
+            c.hurry_until(lambda: node.said("resolve: the name server does not answer"), "the warning")
             c.pass_time(30)
             self.assertFalse(node.said("connect: timed out"), node.log())
             # The connections share one lookup, which leaves threads for other names.

@@ -110,8 +110,7 @@ class Locks(unittest.TestCase):
 
 class Keys(Locks):
     def test_status_and_fence(self):
-        fences = [int(run("lock", self.url, "/l", "--", "printenv", "RAFTEXAMPLE_FENCE"))
-                  for _ in range(3)]
+        fences = [int(run("lock", self.url, "/l", "--", "printenv", "RAFTEXAMPLE_FENCE")) for _ in range(3)]
         self.assertEqual(fences, sorted(set(fences)))
         run("lock", self.url, "/l", "--", "sh", "-c", "exit 7", status=7)
         run("lock", self.url, "/l", "--", "sh", "-c", "kill -9 $$", status=137)
@@ -120,21 +119,23 @@ class Keys(Locks):
         self.assertEqual(stored(self.node), {})
 
     def test_mistakes(self):
-        for args, text in ((["/l"], "COMMAND is missing"), (["/l", "--"], "COMMAND is missing"),
-                           (["/l", "ls", "-l"], "COMMAND is missing"),
-                           (["--", "true"], "/KEY is missing"), (["", "--", "true"], "is empty"),
-                           (["/l", "--timeout", "soon", "--", "true"], "a duration")):
+        for args, text in (
+            (["/l"], "COMMAND is missing"),
+            (["/l", "--"], "COMMAND is missing"),
+            (["/l", "ls", "-l"], "COMMAND is missing"),
+            (["--", "true"], "/KEY is missing"),
+            (["", "--", "true"], "is empty"),
+            (["/l", "--timeout", "soon", "--", "true"], "a duration"),
+        ):
             self.assertIn(text, run("lock", self.url, *args, status=2))
-        self.assertEqual(run("lock", self.url, "/l", "--", "echo", "--ttl", "--", "-h"),
-                         b"--ttl -- -h\n")
+        self.assertEqual(run("lock", self.url, "/l", "--", "echo", "--ttl", "--", "-h"), b"--ttl -- -h\n")
 
     def test_waiters_see_the_holder_and_come_in_order(self):
         holder = self.hold()
         name = "%s, process %d" % (socket.gethostname(), holder.proc.pid)
         self.assertEqual(self.node.get("/l").body.decode(), name)
         self.skips()
-        self.assertIn("held by " + name, run("lock", self.url, "/l", "--timeout", "50ms",
-                                             "--", "false", status=124))
+        self.assertIn("held by " + name, run("lock", self.url, "/l", "--timeout", "50ms", "--", "false", status=124))
         waiters = []
         for i in range(5):
             waiters.append(self.lock("echo %d >>order" % i))
@@ -165,6 +166,7 @@ class Keys(Locks):
     def test_lock_of_etcdctl(self):
         def etcdctl(script):
             return self.spawn("etcdctl", "--endpoints", self.url, "lock", "/l", "--", "sh", "-c", script)
+
         first = etcdctl(POLITE + "; echo first >>order")
         self.wait_file("started")
         ours = self.lock("until [ -e more ]; do sleep 0.01; done; echo ours >>order")
@@ -216,7 +218,7 @@ class Keys(Locks):
         before = set(stored(self.node))
         waiter = self.lock("true")
         waiter.wait_said("waiting for")
-        ticket, = set(stored(self.node)) - before
+        (ticket,) = set(stored(self.node)) - before
         run("del", self.url, ticket)
         wait_for(lambda: set(stored(self.node)) - before, "a new ticket")
         self.touch("done")
@@ -244,11 +246,13 @@ class Losses(Locks):
         self.c.wait_ready()
 
     def test_holder_kills_its_job_when_its_lock_is_gone(self):
-        for damage in (lambda keys: run("del", self.url, keys[0]),
-                       lambda keys: run("del", self.url, keys[1]),
-                       lambda keys: run("del", self.url, "/l", "--prefix", "--yes"),
-                       lambda keys: self.node.call("lease/revoke", ID=self.lease_of(keys[0])),
-                       lambda keys: run("put", self.url, keys[0], "mine")):
+        for damage in (
+            lambda keys: run("del", self.url, keys[0]),
+            lambda keys: run("del", self.url, keys[1]),
+            lambda keys: run("del", self.url, "/l", "--prefix", "--yes"),
+            lambda keys: self.node.call("lease/revoke", ID=self.lease_of(keys[0])),
+            lambda keys: run("put", self.url, keys[0], "mine"),
+        ):
             holder = self.hold(self.DEAF)
             damage(sorted(stored(self.node)))
             self.assert_killed(holder, "deleted or overwritten")
@@ -267,7 +271,7 @@ class Losses(Locks):
         waiter = self.lock(self.NEXT)
         waiter.wait_said("waiting for")
         holder.pause()
-        command, = printed.blocks(printed.parts("docs/locks.md")["Break a stuck lock"], "bash")
+        (command,) = printed.blocks(printed.parts("docs/locks.md")["Break a stuck lock"], "bash")
         run(*command.replace("/billing/locks/invoices", "/l").split()[1:], "--yes", env={"RAFTEXAMPLE_URL": self.url})
         waiter.wait_said("process %d, whose lock was deleted" % holder.proc.pid)
 
@@ -284,7 +288,7 @@ class Losses(Locks):
         self.hold().kill()
         run("del", self.url, "/l", "--prefix", "--yes")
         waiter = self.lock("true")
-        said, = waiter.wait_said("whose lock was deleted")
+        (said,) = waiter.wait_said("whose lock was deleted")
         self.node.call("lease/revoke", ID=str(int(said.split()[-2], 16)))
         self.assertEqual(waiter.wait_exit(), 0)
 
@@ -349,7 +353,7 @@ class AtLeast(Locks):
 
     def test_long_job_keeps_the_lock_until_it_ends(self):
         holder = self.hold(flags=self.LONG)
-        reservation, = (key for key, value in stored(self.node).items() if b"--at-least" in value)
+        (reservation,) = (key for key, value in stored(self.node).items() if b"--at-least" in value)
         self.node.call("lease/revoke", ID=self.lease_of(reservation))  # in place of its expiry
         self.skips()
         self.touch("done")
@@ -357,7 +361,7 @@ class AtLeast(Locks):
         self.assertEqual(stored(self.node), {})
 
     def test_cron_line_runs_a_short_job_once(self):
-        crontab, = printed.blocks(printed.page("docs/locks.md"), "crontab")
+        (crontab,) = printed.blocks(printed.page("docs/locks.md"), "crontab")
         words = crontab.splitlines()[1].split()[7:-1]
         script = ["sh", "-c", "echo ran >>runs"]
         at_once = [self.spawn(BINARY, words[0], self.url, *words[1:], *script) for _ in range(3)]
@@ -385,8 +389,10 @@ class FullStore(unittest.TestCase):
 
 class Jobs(Locks):
     def test_signals_reach_the_job(self):
-        holder = self.hold("for s in HUP USR1 USR2; do trap \"touch $s\" $s; done;"
-                           "trap 'until [ -e done ]; do touch TERM; done; exit 3' TERM;" + POLITE)
+        holder = self.hold(
+            'for s in HUP USR1 USR2; do trap "touch $s" $s; done;'
+            "trap 'until [ -e done ]; do touch TERM; done; exit 3' TERM;" + POLITE
+        )
         for name in ("HUP", "USR1", "USR2", "TERM"):
             holder.signal(getattr(signal, "SIG" + name))
             self.wait_file(name)
@@ -457,10 +463,19 @@ class Terminal(Locks):
         super().setUp()
         self.mine, theirs = pty.openpty()
         self.addCleanup(os.close, self.mine)
-        shell = subprocess.Popen(["setsid", "--ctty", "bash", "--norc", "-i"], cwd=self.c.dir,
-                                 stdin=theirs, stdout=theirs, stderr=theirs,
-                                 env={**os.environ, **self.clock.clock_env(), "HISTFILE": os.devnull,
-                                      "LOCK": "%s lock %s /l --" % (BINARY, self.url)})
+        shell = subprocess.Popen(
+            ["setsid", "--ctty", "bash", "--norc", "-i"],
+            cwd=self.c.dir,
+            stdin=theirs,
+            stdout=theirs,
+            stderr=theirs,
+            env={
+                **os.environ,
+                **self.clock.clock_env(),
+                "HISTFILE": os.devnull,
+                "LOCK": "%s lock %s /l --" % (BINARY, self.url),
+            },
+        )
         os.close(theirs)
         self.addCleanup(shell.wait)
         self.addCleanup(shell.kill)
@@ -511,17 +526,35 @@ class Access(unittest.TestCase):
             with open(c.flags["tokens"], "w", encoding="utf-8") as f:
                 f.write("%s read,write /locks/\n" % hashlib.sha256(b"secret").hexdigest())
             c.start()
-            env = {"RAFTEXAMPLE_TOKEN": "secret", "RAFTEXAMPLE_CACERT": c.certs + "/ca.pem",
-                   "RAFTEXAMPLE_URL": url_of(c[1])}
-            self.assertIn("is taken", run("lock", "/locks/a", "--", BINARY, "lock", "/locks/a",
-                                          "--timeout", "50ms", "--", "true", env=env, status=124))
+            env = {
+                "RAFTEXAMPLE_TOKEN": "secret",
+                "RAFTEXAMPLE_CACERT": c.certs + "/ca.pem",
+                "RAFTEXAMPLE_URL": url_of(c[1]),
+            }
+            self.assertIn(
+                "is taken",
+                run(
+                    "lock",
+                    "/locks/a",
+                    "--",
+                    BINARY,
+                    "lock",
+                    "/locks/a",
+                    "--timeout",
+                    "50ms",
+                    "--",
+                    "true",
+                    env=env,
+                    status=124,
+                ),
+            )
             self.assertEqual(run("ls", "/locks/", env=env), b"")
             self.assertIn("permission denied", run("lock", "/other", "--", "true", env=env, status=1))
 
 
 class Manual(unittest.TestCase):
     def test_unit_needs_only_its_login_file(self):
-        unit, = printed.blocks(printed.section("docs/locks.md", "Elect a leader"), "ini")
+        (unit,) = printed.blocks(printed.section("docs/locks.md", "Elect a leader"), "ini")
         lines = dict(line.split("=", 1) for line in unit.splitlines() if "=" in line)
         variable, path = lines["Environment"].split("=")
         words = lines["ExecStart"].replace("/usr/local/bin/mailer", "echo mailed").split()[1:]

@@ -21,9 +21,13 @@ class LogOutput(unittest.TestCase):
         node.log_start = 0
         with open(node.log_path, "ab"):
             pass
-        node.proc = subprocess.Popen(node.command(**flags), stderr=stderr,
-                                     stdin=subprocess.DEVNULL, cwd=cluster.dir,
-                                     env=dict(os.environ, **(env or {})))
+        node.proc = subprocess.Popen(
+            node.command(**flags),
+            stderr=stderr,
+            stdin=subprocess.DEVNULL,
+            cwd=cluster.dir,
+            env=dict(os.environ, **(env or {})),
+        )
         wait_for(lambda: self.is_serving(node), "a write")
         return node
 
@@ -76,8 +80,7 @@ class LogOutput(unittest.TestCase):
                     os.close(writer)
                     self.provoke(node, 200)
                     node.signal(how)
-                    self.assertEqual(node.wait_exit(),
-                                     0 if how == signal.SIGTERM else -how)
+                    self.assertEqual(node.wait_exit(), 0 if how == signal.SIGTERM else -how)
                 finally:
                     os.close(reader)
 
@@ -99,15 +102,16 @@ class LogOutput(unittest.TestCase):
         """JOURNAL_STREAM contains the device and inode of the journal's stream. The
         node compares them with its stderr, because a child may inherit the variable but
         have another stderr."""
-        for log_format, line in (("text", rb"20\d\d-\S+Z (\w+) "),
-                                 ("json", rb'\{"time":"[^"]+","level":"(\w+)"')):
+        for log_format, line in (("text", rb"20\d\d-\S+Z (\w+) "), ("json", rb'\{"time":"[^"]+","level":"(\w+)"')):
             for is_journal in (True, False):
-                with self.subTest(log_format, is_journal=is_journal), \
-                        Cluster(1, start=False) as c, open(c[1].log_path, "wb") as log:
+                with (
+                    self.subTest(log_format, is_journal=is_journal),
+                    Cluster(1, start=False) as c,
+                    open(c[1].log_path, "wb") as log,
+                ):
                     st = os.fstat(log.fileno())
                     stream = "%d:%d" % (st.st_dev, st.st_ino + (not is_journal))
-                    node = self.start(c, log, env={"JOURNAL_STREAM": stream},
-                                      log_level="debug", log_format=log_format)
+                    node = self.start(c, log, env={"JOURNAL_STREAM": stream}, log_level="debug", log_format=log_format)
                     self.assertEqual(node.stop(), 0)
                     names = {b"debug": b"<7>", b"info": b"<6>", b"warn": b"<4>"}
                     lines = node.log().encode().splitlines()
@@ -121,9 +125,12 @@ class LogOutput(unittest.TestCase):
     def test_errors_of_the_start_in_the_journal(self):
         with Cluster(1, start=False) as c, open(c[1].log_path, "wb") as log:
             st = os.fstat(log.fileno())
-            p = subprocess.run(c[1].command(tokens="/none"), stderr=log, timeout=60,
-                               env=dict(os.environ, JOURNAL_STREAM="%d:%d"
-                                        % (st.st_dev, st.st_ino)))
+            p = subprocess.run(
+                c[1].command(tokens="/none"),
+                stderr=log,
+                timeout=60,
+                env=dict(os.environ, JOURNAL_STREAM="%d:%d" % (st.st_dev, st.st_ino)),
+            )
             self.assertEqual(p.returncode, 1)
             with open(c[1].log_path) as f:
                 self.assertRegex(f.read(), "(?m)^<3>.* error /none: ")
@@ -135,14 +142,14 @@ class LogOutput(unittest.TestCase):
             node = c[1]
             node.log_start = 0
             command = node.command()
-            node.command = lambda **_: ["sh", "-c", 'exec "$@" <&- >&- 2>&-',
-                                        "sh"] + command
+            node.command = lambda **_: ["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh"] + command
             node.start()
             wait_for(lambda: self.is_serving(node), "a write")
             for fd in range(3):
                 self.assertEqual(
-                    os.readlink("/proc/%d/fd/%d" % (node.proc.pid, fd))
-                    .split(":")[0], "pipe" if fd == 2 else "/dev/null")
+                    os.readlink("/proc/%d/fd/%d" % (node.proc.pid, fd)).split(":")[0],
+                    "pipe" if fd == 2 else "/dev/null",
+                )
             self.assertEqual(node.stop(), 0)
 
 
@@ -155,15 +162,23 @@ class JsonLines(unittest.TestCase):
         as_json = {"RAFTEXAMPLE_LOG_FORMAT": "json"}
         with Cluster(1, start=False) as c:
             for command, env, status, says in (
-                    ([BINARY, "--log-format", "json", "--nonsense"], {}, 2, "no such flag"),
-                    ([BINARY, "--nonsense", "-log-format=json"], {}, 2, "no such flag"),
-                    ([BINARY, "--port", b'"\xff\n\xc3\xa4\xc3'], as_json, 2, '"??\u00e4?" is not a port'),
-                    ([BINARY], {**as_json, "RAFTEXAMPLE_ID": "x", "RAFTEXAMPLE_PROT": "1"}, 2, "RAFTEXAMPLE_PROT"),
-                    ([BINARY, "--if-empty", "restore"], as_json, 2, "needs --members"),
-                    (c[1].command(tokens="/none"), as_json, 1, "/none: ")):
+                ([BINARY, "--log-format", "json", "--nonsense"], {}, 2, "no such flag"),
+                ([BINARY, "--nonsense", "-log-format=json"], {}, 2, "no such flag"),
+                ([BINARY, "--port", b'"\xff\n\xc3\xa4\xc3'], as_json, 2, '"??\u00e4?" is not a port'),
+                ([BINARY], {**as_json, "RAFTEXAMPLE_ID": "x", "RAFTEXAMPLE_PROT": "1"}, 2, "RAFTEXAMPLE_PROT"),
+                ([BINARY, "--if-empty", "restore"], as_json, 2, "needs --members"),
+                (c[1].command(tokens="/none"), as_json, 1, "/none: "),
+            ):
                 with self.subTest(command):
-                    p = subprocess.run(command, capture_output=True, text=True, timeout=60 * PATIENCE,
-                                       cwd=c.dir, env=dict(os.environ, **env), check=False)
+                    p = subprocess.run(
+                        command,
+                        capture_output=True,
+                        text=True,
+                        timeout=60 * PATIENCE,
+                        cwd=c.dir,
+                        env=dict(os.environ, **env),
+                        check=False,
+                    )
                     self.assertEqual((p.returncode, p.stdout), (status, ""))
                     errors = [text for level, text in self.entries(p.stderr) if level == "error"]
                     self.assertIn(says, errors[0])
@@ -176,9 +191,19 @@ class JsonLines(unittest.TestCase):
         for flags in ((), ("--name", "a")):
             with self.subTest(flags), tempfile.TemporaryDirectory() as directory:
                 node = Process(directory + "/log")
-                node.spawn(network.command(BINARY, "--log-format", "json", "--data-dir", directory + "/data",
-                                           "--members", "a=http://192.0.2.1:1,b=http://192.0.2.2:1",
-                                           "--insecure", *flags))
+                node.spawn(
+                    network.command(
+                        BINARY,
+                        "--log-format",
+                        "json",
+                        "--data-dir",
+                        directory + "/data",
+                        "--members",
+                        "a=http://192.0.2.1:1,b=http://192.0.2.2:1",
+                        "--insecure",
+                        *flags,
+                    )
+                )
                 try:
                     node.wait_said("waiting: ")
                 finally:

@@ -25,8 +25,19 @@ def data_of(node):
 
 def command_of(node, **flags):
     members = ",".join("n%d=%s" % (n.id, n.url) for n in node.cluster.nodes)
-    args = [BINARY, "--members", members, "--name", "n%d" % node.id, "--port", str(node.port),
-            "--data-dir", data_of(node), "--tick-ms", "20"]
+    args = [
+        BINARY,
+        "--members",
+        members,
+        "--name",
+        "n%d" % node.id,
+        "--port",
+        str(node.port),
+        "--data-dir",
+        data_of(node),
+        "--tick-ms",
+        "20",
+    ]
     for name, value in flags.items():
         args += ["--" + name.replace("_", "-"), value]
     return args
@@ -62,8 +73,9 @@ def lose_majority(c):
 
 
 def run(*args, env=None):
-    done = subprocess.run([BINARY, *args], capture_output=True, text=True, timeout=60 * PATIENCE,
-                          env={**os.environ, **(env or {})})
+    done = subprocess.run(
+        [BINARY, *args], capture_output=True, text=True, timeout=60 * PATIENCE, env={**os.environ, **(env or {})}
+    )
     return done.returncode, done.stdout + done.stderr
 
 
@@ -104,8 +116,10 @@ class LostDisks(unittest.TestCase):
             self.assertIn("new cluster", said)
             wait_ready(c.nodes[:2])
             url = "127.0.0.1:%d" % c[1].port
-            wait_for(lambda: run("status", url)[1].startswith("1 listed node is not a member yet"),
-                     "status to miss the third")
+            wait_for(
+                lambda: run("status", url)[1].startswith("1 listed node is not a member yet"),
+                "status to miss the third",
+            )
             self.assertEqual(run("status", url)[0], 1)
             start([c[3]])
             c[3].wait_said("before-recover")
@@ -151,8 +165,11 @@ class LostDisks(unittest.TestCase):
             start(c.nodes, if_empty="wait")
             c[1].wait_said("raftexample init")
             args = ("restore", backup, "--id", "1", "--cluster", c[1].url, "--data-dir", data_of(c[1]))
-            restore = subprocess.Popen([BINARY, *args], stdout=subprocess.DEVNULL,
-                                       env=preloading(preloaded_library(STOP_AT_RENAME), os.environ))
+            restore = subprocess.Popen(
+                [BINARY, *args],
+                stdout=subprocess.DEVNULL,
+                env=preloading(preloaded_library(STOP_AT_RENAME), os.environ),
+            )
             self.addCleanup(restore.kill)
             self.assertTrue(os.WIFSTOPPED(os.waitpid(restore.pid, os.WUNTRACED)[1]))
             c[1].wait_said("waiting for the restore")
@@ -181,6 +198,7 @@ class LostDisks(unittest.TestCase):
                 put(nodes[0], key)
                 for node in nodes:
                     wait_for(lambda: key in run("export", data_of(node) + ".archive")[1], "the archive")
+
             start_all()
             put_and_archive("/early", c.nodes)
             first.stop()
@@ -214,12 +232,15 @@ class LostDisks(unittest.TestCase):
 
             def command(*args):
                 return run(*args, env=bucket.env)
+
             start(c.nodes, **flags)
             wait_ready(c.nodes)
             put(c[1], "/k")
             wait_for(lambda: "/k" in command("changes", archive)[1], "the archive")
-            self.assertIn("0 created and 1 deleted", command(
-                "undo", "127.0.0.1:%d" % c[1].port, "/", "--to", "1", "--from", archive, "--dry-run")[1])
+            self.assertIn(
+                "0 created and 1 deleted",
+                command("undo", "127.0.0.1:%d" % c[1].port, "/", "--to", "1", "--from", archive, "--dry-run")[1],
+            )
             wipe(c.nodes)
             self.assertIn('"kept"', command("export", archive, "/k")[1])
             self.assertIn("raftexample restore s3://b/prod/", command("archive", archive, "--verify")[1])

@@ -29,13 +29,28 @@ class LostOutput(unittest.TestCase):
             for value in "12":
                 self.assertEqual(c[1].put("/a", value).status, 204)
             wait_for(lambda: c[1].status()["archive"]["revision"] > 2, "the archive")
-            for line in ("--version", "get --help", "etcd --help", "get URL /a", "ls URL",
-                         "changes URL", "changes ./archive", "blame URL /a", "export ./archive",
-                         "undo URL / --to 2 --dry-run --json", "archive ./archive --json",
-                         "rights URL"):
-                yield subprocess.run([BINARY, *line.replace("URL", client_url(c[1])).split()],
-                                     stdout=stdout, stderr=subprocess.PIPE, text=True, cwd=c.dir,
-                                     timeout=60 * PATIENCE)
+            for line in (
+                "--version",
+                "get --help",
+                "etcd --help",
+                "get URL /a",
+                "ls URL",
+                "changes URL",
+                "changes ./archive",
+                "blame URL /a",
+                "export ./archive",
+                "undo URL / --to 2 --dry-run --json",
+                "archive ./archive --json",
+                "rights URL",
+            ):
+                yield subprocess.run(
+                    [BINARY, *line.replace("URL", client_url(c[1])).split()],
+                    stdout=stdout,
+                    stderr=subprocess.PIPE,
+                    text=True,
+                    cwd=c.dir,
+                    timeout=60 * PATIENCE,
+                )
 
     def test_full_disk_is_an_error(self):
         with open("/dev/full", "wb") as full:

@@ -32,7 +32,7 @@ class Reader(threading.Thread):
             key, value = self.rng.choice(acked)
             try:
                 r = self.rng.choice(nodes).get(key, timeout=15)
-            except (OSError, Closed):
+            except OSError, Closed:
                 continue
             if r.status == 404 or (r.status == 200 and r.body != value):
                 self.wrong.append((key, r))
@@ -100,8 +100,7 @@ class Maintenance(unittest.TestCase):
         for node in self.c.nodes:
             node.stop()
             node.start()
-            wait_for(lambda n=node: [m["url"] for m in n.status()["members"]] == n.urls,
-                     "the new URLs")
+            wait_for(lambda n=node: [m["url"] for m in n.status()["members"]] == n.urls, "the new URLs")
 
     def test_majority_is_lost(self):
         self.check()
@@ -116,8 +115,7 @@ class Maintenance(unittest.TestCase):
             new.start()
             self.writer.check(new.nodes)
             url = "https://127.0.0.1:%d" % new[1].port
-            self.assertEqual(command("member", "list", url, "--cacert",
-                                     new.flags["peer_ca"]).count("https://"), 6)
+            self.assertEqual(command("member", "list", url, "--cacert", new.flags["peer_ca"]).count("https://"), 6)
 
 
 if __name__ == "__main__":

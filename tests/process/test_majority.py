@@ -49,12 +49,19 @@ class Majority(unittest.TestCase):
             self.expect_writes(leader)
 
     def test_forced(self):
-        for flags, force in (({}, lambda node, member: command(
-                "member", "remove", client_url(node), member.id, "--force")),
-                             ({}, lambda node, member: self.assertEqual(node.http(
-                                 "DELETE", "/%d" % member.id, headers={"X-Force": "true"}).status, 204)),
-                             ({"strict_reconfig_check=false": True}, lambda node, member: self.assertEqual(
-                                 remove_as_etcd(node, member).status, 200))):
+        for flags, force in (
+            ({}, lambda node, member: command("member", "remove", client_url(node), member.id, "--force")),
+            (
+                {},
+                lambda node, member: self.assertEqual(
+                    node.http("DELETE", "/%d" % member.id, headers={"X-Force": "true"}).status, 204
+                ),
+            ),
+            (
+                {"strict_reconfig_check=false": True},
+                lambda node, member: self.assertEqual(remove_as_etcd(node, member).status, 200),
+            ),
+        ):
             with self.subTest(flags=flags), Cluster(3, flags) as c:
                 _, left, away = self.lose_one(c)
                 force(left, left)

@@ -13,8 +13,9 @@ PROGRAMS = (BINARY, os.path.join(os.path.dirname(BINARY), "raftexample-dump"))
 
 
 def output(*command, **kw):
-    return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True,
-                          text=True, timeout=60, check=True, **kw).stdout
+    return subprocess.run(
+        command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60, check=True, **kw
+    ).stdout
 
 
 def flags_of(program):
@@ -33,8 +34,7 @@ def complete(program, *words):
     """Return what bash offers for the last of `words`."""
     script = """. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
         _raftexample "$1"; printf '%s\\n' "${COMPREPLY[@]}" """
-    text = output("bash", "-c", script, os.path.join(ROOT, "scripts/completion.bash"),
-                  program, *words)
+    text = output("bash", "-c", script, os.path.join(ROOT, "scripts/completion.bash"), program, *words)
     return set(text.split())
 
 

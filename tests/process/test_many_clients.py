@@ -24,8 +24,9 @@ PORTS = ("port", "peer_port")
 def connections():
     """Return the local port of each established connection, by its name in /proc."""
     with open("/proc/net/tcp") as f:
-        return {"socket:[%s]" % row[9]: int(row[1].partition(":")[2], 16)
-                for row in map(str.split, f) if row[3] == "01"}
+        return {
+            "socket:[%s]" % row[9]: int(row[1].partition(":")[2], 16) for row in map(str.split, f) if row[3] == "01"
+        }
 
 
 def n_unconnected_fds(node):
@@ -51,8 +52,7 @@ class ManyClients(Serving):
             if i % 3 == 0:
                 conn.send(b"PUT /k HTTP/1.1\r\n")
             if i % 5 == 0:  # a reset instead of a normal end
-                conn.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER,
-                                     struct.pack("ii", 1, 0))
+                conn.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             conn.close()
 
     def test_connect_and_close_leaves_nothing(self):
@@ -79,10 +79,13 @@ class ManyClients(Serving):
     def slow_clients(self, node, port):
         """Keep connections open on which each client begins something and does not end
         it."""
-        begun = (b"", b"GET /sl", b"GET /slow HTTP/1.1\r\nHost: t\r\nA: b",
-                 b"PUT /slow HTTP/1.1\r\nHost: t\r\nContent-Length: 1000\r\n\r\nabc",
-                 b"PUT /slow HTTP/1.1\r\nHost: t\r\nTransfer-Encoding: chunked\r\n"
-                 b"\r\n5\r\nab")
+        begun = (
+            b"",
+            b"GET /sl",
+            b"GET /slow HTTP/1.1\r\nHost: t\r\nA: b",
+            b"PUT /slow HTTP/1.1\r\nHost: t\r\nContent-Length: 1000\r\n\r\nabc",
+            b"PUT /slow HTTP/1.1\r\nHost: t\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nab",
+        )
         fds = n_unconnected_fds(node)
         with contextlib.ExitStack() as conns:
             for i in range(SLOW):
@@ -141,8 +144,7 @@ class ManyClients(Serving):
         """Wait for snapshots, which also shows that the node can open files, and
         follows the others."""
         before = len(node.said("snapshot saved"))
-        wait_for(lambda: len(node.said("snapshot saved")) >= before + n,
-                 "%d snapshots" % n, 60)
+        wait_for(lambda: len(node.said("snapshot saved")) >= before + n, "%d snapshots" % n, 60)
 
     def test_client_that_reads_single_bytes(self):
         """A client requests 1 MiB 1,000 times and reads nothing, or single bytes. The
@@ -158,7 +160,7 @@ class ManyClients(Serving):
                 conn.sock.settimeout(0.5)
                 try:
                     conn.send(b"GET /big HTTP/1.1\r\nHost: t\r\n\r\n" * 1000)
-                except (TimeoutError, socket.timeout):
+                except TimeoutError, socket.timeout:
                     pass  # the node has stopped reading
                 conn.sock.settimeout(30 * PATIENCE)
                 for _ in range(50 * at_a_time):

@@ -60,7 +60,13 @@ class OtherCluster(Commands):
     def test_unrelated_clusters_are_refused(self):
         other = self.enterContext(Cluster(1))[1]
         for urls in url_of(other, *self.left), url_of(*self.left, other):
-            for name, *rest in ("put", "/k", "v"), ("get", "/k"), ("lock", "/l", "--", "true"), ("watch", "/k"), ("health",):
+            for name, *rest in (
+                ("put", "/k", "v"),
+                ("get", "/k"),
+                ("lock", "/l", "--", "true"),
+                ("watch", "/k"),
+                ("health",),
+            ):
                 said = run(name, urls, *rest, status=1)
                 self.assertIn("belong to different clusters", said)
                 self.assertIn(url_of(other), said)
@@ -99,8 +105,11 @@ class OtherCluster(Commands):
         watch.resume()
 
         def n_questions():
-            counts = re.findall(rb'^grpc_server_started_total{.*"MemberList".* (\d+)$', trial.get("/metrics").body, re.M)
+            counts = re.findall(
+                rb'^grpc_server_started_total{.*"MemberList".* (\d+)$', trial.get("/metrics").body, re.M
+            )
             return sum(map(int, counts))
+
         self.pass_time_until(lambda: n_questions() > 8 or stored(trial))
         for node in self.left:
             node.start()
@@ -153,14 +162,17 @@ class OneCluster(Commands):
             node.start(client_url=url, wait=False)
         self.c.wait_ready()
         login = ("--secret", self.c.secret.path)
-        wait_for(lambda: all(url.encode() in run("member", "list", self.c.nodes[0].client_url, *login) for url in urls),
-                 "the URLs")
+        wait_for(
+            lambda: all(url.encode() in run("member", "list", self.c.nodes[0].client_url, *login) for url in urls),
+            "the URLs",
+        )
 
         def has_used_one():
             """A command that is held up for a moment tries another member."""
             before = sum(len(relay.clients) for relay in relays)
             run("put", ",".join(urls), "/k", "v", *login)
             return sum(len(relay.clients) for relay in relays) == before + 1
+
         wait_for(has_used_one, "a run with a single connection")
 
     def test_time_limit_covers_the_handshake(self):
@@ -175,7 +187,9 @@ class OneCluster(Commands):
         node = self.c[1]
         for answer in refusal(401), refusal(429), refusal(507), refusal(503, "Retry-After: 1\r\n"):
             # The proxy refuses the lease, which the write needs.
-            first = Proxy(self, node, lambda request, _, answer=answer: answer if b"/v3/lease/grant" in request else None)
+            first = Proxy(
+                self, node, lambda request, _, answer=answer: answer if b"/v3/lease/grant" in request else None
+            )
             run("put", first.url + "," + url_of(node), "no path", answer, "--ttl", "1h")
             self.assertEqual(stored(node)[b"no path"], answer)
 
@@ -200,10 +214,16 @@ class OneCluster(Commands):
         mute = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         full = self.enterContext(socket.create_server(("127.0.0.1", 0), backlog=0))
         self.enterContext(socket.create_connection(full.getsockname()))
-        urls = ["http://127.0.0.1:%d" % free_port(), "http://127.0.0.1:%d" % full.getsockname()[1],
-                "https://127.0.0.1:%d" % mute.getsockname()[1]]
-        commands = [self.spawn(name, url, *rest) for url in urls
-                    for name, *rest in (("put", "/a", "1", "--if-missing"), ("put", "/a b", "1"), ("del", "/a"))]
+        urls = [
+            "http://127.0.0.1:%d" % free_port(),
+            "http://127.0.0.1:%d" % full.getsockname()[1],
+            "https://127.0.0.1:%d" % mute.getsockname()[1],
+        ]
+        commands = [
+            self.spawn(name, url, *rest)
+            for url in urls
+            for name, *rest in (("put", "/a", "1", "--if-missing"), ("put", "/a b", "1"), ("del", "/a"))
+        ]
         for command in commands:
             self.assertEqual(self.wait_end(command, 2), 1)
             self.assertIn("nothing was sent", command.log())

@@ -34,8 +34,10 @@ class Members(unittest.TestCase):
     def command(self, *words):
         first = self.c.running()[0]
         process = Process(self.c.dir + "/command.log")
-        process.spawn([BINARY, *words, "--cacert", self.c.flags["peer_ca"]],
-                      env={"RAFTEXAMPLE_URL": "https://127.0.0.1:%d" % first.port})
+        process.spawn(
+            [BINARY, *words, "--cacert", self.c.flags["peer_ca"]],
+            env={"RAFTEXAMPLE_URL": "https://127.0.0.1:%d" % first.port},
+        )
         self.addCleanup(process.kill)
         self.c.hurry_until(lambda: not process.is_running(), "the end of the command")
         self.assertEqual(process.proc.returncode, 0, process.log())
@@ -94,8 +96,12 @@ class FixedIds(unittest.TestCase):
             new.join = False  # we give the flag a URL
             new.start(join=url, **own)
             wait_for(lambda: [m["role"] for m in leader.status()["members"]] == ["voter"] * 4, "its vote")
-            subprocess.run([BINARY, "move-leader", url, "4", "--cacert", c.flags["peer_ca"]], check=True,
-                           capture_output=True, timeout=60)
+            subprocess.run(
+                [BINARY, "move-leader", url, "4", "--cacert", c.flags["peer_ca"]],
+                check=True,
+                capture_output=True,
+                timeout=60,
+            )
             self.assertEqual(new.put("/a", "1").status, 204)
             absent.start(**flags[absent])
             wait_for(lambda: absent.get("/a").body == b"1", "the absent member to catch up")

@@ -9,7 +9,7 @@ from cluster import Cluster, request_bytes
 from test_commands import client_url, command
 from test_dump import dump
 
-IDS = (0xcad, 0xdab, 0xfab)
+IDS = (0xCAD, 0xDAB, 0xFAB)
 IN_HEX = re.compile(r"\b(%s)\b" % "|".join("%x" % i for i in IDS))
 
 

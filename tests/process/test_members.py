@@ -15,9 +15,14 @@ ETCDCTL = shutil.which("etcdctl")
 
 def listed(node):
     """Return name, state and client URLs of each member by id."""
-    out = subprocess.run([ETCDCTL, "--endpoints", "127.0.0.1:%d" % node.port, "member", "list"],
-                         env={"ETCDCTL_API": "3"}, stdout=subprocess.PIPE, check=True, timeout=60,
-                         text=True).stdout
+    out = subprocess.run(
+        [ETCDCTL, "--endpoints", "127.0.0.1:%d" % node.port, "member", "list"],
+        env={"ETCDCTL_API": "3"},
+        stdout=subprocess.PIPE,
+        check=True,
+        timeout=60,
+        text=True,
+    ).stdout
     members = {}
     for line in out.splitlines():
         member_id, state, name, _, urls = line.split(", ")[:5]
@@ -57,9 +62,13 @@ class Members(unittest.TestCase):
         with Cluster(1) as c:
             self.assertEqual(c[1].put("/a", "1").status, 204)
             new = c.add_node(2)
-            subprocess.run([ETCDCTL, "--endpoints", "127.0.0.1:%d" % c[1].port,
-                            "member", "add", "db2", "--peer-urls=" + new.url],
-                           env={"ETCDCTL_API": "3"}, stdout=subprocess.DEVNULL, check=True, timeout=60)
+            subprocess.run(
+                [ETCDCTL, "--endpoints", "127.0.0.1:%d" % c[1].port, "member", "add", "db2", "--peer-urls=" + new.url],
+                env={"ETCDCTL_API": "3"},
+                stdout=subprocess.DEVNULL,
+                check=True,
+                timeout=60,
+            )
             self.assertEqual(listed(c[1])[2], ("", "unstarted", ""))
             new.start(join=True, name="db2")
             wait_for(lambda: listed(c[1])[2][:2] == ("db2", "started"), "the new member's name")
@@ -70,8 +79,10 @@ def flip_in_memory(pid, text):
     not permitted."""
     n = 0
     try:
-        with open("/proc/%d/maps" % pid, encoding="utf-8") as maps, \
-                open("/proc/%d/mem" % pid, "r+b", buffering=0) as mem:
+        with (
+            open("/proc/%d/maps" % pid, encoding="utf-8") as maps,
+            open("/proc/%d/mem" % pid, "r+b", buffering=0) as mem,
+        ):
             for line in maps:
                 begin, end, mode = re.match("([0-9a-f]+)-([0-9a-f]+) (....)", line).groups()
                 if mode != "rw-p" or "[stack]" in line:
@@ -105,8 +116,9 @@ class Memory(unittest.TestCase):
             for node in good:
                 self.assertEqual(node.page("/health").status, 200)
                 self.assertEqual(node.get("/a").body, value.encode())
-                self.assertEqual(node.call("maintenance/alarm")["alarms"],
-                                 [{"memberID": str(bad.id), "alarm": "CORRUPT"}])
+                self.assertEqual(
+                    node.call("maintenance/alarm")["alarms"], [{"memberID": str(bad.id), "alarm": "CORRUPT"}]
+                )
             self.assertIn("CORRUPT", command("move-leader", client_url(good[0]), bad.id, status=1))
             # The data on the disk of the member is still right.
             self.assertEqual(bad.stop(), 0)

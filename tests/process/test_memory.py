@@ -22,15 +22,16 @@ def prepare():
 
 
 def metric(node, name):
-    return int(re.search(r"\nraftexample_memory_%s (\d+)" % name,
-                         node.page("/metrics").body.decode())[1])
+    return int(re.search(r"\nraftexample_memory_%s (\d+)" % name, node.page("/metrics").body.decode())[1])
 
 
 @contextmanager
 def small_node(memory, may_group=True):
-    with tempfile.TemporaryDirectory(dir=os.environ.get("TMPDIR", "/var/tmp")) as disk, \
-            Cluster(1, start=False) as c, \
-            closing(Member(c[1], memory, may_group, may_mount=False)) as member:
+    with (
+        tempfile.TemporaryDirectory(dir=os.environ.get("TMPDIR", "/var/tmp")) as disk,
+        Cluster(1, start=False) as c,
+        closing(Member(c[1], memory, may_group, may_mount=False)) as member,
+    ):
         # On a tmpfs, the files would get half of the memory.
         c[1].spawn(member.limiter() + c[1].command(data_dir=disk), env=preloading(prepare(), {}))
         c.wait_ready()
@@ -39,8 +40,12 @@ def small_node(memory, may_group=True):
 
 class Memory(unittest.TestCase):
     def setUp(self):
-        if subprocess.run(["prlimit", "--data=%d" % data_limit(128 * MiB), BINARY, "--version"],
-                          capture_output=True, check=False).returncode != 0:
+        if (
+            subprocess.run(
+                ["prlimit", "--data=%d" % data_limit(128 * MiB), BINARY, "--version"], capture_output=True, check=False
+            ).returncode
+            != 0
+        ):
             self.skipTest("a sanitizer needs more memory")
 
     def test_leak_stops_growth_until_it_ends(self):
@@ -58,8 +63,7 @@ class Memory(unittest.TestCase):
             self.assertIn(b"memory", refusal.body)
             self.assertEqual(node.put("/old", b"2").status, 204)
             self.assertEqual(node.get("/old").body, b"2")
-            grants = [node.http("POST", "/v3/lease/grant", b'{"TTL":600}').status
-                      for _ in range(400)]
+            grants = [node.http("POST", "/v3/lease/grant", b'{"TTL":600}').status for _ in range(400)]
             self.assertEqual((grants[0], grants[-1]), (200, 429))
             node.wait_said("memory is short (of 128.0 MiB, the store takes ")
 

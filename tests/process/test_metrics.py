@@ -19,7 +19,7 @@ MONITORING = os.path.join(ROOT, "docs", "monitoring")
 
 USER = {"name": "a", "password": "b"}
 
-LINE = re.compile(r'^([a-z_]+)(?:\{(.*)\})? (\S+)$')
+LINE = re.compile(r"^([a-z_]+)(?:\{(.*)\})? (\S+)$")
 
 
 def read(port):
@@ -45,19 +45,23 @@ class Metrics(unittest.TestCase):
         if shutil.which("promtool") is None:
             print("    left out: promtool is not installed")
             return
-        done = subprocess.run(["promtool", *args], input=page,
-                              capture_output=True, timeout=300 * PATIENCE)
+        done = subprocess.run(["promtool", *args], input=page, capture_output=True, timeout=300 * PATIENCE)
         self.assertEqual((done.returncode, done.stderr), (0, b""), done.stdout)
 
     def check_requests(self, node, figures):
-        want = {requests("put", "ok"): 20, requests("get", "ok"): 10,
-                requests("get", "not_found"): 1, requests("txn", "changed"): 1,
-                requests("delete", "ok"): 1, requests("list", "ok"): 1,
-                "etcd_debugging_mvcc_keys_total": 19,
-                "etcd_server_has_leader": 1,
-                "etcd_server_proposals_failed_total": 0,
-                "etcd_server_proposals_pending": 0,
-                "etcd_server_id server_id=%x" % node.id: 1}
+        want = {
+            requests("put", "ok"): 20,
+            requests("get", "ok"): 10,
+            requests("get", "not_found"): 1,
+            requests("txn", "changed"): 1,
+            requests("delete", "ok"): 1,
+            requests("list", "ok"): 1,
+            "etcd_debugging_mvcc_keys_total": 19,
+            "etcd_server_has_leader": 1,
+            "etcd_server_proposals_failed_total": 0,
+            "etcd_server_proposals_pending": 0,
+            "etcd_server_id server_id=%x" % node.id: 1,
+        }
         self.assertEqual({k: figures.get(k) for k in want}, want)
         for times in ("etcd_disk_wal_fsync", "raftexample_commit", "raftexample_apply"):
             self.assertGreaterEqual(figures[times + "_duration_seconds_count"], 20)
@@ -80,14 +84,15 @@ class Metrics(unittest.TestCase):
             self.assertEqual(node.get("/none").status, 404)
             self.assertEqual(node.put("/k0", "v", headers={"If-None-Match": "*"}).status, 412)
             self.assertEqual(node.http("DELETE", "/k0").status, 204)
-            self.assertEqual(node.http("GET", "/", headers={"Accept": "application/x-ndjson"})
-                             .status, 200)
+            self.assertEqual(node.http("GET", "/", headers={"Accept": "application/x-ndjson"}).status, 200)
             for port in (pages, node.peer_port, node.port):
                 before = node.cpu_s()
                 figures, page = read(port)
                 # /proc rounds the time in the program and that in the kernel down to 0.01 s.
-                self.assertTrue(before <= figures["process_cpu_seconds_total"] + 0.001
-                                <= node.cpu_s() + 0.021, figures["process_cpu_seconds_total"])
+                self.assertTrue(
+                    before <= figures["process_cpu_seconds_total"] + 0.001 <= node.cpu_s() + 0.021,
+                    figures["process_cpu_seconds_total"],
+                )
                 if port == node.port:  # /metrics is first looked up as a key
                     figures[requests("get", "not_found")] -= 1
                 self.check_requests(node, figures)
@@ -104,6 +109,7 @@ class Metrics(unittest.TestCase):
 
             def figure(name):
                 return read(lead.peer_port)[0][name]
+
             for down in c.others(lead):
                 link = "etcd_network_active_peers Local=%x Remote=%x" % (lead.id, down.id)
                 wait_for(lambda: figure(link) == 1, "the link")
@@ -119,13 +125,17 @@ class Metrics(unittest.TestCase):
     def check_etcd_calls(self, node, figure):
         """Each failed write is counted once, regardless of its API and kind."""
         key, name = {"key": "YQ=="}, "etcd_server_proposals_failed_total"
-        calls = [("kv/put", key, 1), ("kv/deleterange", key, 1),
-                 ("kv/txn", {"success": [{"request_put": key}]}, 1),
-                 ("kv/txn", {"success": [{"request_range": key}]}, 0),
-                 ("kv/range", key, 0), ("lease/grant", {"TTL": "9"}, 1),
-                 ("auth/user/add", USER, 1),
-                 ("cluster/member/add", {"peerURLs": ["http://127.0.0.1:1"]}, 1),
-                 ("cluster/member/remove", {"ID": str(node.id)}, 1)]
+        calls = [
+            ("kv/put", key, 1),
+            ("kv/deleterange", key, 1),
+            ("kv/txn", {"success": [{"request_put": key}]}, 1),
+            ("kv/txn", {"success": [{"request_range": key}]}, 0),
+            ("kv/range", key, 0),
+            ("lease/grant", {"TTL": "9"}, 1),
+            ("auth/user/add", USER, 1),
+            ("cluster/member/add", {"peerURLs": ["http://127.0.0.1:1"]}, 1),
+            ("cluster/member/remove", {"ID": str(node.id)}, 1),
+        ]
         for path, body, failed in calls:
             with self.subTest(path, body=body):
                 before = figure(name)
@@ -136,8 +146,10 @@ class Metrics(unittest.TestCase):
     def test_errors_are_counted(self):
         """Snapshots cannot be saved here, which only the log reports."""
         with Cluster(1, {"snapshot_count": 10}) as c:
+
             def errors():
                 return read(c[1].port)[0]["raftexample_log_errors_total"]
+
             c[1].wait_said("ready to serve")
             self.assertEqual(errors(), 0)
             os.rename(c[1].snap_dir, c[1].snap_dir + ".away")
@@ -157,17 +169,27 @@ class Metrics(unittest.TestCase):
         checks = re.findall(r"^etcd_server_healthcheck\{(.*)\} 1$", page, re.M)
         self.assertGreater(len(checks), 5)
         labels = 'job="raftexample", instance="a", '
-        tests = [{"interval": "1m",
-                  "input_series": [{"series": "etcd_server_healthcheck{%s%s}" % (labels, check),
-                                    "values": "0x90"},
-                                   {"series": "up{%s}" % labels, "values": "1x90"}],
-                  "promql_expr_test": [{"expr": 'count(ALERTS{alertstate="firing"})',
-                                        "eval_time": "90m",
-                                        "exp_samples": [{"labels": "{}", "value": 1}]}]}
-                 for check in checks]
+        tests = [
+            {
+                "interval": "1m",
+                "input_series": [
+                    {"series": "etcd_server_healthcheck{%s%s}" % (labels, check), "values": "0x90"},
+                    {"series": "up{%s}" % labels, "values": "1x90"},
+                ],
+                "promql_expr_test": [
+                    {
+                        "expr": 'count(ALERTS{alertstate="firing"})',
+                        "eval_time": "90m",
+                        "exp_samples": [{"labels": "{}", "value": 1}],
+                    }
+                ],
+            }
+            for check in checks
+        ]
         with tempfile.NamedTemporaryFile("w", suffix=".json") as f:  # JSON is YAML
-            json.dump({"rule_files": [os.path.join(MONITORING, "alerts.yml")],
-                       "evaluation_interval": "1m", "tests": tests}, f)
+            json.dump(
+                {"rule_files": [os.path.join(MONITORING, "alerts.yml")], "evaluation_interval": "1m", "tests": tests}, f
+            )
             f.flush()
             self.promtool("test", "rules", f.name)
 

@@ -46,8 +46,16 @@ class MisplacedSecrets(unittest.TestCase):
             self.refused(why, "ls", "https://127.0.0.1:1", "--cert=certs/node.pem", "--key", key)
             self.refused(why, "--auth-token", "jwt,sign-method=ES256,priv-key=" + key)
             url = "https://127.0.0.1:%d" % free_port()
-            self.refused(why, "etcd", "--cert-file=certs/node.pem", "--listen-client-urls", url,
-                         "--advertise-client-urls", url, ETCD_KEY_FILE=key)
+            self.refused(
+                why,
+                "etcd",
+                "--cert-file=certs/node.pem",
+                "--listen-client-urls",
+                url,
+                "--advertise-client-urls",
+                url,
+                ETCD_KEY_FILE=key,
+            )
 
     def test_token_with_stray_text(self):
         for form in ("%s\n", "%s\r", "%s # db1"):
@@ -59,8 +67,7 @@ class MisplacedSecrets(unittest.TestCase):
         self.refused_by_all("URL", URL, "URL")
         for login in ("root:", "me@example:p@", "root:two words ", 'root:a"'):
             for scheme in ("http://", ""):
-                self.refused("***@127.0.0.1:1", "ls",
-                             RAFTEXAMPLE_URL=URL.replace("http://root:", scheme + login))
+                self.refused("***@127.0.0.1:1", "ls", RAFTEXAMPLE_URL=URL.replace("http://root:", scheme + login))
         self.refused("http://***@", "etcd", "--listen-client-urls", URL)
         self.refused("http://***@", "etcd", URL)
 

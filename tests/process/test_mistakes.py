@@ -92,16 +92,29 @@ class Mistakes(unittest.TestCase):
             swapped = os.path.join(c.dir, "swapped")
             shutil.copytree(c[3].wal_dir, os.path.join(swapped, "raftexample-2"))
             for join in (("--join",), ()):  # without --join, the node creates its files
-                for folder, cause in ((c.data + "-misspelt", c.data + " has the data of a stopped member"),
-                                      (swapped, "which has the data of member 2"),
-                                      (c[3].wal_dir, "is the log of a member")):
+                for folder, cause in (
+                    (c.data + "-misspelt", c.data + " has the data of a stopped member"),
+                    (swapped, "which has the data of member 2"),
+                    (c[3].wal_dir, "is the log of a member"),
+                ):
                     self.assertIn(cause, command(*member, "--data-dir", folder, *join, status=1))
 
     def test_wrong_directory_adds_no_member(self):
         with Cluster(3) as c:
             four = c.add_node(4)
-            said = command("--id", 4, "--cluster", "4=" + four.url, "--port", four.port,
-                           "--data-dir", c[3].wal_dir, "--join", client_url(c[1]), status=1)
+            said = command(
+                "--id",
+                4,
+                "--cluster",
+                "4=" + four.url,
+                "--port",
+                four.port,
+                "--data-dir",
+                c[3].wal_dir,
+                "--join",
+                client_url(c[1]),
+                status=1,
+            )
             self.assertIn("is the log of a member", said)
             self.assertEqual(len(c[1].status()["members"]), 3)
 
@@ -173,8 +186,9 @@ class Mistakes(unittest.TestCase):
             three = c.add_node(3)
             self.assertEqual(c[1].http("POST", "/3", three.url).status, 204)
             three.start()
-            wait_for(lambda: [m["role"] for m in json.loads(c[1].page("/members").body)]
-                     == ["voter", "voter"], "it to vote")
+            wait_for(
+                lambda: [m["role"] for m in json.loads(c[1].page("/members").body)] == ["voter", "voter"], "it to vote"
+            )
             self.assertEqual(three.get("/k").body, b"v")
 
     def test_lists_in_different_order(self):
@@ -187,17 +201,21 @@ class Mistakes(unittest.TestCase):
     def test_client_at_the_peer_port(self):
         """A client that uses the peer port gets the right URL, in a response of its own
         protocol."""
-        call = ("-H", "Content-Type: application/grpc", "-H", "TE: trailers",
-                "--data-binary", "")
+        call = ("-H", "Content-Type: application/grpc", "-H", "TE: trailers", "--data-binary", "")
         with Cluster(1) as c:
             right = "http://127.0.0.1:%d" % c[1].port
-            for options, status in (((), 404), (("-X", "PUT", "-d", "x"), 404),
-                                    (("--http2-prior-knowledge",), 404),
-                                    (("--http2-prior-knowledge", *call), 200)):
+            for options, status in (
+                ((), 404),
+                (("-X", "PUT", "-d", "x"), 404),
+                (("--http2-prior-knowledge",), 404),
+                (("--http2-prior-knowledge", *call), 200),
+            ):
                 with self.subTest(options):
-                    p = subprocess.run(["curl", "-sSi", "-m", "20", *options,
-                                        c[1].url + "/etcdserverpb.KV/Range"],
-                                       capture_output=True, text=True)
+                    p = subprocess.run(
+                        ["curl", "-sSi", "-m", "20", *options, c[1].url + "/etcdserverpb.KV/Range"],
+                        capture_output=True,
+                        text=True,
+                    )
                     self.assertEqual(p.returncode, 0, p)
                     self.assertEqual(int(p.stdout.split()[1]), status)
                     self.assertIn(right, p.stdout)
@@ -211,10 +229,18 @@ class Mistakes(unittest.TestCase):
             pairs = os.path.join(c.dir, "pairs")
             with open(pairs, "w", encoding="utf-8") as f:
                 f.write('{"key":"/a","value":"b"}\n')
-            for words in (("export",), ("export", "/"), ("export", "a"), ("changes",),
-                          ("changes", "a"), ("undo", "/", "--to", "5m", "--yes"),
-                          ("import", pairs), ("backup", os.path.join(c.dir, "b")),
-                          ("member", "list"), ("move-leader", "1")):
+            for words in (
+                ("export",),
+                ("export", "/"),
+                ("export", "a"),
+                ("changes",),
+                ("changes", "a"),
+                ("undo", "/", "--to", "5m", "--yes"),
+                ("import", pairs),
+                ("backup", os.path.join(c.dir, "b")),
+                ("member", "list"),
+                ("move-leader", "1"),
+            ):
                 with self.subTest(words):
                     n = 2 if words[0] == "member" else 1
                     said = command(*words[:n], c[1].url, *words[n:], status=1)
@@ -225,10 +251,25 @@ class Mistakes(unittest.TestCase):
         refused."""
         with Cluster(1, certs="certs") as c:
             cert = os.path.join(c.certs, "node.pem")
-            p = subprocess.run(["curl", "-s", "-m", "20", "-w", "%{http_version}", "--cert", cert,
-                                "--key", os.path.join(c.certs, "node.key"), "--cacert",
-                                os.path.join(c.certs, "ca.pem"), c[1].url + "/health"],
-                               capture_output=True, text=True)
+            p = subprocess.run(
+                [
+                    "curl",
+                    "-s",
+                    "-m",
+                    "20",
+                    "-w",
+                    "%{http_version}",
+                    "--cert",
+                    cert,
+                    "--key",
+                    os.path.join(c.certs, "node.key"),
+                    "--cacert",
+                    os.path.join(c.certs, "ca.pem"),
+                    c[1].url + "/health",
+                ],
+                capture_output=True,
+                text=True,
+            )
             self.assertEqual(p.stdout, '{"health":"true"}\n1.1', p)
 
     def test_all_with_the_same_id(self):
@@ -251,6 +292,7 @@ class Mistakes(unittest.TestCase):
                     os.rename(a, a + ".away")
                     os.rename(b, a)
                     os.rename(a + ".away", b)
+
             exchange()
             c[2].start(wait=False)
             self.assertEqual(c[2].wait_exit(), 1)
@@ -278,8 +320,7 @@ class Mistakes(unittest.TestCase):
             self.assertEqual(c[1].put("/k", "v").status, 204)
             backup = os.path.join(c.dir, "backup")
             command("backup", "http://127.0.0.1:%d" % c[1].port, backup)
-            command("restore", backup, "--id", "2", "--cluster", ",".join(new[2].urls),
-                    "--data-dir", new.data)
+            command("restore", backup, "--id", "2", "--cluster", ",".join(new[2].urls), "--data-dir", new.data)
             os.rename(new[2].wal_dir, new[3].wal_dir)
             os.rename(new[2].snap_dir, new[3].snap_dir)
             new[3].start(wait=False)
@@ -309,10 +350,27 @@ class AnotherProgram(unittest.TestCase):
         self.addCleanup(server.shutdown)
         env = {"RAFTEXAMPLE_URL": "127.0.0.1:%d" % server.server_port}
         for server.body in (b"", b"<html>Please sign in</html>\n", b"{}\n"):
-            for line in ("put /a 1", "put a 1", "get /a", "del /a", "del /a --prefix --yes", "ls",
-                         "ls /a", "changes", "blame /a", "export", "export /a", "backup -",
-                         "undo / --to 5 --yes", "status", "rights",
-                         "member list", "member remove 2", "member demote 2",
-                         "member add 2 http://127.0.0.1:1", "move-leader 1"):
+            for line in (
+                "put /a 1",
+                "put a 1",
+                "get /a",
+                "del /a",
+                "del /a --prefix --yes",
+                "ls",
+                "ls /a",
+                "changes",
+                "blame /a",
+                "export",
+                "export /a",
+                "backup -",
+                "undo / --to 5 --yes",
+                "status",
+                "rights",
+                "member list",
+                "member remove 2",
+                "member demote 2",
+                "member add 2 http://127.0.0.1:1",
+                "move-leader 1",
+            ):
                 with self.subTest(line, body=server.body):
                     command(*line.split(), env=env, status=1)

@@ -14,9 +14,13 @@ MOUNT = """mount -t tmpfs secret "$0" && mkdir "$0/..data" && ln -s ..data/env "
 
 
 def with_secret(folder, access, *command):
-    return subprocess.run(["unshare", "--map-root-user", "--mount", "sh", "-c", MOUNT,
-                           folder, access, *command],
-                          capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
+    return subprocess.run(
+        ["unshare", "--map-root-user", "--mount", "sh", "-c", MOUNT, folder, access, *command],
+        capture_output=True,
+        text=True,
+        timeout=60 * PATIENCE,
+        check=False,
+    )
 
 
 class MountedSecret(unittest.TestCase):

@@ -8,8 +8,7 @@ import unittest
 from cluster import wait_for
 from machines import Machines, missing
 
-REFUSALS = ("reject with tcp reset", "reject with icmp type port-unreachable",
-            "reject with icmp type admin-prohibited")
+REFUSALS = ("reject with tcp reset", "reject with icmp type port-unreachable", "reject with icmp type admin-prohibited")
 
 
 @unittest.skipIf(missing(), missing())
@@ -35,8 +34,7 @@ class NetworkFaults(unittest.TestCase):
                 term = wait_for(lambda: ms.status(leader), "its status")["term"]
                 leader.filter("ip saddr %s tcp dport 2380 %s" % (misled.address, refusal))
                 misled.filter("ip saddr %s tcp dport 2380 %s" % (leader.address, refusal))
-                wait_for(lambda: (ms.status(misled) or {}).get("leader") == 0,
-                         "the false alarm")
+                wait_for(lambda: (ms.status(misled) or {}).get("leader") == 0, "the false alarm")
                 self.assertEqual(ms.put(other, "a", "1"), "204")
                 leader.filter(None)
                 misled.filter(None)
@@ -60,6 +58,7 @@ class NetworkFaults(unittest.TestCase):
         """One address of each host does not respond. This must not delay the detection
         that the leader's process has ended. The election timeout is too long to hide a
         delay."""
+
         def name_hosts(ms):
             path = os.path.join(self.dir.name, "hosts")
             with open(path, "w") as f:
@@ -71,6 +70,7 @@ class NetworkFaults(unittest.TestCase):
             for m in ms.all:
                 m.hosts = path
                 m.filter("ip daddr 10.77.0.%d drop" % (100 + m.id))
+
         ms = self.make(3)
         name_hosts(ms)
         for m in ms.all:

@@ -38,10 +38,11 @@ class NewCluster(unittest.TestCase):
         for name, request, answer in ETCD_CALLS:
             self.call(node, name, request, answer)
         for method, path, headers in (
-                ("PUT", "/lock", {"If-None-Match": "*"}),
-                ("PUT", "/alive", {"X-TTL": "30s"}),
-                ("GET", "/", {"Accept": "application/x-ndjson"}),
-                ("DELETE", "/lock", {})):
+            ("PUT", "/lock", {"If-None-Match": "*"}),
+            ("PUT", "/alive", {"X-TTL": "30s"}),
+            ("GET", "/", {"Accept": "application/x-ndjson"}),
+            ("DELETE", "/lock", {}),
+        ):
             r = node.http(method, path, b"1" if method == "PUT" else None, headers)
             self.assertIn(r.status, (200, 204), (method, path, r))
             if method == "PUT":
@@ -66,7 +67,7 @@ class NewCluster(unittest.TestCase):
         for n in (1, 2, 3, 5):
             certs = "certs" if n == 3 else None
             with self.subTest(n=n), TimedCluster(n, clock.FEW_TICKS, start=False, certs=certs) as c:
-                there = c.nodes[-(n // 2 + 1):]
+                there = c.nodes[-(n // 2 + 1) :]
                 for node in there:
                     node.start()
                 c.force_founding()
@@ -106,8 +107,7 @@ class NewCluster(unittest.TestCase):
             shutil.rmtree(c[3].wal_dir)
             shutil.rmtree(c[3].snap_dir)
             c[3].start(wait=False)
-            wait_for(lambda: c[3].said("If this node has lost its data") or not c[3].is_running(),
-                     "the reason")
+            wait_for(lambda: c[3].said("If this node has lost its data") or not c[3].is_running(), "the reason")
             self.check(c[1])
             if c[3].is_running():
                 self.assertFalse(is_healthy(c[3]))

@@ -9,8 +9,10 @@ from cluster import Cluster, wait_for
 
 class NewerMember(unittest.TestCase):
     def change(self, node, method, target, body=None):
-        wait_for(lambda: node.http(method, target, body, {"X-Force": "true"}).status in (204, 404),
-                 "%s %s" % (method, target))
+        wait_for(
+            lambda: node.http(method, target, body, {"X-Force": "true"}).status in (204, 404),
+            "%s %s" % (method, target),
+        )
 
     def test_newer_member_and_one_that_does_not_know_it(self):
         with Cluster(3) as c:
@@ -22,8 +24,10 @@ class NewerMember(unittest.TestCase):
             newer.start()
             self.change(c[2], "DELETE", "/1")
             self.change(newer, "DELETE", "/2")
-            wait_for(lambda: [m["id"] for m in newer.status()["members"]] == [3, 4],
-                     "the member to be left with the one that is away")
+            wait_for(
+                lambda: [m["id"] for m in newer.status()["members"]] == [3, 4],
+                "the member to be left with the one that is away",
+            )
             for gone in (c[1], c[2]):
                 if gone.is_running():
                     gone.kill()  # it still waits for the others
@@ -32,4 +36,3 @@ class NewerMember(unittest.TestCase):
             self.assertEqual(c[3].get("/before").body, b"x")
             self.assertEqual(c[3].get("/after").body, b"x")
             self.assertEqual([m["id"] for m in c[3].status()["members"]], [3, 4])
-

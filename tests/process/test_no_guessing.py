@@ -38,8 +38,17 @@ class NoGuessing(unittest.TestCase):
         self.assertEqual(run("undo", self.url + "/", "/", "--to", now, "--dry-run").returncode, 0)
 
     def test_pages_win_over_keys(self):
-        for path in ("/health", "/health?serializable=true", "/livez", "/readyz", "/readyz/non_learner",
-                     "/metrics", "/version", "/debug/vars", "/times"):
+        for path in (
+            "/health",
+            "/health?serializable=true",
+            "/livez",
+            "/readyz",
+            "/readyz/non_learner",
+            "/metrics",
+            "/version",
+            "/debug/vars",
+            "/times",
+        ):
             with self.subTest(path):
                 self.assertEqual(self.node.put(path, "a value").status, 405)
                 self.command("put", path, "a value")

@@ -27,17 +27,14 @@ class NoMajority(unittest.TestCase):
             with c.hurried():
                 r = survivor.put("/k", "unknown")
                 self.assertIn(r.status, (503, 504))
-                wait_for(lambda: survivor.put("/k", "unknown").status == 503,
-                         "the leader to step down")
+                wait_for(lambda: survivor.put("/k", "unknown").status == 503, "the leader to step down")
                 r = survivor.put("/refused", "x")
                 self.assertEqual(r.status, 503)
                 self.assertEqual(r.headers.get("retry-after"), "1")
-                self.assertEqual(r.headers.get("content-type", "").split(";")[0],
-                                 "text/plain")
+                self.assertEqual(r.headers.get("content-type", "").split(";")[0], "text/plain")
                 self.assertIn(survivor.get("/k").status, (503, 504))
                 self.assertIn(survivor.http("HEAD", "/k").status, (503, 504))
-                self.assertIn(survivor.http("POST", "/9", "http://127.0.0.1:1").status,
-                              (503, 504))
+                self.assertIn(survivor.http("POST", "/9", "http://127.0.0.1:1").status, (503, 504))
                 self.assertIn(survivor.http("DELETE", "/2").status, (503, 504))
                 r = survivor.put("/async", "x", headers={"Prefer": "respond-async"})
                 self.assertIn(r.status, (202, 503))
@@ -124,8 +121,9 @@ class NoMajority(unittest.TestCase):
             def read():
                 try:
                     answers.append(old.get("/k", timeout=60))
-                except (OSError, Closed):
+                except OSError, Closed:
                     pass
+
             # Send requests during the pause.
             threads = [threading.Thread(target=read) for _ in range(5)]
             for t in threads:

@@ -29,8 +29,9 @@ class History(unittest.TestCase):
         path = os.path.join(c.dir, "tokens")
         with open(path, "w", encoding="utf-8") as f:
             for name in AUTHORS:
-                f.write("%s%s read,write\n" % ("" if name == "-" else name + ":",
-                                               hashlib.sha256(name.encode()).hexdigest()))
+                f.write(
+                    "%s%s read,write\n" % ("" if name == "-" else name + ":", hashlib.sha256(name.encode()).hexdigest())
+                )
         self.archive = os.path.join(c.dir, "archive")
         self.node = c[1].start(tokens=path, archive=self.archive)
         c.wait_ready()
@@ -61,18 +62,28 @@ class History(unittest.TestCase):
             if rng.random() < 0.05:
                 self.call(author, "lease/revoke", ID=leases.pop(rng.randrange(3)))
                 leases.append(self.grant())
-            self.call(author, "kv/txn", success=[
-                {"requestDeleteRange": {"key": key}} if rng.random() < 0.25 else
-                {"requestPut": {"key": key, "value": encoded(rng.choice(["x", "y", ""])),
-                                "lease": rng.choice(leases + ["0"] * 4)}}
-                for key in map(encoded, rng.sample(KEYS, rng.choice([1, 1, 3])))])
+            self.call(
+                author,
+                "kv/txn",
+                success=[
+                    {"requestDeleteRange": {"key": key}}
+                    if rng.random() < 0.25
+                    else {
+                        "requestPut": {
+                            "key": key,
+                            "value": encoded(rng.choice(["x", "y", ""])),
+                            "lease": rng.choice(leases + ["0"] * 4),
+                        }
+                    }
+                    for key in map(encoded, rng.sample(KEYS, rng.choice([1, 1, 3])))
+                ],
+            )
         wait_for(lambda: self.node.status()["archive"]["revision"] == self.revision, "archive")
 
     def lines(self, *args, token="ben"):
         """Return the status of a command, and its lines of JSON without TTLs, because
         only the archive keeps those of leases that have ended."""
-        p = subprocess.run([BINARY, *map(str, args), "--token", token], check=False,
-                           capture_output=True, timeout=60)
+        p = subprocess.run([BINARY, *map(str, args), "--token", token], check=False, capture_output=True, timeout=60)
         return p.returncode, [dict(json.loads(line), ttl=None) for line in p.stdout.splitlines()]
 
     def test_random_history(self):
@@ -97,11 +108,14 @@ class History(unittest.TestCase):
 
     def test_undo_to_the_future(self):
         self.put("/a", "1")
-        for moment, source in itertools.product((self.revision + 1, "2100-01-01T00:00Z"),
-                                                ([], ["--from", self.archive])):
+        for moment, source in itertools.product(
+            (self.revision + 1, "2100-01-01T00:00Z"), ([], ["--from", self.archive])
+        ):
             with self.subTest(moment, source=source):
-                self.assertIn("still to come", command("undo", self.url, "/", "--to", moment, "--yes",
-                                                       "--token", "ben", *source, status=1))
+                self.assertIn(
+                    "still to come",
+                    command("undo", self.url, "/", "--to", moment, "--yes", "--token", "ben", *source, status=1),
+                )
 
     def check_undo_with_leases(self, *source):
         """An overwritten key returns to its lease, unless that has ended."""
@@ -118,9 +132,16 @@ class History(unittest.TestCase):
             self.call("ben", "lease/revoke", ID=leases[key])
         self.put("/reused", "new", self.grant(leases["/reused"]))
         command("undo", self.url, "/", "--to", moment, "--yes", "--token", "ben", *source)
-        self.assertEqual({key: self.get(key) for key in leases}, {
-            "/same": ("old", leases["/same"]), "/detached": ("old", leases["/detached"]),
-            "/negative": ("old", "-42"), "/ended": ("new", "0"), "/reused": ("new", leases["/reused"])})
+        self.assertEqual(
+            {key: self.get(key) for key in leases},
+            {
+                "/same": ("old", leases["/same"]),
+                "/detached": ("old", leases["/detached"]),
+                "/negative": ("old", "-42"),
+                "/ended": ("new", "0"),
+                "/reused": ("new", leases["/reused"]),
+            },
+        )
 
     def test_keys_of_a_revoked_lease_have_not_expired(self):
         for author in ("ben", "-"):
@@ -130,8 +151,10 @@ class History(unittest.TestCase):
         wait_for(lambda: self.node.status()["archive"]["revision"] == self.revision, "archive")
         for source in (self.url, self.archive):
             _, lines = self.lines("changes", source, "--since", 1, "--json")
-            self.assertEqual([(line.get("by"), line.get("expired")) for line in lines if "value" not in line],
-                             [("ben", None), (None, None)])
+            self.assertEqual(
+                [(line.get("by"), line.get("expired")) for line in lines if "value" not in line],
+                [("ben", None), (None, None)],
+            )
 
     def test_undo_with_leases_at_the_node(self):
         self.check_undo_with_leases()
@@ -141,13 +164,15 @@ class History(unittest.TestCase):
 
     def test_undo_of_a_leased_value_that_fills_a_request(self):
         """Only a PUT could write this value, and the key would then never expire."""
-        r = self.node.http("PUT", "/large", b"x" * (1536 << 10),
-                           headers={"Authorization": "Bearer ben", "X-TTL": "3600"})
+        r = self.node.http(
+            "PUT", "/large", b"x" * (1536 << 10), headers={"Authorization": "Bearer ben", "X-TTL": "3600"}
+        )
         self.assertEqual(r.status, 204)
         lease = self.get("/large")[1]
         moment = self.revision
         self.put("/large", "new", lease)
-        said = command("undo", self.url, "/", "--to", moment, "--yes", "--token", "ben",
-                       "--from", self.archive, status=1)
+        said = command(
+            "undo", self.url, "/", "--to", moment, "--yes", "--token", "ben", "--from", self.archive, status=1
+        )
         self.assertRegex(said, "/large.*too large")
         self.assertEqual(self.get("/large"), ("new", lease))

@@ -25,10 +25,12 @@ class Notify(unittest.TestCase):
     def test_ready_and_stopping(self):
         with tempfile.TemporaryDirectory() as d:
             # A name that begins with @ is an abstract socket.
-            for name, address in ((d + "/notify", d + "/notify"),
-                                  ("@" + d, "\0" + d)):
-                with self.subTest(name), Cluster(1, start=False) as c, \
-                        socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as s:
+            for name, address in ((d + "/notify", d + "/notify"), ("@" + d, "\0" + d)):
+                with (
+                    self.subTest(name),
+                    Cluster(1, start=False) as c,
+                    socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as s,
+                ):
                     s.bind(address)
                     s.settimeout(30)
                     c[1].start(env=dict(os.environ, NOTIFY_SOCKET=name))
@@ -40,13 +42,15 @@ class Notify(unittest.TestCase):
     def test_start_that_reads_for_long(self):
         """The node waits for its tokens during the start. SIGHUP, which logrotate
         sends, ends neither the start nor the service."""
-        with tempfile.TemporaryDirectory() as d, Cluster(1, start=False) as c, \
-                socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as s:
+        with (
+            tempfile.TemporaryDirectory() as d,
+            Cluster(1, start=False) as c,
+            socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as s,
+        ):
             os.mkfifo(d + "/tokens")
             s.bind(d + "/notify")
             s.settimeout(60)
-            c[1].start(env=dict(os.environ, NOTIFY_SOCKET=d + "/notify"), wait=False,
-                       tokens=d + "/tokens")
+            c[1].start(env=dict(os.environ, NOTIFY_SOCKET=d + "/notify"), wait=False, tokens=d + "/tokens")
             self.assertEqual(s.recv(100), b"EXTEND_TIMEOUT_USEC=60000000")
             c[1].signal(signal.SIGHUP)
             with open(d + "/tokens", "wb"), open(d + "/new", "wb"):
@@ -67,6 +71,7 @@ class Notify(unittest.TestCase):
             with open(path, "w", encoding="utf-8") as f:
                 f.write(re.sub("^Documentation=.*", "", unit, flags=re.M))
             for judge in (["verify", "--man=no"], ["security", "--offline=yes", "--threshold=15"]):
-                done = subprocess.run(["systemd-analyze", *judge, path], capture_output=True,
-                                      text=True, timeout=60 * PATIENCE)
+                done = subprocess.run(
+                    ["systemd-analyze", *judge, path], capture_output=True, text=True, timeout=60 * PATIENCE
+                )
                 self.assertEqual((done.returncode, done.stderr), (0, ""), done.stdout)

@@ -13,11 +13,13 @@ from test_lost_disks import check, data_of, put, run, start, wait_ready, wipe
 
 def status_of_put(node):
     """A process that has just stopped its node opens the client port anew."""
+
     def attempt():
         try:
             return node.put("/lock", "x").status
-        except (ConnectionError, Closed):
+        except ConnectionError, Closed:
             return None
+
     return node.wait(attempt, "a response")
 
 
@@ -36,9 +38,11 @@ class OneHistory(unittest.TestCase):
 
     def wait_for_choice(self, node, kept):
         """Return the command from /health of `node` that keeps the history of `kept`."""
+
         def find():
             page = node.page("/health")
             return page and re.search(r"run on n%d: raftexample (.*? --choose)" % kept.id, page.body.decode())
+
         return shlex.split(node.wait(find, "the command")[1])
 
     def choose(self, command):

@@ -30,16 +30,21 @@ WITH_SLASH = "/my keys/\u00fc%2F"
 def by_curl(node, key, value=None):
     """Use curl, which escapes letters itself, but does not accept spaces."""
     args = ["curl", "-sf", client_url(node) + key.replace(" ", "%20")]
-    p = subprocess.run(args + ([] if value is None else ["-X", "PUT", "-d", value]),
-                       env=dict(os.environ, LC_ALL="C.UTF-8"), stdout=subprocess.PIPE,
-                       check=False)
+    p = subprocess.run(
+        args + ([] if value is None else ["-X", "PUT", "-d", value]),
+        env=dict(os.environ, LC_ALL="C.UTF-8"),
+        stdout=subprocess.PIPE,
+        check=False,
+    )
     return p.stdout.decode() if p.returncode == 0 else None
 
 
 def by_url(node, target, value=None):
-    request = urllib.request.Request(client_url(node) + target,
-                                     method="GET" if value is None else "PUT",
-                                     data=None if value is None else value.encode())
+    request = urllib.request.Request(
+        client_url(node) + target,
+        method="GET" if value is None else "PUT",
+        data=None if value is None else value.encode(),
+    )
     try:
         with urllib.request.urlopen(request) as r:
             return r.read().decode()
@@ -69,15 +74,22 @@ def by_requests(node, key, value=None):
 
 def by_go(node, key, value=None):
     parts = [part.replace("%2F", "/") for part in key.split("/")[1:]]
-    p = subprocess.run([GO_PROGRAM, client_url(node), "GET" if value is None else "PUT", value or "", *parts],
-                       stdout=subprocess.PIPE, check=False)
+    p = subprocess.run(
+        [GO_PROGRAM, client_url(node), "GET" if value is None else "PUT", value or "", *parts],
+        stdout=subprocess.PIPE,
+        check=False,
+    )
     return p.stdout.decode() if p.returncode == 0 else None
 
 
 def by_etcdctl(node, key, value=None):
     words = ["get", "--print-value-only", key] if value is None else ["put", key, value]
-    p = subprocess.run(["etcdctl", "--endpoints=" + client_url(node), *words],
-                       env=dict(os.environ, ETCDCTL_API="3"), stdout=subprocess.PIPE, check=True)
+    p = subprocess.run(
+        ["etcdctl", "--endpoints=" + client_url(node), *words],
+        env=dict(os.environ, ETCDCTL_API="3"),
+        stdout=subprocess.PIPE,
+        check=True,
+    )
     return p.stdout.decode().rstrip("\n") or None
 
 
@@ -181,8 +193,10 @@ class OneKey(unittest.TestCase):
                 def by_fetch(_, key, value=None):
                     """Use fetch in a page of the node."""
                     options = {} if value is None else {"method": "PUT", "body": value}
-                    return b.run("fetch(%s, %s).then((r) => r.ok ? r.text() : null)" % (
-                        json.dumps(key), json.dumps(options)))
+                    return b.run(
+                        "fetch(%s, %s).then((r) => r.ok ? r.text() : null)" % (json.dumps(key), json.dumps(options))
+                    )
+
                 self.check_all([*programs, by_fetch])
         if missing:
             self.skipTest("tested without " + ", ".join(missing))
@@ -191,8 +205,7 @@ class OneKey(unittest.TestCase):
         """Each round creates one key in three spellings, at three nodes."""
         for i in range(20):
             key = FOLDER + "\u00fc%d:" % i
-            threads = [threading.Thread(target=ask, args=(node, key, "1"))
-                       for ask, node in zip(HTTP, self.c.nodes)]
+            threads = [threading.Thread(target=ask, args=(node, key, "1")) for ask, node in zip(HTTP, self.c.nodes)]
             for t in threads:
                 t.start()
             for t in threads:

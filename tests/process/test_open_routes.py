@@ -23,6 +23,7 @@ KEY, VALUE = "/payroll/ann", "salary-4711"
 
 # --- routes in the source ---
 
+
 def source(*folders):
     return "".join(path.read_text() for folder in folders for path in pathlib.Path(ROOT, folder).rglob("*.[ch]"))
 
@@ -64,13 +65,22 @@ def listed(heading):
 
 # --- requests without a login ---
 
+
 def grpc_is_refused(port, context, path):
     with Conn(port, tls=context) as c, c.sock.makefile("rb") as f:
-        head = {":method": "POST", ":scheme": "https", ":path": path, ":authority": "localhost",
-                "content-type": "application/grpc"}
-        c.send(h2.PREFACE + h2.frame(h2.SETTINGS) +
-               h2.frame(h2.HEADERS, b"".join(itertools.starmap(h2.field, head.items())), h2.END_HEADERS, 1) +
-               h2.frame(h2.DATA, bytes(5), h2.END_STREAM, 1))
+        head = {
+            ":method": "POST",
+            ":scheme": "https",
+            ":path": path,
+            ":authority": "localhost",
+            "content-type": "application/grpc",
+        }
+        c.send(
+            h2.PREFACE
+            + h2.frame(h2.SETTINGS)
+            + h2.frame(h2.HEADERS, b"".join(itertools.starmap(h2.field, head.items())), h2.END_HEADERS, 1)
+            + h2.frame(h2.DATA, bytes(5), h2.END_STREAM, 1)
+        )
         while True:
             frame = f.read(9)
             payload = f.read(int.from_bytes(frame[:3], "big"))
@@ -80,8 +90,12 @@ def grpc_is_refused(port, context, path):
 
 
 def websocket_is_refused(port, context, path):
-    upgrade = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
-               "Sec-WebSocket-Key": "A" * 22 + "=="}
+    upgrade = {
+        "Connection": "Upgrade",
+        "Upgrade": "websocket",
+        "Sec-WebSocket-Version": "13",
+        "Sec-WebSocket-Key": "A" * 22 + "==",
+    }
     with Conn(port, tls=context) as c, c.sock.makefile("rb") as f:
         c.send(request_bytes("GET", path, None, upgrade, close=False))
         if b" 101 " not in f.readline():
@@ -128,8 +142,10 @@ class OpenRoutes(unittest.TestCase):
 
     def check_client_port(self, port, context):
         # 400 and 405 are for requests that we could not serve with a login either.
-        self.assertEqual(self.answering_paths(port, context, (400, 401, 405)) | self.answering_calls(port, context),
-                         listed("request at the client port"))
+        self.assertEqual(
+            self.answering_paths(port, context, (400, 401, 405)) | self.answering_calls(port, context),
+            listed("request at the client port"),
+        )
 
     def test_source_is_understood(self):
         self.assertLessEqual({"/raft/seat", "/times", "/?cluster", "/status?minutes"}, set(PATHS))

@@ -32,6 +32,7 @@ def lines_of(c):
 def settle(c, condition, what):
     """Move the time until `condition` holds. We do not move it while a node loads its data, or
     while running nodes connect, because a busy machine would otherwise make these states last."""
+
     def is_loading(node):
         page = node.page("/status")
         return page is None or b"loading" in page.body
@@ -50,9 +51,11 @@ def settle(c, condition, what):
 
 def is_connected(c, nodes):
     """Return whether each of the nodes is ready, and has its connections to the others."""
+
     def n_peers(node):
         page = node.page("/metrics")
         return page and len(re.findall(rb"(?m)^etcd_network_active_peers\S* 1$", page.body))
+
     return c.leader() and all(node.is_ready() and n_peers(node) == len(nodes) - 1 for node in nodes)
 
 
@@ -70,6 +73,7 @@ class PlannedWork(Reading):
 
     def test_fixed_ids(self):
         with Cluster(3) as c:
+
             def wait_connected():
                 wait_for(lambda: is_connected(c, c.running()), "all connections")
 
@@ -93,6 +97,7 @@ class PlannedWork(Reading):
 
     def test_members(self):
         with SeatedCluster(3, start=False) as c:
+
             def wait_connected(nodes):
                 settle(c, lambda: is_connected(c, nodes), "all connections")
 
@@ -138,12 +143,15 @@ class Incidents(Reading):
             old.kill()
             witness.wait_said("warn  peer %s: is lost" % old.name)
             settle(c, c.leader, "a leader")
-            self.assertRegex(witness.wait_said("in place of " + old.name)[-1],
-                             r"leader is %s at term \d+, .*waited about [\d.]+ s" % c.leader().name)
+            self.assertRegex(
+                witness.wait_said("in place of " + old.name)[-1],
+                r"leader is %s at term \d+, .*waited about [\d.]+ s" % c.leader().name,
+            )
 
             c.hurry_until(lambda: witness.said("start its node"), "the lasting loss")
-            self.assertRegex(witness.said("start its node")[0],
-                             r"warn  peer %s: no connection to %s for \d+ s" % (old.name, old.url))
+            self.assertRegex(
+                witness.said("start its node")[0], r"warn  peer %s: no connection to %s for \d+ s" % (old.name, old.url)
+            )
             old.wipe()
             old.start()
             c.wait_ready()

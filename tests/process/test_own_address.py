@@ -28,9 +28,23 @@ def start(m, listed, *flags, hosts=""):
         f.write("127.0.0.1 localhost\n%s\n" % hosts)
     with_name = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', "db%d" % m.id]
     members = ",".join("http://%s:%d" % (host, PEERS) for host in listed)
-    m.spawn(m.command(*with_name, *with_hosts(path), BINARY, "--members", members, "--insecure",
-                      "--port", str(CLIENTS), "--data-dir", "%s/data%d" % (m.dir, m.id),
-                      "--if-empty", "found", *flags))
+    m.spawn(
+        m.command(
+            *with_name,
+            *with_hosts(path),
+            BINARY,
+            "--members",
+            members,
+            "--insecure",
+            "--port",
+            str(CLIENTS),
+            "--data-dir",
+            "%s/data%d" % (m.dir, m.id),
+            "--if-empty",
+            "found",
+            *flags,
+        )
+    )
 
 
 def responds(client, host, port, path="/livez"):
@@ -56,12 +70,13 @@ class OwnAddress(unittest.TestCase):
     def test_ports_that_stay_on_loopback(self):
         hosts = "127.0.1.1 db1 db1.localhost\n127.0.0.11 alias"
         for host, flags, reachable in (
-                ("localhost", [], []),
-                ("db1.localhost", [], []),
-                ("127.0.1.1", [], []),
-                ("alias", [], []),
-                ("db1", ["--listen-peers", "db1"], []),
-                ("db1", ["--host", "db1"], [PEERS])):
+            ("localhost", [], []),
+            ("db1.localhost", [], []),
+            ("127.0.1.1", [], []),
+            ("alias", [], []),
+            ("db1", ["--listen-peers", "db1"], []),
+            ("db1", ["--host", "db1"], [PEERS]),
+        ):
             with self.subTest((host, flags)), network_of(1) as net:
                 m = net[1]
                 start(m, [host], *flags, hosts=hosts)
@@ -89,10 +104,12 @@ class OwnAddress(unittest.TestCase):
     def test_health_does_not_wait_for_the_address(self):
         with network_of(1) as net:
             m = net[1]
-            env = dict(os.environ, RAFTEXAMPLE_DATA_DIR=m.dir,
-                       RAFTEXAMPLE_MEMBERS="http://10.77.0.8:1,http://10.77.0.9:1")
-            done = subprocess.run(m.command(BINARY, "health"), env=env, capture_output=True,
-                                  text=True, timeout=60, check=False)
+            env = dict(
+                os.environ, RAFTEXAMPLE_DATA_DIR=m.dir, RAFTEXAMPLE_MEMBERS="http://10.77.0.8:1,http://10.77.0.9:1"
+            )
+            done = subprocess.run(
+                m.command(BINARY, "health"), env=env, capture_output=True, text=True, timeout=60, check=False
+            )
             self.assertEqual(done.returncode, 2)
             self.assertIn("no member is", done.stderr)
 

@@ -32,8 +32,7 @@ class Pause(unittest.TestCase):
             follower.resume()
 
             self.assertEqual(follower.get("/k").body, b"new")
-            wait_for(lambda: follower.get_local("/k").body == b"new",
-                     "the follower to catch up")
+            wait_for(lambda: follower.get_local("/k").body == b"new", "the follower to catch up")
             self.assertEqual(follower.status()["term"], before)
             self.assertEqual(c.wait_leader(), leader)
             follower.stop()  # after this, the log is complete

@@ -31,9 +31,14 @@ class Pod(unittest.TestCase):
     def check_ports(self, hosts, env):
         with Cluster(1, start=False) as c:
             node, metrics_port = c[1], free_port()
-            node.start(env=env, insecure=True, if_empty="found", host=setting("HOST"),
-                       listen_peers=setting("LISTEN_PEERS").replace("12379", str(node.peer_port)),
-                       listen_metrics=setting("LISTEN_METRICS").replace("12381", str(metrics_port)))
+            node.start(
+                env=env,
+                insecure=True,
+                if_empty="found",
+                host=setting("HOST"),
+                listen_peers=setting("LISTEN_PEERS").replace("12379", str(node.peer_port)),
+                listen_metrics=setting("LISTEN_METRICS").replace("12381", str(metrics_port)),
+            )
             self.assertEqual(node.put("/k", "v").status, 204)
             for host in hosts:
                 for port in (node.port, node.peer_port, metrics_port):
@@ -51,10 +56,22 @@ class Pod(unittest.TestCase):
 
     def test_browsers_may_use_the_names_of_the_services(self):
         with Cluster(1, {"hosts": setting("HOSTS")}) as c:
+
             def status(host):
-                return c[1].http("GET", "/", headers={
-                    "Host": host + ":12380", "Accept": "text/html", "User-Agent": "Mozilla/5.0",
-                    "Upgrade-Insecure-Requests": "1"}).status
+                return (
+                    c[1]
+                    .http(
+                        "GET",
+                        "/",
+                        headers={
+                            "Host": host + ":12380",
+                            "Accept": "text/html",
+                            "User-Agent": "Mozilla/5.0",
+                            "Upgrade-Insecure-Requests": "1",
+                        },
+                    )
+                    .status
+                )
 
             for name in ("raftexample", "raftexample-members", "raftexample-0.raftexample-members"):
                 for domain in ("", ".shop", ".shop.svc", ".shop.svc.cluster.local"):
@@ -75,8 +92,11 @@ class Pod(unittest.TestCase):
 
     def test_chart_has_our_alert_rules(self):
         """Helm reads no file outside of the chart."""
-        self.assertEqual(source("deploy/chart/alerts.yml"), source("docs/monitoring/alerts.yml"),
-                         "run: cp docs/monitoring/alerts.yml deploy/chart")
+        self.assertEqual(
+            source("deploy/chart/alerts.yml"),
+            source("docs/monitoring/alerts.yml"),
+            "run: cp docs/monitoring/alerts.yml deploy/chart",
+        )
 
 
 if __name__ == "__main__":

@@ -67,8 +67,9 @@ class Variables(unittest.TestCase):
     def test_list_has_the_flags_and_the_variables_of_commands(self):
         text = subprocess.check_output([BINARY, "help", "flags"], text=True)
         flags = {flag.upper().replace("-", "_") for flag in re.findall(r"^ +--([a-z-]+)", text, re.M)}
-        self.assertEqual(VARIABLES.split(), sorted(flags - {"HELP", "VERSION"} | OF_COMMANDS),
-                         "update deploy/chart/variables.txt")
+        self.assertEqual(
+            VARIABLES.split(), sorted(flags - {"HELP", "VERSION"} | OF_COMMANDS), "update deploy/chart/variables.txt"
+        )
 
 
 @unittest.skipIf(MISSING, MISSING)
@@ -89,14 +90,21 @@ class Preinst(unittest.TestCase):
     def preinst(self, text):
         """Return the exit status and the message of an upgrade with this file of settings."""
         (self.dir / "etc/default/raftexample").write_text(text)
-        done = subprocess.run(self.network.command("sh", "preinst", "upgrade", "0.8.0"), cwd=self.dir, text=True,
-                              env={**os.environ, "DPKG_ROOT": str(self.dir)}, capture_output=True, check=False)
+        done = subprocess.run(
+            self.network.command("sh", "preinst", "upgrade", "0.8.0"),
+            cwd=self.dir,
+            text=True,
+            env={**os.environ, "DPKG_ROOT": str(self.dir)},
+            capture_output=True,
+            check=False,
+        )
         return done.returncode, done.stderr
 
     def node_starts(self, variables):
         data = self.enterContext(tempfile.TemporaryDirectory())
-        node = Process(data + "/log").spawn(self.network.command(BINARY, "--data-dir", data), str(self.dir),
-                                            {**NO_SYSTEM_CAS, **variables})
+        node = Process(data + "/log").spawn(
+            self.network.command(BINARY, "--data-dir", data), str(self.dir), {**NO_SYSTEM_CAS, **variables}
+        )
         wait_for(lambda: not node.is_running() or self.network.run("ss", "-Hltn"), "the node to listen or exit")
         if node.is_running():
             node.kill()
@@ -122,14 +130,15 @@ class Preinst(unittest.TestCase):
     def test_file_is_read_as_systemd_reads_it(self):
         open_port = "RAFTEXAMPLE_HOST=0.0.0.0\n"
         for text, status in (
-                (pathlib.Path(ROOT, "debian/settings").read_text(), 0),
-                (open_port + ' RAFTEXAMPLE_INSECURE = "true" \r\n', 0),
-                (open_port + "RAFTEXAMPLE_INSECURE='true'", 0),
-                (open_port + "#RAFTEXAMPLE_INSECURE=true\n", 1),
-                (open_port + "export RAFTEXAMPLE_INSECURE=true\n", 1),
-                ("RAFTEXAMPLE_CLUSTER_NAME=it's\n" + open_port, 1),
-                ("RAFTEXAMPLE_HOST=127.0.0.1,\\\n10.0.0.1\n", 1),
-                ('RAFTEXAMPLE_MEMBERS="\n  a=http://10.0.0.1:12379,\n  b=http://10.0.0.2:12379"\n', 1)):
+            (pathlib.Path(ROOT, "debian/settings").read_text(), 0),
+            (open_port + ' RAFTEXAMPLE_INSECURE = "true" \r\n', 0),
+            (open_port + "RAFTEXAMPLE_INSECURE='true'", 0),
+            (open_port + "#RAFTEXAMPLE_INSECURE=true\n", 1),
+            (open_port + "export RAFTEXAMPLE_INSECURE=true\n", 1),
+            ("RAFTEXAMPLE_CLUSTER_NAME=it's\n" + open_port, 1),
+            ("RAFTEXAMPLE_HOST=127.0.0.1,\\\n10.0.0.1\n", 1),
+            ('RAFTEXAMPLE_MEMBERS="\n  a=http://10.0.0.1:12379,\n  b=http://10.0.0.2:12379"\n', 1),
+        ):
             with self.subTest(text):
                 self.assertEqual(self.preinst(text)[0], status)
 

@@ -10,11 +10,23 @@ from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, free_port, wait_for
 from secret import SecretCluster
 
 SECRET = "hunter2"
-PRIVATE = ["raftexample backup -", "raftexample export", "raftexample export ./saved", "raftexample changes --since 1",
-           "raftexample changes ./archive --since 1 --json", "raftexample-dump db1",
-           "raftexample user add anna --read /db/ --password"]
-PUBLIC = ["raftexample get /db/password", "raftexample ls", "raftexample status", "raftexample backup copy",
-          "raftexample export /db/ --into files", "raftexample user add shop --read /db/"]
+PRIVATE = [
+    "raftexample backup -",
+    "raftexample export",
+    "raftexample export ./saved",
+    "raftexample changes --since 1",
+    "raftexample changes ./archive --since 1 --json",
+    "raftexample-dump db1",
+    "raftexample user add anna --read /db/ --password",
+]
+PUBLIC = [
+    "raftexample get /db/password",
+    "raftexample ls",
+    "raftexample status",
+    "raftexample backup copy",
+    "raftexample export /db/ --into files",
+    "raftexample user add shop --read /db/",
+]
 
 
 class Redirections(unittest.TestCase):
@@ -22,16 +34,27 @@ class Redirections(unittest.TestCase):
         self.c = self.enterContext(SecretCluster(1, start=False))
         self.c.flags["archive"] = self.c.dir + "/archive"
         self.c.start()
-        node, = self.c.nodes
+        (node,) = self.c.nodes
         self.out = self.c.dir + "/out"
-        self.env = {**NO_SYSTEM_CAS, "PATH": os.path.dirname(os.path.abspath(BINARY)) + ":" + os.environ["PATH"],
-                    "RAFTEXAMPLE_URL": node.client_url, "RAFTEXAMPLE_SECRET": self.c.secret.path}
+        self.env = {
+            **NO_SYSTEM_CAS,
+            "PATH": os.path.dirname(os.path.abspath(BINARY)) + ":" + os.environ["PATH"],
+            "RAFTEXAMPLE_URL": node.client_url,
+            "RAFTEXAMPLE_SECRET": self.c.secret.path,
+        }
         self.shell("raftexample put /db/password %s && raftexample backup saved" % SECRET)
         wait_for(lambda: node.status()["archive"].get("revision", 0) > 1, "the archive")
 
     def shell(self, script, status=0):
-        done = subprocess.run(["sh", "-c", script], cwd=self.c.dir, env=self.env, umask=0o002, capture_output=True,
-                              text=True, timeout=60 * PATIENCE)
+        done = subprocess.run(
+            ["sh", "-c", script],
+            cwd=self.c.dir,
+            env=self.env,
+            umask=0o002,
+            capture_output=True,
+            text=True,
+            timeout=60 * PATIENCE,
+        )
         self.assertEqual(done.returncode, status, done.stderr)
         return done.stderr
 
@@ -46,8 +69,10 @@ class Redirections(unittest.TestCase):
                     self.assertEqual(self.mode(), mode)
 
     def test_token_of_a_view(self):
-        self.shell("raftexample view saved --port %d >out & until grep -q token= out; do kill -0 $! || exit; sleep 0.01; done; "
-                   "kill $!; wait" % free_port())
+        self.shell(
+            "raftexample view saved --port %d >out & until grep -q token= out; do kill -0 $! || exit; sleep 0.01; done; "
+            "kill $!; wait" % free_port()
+        )
         self.assertEqual(self.mode(), 0o600)
 
     def test_file_that_is_shared_with_a_group_stays_so(self):
@@ -60,7 +85,9 @@ class Redirections(unittest.TestCase):
         like_a_user = "setpriv --bounding-set=-fowner "
 
         def redirect(command, to=">out", umask="022", status=0):
-            return self.shell("rm -f out; umask %s; touch out; chown 65534 out; %s %s" % (umask, like_a_user + command, to), status)
+            return self.shell(
+                "rm -f out; umask %s; touch out; chown 65534 out; %s %s" % (umask, like_a_user + command, to), status
+            )
 
         for command in PRIVATE:
             with self.subTest(command):

@@ -30,7 +30,7 @@ class Procedures(procedures.Procedure):
         self.begin(3)
         self.lose(3)
         self.start_writer()
-        replace, = self.read("Replace a member")
+        (replace,) = self.read("Replace a member")
         with self.hurried():
             self.assertRegex(self.type(replace), "--members on db[12], db[12] lacks member db4")
             self.machine(3).start()

@@ -24,7 +24,7 @@ NO_NETWORK = machines.missing(("unshare", "nsenter", "ip"))
 
 def protection(node):
     """Return the line of `status` about the protection."""
-    line, = re.findall(r"(?m)^Protection: (.*)$", command("status", client_url(node), "--wait"))
+    (line,) = re.findall(r"(?m)^Protection: (.*)$", command("status", client_url(node), "--wait"))
     return line
 
 
@@ -58,9 +58,11 @@ class Case(unittest.TestCase):
 
     def wait_archive(self, node, reason=""):
         """Wait until the archive of the node is ok, or has a problem with this text."""
+
         def is_so():
             archive = (node.status() or {}).get("archive")
             return archive and reason in archive["reason"] and archive["ok"] == (reason == "")
+
         node.cluster.hurry_until(is_so, "the archive to report: " + (reason or "ok"))
 
 
@@ -119,8 +121,10 @@ class Backups(Case):
         self.assertEqual(c[1].stop(), 0)
         c[1].start()
         c.pass_time(7200, 1000 * DAY_S)
-        self.assertRegex(command("status", client_url(c[1]), "--wait"),
-                         "warning: .* has had keys for 2 days, but has never had a backup")
+        self.assertRegex(
+            command("status", client_url(c[1]), "--wait"),
+            "warning: .* has had keys for 2 days, but has never had a backup",
+        )
         self.assertAlmostEqual(metric(c[1], "raftexample_newest_copy_age_seconds"), 2 * DAY_S + 3600, delta=1800)
 
         command("backup", client_url(c[1]), c.dir + "/first")
@@ -146,8 +150,12 @@ class Backups(Case):
     def test_backup_by_etcdctl_counts(self):
         c = self.cluster(1)
         c.start()
-        subprocess.run(["etcdctl", "--endpoints", client_url(c[1]), "snapshot", "save", c.dir + "/file"],
-                       env={**os.environ, "ETCDCTL_API": "3"}, check=True, capture_output=True)
+        subprocess.run(
+            ["etcdctl", "--endpoints", client_url(c[1]), "snapshot", "save", c.dir + "/file"],
+            env={**os.environ, "ETCDCTL_API": "3"},
+            check=True,
+            capture_output=True,
+        )
         self.assertNotEqual(last_backup(c[1]), 0)
 
     def test_archive_is_as_good_as_a_backup_while_it_works(self):
@@ -158,8 +166,11 @@ class Backups(Case):
         c.pass_time(3 * DAY_S, 1000 * DAY_S)
         self.wait_archive(c[1])
         wait_for(lambda: not has_old_backup(c[1]), "the end of the warning")
-        self.assertRegex(protection(c[1]), r"^an unencrypted archive, complete until \S+Z \(\d+ seconds? ago\); "
-                                           r"the last backup was made 3.0 days ago\.$")
+        self.assertRegex(
+            protection(c[1]),
+            r"^an unencrypted archive, complete until \S+Z \(\d+ seconds? ago\); "
+            r"the last backup was made 3.0 days ago\.$",
+        )
 
         os.rename(archive, archive + ".unmounted")
         self.wait_archive(c[1], "is missing")
@@ -182,8 +193,11 @@ class KeyFile(Case):
         self.assertRegex(protection(c[1]), "^an encrypted archive, complete until .*, and no backup")
 
         first = key.read_text()
-        for spoil, reason in ((lambda: new_key(key), "no longer has the key"), (key.unlink, "o such file"),
-                              (lambda: key.write_text("# empty\n"), "key")):
+        for spoil, reason in (
+            (lambda: new_key(key), "no longer has the key"),
+            (key.unlink, "o such file"),
+            (lambda: key.write_text("# empty\n"), "key"),
+        ):
             spoil()
             self.wait_archive(c[1], reason)
             self.assertIn("a restore would be refused", command("status", client_url(c[1])))

@@ -23,8 +23,9 @@ class Newcomer(CloneTest):
         def is_healthy(port):
             try:
                 return http(self.ports[port], "GET", "/health").status == 200
-            except (OSError, Closed):
+            except OSError, Closed:
                 return False
+
         process.wait(lambda: all(map(is_healthy, peer_ports)), "healthy nodes")
 
     def start_goreman(self):
@@ -49,8 +50,16 @@ class Readme(Newcomer):
         for command, answer in steps:
             if not command.startswith(NOT_RUN):
                 self.follow(command, answer)
-        for shown in ("goreman run stop", "goreman run start", "-X PUT", "-X POST", "--join",
-                      "-X DELETE", "If-None-Match", "etcdctl"):
+        for shown in (
+            "goreman run stop",
+            "goreman run start",
+            "-X PUT",
+            "-X POST",
+            "--join",
+            "-X DELETE",
+            "If-None-Match",
+            "etcdctl",
+        ):
             self.assertIn(shown, "\n".join(command for command, _ in steps))
 
     def follow(self, command, answer):
@@ -90,8 +99,7 @@ class SingleNode(Newcomer):
         super().setUp()
         self.need("goreman")
         self.ports.update({9021: free_port(), 9121: free_port()})
-        self.single = "./raftexample --cluster http://127.0.0.1:%d --port %d" % (
-            self.ports[9021], self.ports[9121])
+        self.single = "./raftexample --cluster http://127.0.0.1:%d --port %d" % (self.ports[9021], self.ports[9121])
 
     def advice_of_goreman(self):
         """Write a key to a single node, and return what node 1 of goreman then logs."""
@@ -104,24 +112,25 @@ class SingleNode(Newcomer):
 
     def test_goreman_names_the_directories_to_delete(self):
         named = re.search(r"delete the directories (\S+) and ([^\s,]+)", self.advice_of_goreman())
-        self.assertEqual([os.path.normpath(path) for path in named.groups()],
-                         ["raftexample-1", "raftexample-1-snap"])
+        self.assertEqual([os.path.normpath(path) for path in named.groups()], ["raftexample-1", "raftexample-1-snap"])
         self.press_ctrl_c()
         self.output("rm -r %s %s" % named.groups())
         self.start_goreman()
         self.assertEqual(http(self.ports[12380], "GET", "/old").status, 404)
 
     def test_goreman_says_how_to_keep_the_data(self):
-        flags = re.search(r"start this node with (--cluster \S+) \(add (--moved) ",
-                          self.advice_of_goreman()).groups()
+        flags = re.search(r"start this node with (--cluster \S+) \(add (--moved) ", self.advice_of_goreman()).groups()
         self.press_ctrl_c()
-        self.wait_healthy(self.in_terminal(
-            "./raftexample --port %d %s %s" % (self.ports[12380], *flags)), 12379)
+        self.wait_healthy(self.in_terminal("./raftexample --port %d %s %s" % (self.ports[12380], *flags)), 12379)
         # Under goreman, node 2 began to found a cluster. It must join without these files.
         self.output("rm -rf raftexample-2 raftexample-2-snap")
-        self.wait_healthy(self.in_terminal(
-            "./raftexample --id 2 --cluster 2=http://127.0.0.1:%d --port %d --join http://127.0.0.1:%d"
-            % (self.ports[22379], self.ports[22380], self.ports[12380])), 22379)
+        self.wait_healthy(
+            self.in_terminal(
+                "./raftexample --id 2 --cluster 2=http://127.0.0.1:%d --port %d --join http://127.0.0.1:%d"
+                % (self.ports[22379], self.ports[22380], self.ports[12380])
+            ),
+            22379,
+        )
         self.assertEqual(http(self.ports[22380], "GET", "/old").body, b"1")
 
     def test_single_node_after_goreman(self):

@@ -35,10 +35,18 @@ REFUSED = {
 
 # The commands that work on etcd, with the test that shows it.
 WORKING = {
-    "put": "test_keys", "get": "test_keys", "del": "test_keys", "import": "test_import",
-    "backup": "test_backup", "health": "test_members", "member list": "test_members",
-    "move-leader": "test_members", "lock": "test_lock", "init": "test_init",
-    "user remove": "test_user_remove", "register": "test_register",
+    "put": "test_keys",
+    "get": "test_keys",
+    "del": "test_keys",
+    "import": "test_import",
+    "backup": "test_backup",
+    "health": "test_members",
+    "member list": "test_members",
+    "move-leader": "test_members",
+    "lock": "test_lock",
+    "init": "test_init",
+    "user remove": "test_user_remove",
+    "register": "test_register",
 }
 
 
@@ -71,10 +79,16 @@ class OnEtcd(unittest.TestCase):
 
     def typed(self, name, *args, status=0, stdin="", env=None):
         """Run a command with the URL of etcd, and return its stdout and stderr."""
-        done = subprocess.run([os.path.abspath(BINARY), *name.split(), self.url, *args],
-                              cwd=self.dir, input=stdin, capture_output=True, text=True,
-                              timeout=30 * PATIENCE, env=dict(os.environ, **(env or {})),
-                              check=False)
+        done = subprocess.run(
+            [os.path.abspath(BINARY), *name.split(), self.url, *args],
+            cwd=self.dir,
+            input=stdin,
+            capture_output=True,
+            text=True,
+            timeout=30 * PATIENCE,
+            env=dict(os.environ, **(env or {})),
+            check=False,
+        )
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
@@ -85,8 +99,7 @@ class OnEtcd(unittest.TestCase):
 
     def pairs(self):
         kvs = self.call("kv/range", key="AA==", range_end="AA==").get("kvs", [])
-        return {base64.b64decode(kv["key"]).decode(): base64.b64decode(kv.get("value", "")).decode()
-                for kv in kvs}
+        return {base64.b64decode(kv["key"]).decode(): base64.b64decode(kv.get("value", "")).decode() for kv in kvs}
 
     def test_refusals(self):
         self.typed("put", "/a", "old")
@@ -97,8 +110,9 @@ class OnEtcd(unittest.TestCase):
             for line in lines:
                 with self.subTest(name, line=line):
                     text = self.typed(name, *line.split(), status=1)
-                    self.assertRegex(text.splitlines()[-1], "^raftexample %s: %s runs etcd, .*etcdctl "
-                                     % (name, self.url))
+                    self.assertRegex(
+                        text.splitlines()[-1], "^raftexample %s: %s runs etcd, .*etcdctl " % (name, self.url)
+                    )
                     self.assertNotRegex(text, "peer URL|no key|404|upgrade it")
         self.assertEqual(self.pairs(), {"/a": "new"})
         self.assertEqual(len(self.call("cluster/member/list")["members"]), 1)
@@ -113,13 +127,27 @@ class OnEtcd(unittest.TestCase):
 
     def test_lock(self):
         """The inner command finds the lock taken, and the outer one passes on its status."""
-        text = self.typed("lock", "/l", "--", os.path.abspath(BINARY), "lock", self.url, "/l",
-                          "--timeout", "100ms", "--", "true", status=124)
+        text = self.typed(
+            "lock",
+            "/l",
+            "--",
+            os.path.abspath(BINARY),
+            "lock",
+            self.url,
+            "/l",
+            "--timeout",
+            "100ms",
+            "--",
+            "true",
+            status=124,
+        )
         self.assertIn("/l is taken", text)
         self.assertEqual(self.pairs(), {})
 
     def test_register(self):
-        with subprocess.Popen([BINARY, "register", self.url, "/s/1", "a"], stderr=subprocess.PIPE, text=True) as command:
+        with subprocess.Popen(
+            [BINARY, "register", self.url, "/s/1", "a"], stderr=subprocess.PIPE, text=True
+        ) as command:
             try:
                 self.assertIn("is registered", command.stderr.readline())
                 self.assertEqual(self.pairs(), {"/s/1": "a"})
@@ -129,8 +157,7 @@ class OnEtcd(unittest.TestCase):
 
     def test_keys(self):
         # etcd has pages at some of these paths. The last two are one key only for us.
-        keys = ["/a", "plain", "/health", "/metrics", "/version", "/v3/kv/put", "//b", "/c d",
-                "/c%20d"]
+        keys = ["/a", "plain", "/health", "/metrics", "/version", "/v3/kv/put", "//b", "/c d", "/c%20d"]
         for key in keys:
             self.typed("put", key, "of " + key)
         self.assertEqual(self.pairs(), {key: "of " + key for key in keys})
@@ -167,6 +194,7 @@ class OnEtcd(unittest.TestCase):
 
     def test_prune(self):
         """On etcd, another spelling is another folder, and there is no undo."""
+
         def lines(keys):
             return "".join(json.dumps({"key": key, "value": "1"}) + "\n" for key in keys)
 
@@ -186,8 +214,10 @@ class OnEtcd(unittest.TestCase):
         exported = etcd.run(BINARY, "export", os.path.join(self.dir, "state.db"))
         self.assertEqual(json.loads(exported)["value"], "saved")
         os.mkdir(os.path.join(self.dir, "kept"))
-        self.assertIn("the backup is stored, but --keep does not work with etcd",
-                      self.typed("backup", "kept", "--keep", "1", status=1))
+        self.assertIn(
+            "the backup is stored, but --keep does not work with etcd",
+            self.typed("backup", "kept", "--keep", "1", status=1),
+        )
         self.assertEqual(len(os.listdir(os.path.join(self.dir, "kept"))), 1)
 
     def start_second_member(self):
@@ -195,11 +225,19 @@ class OnEtcd(unittest.TestCase):
         url, peer = ("http://127.0.0.1:%d" % free_port() for _ in range(2))
         member = self.call("cluster/member/add", peerURLs=[peer])["member"]
         second = Process(os.path.join(self.dir, "n2.log"))
-        second.spawn([self.server.release.server, "--name=n2", "--data-dir=" + self.dir + "/n2",
-                      "--listen-client-urls=" + url, "--advertise-client-urls=" + url,
-                      "--listen-peer-urls=" + peer, "--initial-advertise-peer-urls=" + peer,
-                      "--initial-cluster=n1=%s,n2=%s" % (self.server.peer_url, peer),
-                      "--initial-cluster-state=existing"])
+        second.spawn(
+            [
+                self.server.release.server,
+                "--name=n2",
+                "--data-dir=" + self.dir + "/n2",
+                "--listen-client-urls=" + url,
+                "--advertise-client-urls=" + url,
+                "--listen-peer-urls=" + peer,
+                "--initial-advertise-peer-urls=" + peer,
+                "--initial-cluster=n1=%s,n2=%s" % (self.server.peer_url, peer),
+                "--initial-cluster-state=existing",
+            ]
+        )
         self.addCleanup(second.kill)
         second.wait(lambda: second.said("ready to serve client requests"), "the second member")
         return member["ID"]
@@ -209,8 +247,7 @@ class OnEtcd(unittest.TestCase):
         self.assertIn("is alive", self.typed("health", "--alive"))
         own = self.call("cluster/member/list")["members"][0]["ID"]
         listed = json.loads(self.typed("member list", "--json"))
-        self.assertEqual((listed["id"], listed["role"], listed["client_url"]),
-                         (own, "leader", self.url))
+        self.assertEqual((listed["id"], listed["role"], listed["client_url"]), (own, "leader", self.url))
         other = self.start_second_member()
         for word, leader in (("n2", other), (own, own), ("%x" % int(other), other)):
             self.assertIn("leads", self.typed("move-leader", word))
@@ -223,8 +260,7 @@ class OnEtcd(unittest.TestCase):
         self.call("auth/enable")
         token = self.call("auth/authenticate", name="root", password="word")["token"]
         self.assertIn("requires a token", self.typed("get", "/a", status=1))
-        self.assertIn("refuses to log in",
-                      self.typed("get", "/a", status=1, env={"RAFTEXAMPLE_USER": "root:wrong"}))
+        self.assertIn("refuses to log in", self.typed("get", "/a", status=1, env={"RAFTEXAMPLE_USER": "root:wrong"}))
         for i, env in enumerate(({"RAFTEXAMPLE_USER": "root:word"}, {"RAFTEXAMPLE_TOKEN": token})):
             self.typed("put", "/a", str(i), env=env)
             self.assertEqual(self.typed("get", "/a", env=env), str(i))

@@ -27,8 +27,7 @@ def read_docs(name):
 
 def examples():
     """Return the shell blocks of docs/keys.md by heading."""
-    return {heading: printed.blocks(text, ("shell",))
-            for heading, text in printed.parts("docs/keys.md").items()}
+    return {heading: printed.blocks(text, ("shell",)) for heading, text in printed.parts("docs/keys.md").items()}
 
 
 FUNCTIONS, EXAMPLES = read_docs("recipes.sh"), examples()
@@ -124,9 +123,15 @@ class Scripts(unittest.TestCase):
         return "\n".join([STRICT, QUICK_SLEEP, FUNCTIONS, self.preamble(), text, ""])
 
     def start(self, text):
-        p = subprocess.Popen([*self.shell, "-c", self.script(text)], cwd=self.dir, env=self.env,
-                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                             text=True, start_new_session=True)
+        p = subprocess.Popen(
+            [*self.shell, "-c", self.script(text)],
+            cwd=self.dir,
+            env=self.env,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            start_new_session=True,
+        )
         self.addCleanup(self.end, p)
         return p
 
@@ -186,13 +191,27 @@ class Recipes(Scripts):
     # --- ask ---
 
     def test_keys_that_mean_something_to_curl(self):
-        keys = ["/a[1-3]", "/a{b,c}", "/a#b", "/a/../b", "/a/./", "/a?b=%41&c", "/a%20b", "/a\\b",
-                "/a\"b", "/*", "/$HOME", "/\u00fc"]
+        keys = [
+            "/a[1-3]",
+            "/a{b,c}",
+            "/a#b",
+            "/a/../b",
+            "/a/./",
+            "/a?b=%41&c",
+            "/a%20b",
+            "/a\\b",
+            '/a"b',
+            "/*",
+            "/$HOME",
+            "/\u00fc",
+        ]
         for key in keys:
             self.run_script("ask '%s' -X PUT -d x && [ $status = 204 ]" % key)
         got = self.cluster[1].get("/", headers={"Accept": "application/x-ndjson"}).body
-        self.assertEqual(sorted(json.loads(line)["key"] for line in got.splitlines()),
-                         sorted(key.replace("%20", " ") for key in keys))
+        self.assertEqual(
+            sorted(json.loads(line)["key"] for line in got.splitlines()),
+            sorted(key.replace("%20", " ") for key in keys),
+        )
         # Keys that cannot be part of a request line are not sent, and above all not as
         # two requests.
         for key in ("/a b", "/a HTTP/1.1\r\nHost: a\r\n\r\nDELETE /*"):
@@ -228,8 +247,7 @@ class Recipes(Scripts):
         self.run_script(create_and_add)
         processes = [self.start("\n".join([create_and_add] * 20)) for _ in range(3)]
         for i in range(3):
-            wait_for(lambda: int(self.value("/visits").split("\n")[0] or 0) > 10 * i,
-                     "the counter")
+            wait_for(lambda: int(self.value("/visits").split("\n")[0] or 0) > 10 * i, "the counter")
             node = self.cluster.wait_leader()
             node.kill()
             node.start()
@@ -240,20 +258,23 @@ class Recipes(Scripts):
         edit = "update /config sed 's/^workers=.*/workers=8/'"
         self.run_script("ask /config -X PUT -d workers=4")
         self.forget_answers()
-        self.finish([self.start("\n".join(
-            "update /config sed '$ a %s=%d'" % (name, i) for i in range(4)))
-            for name in "abc"] + [self.start(edit)])
+        self.finish(
+            [self.start("\n".join("update /config sed '$ a %s=%d'" % (name, i) for i in range(4))) for name in "abc"]
+            + [self.start(edit)]
+        )
         lines = self.value("/config").splitlines()
         self.assertEqual(lines[0], "workers=8")
-        self.assertEqual(sorted(lines[1:-1]),
-                         sorted("%s=%d" % (n, i) for n in "abc" for i in range(4)))
+        self.assertEqual(sorted(lines[1:-1]), sorted("%s=%d" % (n, i) for n in "abc" for i in range(4)))
 
     def test_json_stays_json(self):
         self.cluster[1].put("/list", '{"items": [0]}')
         relays = self.forget_answers()
-        self.finish([self.start("\n".join(
-            "update /list sed 's/]/, %d]/'" % (first + i) for i in range(4)))
-            for first in (1, 5, 9)])
+        self.finish(
+            [
+                self.start("\n".join("update /list sed 's/]/, %d]/'" % (first + i) for i in range(4)))
+                for first in (1, 5, 9)
+            ]
+        )
         self.assertEqual(sorted(json.loads(self.value("/list"))["items"]), list(range(13)))
         self.assertEqual(len(self.value("/list").splitlines()), 2)
         self.assertGreater(sum(r.n_lost for r in relays), 0)
@@ -295,9 +316,12 @@ class Recipes(Scripts):
 
     def test_update_says_that_it_may_have_written(self):
         self.cluster[1].put("/a", "1")
-        out = self.run_script("""
+        out = self.run_script(
+            """
             curl_key() { case $* in *PUT*) return 28 ;; *) curl -si "$1$2" ;; esac; }
-            update /a cat""", status=1)
+            update /a cat""",
+            status=1,
+        )
         self.assertRegex(out, "/a: no answer \nupdate /a: the change may have happened")
 
     # --- other recipes ---
@@ -306,28 +330,32 @@ class Recipes(Scripts):
         if self.shell == ["sh"]:
             self.shell = ["bash"]  # dash may lack pipefail
         self.cluster.nodes[0].kill()
-        self.assertEqual(self.run_script("""
+        self.assertEqual(
+            self.run_script("""
             ask /s/a -X PUT -d 1
             update /s/a sed s/1/2/
             list_pages /s/ 1 | wc -l
             delete_below /s
-            list_pages /s/ 1 | wc -l""").split(), ["1", "0"])
+            list_pages /s/ 1 | wc -l""").split(),
+            ["1", "0"],
+        )
 
     def test_deletion_in_parts(self):
         for i in range(1100):
-            self.put_bytes(b"/services/\xc3\xbc\"\\\n%d" % i, b"x")
+            self.put_bytes(b'/services/\xc3\xbc"\\\n%d' % i, b"x")
         for key in (b"/services", b"/services-old/a", b"/services0", b"/servicesa", b"/services/"):
             self.put_bytes(key, b"x")
         self.forget_answers()
         self.assertEqual(self.run_script(EXAMPLES["Deletion in parts"][0]), "")
         self.assertEqual(self.run_script('delete_below "" 2>&1 || :'), "delete_below: no directory\n")
         left = self.cluster[1].get("/services", headers={"Accept": "application/x-ndjson"}).body
-        self.assertEqual([json.loads(line)["key"] for line in left.splitlines()],
-                         ["/services", "/services-old/a", "/services0", "/servicesa"])
+        self.assertEqual(
+            [json.loads(line)["key"] for line in left.splitlines()],
+            ["/services", "/services-old/a", "/services0", "/servicesa"],
+        )
 
     def test_pages(self):
-        keys = ["/services/%s" % k for k in
-                ["a", "b\"", "b\\", "b\\\"", "b\",\"value", "c%20d", "e", "\\"]]
+        keys = ["/services/%s" % k for k in ["a", 'b"', "b\\", 'b\\"', 'b","value', "c%20d", "e", "\\"]]
         for key in keys:
             self.assertEqual(self.cluster[1].put(key, '"},{"key":"/x","value":').status, 204)
         want = self.run_script(EXAMPLES["Paged list"][0])
@@ -336,20 +364,39 @@ class Recipes(Scripts):
             self.assertEqual(self.run_script("list_pages /services/ %d" % n), want)
 
     def test_pages_with_keys_of_any_bytes(self):
-        keys = [b"/p/" + k for k in (b"a\0b", b"a\tb", b"a\n", b"a\n\n", b"a\r\nX-Limit: 9", b"a b ",
-                                    b"a0", b"\x7f", b"\xc3\xbc", b"\xff", b"\xff\n", b"\xff\xff")]
+        keys = [
+            b"/p/" + k
+            for k in (
+                b"a\0b",
+                b"a\tb",
+                b"a\n",
+                b"a\n\n",
+                b"a\r\nX-Limit: 9",
+                b"a b ",
+                b"a0",
+                b"\x7f",
+                b"\xc3\xbc",
+                b"\xff",
+                b"\xff\n",
+                b"\xff\xff",
+            )
+        ]
         for key in keys:
             self.put_bytes(key, b"x")
         for n in (1, 5):
-            pairs = [json.loads(line)
-                     for line in self.run_script("list_pages /p/ %d" % n).splitlines()]
-            self.assertEqual([p["key"].encode() if "key" in p else base64.b64decode(p["key_base64"])
-                              for p in pairs], keys)
+            pairs = [json.loads(line) for line in self.run_script("list_pages /p/ %d" % n).splitlines()]
+            self.assertEqual(
+                [p["key"].encode() if "key" in p else base64.b64decode(p["key_base64"]) for p in pairs], keys
+            )
 
 
 class Logins(Scripts):
-    EVERY_FUNCTION = ("ask /shop/a -X PUT -d 1", "update /shop/a sed s/1/2/", "list_pages /shop/ 1",
-                      "delete_below /shop")
+    EVERY_FUNCTION = (
+        "ask /shop/a -X PUT -d 1",
+        "update /shop/a sed s/1/2/",
+        "list_pages /shop/ 1",
+        "delete_below /shop",
+    )
 
     def use_every_function(self, preamble=""):
         out = self.run_script("\n".join([preamble, *self.EVERY_FUNCTION, "ask /shop/a; echo $status"]))
@@ -360,8 +407,10 @@ class Logins(Scripts):
         path = os.path.join(self.dir, "recorder", "curl")
         os.mkdir(os.path.dirname(path))
         with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o755), "w", encoding="utf-8") as f:
-            f.write('#!/bin/sh\necho "$*" >>arguments\nexec 4<&0\n'
-                    'tee -a settings <&3 | %s "$@" 3<&0 <&4\n' % shutil.which("curl"))
+            f.write(
+                '#!/bin/sh\necho "$*" >>arguments\nexec 4<&0\n'
+                'tee -a settings <&3 | %s "$@" 3<&0 <&4\n' % shutil.which("curl")
+            )
         self.env["PATH"] = os.path.dirname(path) + ":" + self.env["PATH"]
 
     def read(self, name):
@@ -378,7 +427,7 @@ class Logins(Scripts):
     def test_login_file_is_all_that_a_script_needs(self):
         c = self.secret_cluster(3)
         c.followers()[0].kill()
-        beginning, = EXAMPLES["Recipes for curl"]
+        (beginning,) = EXAMPLES["Recipes for curl"]
         shutil.copy(os.path.join(ROOT, "docs/recipes.sh"), self.dir)
         self.use_every_function(beginning)
 
@@ -394,8 +443,14 @@ class Logins(Scripts):
         c = self.secret_cluster(1)
         c[1].put("/config/a", "1")
         self.env["RAFTEXAMPLE_LOGIN"] = "shop.pem"
-        for line in ("ask /config/a -X PUT -d 2", "update /config/a cat", "update /other cat", "list_pages / 1",
-                     "delete_below /config", "delete_below /other"):
+        for line in (
+            "ask /config/a -X PUT -d 2",
+            "update /config/a cat",
+            "update /other cat",
+            "list_pages / 1",
+            "delete_below /config",
+            "delete_below /other",
+        ):
             with self.subTest(line):
                 self.assertRegex(self.run_script(line, status=1), r"\Ahttps://\S+: 403 .*shop may not .*\n\Z")
         self.assertRegex(self.run_script("ask /shop/a -X PUT -H 'X-TTL: soon'", status=1), ": 400 .*X-TTL")
@@ -446,8 +501,9 @@ class Logins(Scripts):
 
     def test_own_header_replaces_the_token(self):
         self.token_cluster()
-        self.run_script('own=$RAFTEXAMPLE_TOKEN RAFTEXAMPLE_TOKEN=wrong\n'
-                        'ask /shop/a -X PUT -H "Authorization: Bearer $own"')
+        self.run_script(
+            'own=$RAFTEXAMPLE_TOKEN RAFTEXAMPLE_TOKEN=wrong\nask /shop/a -X PUT -H "Authorization: Bearer $own"'
+        )
 
     def test_token_does_not_leave_the_machine_in_the_clear(self):
         """The other machines are only names, because curl connects to our node in their place."""
@@ -461,14 +517,18 @@ class Logins(Scripts):
         self.run_script("nodes=http://db1:1; ask /public/a" + to_our_node)
         self.assertIn("must begin with a slash", self.run_script("ask @db1/a" + to_our_node, status=1))
         self.assertNotIn("hush", self.read("settings"))
-        self.assertEqual(self.run_script("RAFTEXAMPLE_URL=db1:1,localhost:2; find_nodes").split(),
-                         ["https://db1:1", "http://localhost:2"])
+        self.assertEqual(
+            self.run_script("RAFTEXAMPLE_URL=db1:1,localhost:2; find_nodes").split(),
+            ["https://db1:1", "http://localhost:2"],
+        )
 
     def test_mistakes_in_the_variables(self):
-        for variables, text in (("", "no node is known"),
-                                ("RAFTEXAMPLE_LOGIN=/dev/null", "no node is known"),
-                                ("RAFTEXAMPLE_LOGIN=absent.pem", "not the path of a file"),
-                                ("RAFTEXAMPLE_USER=a", "NAME:PASSWORD"),
-                                ("RAFTEXAMPLE_TOKEN=a RAFTEXAMPLE_USER=b:c", "both set")):
+        for variables, text in (
+            ("", "no node is known"),
+            ("RAFTEXAMPLE_LOGIN=/dev/null", "no node is known"),
+            ("RAFTEXAMPLE_LOGIN=absent.pem", "not the path of a file"),
+            ("RAFTEXAMPLE_USER=a", "NAME:PASSWORD"),
+            ("RAFTEXAMPLE_TOKEN=a RAFTEXAMPLE_USER=b:c", "both set"),
+        ):
             with self.subTest(variables):
                 self.assertRegex(self.run_script(variables + "\nupdate /a cat", status=1), r"\A.*%s.*\n\Z" % text)

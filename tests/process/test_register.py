@@ -66,7 +66,7 @@ class Checks(Registrations):
 
     def test_only_the_end_of_the_output_is_shown(self):
         command = self.register("--check", r"cat; seq 100000; printf 'last\033[2J\n' >&2; false")
-        line, = command.wait_said("is not registered")
+        (line,) = command.wait_said("is not registered")
         self.assertRegex(line, r"status 1: \.\.\..*\\n100000\\nlast\\x1b\[2J$")
         self.assertLess(len(command.log()), 600)
 
@@ -83,6 +83,7 @@ class Checks(Registrations):
 
     def test_check_that_outlives_its_deadline_holds_nothing_up(self):
         """The check stops the process that would kill it. It then ends while we wait for the node to remove the key."""
+
         def outlive():
             self.node.pause()
             self.pass_time(TTL_S // 3 + 1)
@@ -90,7 +91,9 @@ class Checks(Registrations):
             self.node.resume()
 
         self.touch("healthy")
-        command = self.registered("--check", "test -e healthy && exit; echo $PPID >pid; kill -STOP $PPID; touch started; sleep 100")
+        command = self.registered(
+            "--check", "test -e healthy && exit; echo $PPID >pid; kill -STOP $PPID; touch started; sleep 100"
+        )
         os.remove(self.path("healthy"))
         self.pass_time(TTL_S // 5)
         self.wait_file("started")
@@ -130,13 +133,16 @@ class Checks(Registrations):
 
     def test_check_from_before_a_suspension_does_not_count(self):
         """The check passes, and the command sees that only much later."""
-        command = self.register("--check", "test -e done && exit 1; touch started;"
-                                "until [ -e done ]; do sleep 0.01; done; echo $PPID >guard")
+        command = self.register(
+            "--check", "test -e done && exit 1; touch started;until [ -e done ]; do sleep 0.01; done; echo $PPID >guard"
+        )
         self.wait_file("started")
         command.pause()
         self.touch("done")
-        wait_for(lambda: os.path.exists(self.path("guard")) and self.read("guard") and has_ended(self.read("guard")),
-                 "the end of the check")
+        wait_for(
+            lambda: os.path.exists(self.path("guard")) and self.read("guard") and has_ended(self.read("guard")),
+            "the end of the check",
+        )
         before = self.revision()
         self.pass_time(100 * TTL_S)
         command.resume()
@@ -148,7 +154,7 @@ def has_ended(pid):
     try:
         with open("/proc/%d/stat" % int(pid), encoding="utf-8") as f:
             return f.read().rpartition(")")[2].split()[0] == "Z"
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return True
 
 
@@ -156,10 +162,14 @@ class Keys(Registrations):
     def test_key_comes_back_without_waiting_for_a_round(self):
         command = self.spawn(BINARY, "register", self.url, "/s/1", "a:80", "--ttl", "1d")
         command.wait_said("is registered")
-        self.assertEqual(self.reaction(command, lambda: self.node.http("DELETE", "/s/1")),
-                         "/s/1 is registered again, because it had been deleted or overwritten")
-        self.assertEqual(self.reaction(command, lambda: self.node.call("lease/revoke", ID=self.pair()["lease"])),
-                         "/s/1 is registered again, because its lease had ended")
+        self.assertEqual(
+            self.reaction(command, lambda: self.node.http("DELETE", "/s/1")),
+            "/s/1 is registered again, because it had been deleted or overwritten",
+        )
+        self.assertEqual(
+            self.reaction(command, lambda: self.node.call("lease/revoke", ID=self.pair()["lease"])),
+            "/s/1 is registered again, because its lease had ended",
+        )
         self.assert_value(b"a:80")
 
     def test_data_is_refused_even_while_the_check_fails(self):
@@ -170,8 +180,10 @@ class Keys(Registrations):
     def test_data_that_comes_later_is_left_alone(self):
         command = self.registered()
         self.assertIn("has been written without a TTL", self.reaction(command, lambda: self.node.put("/s/1", "data")))
-        self.assertEqual(self.reaction(command, lambda: self.node.http("DELETE", "/s/1")),
-                         "/s/1 is registered, because it has become free")
+        self.assertEqual(
+            self.reaction(command, lambda: self.node.http("DELETE", "/s/1")),
+            "/s/1 is registered, because it has become free",
+        )
         self.node.put("/s/1", "data")
         command.stop()
         self.assert_value(b"data")
@@ -295,7 +307,9 @@ class Logins(Registrations):
             self.assertEqual(done.returncode, 1, done)
             self.assertIn(key.encode(), done.stderr)
 
-        command = self.spawn("env", "RAFTEXAMPLE_LOGIN=" + login, BINARY, "register", "/s/1", "a", "--ttl", "%ds" % TTL_S)
+        command = self.spawn(
+            "env", "RAFTEXAMPLE_LOGIN=" + login, BINARY, "register", "/s/1", "a", "--ttl", "%ds" % TTL_S
+        )
         command.wait_said("is registered")
         node.run("user", "remove", "web").check_returncode()
         self.pass_time_until(lambda: command.said("and we keep trying"), "a complaint")

@@ -39,18 +39,29 @@ class Settings(unittest.TestCase):
 
     def test_restore_of_a_backup_points_to_the_archive(self):
         path = self.settings("RAFTEXAMPLE_DATA_DIR='%s'\nRAFTEXAMPLE_ARCHIVE=/mnt/archive\n" % self.data)
-        self.assertIn("raftexample archive /mnt/archive --env-file " + path, run("restore", self.backup, "--env-file", path).stdout)
+        self.assertIn(
+            "raftexample archive /mnt/archive --env-file " + path,
+            run("restore", self.backup, "--env-file", path).stdout,
+        )
 
     def test_credentials_members_and_directories(self):
         bucket = self.enterContext(Bucket())
         run("backup", self.url, "s3://b/f", **bucket.env)
         path = self.settings(
-            "".join('%s="%s"\r\n' % pair for pair in bucket.env.items() if pair[1]) +
-            "RAFTEXAMPLE_MEMBERS=a=https://127.0.0.1:1,\\\n  b=https://127.0.0.1:2\n"
+            "".join('%s="%s"\r\n' % pair for pair in bucket.env.items() if pair[1])
+            + "RAFTEXAMPLE_MEMBERS=a=https://127.0.0.1:1,\\\n  b=https://127.0.0.1:2\n"
             "RAFTEXAMPLE_NAME = b\nexport RAFTEXAMPLE_NAME=a\n"
-            "RAFTEXAMPLE_DATA_DIR='%s'\nRAFTEXAMPLE_WAL_DIR=%s/log\n" % (self.data, self.c.dir))
-        said = run("restore", "s3://b/f", "--env-file", path, AWS_ENDPOINT_URL_S3="http://127.0.0.1:1",
-                   AWS_SECRET_ACCESS_KEY="of the shell", RAFTEXAMPLE_DATA_DIR=self.c.dir + "/other")
+            "RAFTEXAMPLE_DATA_DIR='%s'\nRAFTEXAMPLE_WAL_DIR=%s/log\n" % (self.data, self.c.dir)
+        )
+        said = run(
+            "restore",
+            "s3://b/f",
+            "--env-file",
+            path,
+            AWS_ENDPOINT_URL_S3="http://127.0.0.1:1",
+            AWS_SECRET_ACCESS_KEY="of the shell",
+            RAFTEXAMPLE_DATA_DIR=self.c.dir + "/other",
+        )
         self.assertRegex(said.stderr, r"\A.*line \d+ is ignored, as it is by systemd.*\n\Z")
         self.assert_member("https://127.0.0.1:2", self.data)
         self.assertTrue(os.listdir(self.c.dir + "/log/raftexample-1"))
@@ -93,8 +104,26 @@ class Settings(unittest.TestCase):
         os.mkdir(lib)
         pathlib.Path(users).write_text("root:x:0:0::/:\nraftexample:x:321:654::/:\n")
         script = 'mount --bind "$1" /var/lib && mount --bind "$2" /etc/passwd && %s && shift 2 && exec "$@"' % before
-        subprocess.run(["unshare", "--mount", "sh", "-c", script, "sh", lib, users, BINARY, "restore", self.backup,
-                        "--env-file", self.settings(settings)], check=True, capture_output=True, timeout=60 * PATIENCE)
+        subprocess.run(
+            [
+                "unshare",
+                "--mount",
+                "sh",
+                "-c",
+                script,
+                "sh",
+                lib,
+                users,
+                BINARY,
+                "restore",
+                self.backup,
+                "--env-file",
+                self.settings(settings),
+            ],
+            check=True,
+            capture_output=True,
+            timeout=60 * PATIENCE,
+        )
         owners = {(path.stat().st_uid, path.stat().st_gid) for path in pathlib.Path(lib).rglob("*")}
         self.assertEqual(owners, {(321, 654)})
         return lib
@@ -102,8 +131,11 @@ class Settings(unittest.TestCase):
     @unittest.skipIf(NO_MOUNTS, NO_MOUNTS)
     def test_service_owns_the_directories_that_it_uses(self):
         unit = pathlib.Path(ROOT, "debian/raftexample.service").read_text()
-        for line in ("Environment=RAFTEXAMPLE_DATA_DIR=/var/lib/raftexample", "User=raftexample",
-                     "WorkingDirectory=/var/lib/raftexample"):
+        for line in (
+            "Environment=RAFTEXAMPLE_DATA_DIR=/var/lib/raftexample",
+            "User=raftexample",
+            "WorkingDirectory=/var/lib/raftexample",
+        ):
             self.assertIn(line, unit.splitlines())
         for before in ("true", "mkdir /var/lib/raftexample"):
             self.assert_member("http://127.0.0.1:9021", self.restore_as_package("", before) + "/raftexample")

@@ -35,9 +35,18 @@ def begin_archive(c, name):
 def restored_snapshot(c, archive):
     """Restore one of two members. A cluster of one would get a random id."""
     shutil.rmtree(c.data)
-    command("restore", archive, "--id", 1, "--cluster", c[1].url + ",http://127.0.0.1:1", "--data-dir", c.data,
-            env=c.clock_env())
-    path, = glob.glob(c[1].snap_dir + "/*.snap2")
+    command(
+        "restore",
+        archive,
+        "--id",
+        1,
+        "--cluster",
+        c[1].url + ",http://127.0.0.1:1",
+        "--data-dir",
+        c.data,
+        env=c.clock_env(),
+    )
+    (path,) = glob.glob(c[1].snap_dir + "/*.snap2")
     return pathlib.Path(path).read_bytes()
 
 
@@ -60,6 +69,7 @@ class Bases(unittest.TestCase):
                 node.call("lease/grant", ID=lease, TTL=100000)
             node.call("kv/put", key="YQ==", lease=7)
             node.call("kv/put", key="Yg==", lease=-7)
+
         self.check_early_and_late_base(change)
 
     def test_limit_for_all_data(self):
@@ -67,6 +77,7 @@ class Bases(unittest.TestCase):
             for i in range(10):
                 self.assertEqual(node.put("/k%d" % i, "v" * 500000).status, 204)
             node.cluster.hurry_until(lambda: node.said("limit for all data is now"), "the limit")
+
         self.check_early_and_late_base(change, max_data="8MiB")
 
     def test_no_base(self):
@@ -106,7 +117,11 @@ class Alarms(unittest.TestCase):
                     shutil.rmtree(new.data)
                     done = subprocess.run(
                         [BINARY, *source, "--id", "1", "--cluster", new[1].url, "--data-dir", new.data],
-                        capture_output=True, text=True, check=True, timeout=60 * PATIENCE)
+                        capture_output=True,
+                        text=True,
+                        check=True,
+                        timeout=60 * PATIENCE,
+                    )
                     new[1].start()
                     answer = new[1].get("/k")
                     new[1].stop()

@@ -19,8 +19,11 @@ REQUESTS = int(os.environ.get("RIGHTS_REQUESTS", "2000"))
 def line(client, rights, *keys):
     """Return the line of a client in the file of tokens."""
     token = client.headers["Authorization"].partition(" ")[2]
-    return "%s %s %s\n" % (hashlib.sha256(token.encode()).hexdigest(), ",".join(rights),
-                          " ".join('"%s"' % key.decode() for key in keys))
+    return "%s %s %s\n" % (
+        hashlib.sha256(token.encode()).hexdigest(),
+        ",".join(rights),
+        " ".join('"%s"' % key.decode() for key in keys),
+    )
 
 
 class Rights(unittest.TestCase):
@@ -28,8 +31,10 @@ class Rights(unittest.TestCase):
         rng = random.Random(SEED)
         admin, *others = (Client("t%d" % i, {"Authorization": "Bearer t%d" % i}) for i in range(20))
         admin.is_admin = True
-        strangers = [Client("nobody", {}, is_known=False),
-                     Client("unknown", {"Authorization": "Bearer x"}, is_known=False)]
+        strangers = [
+            Client("nobody", {}, is_known=False),
+            Client("unknown", {"Authorization": "Bearer x"}, is_known=False),
+        ]
         public = b"/app/sub/"
         text = line(admin, ["read", "write", "members"]) + '- read "%s"\n' % public.decode()
         for client in others:

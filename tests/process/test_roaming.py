@@ -118,11 +118,13 @@ class Start(Commands):
     def test_commands_wait_for_the_cluster(self):
         self.c = self.enterContext(Cluster(1, start=False))
         urls = "127.0.0.1:%d,%s" % (free_port(), url_of(self.c[1]))
-        commands = [self.spawn("lock", urls, "/l", "--", "sh", "-c", "echo locked; " + POLITE),
-                    self.spawn("watch", urls, "/k"),
-                    self.spawn("watch", urls, "/k", "--", "echo", "has run"),
-                    self.spawn("changes", urls, "/k", "--follow", "--since", "1"),
-                    self.spawn("register", urls, "/s", "here")]
+        commands = [
+            self.spawn("lock", urls, "/l", "--", "sh", "-c", "echo locked; " + POLITE),
+            self.spawn("watch", urls, "/k"),
+            self.spawn("watch", urls, "/k", "--", "echo", "has run"),
+            self.spawn("changes", urls, "/k", "--follow", "--since", "1"),
+            self.spawn("register", urls, "/s", "here"),
+        ]
         for command in commands:
             self.assertIn("refused", command.wait_said("waiting for the cluster")[0])
         self.pass_time(3600)
@@ -138,8 +140,10 @@ class Start(Commands):
         """One URL refuses connections, and the other never answers."""
         self.c = self.enterContext(Cluster(1, start=False))
         mute = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-        for url, why in ((url_of(self.c[1]), "refused"),
-                         ("127.0.0.1:%d" % mute.getsockname()[1], "not answered in time")):
+        for url, why in (
+            (url_of(self.c[1]), "refused"),
+            ("127.0.0.1:%d" % mute.getsockname()[1], "not answered in time"),
+        ):
             for timeout in ("0", "30s"):
                 lock = self.spawn("lock", url, "/l", "--timeout", timeout, "--", "touch", "started")
                 self.assertEqual(self.wait_end(lock, 5), 1)
@@ -149,8 +153,11 @@ class Start(Commands):
     def test_mistakes_do_not_wait(self):
         self.c = self.enterContext(Cluster(1))
         https = "https://127.0.0.1:%d" % self.c[1].port
-        for args, text in (([self.c[1].url], "not the peer URL"), ([https], "does not use TLS"),
-                           ([https, "--cacert", "/none"], "/none")):
+        for args, text in (
+            ([self.c[1].url], "not the peer URL"),
+            ([https], "does not use TLS"),
+            ([https, "--cacert", "/none"], "/none"),
+        ):
             for name, *rest in (("lock", "--", "true"), ("changes", "--follow")):
                 said = run(name, *args, "/l", *rest, status=1)
                 self.assertIn(text, said)
@@ -166,8 +173,9 @@ class Connections(Commands):
     def test_follower_keeps_its_tls_connection(self):
         self.c = self.enterContext(Cluster(1, certs="certs"))
         relay = Relay(self, self.c[1].port)
-        follow = self.spawn("changes", "https://127.0.0.1:%d" % relay.port, "--follow",
-                            "--cacert", self.c.certs + "/ca.pem")
+        follow = self.spawn(
+            "changes", "https://127.0.0.1:%d" % relay.port, "--follow", "--cacert", self.c.certs + "/ca.pem"
+        )
         follow.wait_said("no changes")
         before = len(relay.clients), relay.n_requests
         self.pass_time_until(lambda: relay.n_requests > before[1] + 4, 0.25)
@@ -194,6 +202,7 @@ class Connections(Commands):
                 # Each has renewed its lease, read its keys, and listed the members.
                 wait_for(lambda n=n_requests: relay.n_requests >= n + 9 or self.pass_time(0.1), "the renewals")
             return len(relay.clients) == before
+
         wait_for(is_steady, "renewals without a new connection")
         self.assert_job_ends_well(holder)
 
@@ -209,18 +218,29 @@ class Connections(Commands):
 
     def assert_needs_one_connection(self, relay, *args):
         """A command that is held up for a moment opens a second connection, so we try again."""
+
         def has_used_one():
             before = len(relay.clients)
             command = self.spawn(*args)
             self.assertEqual(command.wait_exit(), 0, command.log())
             return len(relay.clients) == before + 1
+
         wait_for(has_used_one, "a run with a single connection")
 
     def test_user_add_does_not_come_back_to_its_first_member(self):
         self.c = self.enterContext(SecretCluster(1))
         relay = Relay(self, self.c.listed[0].port)
-        self.assert_needs_one_connection(relay, "user", "add", "https://127.0.0.1:%d" % relay.port, "shop",
-                                         "--read", "/shop/", "--secret", self.c.secret.path)
+        self.assert_needs_one_connection(
+            relay,
+            "user",
+            "add",
+            "https://127.0.0.1:%d" % relay.port,
+            "shop",
+            "--read",
+            "/shop/",
+            "--secret",
+            self.c.secret.path,
+        )
 
     def test_short_command_does_not_write_on_an_idle_connection(self):
         """A firewall forgets the connection while the user reads the question."""
@@ -230,9 +250,15 @@ class Connections(Commands):
         mine, theirs = pty.openpty()
         self.addCleanup(os.close, mine)
         self.addCleanup(os.close, theirs)
-        undo = self.enterContext(subprocess.Popen(
-            [BINARY, "undo", "http://127.0.0.1:%d" % relay.port, "/app/", "--to", "1"],
-            stdin=theirs, stdout=theirs, stderr=theirs, env={**os.environ, **self.env}))
+        undo = self.enterContext(
+            subprocess.Popen(
+                [BINARY, "undo", "http://127.0.0.1:%d" % relay.port, "/app/", "--to", "1"],
+                stdin=theirs,
+                stdout=theirs,
+                stderr=theirs,
+                env={**os.environ, **self.env},
+            )
+        )
         self.addCleanup(undo.kill)
         said = b""
         while b"restore 1 key" not in said:
@@ -277,12 +303,15 @@ class Spreading(Commands):
 
         def pass_time_until(condition):
             """A jump of the clock during a request would time it out, and move the service."""
+
             def step():
                 n_requests = [relay.n_requests for relay in relays]
                 time.sleep(0.2)
                 if n_requests == [relay.n_requests for relay in relays]:
                     self.pass_time(15)
+
             wait_for(lambda: condition() or step(), "the effect of the time")
+
         while not commands or 0 in spread():
             self.assertLess(len(commands), 60)
             commands.append(self.spawn("register", ",".join(urls), "/s%d" % len(commands), "v", "--ttl", "100s"))
@@ -360,6 +389,7 @@ class Rollback(Commands):
             self.restart(self.roll_back)
             self.node.put("/w/b", "other")
             return response.partition(b'{"key":"/w/b"')[0]
+
         self.assertIn("rolled back", run("export", Proxy(self, self.node, roll_back_once).url, "/w/", status=1))
 
     def test_commands_that_print_changes_fail(self):
@@ -447,8 +477,10 @@ class Logins(Commands):
         self.write("env", "RAFTEXAMPLE_URL=%s\nRAFTEXAMPLE_TOKEN=old\n" % url_of(self.c[1]))
 
     def put(self, key, token):
-        wait_for(lambda: self.c[1].put(key, "v", headers={"Authorization": "Bearer " + token}).status == 204,
-                 "the token " + token)
+        wait_for(
+            lambda: self.c[1].put(key, "v", headers={"Authorization": "Bearer " + token}).status == 204,
+            "the token " + token,
+        )
 
     def require_password(self, node):
         node.call("auth/user/add", name="root", password="old")
@@ -522,6 +554,7 @@ class Logins(Commands):
                 lines = [line for line in f if not line.startswith("url:")]
             os.remove(self.path("shop.pem"))
             self.write("login", "url: %s\n%s" % (url, "".join(lines)))
+
         issue("https://127.0.0.1:%d" % old.port)
         watch = self.watch("--login", "login", "/k/")
         watch.pause()

@@ -25,8 +25,10 @@ class Rollback(strays.Strays):
         self.image(node)
         keys = self.fill(node, "after-" + node.name, 3)
         later = node.status()["commit"]
-        self.c.hurry_until(lambda: all(saved_position(other, node) >= later for other in others),
-                           "the others to save the position of " + node.name)
+        self.c.hurry_until(
+            lambda: all(saved_position(other, node) >= later for other in others),
+            "the others to save the position of " + node.name,
+        )
         return keys
 
     def roll_back_two(self):
@@ -49,8 +51,9 @@ class Rollback(strays.Strays):
         self.set_back([a])
         self.start([a, b])
         for node in (a, b):
-            self.c.wait_reason(node, "db1 was rolled back, so it votes only once all members have shown their logs. "
-                                     "Waiting for db3: ")
+            self.c.wait_reason(
+                node, "db1 was rolled back, so it votes only once all members have shown their logs. Waiting for db3: "
+            )
         self.start([c])
         self.wait_keys([a, b, c], keys)
 
@@ -64,8 +67,10 @@ class Rollback(strays.Strays):
         self.c.wait_reason(a, "Waiting for db2: ")
         for command in ("status", "health"):
             self.assertIn("Waiting for db2: ", self.command(command, url_of(c))[1])
-        self.c.hurry_until(lambda: "Only 1 of 3 voters can vote, and 1 is waiting." in
-                           self.command("status", url_of(c))[1], "status to count the node that waits")
+        self.c.hurry_until(
+            lambda: "Only 1 of 3 voters can vote, and 1 is waiting." in self.command("status", url_of(c))[1],
+            "status to count the node that waits",
+        )
         self.start([b])
         self.wait_keys([a, b, c], keys)
         self.wait_voting([a, b, c])

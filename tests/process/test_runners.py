@@ -41,18 +41,22 @@ class Choice(unittest.TestCase):
         self.assertEqual(words - {*self.run.real_files()}, set())
 
     def test_words(self):
-        for word, units, real in (("wal", {"wal"}, "kill9"), ("src/raft/", {"raft"}, "failover"),
-                                  ("test_keys", {"httpapi"}, "keys"),
-                                  ("tests/unit/wal/test_repair.c", {"wal"}, None),
-                                  ("no_acknowledged_write", set(),
-                                   "kill9.test_no_acknowledged_write_is_lost")):
+        for word, units, real in (
+            ("wal", {"wal"}, "kill9"),
+            ("src/raft/", {"raft"}, "failover"),
+            ("test_keys", {"httpapi"}, "keys"),
+            ("tests/unit/wal/test_repair.c", {"wal"}, None),
+            ("no_acknowledged_write", set(), "kill9.test_no_acknowledged_write_is_lost"),
+        ):
             with self.subTest(word):
                 chosen = self.run.by_words([word])
                 self.assertEqual(folders(chosen), units)
                 self.assertEqual(real in chosen.real, real is not None)
         # If a program contains other tests, too, only those with the word are selected.
-        self.assertEqual(self.run.by_words(["test_every_phase_of_a_growth"]).units,
-                         {"tests/unit/base/test_map": "test_every_phase_of_a_growth"})
+        self.assertEqual(
+            self.run.by_words(["test_every_phase_of_a_growth"]).units,
+            {"tests/unit/base/test_map": "test_every_phase_of_a_growth"},
+        )
 
     def test_without_words(self):
         """The tests do not depend on what has changed in the clone."""
@@ -115,8 +119,11 @@ class LastLines(unittest.TestCase):
         self.write("test_it.py", FILE)
         command = (sys.executable, "tests/process/run", "-d", self.dir.name, BINARY)
         lines = self.last_lines(3, *command, "test_a", "test_b", "test_c")
-        self.assertRegex(lines[0], r"FAILED test_it.test_a_fails, again: tests/process/run "
-                                   r"-d .* test_it.test_a_fails$")
+        self.assertRegex(
+            lines[0],
+            r"FAILED test_it.test_a_fails, again: tests/process/run "
+            r"-d .* test_it.test_a_fails$",
+        )
         self.assertRegex(lines[1], "FAILED test_it.test_c_ends_its_process, again: ")
         self.assertEqual(lines[2], "1 passed, 2 failed")
         lines = self.last_lines(2, *command, "test_d")
@@ -127,8 +134,9 @@ class LastLines(unittest.TestCase):
         """scripts/test selects each file by its name and a dot."""
         self.write("test_it.py", FILE)
         self.write("test_broken.py", "import nothing_like_it\n")
-        lines = self.last_lines(2, sys.executable, "tests/process/run", "-d", self.dir.name, BINARY,
-                                "test_it.test_b", "test_broken.")
+        lines = self.last_lines(
+            2, sys.executable, "tests/process/run", "-d", self.dir.name, BINARY, "test_it.test_b", "test_broken."
+        )
         self.assertRegex(lines[0], r"FAILED test_broken.\(import\), again: .* test_broken$")
         self.assertEqual(lines[1], "1 passed, 1 failed")
 
@@ -138,16 +146,17 @@ class LastLines(unittest.TestCase):
         empty = self.enterContext(tempfile.TemporaryDirectory())
         runner = (sys.executable, "tests/process/run", "-d")
         for says, *command in (
-                ("no test has test_z", *runner, self.dir.name, BINARY, "test_b", "test_z"),
-                ("there is no test", *runner, empty, BINARY),
-                ("0 passed", "scripts/run-tests"),
-                ("0 passed", "tests/fuzz/run", "--replay", empty),
-                ("missing or empty", "scripts/check-histories", "/bin/true", empty),
-                ("missing or empty", "scripts/check-histories", "/bin/true", self.dir.name),
-                ("no such tool", "scripts/analyze", empty, "tidi"),
-                ("no mutant has", "scripts/mutants", "--list", "", "nothing-like-it"),
-                ("cannot be read", "scripts/lint/purity", empty),
-                ("there is no", "scripts/lint/citations", "nothing-like-it")):
+            ("no test has test_z", *runner, self.dir.name, BINARY, "test_b", "test_z"),
+            ("there is no test", *runner, empty, BINARY),
+            ("0 passed", "scripts/run-tests"),
+            ("0 passed", "tests/fuzz/run", "--replay", empty),
+            ("missing or empty", "scripts/check-histories", "/bin/true", empty),
+            ("missing or empty", "scripts/check-histories", "/bin/true", self.dir.name),
+            ("no such tool", "scripts/analyze", empty, "tidi"),
+            ("no mutant has", "scripts/mutants", "--list", "", "nothing-like-it"),
+            ("cannot be read", "scripts/lint/purity", empty),
+            ("there is no", "scripts/lint/citations", "nothing-like-it"),
+        ):
             with self.subTest(command):
                 p = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=300)
                 self.assertEqual(p.returncode, 1, p)
@@ -156,37 +165,46 @@ class LastLines(unittest.TestCase):
     def test_of_a_test_without_an_end(self):
         """The runner shows where the test waits, and also ends a cleanup that hangs."""
         self.write("test_it.py", HANGING_FILE)
-        lines = self.last_lines(100, "env", "PATIENCE=0.0001", sys.executable,
-                                "tests/process/run", "-d", self.dir.name, BINARY)
+        lines = self.last_lines(
+            100, "env", "PATIENCE=0.0001", sys.executable, "tests/process/run", "-d", self.dir.name, BINARY
+        )
         self.assertRegex("\n".join(lines), "(?s)in test_hangs.*did not end within 0.72 s")
         self.assertRegex(lines[-2], "FAILED test_it.test_hangs, again: ")
 
     def test_of_programs(self):
-        fails = self.write("fails", "#!/bin/sh\necho 'ok      test_a\nfailed  test_b\n"
-                                    "  repeat it: SEED=7 ./fails test_b\n1 passed, 1 failed'\nexit 1\n")
+        fails = self.write(
+            "fails",
+            "#!/bin/sh\necho 'ok      test_a\nfailed  test_b\n"
+            "  repeat it: SEED=7 ./fails test_b\n1 passed, 1 failed'\nexit 1\n",
+        )
         crashes = self.write("crashes", "#!/bin/sh\nexit 3\n")
-        passes = self.write("passes", "#!/bin/sh\necho \"$# passed, 0 failed, 1 skipped\"\n")
+        passes = self.write("passes", '#!/bin/sh\necho "$# passed, 0 failed, 1 skipped"\n')
         lines = self.last_lines(3, "scripts/run-tests", fails, crashes, passes + " test_c test_d")
-        self.assertEqual(sorted(lines[:2]), [
-            "FAILED %s, again: %s" % (crashes, crashes),
-            "FAILED test_b, again: SEED=7 ./fails test_b"])
+        self.assertEqual(
+            sorted(lines[:2]),
+            ["FAILED %s, again: %s" % (crashes, crashes), "FAILED test_b, again: SEED=7 ./fails test_b"],
+        )
         self.assertEqual(lines[2], "3 passed, 2 failed, 1 skipped")
 
     def test_of_a_program_without_an_end(self):
         """The time limit is named, because the test that it interrupted may pass alone."""
-        ended = self.write("ended", "#!/bin/sh\necho 'failed  test_b\n"
-                                    "  repeat it: ./ended test_b'\nexit 124\n")
-        self.assertEqual(self.last_lines(3, "scripts/run-tests", ended), [
-            "FAILED %s did not end within 600 s, again: %s" % (ended, ended),
-            "FAILED test_b, again: ./ended test_b",
-            "0 passed, 1 failed"])
+        ended = self.write("ended", "#!/bin/sh\necho 'failed  test_b\n  repeat it: ./ended test_b'\nexit 124\n")
+        self.assertEqual(
+            self.last_lines(3, "scripts/run-tests", ended),
+            [
+                "FAILED %s did not end within 600 s, again: %s" % (ended, ended),
+                "FAILED test_b, again: ./ended test_b",
+                "0 passed, 1 failed",
+            ],
+        )
 
     def test_help_and_mistakes(self):
-        for words, status, text in ((["--help"], 0, "scripts/test WORD..."),
-                                    (["--all"], 2, "no option --all"),
-                                    (["wal", "nothing-like-it"], 2, "is named nothing-like-it")):
-            p = subprocess.run(["scripts/test", *words], cwd=ROOT, capture_output=True, text=True,
-                               timeout=300)
+        for words, status, text in (
+            (["--help"], 0, "scripts/test WORD..."),
+            (["--all"], 2, "no option --all"),
+            (["wal", "nothing-like-it"], 2, "is named nothing-like-it"),
+        ):
+            p = subprocess.run(["scripts/test", *words], cwd=ROOT, capture_output=True, text=True, timeout=300)
             self.assertEqual(p.returncode, status, p)
             self.assertIn(text, p.stdout + p.stderr)
 
@@ -218,8 +236,14 @@ class Ci(unittest.TestCase):
     def ci(self, *words, output="", status=0, **env):
         (self.dir / "output").write_text(output)
         (self.dir / "status").write_text(str(status))
-        return subprocess.run([".ci/run", *words], cwd=self.dir, capture_output=True, text=True,
-                              env={"PATH": os.environ["PATH"], "HOME": self.dir, **env}, timeout=300)
+        return subprocess.run(
+            [".ci/run", *words],
+            cwd=self.dir,
+            capture_output=True,
+            text=True,
+            env={"PATH": os.environ["PATH"], "HOME": self.dir, **env},
+            timeout=300,
+        )
 
     def lines_of(self, name):
         return (self.dir / name).read_text().splitlines()
@@ -239,24 +263,30 @@ class Ci(unittest.TestCase):
         return p.stdout.splitlines()[0].partition("stages: ")[2]
 
     def test_stages_of_each_run(self):
-        for words, stages in (([], "build nodes counts sum"),
-                              (["nightly"], "build nodes counts sum waits"),
-                              (["release"], "build long"),
-                              (["all"], "build nodes counts sum waits long")):
+        for words, stages in (
+            ([], "build nodes counts sum"),
+            (["nightly"], "build nodes counts sum waits"),
+            (["release"], "build long"),
+            (["all"], "build nodes counts sum waits long"),
+        ):
             self.assertEqual(self.stages_of(self.ci(*words)), stages)
 
     def test_each_real_stage_has_a_run_and_a_kind(self):
         """A stage with a misspelt word would never run, and one without a command would
         always pass."""
         for line in pathlib.Path(ROOT, ".ci/stages").read_text().splitlines():
-            self.assertRegex(line, r"^$|^#|^[\w-]+ +\| (gate|nightly|release) +"
-                                   r"\| (build|nodes|compute|idle|alone) +\|[^|]*\| [^ |]")
+            self.assertRegex(
+                line,
+                r"^$|^#|^[\w-]+ +\| (gate|nightly|release) +"
+                r"\| (build|nodes|compute|idle|alone) +\|[^|]*\| [^ |]",
+            )
 
     def test_each_real_stage_says_what_it_checks(self):
         """The table is the only list of all checks."""
         lines = pathlib.Path(ROOT, ".ci/stages").read_text().splitlines()
-        self.assertEqual([row for above, row in zip(lines, lines[1:])
-                          if re.match(r"\w", row) and not above.startswith("# ")], [])
+        self.assertEqual(
+            [row for above, row in zip(lines, lines[1:]) if re.match(r"\w", row) and not above.startswith("# ")], []
+        )
 
     def test_continued_run_repeats_only_what_failed(self):
         totals = self.ci("nightly").stdout.splitlines()[-1]
@@ -270,8 +300,7 @@ class Ci(unittest.TestCase):
         self.assertEqual(p.stdout.splitlines()[-1], totals)
 
     def test_continued_run_after_a_failed_build_or_preparation(self):
-        for command, stages in (("echo built", "build nodes counts sum"),
-                                ("echo prepared", "build nodes")):
+        for command, stages in (("echo built", "build nodes counts sum"), ("echo prepared", "build nodes")):
             (self.dir / ".ci/stages").write_text(STAGES.replace(command, "false"))
             self.assertEqual(self.ci().returncode, 1)
             (self.dir / ".ci/stages").write_text(STAGES)
@@ -295,21 +324,22 @@ class Ci(unittest.TestCase):
     def test_verdicts(self):
         """The two installations and the build count as three tests."""
         for output, status, last in (
-                ("", 0, "4 passed, 0 failed"),
-                ("", 1, "3 passed, 1 failed"),
-                ("5 passed, 0 failed\n", 1, "8 passed, 1 failed"),
-                ("5 passed, 2 failed\n", 0, "8 passed, 2 failed"),
-                ("0 passed, 0 failed\n", 0, "3 passed, 1 failed"),
-                ("5 passed, 0 failed\n3 passed, 0 failed\n", 0, "11 passed, 0 failed"),
-                ("  5 passed, 0 failed\n  3 passed, 0 failed\n8 passed, 0 failed\n", 0, "11 passed, 0 failed"),
-                ("5 passed, 2 failed\n3 passed, 0 failed\n", 0, "11 passed, 2 failed"),
-                ("5 passed, 0 failed\n0 passed, 0 failed\n", 0, "8 passed, 1 failed"),
-                ("t skipped: no moon\n5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 0 failed, 1 skipped"),
-                ("t skipped: no sun\n5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 1 failed, 1 skipped"),
-                ("systems: skipped, it is missing\n", 0, "4 passed, 1 failed, 1 skipped"),
-                ("redis is left out: it is missing\n", 0, "4 passed, 1 failed, 1 skipped"),
-                ("killed: an entry is left out, and lost\n", 0, "4 passed, 0 failed"),
-                ("5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 1 failed")):
+            ("", 0, "4 passed, 0 failed"),
+            ("", 1, "3 passed, 1 failed"),
+            ("5 passed, 0 failed\n", 1, "8 passed, 1 failed"),
+            ("5 passed, 2 failed\n", 0, "8 passed, 2 failed"),
+            ("0 passed, 0 failed\n", 0, "3 passed, 1 failed"),
+            ("5 passed, 0 failed\n3 passed, 0 failed\n", 0, "11 passed, 0 failed"),
+            ("  5 passed, 0 failed\n  3 passed, 0 failed\n8 passed, 0 failed\n", 0, "11 passed, 0 failed"),
+            ("5 passed, 2 failed\n3 passed, 0 failed\n", 0, "11 passed, 2 failed"),
+            ("5 passed, 0 failed\n0 passed, 0 failed\n", 0, "8 passed, 1 failed"),
+            ("t skipped: no moon\n5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 0 failed, 1 skipped"),
+            ("t skipped: no sun\n5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 1 failed, 1 skipped"),
+            ("systems: skipped, it is missing\n", 0, "4 passed, 1 failed, 1 skipped"),
+            ("redis is left out: it is missing\n", 0, "4 passed, 1 failed, 1 skipped"),
+            ("killed: an entry is left out, and lost\n", 0, "4 passed, 0 failed"),
+            ("5 passed, 0 failed, 1 skipped\n", 0, "8 passed, 1 failed"),
+        ):
             with self.subTest(output=output, status=status):
                 p = self.ci("counts", output=output, status=status)
                 self.assertEqual(p.stdout.splitlines()[-1], last)

@@ -25,7 +25,7 @@ def write_keys(node, n):
 
 def damage(data_dir, key):
     """Flip a bit in the log entry that writes `key`."""
-    path, = glob.glob(os.path.join(data_dir, "raftexample-*", "*.wal"))
+    (path,) = glob.glob(os.path.join(data_dir, "raftexample-*", "*.wal"))
     with open(path, "r+b") as f:
         f.seek(f.read().index(key.encode()))
         f.write(b".")
@@ -33,7 +33,7 @@ def damage(data_dir, key):
 
 def lose_end(data_dir, key):
     """Zero the log from the entry that writes `key` on, as if that write was interrupted."""
-    path, = glob.glob(os.path.join(data_dir, "raftexample-*", "*.wal"))
+    (path,) = glob.glob(os.path.join(data_dir, "raftexample-*", "*.wal"))
     with open(path, "r+b") as f:
         content = f.read()
         f.seek(content.index(key.encode()))
@@ -48,13 +48,12 @@ def witnessed_commit(node):
 
 
 def checksums(data_dir):
-    return [sorted(files_of(os.path.join(data_dir, name)).values())
-            for name in ("raftexample-1", "raftexample-1-snap")]
+    return [sorted(files_of(os.path.join(data_dir, name)).values()) for name in ("raftexample-1", "raftexample-1-snap")]
 
 
 def printed_command(text):
     """Return the only command in `text`, which is on an indented line."""
-    line, = re.findall(r"^  (\S.*)$", text, re.M)
+    (line,) = re.findall(r"^  (\S.*)$", text, re.M)
     return line
 
 
@@ -113,11 +112,13 @@ class Salvage(unittest.TestCase):
 
             offer = command("recover", node.data, status=1)
             for flags in (["--in-place"], ["--in-place", "--salvage"]):
-                self.assertEqual(printed_command(command("recover", node.data, *flags, status=1)),
-                                 printed_command(offer))
+                self.assertEqual(
+                    printed_command(command("recover", node.data, *flags, status=1)), printed_command(offer)
+                )
             settings = {"RAFTEXAMPLE_MEMBERS": node.url, "RAFTEXAMPLE_DATA_DIR": node.data}
-            self.assertEqual(printed_command(command("recover", node.data, env=settings, status=1)),
-                             printed_command(offer))
+            self.assertEqual(
+                printed_command(command("recover", node.data, env=settings, status=1)), printed_command(offer)
+            )
             self.salvage_and_exchange(node, node.data, offer, env=settings)
             c.start()
             self.check_keys(node, 90)
@@ -138,8 +139,17 @@ class Salvage(unittest.TestCase):
                 self.assertEqual(node.wait_exit(), 1)
                 self.assertRegex(node.log(), "but was synced up to.*try raftexample recover")
 
-                offer = command("recover", c.data, "--id", 1, "--cluster", node.url,
-                                "--data-dir", os.path.join(c.dir, "new"), status=1)
+                offer = command(
+                    "recover",
+                    c.data,
+                    "--id",
+                    1,
+                    "--cluster",
+                    node.url,
+                    "--data-dir",
+                    os.path.join(c.dir, "new"),
+                    status=1,
+                )
                 self.assertIn("the intact part has 2 keys", offer)
                 self.assertIn("which are in at least 1 entry", offer)
                 self.assertIn("has 2 keys", run_printed(offer))
@@ -175,8 +185,7 @@ class Salvage(unittest.TestCase):
             c[1].kill()
             damage(c.data, "/k010")
 
-            offer = command("recover", c.data, "--id", 1, "--cluster", new[1].url,
-                            "--data-dir", new.data, status=1)
+            offer = command("recover", c.data, "--id", 1, "--cluster", new[1].url, "--data-dir", new.data, status=1)
             self.assertIn("lost: nothing", offer)
             self.assertEqual(glob.glob(new.data + "/raftexample-*"), [])
             run_printed(offer)
@@ -190,8 +199,9 @@ class Salvage(unittest.TestCase):
             c[1].wait_snapshots()
             c[1].kill()
             shutil.rmtree(c[1].wal_dir)
-            offer = command("recover", c.data, "--id", 1, "--cluster", c[1].url,
-                            "--data-dir", os.path.join(c.dir, "new"), status=1)
+            offer = command(
+                "recover", c.data, "--id", 1, "--cluster", c[1].url, "--data-dir", os.path.join(c.dir, "new"), status=1
+            )
             self.assertIn("is missing: if the node had --wal-dir", offer)
             done = run_printed(offer)
             self.assertRegex(done, r"has \d\d+ keys")
@@ -212,9 +222,19 @@ class Salvage(unittest.TestCase):
             write_keys(c[1], 5)
             c[1].stop()
             self.assertIn("--id and --cluster are missing", command("recover", c.data, status=2))
-            self.assertIn("does not work with --in-place",
-                          command("recover", c.data, "--in-place", "--salvage", status=2))
-            done = command("recover", c.data, "--salvage", "--id", 1, "--cluster", c[1].url,
-                           "--data-dir", os.path.join(c.dir, "new"))
+            self.assertIn(
+                "does not work with --in-place", command("recover", c.data, "--in-place", "--salvage", status=2)
+            )
+            done = command(
+                "recover",
+                c.data,
+                "--salvage",
+                "--id",
+                1,
+                "--cluster",
+                c[1].url,
+                "--data-dir",
+                os.path.join(c.dir, "new"),
+            )
             self.assertIn("has 5 keys", done)
             self.assertIn("lost: nothing", done)

@@ -16,8 +16,15 @@ MISSING = machines.missing(("unshare", "nsenter", "ip"))
 
 
 def run(*args, status=0, **env):
-    r = subprocess.run([BINARY, *args], input="", capture_output=True, text=True, check=False,
-                       timeout=60 * PATIENCE, env={**os.environ, **env})
+    r = subprocess.run(
+        [BINARY, *args],
+        input="",
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=60 * PATIENCE,
+        env={**os.environ, **env},
+    )
     assert r.returncode == status, r
     return r
 
@@ -39,19 +46,19 @@ class Scripts(unittest.TestCase):
 
     def follow_advice(self, result):
         advice = result.stderr.split("to undo this, run:\n")[1]
-        r = subprocess.run(["bash", "-c", advice], input=b"", capture_output=True, check=False,
-                           timeout=60 * PATIENCE)
+        r = subprocess.run(["bash", "-c", advice], input=b"", capture_output=True, check=False, timeout=60 * PATIENCE)
         self.assertEqual(r.returncode, 0, r)
 
     def test_env_file_selects_the_cluster(self):
         for url, status in ((DOWN, 1), ("", 2)):
-            run("del", "/a", "--env-file", self.env_file(RAFTEXAMPLE_URL=url), status=status,
-                RAFTEXAMPLE_URL=self.url)
+            run("del", "/a", "--env-file", self.env_file(RAFTEXAMPLE_URL=url), status=status, RAFTEXAMPLE_URL=self.url)
         self.assertEqual(stored(self.node), {b"/a": b"1"})
         path = self.env_file(RAFTEXAMPLE_URL=self.url)
         self.assertIn(self.url, run("health", "--env-file", path).stdout)
-        self.assertEqual(run("del", "/a", "--env-file", path, RAFTEXAMPLE_URL=DOWN).stderr,
-                         "cluster: %s (from %s)\n" % (self.url, path))
+        self.assertEqual(
+            run("del", "/a", "--env-file", path, RAFTEXAMPLE_URL=DOWN).stderr,
+            "cluster: %s (from %s)\n" % (self.url, path),
+        )
 
     def test_env_file_sets_the_zone(self):
         changes = ("changes", self.url, "--since", "1")
@@ -65,21 +72,40 @@ class Scripts(unittest.TestCase):
         bucket = Bucket(certs)
         self.addCleanup(bucket.__exit__)
         path = self.env_file(**bucket.env)
-        other = {**NO_SYSTEM_CAS, **bucket.env, "AWS_SECRET_ACCESS_KEY": "wrong",
-                 "RAFTEXAMPLE_URL": self.url}
+        other = {**NO_SYSTEM_CAS, **bucket.env, "AWS_SECRET_ACCESS_KEY": "wrong", "RAFTEXAMPLE_URL": self.url}
         run("backup", "s3://b/f", status=1, **other)
         run("backup", "s3://b/f", "--env-file", path, **other)
-        run("restore", "s3://b/f", "--env-file", path, "--id", "1", "--cluster", self.node.url,
-            "--data-dir", os.path.join(self.c.dir, "new"), **other)
+        run(
+            "restore",
+            "s3://b/f",
+            "--env-file",
+            path,
+            "--id",
+            "1",
+            "--cluster",
+            self.node.url,
+            "--data-dir",
+            os.path.join(self.c.dir, "new"),
+            **other,
+        )
 
     def test_commands_that_destroy_name_their_cluster(self):
         for line in ("del /a", "undo /a --to 1 --yes", "member remove 2"):
-            self.assertIn("cluster: http://%s (from RAFTEXAMPLE_URL)\n" % DOWN,
-                          run(*line.split(), status=1, RAFTEXAMPLE_URL=DOWN).stderr)
+            self.assertIn(
+                "cluster: http://%s (from RAFTEXAMPLE_URL)\n" % DOWN,
+                run(*line.split(), status=1, RAFTEXAMPLE_URL=DOWN).stderr,
+            )
 
     def test_exit_code(self):
-        for line in ("get /b", "ls /b", "del /b", "del /b --prefix", "del /a --if-revision 99",
-                     "put /a 2 --if-missing", "put /a 2 --if-revision 99"):
+        for line in (
+            "get /b",
+            "ls /b",
+            "del /b",
+            "del /b --prefix",
+            "del /a --if-revision 99",
+            "put /a 2 --if-missing",
+            "put /a 2 --if-revision 99",
+        ):
             with self.subTest(line):
                 name, *args = line.split()
                 run(name, self.url, *args, status=0 if name == "ls" else 1)

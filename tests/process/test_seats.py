@@ -14,8 +14,19 @@ import unittest
 import unittest.mock
 
 import clock
-from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Closed, Process, free_port, http, \
-    make_certificates, preloaded_library, preloading, wait_for
+from cluster import (
+    BINARY,
+    NO_SYSTEM_CAS,
+    PATIENCE,
+    Closed,
+    Process,
+    free_port,
+    http,
+    make_certificates,
+    preloaded_library,
+    preloading,
+    wait_for,
+)
 from seated import SeatedCluster
 
 SILENT_NAMES = "tests/lib/python/silent_names.c"
@@ -28,8 +39,11 @@ def prepare():
 
 
 def enable_users(node):
-    for path, fields in (("user/add", {"name": "root", "password": "secret"}),
-                         ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
+    for path, fields in (
+        ("user/add", {"name": "root", "password": "secret"}),
+        ("user/grant", {"user": "root", "role": "root"}),
+        ("enable", {}),
+    ):
         r = node.http("POST", "/v3/auth/" + path, json.dumps(fields))
         assert r.status == 200, r
 
@@ -44,21 +58,28 @@ class Flags(unittest.TestCase):
     def test_mistakes(self):
         two = "--members=a=http://127.0.0.1:1,b=http://127.0.0.1:2"
         for args, env, text in (
-                ([two, "--id=1"], {}, "--members excludes --id"),
-                ([two], {"RAFTEXAMPLE_CLUSTER": "http://127.0.0.1:1"}, "--members excludes"),
-                ([two, "--join"], {}, "--members excludes"),
-                ([two, "--moved"], {}, "--members excludes"),
-                ([two, "--level=2"], {}, "--level below 3"),
-                (["--if-empty=restore"], {}, "--if-empty restore needs --members"),
-                ([two, "--if-empty=never"], {}, "is not found, restore or wait"),
-                ([two, "--if-empty=restore"], {}, "needs --archive"),
-                (["--members=db1"], {}, "--members: "),
-                ([two], {}, "several members could be"),
-                ([two], {"RAFTEXAMPLE_NAME": "c"}, "no member is c: add this machine"),
-                (["--members=https://127.0.0.1:1"], {}, "https:// needs --secret, or --peer-cert")):
+            ([two, "--id=1"], {}, "--members excludes --id"),
+            ([two], {"RAFTEXAMPLE_CLUSTER": "http://127.0.0.1:1"}, "--members excludes"),
+            ([two, "--join"], {}, "--members excludes"),
+            ([two, "--moved"], {}, "--members excludes"),
+            ([two, "--level=2"], {}, "--level below 3"),
+            (["--if-empty=restore"], {}, "--if-empty restore needs --members"),
+            ([two, "--if-empty=never"], {}, "is not found, restore or wait"),
+            ([two, "--if-empty=restore"], {}, "needs --archive"),
+            (["--members=db1"], {}, "--members: "),
+            ([two], {}, "several members could be"),
+            ([two], {"RAFTEXAMPLE_NAME": "c"}, "no member is c: add this machine"),
+            (["--members=https://127.0.0.1:1"], {}, "https:// needs --secret, or --peer-cert"),
+        ):
             with self.subTest(args), tempfile.TemporaryDirectory() as d:
-                done = subprocess.run([BINARY, *args], cwd=d, env={**os.environ, **env},
-                                      capture_output=True, text=True, timeout=30 * PATIENCE)
+                done = subprocess.run(
+                    [BINARY, *args],
+                    cwd=d,
+                    env={**os.environ, **env},
+                    capture_output=True,
+                    text=True,
+                    timeout=30 * PATIENCE,
+                )
                 self.assertEqual((done.returncode, os.listdir(d)), (2, []), done.stderr)
                 self.assertIn(text, done.stderr)
 
@@ -68,8 +89,11 @@ class Flags(unittest.TestCase):
         self.addCleanup(shutil.rmtree, d)
         p = Process(d + "/log")
         p.port = free_port()
-        p.spawn([BINARY, "--members", members, "--port", str(p.port), *args], d,
-                preloading(preloaded_library(SILENT_NAMES), NO_SYSTEM_CAS))
+        p.spawn(
+            [BINARY, "--members", members, "--port", str(p.port), *args],
+            d,
+            preloading(preloaded_library(SILENT_NAMES), NO_SYSTEM_CAS),
+        )
         self.addCleanup(lambda: self.assertEqual(p.stop(), 0))
         return p
 
@@ -78,9 +102,10 @@ class Flags(unittest.TestCase):
         here, other = "http://127.0.0.1:%d", "http://127.0.0.1:%d" % free_port()
         host = socket.gethostname()
         for members, args, name in (
-                ("%s=%s,b=%s" % (host, here, other), [], host),
-                ("http://localhost:%d," + other, ["--name=localhost"], "localhost"),
-                (here + ",http://silent.test:1", [], "127.0.0.1")):
+            ("%s=%s,b=%s" % (host, here, other), [], host),
+            ("http://localhost:%d," + other, ["--name=localhost"], "localhost"),
+            (here + ",http://silent.test:1", [], "127.0.0.1"),
+        ):
             if name.isdigit():
                 continue  # no valid name
             with self.subTest(members):
@@ -88,13 +113,14 @@ class Flags(unittest.TestCase):
                 p = self.spawned(members % port, *args)
                 p.wait(lambda: p.said("waiting for"), "a reason")
                 self.assertIn(name + " has no data", p.log())
-                self.assertRegex(json.loads(http(p.port, "GET", "/status").body)["seat"],
-                                 ":%d$" % port)
+                self.assertRegex(json.loads(http(p.port, "GET", "/status").body)["seat"], ":%d$" % port)
         self.assertIn("silent.test, which may have data: its name does not resolve", p.log())
 
     def test_own_name_that_does_not_resolve(self):
-        for args, text in (([], "some hosts do not resolve"),
-                           (["--name=silent", "--insecure"], "listen on silent.test:1")):
+        for args, text in (
+            ([], "some hosts do not resolve"),
+            (["--name=silent", "--insecure"], "listen on silent.test:1"),
+        ):
             p = self.spawned("http://silent.test:1", *args)
             p.wait(lambda: p.said("waiting: "), "a reason")
             self.assertIn(text, p.log())
@@ -102,8 +128,7 @@ class Flags(unittest.TestCase):
 
 class Waiting(unittest.TestCase):
     def test_ports_of_a_waiting_node(self):
-        with SeatedCluster(2, start=False) as c, \
-                socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        with SeatedCluster(2, start=False) as c, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
             first, last = sorted(c.nodes, key=lambda n: n.url)
             why = "waiting for %s, which may have data: " % last.name
             manager.bind(c.dir + "/notify")
@@ -115,25 +140,41 @@ class Waiting(unittest.TestCase):
             while b"READY=1" not in states or b"STATUS=" + why.encode() not in states:
                 states += manager.recv(1000)
             for port in (first.port, first.peer_port, metrics):
-                for path, status in (("/livez", 200), ("/health?serializable=true", 200),
-                                     ("/readyz?ordered", 200), ("/readyz", 503), ("/health", 503),
-                                     ("/status", 503), ("/key", 503)):
+                for path, status in (
+                    ("/livez", 200),
+                    ("/health?serializable=true", 200),
+                    ("/readyz?ordered", 200),
+                    ("/readyz", 503),
+                    ("/health", 503),
+                    ("/status", 503),
+                    ("/key", 503),
+                ):
                     r = http(port, "GET", path)
                     self.assertEqual((r.status, why in r.body.decode()), (status, status == 503))
-                self.assertIn(b'raftexample_waiting{for="members"} 1\n',
-                              http(port, "GET", "/metrics").body)
-                self.assertEqual(http(port, "GET", "/raft/seat").status,
-                                 200 if port == first.peer_port else 503)
+                self.assertIn(b'raftexample_waiting{for="members"} 1\n', http(port, "GET", "/metrics").body)
+                self.assertEqual(http(port, "GET", "/raft/seat").status, 200 if port == first.peer_port else 503)
             self.assertEqual(first.put("/livez", "a key of this name").status, 503)
             self.assertEqual(http(first.peer_port, "POST", "/raft/seat", b"\xff").status, 400)
             error = json.loads(first.http("POST", "/v3/kv/range", "{}").body)
             self.assertEqual((error["code"], why in error["message"]), (14, True))
             if shutil.which("curl"):
                 grpc = subprocess.run(
-                    ["curl", "-si", "--http2-prior-knowledge", "--noproxy", "*", "-d", "",
-                     "-H", "Content-Type: application/grpc",
-                     "http://127.0.0.1:%d/etcdserverpb.KV/Range" % first.port],
-                    capture_output=True, text=True, timeout=60 * PATIENCE).stdout
+                    [
+                        "curl",
+                        "-si",
+                        "--http2-prior-knowledge",
+                        "--noproxy",
+                        "*",
+                        "-d",
+                        "",
+                        "-H",
+                        "Content-Type: application/grpc",
+                        "http://127.0.0.1:%d/etcdserverpb.KV/Range" % first.port,
+                    ],
+                    capture_output=True,
+                    text=True,
+                    timeout=60 * PATIENCE,
+                ).stdout
                 self.assertIn("grpc-status: 14", grpc)
                 self.assertIn("grpc-message: " + why, grpc)
             self.assertEqual(first.stop(), 0)
@@ -145,10 +186,11 @@ class Waiting(unittest.TestCase):
     def test_probes_while_the_data_is_loaded(self):
         """The server opens its tokens before its data, and a pipe in their place holds it
         up. A request that is on its way at the end still gets its answer."""
+
         def has_loaded(node):
             try:
                 return node.get("/a").status != 503
-            except (OSError, Closed):
+            except OSError, Closed:
                 return True
 
         with SeatedCluster(1) as c:
@@ -191,8 +233,9 @@ class Healing(unittest.TestCase):
             self.assertEqual((node.id, node.get("/a").body), (4, b"precious"))
             self.assertTrue(os.path.isdir(node.data + "/aside"))
             self.assertEqual((node.status()["seat"], node.waits_for()), (node.url, ""))
-            self.assertIn(b'raftexample_replacements_total{name="%s"} 1\n' % node.name.encode(),
-                          leader.page("/metrics").body)
+            self.assertIn(
+                b'raftexample_replacements_total{name="%s"} 1\n' % node.name.encode(), leader.page("/metrics").body
+            )
 
             self.assertEqual(leader.http("DELETE", "/4", headers={"X-Force": "true"}).status, 204)
             c.hurry_until(lambda: node.is_ready() and node.id == 5, "a new member at the seat")
@@ -205,8 +248,9 @@ class Healing(unittest.TestCase):
     def test_copy_that_recovers_says_how_to_give_up_its_vote(self):
         def run(*args):
             with c.hurried():
-                return subprocess.run([BINARY, *args], stdout=subprocess.PIPE, text=True,
-                                      check=True, timeout=60 * PATIENCE).stdout
+                return subprocess.run(
+                    [BINARY, *args], stdout=subprocess.PIPE, text=True, check=True, timeout=60 * PATIENCE
+                ).stdout
 
         def learners():
             r = voter.http("POST", "/v3/cluster/member/list", "{}")
@@ -305,8 +349,12 @@ class Guests(unittest.TestCase):
         with SeatedCluster(1, {"bcrypt_cost": 4}) as c, unittest.mock.patch.dict(os.environ, root):
             enable_users(c.nodes[0])
             guest = self.start_refused(c)
-            subprocess.run([BINARY, "member", "add", "http://127.0.0.1:%d" % c.nodes[0].port, "9", guest.url],
-                           check=True, capture_output=True, timeout=60 * PATIENCE)
+            subprocess.run(
+                [BINARY, "member", "add", "http://127.0.0.1:%d" % c.nodes[0].port, "9", guest.url],
+                check=True,
+                capture_output=True,
+                timeout=60 * PATIENCE,
+            )
             c.wait_ready()
             self.assertEqual(len(guest.status()["members"]), 2)
 
@@ -319,8 +367,7 @@ class Guests(unittest.TestCase):
             make_certificates(other)
             with open(other + "/ca.pem", "a") as both, open(c.certs + "/ca.pem") as ours:
                 both.write(ours.read())
-            guest.start(peer_cert=other + "/node.pem", peer_key=other + "/node.key",
-                        peer_ca=other + "/ca.pem")
+            guest.start(peer_cert=other + "/node.pem", peer_key=other + "/node.key", peer_ca=other + "/ca.pem")
             c.hurry_until(lambda: guest.said("which may have data"), "the stranger to wait")
             c.nodes[0].wait_said("rejected connection on peer endpoint")
             self.assertEqual((guest.stop(), len(c.nodes[0].status()["members"])), (0, 1))

@@ -87,9 +87,20 @@ class OneSecret(unittest.TestCase):
             secret, node = Secret(os.path.join(c.dir, "secret")), c[1]
             env, peers = {"RAFTEXAMPLE_SECRET": secret.path}, "https://127.0.0.1:%d" % node.peer_port
             clients = "http://127.0.0.1:%d" % node.port
-            flags = ["--data-dir", c.data, "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers,
-                     "--initial-cluster", "default=" + peers, "--listen-client-urls", clients,
-                     "--advertise-client-urls", clients]
+            flags = [
+                "--data-dir",
+                c.data,
+                "--listen-peer-urls",
+                peers,
+                "--initial-advertise-peer-urls",
+                peers,
+                "--initial-cluster",
+                "default=" + peers,
+                "--listen-client-urls",
+                clients,
+                "--advertise-client-urls",
+                clients,
+            ]
             node.spawn([BINARY, "etcd", *flags], env=env)
             node.wait(lambda: run("etcd", "health", *flags, env=env).returncode == 0, "the node to be healthy")
             self.assertEqual(node.get("/a").status, 400)
@@ -98,8 +109,9 @@ class OneSecret(unittest.TestCase):
 
 
 def run(*words, env=None, **more):
-    return subprocess.run([BINARY, *words], capture_output=True, text=True, timeout=60,
-                          env={**os.environ, **(env or {})}, **more)
+    return subprocess.run(
+        [BINARY, *words], capture_output=True, text=True, timeout=60, env={**os.environ, **(env or {})}, **more
+    )
 
 
 class SecretFile(unittest.TestCase):
@@ -124,9 +136,11 @@ class SecretFile(unittest.TestCase):
             self.assertEqual(f.read(), line)
 
     def test_node_refuses_what_contradicts_the_secret(self):
-        for flags, why in ((["--secret", self.path, "--auto-tls"], "leave out --auto-tls"),
-                           (["--secret", self.path, "--peer-auto-tls"], "accepts members without the secret"),
-                           (["--secret", "/dev/stdin"], "cannot come from a pipe")):
+        for flags, why in (
+            (["--secret", self.path, "--auto-tls"], "leave out --auto-tls"),
+            (["--secret", self.path, "--peer-auto-tls"], "accepts members without the secret"),
+            (["--secret", "/dev/stdin"], "cannot come from a pipe"),
+        ):
             with self.subTest(flags):
                 refused = run(*flags, cwd=self.dir, input="")
                 self.assertEqual(refused.returncode, 2)

@@ -87,9 +87,12 @@ class Closing(unittest.TestCase):
             with Client(c, tries=3) as client:
                 self.restart_each(c, client, secret=c.secret.path, insecure=True)
                 urls = {node.name: [node.client_url, "http://127.0.0.1:%d" % node.port] for node in c.listed}
-                wait_for(lambda: urls == {m["name"]: m["clientURLs"]
-                                          for m in c.listed[0].call("cluster/member/list")["members"]},
-                         "the leader to record both client URLs of each member")
+                wait_for(
+                    lambda: (
+                        urls == {m["name"]: m["clientURLs"] for m in c.listed[0].call("cluster/member/list")["members"]}
+                    ),
+                    "the leader to record both client URLs of each member",
+                )
                 c.tls, c.node_tls = contexts
                 client.wait_more()
                 self.restart_each(c, client, secret=c.secret.path)
@@ -138,8 +141,10 @@ def shown_by(node):
 class Replacing(unittest.TestCase):
     def give(self, c, client, *secrets):
         """Put these lines into the file of all nodes, and wait until they use them."""
+
         def n_reloads(node):
             return len(node.said("reloaded the secret"))
+
         before = [n_reloads(node) for node in c.listed]
         with open(os.open(c.secret.path + ".new", os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
             f.writelines(s.line for s in secrets)
@@ -174,8 +179,10 @@ class Replacing(unittest.TestCase):
     def test_certificates_follow_the_clock(self):
         with SecretCluster(3, {"hosts": "db.example,*"}) as c:
             first = c.listed[0]
-            self.assertEqual({name for _, name in shown_by(first)["subjectAltName"]},
-                             {"127.0.0.1", "db.example", "localhost", "0:0:0:0:0:0:0:1"})
+            self.assertEqual(
+                {name for _, name in shown_by(first)["subjectAltName"]},
+                {"127.0.0.1", "db.example", "localhost", "0:0:0:0:0:0:0:1"},
+            )
 
             def set_clock(days):
                 before = [len(node.said("renewed the certificate")) for node in c.listed]

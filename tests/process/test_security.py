@@ -14,8 +14,7 @@ import unittest
 
 import clock
 from clock import TimedCluster
-from cluster import (BINARY, PATIENCE, ROOT, Cluster, Conn, http, make_certificates,
-                     request_bytes, tls_context, wait_for)
+from cluster import BINARY, PATIENCE, ROOT, Cluster, Conn, http, make_certificates, request_bytes, tls_context, wait_for
 from serving import MiB, Serving
 from test_watches import Stream
 
@@ -53,11 +52,13 @@ class Tls(Serving):
         return e.exception.reason
 
     def client_context(self, certs, name):
-        subprocess.run([os.path.join(ROOT, "scripts", "certificates"), certs, "--client", name],
-                       check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            [os.path.join(ROOT, "scripts", "certificates"), certs, "--client", name],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
         context = tls_context(certs, has_cert=False)
-        context.load_cert_chain(os.path.join(certs, name, "client.pem"),
-                                os.path.join(certs, name, "client.key"))
+        context.load_cert_chain(os.path.join(certs, name, "client.pem"), os.path.join(certs, name, "client.key"))
         return context
 
     def test_members_need_a_certificate(self):
@@ -67,13 +68,11 @@ class Tls(Serving):
             other = os.path.join(c.dir, "other")
             make_certificates(other)
             stranger = tls_context(c.certs, has_cert=False)
-            stranger.load_cert_chain(os.path.join(other, "node.pem"),
-                                     os.path.join(other, "node.key"))
+            stranger.load_cert_chain(os.path.join(other, "node.pem"), os.path.join(other, "node.key"))
             nobody = tls_context(c.certs, has_cert=False)
             # Clients without a certificate cannot fill the log.
             for _ in range(30):
-                self.assertEqual(self.refused(node.peer_port, nobody),
-                                 "TLSV13_ALERT_CERTIFICATE_REQUIRED")
+                self.assertEqual(self.refused(node.peer_port, nobody), "TLSV13_ALERT_CERTIFICATE_REQUIRED")
             self.assertLess(len(node.said("certificate")), 5)
             # They do not suppress messages about wrong certificates.
             self.assertEqual(self.refused(node.peer_port, stranger), "TLSV1_ALERT_UNKNOWN_CA")
@@ -89,16 +88,15 @@ class Tls(Serving):
             node.stop()
             node.start(client_ca=c.flags["peer_ca"])
             wait_for(lambda: node.put("/a", "1").status == 204, "a write")
-            self.assertEqual(self.refused(node.port, tls_context(c.certs, has_cert=False)),
-                             "TLSV13_ALERT_CERTIFICATE_REQUIRED")
+            self.assertEqual(
+                self.refused(node.port, tls_context(c.certs, has_cert=False)), "TLSV13_ALERT_CERTIFICATE_REQUIRED"
+            )
             client = self.client_context(c.certs, "J\u00f6rg B")
             self.assertEqual(http(node.port, "GET", "/a", tls=client).body, b"1")
             self.assertEqual(http(node.port, "PUT", "/b", "2", tls=client).status, 204)
-            r = http(node.port, "GET", "/b", None, {
-                "Accept": "application/x-ndjson", "X-Since": "1"}, tls=client)
+            r = http(node.port, "GET", "/b", None, {"Accept": "application/x-ndjson", "X-Since": "1"}, tls=client)
             self.assertEqual(json.loads(r.body)["by"], "J\u00f6rg B")
-            self.assertEqual(self.refused(node.peer_port, client),
-                             "SSLV3_ALERT_UNSUPPORTED_CERTIFICATE")
+            self.assertEqual(self.refused(node.peer_port, client), "SSLV3_ALERT_UNSUPPORTED_CERTIFICATE")
             node.wait_said("certificate purpose: CN=J\u00f6rg B")
 
     def test_protocols(self):
@@ -107,10 +105,14 @@ class Tls(Serving):
         with Cluster(1, certs="certs") as c:
             node = c.nodes[0]
             for port, offers, chosen in (
-                    (node.port, [], None), (node.port, ["h2", "http/1.1"], "h2"),
-                    (node.port, ["x", "http/1.1"], "http/1.1"), (node.port, ["http/1.0"], "http/1.0"),
-                    (node.port, ["http/0.9", "x"], ""), (node.peer_port, ["x"], ""),
-                    (node.peer_port, ["http/1.1"], "http/1.1")):
+                (node.port, [], None),
+                (node.port, ["h2", "http/1.1"], "h2"),
+                (node.port, ["x", "http/1.1"], "http/1.1"),
+                (node.port, ["http/1.0"], "http/1.0"),
+                (node.port, ["http/0.9", "x"], ""),
+                (node.peer_port, ["x"], ""),
+                (node.peer_port, ["http/1.1"], "http/1.1"),
+            ):
                 with self.subTest(offers):
                     context = tls_context(c.certs)
                     context.set_alpn_protocols(offers)
@@ -131,8 +133,10 @@ class Tls(Serving):
                 context.maximum_version = version
                 session = None
                 for i in range(3):
-                    with socket.create_connection(("127.0.0.1", c[1].port), 30 * PATIENCE) as plain, \
-                            context.wrap_socket(plain, server_hostname="127.0.0.1", session=session) as s:
+                    with (
+                        socket.create_connection(("127.0.0.1", c[1].port), 30 * PATIENCE) as plain,
+                        context.wrap_socket(plain, server_hostname="127.0.0.1", session=session) as s,
+                    ):
                         s.sendall(request_bytes("PUT", "/a", b"1"))
                         self.assertIn(b" 204 ", s.recv(100))
                         self.assertEqual(s.session_reused, resumes and i > 0)
@@ -142,8 +146,7 @@ class Tls(Serving):
         with Cluster(1, certs="certs") as c:
             for port in (c.nodes[0].port, c.nodes[0].peer_port):
                 r = http(port, "GET", "/a")
-                self.assertEqual((r.status, r.body),
-                                 (400, b"this port speaks HTTPS: write https://\n"))
+                self.assertEqual((r.status, r.body), (400, b"this port speaks HTTPS: write https://\n"))
 
     def test_new_certificate_is_taken(self):
         with Cluster(1, certs="certs") as c:
@@ -169,9 +172,19 @@ class Tls(Serving):
             leader = c.wait_leader()
             url = "https://127.0.0.1:%d/version" % leader.port
             ca = os.path.join(c.certs, "ca.pem")
-            commands = (["curl", "-sS", "-f", "--cacert", ca, url],
-                        ["openssl", "s_client", "-connect", "127.0.0.1:%d" % leader.port,
-                         "-CAfile", ca, "-verify_return_error", "-quiet"])
+            commands = (
+                ["curl", "-sS", "-f", "--cacert", ca, url],
+                [
+                    "openssl",
+                    "s_client",
+                    "-connect",
+                    "127.0.0.1:%d" % leader.port,
+                    "-CAfile",
+                    ca,
+                    "-verify_return_error",
+                    "-quiet",
+                ],
+            )
             done = threading.Event()
             failed = []
             counts = [0] * 3
@@ -180,12 +193,17 @@ class Tls(Serving):
                 while not done.is_set():
                     counts[i] += 1
                     if i < len(commands):
-                        p = subprocess.run(commands[i], capture_output=True, timeout=60 * PATIENCE,
-                                           input=request_bytes("GET", "/version"))
+                        p = subprocess.run(
+                            commands[i],
+                            capture_output=True,
+                            timeout=60 * PATIENCE,
+                            input=request_bytes("GET", "/version"),
+                        )
                         if b"etcdserver" not in p.stdout:
                             failed.append((p.stdout, p.stderr))
                     elif http(leader.port, "GET", "/version", tls=c.tls).status != 200:
                         failed.append("python")
+
             threads = [threading.Thread(target=connect, args=(i,)) for i in range(len(counts))]
             for t in threads:
                 t.start()
@@ -209,11 +227,27 @@ class Tls(Serving):
         new = os.path.join(c.dir, "new")
         with open(new + ".ext", "w") as f:
             f.write("subjectAltName=IP:127.0.0.1\nauthorityKeyIdentifier=keyid\n")
-        for command in (["req", "-new", *kind, "-nodes", "-keyout", new + ".key", "-out",
-                         new + ".csr", "-subj", "/CN=new"],
-                        ["x509", "-req", "-in", new + ".csr", "-CA", c.certs + "/ca.pem", "-CAkey",
-                         c.certs + "/ca.key", "-set_serial", "%d" % (len(kind) + 7), "-days",
-                         "%d" % days, "-extfile", new + ".ext", "-out", new + ".pem"]):
+        for command in (
+            ["req", "-new", *kind, "-nodes", "-keyout", new + ".key", "-out", new + ".csr", "-subj", "/CN=new"],
+            [
+                "x509",
+                "-req",
+                "-in",
+                new + ".csr",
+                "-CA",
+                c.certs + "/ca.pem",
+                "-CAkey",
+                c.certs + "/ca.key",
+                "-set_serial",
+                "%d" % (len(kind) + 7),
+                "-days",
+                "%d" % days,
+                "-extfile",
+                new + ".ext",
+                "-out",
+                new + ".pem",
+            ],
+        ):
             subprocess.run(["openssl", *command], check=True, capture_output=True)
         return new
 
@@ -223,8 +257,7 @@ class Tls(Serving):
         new = self.new_certificate(c, kind)
         said = len(node.said("is not the key of the certificate in"))
         os.replace(new + ".pem", os.path.join(c.certs, "localhost", "node.pem"))
-        wait_for(lambda: len(node.said("is not the key of the certificate in")) == said + 2,
-                 "both ports")
+        wait_for(lambda: len(node.said("is not the key of the certificate in")) == said + 2, "both ports")
         os.replace(new + ".key", os.path.join(c.certs, "localhost", "node.key"))
 
     def test_ends_of_certificates(self):
@@ -238,13 +271,18 @@ class Tls(Serving):
                 node.start()
             for node, other in (c.nodes, c.nodes[::-1]):
                 node.wait_said("the certificate in %s/node.pem expires on 20" % c.certs)
-                wait_for(lambda n=node, o=other:
-                         n.said("the certificate of the member at %s expires on 20" % o.url), "the other's")
+                wait_for(
+                    lambda n=node, o=other: n.said("the certificate of the member at %s expires on 20" % o.url),
+                    "the other's",
+                )
                 self.assertEqual(len(node.said("expires on")), 2)
                 page = node.get("/metrics").body.decode()
-                for labels in ('kind="own",port="client"', 'kind="own",port="peer"',
-                               'kind="ca",port="peer"', 'kind="member",port="peer",source="%s"'
-                               % other.url):
+                for labels in (
+                    'kind="own",port="client"',
+                    'kind="own",port="peer"',
+                    'kind="ca",port="peer"',
+                    'kind="member",port="peer",source="%s"' % other.url,
+                ):
                     self.assertIn("raftexample_certificate_expiry_timestamp_seconds{" + labels, page)
 
     def test_revocation_ends_connections(self):
@@ -255,6 +293,7 @@ class Tls(Serving):
 
             def run(*args):
                 subprocess.run([script, c.certs, *args], check=True, stdout=subprocess.DEVNULL)
+
             alice, bob = (self.client_context(c.certs, name) for name in ("alice", "bob"))
             run("--client", "nobody")
             run("--revoke", "nobody")
@@ -310,15 +349,16 @@ class Tls(Serving):
         with Cluster(1, start=False) as c:
             make_certificates(c.dir)
             cert, key = (os.path.join(c.dir, name) for name in ("node.pem", "node.key"))
-            for flags, why in (({"cert": "x"}, "--cert and --key must be set together"),
-                               ({"cert": "x", "key": "y"}, "x: No such file or directory"),
-                               ({"cert": cert, "key": "y"}, "y: No such file or directory"),
-                               ({"cert": cert, "key": cert}, cert + ": no private key"),
-                               ({"cert": cert, "key": key, "client_ca": "z"},
-                                "z: No such file or directory"),
-                               ({"cert": key, "key": key}, key + ": no certificate in PEM form"),
-                               ({"peer_cert": "x"}, "--peer-key and --peer-ca"),
-                               ({"tokens": "/none"}, "/none: No such file or directory")):
+            for flags, why in (
+                ({"cert": "x"}, "--cert and --key must be set together"),
+                ({"cert": "x", "key": "y"}, "x: No such file or directory"),
+                ({"cert": cert, "key": "y"}, "y: No such file or directory"),
+                ({"cert": cert, "key": cert}, cert + ": no private key"),
+                ({"cert": cert, "key": key, "client_ca": "z"}, "z: No such file or directory"),
+                ({"cert": key, "key": key}, key + ": no certificate in PEM form"),
+                ({"peer_cert": "x"}, "--peer-key and --peer-ca"),
+                ({"tokens": "/none"}, "/none: No such file or directory"),
+            ):
                 with self.subTest(why):
                     node = c.nodes[0].start(wait=False, **flags)
                     self.assertIn(node.wait_exit(), (1, 2))
@@ -327,14 +367,27 @@ class Tls(Serving):
     def test_key_with_a_passphrase_and_chain_in_reverse(self):
         with Cluster(1, start=False) as c:
             make_certificates(c.dir)
-            subprocess.run("cat ca.pem node.pem >reverse.pem && "
-                           "openssl pkey -in node.key -aes128 -passout pass:secret -out locked.key",
-                           shell=True, check=True, cwd=c.dir)
-            for cert, key, why in (("node.pem", "locked.key", "needs its passphrase"),
-                                   ("reverse.pem", "node.key", "must come before")):
+            subprocess.run(
+                "cat ca.pem node.pem >reverse.pem && "
+                "openssl pkey -in node.key -aes128 -passout pass:secret -out locked.key",
+                shell=True,
+                check=True,
+                cwd=c.dir,
+            )
+            for cert, key, why in (
+                ("node.pem", "locked.key", "needs its passphrase"),
+                ("reverse.pem", "node.key", "must come before"),
+            ):
                 # In a new session, OpenSSL finds no terminal to ask.
-                p = subprocess.run(c[1].command(cert=cert, key=key), cwd=c.dir, text=True, input="",
-                                   capture_output=True, start_new_session=True, timeout=60)
+                p = subprocess.run(
+                    c[1].command(cert=cert, key=key),
+                    cwd=c.dir,
+                    text=True,
+                    input="",
+                    capture_output=True,
+                    start_new_session=True,
+                    timeout=60,
+                )
                 self.assertEqual(p.returncode, 1)
                 self.assertIn(why, p.stderr)
 
@@ -347,10 +400,12 @@ class PeerClientCertificate(unittest.TestCase):
     def test_node_refuses_to_start_until_members_are_named(self):
         with Cluster(1, certs="certs") as c:
             node = c[1]
-            subprocess.run([os.path.join(ROOT, "scripts", "certificates"), c.certs, "--client", "out"],
-                           check=True, stdout=subprocess.DEVNULL)
-            flags = {"peer_client_cert": c.certs + "/out/client.pem",
-                     "peer_client_key": c.certs + "/out/client.key"}
+            subprocess.run(
+                [os.path.join(ROOT, "scripts", "certificates"), c.certs, "--client", "out"],
+                check=True,
+                stdout=subprocess.DEVNULL,
+            )
+            flags = {"peer_client_cert": c.certs + "/out/client.pem", "peer_client_key": c.certs + "/out/client.key"}
             node.stop()
             node.start(wait=False, **flags)
             self.assertEqual(node.wait_exit(), 1)
@@ -369,8 +424,12 @@ class Tokens(unittest.TestCase):
         self.cluster = Cluster(1, start=False)
         self.addCleanup(self.cluster.__exit__, None, None, None)
         self.path = os.path.join(self.cluster.dir, "tokens")
-        self.write("# two clients", sha("web") + " read,write /web/ /jobs/",
-                   sha("admin") + "\tread,write,members", "- read /public/")
+        self.write(
+            "# two clients",
+            sha("web") + " read,write /web/ /jobs/",
+            sha("admin") + "\tread,write,members",
+            "- read /public/",
+        )
         self.node = self.cluster.nodes[0].start(tokens=self.path)
         wait_for(lambda: self.status("PUT", "/public/a", "admin", "1") == 204, "a write")
 
@@ -382,18 +441,18 @@ class Tokens(unittest.TestCase):
 
     def test_rights(self):
         for method, target, token, status in (
-                ("GET", "/public/a", None, 200),
-                ("GET", "/public/a", "web", 200),  # permitted to everybody
-                ("PUT", "/public/a", None, 401),
-                ("PUT", "/public/a", "web", 403),
-                ("PUT", "/web/a", "web", 204),
-                ("PUT", "/web", "web", 403),
-                ("GET", "/web/a", None, 401),
-                ("GET", "/web/a", "wrong", 401),
-                ("DELETE", "/web/a", "web", 204),
-                ("DELETE", "/7", "web", 403),
-                ("DELETE", "/7", "admin", 404),
-                ("GET", "/health", None, 200),  # for health checks
+            ("GET", "/public/a", None, 200),
+            ("GET", "/public/a", "web", 200),  # permitted to everybody
+            ("PUT", "/public/a", None, 401),
+            ("PUT", "/public/a", "web", 403),
+            ("PUT", "/web/a", "web", 204),
+            ("PUT", "/web", "web", 403),
+            ("GET", "/web/a", None, 401),
+            ("GET", "/web/a", "wrong", 401),
+            ("DELETE", "/web/a", "web", 204),
+            ("DELETE", "/7", "web", 403),
+            ("DELETE", "/7", "admin", 404),
+            ("GET", "/health", None, 200),  # for health checks
         ):
             with self.subTest(method=method, target=target, token=token):
                 body = "1" if method == "PUT" else None
@@ -404,19 +463,22 @@ class Tokens(unittest.TestCase):
         every = {"Accept": "application/x-ndjson"}
         self.assertEqual(self.status("GET", "/", "web", headers=every), 403)
         self.assertEqual(self.status("GET", "/web/", "web", headers=every), 200)
-        r = self.node.get("/", headers=dict(every, Authorization="Bearer web", **{
-            "X-Delimiter": "/"}))
-        self.assertEqual([json.loads(line) for line in r.body.splitlines()],
-                         [{"folder": "/jobs/"}, {"folder": "/public/"}, {"folder": "/web/"}])
+        r = self.node.get("/", headers=dict(every, Authorization="Bearer web", **{"X-Delimiter": "/"}))
+        self.assertEqual(
+            [json.loads(line) for line in r.body.splitlines()],
+            [{"folder": "/jobs/"}, {"folder": "/public/"}, {"folder": "/web/"}],
+        )
         basic = base64.b64encode(b"anybody:admin").decode()
-        self.assertEqual(self.node.get("/x", headers={"Authorization": "Basic " + basic}).status,
-                         404)
+        self.assertEqual(self.node.get("/x", headers={"Authorization": "Basic " + basic}).status, 404)
 
     def test_letters_in_a_prefix(self):
         """A right for one spelling of a folder is a right for the folder: with letters,
         or in the spelling of curl under an earlier release."""
-        self.write(sha("admin") + " read,write", sha("new") + " read,write /stra\u00dfe/",
-                   sha("old") + " read,write /stra%c3%9fe/")
+        self.write(
+            sha("admin") + " read,write",
+            sha("new") + " read,write /stra\u00dfe/",
+            sha("old") + " read,write /stra%c3%9fe/",
+        )
         wait_for(lambda: self.status("GET", "/stra%C3%9Fe/a", "new") == 404, "the tokens")
         target = "/stra%C3%9Fe/a"
         first = {"If-None-Match": "*"}
@@ -439,6 +501,7 @@ class Tokens(unittest.TestCase):
     def test_gateway(self):
         def code(token, path, body):
             return self.status("POST", "/v3/" + path, token, body)
+
         key = base64.b64encode(b"/web/a").decode()
         put = '{"key":"%s","value":"MQ=="}' % key
         self.assertEqual(code("web", "kv/put", put), 200)
@@ -448,10 +511,12 @@ class Tokens(unittest.TestCase):
         self.assertEqual(code("web", "kv/txn", txn), 403)
         self.assertEqual(code("admin", "kv/txn", txn), 200)
         # A missing key stands for the first of all keys, which this client may not use.
-        for path, body in (("kv/range", '{"range_end":"AA=="}'),
-                           ("kv/deleterange", '{"range_end":"AA=="}'),
-                           ("kv/txn", '{"compare":[{"range_end":"AA==","version":"1"}]}'),
-                           ("watch", '{"create_request":{"range_end":"AA=="}}')):
+        for path, body in (
+            ("kv/range", '{"range_end":"AA=="}'),
+            ("kv/deleterange", '{"range_end":"AA=="}'),
+            ("kv/txn", '{"compare":[{"range_end":"AA==","version":"1"}]}'),
+            ("watch", '{"create_request":{"range_end":"AA=="}}'),
+        ):
             with self.subTest(path):
                 self.assertEqual(code("web", path, body), 403)
         self.assertEqual(code("web", "maintenance/snapshot", "{}"), 403)
@@ -460,8 +525,12 @@ class Tokens(unittest.TestCase):
     def test_administration(self):
         """Changes of users and backups need the right `admin`, or all rights of earlier
         releases."""
-        self.write(sha("admin") + " read,write,members", sha("ops") + " members",
-                   sha("all") + " read,write", sha("backup") + " admin")
+        self.write(
+            sha("admin") + " read,write,members",
+            sha("ops") + " members",
+            sha("all") + " read,write",
+            sha("backup") + " admin",
+        )
         wait_for(lambda: self.status("GET", "/none", "all") == 404, "the tokens")
         user = '{"name":"%s","options":{"no_password":true}}'
         for token, status in (("ops", 403), ("all", 403), ("backup", 200), ("admin", 200)):
@@ -487,13 +556,21 @@ class Tokens(unittest.TestCase):
 
     def test_list_of_rights(self):
         def rights(token, status=0):
-            p = subprocess.run([BINARY, "rights", "http://127.0.0.1:%d" % self.node.port, "--token", token],
-                               capture_output=True, text=True, timeout=60)
+            p = subprocess.run(
+                [BINARY, "rights", "http://127.0.0.1:%d" % self.node.port, "--token", token],
+                capture_output=True,
+                text=True,
+                timeout=60,
+            )
             self.assertEqual(p.returncode, status, p)
             return p.stdout + p.stderr
-        self.assertEqual(rights("admin"), "clients need a token of --tokens:\n"
-                         'line 2: token read write "/web/" "/jobs/"\n'
-                         'line 3: token read write members\nline 4: everybody read "/public/"\n')
+
+        self.assertEqual(
+            rights("admin"),
+            "clients need a token of --tokens:\n"
+            'line 2: token read write "/web/" "/jobs/"\n'
+            'line 3: token read write members\nline 4: everybody read "/public/"\n',
+        )
         self.assertIn("the right admin", rights("web", 1))
         self.assertIn("does not accept the token", rights("wrong", 1))
 
@@ -511,14 +588,17 @@ class Tokens(unittest.TestCase):
             self.assertEqual(code("web", "lease/grant", ID=lease, TTL=100), 200)
             self.assertEqual(code("web", "kv/put", key="L3dlYi9h", lease=lease), 200)
         attached = {"key": key, "lease": 8}
-        for path, fields in (("kv/put", attached), ("kv/txn", {"success": [{"request_put": attached}]}),
-                             ("kv/txn", {"failure": [{"request_txn": {"success": [
-                                 {"request_put": attached}]}}]}),
-                             ("lock/lock", {"name": key, "lease": 8}),
-                             ("election/campaign", {"name": key, "lease": 8}),
-                             ("election/proclaim", {"leader": attached}),
-                             ("lease/keepalive", {"ID": 8}), ("lease/revoke", {"ID": 8}),
-                             ("lease/timetolive", {"ID": 8, "keys": True})):
+        for path, fields in (
+            ("kv/put", attached),
+            ("kv/txn", {"success": [{"request_put": attached}]}),
+            ("kv/txn", {"failure": [{"request_txn": {"success": [{"request_put": attached}]}}]}),
+            ("lock/lock", {"name": key, "lease": 8}),
+            ("election/campaign", {"name": key, "lease": 8}),
+            ("election/proclaim", {"leader": attached}),
+            ("lease/keepalive", {"ID": 8}),
+            ("lease/revoke", {"ID": 8}),
+            ("lease/timetolive", {"ID": 8, "keys": True}),
+        ):
             with self.subTest(path=path, fields=fields):
                 self.assertEqual(code("jobs", path, **fields), 403)
         self.assertEqual(code("web", "lease/keepalive", ID=8), 200)
@@ -540,8 +620,7 @@ class Tokens(unittest.TestCase):
         """The rights are checked again when the request is complete."""
         with self.node.conn() as upload, self.node.conn() as call:
             upload.send(request_bytes("PUT", "/web/a", b"1234", {"Authorization": "Bearer web"})[:-2])
-            call.send(request_bytes("POST", "/v3/kv/put", b'{"key":"L3dlYi9h"}',
-                                    {"Authorization": "Bearer web"})[:-2])
+            call.send(request_bytes("POST", "/v3/kv/put", b'{"key":"L3dlYi9h"}', {"Authorization": "Bearer web"})[:-2])
             wait_for(lambda: self.status("GET", "/web/a", "web") == 404, "both requests")
             self.write(sha("admin") + " read,write")
             wait_for(lambda: self.status("GET", "/web/a", "web") == 401, "the tokens")
@@ -584,31 +663,36 @@ class Tokens(unittest.TestCase):
             return base64.b64encode(text.encode()).decode()
 
         def undo():
-            r = self.node.http("POST", "/n/", None, {"Authorization": "Bearer deploy",
-                                                     "X-Undo-To": "1"})
+            r = self.node.http("POST", "/n/", None, {"Authorization": "Bearer deploy", "X-Undo-To": "1"})
             self.assertEqual(r.status, 200, r)
+
         lease = post("lease/grant", TTL=100)["ID"]
         for change, by in (
-                (lambda: self.status("PUT", "/n/a", "web", "1"), None),
-                (lambda: self.status("PUT", "/n/a", "deploy", "2"), "deploy"),
-                (lambda: self.status("DELETE", "/n/a", "deploy"), "deploy"),
-                (lambda: post("kv/put", key=b64("/n/b"), value=b64("1")), "deploy"),
-                (lambda: post("kv/deleterange", key=b64("/n/b")), "deploy"),
-                (lambda: post("kv/txn", success=[
-                    {"request_put": {"key": b64("/n/b"), "value": ""}}]), "deploy"),
-                (lambda: post("lock/lock", name=b64("/n/lock"), lease=lease), "deploy"),
-                (lambda: post("lease/revoke", ID=lease), "deploy"),
-                (undo, "deploy")):
+            (lambda: self.status("PUT", "/n/a", "web", "1"), None),
+            (lambda: self.status("PUT", "/n/a", "deploy", "2"), "deploy"),
+            (lambda: self.status("DELETE", "/n/a", "deploy"), "deploy"),
+            (lambda: post("kv/put", key=b64("/n/b"), value=b64("1")), "deploy"),
+            (lambda: post("kv/deleterange", key=b64("/n/b")), "deploy"),
+            (lambda: post("kv/txn", success=[{"request_put": {"key": b64("/n/b"), "value": ""}}]), "deploy"),
+            (lambda: post("lock/lock", name=b64("/n/lock"), lease=lease), "deploy"),
+            (lambda: post("lease/revoke", ID=lease), "deploy"),
+            (undo, "deploy"),
+        ):
             change()
-            r = self.node.get("/n/", headers={"Accept": "application/x-ndjson", "X-Since": "1",
-                                              "Authorization": "Bearer web"})
+            r = self.node.get(
+                "/n/", headers={"Accept": "application/x-ndjson", "X-Since": "1", "Authorization": "Bearer web"}
+            )
             self.assertEqual(json.loads(r.body.splitlines()[-1]).get("by"), by, r.body)
 
     def test_log(self):
         """The log has a line for each token that was added or removed, and for unknown
         tokens, without their hashes."""
-        self.write("# two clients", sha("admin") + "\tread,write,members",
-                   'deploy:' + sha("web") + ' read "/my keys/"', "- read /public/")
+        self.write(
+            "# two clients",
+            sha("admin") + "\tread,write,members",
+            "deploy:" + sha("web") + ' read "/my keys/"',
+            "- read /public/",
+        )
         self.node.wait_said('line 3 added: token "deploy" read "/my keys/"')
         self.node.wait_said('line 2 removed: token read write "/web/" "/jobs/"')
         self.assertEqual(len(self.node.said(" added: ")), 1)
@@ -632,16 +716,22 @@ class Tokens(unittest.TestCase):
 
     def test_watches_of_a_removed_token_end(self):
         """Watches of other tokens continue."""
+
         def begin(token):
-            streams = [Stream(self.node, method, target, body, {
-                "Accept": "text/event-stream", "Authorization": "Bearer " + token})
+            streams = [
+                Stream(
+                    self.node, method, target, body, {"Accept": "text/event-stream", "Authorization": "Bearer " + token}
+                )
                 for method, target, body in (
                     ("GET", "/web/", None),
-                    ("POST", "/v3/watch", '{"create_request":{"key":"L3dlYi9h"}}'))]
+                    ("POST", "/v3/watch", '{"create_request":{"key":"L3dlYi9h"}}'),
+                )
+            ]
             for s in streams:
                 self.addCleanup(s.conn.close)
                 self.assertEqual(s.begin(), 200)
             return streams
+
         removed, others = begin("web"), begin("admin")
         self.write(sha("admin") + " read,write")
         for s in removed:
@@ -658,14 +748,19 @@ class Tokens(unittest.TestCase):
         r = self.node.http("POST", "/v3/lock/lock", name, {"Authorization": "Bearer admin"})
         with self.node.conn() as waiting:
             waiting.send(request_bytes("POST", "/v3/lock/lock", name.encode(), {"Authorization": "Bearer web"}))
-            wait_for(lambda: self.node.get("/web/lock/", headers=dict(
-                keys, Authorization="Bearer admin")).body.count(b"\n") == 2, "both clients")
+            wait_for(
+                lambda: (
+                    self.node.get("/web/lock/", headers=dict(keys, Authorization="Bearer admin")).body.count(b"\n") == 2
+                ),
+                "both clients",
+            )
             self.write(sha("admin") + " read,write")
             self.assertEqual(waiting.response().status, 403)
         unlock = json.dumps({"key": json.loads(r.body)["key"]})
         self.assertEqual(self.status("POST", "/v3/lock/unlock", "admin", unlock), 200)
-        wait_for(lambda: self.node.get("/web/lock/", headers=dict(
-            keys, Authorization="Bearer admin")).body == b"", "no keys")
+        wait_for(
+            lambda: self.node.get("/web/lock/", headers=dict(keys, Authorization="Bearer admin")).body == b"", "no keys"
+        )
 
     def test_copy_with_the_old_time_is_read(self):
         """`cp -p` keeps the modification time."""

@@ -20,9 +20,23 @@ def write_with_curl(cluster, w, counts, end, errors):
         counts[w] += 1
         node = cluster.nodes[counts[w] % 3]
         done = subprocess.run(
-            ["curl", "-sSf", "--retry", "20", "--retry-delay", "1", "--retry-connrefused",
-             *options, "-T", "-", "%s:%d/%d" % (node.url.rpartition(":")[0], node.port, w)],
-            input=b"%d" % counts[w], capture_output=True, check=False)
+            [
+                "curl",
+                "-sSf",
+                "--retry",
+                "20",
+                "--retry-delay",
+                "1",
+                "--retry-connrefused",
+                *options,
+                "-T",
+                "-",
+                "%s:%d/%d" % (node.url.rpartition(":")[0], node.port, w),
+            ],
+            input=b"%d" % counts[w],
+            capture_output=True,
+            check=False,
+        )
         if done.returncode != 0:
             errors.append(done.stderr)
 
@@ -66,8 +80,7 @@ class Sigterm(unittest.TestCase):
                 lead.signal(number)
                 self.assertEqual(lead.wait_exit(self.exit_s), 0)
                 done = sum(len(w.acked) for w in writers)
-                wait_for(lambda: sum(len(w.acked) for w in writers) > done + 50,
-                         "the others to go on")
+                wait_for(lambda: sum(len(w.acked) for w in writers) > done + 50, "the others to go on")
                 lead.start()
                 # After a clean end, the log has no torn record.
                 self.assertFalse(lead.said("torn"), lead.log())
@@ -91,9 +104,14 @@ class Sigterm(unittest.TestCase):
             end = threading.Event()
             self.addCleanup(end.set)
             errors, counts = [], [0] * (8 if ROUNDS == 1 else 40)
-            writers = [threading.Thread(
-                target=write_with_curl if w % 2 == 0 else write_on_open_connections,
-                args=(c, w, counts, end, errors), daemon=True) for w in range(len(counts))]
+            writers = [
+                threading.Thread(
+                    target=write_with_curl if w % 2 == 0 else write_on_open_connections,
+                    args=(c, w, counts, end, errors),
+                    daemon=True,
+                )
+                for w in range(len(counts))
+            ]
             for w in writers:
                 w.start()
             wait_for(lambda: min(counts) > 1, "a write of each writer")
@@ -129,14 +147,14 @@ class Sigterm(unittest.TestCase):
         with Cluster(1) as c:
             self.assertEqual(c[1].put("/k", "v").status, 204)
             with c[1].conn() as conn:
-                conn.send(b"PUT /k HTTP/1.1\r\nHost: t\r\nContent-Length: 1\r\n"
-                          b"Expect: 100-continue\r\n\r\n")
+                conn.send(b"PUT /k HTTP/1.1\r\nHost: t\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n")
                 self.assertIn(b" 100 ", conn.sock.recv(4096))
                 c[1].signal(signal.SIGTERM)
 
                 def interrupted():
                     c[1].signal(signal.SIGINT)
                     return c[1].proc.poll() is not None
+
                 wait_for(interrupted, "the end")
             self.assertEqual(c[1].proc.returncode, 128 + signal.SIGINT)
             c[1].start()

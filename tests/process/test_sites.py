@@ -21,8 +21,7 @@ EVIL = "http://evil.example"
 FOREIGN = (
     {"Origin": EVIL, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "no-cors"},
     {"Origin": EVIL, "Sec-Fetch-Site": "same-site", "Sec-Fetch-Mode": "cors"},
-    {"Origin": "null", "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate",
-     "Sec-Fetch-Dest": "document"},
+    {"Origin": "null", "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate", "Sec-Fetch-Dest": "document"},
     {"Origin": EVIL},
     {"Origin": "null"},
 )
@@ -40,8 +39,7 @@ def members(node):
 class Requests(unittest.TestCase):
     def setUp(self):
         self.metrics = free_port()
-        self.cluster = self.enterContext(Cluster(1, {
-            "listen_metrics": "127.0.0.1:%d" % self.metrics}))
+        self.cluster = self.enterContext(Cluster(1, {"listen_metrics": "127.0.0.1:%d" % self.metrics}))
         self.node = self.cluster.nodes[0]
         self.assertEqual(self.node.put("/a", "mine").status, 204)
 
@@ -53,13 +51,18 @@ class Requests(unittest.TestCase):
         key = json.dumps({"key": b64("/a"), "value": b64("theirs")})
         for page in FOREIGN:
             for method, path, body in (
-                    ("PUT", "/a", "theirs"), ("DELETE", "/a", None),
-                    ("POST", "/7", "http://127.0.0.1:1"), ("DELETE", "/1", None),
-                    ("POST", "/v3/kv/put", key), ("POST", "/v3/kv/deleterange", key),
-                    ("POST", "/v3/kv/range", key), ("POST", "/v3/lease/grant", '{"TTL":9}'),
-                    ("POST", "/v3/maintenance/snapshot", "{}"),
-                    ("POST", "/v3/watch", '{"create_request":{"key":"AA=="}}'),
-                    ("POST", "/v3/cluster/member/add", '{"peerURLs":["http://127.0.0.1:1"]}')):
+                ("PUT", "/a", "theirs"),
+                ("DELETE", "/a", None),
+                ("POST", "/7", "http://127.0.0.1:1"),
+                ("DELETE", "/1", None),
+                ("POST", "/v3/kv/put", key),
+                ("POST", "/v3/kv/deleterange", key),
+                ("POST", "/v3/kv/range", key),
+                ("POST", "/v3/lease/grant", '{"TTL":9}'),
+                ("POST", "/v3/maintenance/snapshot", "{}"),
+                ("POST", "/v3/watch", '{"create_request":{"key":"AA=="}}'),
+                ("POST", "/v3/cluster/member/add", '{"peerURLs":["http://127.0.0.1:1"]}'),
+            ):
                 with self.subTest(page=page, method=method, path=path):
                     r = self.node.http(method, path, body, page)
                     self.assertEqual(r.status, 403)
@@ -70,9 +73,14 @@ class Requests(unittest.TestCase):
 
     def test_nothing_is_read(self):
         page = FOREIGN[0]
-        for port, path in ((self.node.port, "/a"), (self.node.port, "/metrics"),
-                           (self.node.peer_port, "/status"), (self.node.peer_port, "/"),
-                           (self.metrics, "/status"), (self.metrics, "/metrics")):
+        for port, path in (
+            (self.node.port, "/a"),
+            (self.node.port, "/metrics"),
+            (self.node.peer_port, "/status"),
+            (self.node.peer_port, "/"),
+            (self.metrics, "/status"),
+            (self.metrics, "/metrics"),
+        ):
             for accept in ("*/*", "text/event-stream", "application/x-ndjson"):
                 with self.subTest(port=port, path=path, accept=accept):
                     r = http(port, "GET", path, headers=dict(page, Accept=accept))
@@ -84,17 +92,32 @@ class Requests(unittest.TestCase):
             self.assertNotIn("access-control-allow-origin", r.headers)
             self.assertEqual(r.headers["x-content-type-options"], "nosniff")
             # A user follows a link.
-            r = http(port, "GET", path, headers={
-                "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate",
-                "Sec-Fetch-Dest": "document"})
+            r = http(
+                port,
+                "GET",
+                path,
+                headers={"Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate", "Sec-Fetch-Dest": "document"},
+            )
             self.assertEqual(r.status, 200)
 
     def test_http2(self):
         def curl(*options):
             return subprocess.run(
-                ["curl", "-s", "-m", "30", "--http2-prior-knowledge", "-w", " %{http_code}",
-                 *options, "http://127.0.0.1:%d/a" % self.node.port],
-                stdout=subprocess.PIPE, check=True).stdout.decode()
+                [
+                    "curl",
+                    "-s",
+                    "-m",
+                    "30",
+                    "--http2-prior-knowledge",
+                    "-w",
+                    " %{http_code}",
+                    *options,
+                    "http://127.0.0.1:%d/a" % self.node.port,
+                ],
+                stdout=subprocess.PIPE,
+                check=True,
+            ).stdout.decode()
+
         self.assertIn("--origins", curl("-X", "PUT", "-d", "x", "-H", "Origin: " + EVIL))
         self.assertTrue(curl("-H", "Sec-Fetch-Site: cross-site").endswith(" 403"))
         self.assertTrue(curl("-H", "Host: rebind.example", "-A", "Mozilla/5.0").endswith(" 421"))
@@ -107,17 +130,14 @@ class Requests(unittest.TestCase):
     def test_unknown_names(self):
         ports = (self.node.port, self.node.peer_port, self.metrics)
         for port in ports:
-            for sign in (MOZILLA, {"Origin": "http://rebind.example:%d" % port},
-                         {"Sec-Fetch-Site": "same-origin"}):
+            for sign in (MOZILLA, {"Origin": "http://rebind.example:%d" % port}, {"Sec-Fetch-Site": "same-origin"}):
                 with self.subTest(port=port, sign=sign):
-                    r = http(port, "GET", "/health",
-                             headers=dict(sign, Host="rebind.example:%d" % port))
+                    r = http(port, "GET", "/health", headers=dict(sign, Host="rebind.example:%d" % port))
                     self.assertEqual(r.status, 421)
                     self.assertIn(b"--hosts", r.body)
             for name in ("127.0.0.1", "[::1]", "localhost", "a.localhost", os.uname().nodename):
                 with self.subTest(port=port, name=name):
-                    r = http(port, "GET", "/health", headers=dict(
-                        MOZILLA, Host="%s:%d" % (name, port)))
+                    r = http(port, "GET", "/health", headers=dict(MOZILLA, Host="%s:%d" % (name, port)))
                     self.assertEqual(r.status, 200)
 
     def test_unknown_names_of_programs(self):
@@ -138,7 +158,7 @@ class Requests(unittest.TestCase):
     def test_texts_of_clients(self):
         """Header values are escaped and shortened before they are used in responses and
         log lines."""
-        text = "http://a\t\"<b>\xff" + 3000 * "c"
+        text = 'http://a\t"<b>\xff' + 3000 * "c"
         r = self.node.put("/a", "x", headers={"Origin": text})
         self.assertEqual(r.status, 403)
         self.assertIn(b"http://a???b??ccc", r.body)
@@ -156,8 +176,7 @@ class Requests(unittest.TestCase):
             self.assertEqual(r.status, 204)
             self.assertEqual(r.headers["access-control-allow-origin"], app)
             self.assertIn("ETag", r.headers["access-control-expose-headers"])
-            r = self.node.http("OPTIONS", "/a", headers=dict(
-                page, **{"Access-Control-Request-Method": "PUT"}))
+            r = self.node.http("OPTIONS", "/a", headers=dict(page, **{"Access-Control-Request-Method": "PUT"}))
             self.assertEqual(r.status, 204)
             self.assertEqual(r.headers["access-control-allow-origin"], app)
             self.assertIn("PUT", r.headers["access-control-allow-methods"])
@@ -166,14 +185,21 @@ class Requests(unittest.TestCase):
             self.assertEqual(self.node.get("/a").headers["vary"], "Accept, X-Consistency, X-Revision")
             self.assertEqual(self.node.put("/a", "x", headers=FOREIGN[0]).status, 403)
             # Pages may not use the protocol between members.
-            r = http(self.node.peer_port, "POST", "/raft", "x", dict(
-                page, **{"X-Etcd-Cluster-ID": "1000", "X-Server-From": "1"}))
+            r = http(
+                self.node.peer_port,
+                "POST",
+                "/raft",
+                "x",
+                dict(page, **{"X-Etcd-Cluster-ID": "1000", "X-Server-From": "1"}),
+            )
             self.assertEqual((r.status, r.body), (412, b"sent by a browser\n"))
 
     def test_origins_and_cors(self):
         """Neither flag replaces the other, in whichever order they are given."""
-        for flags in ({"origins": "https://a.example", "cors": "https://b.example"},
-                      {"cors": "https://a.example", "origins": "https://b.example"}):
+        for flags in (
+            {"origins": "https://a.example", "cors": "https://b.example"},
+            {"cors": "https://a.example", "origins": "https://b.example"},
+        ):
             self.restart(**flags)
             for name, status in (("a", 204), ("b", 204), ("c", 403)):
                 page = {"Origin": "https://%s.example" % name, "Sec-Fetch-Site": "cross-site"}
@@ -268,8 +294,9 @@ WORK = """(async () => {
 class InABrowser(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.browser = cls.enterClassContext(browser.Browser(flags=[
-            "--host-resolver-rules=MAP rebind.example 127.0.0.1, MAP evil.example 127.0.0.1"]))
+        cls.browser = cls.enterClassContext(
+            browser.Browser(flags=["--host-resolver-rules=MAP rebind.example 127.0.0.1, MAP evil.example 127.0.0.1"])
+        )
 
     def setUp(self):
         self.cluster = self.enterContext(Cluster(1))
@@ -283,12 +310,10 @@ class InABrowser(unittest.TestCase):
 
     def open(self, url):
         self.browser.open(url)
-        wait_for(lambda: self.browser.run(
-            "location.href === '%s' && document.readyState === 'complete'" % url), url)
+        wait_for(lambda: self.browser.run("location.href === '%s' && document.readyState === 'complete'" % url), url)
 
     def run_for(self, script, host="127.0.0.1"):
-        return self.browser.run(script.replace(
-            "NODE", "'http://%s:%d'" % (host, self.node.port)))
+        return self.browser.run(script.replace("NODE", "'http://%s:%d'" % (host, self.node.port)))
 
     def test_other_sites(self):
         self.node.put("/a", "mine")
@@ -303,8 +328,10 @@ class InABrowser(unittest.TestCase):
         self.assertEqual(members(self.node), [1])
         # The live page can be opened by a link, but not in a frame.
         self.browser.leave("location.href = '%s/'" % self.node.url)
-        wait_for(lambda: self.browser.run("document.querySelector('#verdict')?.textContent")
-                 == "The only member is up", "the live page")
+        wait_for(
+            lambda: self.browser.run("document.querySelector('#verdict')?.textContent") == "The only member is up",
+            "the live page",
+        )
 
     def test_listed_site(self):
         tokens = os.path.join(self.cluster.dir, "tokens")
@@ -329,22 +356,23 @@ class InABrowser(unittest.TestCase):
         port = free_port()
         config = os.path.join(self.cluster.dir, "nginx.conf")
         with open(config, "w") as f:
-            f.write("""daemon off; master_process off; pid nginx.pid; error_log stderr;
+            f.write(
+                """daemon off; master_process off; pid nginx.pid; error_log stderr;
                 events {}
                 http {
                     access_log off;
                     upstream nodes { server 127.0.0.1:%d; }
                     server { listen 127.0.0.1:%d; location / { proxy_pass http://nodes; } }
-                }""" % (self.node.port, port))
-        proxy = subprocess.Popen(["nginx", "-p", self.cluster.dir, "-c", config],
-                                 stderr=subprocess.DEVNULL)
+                }"""
+                % (self.node.port, port)
+            )
+        proxy = subprocess.Popen(["nginx", "-p", self.cluster.dir, "-c", config], stderr=subprocess.DEVNULL)
         self.addCleanup(proxy.wait)
         self.addCleanup(proxy.kill)  # without its master process, nginx can miss a SIGTERM
         wait_for(lambda: not is_free(port), "nginx")
         put = "fetch('/a', {method: 'PUT', body: 'x'}).then((r) => r.status)"
         url = "http://evil.example:%d" % port
-        for flags, status in (({}, 421), ({"hosts": "nodes"}, 403),
-                              ({"hosts": "nodes", "origins": url}, 204)):
+        for flags, status in (({}, 421), ({"hosts": "nodes"}, 403), ({"hosts": "nodes", "origins": url}, 204)):
             self.node.stop()
             self.node.start(**flags)
             self.open(url + "/health")
@@ -356,8 +384,7 @@ class InABrowser(unittest.TestCase):
             self.open("http://rebind.example:%d/a" % port)
             self.assertIn("--hosts", self.browser.run("document.body.innerText"))
             self.assertEqual(self.browser.run("fetch('/a').then((r) => r.status)"), 421)
-            self.assertEqual(self.browser.run(
-                "fetch('/a', {method: 'PUT', body: 'x'}).then((r) => r.status)"), 421)
+            self.assertEqual(self.browser.run("fetch('/a', {method: 'PUT', body: 'x'}).then((r) => r.status)"), 421)
         self.assertEqual(self.node.get("/a").body, b"mine")
 
 

@@ -16,16 +16,15 @@ prepare = clock.prepare
 VALUE = 1500000
 RANGE = b'{"key":"L3Yv","range_end":"L3Yw"}'  # /v/ to /v0
 TXN = b'{"success":[{"request_range":%s}]}' % RANGE
-LIST = (b" HTTP/1.%d\r\nHost: a\r\nAccept: application/x-ndjson\r\n"
-        b"Connection: close\r\n\r\n")
+LIST = b" HTTP/1.%d\r\nHost: a\r\nAccept: application/x-ndjson\r\nConnection: close\r\n\r\n"
 REQUESTS = {
     "value": b"GET /v/1 HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n",
     "list": b"GET /v/" + LIST % 1,
     "list over HTTP/1.0": b"GET /v/" + LIST % 0,
     "gateway": b"POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nConnection: close\r\n"
-               b"Content-Length: %d\r\n\r\n%s" % (len(RANGE), RANGE),
+    b"Content-Length: %d\r\n\r\n%s" % (len(RANGE), RANGE),
     "transaction": b"POST /v3/kv/txn HTTP/1.1\r\nHost: a\r\nConnection: close\r\n"
-                   b"Content-Length: %d\r\n\r\n%s" % (len(TXN), TXN),
+    b"Content-Length: %d\r\n\r\n%s" % (len(TXN), TXN),
 }
 
 
@@ -58,8 +57,7 @@ class SlowClients(unittest.TestCase):
         for i in range(3):
             self.assertEqual(c.nodes[0].put("/v/%d" % i, b"x" * VALUE).status, 204)
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            slow = {name: pool.submit(read, dial(c, tls), request, 0.1)
-                    for name, request in REQUESTS.items()}
+            slow = {name: pool.submit(read, dial(c, tls), request, 0.1) for name, request in REQUESTS.items()}
             for name, request in REQUESTS.items():
                 with self.subTest(name):
                     self.assertEqual(slow[name].result(), read(dial(c, tls), request))
@@ -83,8 +81,7 @@ class SlowClients(unittest.TestCase):
                 c.pass_time(5, 500)  # the limit is 30 s without progress
                 served.sendall(kib)
                 refused.sendall(kib * 512)
-            self.assertEqual([s.recv(65536).split(b" ")[1] for s in (served, stuck, refused)],
-                             [b"204", b"408", b"413"])
+            self.assertEqual([s.recv(65536).split(b" ")[1] for s in (served, stuck, refused)], [b"204", b"408", b"413"])
             self.assertEqual(c[1].get("/slow").body, kib * 10)
             c[1].wait_said("refused with 408")
 
@@ -93,12 +90,10 @@ class SlowClients(unittest.TestCase):
         a body."""
         heads = {
             "/length": b"PUT /length HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nabc",
-            "/chunk": b"PUT /chunk HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
-                      b"9\r\nabc",
-            "/chunks": b"PUT /chunks HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
-                       b"3\r\nabc\r\n",
+            "/chunk": b"PUT /chunk HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n9\r\nabc",
+            "/chunks": b"PUT /chunks HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n",
             "/json": b"POST /v3/kv/put HTTP/1.1\r\nHost: a\r\nContent-Length: 99\r\n\r\n"
-                     b'{"key":"L2pzb24=","value":"YQ=="}',
+            b'{"key":"L2pzb24=","value":"YQ=="}',
         }
         with Cluster(1) as c:
             for key, request in heads.items():

@@ -27,8 +27,7 @@ class SmallMember(unittest.TestCase):
         limit = ["prlimit", "--data=%d" % LIMIT]
         with Cluster(3, start=False) as c:
             small = c[3]
-            if subprocess.run([*limit, small.binary, "--version"], capture_output=True,
-                              check=False).returncode != 0:
+            if subprocess.run([*limit, small.binary, "--version"], capture_output=True, check=False).returncode != 0:
                 self.skipTest("a sanitizer needs more address space")
             c[1].start(wait=False)
             c[2].start(wait=False)
@@ -37,12 +36,12 @@ class SmallMember(unittest.TestCase):
             small.start(env=preloading(prepare(), {"TORTURE_CONTROL": control.path}))
             c.wait_ready()
             leader = c[1]
-            subprocess.run([leader.binary, "move-leader", "127.0.0.1:%d" % leader.port, "1"],
-                           capture_output=True, check=True)
+            subprocess.run(
+                [leader.binary, "move-leader", "127.0.0.1:%d" % leader.port, "1"], capture_output=True, check=True
+            )
             control["hangs"] = 1
             with ThreadPoolExecutor(WRITERS) as pool:
-                answers = set(pool.map(lambda i: leader.put("/k%d" % (i % WRITERS), VALUE).status,
-                                       range(WRITES)))
+                answers = set(pool.map(lambda i: leader.put("/k%d" % (i % WRITERS), VALUE).status, range(WRITES)))
             self.assertEqual(answers, {204})
             small.check()
             self.assertLess(small.rss(), 32 << 20)

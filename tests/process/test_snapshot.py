@@ -17,8 +17,7 @@ DISK_WRITES = int(os.environ.get("DISK_WRITES", "20000"))
 
 def write(node, first, n, n_keys, size=0):
     with KeepAlive(node) as k:
-        return k.put_many(("/k%d" % (i % n_keys), (b"%d " % i).ljust(size, b"."))
-                          for i in range(first, first + n))
+        return k.put_many(("/k%d" % (i % n_keys), (b"%d " % i).ljust(size, b".")) for i in range(first, first + n))
 
 
 def disk_bytes(*dirs):
@@ -31,8 +30,7 @@ def disk_bytes(*dirs):
 
 class Snapshot(unittest.TestCase):
     def test_node_comes_back_through_a_snapshot(self):
-        with Cluster(3, {"snapshot_count": 100,
-                         "snapshot_catchup_entries": 50}) as c:
+        with Cluster(3, {"snapshot_count": 100, "snapshot_catchup_entries": 50}) as c:
             lead = c.wait_leader()
             gone = c.others(lead)[0]
             write(lead, 0, 50, 10)
@@ -53,8 +51,9 @@ class Snapshot(unittest.TestCase):
             gone.stop()
             gone.start()
             c.wait_caught_up()
-            self.assertEqual([m["url"] for m in gone.status().get("members", [])],
-                             [n.url for n in c.nodes] if c.has_pages() else [])
+            self.assertEqual(
+                [m["url"] for m in gone.status().get("members", [])], [n.url for n in c.nodes] if c.has_pages() else []
+            )
             self.assertEqual(gone.put("/last", "x").status, 204)
 
     def test_snapshot_of_another_history_is_refused(self):
@@ -65,8 +64,10 @@ class Snapshot(unittest.TestCase):
             c.wait_caught_up()
             c[1].kill()
             c[2].kill()
-            images = {d: shutil.copytree(d, os.path.join(c.dir, "image", os.path.basename(d)))
-                      for d in (c[1].wal_dir, c[1].snap_dir)}
+            images = {
+                d: shutil.copytree(d, os.path.join(c.dir, "image", os.path.basename(d)))
+                for d in (c[1].wal_dir, c[1].snap_dir)
+            }
             c[1].start()
             c.wait_leader()
             self.assertEqual(write(c[3], 0, 50, 10), 50)
@@ -92,8 +93,7 @@ class Snapshot(unittest.TestCase):
             self.assertEqual(sorted(os.listdir(c[3].snap_dir)), snapshots)
 
     def test_joiner_comes_through_a_snapshot(self):
-        with Cluster(3, {"snapshot_count": 100,
-                         "snapshot_catchup_entries": 10}) as c:
+        with Cluster(3, {"snapshot_count": 100, "snapshot_catchup_entries": 10}) as c:
             self.assertEqual(write(c[1], 0, 1000, 100), 1000)
             four = c.add_node(4)
             self.assertEqual(c[2].http("POST", "/4", four.url).status, 204)
@@ -106,17 +106,18 @@ class Snapshot(unittest.TestCase):
                 node.kill()
             c.start()
             self.assertEqual(four.get("/k99").body, b"1499 ")
-            self.assertEqual([m["id"] for m in c[1].status().get("members", [])],
-                             [1, 2, 3, 4] if c.has_pages() else [])
+            self.assertEqual([m["id"] for m in c[1].status().get("members", [])], [1, 2, 3, 4] if c.has_pages() else [])
 
     def test_backup_by_hard_links_stays_whole(self):
         """Segments and snapshots are never changed after they are complete, only
         deleted, so a backup may consist of hard links."""
         with Cluster(1, {"snapshot_count": 20}) as c, KeepAlive(c[1]) as k:
+
             def has_a_finished_segment():
                 k.put_many(("/k%d" % i, b"%07d" % i * 150000) for i in range(10))
                 c[1].wait_snapshots()
                 return len(glob.glob(c[1].wal_dir + "/*.wal")) > 1
+
             wait_for(has_a_finished_segment, "a second segment")
             backup = os.path.join(c.dir, "backup")
             subprocess.run(["cp", "-al", c.data, backup], check=True)
@@ -132,6 +133,7 @@ class Snapshot(unittest.TestCase):
             def are_gone():
                 k.put_many(("/k%d" % i, b"x" * 1000000) for i in range(30))
                 return not any(os.path.exists(p.replace(backup, c.data)) for p in old)
+
             wait_for(are_gone, "the files to be deleted")
             for path, content in old.items():
                 with open(path, "rb") as f:

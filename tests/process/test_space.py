@@ -23,9 +23,9 @@ class Space(unittest.TestCase):
 
     def agree(self, c):
         def same():
-            seen = {(s["applied"], s["data_bytes"], s["data_limit"])
-                    for s in (c[i].status() for i in (1, 2, 3))}
+            seen = {(s["applied"], s["data_bytes"], s["data_limit"]) for s in (c[i].status() for i in (1, 2, 3))}
             return len(seen) == 1
+
         wait_for(same, "members that agree")
 
     def test_full_cluster(self):
@@ -59,9 +59,12 @@ class Space(unittest.TestCase):
     def alarm(self, c, want):
         if shutil.which("etcdctl") is None:
             return
-        run = subprocess.run(["etcdctl", "--endpoints=127.0.0.1:%d" % c[3].port,
-                              "alarm", "list"], check=True, stdout=subprocess.PIPE,
-                             env=dict(os.environ, ETCDCTL_API="3"))
+        run = subprocess.run(
+            ["etcdctl", "--endpoints=127.0.0.1:%d" % c[3].port, "alarm", "list"],
+            check=True,
+            stdout=subprocess.PIPE,
+            env=dict(os.environ, ETCDCTL_API="3"),
+        )
         self.assertEqual(run.stdout.decode().strip(), want)
 
 

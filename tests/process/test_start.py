@@ -57,8 +57,10 @@ class EarlyRequests(unittest.TestCase):
     def answers(self, c, *requests):
         """Send the requests to the first node, and only then start the others."""
         c[1].start()
-        wait_for(lambda: pending(c[1]) == ["members", "clocks", "leader", "level", "identity"],
-                 "the first node to wait for the others")
+        wait_for(
+            lambda: pending(c[1]) == ["members", "clocks", "leader", "level", "identity"],
+            "the first node to wait for the others",
+        )
         conns = [c[1].conn() for _ in requests]
         for conn, request in zip(conns, requests):
             self.addCleanup(conn.close)
@@ -83,16 +85,14 @@ class EarlyRequests(unittest.TestCase):
     def test_user_and_backup(self):
         with Cluster(3, NO_TIMEOUTS, start=False) as c:
             user = json.dumps({"name": "root", "password": "secret"}).encode()
-            for r in self.answers(c, ("POST", "/v3/auth/user/add", user),
-                                  ("POST", "/v3/maintenance/snapshot", b"{}")):
+            for r in self.answers(c, ("POST", "/v3/auth/user/add", user), ("POST", "/v3/maintenance/snapshot", b"{}")):
                 self.assertEqual(r.status, 200, r)
                 self.assertNotIn(b'"error"', r.body)
 
     def test_client_leaves_while_it_waits(self):
         with Cluster(3, NO_TIMEOUTS, start=False) as c:
             c[1].start()
-            for target, body in (("/v3/maintenance/snapshot", b"{}"),
-                                 ("/4", b"http://127.0.0.1:%d" % free_port())):
+            for target, body in (("/v3/maintenance/snapshot", b"{}"), ("/4", b"http://127.0.0.1:%d" % free_port())):
                 with c[1].conn() as conn:
                     conn.send(request_bytes("POST", target, body))
                     self.assertIn("leader", pending(c[1]))
@@ -135,10 +135,13 @@ class Log(unittest.TestCase):
             wait_ready(c.nodes)
             for node in c.nodes:
                 node.wait_said("ready to serve")
-                self.assertRegex(node.log(), r"\A"
-                                 r"\S+ info  node \d serves clients at .*: new, to create a cluster\n"
-                                 r"\S+ info  leader is 1 at term 2\n"
-                                 r"\S+ info  ready to serve client requests\n\Z")
+                self.assertRegex(
+                    node.log(),
+                    r"\A"
+                    r"\S+ info  node \d serves clients at .*: new, to create a cluster\n"
+                    r"\S+ info  leader is 1 at term 2\n"
+                    r"\S+ info  ready to serve client requests\n\Z",
+                )
 
     def test_member_that_stays_away_is_reported(self):
         with Cluster(2, DEFAULTS, start=False) as c:

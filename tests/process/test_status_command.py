@@ -13,8 +13,9 @@ from test_lost_disks import lose_majority, start, wait_ready
 
 def status(*args):
     """Return the exit status, the report, and its members by id."""
-    r = subprocess.run([BINARY, "status", "--json", *map(str, args)], capture_output=True,
-                       timeout=60 * PATIENCE, check=False)
+    r = subprocess.run(
+        [BINARY, "status", "--json", *map(str, args)], capture_output=True, timeout=60 * PATIENCE, check=False
+    )
     report = json.loads(r.stdout)
     return r.returncode, report, {int(m["id"]): m for m in report["members"]}
 
@@ -29,11 +30,14 @@ class Status(unittest.TestCase):
                 """A new cluster still writes some entries of its own."""
                 found = run("status", url_of(follower), "--wait").decode().splitlines()
                 return all(line.split()[3] == "0" for line in found[3:6]) and found
+
             lines = wait_for(lines_without_lag, "a quiet cluster")
             self.assertEqual(lines[0], "All 3 members are up. Writes continue if one fails.")
             for node, line in zip(c.nodes, lines[3:]):
-                self.assertRegex(line, r"^%d +%s +up +0 +\S+ +yes +%s$" % (
-                    node.id, "leader" if node is leader else "voter", node.url))
+                self.assertRegex(
+                    line,
+                    r"^%d +%s +up +0 +\S+ +yes +%s$" % (node.id, "leader" if node is leader else "voter", node.url),
+                )
             self.assertEqual(lines[6:], ["", "Protection: no archive, and no backup."])
             self.assertIn(b"\x1b[32mup", at_terminal("status", url_of(leader))[1])
             self.assertNotIn(b"\x1b", at_terminal("status", url_of(leader), env={"NO_COLOR": "1"})[1])
@@ -42,12 +46,18 @@ class Status(unittest.TestCase):
             for asked in (follower, leader):
                 urls = url_of(victim, asked)
                 self.assertEqual(status(urls, "--may-restart", follower.id)[0], 1)
-                wait_for(lambda u=urls: status(u)[1]["summary"] ==
-                         "Member %d is down. Writes stop if a voter fails." % victim.id, "its notice")
+                wait_for(
+                    lambda u=urls: (
+                        status(u)[1]["summary"] == "Member %d is down. Writes stop if a voter fails." % victim.id
+                    ),
+                    "its notice",
+                )
                 code, _, members = status(urls)
                 self.assertEqual(code, 1)
-                self.assertEqual({i: m["safe_to_restart"] for i, m in members.items()},
-                                 {leader.id: False, follower.id: False, victim.id: True})
+                self.assertEqual(
+                    {i: m["safe_to_restart"] for i, m in members.items()},
+                    {leader.id: False, follower.id: False, victim.id: True},
+                )
                 self.assertIsNone(members[victim.id]["lag"])
                 self.assertRegex(run("member", "list", urls).decode(), r"(?m)^%d .* down$" % victim.id)
             listed = map(json.loads, run("member", "list", urls, "--json").splitlines())
@@ -57,7 +67,8 @@ class Status(unittest.TestCase):
 
             # An upgrade script waits, here at the member that is down.
             waiting = Process(os.path.join(c.dir, "status.log")).spawn(
-                [BINARY, "status", url_of(victim), "--wait", "--may-restart", str(follower.id)])
+                [BINARY, "status", url_of(victim), "--wait", "--may-restart", str(follower.id)]
+            )
             self.addCleanup(waiting.kill)
             waiting.wait_said("waiting: ")
             victim.start()
@@ -73,13 +84,16 @@ class Status(unittest.TestCase):
     def test_members_that_wait(self):
         """They are not down, and the report has their reasons."""
         with Cluster(3, start=False) as c:
+
             def look():
                 code, report, members = status(url_of(c[1]))
                 self.assertEqual(code, 1)
                 self.assertFalse(any(m["safe_to_restart"] for m in members.values()))
                 states = {m["peer_url"]: m["state"] for m in members.values()}
-                return ([states[node.url] for node in c.nodes],
-                        sum("says: 2 of 3 voters have no data" in line for line in report["warnings"]))
+                return (
+                    [states[node.url] for node in c.nodes],
+                    sum("says: 2 of 3 voters have no data" in line for line in report["warnings"]),
+                )
 
             lose_majority(c)
             wait_for(lambda: look() == (["unhealthy", "waiting", "waiting"], 3), "the advice of all three")
@@ -117,10 +131,10 @@ class Status(unittest.TestCase):
         with Cluster(2) as c:
             url = url_of(c[1])
             self.assertIn(b"\nwarning: two voters", run("status", url, "--wait"))
-            self.assertIn("fewer than three voters",
-                          run("status", url, "--wait", "--may-restart", 2, status=1))
-            self.assertIn("while member 2 restarts",
-                          run("status", url, "--wait", "--may-restart", "raftexample2", status=1))
+            self.assertIn("fewer than three voters", run("status", url, "--wait", "--may-restart", 2, status=1))
+            self.assertIn(
+                "while member 2 restarts", run("status", url, "--wait", "--may-restart", "raftexample2", status=1)
+            )
             c[1].call("maintenance/alarm", action="ACTIVATE", memberID=1, alarm="NOSPACE")
             code, report, _ = status(url)
             self.assertEqual(code, 1)

@@ -47,6 +47,7 @@ class StrayNodes(strays.Strays):
         def has_expired():
             r = strays.answer_of(standby, "GET", "/session")
             return r is not None and r.status == 404
+
         self.c.hurry_until(has_expired, "the key to expire in the trial")
         self.let_nodes_compare()
         self.assert_serving(voters, keys)
@@ -133,7 +134,7 @@ class StrayNodes(strays.Strays):
 
     def test_image_from_before_the_growth(self):
         """The old node lists only itself, so it learns of the others when they call."""
-        first, = self.found(1)
+        (first,) = self.found(1)
         keys = self.fill(first, "old", 3)
         self.image(first)
         three = [first, self.c.add_seat(), self.c.add_seat()]

@@ -15,8 +15,7 @@ class Tour(unittest.TestCase):
             self.assertEqual(c[1].http("POST", "/4", four.url).status, 204)
             four.start()
             for i in range(20):
-                wait_for(lambda: four.get("/k%d" % i).body == b"v%d" % i,
-                         "node 4 to have the data")
+                wait_for(lambda: four.get("/k%d" % i).body == b"v%d" % i, "node 4 to have the data")
             self.assertEqual(four.put("/from-four", "4").status, 204)
             self.assertEqual(c[2].get("/from-four").body, b"4")
             members = [m["id"] for m in four.status()["members"]]
@@ -42,29 +41,36 @@ class Tour(unittest.TestCase):
             r = lead.http("DELETE", "/%d" % lead.id)
             self.assertEqual(r.status, 204)
             self.assertEqual(lead.wait_exit(), 0)
-            wait_for(lambda: others[0].put("/k", "v").status == 204,
-                     "the others to go on")
+            wait_for(lambda: others[0].put("/k", "v").status == 204, "the others to go on")
             self.assertEqual(others[1].get("/k").body, b"v")
 
     def test_binary_values_survive_everything(self):
         """Values with all bytes, empty values and unusual keys survive in the log and
         in snapshots."""
-        values = {"/all": bytes(range(256)), "/empty": b"",
-                  "/crlf": b"\r\n" * 5000, "/a?b=c&d": b"query",
-                  "/%00": b"percent", "//": b"slashes", "/../x": b"dots",
-                  "/\xff\xfe": b"not text", "/" + "k" * 8000: b"long key",
-                  "/big": os.urandom(1024 * 1024)}
+        values = {
+            "/all": bytes(range(256)),
+            "/empty": b"",
+            "/crlf": b"\r\n" * 5000,
+            "/a?b=c&d": b"query",
+            "/%00": b"percent",
+            "//": b"slashes",
+            "/../x": b"dots",
+            "/\xff\xfe": b"not text",
+            "/" + "k" * 8000: b"long key",
+            "/big": os.urandom(1024 * 1024),
+        }
         with Cluster(3, {"snapshot_count": 5, "snapshot_catchup_entries": 5}) as c:
+
             def check():
                 for node in c.nodes:
                     for key, value in values.items():
                         r = node.get(key)
                         self.assertEqual(r.status, 200, (key[:20], r))
                         self.assertEqual(r.body, value, key[:20])
-                        self.assertEqual(r.headers.get("content-type"),
-                                         "application/octet-stream")
+                        self.assertEqual(r.headers.get("content-type"), "application/octet-stream")
                         r = node.http("HEAD", key)
                         self.assertEqual(int(r.headers["content-length"]), len(value))
+
             for key, value in values.items():
                 self.assertEqual(c[1].put(key, value).status, 204)
             check()

@@ -40,11 +40,13 @@ class Trials(strays.Strays):
 
     def wait_listed(self, node):
         """Wait until the log has the client URL of the node, which then also has its name on disk."""
+
         def is_in_backup():
             path = pathlib.Path(self.c.dir, "probe")
             path.unlink(missing_ok=True)
             self.must("backup", url_of(node), str(path))
             return url_of(node).encode() in path.read_bytes()
+
         self.c.hurry_until(is_in_backup, "the client URL to be recorded")
         wait_for(lambda: list(pathlib.Path(node.data).glob("*-snap/cluster-name")), "the file with the name")
 
@@ -71,8 +73,18 @@ class Trials(strays.Strays):
     def test_from_a_backup(self):
         trial = self.lose_third()
         trial.wipe()
-        said = self.must("restore", self.c.dir + "/backup", "--members", trial.url, "--port", str(trial.port),
-                         "--cluster-name", "trial", "--data-dir", trial.data)
+        said = self.must(
+            "restore",
+            self.c.dir + "/backup",
+            "--members",
+            trial.url,
+            "--port",
+            str(trial.port),
+            "--cluster-name",
+            "trial",
+            "--data-dir",
+            trial.data,
+        )
         self.assertIn("it will not start yet: this node " + REFUSAL, said)
         self.assert_runs_only_elsewhere(trial)
 
@@ -132,7 +144,7 @@ class Trials(strays.Strays):
         self.refusal(trial, cluster_name="trial")
 
     def test_ways_for_a_cluster_that_replaces_the_original(self):
-        node, = self.found(1, {"cluster_name": "the shop"})
+        (node,) = self.found(1, {"cluster_name": "the shop"})
         keys = self.fill(node, "real", 1)
         self.wait_listed(node)
         self.back_up(node)
@@ -156,7 +168,7 @@ class Trials(strays.Strays):
 
     def test_logins_work_in_a_trial_and_after_a_real_restore(self):
         c = self.c = self.enterContext(SecretCluster(1))
-        node, = c.nodes
+        (node,) = c.nodes
 
         def must(*words, **more):
             done = node.run(*words, **more)

@@ -56,8 +56,10 @@ class Troubleshooting(Guide):
             computer.type("raftexample put %s hello" % key)
         computer.type(stop)
         damage(computer.own("/var/lib/raftexample"), "/damaged")
-        self.assertIn("--id 1 --cluster 1=http://127.0.0.1:9021",
-                      computer.type("raftexample recover /var/lib/raftexample", status=1))
+        self.assertIn(
+            "--id 1 --cluster 1=http://127.0.0.1:9021",
+            computer.type("raftexample recover /var/lib/raftexample", status=1),
+        )
         computer.type(salvage)
         computer.type(start)
         computer.type("$ raftexample get /kept\nhello")
@@ -76,10 +78,13 @@ class Troubleshooting(Guide):
         def leave_trial():
             """Return the message of the machine, once it is back in the list of the others."""
             trial.lose_disk()
-            trial.type("raftexample restore %s/cluster.backup --id 1 --cluster 1=https://10.0.0.3:12379 "
-                       "--data-dir /var/lib/raftexample" % self.you.root)
-            trial.add_settings("RAFTEXAMPLE_MEMBERS=https://10.0.0.3:12379\nRAFTEXAMPLE_CLUSTER_NAME=trial\n"
-                               "RAFTEXAMPLE_PORT=12390\n")
+            trial.type(
+                "raftexample restore %s/cluster.backup --id 1 --cluster 1=https://10.0.0.3:12379 "
+                "--data-dir /var/lib/raftexample" % self.you.root
+            )
+            trial.add_settings(
+                "RAFTEXAMPLE_MEMBERS=https://10.0.0.3:12379\nRAFTEXAMPLE_CLUSTER_NAME=trial\nRAFTEXAMPLE_PORT=12390\n"
+            )
             trial.type("systemctl start raftexample")
             self.wait_until_succeeds("raftexample put 10.77.0.3:12390 /trial 1")
             trial.type("sed -i '$d' /etc/default/raftexample\n" * 3 + "systemctl restart raftexample")
@@ -140,6 +145,7 @@ class FixedIds(Guide):
         def voters():
             members = self.you.terminal.run("raftexample member list http://10.77.0.1:12380")[1]
             return re.findall(r"^(\d+) +(?:voter|leader) .* up$", members, re.M)
+
         wait_for(lambda: voters() == [str(n) for n in ids], "the voters %s" % (ids,))
 
     def set_up_fixed_ids(self):

@@ -17,10 +17,12 @@ prepare = clock.prepare
 
 def wait_level_2(cluster):
     """Wait until all nodes are at level 2 or above. Returns the id of the cluster."""
+
     def same():
         seen = [n.status() for n in cluster.running()]
         ids = {s and s["cluster"] for s in seen}
         return len(ids) == 1 and all(s["level"] >= 2 for s in seen) and ids.pop()
+
     return wait_for(same, "level 2")
 
 
@@ -37,8 +39,7 @@ class TwoClusters(unittest.TestCase):
             self.assertTrue(node.is_running(), node.log()[-2000:])
             self.assertEqual(node.get(own + "0").status, 200)
             self.assertEqual(node.get(other + "0").status, 404)
-            wait_for(lambda: [l for l in node.log().splitlines()
-                              if "URL" in l and "--cluster" in l], "a line about it")
+            wait_for(lambda: [l for l in node.log().splitlines() if "URL" in l and "--cluster" in l], "a line about it")
 
     def test_machine_without_its_old_data(self):
         """The machine of node 1 was installed again and is a cluster of its own. The
@@ -110,8 +111,7 @@ class TwoClusters(unittest.TestCase):
             error = c[1].said(" error ")[0]
             self.assertIn("start this node with --cluster 1=%s (add" % c[1].url, error)
             for node in c.nodes[1:]:
-                c.hurry_until(lambda: node.said("waiting for member 1, which does not respond"),
-                              "the reason")
+                c.hurry_until(lambda: node.said("waiting for member 1, which does not respond"), "the reason")
                 self.assertEqual(node.http("GET", "/health").status, 503)
             c[1].urls = ["1=" + c[1].url]
             c[1].start()
@@ -144,8 +144,9 @@ class TwoClusters(unittest.TestCase):
             fill(c[1], "/new")
             c[3].start()
             c[3].wait_said("is of another cluster")
-            wait_for(lambda: c[1].said("is of another cluster")
-                     or c[2].said("is of another cluster"), "the others to see it")
+            wait_for(
+                lambda: c[1].said("is of another cluster") or c[2].said("is of another cluster"), "the others to see it"
+            )
             self.assertEqual(c[3].get_local("/old0").status, 200)
             self.assertEqual(c[3].get_local("/new0").status, 404)
             self.assertEqual(c[1].get("/old0").status, 404)
@@ -165,6 +166,7 @@ class TwoClusters(unittest.TestCase):
 
             def with_own_directory(**more):
                 return command(**dict(flags, **more))
+
             copy.command = with_own_directory
             copy.start()
             copy.wait_said("a copy of the directory")
@@ -203,8 +205,11 @@ class TwoClusters(unittest.TestCase):
                 fill(old[1], "/kept", 1)
                 for node in old.nodes:
                     node.kill()
-                subprocess.run([BINARY, "recover", old[1].wal_dir, "--id", "1", "--cluster", c[1].url,
-                                "--data-dir", c.data], check=True, capture_output=True)
+                subprocess.run(
+                    [BINARY, "recover", old[1].wal_dir, "--id", "1", "--cluster", c[1].url, "--data-dir", c.data],
+                    check=True,
+                    capture_output=True,
+                )
                 c[1].start(wait=False)
                 if size == 1:
                     self.assertEqual(c[1].wait_exit(), 1)
@@ -223,8 +228,7 @@ class TwoClusters(unittest.TestCase):
             fill(c[1], "/a", 1)
             # The leader logs the reason, unless it is this member itself.
             reason = "waits for member 2: it accepts only level 1"
-            c.hurry_until(lambda: c.leader() is c[2] or c[1].said(reason) or c[3].said(reason),
-                          "the reason")
+            c.hurry_until(lambda: c.leader() is c[2] or c[1].said(reason) or c[3].said(reason), "the reason")
             self.assertEqual({n.status()["level"] for n in c.nodes}, {1})
             c[2].stop()
             c[2].start()
@@ -238,8 +242,12 @@ class TwoClusters(unittest.TestCase):
                 c[2].start(level=level)
                 c[1].start()
                 c[3].start()
-                c.hurry_until(lambda: [n for n in (c[1], c[3]) if n.said("start it with --level 3")
-                                       and n.said("2 at " + c[2].url)], "a line about node 2")
+                c.hurry_until(
+                    lambda: [
+                        n for n in (c[1], c[3]) if n.said("start it with --level 3") and n.said("2 at " + c[2].url)
+                    ],
+                    "a line about node 2",
+                )
                 c[2].wait_said("start this node with --level 3")
                 self.assertEqual([n.said("member replace") for n in c.nodes], [[], [], []])
                 c[2].stop()

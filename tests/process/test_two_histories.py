@@ -95,15 +95,20 @@ class TwoHistories(unittest.TestCase):
     def test_status_has_the_reason(self):
         with Cluster(3, start=False) as c:
             self.stop_minority(c)
-            c[2].wait(lambda: "the files stay in place" in run("status", "127.0.0.1:%d" % c[2].port)[1],
-                      "the reason of n1")
+            c[2].wait(
+                lambda: "the files stay in place" in run("status", "127.0.0.1:%d" % c[2].port)[1], "the reason of n1"
+            )
 
     def test_damaged_file_of_histories(self):
         """The node does not forget that it waits, and its data can still be chosen."""
         with Cluster(3, start=False) as c:
             self.stop_minority(c)
-            histories = c[1].wait(lambda: [path for path in glob.glob(data_of(c[1]) + "/*-snap/histories")
-                                           if os.path.getsize(path) > 100], "the saved reports")[0]
+            histories = c[1].wait(
+                lambda: [
+                    path for path in glob.glob(data_of(c[1]) + "/*-snap/histories") if os.path.getsize(path) > 100
+                ],
+                "the saved reports",
+            )[0]
             for node in c.nodes:
                 node.stop()
             os.truncate(histories, 100)

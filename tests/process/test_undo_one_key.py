@@ -59,8 +59,12 @@ class OneKey(unittest.TestCase):
         self.command("backup", backup, "--token", "root")
         self.put("/teapot", "24.00")
         self.put("/tea", "0.00")
-        return (("--to", good), ("--to", good, "--by", "shop"), ("--from", backup),
-                ("--to", good, "--from", self.archive))
+        return (
+            ("--to", good),
+            ("--to", good, "--by", "shop"),
+            ("--from", backup),
+            ("--to", good, "--from", self.archive),
+        )
 
     def test_each_source(self):
         for source in self.spoil_tea():
@@ -82,15 +86,16 @@ class OneKey(unittest.TestCase):
         self.put("/tea/green", "5.00")
         said = self.command("undo", self.tea, *cluster, "--yes", status=1).stderr
         lines = [line for line in said.splitlines() if line.startswith("  ")]
-        results = ({"/tea": "9.90", "/tea/green": "5.00", "/teapot": "24.00"},
-                   {"/tea": "0.00", "/teapot": "24.00"},
-                   {"/tea": "9.90"})
+        results = (
+            {"/tea": "9.90", "/tea/green": "5.00", "/teapot": "24.00"},
+            {"/tea": "0.00", "/teapot": "24.00"},
+            {"/tea": "9.90"},
+        )
         for line, left in zip(lines, results, strict=True):
             self.put("/teapot", "24.00")
             self.put("/tea/green", "5.00")
             self.put("/tea", "0.00")
-            subprocess.run(["bash", "-c", line], env=self.env, capture_output=True, check=True,
-                           timeout=60 * PATIENCE)
+            subprocess.run(["bash", "-c", line], env=self.env, capture_output=True, check=True, timeout=60 * PATIENCE)
             self.assertEqual(self.values(), left)
 
     def test_refusal_replaces_the_question(self):

@@ -9,8 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import (BINARY, Closed, Cluster, Process, free_port, http, make_certificates,
-                     tls_context, wait_for)
+from cluster import BINARY, Closed, Cluster, Process, free_port, http, make_certificates, tls_context, wait_for
 
 
 class Addresses(unittest.TestCase):
@@ -21,8 +20,7 @@ class Addresses(unittest.TestCase):
 
     def start(self, *flags):
         node = Process(os.path.join(self.dir, "log%d" % len(os.listdir(self.dir))))
-        node.spawn([BINARY, "etcd", "--log-format=console", "--election-timeout=10000", *flags],
-                   self.dir)
+        node.spawn([BINARY, "etcd", "--log-format=console", "--election-timeout=10000", *flags], self.dir)
         self.addCleanup(node.kill)
         return node
 
@@ -30,8 +28,12 @@ class Addresses(unittest.TestCase):
         node.wait(lambda: node.said("ready to serve client requests"), "a node")
 
     def curl(self, socket, url, *args):
-        out = subprocess.run(["curl", "-sS", "--unix-socket", os.path.join(self.dir, socket),
-                              url, *args], capture_output=True, check=True, text=True)
+        out = subprocess.run(
+            ["curl", "-sS", "--unix-socket", os.path.join(self.dir, socket), url, *args],
+            capture_output=True,
+            check=True,
+            text=True,
+        )
         return out.stdout
 
     def test_cluster_on_unix_sockets(self):
@@ -41,11 +43,23 @@ class Addresses(unittest.TestCase):
         everybody = ",".join("%s=unix://%s.peer" % (n, n) for n in names)
 
         def flags(name):
-            return ["--name", name, "--data-dir", name, "--initial-cluster", everybody,
-                    "--listen-peer-urls", "unix://%s.peer" % name,
-                    "--initial-advertise-peer-urls", "unix://%s.peer" % name,
-                    "--listen-client-urls", "unix://%s/%s.sock" % (self.dir, name),
-                    "--advertise-client-urls", "unix://%s/%s.sock" % (self.dir, name)]
+            return [
+                "--name",
+                name,
+                "--data-dir",
+                name,
+                "--initial-cluster",
+                everybody,
+                "--listen-peer-urls",
+                "unix://%s.peer" % name,
+                "--initial-advertise-peer-urls",
+                "unix://%s.peer" % name,
+                "--listen-client-urls",
+                "unix://%s/%s.sock" % (self.dir, name),
+                "--advertise-client-urls",
+                "unix://%s/%s.sock" % (self.dir, name),
+            ]
+
         nodes = [self.start(*flags(name)) for name in names]
         for node in nodes:
             self.wait_ready(node)
@@ -54,8 +68,7 @@ class Addresses(unittest.TestCase):
         self.assertTrue(os.path.exists(os.path.join(self.dir, "b.sock")))
         self.wait_ready(self.start(*flags("b")))
         self.assertEqual(self.curl("b.sock", "http://localhost/k"), "1")
-        members = json.loads(self.curl("c.sock", "http://localhost/v3/cluster/member/list",
-                                       "-d", "{}"))["members"]
+        members = json.loads(self.curl("c.sock", "http://localhost/v3/cluster/member/list", "-d", "{}"))["members"]
         self.assertEqual([m["peerURLs"] for m in members], [["unix://%s.peer" % n] for n in names])
         # A member with a UNIX socket cannot be added later, because the log contains no
         # such URLs.
@@ -66,13 +79,18 @@ class Addresses(unittest.TestCase):
         make_certificates(certs)
         port, metrics = free_port(), free_port()
         address = "127.0.0.1:%d" % port
-        self.wait_ready(self.start(
-            "--listen-client-urls=http://%s,https://%s" % (address, address),
-            "--advertise-client-urls=https://" + address,
-            "--listen-metrics-urls=https://127.0.0.1:%d" % metrics,
-            "--listen-peer-urls=unix://p", "--initial-advertise-peer-urls=unix://p",
-            "--cert-file=%s/node.pem" % certs, "--key-file=%s/node.key" % certs,
-            "--trusted-ca-file=%s/ca.pem" % certs))
+        self.wait_ready(
+            self.start(
+                "--listen-client-urls=http://%s,https://%s" % (address, address),
+                "--advertise-client-urls=https://" + address,
+                "--listen-metrics-urls=https://127.0.0.1:%d" % metrics,
+                "--listen-peer-urls=unix://p",
+                "--initial-advertise-peer-urls=unix://p",
+                "--cert-file=%s/node.pem" % certs,
+                "--key-file=%s/node.key" % certs,
+                "--trusted-ca-file=%s/ca.pem" % certs,
+            )
+        )
         tls = tls_context(certs)
         self.assertEqual(http(port, "GET", "/health").status, 200)
         self.assertEqual(http(port, "GET", "/health", tls=tls).status, 200)
@@ -85,14 +103,18 @@ class Addresses(unittest.TestCase):
 
     def test_port_that_the_system_chooses(self):
         node = self.start(
-            "--listen-client-urls=http://127.0.0.1:0", "--advertise-client-urls=http://0.0.0.0:0",
-            "--listen-peer-urls=unix://p", "--initial-advertise-peer-urls=unix://p")
+            "--listen-client-urls=http://127.0.0.1:0",
+            "--advertise-client-urls=http://0.0.0.0:0",
+            "--listen-peer-urls=unix://p",
+            "--initial-advertise-peer-urls=unix://p",
+        )
         self.wait_ready(node)
         port = int(re.search(r"serves clients at 127\.0\.0\.1:(\d+)", node.log())[1])
 
         def urls():
             r = http(port, "POST", "/v3/cluster/member/list", "{}")
             return json.loads(r.body)["members"][0].get("clientURLs")
+
         wait_for(lambda: urls() == ["http://127.0.0.1:%d" % port], "its URL")
 
 
@@ -102,11 +124,16 @@ class Members(unittest.TestCase):
         connections."""
         with Cluster(3, certs="certs", start=False) as c:
             scripts = os.path.join(os.path.dirname(__file__), "..", "..", "scripts")
-            subprocess.run([os.path.join(scripts, "certificates"), c.certs, "--client", "member"],
-                           check=True, stdout=subprocess.DEVNULL)
-            c.flags.update(peer_client_cert=os.path.join(c.certs, "member", "client.pem"),
-                           peer_client_key=os.path.join(c.certs, "member", "client.key"),
-                           peer_names="member,127.0.0.1")
+            subprocess.run(
+                [os.path.join(scripts, "certificates"), c.certs, "--client", "member"],
+                check=True,
+                stdout=subprocess.DEVNULL,
+            )
+            c.flags.update(
+                peer_client_cert=os.path.join(c.certs, "member", "client.pem"),
+                peer_client_key=os.path.join(c.certs, "member", "client.key"),
+                peer_names="member,127.0.0.1",
+            )
             c.start()
             self.assertEqual(c.wait_leader().put("/a", "1").status, 204)
             for node in c.nodes:

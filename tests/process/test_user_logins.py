@@ -50,8 +50,14 @@ class Case(unittest.TestCase):
         return self.c.listed[0].call("auth/status").get("enabled", False)
 
     def tool(self, *words):
-        return subprocess.run(words, cwd=self.c.dir, capture_output=True, text=True, timeout=60 * PATIENCE,
-                              env={**os.environ, **NO_SYSTEM_CAS, "ETCDCTL_API": "3"})
+        return subprocess.run(
+            words,
+            cwd=self.c.dir,
+            capture_output=True,
+            text=True,
+            timeout=60 * PATIENCE,
+            env={**os.environ, **NO_SYSTEM_CAS, "ETCDCTL_API": "3"},
+        )
 
     def watch(self, login, prefix, node):
         conn = self.enterContext(Conn(node.port, tls=login))
@@ -75,22 +81,41 @@ class ClosedCluster(Case):
     def test_only_recorded_certificates_and_the_mark_of_root_are_logins(self):
         self.add("known", "--admin")
         secret = self.c.secret
-        for what, path in (("none", None), ("node", secret.issue("node", "root")),
-                           ("name root", secret.issue("user", "root")), ("unrecorded", secret.issue("user", "known"))):
+        for what, path in (
+            ("none", None),
+            ("node", secret.issue("node", "root")),
+            ("name root", secret.issue("user", "root")),
+            ("unrecorded", secret.issue("user", "known")),
+        ):
             with self.subTest(what):
                 login = secret.context(path)
                 for method, target in (("GET", "/a"), ("PUT", "/a"), ("DELETE", "/a"), ("DELETE", "/9")):
                     self.assertEqual(self.status(login, method, target), 401)
-                for method in ("kv/range", "kv/txn", "lease/leases", "lease/grant", "cluster/member/list", "watch",
-                               "maintenance/status", "maintenance/snapshot", "auth/login/add"):
+                for method in (
+                    "kv/range",
+                    "kv/txn",
+                    "lease/leases",
+                    "lease/grant",
+                    "cluster/member/list",
+                    "watch",
+                    "maintenance/status",
+                    "maintenance/snapshot",
+                    "auth/login/add",
+                ):
                     self.assertEqual(self.call(login, method).status, 401, method)
         self.assertEqual(self.status(secret.context(secret.issue("root", "known")), "PUT", "/by-root"), 204)
         self.assertEqual(json.loads(self.command("changes", "/by-root", "--json"))["by"], "root")
 
     def test_rights(self):
         web = self.add("web", "--write", "/web", "--read", "/config/", "--read", "/tea*")
-        for key, put, get in (("/web", 204, 200), ("/web/a", 204, 200), ("/webhooks", 403, 403),
-                              ("/config/a", 403, 404), ("/config", 403, 403), ("/teapot", 403, 404)):
+        for key, put, get in (
+            ("/web", 204, 200),
+            ("/web/a", 204, 200),
+            ("/webhooks", 403, 403),
+            ("/config/a", 403, 404),
+            ("/config", 403, 403),
+            ("/teapot", 403, 404),
+        ):
             self.assertEqual((self.status(web, "PUT", key, "1"), self.status(web, "GET", key)), (put, get), key)
         for method in ("maintenance/snapshot", "auth/user/list", "auth/login/add", "auth/login/end"):
             self.assertEqual(self.call(web, method).status, 403, method)
@@ -109,8 +134,9 @@ class ClosedCluster(Case):
     def test_file_is_all_that_a_client_needs(self):
         self.add("shop", "--write", "/shop/", "--for", "90d")
         self.assertEqual(os.stat(self.path("shop.pem")).st_mode & 0o777, 0o600)
-        self.assertCountEqual(re.findall(r"^url: (.*)", self.read("shop.pem"), re.M),
-                              [node.client_url for node in self.c.listed])
+        self.assertCountEqual(
+            re.findall(r"^url: (.*)", self.read("shop.pem"), re.M), [node.client_url for node in self.c.listed]
+        )
         self.assertEqual([name for name in os.listdir(self.c.dir) if name.endswith(".part")], [])
         with open(os.open(self.path("shop.env"), os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
             f.write("RAFTEXAMPLE_LOGIN=shop.pem\n")
@@ -120,8 +146,9 @@ class ClosedCluster(Case):
         self.command("lock", "/shop/lock", "--", "true", env={"RAFTEXAMPLE_LOGIN": "shop.pem"})
 
         url = self.c.listed[1].client_url
-        self.assertEqual(self.tool("curl", "-sS", "--cacert", "ca.pem", "--cert", "shop.pem", url + "/shop/a").stdout,
-                         "1")
+        self.assertEqual(
+            self.tool("curl", "-sS", "--cacert", "ca.pem", "--cert", "shop.pem", url + "/shop/a").stdout, "1"
+        )
 
     @unittest.skipUnless(shutil.which("etcdctl"), "etcdctl is not installed")
     def test_file_is_all_that_etcdctl_needs(self):
@@ -137,8 +164,10 @@ class ClosedCluster(Case):
         with open(self.path("roams-down.pem"), "w") as f:
             f.write("url: %s\n%s" % (down, self.read("roams.pem")))
         self.command("put", "/roams/a", "1", env={"RAFTEXAMPLE_LOGIN": "roams-down.pem"})
-        self.assertIn(down, self.command("get", "/roams/a", status=1,
-                                         env={"RAFTEXAMPLE_LOGIN": "roams.pem", "RAFTEXAMPLE_URL": down}))
+        self.assertIn(
+            down,
+            self.command("get", "/roams/a", status=1, env={"RAFTEXAMPLE_LOGIN": "roams.pem", "RAFTEXAMPLE_URL": down}),
+        )
 
     def test_login_takes_priority_over_the_secret_in_the_environment(self):
         self.add("tried", "--read", "/tried/")
@@ -163,8 +192,10 @@ class ClosedCluster(Case):
 
         self.assertEqual(self.status(self.add("gone", "--write", "/gone/"), "PUT", "/gone/a"), 204)
         self.assertEqual(self.status(gone, "PUT", "/gone/a"), 401)
-        self.assertRegex(self.command("get", "/gone/a", env={"RAFTEXAMPLE_LOGIN": "gone-old.pem"}, status=1),
-                         "gone-old.pem has been removed.*raftexample user add gone")
+        self.assertRegex(
+            self.command("get", "/gone/a", env={"RAFTEXAMPLE_LOGIN": "gone-old.pem"}, status=1),
+            "gone-old.pem has been removed.*raftexample user add gone",
+        )
 
     def test_login_is_replaced_while_clients_write(self):
         old = self.add("busy", "--write", "/busy/")
@@ -203,8 +234,9 @@ class ClosedCluster(Case):
         self.wait_ended(watch)
 
     def test_secret_from_a_pipe(self):
-        done = self.c.listed[0].run("user", "add", "piped", "--admin", "--secret", "/dev/stdin",
-                                    stdin=self.c.secret.line.encode())
+        done = self.c.listed[0].run(
+            "user", "add", "piped", "--admin", "--secret", "/dev/stdin", stdin=self.c.secret.line.encode()
+        )
         self.assertEqual(done.returncode, 0, done)
 
     def test_member_that_lags_cannot_write_for_a_removed_user(self):
@@ -221,37 +253,75 @@ class ClosedCluster(Case):
         self.assertEqual(follower.get("/late/a").status, 404)
 
     def test_password_and_the_ca_for_browsers(self):
-        password = re.search(r"^password: (\w+)$", self.command("user", "add", "anna", "--read", "/anna/", "--password"),
-                             re.M)[1]
+        password = re.search(
+            r"^password: (\w+)$", self.command("user", "add", "anna", "--read", "/anna/", "--password"), re.M
+        )[1]
         self.assertFalse(os.path.exists(self.path("anna.pem")))
         for word, status in ((password, "404"), ("wrong", "401")):
-            done = self.tool("curl", "-sS", "--cacert", "browser-ca.pem", "-u", "anna:" + word, "-o", os.devnull,
-                             "-w", "%{http_code}", self.c.listed[1].client_url + "/anna/a")
+            done = self.tool(
+                "curl",
+                "-sS",
+                "--cacert",
+                "browser-ca.pem",
+                "-u",
+                "anna:" + word,
+                "-o",
+                os.devnull,
+                "-w",
+                "%{http_code}",
+                self.c.listed[1].client_url + "/anna/a",
+            )
             self.assertEqual(done.stdout, status, done)
 
         secret = self.c.secret
         for host in ("DNS:bank.example", "IP:192.0.2.1"):
             with open(self.path("forged.crt"), "wb") as f:
-                f.write(openssl("req", "-config", os.devnull, "-x509", "-CA", secret.ca, "-CAkey", secret.ca_key,
-                                "-key", secret.ca_key, "-subj", "/CN=node", "-addext", "subjectAltName=" + host))
+                f.write(
+                    openssl(
+                        "req",
+                        "-config",
+                        os.devnull,
+                        "-x509",
+                        "-CA",
+                        secret.ca,
+                        "-CAkey",
+                        secret.ca_key,
+                        "-key",
+                        secret.ca_key,
+                        "-subj",
+                        "/CN=node",
+                        "-addext",
+                        "subjectAltName=" + host,
+                    )
+                )
             self.assertEqual(self.tool("openssl", "verify", "-CAfile", "ca.pem", "forged.crt").returncode, 0)
-            self.assertIn("permitted subtree violation",
-                          self.tool("openssl", "verify", "-CAfile", "browser-ca.pem", "forged.crt").stderr)
+            self.assertIn(
+                "permitted subtree violation",
+                self.tool("openssl", "verify", "-CAfile", "browser-ca.pem", "forged.crt").stderr,
+            )
 
     def test_mistakes_change_nothing(self):
         with open(self.path("taken.pem"), "w") as f:
             f.write("mine")
         before = self.command("rights"), sorted(os.listdir(self.c.dir))
-        for words, text in ((["root", "--admin"], "whoever has the secret"), (["CA", "--admin"], "file of the CA"),
-                            (["../x", "--admin"], "that of its file"), ([".x", "--admin"], "that of its file"),
-                            (["x" * 65, "--admin"], "that of its file"), (["x"], "needs rights"),
-                            (["x", "--read", "/a/*/b"], "only be at the end"), (["x", "--read", "/a/,/b/"], "one prefix"),
-                            (["x", "--admin", "--for", "6M"], "such as 90d"),
-                            (["x", "--admin", "--password", "--for", "1d"], "does not expire")):
+        for words, text in (
+            (["root", "--admin"], "whoever has the secret"),
+            (["CA", "--admin"], "file of the CA"),
+            (["../x", "--admin"], "that of its file"),
+            ([".x", "--admin"], "that of its file"),
+            (["x" * 65, "--admin"], "that of its file"),
+            (["x"], "needs rights"),
+            (["x", "--read", "/a/*/b"], "only be at the end"),
+            (["x", "--read", "/a/,/b/"], "one prefix"),
+            (["x", "--admin", "--for", "6M"], "such as 90d"),
+            (["x", "--admin", "--password", "--for", "1d"], "does not expire"),
+        ):
             self.assertIn(text, self.command("user", "add", *words, status=2))
         self.assertIn("taken.pem already exists", self.command("user", "add", "taken", "--admin", status=1))
-        self.assertIn("RAFTEXAMPLE_SECRET", self.command("user", "add", "x", "--admin", status=2,
-                                                         env={"RAFTEXAMPLE_URL": self.c.listed[0].client_url}))
+        self.assertIn(
+            "RAFTEXAMPLE_SECRET",
+            self.command("user", "add", "x", "--admin", status=2, env={"RAFTEXAMPLE_URL": self.c.listed[0].client_url}),
+        )
         self.assertEqual(self.read("taken.pem"), "mine")
         self.assertEqual((self.command("rights"), sorted(os.listdir(self.c.dir))), before)
 
@@ -261,11 +331,29 @@ class ClosedCluster(Case):
         other = Secret(self.path("other"))
         with open(self.path("foreign.pem"), "w") as f:
             f.write(self.read(other.issue("user", "whole")).partition("-----BEGIN CERT")[0])
-            f.write(openssl("req", "-config", os.devnull, "-x509", "-CA", other.ca, "-CAkey", other.ca_key,
-                            "-key", other.path + ".user.whole.pem", "-subj", "/CN=whole",
-                            "-addext", "basicConstraints=CA:FALSE").decode() + self.read(other.ca))
-        self.assertIn("login is for another cluster", self.command(
-            "get", self.c.listed[0].client_url, "/a", "--login", "foreign.pem", env={}, status=1))
+            f.write(
+                openssl(
+                    "req",
+                    "-config",
+                    os.devnull,
+                    "-x509",
+                    "-CA",
+                    other.ca,
+                    "-CAkey",
+                    other.ca_key,
+                    "-key",
+                    other.path + ".user.whole.pem",
+                    "-subj",
+                    "/CN=whole",
+                    "-addext",
+                    "basicConstraints=CA:FALSE",
+                ).decode()
+                + self.read(other.ca)
+            )
+        self.assertIn(
+            "login is for another cluster",
+            self.command("get", self.c.listed[0].client_url, "/a", "--login", "foreign.pem", env={}, status=1),
+        )
 
     def test_users_cannot_be_disabled(self):
         wait_for(self.are_users_enabled, "users to be enabled")
@@ -342,8 +430,9 @@ class OwnCluster(Case):
             node.stop()
             node.start()
             self.c.wait_ready()
-            self.assertEqual([self.status(login, "PUT", "/shop/a", node=node) for login in (self.nobody, shop)],
-                             [401, 204])
+            self.assertEqual(
+                [self.status(login, "PUT", "/shop/a", node=node) for login in (self.nobody, shop)], [401, 204]
+            )
         wait_for(self.are_users_enabled, "users to be enabled")
 
         last.wipe()
@@ -392,8 +481,10 @@ class OwnCluster(Case):
         self.assertEqual(self.status(short, "GET", "/a"), 404)
         self.c.pass_time(3600, step_ms=3600 * 1000)
         self.assertIn(": expired ", self.command("rights"))
-        self.assertRegex(self.command("get", "/a", env={"RAFTEXAMPLE_LOGIN": "short.pem", **self.c.clock_env()},
-                                      status=1), "short.pem expired at .*raftexample user add short")
+        self.assertRegex(
+            self.command("get", "/a", env={"RAFTEXAMPLE_LOGIN": "short.pem", **self.c.clock_env()}, status=1),
+            "short.pem expired at .*raftexample user add short",
+        )
         self.add("short")
         self.assertNotIn("a login expire", self.command("status"))
 

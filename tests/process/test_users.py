@@ -24,8 +24,7 @@ except ImportError:
 
 
 def basic(user, password):
-    return {"Authorization": "Basic " + base64.b64encode(
-        ("%s:%s" % (user, password)).encode()).decode()}
+    return {"Authorization": "Basic " + base64.b64encode(("%s:%s" % (user, password)).encode()).decode()}
 
 
 def b64(text):
@@ -44,14 +43,17 @@ class Users(unittest.TestCase):
         authentication."""
         self.assertEqual(c[1].put("/app/a", "1").status, 204)
         for path, fields in (
-                ("auth/user/add", {"name": "root", "password": "secret"}),
-                ("auth/user/add", {"name": "ann", "password": "word"}),
-                ("auth/role/add", {"name": "app"}),
-                ("auth/role/grant", {"name": "app", "perm": {
-                    "permType": "READWRITE", "key": b64("/app/"), "range_end": b64("/app0")}}),
-                ("auth/user/grant", {"user": "root", "role": "root"}),
-                ("auth/user/grant", {"user": "ann", "role": "app"}),
-                ("auth/enable", {})):
+            ("auth/user/add", {"name": "root", "password": "secret"}),
+            ("auth/user/add", {"name": "ann", "password": "word"}),
+            ("auth/role/add", {"name": "app"}),
+            (
+                "auth/role/grant",
+                {"name": "app", "perm": {"permType": "READWRITE", "key": b64("/app/"), "range_end": b64("/app0")}},
+            ),
+            ("auth/user/grant", {"user": "root", "role": "root"}),
+            ("auth/user/grant", {"user": "ann", "role": "app"}),
+            ("auth/enable", {}),
+        ):
             status, answer = self.call(c[1], path, **fields)
             self.assertEqual(status, 200, (path, answer))
         c.wait_caught_up()
@@ -72,8 +74,7 @@ class Users(unittest.TestCase):
                 for password in ("word\0-and-more", "\0", "x" * 73, "\u00fc" * 37):
                     status, answer = self.call(c[1], path, root, name=name, password=password)
                     self.assertEqual((status, answer["code"]), (400, 3), (path, password))
-                    self.assertIn("U+0000" if "\0" in password else "at most 72 bytes",
-                                  answer["message"])
+                    self.assertIn("U+0000" if "\0" in password else "at most 72 bytes", answer["message"])
             status, answer = self.call(c[1], "auth/user/add", root, name="bob", password="\u00fc" * 36)
             self.assertEqual(status, 200, answer)
             for name, password in (("ann", "word"), ("bob", "\u00fc" * 36)):
@@ -92,15 +93,24 @@ class Users(unittest.TestCase):
             root, ann = self.token(node, "root", "secret"), basic("ann", "word")
             as_list = {"Accept": "application/x-ndjson"}
             for folder in ("/users/", "/%C3%BC/"):
-                self.call(node, "auth/role/grant", root, name="app", perm={
-                    "permType": "READWRITE", "key": b64(folder), "range_end": b64(folder + "n")})
+                self.call(
+                    node,
+                    "auth/role/grant",
+                    root,
+                    name="app",
+                    perm={"permType": "READWRITE", "key": b64(folder), "range_end": b64(folder + "n")},
+                )
                 self.assertEqual(node.put(folder + "andr%C3%A9", "1", headers=ann).status, 204)
                 self.assertEqual(node.get(folder + "%C3", headers={**ann, **as_list}).status, 403)
                 for name in ("%C3%A9mile/", "%c3%a9mile/", "%7Bx%7D/"):
                     for method, headers in (
-                            ("GET", {}), ("PUT", {}), ("DELETE", {}), ("GET", as_list),
-                            ("GET", {**as_list, "X-Delimiter": "/"}),
-                            ("DELETE", {"X-Recursive": "true"})):
+                        ("GET", {}),
+                        ("PUT", {}),
+                        ("DELETE", {}),
+                        ("GET", as_list),
+                        ("GET", {**as_list, "X-Delimiter": "/"}),
+                        ("DELETE", {"X-Recursive": "true"}),
+                    ):
                         r = node.http(method, folder + name, None, {**ann, **headers})
                         self.assertEqual(r.status, 403, (method, folder + name, headers))
 
@@ -125,19 +135,47 @@ class Users(unittest.TestCase):
             return is_watching(request_bytes("POST", "/v3/watch", watch, headers))
 
         def by_websocket(headers):
-            head = request_bytes("GET", "/v3/watch", None, {
-                **headers, "Connection": "Upgrade", "Upgrade": "websocket",
-                "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": b64("k" * 16)})
+            head = request_bytes(
+                "GET",
+                "/v3/watch",
+                None,
+                {
+                    **headers,
+                    "Connection": "Upgrade",
+                    "Upgrade": "websocket",
+                    "Sec-WebSocket-Version": "13",
+                    "Sec-WebSocket-Key": b64("k" * 16),
+                },
+            )
             return is_watching(head + bytes([0x81, 0x80 | len(watch)]) + bytes(4) + watch)
 
         def by_grpc(headers, value=b"\x01v"):
             put = b"\x0a\x06/app/a\x12" + value
-            return b"grpc-status: 0" in subprocess.run(
-                ["curl", "-s", "-m", "20", "--http2-prior-knowledge", "-D", "-", "-o", os.devnull,
-                 "-H", "Content-Type: application/grpc",
-                 "-H", "Authorization: " + headers["Authorization"], "--data-binary", "@-",
-                 "http://127.0.0.1:%d/etcdserverpb.KV/Put" % node.port],
-                input=b"\0" + len(put).to_bytes(4, "big") + put, stdout=subprocess.PIPE).stdout
+            return (
+                b"grpc-status: 0"
+                in subprocess.run(
+                    [
+                        "curl",
+                        "-s",
+                        "-m",
+                        "20",
+                        "--http2-prior-knowledge",
+                        "-D",
+                        "-",
+                        "-o",
+                        os.devnull,
+                        "-H",
+                        "Content-Type: application/grpc",
+                        "-H",
+                        "Authorization: " + headers["Authorization"],
+                        "--data-binary",
+                        "@-",
+                        "http://127.0.0.1:%d/etcdserverpb.KV/Put" % node.port,
+                    ],
+                    input=b"\0" + len(put).to_bytes(4, "big") + put,
+                    stdout=subprocess.PIPE,
+                ).stdout
+            )
 
         def by_grpc_with_flow_control(headers):
             return by_grpc(headers, b"\x80\x80\x20" + bytes(1 << 19))
@@ -204,12 +242,18 @@ class Users(unittest.TestCase):
 
     def test_list_of_rights(self):
         def rights(node, token):
-            p = subprocess.run([BINARY, "rights", "http://127.0.0.1:%d" % node.port],
-                               capture_output=True, text=True,
-                               timeout=60, env={"RAFTEXAMPLE_TOKEN": token} if token else {})
+            p = subprocess.run(
+                [BINARY, "rights", "http://127.0.0.1:%d" % node.port],
+                capture_output=True,
+                text=True,
+                timeout=60,
+                env={"RAFTEXAMPLE_TOKEN": token} if token else {},
+            )
             return p.stdout or p.stderr
-        users = ('user "ann"\n  role "app":\n    read and write "/app/" to "/app0"\n'
-                 'user "root"\n  role "root": everything\n')
+
+        users = (
+            'user "ann"\n  role "app":\n    read and write "/app/" to "/app0"\nuser "root"\n  role "root": everything\n'
+        )
         with Cluster(1) as c:
             self.assertIn("everybody who can connect", rights(c[1], None))
             self.set_up(c)
@@ -225,8 +269,12 @@ class Users(unittest.TestCase):
         with Cluster(1) as c:
             self.set_up(c)
             accept = {"Accept": "application/vnd.raftexample.rights"}
-            for user, password, status in (("root", "word", 401), ("ann", "word", 403), ("root", "secret", 200),
-                                           ("root", "secret", 200)):
+            for user, password, status in (
+                ("root", "word", 401),
+                ("ann", "word", 403),
+                ("root", "secret", 200),
+                ("root", "secret", 200),
+            ):
                 r = c[1].http("GET", "/", headers={**accept, **basic(user, password)})
                 self.assertEqual(r.status, status, (user, password, r.body))
             self.assertIn(b"ann", r.body)
@@ -248,21 +296,27 @@ class Users(unittest.TestCase):
         with Cluster(3) as c:
             self.set_up(c)
             root = self.token(c[1], "root", "secret")
-            for path, fields in (("role/revoke", {"role": "app", "key": b64("/app/"),
-                                                  "range_end": b64("/app0")}),
-                                 ("user/changepw", {"name": "ann", "password": "n3w"}),
-                                 ("user/revoke", {"name": "ann", "role": "app"}),
-                                 ("role/delete", {"role": "app"}),
-                                 ("user/delete", {"name": "ann"})):
+            for path, fields in (
+                ("role/revoke", {"role": "app", "key": b64("/app/"), "range_end": b64("/app0")}),
+                ("user/changepw", {"name": "ann", "password": "n3w"}),
+                ("user/revoke", {"name": "ann", "role": "app"}),
+                ("role/delete", {"role": "app"}),
+                ("user/delete", {"name": "ann"}),
+            ):
                 self.assertEqual(self.call(c[1], "auth/" + path, root, **fields)[0], 200, path)
             for node in c.nodes:
-                for line in ('user "ann" added', 'role "app" added',
-                             'role "app" may read and write "/app/" to "/app0"',
-                             'user "ann" has got the role "app"', "users and roles enabled",
-                             'role "app" has lost the permission for "/app/" to "/app0", by "root"',
-                             'user "ann" has a new password, by "root"',
-                             'user "ann" has lost the role "app", by "root"',
-                             'role "app" deleted, by "root"', 'user "ann" deleted, by "root"'):
+                for line in (
+                    'user "ann" added',
+                    'role "app" added',
+                    'role "app" may read and write "/app/" to "/app0"',
+                    'user "ann" has got the role "app"',
+                    "users and roles enabled",
+                    'role "app" has lost the permission for "/app/" to "/app0", by "root"',
+                    'user "ann" has a new password, by "root"',
+                    'user "ann" has lost the role "app", by "root"',
+                    'role "app" deleted, by "root"',
+                    'user "ann" deleted, by "root"',
+                ):
                     node.wait_said(line)
             c[2].http("GET", "/a", None, basic("root", "gu3ss"))
             self.assertEqual(self.call(c[3], "auth/authenticate", name="root", password="gu3ss")[0], 400)
@@ -288,6 +342,7 @@ class Users(unittest.TestCase):
 
             def get(node, token, **fields):
                 return node.http("GET", "/app/a", None, {"Authorization": token, **fields}).status
+
             c[1].kill()
             # Hurried time would end the member's wait for the others before they can answer.
             c.hurry_until(c.leader, "a leader")
@@ -304,13 +359,17 @@ class Users(unittest.TestCase):
 
     def test_logout(self):
         """It ends the token and its watch, but no other token, and it outlasts the log."""
+
         def get(token):
             return c[1].get("/app/a", headers={"Authorization": "Bearer " + token}).status
+
         with Cluster(1, {"bcrypt_cost": 4, "snapshot_count": 5}) as c:
             self.set_up(c)
             token, root = self.token(c[1], "ann", "word"), self.token(c[1], "root", "secret")
             with c[1].conn() as watch:
-                watch.send(request_bytes("GET", "/app/a", None, {"Authorization": token, "Accept": "text/event-stream"}))
+                watch.send(
+                    request_bytes("GET", "/app/a", None, {"Authorization": token, "Accept": "text/event-stream"})
+                )
                 self.assertIn(b" 200 ", watch.sock.recv(4096))
                 self.assertEqual(self.call(c[1], "auth/logout", token)[0], 200)
                 while watch.sock.recv(4096):
@@ -323,7 +382,10 @@ class Users(unittest.TestCase):
             snapshots = set(os.listdir(c[1].snap_dir))
             for _ in range(12):
                 self.assertEqual(c[1].put("/app/a", "2", headers={"Authorization": again}).status, 204)
-            wait_for(lambda: any(name.endswith(".snap2") for name in set(os.listdir(c[1].snap_dir)) - snapshots), "a snapshot")
+            wait_for(
+                lambda: any(name.endswith(".snap2") for name in set(os.listdir(c[1].snap_dir)) - snapshots),
+                "a snapshot",
+            )
             c[1].stop()
             c[1].start()
             wait_for(lambda: get(again) == 200, "the restart")
@@ -380,52 +442,55 @@ class Users(unittest.TestCase):
             wes = basic("wes", "word")
             token = self.token(c[1], "root", "secret")
             for path, fields in (
-                    ("auth/user/add", {"name": "wes", "password": "word"}),
-                    ("auth/role/add", {"name": "writer"}),
-                    ("auth/role/grant", {"name": "writer", "perm": {
-                        "permType": "WRITE", "key": b64("/w")}}),
-                    ("auth/user/grant", {"user": "wes", "role": "writer"})):
+                ("auth/user/add", {"name": "wes", "password": "word"}),
+                ("auth/role/add", {"name": "writer"}),
+                ("auth/role/grant", {"name": "writer", "perm": {"permType": "WRITE", "key": b64("/w")}}),
+                ("auth/user/grant", {"user": "wes", "role": "writer"}),
+            ):
                 status, answer = self.call(c[1], path, token, **fields)
                 self.assertEqual(status, 200, (path, answer))
             c.wait_caught_up()
             for node in c.nodes:
                 bearer = {"Authorization": "Bearer " + self.token(node, "ann", "word")}
                 for method, target, headers, status in (
-                        ("PUT", "/app/a", {}, 401),
-                        ("GET", "/app/a", {}, 401),
-                        ("GET", "/app/a", {"X-Consistency": "local"}, 401),
-                        ("GET", "/app/", watch, 401),
-                        ("GET", "/app/", {"Accept": "application/x-ndjson"}, 401),
-                        ("GET", "/app/", dict(ann, Accept="application/x-ndjson"), 200),
-                        ("GET", "/ap", dict(ann, Accept="application/x-ndjson"), 403),
-                        ("GET", "/a", dict(ann, Accept="application/x-ndjson", **{
-                            "X-Delimiter": "/"}), 200),  # contains /app/
-                        ("GET", "/b", dict(ann, Accept="application/x-ndjson", **{
-                            "X-Delimiter": "/"}), 403),
-                        ("PUT", "/app/a", basic("ann", "wrong"), 401),
-                        ("PUT", "/app/a", basic("bob", "word"), 401),
-                        ("PUT", "/app/a", ann, 204),
-                        ("PUT", "/app/a", bearer, 204),
-                        ("GET", "/app/a", bearer, 200),
-                        ("GET", "/app/a", dict(ann, **{"X-Consistency": "local"}), 200),
-                        ("PUT", "/b", ann, 403),
-                        ("GET", "/b", bearer, 403),
-                        ("PUT", "/b", root, 204),
-                        ("PUT", "/w", wes, 204),
-                        ("GET", "/w", wes, 403),
-                        ("PUT", "/w", dict(wes, **{"If-None-Match": "*"}), 403),
-                        ("PUT", "/app/a", dict(ann, **{"If-None-Match": "*"}), 412),
-                        ("DELETE", "/7", {}, 401),
-                        ("DELETE", "/7", ann, 403),
-                        ("DELETE", "/7", root, 404),
-                        ("GET", "/health", {}, 200)):
+                    ("PUT", "/app/a", {}, 401),
+                    ("GET", "/app/a", {}, 401),
+                    ("GET", "/app/a", {"X-Consistency": "local"}, 401),
+                    ("GET", "/app/", watch, 401),
+                    ("GET", "/app/", {"Accept": "application/x-ndjson"}, 401),
+                    ("GET", "/app/", dict(ann, Accept="application/x-ndjson"), 200),
+                    ("GET", "/ap", dict(ann, Accept="application/x-ndjson"), 403),
+                    (
+                        "GET",
+                        "/a",
+                        dict(ann, Accept="application/x-ndjson", **{"X-Delimiter": "/"}),
+                        200,
+                    ),  # contains /app/
+                    ("GET", "/b", dict(ann, Accept="application/x-ndjson", **{"X-Delimiter": "/"}), 403),
+                    ("PUT", "/app/a", basic("ann", "wrong"), 401),
+                    ("PUT", "/app/a", basic("bob", "word"), 401),
+                    ("PUT", "/app/a", ann, 204),
+                    ("PUT", "/app/a", bearer, 204),
+                    ("GET", "/app/a", bearer, 200),
+                    ("GET", "/app/a", dict(ann, **{"X-Consistency": "local"}), 200),
+                    ("PUT", "/b", ann, 403),
+                    ("GET", "/b", bearer, 403),
+                    ("PUT", "/b", root, 204),
+                    ("PUT", "/w", wes, 204),
+                    ("GET", "/w", wes, 403),
+                    ("PUT", "/w", dict(wes, **{"If-None-Match": "*"}), 403),
+                    ("PUT", "/app/a", dict(ann, **{"If-None-Match": "*"}), 412),
+                    ("DELETE", "/7", {}, 401),
+                    ("DELETE", "/7", ann, 403),
+                    ("DELETE", "/7", root, 404),
+                    ("GET", "/health", {}, 200),
+                ):
                     with self.subTest(node=node.id, method=method, target=target, headers=headers):
                         body = "1" if method == "PUT" else None
                         self.assertEqual(node.http(method, target, body, headers).status, status)
             status, answer = self.call(c[2], "kv/range", key=b64("/app/a"))
             self.assertEqual((status, answer["message"]), (400, "etcdserver: user name is empty"))
-            status, answer = self.call(c[2], "kv/range", self.token(c[1], "ann", "word"),
-                                       key=b64("/app/a"))
+            status, answer = self.call(c[2], "kv/range", self.token(c[1], "ann", "word"), key=b64("/app/a"))
             self.assertEqual((status, answer["count"]), (200, "1"))
             status, answer = self.call(c[2], "maintenance/snapshot", self.token(c[1], "ann", "word"))
             self.assertEqual(status, 403, answer)
@@ -465,17 +530,18 @@ class Users(unittest.TestCase):
             self.set_up(c)
             status = {}
             for name in ("ann", "root", "bob"):
-                subprocess.run([os.path.join(ROOT, "scripts", "certificates"), c.certs,
-                                "--client", name], check=True, stdout=subprocess.DEVNULL)
+                subprocess.run(
+                    [os.path.join(ROOT, "scripts", "certificates"), c.certs, "--client", name],
+                    check=True,
+                    stdout=subprocess.DEVNULL,
+                )
                 context = tls_context(c.certs, has_cert=False)
-                context.load_cert_chain(os.path.join(c.certs, name, "client.pem"),
-                                        os.path.join(c.certs, name, "client.key"))
-                status[name] = [http(node.port, "PUT", key, "1", tls=context).status
-                                for key in ("/app/a", "/b")]
-                status[name] += [http(node.port, "PUT", "/b", "1", tls=context,
-                                      headers=basic("root", "secret")).status]
-            self.assertEqual(status, {"ann": [204, 403, 204], "root": [204, 204, 204],
-                                      "bob": [401, 401, 204]})
+                context.load_cert_chain(
+                    os.path.join(c.certs, name, "client.pem"), os.path.join(c.certs, name, "client.key")
+                )
+                status[name] = [http(node.port, "PUT", key, "1", tls=context).status for key in ("/app/a", "/b")]
+                status[name] += [http(node.port, "PUT", "/b", "1", tls=context, headers=basic("root", "secret")).status]
+            self.assertEqual(status, {"ann": [204, 403, 204], "root": [204, 204, 204], "bob": [401, 401, 204]})
             r = http(node.port, "POST", "/v3/kv/range", json.dumps({"key": b64("/b")}), tls=context)
             self.assertEqual(json.loads(r.body)["message"], "etcdserver: permission denied")
 
@@ -485,16 +551,35 @@ class Users(unittest.TestCase):
         with Cluster(1) as c, tempfile.TemporaryDirectory() as certs:
             self.set_up(c)
             for name in ([], ["--client", "root"]):
-                subprocess.run([os.path.join(ROOT, "scripts", "certificates"), certs, *name],
-                               check=True, stdout=subprocess.DEVNULL)
+                subprocess.run(
+                    [os.path.join(ROOT, "scripts", "certificates"), certs, *name], check=True, stdout=subprocess.DEVNULL
+                )
             port = free_port()
             c[1].stop()
-            c[1].start(host="http://127.0.0.1:%d,https://127.0.0.1:%d" % (c[1].port, port),
-                       cert=certs + "/node.pem", key=certs + "/node.key", client_ca=certs + "/ca.pem")
+            c[1].start(
+                host="http://127.0.0.1:%d,https://127.0.0.1:%d" % (c[1].port, port),
+                cert=certs + "/node.pem",
+                key=certs + "/node.key",
+                client_ca=certs + "/ca.pem",
+            )
             p = subprocess.run(
-                ["curl", "-sS", "-f", "--cacert", certs + "/ca.pem", "--cert", certs + "/root/client.pem", "--key",
-                 certs + "/root/client.key", "-d", '{"name":"root","password":"NEW"}',
-                 "https://127.0.0.1:%d/v3/auth/user/changepw" % port], capture_output=True, timeout=60)
+                [
+                    "curl",
+                    "-sS",
+                    "-f",
+                    "--cacert",
+                    certs + "/ca.pem",
+                    "--cert",
+                    certs + "/root/client.pem",
+                    "--key",
+                    certs + "/root/client.key",
+                    "-d",
+                    '{"name":"root","password":"NEW"}',
+                    "https://127.0.0.1:%d/v3/auth/user/changepw" % port,
+                ],
+                capture_output=True,
+                timeout=60,
+            )
             self.assertEqual(p.returncode, 0, p)
             self.token(c[1], "root", "NEW")
 
@@ -502,8 +587,7 @@ class Users(unittest.TestCase):
         """PyJWT creates and reads the same tokens."""
         if jwt is None:
             self.skipTest("PyJWT is missing: run scripts/tools clients")
-        kinds = {"RS": ["RSA"], "PS": ["RSA"], "Ed": ["ED25519"],
-                 "ES": ["EC", "-pkeyopt", "ec_paramgen_curve:"]}
+        kinds = {"RS": ["RSA"], "PS": ["RSA"], "Ed": ["ED25519"], "ES": ["EC", "-pkeyopt", "ec_paramgen_curve:"]}
         with Cluster(1) as c:
             self.set_up(c)
             revision = int(self.call(c[1], "auth/status")[1]["authRevision"])
@@ -518,26 +602,40 @@ class Users(unittest.TestCase):
                         kind = list(kinds[method[:2]])
                         if method[:2] == "ES":
                             kind[-1] += "P-" + method[2:].replace("512", "521")
-                        subprocess.run(["openssl", "genpkey", "-out", path, "-algorithm"] + kind,
-                                       check=True, capture_output=True)
+                        subprocess.run(
+                            ["openssl", "genpkey", "-out", path, "-algorithm"] + kind, check=True, capture_output=True
+                        )
                     with open(path, encoding="ascii") as f:
                         keys.append(f.read())
                 c[1].stop()
-                c[1].start(auth_token="jwt,sign-method=%s,priv-key=%s" % (
-                    method, os.path.join(c.data, "right")))
+                c[1].start(auth_token="jwt,sign-method=%s,priv-key=%s" % (method, os.path.join(c.data, "right")))
                 c.wait_leader()
                 claims = {"username": "ann", "revision": revision, "exp": time.time() + 3600}
-                status = [c[1].put("/app/a", "1", headers={
-                    "Authorization": "Bearer " + jwt.encode(dict(claims, **more), key, method)}).status
-                    for more, key in (({}, keys[0]), ({}, keys[1]), ({"exp": 1}, keys[0]),
-                                      ({"revision": revision - 1}, keys[0]))]
+                status = [
+                    c[1]
+                    .put(
+                        "/app/a",
+                        "1",
+                        headers={"Authorization": "Bearer " + jwt.encode(dict(claims, **more), key, method)},
+                    )
+                    .status
+                    for more, key in (
+                        ({}, keys[0]),
+                        ({}, keys[1]),
+                        ({"exp": 1}, keys[0]),
+                        ({"revision": revision - 1}, keys[0]),
+                    )
+                ]
                 self.assertEqual((method, status), (method, [204, 401, 401, 401]))
                 token = self.token(c[1], "ann", "word")
                 public = keys[0]
                 if method[:2] != "HS":
                     public = subprocess.run(
                         ["openssl", "pkey", "-pubout", "-in", os.path.join(c.data, "right")],
-                        check=True, capture_output=True, text=True).stdout
+                        check=True,
+                        capture_output=True,
+                        text=True,
+                    ).stdout
                 claims = jwt.decode(token, public, [method])
                 self.assertEqual((claims["username"], claims["revision"]), ("ann", revision))
             # A node that has only the public key accepts tokens, but creates none.
@@ -546,8 +644,7 @@ class Users(unittest.TestCase):
             c[1].stop()
             c[1].start(auth_token="jwt,sign-method=%s,pub-key=%s" % (method, f.name))
             c.wait_leader()
-            self.assertEqual(c[1].put("/app/a", "1", headers={
-                "Authorization": "Bearer " + token}).status, 204)
+            self.assertEqual(c[1].put("/app/a", "1", headers={"Authorization": "Bearer " + token}).status, 204)
             status, answer = self.call(c[1], "auth/authenticate", name="ann", password="word")
             self.assertEqual((status, "no private key" in answer["message"]), (400, True))
 
@@ -555,8 +652,7 @@ class Users(unittest.TestCase):
         """A node can stop while it computes a hash that would take days."""
         with Cluster(1, {"bcrypt_cost": 31}) as c:
             conn = c[1].conn()
-            conn.send(request_bytes("POST", "/v3/auth/user/add",
-                                    b'{"name":"root","password":"secret"}'))
+            conn.send(request_bytes("POST", "/v3/auth/user/add", b'{"name":"root","password":"secret"}'))
             self.assertEqual(c[1].put("/a", "1").status, 204)
             self.assertEqual(c[1].stop(), 0)
             conn.close()
@@ -566,11 +662,21 @@ class Users(unittest.TestCase):
 
     def etcdctl(self, c, *args, user=None):
         # The time for dialing includes the check of the password.
-        command = ["etcdctl", "--command-timeout=50s", "--dial-timeout=50s",
-                   "--endpoints=" + ",".join("127.0.0.1:%d" % n.port for n in c.nodes)]
-        r = subprocess.run(command + (["--user=" + user] if user else []) + list(args),
-                           env=dict(os.environ, ETCDCTL_API="3"), stdin=subprocess.DEVNULL,
-                           capture_output=True, text=True, timeout=60, check=False)
+        command = [
+            "etcdctl",
+            "--command-timeout=50s",
+            "--dial-timeout=50s",
+            "--endpoints=" + ",".join("127.0.0.1:%d" % n.port for n in c.nodes),
+        ]
+        r = subprocess.run(
+            command + (["--user=" + user] if user else []) + list(args),
+            env=dict(os.environ, ETCDCTL_API="3"),
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
+            check=False,
+        )
         return r.returncode, r.stdout + r.stderr
 
     def test_etcdctl(self):
@@ -579,39 +685,44 @@ class Users(unittest.TestCase):
         root, ann = "root:secret", "ann:word"
         with Cluster(3) as c:
             for args, user, ok, text in (
-                    (["user", "add", "root:secret"], None, True, "User root created"),
-                    (["user", "add", "ann:word"], None, True, "User ann created"),
-                    (["user", "add", "ann:word"], None, False, "user name already exists"),
-                    (["user", "add", "cert", "--no-password"], None, True, "User cert created"),
-                    (["role", "add", "app"], None, True, "Role app created"),
-                    (["role", "grant-permission", "app", "--prefix=true", "readwrite", "/app/"],
-                     None, True, "Role app updated"),
-                    (["role", "grant-permission", "app", "read", "b", "d"], None, True, "updated"),
-                    (["role", "get", "app"], None, True, "[/app/, /app0) (prefix /app/)"),
-                    (["user", "grant-role", "ann", "app"], None, True, "granted to user ann"),
-                    (["user", "get", "ann"], None, True, "Roles: app"),
-                    (["user", "grant-role", "root", "root"], None, True, "granted to user root"),
-                    (["auth", "enable"], None, True, "Authentication Enabled"),
-                    (["put", "/app/a", "1"], None, False, "user name is empty"),
-                    (["put", "/app/a", "1"], "ann:wrong", False, "authentication failed"),
-                    (["put", "/app/a", "1"], ann, True, "OK"),
-                    (["put", "c", "1"], ann, False, "permission denied"),
-                    (["get", "b", "d"], ann, True, ""),
-                    (["get", "", "--prefix"], ann, False, "permission denied"),
-                    (["get", "", "--prefix"], root, True, "/app/a"),
-                    (["user", "list"], ann, False, "permission denied"),
-                    (["user", "list"], root, True, "ann\ncert\nroot\n"),
-                    (["role", "list"], root, True, "app\n"),
-                    (["role", "revoke-permission", "app", "b", "d"], root, True, "revoked"),
-                    (["get", "b", "d"], ann, False, "permission denied"),
-                    (["user", "delete", "root"], root, False, "invalid auth management"),
-                    (["user", "revoke-role", "ann", "app"], root, True, "revoked from user ann"),
-                    (["put", "/app/a", "1"], ann, False, "permission denied"),
-                    (["user", "delete", "ann"], root, True, "User ann deleted"),
-                    (["put", "/app/a", "1"], ann, False, "authentication failed"),
-                    (["role", "delete", "app"], root, True, "Role app deleted"),
-                    (["auth", "disable"], root, True, "Authentication Disabled"),
-                    (["put", "/app/a", "1"], None, True, "OK")):
+                (["user", "add", "root:secret"], None, True, "User root created"),
+                (["user", "add", "ann:word"], None, True, "User ann created"),
+                (["user", "add", "ann:word"], None, False, "user name already exists"),
+                (["user", "add", "cert", "--no-password"], None, True, "User cert created"),
+                (["role", "add", "app"], None, True, "Role app created"),
+                (
+                    ["role", "grant-permission", "app", "--prefix=true", "readwrite", "/app/"],
+                    None,
+                    True,
+                    "Role app updated",
+                ),
+                (["role", "grant-permission", "app", "read", "b", "d"], None, True, "updated"),
+                (["role", "get", "app"], None, True, "[/app/, /app0) (prefix /app/)"),
+                (["user", "grant-role", "ann", "app"], None, True, "granted to user ann"),
+                (["user", "get", "ann"], None, True, "Roles: app"),
+                (["user", "grant-role", "root", "root"], None, True, "granted to user root"),
+                (["auth", "enable"], None, True, "Authentication Enabled"),
+                (["put", "/app/a", "1"], None, False, "user name is empty"),
+                (["put", "/app/a", "1"], "ann:wrong", False, "authentication failed"),
+                (["put", "/app/a", "1"], ann, True, "OK"),
+                (["put", "c", "1"], ann, False, "permission denied"),
+                (["get", "b", "d"], ann, True, ""),
+                (["get", "", "--prefix"], ann, False, "permission denied"),
+                (["get", "", "--prefix"], root, True, "/app/a"),
+                (["user", "list"], ann, False, "permission denied"),
+                (["user", "list"], root, True, "ann\ncert\nroot\n"),
+                (["role", "list"], root, True, "app\n"),
+                (["role", "revoke-permission", "app", "b", "d"], root, True, "revoked"),
+                (["get", "b", "d"], ann, False, "permission denied"),
+                (["user", "delete", "root"], root, False, "invalid auth management"),
+                (["user", "revoke-role", "ann", "app"], root, True, "revoked from user ann"),
+                (["put", "/app/a", "1"], ann, False, "permission denied"),
+                (["user", "delete", "ann"], root, True, "User ann deleted"),
+                (["put", "/app/a", "1"], ann, False, "authentication failed"),
+                (["role", "delete", "app"], root, True, "Role app deleted"),
+                (["auth", "disable"], root, True, "Authentication Disabled"),
+                (["put", "/app/a", "1"], None, True, "OK"),
+            ):
                 code, out = self.etcdctl(c, *args, user=user)
                 self.assertEqual((code == 0, text in out), (ok, True), (args, out))
 

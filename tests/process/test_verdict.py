@@ -19,7 +19,7 @@ def verdict_at(node):
     """Return the verdict at the client port, or None while that port is closed."""
     try:
         return json.loads(node.get("/", headers=CLUSTER_PAGE).body)["verdict"]
-    except (OSError, Closed):
+    except OSError, Closed:
         return None
 
 
@@ -29,6 +29,7 @@ def states_of(report):
 
 def agreed_verdict(node, headline):
     """Wait until the client port, the peer port and `status` agree on a verdict with this headline."""
+
     def agree():
         verdict = verdict_at(node)
         if verdict is None or verdict["headline"] != headline:
@@ -36,10 +37,12 @@ def agreed_verdict(node, headline):
         code, report, _ = status(url_of(node))
         at_peer_port = json.loads(node.page("/status?verdict").body)["verdict"]
         assert (code == 0) == (report["severity"] == "good"), report
-        is_same = (report["summary"] == "%(headline)s. %(detail)s" % verdict and
-                   report["severity"] == verdict["severity"] == at_peer_port["severity"] and
-                   report["advice"] == verdict["advice"] and
-                   states_of(report) == states_of(verdict) == states_of(at_peer_port))
+        is_same = (
+            report["summary"] == "%(headline)s. %(detail)s" % verdict
+            and report["severity"] == verdict["severity"] == at_peer_port["severity"]
+            and report["advice"] == verdict["advice"]
+            and states_of(report) == states_of(verdict) == states_of(at_peer_port)
+        )
         return verdict if is_same else None
 
     return wait_for(agree, headline)

@@ -50,12 +50,14 @@ class View(Process):
         self.cwd = os.path.join(directory, "empty")
         os.makedirs(self.cwd, exist_ok=True)
         # These variables are for a member on the same machine.
-        self.spawn([BINARY, "view", archive, "--port", str(self.port), *map(str, args)],
-                   cwd=self.cwd, env={"TMPDIR": self.cwd, "RAFTEXAMPLE_ARCHIVE": archive, **env})
+        self.spawn(
+            [BINARY, "view", archive, "--port", str(self.port), *map(str, args)],
+            cwd=self.cwd,
+            env={"TMPDIR": self.cwd, "RAFTEXAMPLE_ARCHIVE": archive, **env},
+        )
 
     def __enter__(self):
-        self.line = self.wait(lambda: self.said("http://127.0.0.1:%d/ shows" % self.port),
-                              "the URL")[0]
+        self.line = self.wait(lambda: self.said("http://127.0.0.1:%d/ shows" % self.port), "the URL")[0]
         self.link = self.wait_said("/#token=")[0].split()[-1]
         self.token = self.link.partition("#token=")[2]
         return self
@@ -70,8 +72,7 @@ class View(Process):
         return http(self.port, method, path, body, {"Authorization": "Bearer " + self.token, **(headers or {})})
 
     def value(self, key, **headers):
-        answer = self.http("GET", key, headers={k.replace("_", "-"): v
-                                                for k, v in headers.items()})
+        answer = self.http("GET", key, headers={k.replace("_", "-"): v for k, v in headers.items()})
         return answer.body if answer.status == 200 else answer.status
 
     def call(self, method, **message):
@@ -112,8 +113,7 @@ class Small(unittest.TestCase):
         c[1].kill()
         shutil.rmtree(c.data)
         os.mkdir(c.data)
-        command("restore", cls.archive, "--at", kept, "--id", 1, "--cluster", c[1].url,
-                "--data-dir", c.data)
+        command("restore", cls.archive, "--at", kept, "--id", 1, "--cluster", c[1].url, "--data-dir", c.data)
         c[1].start()
         wait_bases(cls.archive, 2)
         c[1].put("/a", "4")
@@ -137,20 +137,22 @@ class Small(unittest.TestCase):
             self.assertIn(text_of(shown), v.line)
             revision = int(re.search(r"revision (\d+)", v.line)[1])
             self.assertEqual(v.value("/a"), value)
-            for second, a, gone, new in ((self.early, b"1", b"x", 404),
-                                         (self.middle, b"2", 404, 404),
-                                         (self.late, b"4", 404, b"y")):
+            for second, a, gone, new in (
+                (self.early, b"1", b"x", 404),
+                (self.middle, b"2", 404, 404),
+                (self.late, b"4", 404, b"y"),
+            ):
                 at = text_of(second)
-                self.assertEqual([v.value(k, X_Revision=at) for k in ("/a", "/gone", "/new")],
-                                 [a, gone, new])
+                self.assertEqual([v.value(k, X_Revision=at) for k in ("/a", "/gone", "/new")], [a, gone, new])
             times = json.loads(v.http("GET", "/times").body)
             self.assertEqual(times["shown"], [shown, revision])
             self.assertEqual(v.value("/a", X_Revision=str(times["revision"])), b"5")
             answer = v.http("GET", "/a", headers={"X-Revision": "2099-01-01T00:00Z"})
-            self.assertEqual((answer.status, answer.body),
-                             (400, b"the archive ends before this moment\n"))
-            values = [json.loads(line).get("value") for line in v.http(
-                "GET", "/a", headers={**NDJSON, "X-Since": "1"}).body.splitlines()]
+            self.assertEqual((answer.status, answer.body), (400, b"the archive ends before this moment\n"))
+            values = [
+                json.loads(line).get("value")
+                for line in v.http("GET", "/a", headers={**NDJSON, "X-Since": "1"}).body.splitlines()
+            ]
             self.assertEqual(values, ["1", "2", "3", "4", "5"])
 
     def test_old_files_in_cold_storage(self):
@@ -169,10 +171,16 @@ class Small(unittest.TestCase):
     def test_agrees_with_export(self):
         """At each second, a view has the keys that export prints, or refuses. It refuses
         what export refuses, and the changes that the restore has left out."""
+
         def exported(source, second):
-            r = subprocess.run([BINARY, "export", source, "--at", text_of(second), "--token", v.token],
-                               capture_output=True, text=True, check=False)
+            r = subprocess.run(
+                [BINARY, "export", source, "--at", text_of(second), "--token", v.token],
+                capture_output=True,
+                text=True,
+                check=False,
+            )
             return r.stdout if r.returncode == 0 else None
+
         with self.view() as v:
             url = "http://127.0.0.1:%d" % v.port
             for second in (self.early - 600, self.early, self.middle, self.late, self.late + 600):
@@ -200,9 +208,13 @@ class Small(unittest.TestCase):
             line = re.search(r"raftexample (restore .*)", v.line)[1]
             shown = v.http("GET", "/", headers=NDJSON).body
         with SeatedCluster(1, start=False) as new:
-            node, = new.listed
-            subprocess.run("%s %s --data-dir %s" % (BINARY, line.replace("URL,...", node.url), node.data),
-                           shell=True, check=True, stdout=subprocess.DEVNULL)
+            (node,) = new.listed
+            subprocess.run(
+                "%s %s --data-dir %s" % (BINARY, line.replace("URL,...", node.url), node.data),
+                shell=True,
+                check=True,
+                stdout=subprocess.DEVNULL,
+            )
             new.start()
             self.assertEqual(node.http("GET", "/", headers=NDJSON).body, shown)
 
@@ -213,18 +225,27 @@ class Small(unittest.TestCase):
             self.assertEqual(base64.b64decode(answer["kvs"][0]["value"]), b"4")
             self.assertIn("revision %s," % answer["header"]["revision"], v.line)
             revision = answer["kvs"][0]["mod_revision"]
-            _, answer = v.call("kv/txn", success=[
-                {"request_range": {"key": key}},
-                {"request_range": {"key": key, "revision": str(int(revision) + 1)}}])
-            self.assertEqual([base64.b64decode(r["response_range"]["kvs"][0]["value"])
-                              for r in answer["responses"]], [b"4", b"5"])
+            _, answer = v.call(
+                "kv/txn",
+                success=[
+                    {"request_range": {"key": key}},
+                    {"request_range": {"key": key, "revision": str(int(revision) + 1)}},
+                ],
+            )
+            self.assertEqual(
+                [base64.b64decode(r["response_range"]["kvs"][0]["value"]) for r in answer["responses"]], [b"4", b"5"]
+            )
             for method, message in (
-                    ("kv/put", {"key": key, "value": key}), ("kv/deleterange", {"key": key}),
-                    ("kv/txn", {"success": [{"request_put": {"key": key}}]}),
-                    ("kv/txn", {"compare": [{"key": key, "target": "MOD"}]}),
-                    ("kv/compaction", {"revision": revision}), ("lease/grant", {"TTL": 9}),
-                    ("lease/leases", {}), ("maintenance/snapshot", {}),
-                    ("cluster/member/add", {"peerURLs": ["http://127.0.0.1:1234"]})):
+                ("kv/put", {"key": key, "value": key}),
+                ("kv/deleterange", {"key": key}),
+                ("kv/txn", {"success": [{"request_put": {"key": key}}]}),
+                ("kv/txn", {"compare": [{"key": key, "target": "MOD"}]}),
+                ("kv/compaction", {"revision": revision}),
+                ("lease/grant", {"TTL": 9}),
+                ("lease/leases", {}),
+                ("maintenance/snapshot", {}),
+                ("cluster/member/add", {"peerURLs": ["http://127.0.0.1:1234"]}),
+            ):
                 status, answer = v.call(method, **message)
                 self.assertEqual(status, 400, (method, answer))
                 self.assertIn(REFUSAL, json.dumps(answer))
@@ -232,8 +253,13 @@ class Small(unittest.TestCase):
     @unittest.skipIf(shutil.which("etcdctl") is None, "there is no etcdctl")
     def test_etcdctl(self):
         def etcdctl(*args):
-            return subprocess.run(["etcdctl", "--endpoints=127.0.0.1:%d" % v.port, "--user", "view:" + v.token, *args],
-                                  capture_output=True, text=True, check=False)
+            return subprocess.run(
+                ["etcdctl", "--endpoints=127.0.0.1:%d" % v.port, "--user", "view:" + v.token, *args],
+                capture_output=True,
+                text=True,
+                check=False,
+            )
+
         with self.view("--at", text_of(self.middle)) as v:
             self.assertEqual(etcdctl("get", "/a").stdout, "/a\n2\n")
             self.assertEqual(etcdctl("get", "--rev=2", "/a").stdout, "/a\n1\n")
@@ -245,10 +271,14 @@ class Small(unittest.TestCase):
         with self.view() as v:
             self.assertEqual(v.value("/a"), b"5")
             for method, path, headers in (
-                    ("PUT", "/a", {}), ("PUT", "/a", {"If-None-Match": "*"}),
-                    ("PUT", "/a", {"X-TTL": "5s"}), ("DELETE", "/a", {}),
-                    ("PUT", "/a", {"Prefer": "respond-async"}), ("DELETE", "/1", {}),
-                    ("POST", "/a", {"X-Undo-To": "2"})):
+                ("PUT", "/a", {}),
+                ("PUT", "/a", {"If-None-Match": "*"}),
+                ("PUT", "/a", {"X-TTL": "5s"}),
+                ("DELETE", "/a", {}),
+                ("PUT", "/a", {"Prefer": "respond-async"}),
+                ("DELETE", "/1", {}),
+                ("POST", "/a", {"X-Undo-To": "2"}),
+            ):
                 answer = v.http(method, path, b"x" if method == "PUT" else None, headers)
                 self.assertEqual(answer.status, 405, (method, path, headers))
                 self.assertIn(REFUSAL, answer.body.decode())
@@ -260,11 +290,12 @@ class Small(unittest.TestCase):
 
     def test_refusals(self):
         """The view refuses what a restore refuses, and prints its own commands."""
+
         def refused(*args):
-            r = subprocess.run([BINARY, "view", *args], capture_output=True, text=True,
-                               check=False, timeout=30)
+            r = subprocess.run([BINARY, "view", *args], capture_output=True, text=True, check=False, timeout=30)
             self.assertNotEqual(r.returncode, 0)
             return r.stderr
+
         with TimedCluster(1, start=False, back_s=3600) as other:
             both = os.path.join(other.dir, "both")
             shutil.copytree(self.archive, both)
@@ -293,9 +324,11 @@ class Small(unittest.TestCase):
     @unittest.skipIf(browser.PROGRAM is None, "there is no Chromium")
     def test_page(self):
         with self.view("--at", text_of(self.middle)) as v, browser.Browser() as b:
+
             def wait_text(selector, text):
                 script = "document.querySelector('%s')?.textContent ?? ''" % selector
                 wait_for(lambda: text in b.run(script), "%s to say %r" % (selector, text))
+
             b.open(v.link)
             wait_text("#verdict", REFUSAL)
             wait_text("#moment", "As it was at")
@@ -328,8 +361,7 @@ class Large(unittest.TestCase):
             c[1].stop()
             with View(c.dir, archive, "--at", text_of(second)) as v:
                 self.assertEqual(v.value("/a"), b"23")
-                wait_for(lambda: len(json.loads(v.http("GET", "/times").body)["rows"]) > 0,
-                         "all moments")
+                wait_for(lambda: len(json.loads(v.http("GET", "/times").body)["rows"]) > 0, "all moments")
                 self.assertEqual(v.value("/a"), b"23")
                 self.assertEqual(v.value("/a", X_Revision="3"), b"0")
                 last = json.loads(v.http("GET", "/times").body)["revision"]

@@ -25,8 +25,12 @@ UNSHARE = ["unshare", "--mount"] + ([] if os.geteuid() == 0 else ["--map-root-us
 
 def can_mount():
     try:
-        return subprocess.run(UNSHARE + ["mount", "-t", "tmpfs", "none", "/mnt"],
-                              capture_output=True, check=False).returncode == 0
+        return (
+            subprocess.run(
+                UNSHARE + ["mount", "-t", "tmpfs", "none", "/mnt"], capture_output=True, check=False
+            ).returncode
+            == 0
+        )
     except OSError:
         return False
 
@@ -38,8 +42,10 @@ class SmallCluster(Cluster):
     def __init__(self, size):
         super().__init__(1, start=False)
         self.holder = subprocess.Popen(
-            UNSHARE + ["sh", "-c", 'mount -t tmpfs -o size=$1 none "$0" && echo && exec cat',
-                       self.data, str(size)], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+            UNSHARE + ["sh", "-c", 'mount -t tmpfs -o size=$1 none "$0" && echo && exec cat', self.data, str(size)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        )
         assert self.holder.stdout.readline(), "no volume"
         self.data = "/proc/%d/root%s" % (self.holder.pid, self.data)
         self.other = os.path.join(self.data, "other")
@@ -146,10 +152,8 @@ class Volume(unittest.TestCase):
             node.wait_said("enlarge the disk")
             self.assertEqual([node.put("/small%d" % i, bytes(50000)).status for i in range(12)][-1], 507)
             self.assert_blames_the_disk(node, "store_full")
-            put = {"key": base64.b64encode(b"/e").decode(),
-                   "value": base64.b64encode(bytes(MB // 2)).decode()}
-            self.assertIn(b"database space exceeded",
-                          node.http("POST", "/v3/kv/put", json.dumps(put)).body)
+            put = {"key": base64.b64encode(b"/e").decode(), "value": base64.b64encode(bytes(MB // 2)).decode()}
+            self.assertIn(b"database space exceeded", node.http("POST", "/v3/kv/put", json.dumps(put)).body)
             self.assertEqual(node.http("DELETE", "/k0").status, 204)
             self.assertEqual(node.put("/e", bytes(MB // 2)).status, 204)
 
@@ -171,8 +175,10 @@ class Volume(unittest.TestCase):
                 conn.sock.recv(1, socket.MSG_PEEK)
                 with open(c.other, "wb") as f:
                     f.write(bytes(22 * MB))
-                wait_for(lambda: node.put("/k0", os.urandom(MB // 2)).status == 204
-                         and not holds_deleted_database(node), "the backup to end")
+                wait_for(
+                    lambda: node.put("/k0", os.urandom(MB // 2)).status == 204 and not holds_deleted_database(node),
+                    "the backup to end",
+                )
                 self.assertIn(b"needs the disk space of this backup", conn.response().body[-300:])
 
             # A snapshot may have shortened the log so far that a copy just fits again. Take
@@ -186,8 +192,12 @@ class Volume(unittest.TestCase):
             c.start()
             node = c[1]
             with full_and_busy(node):
-                backup = subprocess.run([BINARY, "backup", "http://127.0.0.1:%d" % node.port, "-"],
-                                        capture_output=True, timeout=60, check=False)
+                backup = subprocess.run(
+                    [BINARY, "backup", "http://127.0.0.1:%d" % node.port, "-"],
+                    capture_output=True,
+                    timeout=60,
+                    check=False,
+                )
                 self.assertEqual(backup.returncode, 0, backup.stderr)
 
                 # A client that stops reading loses its backup, and the writes continue.
@@ -209,8 +219,10 @@ class Volume(unittest.TestCase):
                 conn.sock.recv(1, socket.MSG_PEEK)
                 # Each snapshot ends with a measurement of the volume.
                 goal = len(node.said("snapshot saved")) + 3
-                wait_for(lambda: node.put("/small", "v").status == 204
-                         and len(node.said("snapshot saved")) >= goal, "snapshots")
+                wait_for(
+                    lambda: node.put("/small", "v").status == 204 and len(node.said("snapshot saved")) >= goal,
+                    "snapshots",
+                )
                 self.assertTrue(holds_deleted_database(node))
                 for i in range(16, 32):
                     self.assertEqual(node.put("/k%d" % i, os.urandom(MB // 2)).status, 204)

@@ -34,9 +34,28 @@ class Warnings(unittest.TestCase):
     def test_certificate_of_another_member_expires(self):
         with Cluster(2, start=False) as c:
             cert, key = (os.path.join(c.dir, name) for name in ("short.pem", "short.key"))
-            subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-days", "1",
-                            "-subj", "/CN=short", "-addext", "subjectAltName=IP:127.0.0.1",
-                            "-out", cert, "-keyout", key], check=True, capture_output=True)
+            subprocess.run(
+                [
+                    "openssl",
+                    "req",
+                    "-x509",
+                    "-newkey",
+                    "ed25519",
+                    "-nodes",
+                    "-days",
+                    "1",
+                    "-subj",
+                    "/CN=short",
+                    "-addext",
+                    "subjectAltName=IP:127.0.0.1",
+                    "-out",
+                    cert,
+                    "-keyout",
+                    key,
+                ],
+                check=True,
+                capture_output=True,
+            )
             c[1].start(wait=False)
             c[2].start(wait=False, cert=cert, key=key)
             report = run("status", url_of(c[1]), "--wait").decode()
@@ -55,8 +74,9 @@ class Warnings(unittest.TestCase):
             self.assertRegex(near["cause"], r"take 85 % of the 3\.3 MiB that --max-data of member 1 allows")
             self.assertEqual(near["remedy"], "raise --max-data, or delete keys")
             self.assertEqual(c[1].status()["warnings"], [line_of(near)])
-            self.assertEqual(json.loads(run("status", url, "--json"))["warnings"],
-                             ["members 1, 2, 3: " + line_of(near)])
+            self.assertEqual(
+                json.loads(run("status", url, "--json"))["warnings"], ["members 1, 2, 3: " + line_of(near)]
+            )
             c[1].wait_said(line_of(near))
             self.assertIn(("warning", near["cause"]), events_of(c[1]))
 
@@ -113,8 +133,10 @@ class Events(unittest.TestCase):
             c[2].start(wait=False)
             c.hurry_until(c.leader, "a leader")
             for node in c[1], c[2]:
-                wait_for(lambda: outages(node)[-2:] == ["this node was down or unreachable", "the cluster had no majority"],
-                         "the outage at a node that was down")
+                wait_for(
+                    lambda: outages(node)[-2:] == ["this node was down or unreachable", "the cluster had no majority"],
+                    "the outage at a node that was down",
+                )
             wait_for(lambda: outages(c[3])[-1] == "this node reached no majority", "the outage at the survivor")
             self.assertEqual(len(c[3].said("reaches no majority")), 1)
 
@@ -147,15 +169,29 @@ class OtherNodes(unittest.TestCase):
         self.assertIn("waiting: %s is starting" % url, run("status", url, "--wait", "--timeout", "2s", status=1))
 
     def serve_release(self, version):
-        own = {"id": 1, "version": version, "role": "leader", "leader": 1, "term": 2, "healthy": True,
-               "members": [{"id": 1, "url": "http://127.0.0.1:1", "role": "voter"}]}
+        own = {
+            "id": 1,
+            "version": version,
+            "role": "leader",
+            "leader": 1,
+            "term": 2,
+            "healthy": True,
+            "members": [{"id": 1, "url": "http://127.0.0.1:1", "role": "voter"}],
+        }
         return self.serve([{"id": "1", "status": json.dumps(own)}])
 
     def test_release_before_0_8_is_refused(self):
         """Such a member ignores what it does not know, so a command might get the wrong keys."""
         url = self.serve_release("0.7.0")
-        for name, *words in (("ls",), ("watch", "a"), ("changes",), ("blame", "/a"), ("export",),
-                             ("undo", "a", "--to", "5", "--yes"), ("status", "--wait")):
+        for name, *words in (
+            ("ls",),
+            ("watch", "a"),
+            ("changes",),
+            ("blame", "/a"),
+            ("export",),
+            ("undo", "a", "--to", "5", "--yes"),
+            ("status", "--wait"),
+        ):
             with self.subTest(name):
                 self.assertIn(url + " runs a release before 0.8", run(name, url, *words, status=1))
 

@@ -49,8 +49,10 @@ class Watch(Locks):
 
     def test_renewals_are_no_changes(self):
         """Each run records the revision of /w/a, so we see any run too many."""
+
         def put(value, ttl=None):
             return self.node.put("/w/a", value, headers={"X-TTL": ttl} if ttl else {}).headers["etag"]
+
         self.watch("%s get $0 /w/a --json | grep -o '\"revision\":[0-9]*' | cut -d: -f2 >>seen" % BINARY)
         plain = self.spawn(BINARY, "watch", self.url, "/w/", "--json")
         plain.wait_said("watching for changes")
@@ -105,8 +107,9 @@ class Watch(Locks):
         self.assertFalse(self.is_job_alive())
 
     def test_command_may_leave_a_service_behind(self):
-        self.watch("[ -e started ] || { touch started; (until [ -e done ]; do sleep 0.01; done;"
-                   "touch survived) & }; " + RECORD)
+        self.watch(
+            "[ -e started ] || { touch started; (until [ -e done ]; do sleep 0.01; done;touch survived) & }; " + RECORD
+        )
         self.wait_seen("start")
         self.node.put("/w/a", "next")
         self.wait_seen("start", "next")
@@ -116,8 +119,9 @@ class Watch(Locks):
     def test_mistakes(self):
         self.assertIn("cannot run /none", run("watch", self.url, "/w/", "--", "/none", status=127))
         self.assertIn("cannot run /none", run("watch", self.url + "/w/", "--", "/none", status=127))
-        self.assertIn("cannot run /none", run("watch", "/w/", "--", "/none", status=127,
-                                              env={"RAFTEXAMPLE_URL": self.url}))
+        self.assertIn(
+            "cannot run /none", run("watch", "/w/", "--", "/none", status=127, env={"RAFTEXAMPLE_URL": self.url})
+        )
         self.assertIn("--json", run("watch", self.url, "/w/", "--json", "--", "true", status=2))
 
     def test_dashes_still_protect_a_prefix(self):

@@ -18,9 +18,11 @@ class WebSocket:
 
     def __init__(self, conn, path):
         self.conn = conn
-        conn.send(b"GET %s HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\n"
-                  b"Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
-                  b"Sec-WebSocket-Key: MDEyMzQ1Njc4OWFiY2RlZg==\r\n\r\n" % path.encode())
+        conn.send(
+            b"GET %s HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\n"
+            b"Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+            b"Sec-WebSocket-Key: MDEyMzQ1Njc4OWFiY2RlZg==\r\n\r\n" % path.encode()
+        )
 
     def send(self, opcode, payload=b""):
         self.conn.send(bytes([0x80 | opcode, 0x80 | len(payload)]) + bytes(4) + payload)
@@ -37,8 +39,7 @@ class Stream:
     """An open watch: the connection and its response."""
 
     def __init__(self, node, method, target, body=None, headers=None):
-        self.conn = http.client.HTTPConnection("127.0.0.1", node.port,
-                                               timeout=60 * PATIENCE)
+        self.conn = http.client.HTTPConnection("127.0.0.1", node.port, timeout=60 * PATIENCE)
         self.conn.request(method, target, body, headers or {})
 
     def __enter__(self):
@@ -62,8 +63,13 @@ class Stream:
 
 
 def of_etcd(node, **headers):
-    return Stream(node, "POST", "/v3/watch", json.dumps({"create_request": {
-        "key": text64("/w/"), "range_end": text64("/w0"), "prev_kv": True}}), headers)
+    return Stream(
+        node,
+        "POST",
+        "/v3/watch",
+        json.dumps({"create_request": {"key": text64("/w/"), "range_end": text64("/w0"), "prev_kv": True}}),
+        headers,
+    )
 
 
 class Watches(unittest.TestCase):
@@ -73,8 +79,7 @@ class Watches(unittest.TestCase):
             c[1].put("/w/k", "first")
             node, other = c.followers()
             wait_for(lambda: node.get_local("/w/k").body == b"first", "the first value")
-            with of_etcd(node) as etcd, \
-                    Stream(node, "GET", "/w/", headers={"Accept": "text/event-stream"}) as sse:
+            with of_etcd(node) as etcd, Stream(node, "GET", "/w/", headers={"Accept": "text/event-stream"}) as sse:
                 self.assertEqual([etcd.begin(), sse.begin()], [200, 200])
                 etcd.until(b"created")
                 sse.until(b"synced")
@@ -90,10 +95,12 @@ class Watches(unittest.TestCase):
                 events = []
                 while len(events) < n + 1:
                     events += json.loads(etcd.until(b"\n")[0])["result"]["events"]
-                self.assertEqual([e["kv"]["value"] for e in events],
-                                 [text64("%d" % i) for i in range(n)] + [text64("last")])
-                self.assertEqual([e["prev_kv"]["value"] for e in events],
-                                 [text64("first")] + [e["kv"]["value"] for e in events[:-1]])
+                self.assertEqual(
+                    [e["kv"]["value"] for e in events], [text64("%d" % i) for i in range(n)] + [text64("last")]
+                )
+                self.assertEqual(
+                    [e["prev_kv"]["value"] for e in events], [text64("first")] + [e["kv"]["value"] for e in events[:-1]]
+                )
 
     def test_websocket(self):
         with Cluster(1) as c, c[1].conn() as conn:
@@ -135,17 +142,30 @@ class Watches(unittest.TestCase):
                     key = {"key": text64("/busy/%d" % i)}
                     node.call("kv/put", **key)
                     node.call("kv/deleterange", **key)
-                return node.http("GET", "/w/k", headers={
-                    "X-Revision": revision, "Accept": "application/x-ndjson"}).status == 410
+                return (
+                    node.http("GET", "/w/k", headers={"X-Revision": revision, "Accept": "application/x-ndjson"}).status
+                    == 410
+                )
 
             wait_for(is_compacted, "a compaction")
             wait_for(lambda: is_compacted() and node.said("snapshot saved"), "a snapshot")
             node.wait_snapshots()
             node.stop()
             node.start()
-            with Stream(node, "POST", "/v3/watch", json.dumps({"create_request": {
-                    "key": text64("/w/"), "range_end": text64("/w0"),
-                    "start_revision": str(int(revision) + 1)}})) as w:
+            with Stream(
+                node,
+                "POST",
+                "/v3/watch",
+                json.dumps(
+                    {
+                        "create_request": {
+                            "key": text64("/w/"),
+                            "range_end": text64("/w0"),
+                            "start_revision": str(int(revision) + 1),
+                        }
+                    }
+                ),
+            ) as w:
                 self.assertEqual(w.begin(), 200)
                 w.until(b"created")
                 node.put("/w/new", "event")

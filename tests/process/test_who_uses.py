@@ -25,8 +25,10 @@ def bearer(token):
 def write_tokens(c):
     path = os.path.join(c.dir, "tokens")
     with open(path, "w") as f:
-        f.write("%s read,write,admin\n%s read\nweb:%s read,write /web/\n" % tuple(
-            hashlib.sha256(token.encode()).hexdigest() for token in (ADMIN, READER, WEB)))
+        f.write(
+            "%s read,write,admin\n%s read\nweb:%s read,write /web/\n"
+            % tuple(hashlib.sha256(token.encode()).hexdigest() for token in (ADMIN, READER, WEB))
+        )
     return path
 
 
@@ -40,37 +42,60 @@ def field(number, data):
 
 def grpc_call(method, message, is_last, token=""):
     """Return the bytes of an HTTP/2 connection with one call."""
-    fields = {":method": "POST", ":scheme": "http", ":path": "/etcdserverpb." + method,
-              ":authority": "127.0.0.1", "content-type": "application/grpc", "te": "trailers",
-              **({"token": token} if token else {})}
-    head = b"".join(b"\0" + bytes([len(k)]) + k.encode() + bytes([len(v)]) + v.encode()
-                    for k, v in fields.items())
-    return (b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0) + frame(1, 4, 1, head)
-            + frame(0, is_last, 1, struct.pack(">BI", 0, len(message)) + message))
+    fields = {
+        ":method": "POST",
+        ":scheme": "http",
+        ":path": "/etcdserverpb." + method,
+        ":authority": "127.0.0.1",
+        "content-type": "application/grpc",
+        "te": "trailers",
+        **({"token": token} if token else {}),
+    }
+    head = b"".join(b"\0" + bytes([len(k)]) + k.encode() + bytes([len(v)]) + v.encode() for k, v in fields.items())
+    return (
+        b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+        + frame(4, 0, 0)
+        + frame(1, 4, 1, head)
+        + frame(0, is_last, 1, struct.pack(">BI", 0, len(message)) + message)
+    )
 
 
 class SlowRequests(unittest.TestCase):
     def test_each_api(self):
         key, value = b'/web/"\xff', b"the-value"
-        put = json.dumps({"key": base64.b64encode(key).decode(),
-                          "value": base64.b64encode(value).decode()}).encode()
+        put = json.dumps({"key": base64.b64encode(key).decode(), "value": base64.b64encode(value).decode()}).encode()
         watch = json.dumps({"create_request": {"key": base64.b64encode(key).decode()}}).encode()
         message = field(1, key) + field(2, value)
-        upgrade = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
-                   "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ==", **bearer(WEB)}
+        upgrade = {
+            "Connection": "Upgrade",
+            "Upgrade": "websocket",
+            "Sec-WebSocket-Version": "13",
+            "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ==",
+            **bearer(WEB),
+        }
         shown = r'key "/web/\"\xff", request %d bytes'
         cases = [
-            ("put", request_bytes("PUT", "/web/a", value, bearer(WEB)),
-             'key "/web/a", request 9 bytes, response 0 bytes'),
-            ("get", request_bytes("GET", "/web/a", None, bearer(WEB)),
-             'key "/web/a", request 0 bytes, response 9 bytes'),
+            (
+                "put",
+                request_bytes("PUT", "/web/a", value, bearer(WEB)),
+                'key "/web/a", request 9 bytes, response 0 bytes',
+            ),
+            (
+                "get",
+                request_bytes("GET", "/web/a", None, bearer(WEB)),
+                'key "/web/a", request 0 bytes, response 9 bytes',
+            ),
             ("Put", request_bytes("POST", "/v3/kv/put", put, bearer(WEB)), shown % len(message)),
-            ("Watch", request_bytes("GET", "/v3/watch", None, upgrade, close=False)
-             + bytes([0x81, 0x80 | len(watch)]) + bytes(4) + watch, shown % (len(key) + 4)),
-            ("LeaseKeepAlive", grpc_call("Lease/LeaseKeepAlive", b"\x08\x07", False, WEB),
-             "request 2 bytes"),
-            ("Txn", grpc_call("KV/Txn", field(2, field(2, message)), True, WEB),
-             shown % (len(message) + 4)),
+            (
+                "Watch",
+                request_bytes("GET", "/v3/watch", None, upgrade, close=False)
+                + bytes([0x81, 0x80 | len(watch)])
+                + bytes(4)
+                + watch,
+                shown % (len(key) + 4),
+            ),
+            ("LeaseKeepAlive", grpc_call("Lease/LeaseKeepAlive", b"\x08\x07", False, WEB), "request 2 bytes"),
+            ("Txn", grpc_call("KV/Txn", field(2, field(2, message)), True, WEB), shown % (len(message) + 4)),
         ]
         with Cluster(1, {"slow_request": "1ms"}, start=False) as c:
             c.flags["tokens"] = write_tokens(c)
@@ -78,9 +103,8 @@ class SlowRequests(unittest.TestCase):
                 c.start()  # a node logs one slow request in 10 s
                 with c[1].conn() as conn:
                     conn.send(request)
-                    line, = c[1].wait_said("slow request stats: %s took" % kind)
-                    self.assertIn('client 127.0.0.1:%d, user "web", %s'
-                                  % (conn.sock.getsockname()[1], sizes), line)
+                    (line,) = c[1].wait_said("slow request stats: %s took" % kind)
+                    self.assertIn('client 127.0.0.1:%d, user "web", %s' % (conn.sock.getsockname()[1], sizes), line)
                 self.assertNotRegex(c[1].log(), "the-value|" + WEB)
                 c[1].kill()
 
@@ -101,18 +125,23 @@ class Names(unittest.TestCase):
                 self.assertEqual(c[1].put("/registry/pods/a", b"x" * 20000).status, 204)
                 for i in range(8):
                     self.assertEqual(c[1].put("/registry/events/%d/e" % i, b"x" * 90000).status, 204)
-                self.assertRegex(c[2].wait_said("largest prefixes")[0],
-                                 r'"/registry/events/" \(704\.\d KiB\), "/registry/pods/".* 1 leases, '
-                                 r"2 watches; largest clients: 127.0.0.1 \(2 connections")
+                self.assertRegex(
+                    c[2].wait_said("largest prefixes")[0],
+                    r'"/registry/events/" \(704\.\d KiB\), "/registry/pods/".* 1 leases, '
+                    r"2 watches; largest clients: 127.0.0.1 \(2 connections",
+                )
                 size = 8 * (90000 + len("/registry/events/0/e"))
                 events = {"prefix": "/registry/events/", "keys": 8, "bytes": size + 8 * 192}
                 status = c[1].status()
-                self.assertEqual((status["prefixes"][0], status["prefixes_estimated"], status["leases"]),
-                                 (events, False, 1))
-                self.assertRegex(run("status", url).decode(),
-                                 r"(?s)leases 1,.*\n 97 % +704\.8 KiB +8 +/registry/events/\n.*"
-                                 r"Member 2: watches 2, connections 2 of \d+.\n"
-                                 r"  client 127.0.0.1: connections 2,")
+                self.assertEqual(
+                    (status["prefixes"][0], status["prefixes_estimated"], status["leases"]), (events, False, 1)
+                )
+                self.assertRegex(
+                    run("status", url).decode(),
+                    r"(?s)leases 1,.*\n 97 % +704\.8 KiB +8 +/registry/events/\n.*"
+                    r"Member 2: watches 2, connections 2 of \d+.\n"
+                    r"  client 127.0.0.1: connections 2,",
+                )
                 report = json.loads(run("status", url, "--json"))
                 self.assertEqual(report["prefixes"][0], events)
                 self.assertEqual(report["use"][1]["clients"][0]["connections"], 2)
@@ -123,12 +152,18 @@ class Names(unittest.TestCase):
             for path in ("/status", "/status?a"):
                 self.assertNotIn(b"registry", http(pages, "GET", path).body)
 
-            self.assertEqual(run("ls", url, "/registry/", "--folders").split()[3:],
-                             b"703.3 KiB 8 /registry/events/ 19.5 KiB 1 /registry/pods/".split())
-            self.assertEqual(json.loads(run("ls", url, "--folders", "--json")),
-                             {"folder": "/registry/", "keys": 9, "bytes": size + 20016})
-            self.assertRegex(at_terminal("ls", url, "/registry/p")[1],
-                             rb"^/registry/pods/a\n\nSIZE.*\n19\.5 KiB +1 +/registry/pods/\n$")
+            self.assertEqual(
+                run("ls", url, "/registry/", "--folders").split()[3:],
+                b"703.3 KiB 8 /registry/events/ 19.5 KiB 1 /registry/pods/".split(),
+            )
+            self.assertEqual(
+                json.loads(run("ls", url, "--folders", "--json")),
+                {"folder": "/registry/", "keys": 9, "bytes": size + 20016},
+            )
+            self.assertRegex(
+                at_terminal("ls", url, "/registry/p")[1],
+                rb"^/registry/pods/a\n\nSIZE.*\n19\.5 KiB +1 +/registry/pods/\n$",
+            )
 
     def test_rights(self):
         with Cluster(1, start=False) as c:
@@ -156,8 +191,11 @@ class Names(unittest.TestCase):
             self.assertEqual(seen(RAFTEXAMPLE_TOKEN=READER), (True, False))
             self.assertEqual(seen(RAFTEXAMPLE_TOKEN=ADMIN), (True, True))
 
-            for path, fields in (("user/add", {"name": "root", "password": "secret"}),
-                                 ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
+            for path, fields in (
+                ("user/add", {"name": "root", "password": "secret"}),
+                ("user/grant", {"user": "root", "role": "root"}),
+                ("enable", {}),
+            ):
                 r = node.http("POST", "/v3/auth/" + path, json.dumps(fields), bearer(ADMIN))
                 self.assertEqual(r.status, 200, r)
             check_pages()

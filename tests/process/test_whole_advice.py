@@ -49,8 +49,9 @@ class WholeAdvice(strays.Strays):
 
     def status(self, *args):
         """Return the standard output."""
-        return subprocess.run([BINARY, "status", *args], capture_output=True, text=True, check=False,
-                              timeout=60 * PATIENCE).stdout
+        return subprocess.run(
+            [BINARY, "status", *args], capture_output=True, text=True, check=False, timeout=60 * PATIENCE
+        ).stdout
 
     def assert_in_status(self, asked, waiting):
         text = self.status(url_of(asked))
@@ -89,9 +90,22 @@ class WholeAdvice(strays.Strays):
         self.let_nodes_compare()
         self.assertIn("All 2 nodes that answer are waiting", self.assert_in_status(a, [a, old]))
         self.assertEqual(run("status", url_of(a))[0], 1)
-        grpc = subprocess.run(["curl", "-si", "--http2-prior-knowledge", "-H", "Content-Type: application/grpc", "-d", "",
-                               "http://%s/etcdserverpb.KV/Range" % url_of(old)],
-                              capture_output=True, text=True, check=False, timeout=60 * PATIENCE).stdout
+        grpc = subprocess.run(
+            [
+                "curl",
+                "-si",
+                "--http2-prior-knowledge",
+                "-H",
+                "Content-Type: application/grpc",
+                "-d",
+                "",
+                "http://%s/etcdserverpb.KV/Range" % url_of(old),
+            ],
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=60 * PATIENCE,
+        ).stdout
         self.assertIn("grpc-message: " + old.waits_for(), grpc)
 
         way = next(way for way in ways_in(old.waits_for()) if way.startswith("run on " + old.name))

@@ -90,8 +90,7 @@ def run(calls, jobs):
     screen = CONTEXT.Lock() if jobs > 1 else None
     noted = {"begun": [], "passed": [], "failed": [], "skipped": []}
     with tempfile.TemporaryFile("w+", buffering=1) as notes:
-        processes = [CONTEXT.Process(target=work, args=(n, jobs, notes, screen, todo, calls))
-                     for n in range(jobs)]
+        processes = [CONTEXT.Process(target=work, args=(n, jobs, notes, screen, todo, calls)) for n in range(jobs)]
         sys.stdout.flush()
         try:
             for process in processes:

@@ -36,8 +36,7 @@ class Archives(Releases):
         for _ in range(4):
             answer = c[1].put("/k", b"%d" % len(self.revisions))
             self.revisions.append(int(answer.headers["etag"].strip('"')))
-            c.hurry_until(lambda: c[1].status()["archive"].get("revision", 0) >= self.revisions[-1],
-                          "the archive")
+            c.hurry_until(lambda: c[1].status()["archive"].get("revision", 0) >= self.revisions[-1], "the archive")
         self.assertEqual(c[1].stop(), 0)
 
     def write_archive(self, c):
@@ -51,8 +50,11 @@ class Archives(Releases):
         c.data = image
         self.serve(c)
         c.data += "-restored"
-        subprocess.run([OLD, "restore", archive, "--at", "4", "--id", "1", "--cluster", c[1].url,
-                        "--data-dir", c.data], check=True, capture_output=True)
+        subprocess.run(
+            [OLD, "restore", archive, "--at", "4", "--id", "1", "--cluster", c[1].url, "--data-dir", c.data],
+            check=True,
+            capture_output=True,
+        )
         self.serve(c)
         return archive
 

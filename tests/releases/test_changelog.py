@@ -11,8 +11,11 @@ from cluster import ROOT
 def steps():
     """Return each step as the release that users come from, and its heading as links spell it."""
     entries = re.findall(r"(?ms)^## 0\.(\d+)(.*?)(?=^## |\Z)", printed.page("CHANGELOG.md"))
-    return [("0.%d" % (int(minor) - 1), heading.lower().replace(" ", "-"))
-            for minor, entry in entries for heading in re.findall(r"(?m)^#### (.*)", entry)]
+    return [
+        ("0.%d" % (int(minor) - 1), heading.lower().replace(" ", "-"))
+        for minor, entry in entries
+        for heading in re.findall(r"(?m)^#### (.*)", entry)
+    ]
 
 
 def found_in(folders, pattern):

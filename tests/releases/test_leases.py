@@ -20,10 +20,12 @@ class Leases(Releases):
 
     def put_with_ttl(self, node, n):
         """Write n keys with a TTL. The last one gets the highest id of a lease."""
+
         def put(numbers):
             with KeepAlive(node) as k:
                 for i in numbers:
                     self.assertEqual(k.request("PUT", "/k%d" % i, b"x", {"X-TTL": "%ds" % TTL}).status, 204)
+
         with ThreadPoolExecutor(20) as pool:
             list(pool.map(put, (range(first, n - 1, 20) for first in range(20))))
         put([n - 1])

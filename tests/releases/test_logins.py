@@ -17,8 +17,14 @@ prepare = clock.prepare
 class Logins(Releases):
     def command(self, program, node, *words, login=None):
         credentials = {"RAFTEXAMPLE_LOGIN": login} if login else {"RAFTEXAMPLE_SECRET": self.c.secret.path}
-        return subprocess.run([program, *words], cwd=self.c.dir, capture_output=True, text=True, timeout=60 * PATIENCE,
-                              env={**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_URL": node.client_url, **credentials})
+        return subprocess.run(
+            [program, *words],
+            cwd=self.c.dir,
+            capture_output=True,
+            text=True,
+            timeout=60 * PATIENCE,
+            env={**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_URL": node.client_url, **credentials},
+        )
 
     def must(self, *args, **more):
         done = self.command(*args, **more)
@@ -34,7 +40,10 @@ class Logins(Releases):
             self.assertEqual(self.must(program, member, "get", "/shop/a", login=name + ".pem"), "1")
         self.must(program, node, "user", "remove", name)
         for member in self.c.nodes:
-            wait_for(lambda: self.command(program, member, "get", "/shop/a", login=name + ".pem").returncode == 1, "the refusal")
+            wait_for(
+                lambda: self.command(program, member, "get", "/shop/a", login=name + ".pem").returncode == 1,
+                "the refusal",
+            )
 
     def test_logins_during_an_upgrade(self):
         c = self.c = self.enterContext(SecretCluster(3, {"bcrypt_cost": 4}, start=False))
@@ -44,7 +53,9 @@ class Logins(Releases):
         first = c.nodes[0]
         self.must(OLD, first, "user", "add", "shop", "--write", "/shop/")
         self.must(OLD, first, "put", "/shop/a", "1", login="shop.pem")
-        password = re.search("password: (.*)", self.must(OLD, first, "user", "add", "anna", "--read", "/shop/", "--password"))[1]
+        password = re.search(
+            "password: (.*)", self.must(OLD, first, "user", "add", "anna", "--read", "/shop/", "--password")
+        )[1]
         token = first.call("auth/authenticate", name="anna", password=password)["token"]
 
         for node in c.nodes:

@@ -34,8 +34,10 @@ class MakeInstall(unittest.TestCase):
     def test_install_upgrade_and_uninstall(self):
         self.type("umask 077; " + MAKE + "install")
         self.assertEqual(self.show("raftexample", "ActiveState"), "inactive")
-        self.type("stat -c '%a %U' /etc/raftexample /var/lib/raftexample " + SETTINGS,
-                  "755 root\n700 raftexample\n640 root\n600 root")
+        self.type(
+            "stat -c '%a %U' /etc/raftexample /var/lib/raftexample " + SETTINGS,
+            "755 root\n700 raftexample\n640 root\n600 root",
+        )
         self.type("echo RAFTEXAMPLE_PORT=12380 >/etc/default/raftexample")
         self.type("echo BACKUP_KEEP=3 >/etc/default/raftexample-backup")
         self.type("systemctl enable --now raftexample")

@@ -82,11 +82,15 @@ class Package(Releases):
         self.assertIn(advice, self.type("! dpkg -i %s.deb 2>&1" % PRESENT))
         self.assertEqual(self.node(), old)
         self.type("dpkg-query -W -f '${Version} ${Status}' raftexample", OPEN + " install ok installed")
-        wait_for(lambda: "=no" in self.type("systemctl show -p RefuseManualStop raftexample"), "a restart to be allowed")
+        wait_for(
+            lambda: "=no" in self.type("systemctl show -p RefuseManualStop raftexample"), "a restart to be allowed"
+        )
 
     def drop_in(self, unit, *lines):
         self.type("mkdir -p /etc/systemd/system/%s.service.d" % unit)
-        self.type("printf '%%s\\n' '[Service]' %s >/etc/systemd/system/%s.service.d/own.conf" % (shlex.join(lines), unit))
+        self.type(
+            "printf '%%s\\n' '[Service]' %s >/etc/systemd/system/%s.service.d/own.conf" % (shlex.join(lines), unit)
+        )
         self.type("systemctl daemon-reload")
 
     def test_upgrade_checks_what_the_units_add(self):
@@ -99,8 +103,10 @@ class Package(Releases):
         self.assert_upgrade_is_stopped("RAFTEXAMPLE_MEMBERS_FROM")
         self.drop_in("raftexample")
 
-        self.type("printf '[Service]\\nEnvironmentFile=/etc/default/etcd\\nExecStart=/usr/bin/raftexample etcd\\n' "
-                  ">/etc/systemd/system/etcd.service && systemctl daemon-reload")
+        self.type(
+            "printf '[Service]\\nEnvironmentFile=/etc/default/etcd\\nExecStart=/usr/bin/raftexample etcd\\n' "
+            ">/etc/systemd/system/etcd.service && systemctl daemon-reload"
+        )
         self.type("echo ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 >/etc/default/etcd")
         self.assert_upgrade_is_stopped("RAFTEXAMPLE_INSECURE=true to /etc/default/etcd")
         self.type("echo RAFTEXAMPLE_INSECURE=true >>/etc/default/etcd")
@@ -110,8 +116,11 @@ class Package(Releases):
         """Its settings look as if clients had no way to log in."""
         self.run_last_release()
         self.set_node("RAFTEXAMPLE_HOST=0.0.0.0", "RAFTEXAMPLE_AUTO_TLS=true", "RAFTEXAMPLE_INSECURE=true")
-        for call, body in (("user/add", '{"name":"root","password":"word"}'),
-                           ("user/grant", '{"user":"root","role":"root"}'), ("enable", "{}")):
+        for call, body in (
+            ("user/add", '{"name":"root","password":"word"}'),
+            ("user/grant", '{"user":"root","role":"root"}'),
+            ("enable", "{}"),
+        ):
             self.type("curl -fk --retry 9 --retry-all-errors -d '%s' https://127.0.0.1:9121/v3/auth/%s" % (body, call))
         self.set_node("RAFTEXAMPLE_INSECURE=false")
         self.install(PRESENT)
@@ -170,8 +179,10 @@ class Package(Releases):
     def test_upgrade_lets_a_backup_finish(self):
         self.run_last_release()
         self.type("mkdir /etc/systemd/system/%s.d" % SERVICE)
-        self.type("""printf '[Service]\\nExecStartPre=sh -c "until [ -e /run/go ]; do sleep 0.1; done"\\n' """
-                  ">/etc/systemd/system/%s.d/slow.conf" % SERVICE)
+        self.type(
+            """printf '[Service]\\nExecStartPre=sh -c "until [ -e /run/go ]; do sleep 0.1; done"\\n' """
+            ">/etc/systemd/system/%s.d/slow.conf" % SERVICE
+        )
         self.type("systemctl daemon-reload && systemctl start --no-block " + SERVICE)
         wait_for(lambda: self.state(SERVICE) == "activating", "the start of the backup")
         node = self.type("systemctl show -p MainPID raftexample")
@@ -199,9 +210,13 @@ class Package(Releases):
         self.assertNotEqual(self.back_up(), ENCRYPTED)
         self.set_node("RAFTEXAMPLE_AUTO_TLS=true")
         self.back_up()
-        self.set_node("RAFTEXAMPLE_AUTO_TLS=false", "RAFTEXAMPLE_CERT=/etc/raftexample/node.pem",
-                      "RAFTEXAMPLE_KEY=/etc/raftexample/node.key", "RAFTEXAMPLE_CLIENT_CA=/etc/raftexample/ca.pem",
-                      "RAFTEXAMPLE_ARCHIVE_KEY=/etc/raftexample/key")
+        self.set_node(
+            "RAFTEXAMPLE_AUTO_TLS=false",
+            "RAFTEXAMPLE_CERT=/etc/raftexample/node.pem",
+            "RAFTEXAMPLE_KEY=/etc/raftexample/node.key",
+            "RAFTEXAMPLE_CLIENT_CA=/etc/raftexample/ca.pem",
+            "RAFTEXAMPLE_ARCHIVE_KEY=/etc/raftexample/key",
+        )
         self.assertEqual(self.back_up(), ENCRYPTED)
         self.type("echo RAFTEXAMPLE_ARCHIVE_KEY= >>/etc/default/raftexample-backup")
         self.assertNotEqual(self.back_up(), ENCRYPTED)
@@ -218,8 +233,12 @@ class Package(Releases):
         self.type("echo $(printf secret | sha256sum | cut -c 1-64) admin >/etc/raftexample/tokens")
         self.set_node("RAFTEXAMPLE_TOKENS=/etc/raftexample/tokens", "RAFTEXAMPLE_USER=joiner:word")
         self.type("! systemctl start " + SERVICE)
-        wait_for(lambda: re.search(r"RAFTEXAMPLE_TOKEN.*/etc/default/raftexample-backup",
-                                   self.type("journalctl -u " + SERVICE), re.S), "the advice")
+        wait_for(
+            lambda: re.search(
+                r"RAFTEXAMPLE_TOKEN.*/etc/default/raftexample-backup", self.type("journalctl -u " + SERVICE), re.S
+            ),
+            "the advice",
+        )
         self.type("echo RAFTEXAMPLE_TOKEN=secret >>/etc/default/raftexample-backup")
         self.back_up()
 
@@ -232,7 +251,10 @@ class Package(Releases):
         self.assertNotIn(STEP, self.type("journalctl -u raftexample"))
         self.type("echo RAFTEXAMPLE_ARCHIVE=/tmp/archive >>/etc/default/raftexample")
         self.terminal.run("systemctl restart raftexample")
-        wait_for(lambda: re.search("/tmp/archive.*Permission denied", self.type("journalctl -u raftexample"), re.I), "the error")
+        wait_for(
+            lambda: re.search("/tmp/archive.*Permission denied", self.type("journalctl -u raftexample"), re.I),
+            "the error",
+        )
         self.assertIn(STEP, self.type("journalctl -p err -u raftexample"))
 
     def test_purge_deletes_the_settings_but_no_backup(self):

@@ -12,9 +12,24 @@ from test_data import SAMPLES, unpack
 
 def recover(log_dir, new_dir, *flags):
     """Return the number of keys and the index of the new state, and what `recover` prints."""
-    r = subprocess.run([BINARY, "recover", log_dir, *flags, "--uncommitted", "--id", "1",
-                        "--cluster", "1=http://127.0.0.1:9021", "--data-dir", new_dir],
-                       stdout=subprocess.PIPE, text=True, check=True)
+    r = subprocess.run(
+        [
+            BINARY,
+            "recover",
+            log_dir,
+            *flags,
+            "--uncommitted",
+            "--id",
+            "1",
+            "--cluster",
+            "1=http://127.0.0.1:9021",
+            "--data-dir",
+            new_dir,
+        ],
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+    )
     keys, index = re.search(r"has (\d+) keys .* as of entry (\d+)", r.stdout).groups()
     return int(keys), int(index), r.stdout
 
@@ -24,7 +39,7 @@ def flip(path, offset):
         f.seek(offset)
         byte = f.read(1)[0]
         f.seek(offset)
-        f.write(bytes([byte ^ 0xff]))
+        f.write(bytes([byte ^ 0xFF]))
 
 
 class Salvage(unittest.TestCase):

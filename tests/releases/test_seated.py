@@ -43,16 +43,28 @@ def wait_for_writes(c, writer):
 
 def make_leader(c, node):
     def leads():
-        subprocess.run([BINARY, "move-leader", "127.0.0.1:%d" % node.port, str(node.id)],
-                       capture_output=True, check=False, timeout=30 * PATIENCE)
+        subprocess.run(
+            [BINARY, "move-leader", "127.0.0.1:%d" % node.port, str(node.id)],
+            capture_output=True,
+            check=False,
+            timeout=30 * PATIENCE,
+        )
         return c.leader() is node
+
     node.wait(leads, node.name + " to lead")
 
 
 def recovers(node):
     """Return whether the node accepts the command of its own release."""
-    return subprocess.run([node.binary, "recover", node.data, "--in-place", "--force"], capture_output=True,
-                          check=False, timeout=60 * PATIENCE).returncode == 0
+    return (
+        subprocess.run(
+            [node.binary, "recover", node.data, "--in-place", "--force"],
+            capture_output=True,
+            check=False,
+            timeout=60 * PATIENCE,
+        ).returncode
+        == 0
+    )
 
 
 class Seated(Releases):
@@ -116,8 +128,19 @@ class Seated(Releases):
     def grow_onto_the_package(self, c, key):
         """Let the package's node of the last release run on a new machine, and then list it."""
         node = c.add_seat()
-        node.spawn([OLD, "--id", "1", "--cluster", "http://127.0.0.1:%d" % free_port(),
-                    "--port", str(node.port), "--data-dir", node.data])
+        node.spawn(
+            [
+                OLD,
+                "--id",
+                "1",
+                "--cluster",
+                "http://127.0.0.1:%d" % free_port(),
+                "--port",
+                str(node.port),
+                "--data-dir",
+                node.data,
+            ]
+        )
         node.wait_said("ready to serve")
         if key is not None:
             self.assertEqual(node.put(key, "x").status, 204)

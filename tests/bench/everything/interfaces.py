@@ -131,8 +131,9 @@ class Gateway:
 
     def many(self, method, messages):
         path = self.path(method)
-        answers = self.http.many("POST", ((path, {"Content-Type": "application/json"}, wire.to_json(message))
-                                          for message in messages))
+        answers = self.http.many(
+            "POST", ((path, {"Content-Type": "application/json"}, wire.to_json(message)) for message in messages)
+        )
         return [JsonAnswer(json.loads(answer.body)) for answer in answers]
 
     def long(self, method, message):

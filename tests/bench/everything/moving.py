@@ -33,10 +33,12 @@ STORED = Way(2.5, 3)
 
 def price_of(move):
     """Return the processor time for each byte. Other programs can only add to it."""
+
     def once():
         before = time.process_time()
         move(os.urandom(PIECE))
         return (time.process_time() - before) / (PIECE * N_PIECES)
+
     return min(once() for _ in range(3))
 
 
@@ -53,8 +55,9 @@ def through_tls(certs, piece):
     with socket.create_server(("127.0.0.1", 0)) as listener:
         receiver = threading.Thread(target=receive, args=(listener,), daemon=True)
         receiver.start()
-        with tls_context(certs).wrap_socket(socket.create_connection(listener.getsockname()),
-                                            server_hostname="127.0.0.1") as s:
+        with tls_context(certs).wrap_socket(
+            socket.create_connection(listener.getsockname()), server_hostname="127.0.0.1"
+        ) as s:
             for _ in range(N_PIECES):
                 s.sendall(piece)
             receiver.join()
@@ -72,5 +75,7 @@ def measure(directory):
     """Return the seconds for one byte through a connection, and for one into a file."""
     certs = os.path.join(directory, "certs")
     make_certificates(certs)
-    return Way(price_of(lambda piece: through_tls(certs, piece)),
-               price_of(lambda piece: into_file(os.path.join(directory, "bytes"), piece)))
+    return Way(
+        price_of(lambda piece: through_tls(certs, piece)),
+        price_of(lambda piece: into_file(os.path.join(directory, "bytes"), piece)),
+    )

@@ -44,7 +44,9 @@ def row(name, stores="small", writes=False, etcd=False, needs=None):
     Set `writes` if it changes the store's history. It may then leave keys below WORK, and must put
     all others back. Set `etcd` if it also works with etcd. An earlier build takes part only if it
     has the command or flag in `needs` (contenders.knows)."""
+
     def add(function):
         ROWS.extend(Row(name, store, function, writes, etcd, needs) for store in stores.split())
         return function
+
     return add

@@ -48,9 +48,15 @@ def restart(stage):
 @row("etcd: one node, until it serves", etcd=True)
 def start_as_etcd(stage):
     client, peer = ("http://127.0.0.1:%d" % free_port() for _ in range(2))
-    flags = ("--name=n1", "--data-dir=" + stage.new_path(), "--listen-client-urls=" + client,
-             "--advertise-client-urls=" + client, "--listen-peer-urls=" + peer,
-             "--initial-advertise-peer-urls=" + peer, "--initial-cluster=n1=" + peer)
+    flags = (
+        "--name=n1",
+        "--data-dir=" + stage.new_path(),
+        "--listen-client-urls=" + client,
+        "--advertise-client-urls=" + client,
+        "--listen-peer-urls=" + peer,
+        "--initial-advertise-peer-urls=" + peer,
+        "--initial-cluster=n1=" + peer,
+    )
     with stage.measured():
         node = stage.start("etcd", *flags, etcd=("etcd", *flags))
         node.until(lambda: READY in node.errors(), "the node to serve")
@@ -78,6 +84,7 @@ def health(stage):
 
 # --- members -----------------------------------------------------------------------
 
+
 def new_peer_url():
     return "https://127.0.0.1:%d" % free_port()
 
@@ -101,8 +108,15 @@ def member_list(stage):
 def member_add(stage):
     stage.own_cluster(has_fixed_ids=True)
     url = new_peer_url()
-    stage.once("member", "add", 4, url, "--copy", user="root",
-               etcd=("etcdctl", "member", "add", "new", "--learner", "--peer-urls", url))
+    stage.once(
+        "member",
+        "add",
+        4,
+        url,
+        "--copy",
+        user="root",
+        etcd=("etcdctl", "member", "add", "new", "--learner", "--peer-urls", url),
+    )
     assert len(member_ids(stage)) == 4
 
 
@@ -161,6 +175,7 @@ def move_leader(stage):
 
 
 # --- users -------------------------------------------------------------------------
+
 
 def add_users(stage, group):
     names = ["%s%d" % (group, i) for i in range(REPEATS)]

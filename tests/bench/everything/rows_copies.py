@@ -29,6 +29,7 @@ def stopped_node(stage, directory):
     def wait_archived():
         revision = stage.revision()
         node.wait(lambda: node.status(0)["archive"]["revision"] >= revision, "the archive")
+
     stage.put(b"/first", b"")
     wait_archived()
     stage.fill(KEYS)
@@ -45,11 +46,13 @@ def archive(stage):
 
 # --- export and import -------------------------------------------------------------
 
+
 @row("export", "small large random", etcd=True)
 def export(stage):
     stage.main()
-    done = stage.once("export", KEYS, etcd=("etcdctl", "get", "--prefix", KEYS, "-w", "json"),
-                      moves=stage.store.bytes, way=SAVE)
+    done = stage.once(
+        "export", KEYS, etcd=("etcdctl", "get", "--prefix", KEYS, "-w", "json"), moves=stage.store.bytes, way=SAVE
+    )
     assert done.output().count(b'"key"') == stage.store.n
 
 
@@ -131,19 +134,32 @@ def import_folder(stage):
 
 # --- backups and archives ----------------------------------------------------------
 
+
 @row("backup", "small large random", etcd=True)
 def take_backup(stage):
     stage.main()
     path = stage.new_path()
-    stage.once("backup", path, etcd=("etcdctl", "snapshot", "save", path), user="root",
-               moves=stage.store.bytes, way=SAVE)
+    stage.once(
+        "backup", path, etcd=("etcdctl", "snapshot", "save", path), user="root", moves=stage.store.bytes, way=SAVE
+    )
     assert os.path.getsize(path) > stage.store.bytes // 3
 
 
 def make_member(stage, command, source):
     data = stage.new_path()
-    stage.once(command, source, "--id", 1, "--cluster", "http://127.0.0.1:%d" % free_port(), "--data-dir", data,
-               etcd=("etcdutl", "snapshot", "restore", source, "--data-dir", data), moves=stage.store.bytes, way=COPY)
+    stage.once(
+        command,
+        source,
+        "--id",
+        1,
+        "--cluster",
+        "http://127.0.0.1:%d" % free_port(),
+        "--data-dir",
+        data,
+        etcd=("etcdutl", "snapshot", "restore", source, "--data-dir", data),
+        moves=stage.store.bytes,
+        way=COPY,
+    )
     sizes = (os.path.getsize(os.path.join(folder, name)) for folder, _, names in os.walk(data) for name in names)
     assert sum(sizes) > stage.store.bytes // 3
 
@@ -176,8 +192,13 @@ def verify_archive(stage):
 @row("archive: a backup", "large random", etcd=True)
 def verify_backup(stage):
     path = stage.keep(backup)
-    stage.once("archive", path, "--json", etcd=("etcdutl", "snapshot", "status", path, "-w", "json"),
-               expect=b"%d" % stage.store.n)
+    stage.once(
+        "archive",
+        path,
+        "--json",
+        etcd=("etcdutl", "snapshot", "status", path, "-w", "json"),
+        expect=b"%d" % stage.store.n,
+    )
 
 
 def view(stage, source):
@@ -199,8 +220,9 @@ def view_backup(stage):
 
 @row("changes: of an archive", "large random")
 def changes_of_archive(stage):
-    stage.once("changes", archive(stage), KEYS, "--since", 2, expect=stage.store.last_key,
-               moves=stage.store.bytes, way=COPY)
+    stage.once(
+        "changes", archive(stage), KEYS, "--since", 2, expect=stage.store.last_key, moves=stage.store.bytes, way=COPY
+    )
 
 
 @row("undo --from: a backup", "large random", writes=True)

@@ -22,13 +22,17 @@ STREAMS = (GrpcApi, Gateway, WebSocket)
 
 def api_row(name, stores="small", apis=CALLS, user="app", **options):
     """Add a function of a stage and a client to the table, once for each of `apis`."""
+
     def add(function):
         for api in apis:
+
             def run(stage, api=api):
                 stage.main()
                 function(stage, api(stage, user))
+
             row("%s: %s" % (api.name, name), stores, **options)(run)
         return function
+
     return add
 
 
@@ -37,6 +41,7 @@ def numbers(stage):
 
 
 # --- keys --------------------------------------------------------------------------
+
 
 def put_of(stage, i):
     return {"1 key": stage.store.key(i, WORK), "2 value": stage.store.value(i)}
@@ -83,9 +88,13 @@ def delete(stage, api):
 
 def transactions(stage, size):
     """Return transactions that each create `size` keys, if these do not exist."""
-    return [{"1 compare": [{"3 key": stage.store.key(i, WORK), "4 version": 0} for i in range(first, first + size)],
-             "2 success": [{"2 request_put": put_of(stage, i)} for i in range(first, first + size)]}
-            for first in numbers(stage)[::size]]
+    return [
+        {
+            "1 compare": [{"3 key": stage.store.key(i, WORK), "4 version": 0} for i in range(first, first + size)],
+            "2 success": [{"2 request_put": put_of(stage, i)} for i in range(first, first + size)],
+        }
+        for first in numbers(stage)[::size]
+    ]
 
 
 @api_row("transaction of 10 keys", "large random", writes=True, etcd=True)
@@ -137,6 +146,7 @@ def watch_puts(stage, api):
 
 
 # --- leases, locks and elections ---------------------------------------------------
+
 
 def grant(api, n):
     return [answer.number("2 ID") for answer in api.many("Lease/LeaseGrant", [{"1 TTL": 3600}] * n)]
@@ -193,9 +203,17 @@ def election(stage, api):
     names = [{"1 name": place["1 name"]} for place in places(stage, leases)]
     with stage.measured(4 * FEW):
         won = [answer.part("2 leader") for answer in api.many("Election/Campaign", places(stage, leases))]
-        leaders = [{"1 leader": {"1 name": leader.bytes("1 name"), "2 key": leader.bytes("2 key"),
-                                 "3 rev": leader.number("3 rev"), "4 lease": leader.number("4 lease")}}
-                   for leader in won]
+        leaders = [
+            {
+                "1 leader": {
+                    "1 name": leader.bytes("1 name"),
+                    "2 key": leader.bytes("2 key"),
+                    "3 rev": leader.number("3 rev"),
+                    "4 lease": leader.number("4 lease"),
+                }
+            }
+            for leader in won
+        ]
         api.many("Election/Proclaim", (leader | {"2 value": b"new"} for leader in leaders))
         api.many("Election/Leader", names)
         observed = next(api.stream("Election/Observe", names[:1]))
@@ -205,6 +223,7 @@ def election(stage, api):
 
 
 # --- the cluster and its users -----------------------------------------------------
+
 
 @api_row("status, alarms and members", "large", user="root", etcd=True)
 def status(stage, api):

@@ -25,6 +25,7 @@ def client(stage, user="app"):
 
 # --- single keys -------------------------------------------------------------------
 
+
 def put_keys(stage, headers, status=204):
     c, store, n = client(stage), stage.store, len(numbers(stage))
     with stage.measured(n, n * store.item_bytes, STORED):
@@ -127,6 +128,7 @@ def put_after_cut(stage):
 
 # --- many keys ---------------------------------------------------------------------
 
+
 def read_lines(stage, c, method, path, headers, n, moves=0, way=ANSWERED):
     with stage.measured(1, moves, way):
         lines = c.open(method, path, headers).read()
@@ -149,8 +151,15 @@ def list_pages(stage):
 
 @row("http: changes", "large random")
 def changes(stage):
-    read_lines(stage, client(stage), "GET", KEYS, {"X-Since": 1, "X-Until": stage.revision(), "X-Position": "0-0"},
-               stage.store.n, stage.store.bytes)
+    read_lines(
+        stage,
+        client(stage),
+        "GET",
+        KEYS,
+        {"X-Since": 1, "X-Until": stage.revision(), "X-Position": "0-0"},
+        stage.store.n,
+        stage.store.bytes,
+    )
 
 
 def watch(stage, headers):
@@ -192,8 +201,16 @@ def delete_folder(stage):
 @row("http: undo of deletions", "large random", writes=True)
 def undo(stage):
     c, before = client(stage), stage.revision()
-    read_lines(stage, c, "POST", KEYS, {"X-Undo-To": before, "X-Longer-Names": "true"},
-               stage.store.n // 2, delete_half(stage), STORED)
+    read_lines(
+        stage,
+        c,
+        "POST",
+        KEYS,
+        {"X-Undo-To": before, "X-Longer-Names": "true"},
+        stage.store.n // 2,
+        delete_half(stage),
+        STORED,
+    )
 
 
 @row("http: undo by an author", "large", writes=True)
@@ -223,8 +240,10 @@ def change_members(stage):
 
 # --- built-in pages, and what the web pages ask ------------------------------------
 
+
 def page_row(name, path, headers, expect, body=None, n=FEW, stores="large", **options):
     """Add a row that repeats one request of an administrator. Its answer must contain `expect`."""
+
     @row(name, stores, **options)
     def repeat(stage):
         stage.main()
@@ -246,17 +265,25 @@ page_row("http: /metrics", b"/metrics", {}, b"# TYPE")
 
 page_row("page: HTML of the keys", b"/", {"Accept": "text/html"}, b"<script")
 page_row("page: HTML of the cluster", b"/?cluster", {"Accept": "text/html"}, b"<script")
-page_row("page: who is logged in", b"/", {"Accept": "application/vnd.raftexample.identity+json"}, b"root",
-         needs="secret")
+page_row(
+    "page: who is logged in", b"/", {"Accept": "application/vnd.raftexample.identity+json"}, b"root", needs="secret"
+)
 # The page of release 0.8 has no verdict, so it is not the same job.
-page_row("page: state of the cluster", b"/", {"Accept": "application/vnd.raftexample.cluster+json"}, b"verdict",
-         stores="small large", needs="secret")
+page_row(
+    "page: state of the cluster",
+    b"/",
+    {"Accept": "application/vnd.raftexample.cluster+json"},
+    b"verdict",
+    stores="small large",
+    needs="secret",
+)
 page_row("page: times of changes", b"/times", {"Accept": "application/json"}, b"oldest")
 page_row("page: subfolders", b"/", LIST | IN_KEYS | {"X-Delimiter": "/"}, KEYS + b"0000/", n=20)
 page_row("page: 500 names", b"/v3/kv/range", {}, b"kvs", NAMES)
 page_row("page: count of 100 folders", b"/v3/kv/txn", {}, b"count", {"2 success": [COUNT] * 100}, n=20)
-page_row("page: search that finds nothing", b"/", LIST | LOCAL | IN_KEYS | {"X-Search": "a*zz", "X-Sizes": "true"},
-         b"", n=5)
+page_row(
+    "page: search that finds nothing", b"/", LIST | LOCAL | IN_KEYS | {"X-Search": "a*zz", "X-Sizes": "true"}, b"", n=5
+)
 page_row("page: 200 changes", b"/", LIST | IN_KEYS | {"X-Since": 1, "X-Limit": 200}, KEYS, stores="large random", n=20)
 
 

@@ -28,8 +28,15 @@ def put_as_root(stage):
 @row("put: 1 MB", "random", writes=True, etcd=True)
 def put_large(stage):
     stage.main()
-    stage.repeat("put", KEY, "-", etcd=("etcdctl", "put", KEY), stdin=stage.new_path(os.urandom(MEGABYTE)),
-                 moves=MEGABYTE, way=WRITE)
+    stage.repeat(
+        "put",
+        KEY,
+        "-",
+        etcd=("etcdctl", "put", KEY),
+        stdin=stage.new_path(os.urandom(MEGABYTE)),
+        moves=MEGABYTE,
+        way=WRITE,
+    )
     assert stage.count(KEY) == 1
 
 
@@ -52,8 +59,15 @@ def get_large(stage):
 def ls(stage):
     stage.main()
     last = stage.store.last_key
-    stage.repeat("ls", KEYS, etcd=("etcdctl", "get", "--prefix", "--keys-only", KEYS), n=3, expect=last,
-                 moves=stage.store.n * len(last), way=SAVE)
+    stage.repeat(
+        "ls",
+        KEYS,
+        etcd=("etcdctl", "get", "--prefix", "--keys-only", KEYS),
+        n=3,
+        expect=last,
+        moves=stage.store.n * len(last),
+        way=SAVE,
+    )
 
 
 @row("ls --folders", "large")
@@ -140,8 +154,7 @@ def changes(stage):
 @row("changes --json", "large random")
 def changes_as_json(stage):
     stage.main()
-    stage.once("changes", KEYS, "--since", 1, "--json", expect=stage.store.last_key,
-               moves=stage.store.bytes, way=SAVE)
+    stage.once("changes", KEYS, "--since", 1, "--json", expect=stage.store.last_key, moves=stage.store.bytes, way=SAVE)
 
 
 @row("blame: 200 versions of 500 lines", writes=True)

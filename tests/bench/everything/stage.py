@@ -29,14 +29,18 @@ class EtcdWithTools(EtcdMutualTls):
     @classmethod
     def missing(cls, options):
         return super().missing(options) or (
-            golang.build(os.path.join(options.tools, "etcdctl"), "go.etcd.io/etcd/etcdctl/v3") or
-            golang.build(os.path.join(options.tools, "etcdutl"), "go.etcd.io/etcd/etcdutl/v3"))
+            golang.build(os.path.join(options.tools, "etcdctl"), "go.etcd.io/etcd/etcdctl/v3")
+            or golang.build(os.path.join(options.tools, "etcdutl"), "go.etcd.io/etcd/etcdutl/v3")
+        )
 
     def prepare(self):
         super().prepare()
         files = self.client_files
         self.root_env = self.client_env = {
-            "ETCDCTL_CACERT": files["ca"], "ETCDCTL_CERT": files["cert"], "ETCDCTL_KEY": files["key"]}
+            "ETCDCTL_CACERT": files["ca"],
+            "ETCDCTL_CERT": files["cert"],
+            "ETCDCTL_KEY": files["key"],
+        }
 
 
 def until(condition, what):
@@ -51,10 +55,12 @@ def until(condition, what):
 
 def wait_idle(pids):
     """Followers, and work in the background, go on after the client has its answer."""
+
     def is_idle():
         before = sum(map(processor_s, pids))
         time.sleep(PAUSE_S)
         return sum(map(processor_s, pids)) - before < IDLE * PAUSE_S
+
     if pids:
         until(is_idle, "idle nodes")
 
@@ -66,8 +72,14 @@ class Command:
         self.args = args
         self.out, self.err, self.usage = (stage.new_path() for _ in range(3))
         with open(stdin, "rb") as i, open(self.out, "wb") as o, open(self.err, "wb") as e:
-            self.proc = subprocess.Popen([os.path.join(stage.tools, "timed"), self.usage, *args],
-                                         stdin=i, stdout=o, stderr=e, cwd=stage.scratch, env=os.environ | env)
+            self.proc = subprocess.Popen(
+                [os.path.join(stage.tools, "timed"), self.usage, *args],
+                stdin=i,
+                stdout=o,
+                stderr=e,
+                cwd=stage.scratch,
+                env=os.environ | env,
+            )
 
     def output(self):
         with open(self.out, "rb") as f:
@@ -85,6 +97,7 @@ class Command:
             if self.proc.poll() is not None:
                 raise self.failure()
             return condition()
+
         until(checked, what)
 
     def finish(self):
@@ -223,13 +236,16 @@ class Stage(contextlib.ExitStack):
 
     def start(self, *words, etcd=(), user="app", stdin=os.devnull):
         """Start a command. `etcd` is the command line that does the same with one of etcd's tools."""
-        program, *words = ((os.path.join(self.tools, etcd[0]), *etcd[1:]) if self.is_etcd else
-                           (self.contender.binary, *words))
+        program, *words = (
+            (os.path.join(self.tools, etcd[0]), *etcd[1:]) if self.is_etcd else (self.contender.binary, *words)
+        )
         env = {}
         if self.cluster and user:
             url = self.cluster.url(self.cluster.ports[self.leader])
-            env = {"ETCDCTL_ENDPOINTS" if self.is_etcd else "RAFTEXAMPLE_URL": url,
-                   **(self.cluster.root_env if user == "root" else self.cluster.client_env)}
+            env = {
+                "ETCDCTL_ENDPOINTS" if self.is_etcd else "RAFTEXAMPLE_URL": url,
+                **(self.cluster.root_env if user == "root" else self.cluster.client_env),
+            }
         command = Command(self, [program, *(w if isinstance(w, bytes) else str(w) for w in words)], env, stdin)
         self.of_row.callback(command.stop)
         self.commands.append(command)
@@ -245,8 +261,10 @@ class Stage(contextlib.ExitStack):
     def measured(self, n=1, moves=0, way=Way(0, 0)):
         """Measure n commands or requests, which together move `moves` bytes on a way of moving.py.
         Commands that still run at the end are stopped."""
+
         def pids():
             return [p.proc.pid for p in self.cluster.processes if p.is_running()] if self.cluster else []
+
         wait_idle(pids())
         Usage(pids())  # this resets the peaks
         before = {pid: processor_s(pid) for pid in pids()}
@@ -261,10 +279,16 @@ class Stage(contextlib.ExitStack):
         costs = [command.cost() for command in self.commands]
         command_s = sum(seconds for seconds, _ in costs)
         self.figures = {
-            "n": n, "elapsed_s": elapsed_s, "command_s": command_s, "nodes_s": nodes_s, "cpu_s": command_s + nodes_s,
+            "n": n,
+            "elapsed_s": elapsed_s,
+            "command_s": command_s,
+            "nodes_s": nodes_s,
+            "cpu_s": command_s + nodes_s,
             "command_peak": max((peak for _, peak in costs), default=0),
             "node_peak": max((memory(pid, "VmHWM") for pid in pids()), default=0),
-            "sent_bytes": moves * way.connections, "saved_bytes": moves * way.files}
+            "sent_bytes": moves * way.connections,
+            "saved_bytes": moves * way.files,
+        }
 
     def repeat(self, *words, n=10, expect=b"", moves=0, way=Way(0, 0), **options):
         """Measure a command n times. Its output must contain `expect`."""

@@ -31,8 +31,9 @@ class Store:
         self.n = n if name == "small" else self.scaled(n)
         # All values differ, so that no cache or branch predictor learns them.
         rng = random.Random(1)
-        self.values = [rng.randbytes(size // 2).hex().encode() if self.is_text else rng.randbytes(size)
-                       for _ in range(self.n)]
+        self.values = [
+            rng.randbytes(size // 2).hex().encode() if self.is_text else rng.randbytes(size) for _ in range(self.n)
+        ]
         self.item_bytes = len(self.key(0)) + size
         self.bytes = self.n * self.item_bytes
 
@@ -58,10 +59,15 @@ class Store:
     @functools.cache
     def export(self, prefix, n):
         """Return the first n keys in the format of an export."""
+
         def line(i):
-            value = ({"value": self.values[i].decode()} if self.is_text else
-                     {"value_base64": base64.b64encode(self.values[i]).decode()})
+            value = (
+                {"value": self.values[i].decode()}
+                if self.is_text
+                else {"value_base64": base64.b64encode(self.values[i]).decode()}
+            )
             return json.dumps({"key": self.key(i, prefix).decode(), **value}, separators=(",", ":")) + "\n"
+
         return "".join(map(line, range(n))).encode()
 
 

@@ -36,9 +36,12 @@ def has_doubled(results, label):
 
 
 def regressions(results, labels):
-    return ["%s: the CPU time rose from %s ms to %s ms"
-            % (label, *(ms(least_cpu_s(results, label, contender)) for contender in (EARLIER, OURS)))
-            for label in labels if has_doubled(results, label)]
+    return [
+        "%s: the CPU time rose from %s ms to %s ms"
+        % (label, *(ms(least_cpu_s(results, label, contender)) for contender in (EARLIER, OURS)))
+        for label in labels
+        if has_doubled(results, label)
+    ]
 
 
 def ms(seconds):
@@ -55,8 +58,10 @@ def progress(figures):
 
 def table(results, labels, prices):
     """`prices` is the result of moving.measure."""
-    lines = [COLUMNS % ("", "", "", "elapsed", "command", "nodes", "sum", "command", "node", "bytes", ""),
-             COLUMNS % ("", "", "n", "ms", "CPU ms", "CPU ms", "CPU ms", "MB", "MB", "CPU ms", "ratio")]
+    lines = [
+        COLUMNS % ("", "", "", "elapsed", "command", "nodes", "sum", "command", "node", "bytes", ""),
+        COLUMNS % ("", "", "n", "ms", "CPU ms", "CPU ms", "CPU ms", "MB", "MB", "CPU ms", "ratio"),
+    ]
     for label in labels:
         if not results.has(label, OURS):
             continue
@@ -67,9 +72,17 @@ def table(results, labels, prices):
                 continue
             m, is_ours = results.medians(label, contender), contender == OURS
             other_s = moving_s if is_ours else m["cpu_s"]
-            lines.append(COLUMNS % (
-                label if is_ours else "", contender, "%d" % m["n"],
-                *(ms(m[time] / m["n"]) for time in ("elapsed_s", "command_s", "nodes_s", "cpu_s")),
-                mb(m["command_peak"]), mb(m["node_peak"]), ms(moving_s / m["n"]) if is_ours else "",
-                "%.2f" % (ours["cpu_s"] / other_s) if other_s else ""))
+            lines.append(
+                COLUMNS
+                % (
+                    label if is_ours else "",
+                    contender,
+                    "%d" % m["n"],
+                    *(ms(m[time] / m["n"]) for time in ("elapsed_s", "command_s", "nodes_s", "cpu_s")),
+                    mb(m["command_peak"]),
+                    mb(m["node_peak"]),
+                    ms(moving_s / m["n"]) if is_ours else "",
+                    "%.2f" % (ours["cpu_s"] / other_s) if other_s else "",
+                )
+            )
     return [line.rstrip() for line in lines]

@@ -50,16 +50,21 @@ def users_that_log_in(stage, n):
 
 def login(i, name, number):
     """Return a request that gives the user number i a certificate, and the right to its folder."""
-    return {1: name, 3: permission(name, folder(i))[2], 5: b"%016d%016d" % (i, number),
-            6: b"issuer", 7: 1 + number, 8: 2 ** 40}
+    return {
+        1: name,
+        3: permission(name, folder(i))[2],
+        5: b"%016d%016d" % (i, number),
+        6: b"issuer",
+        7: 1 + number,
+        8: 2**40,
+    }
 
 
 @row("secret")
 def logins_added_and_ended(stage, n):
     with stage.measured():
         for number in range(2):
-            stage.root.many("Auth/LoginAdd",
-                            (login(i, name, number) for i, name in enumerate(names(n))))
+            stage.root.many("Auth/LoginAdd", (login(i, name, number) for i, name in enumerate(names(n))))
         stage.root.many("Auth/LoginsEnd", ({1: name} for name in names(n)))
     assert set(names(n)) <= set(stage.root.one("Auth/UserList", {}).strings[2])
 
@@ -87,8 +92,7 @@ def roles_of_different_users(stage, n):
 @row(*WITH_USERS)
 def roles_of_one_user(stage, n):
     add_roles(stage, n)
-    stage.root.many("Auth/RoleGrantPermission",
-                    (permission(name, folder(i)) for i, name in enumerate(names(n))))
+    stage.root.many("Auth/RoleGrantPermission", (permission(name, folder(i)) for i, name in enumerate(names(n))))
     with stage.measured():
         stage.root.many("Auth/UserGrantRole", ({1: b"app", 2: name} for name in names(n)))
         write_in_folders(stage, n)
@@ -98,12 +102,12 @@ def roles_of_one_user(stage, n):
 @row(*WITH_USERS)
 def rights_of_one_role(stage, n):
     with stage.measured():
-        stage.root.many("Auth/RoleGrantPermission",
-                        (permission(b"app", folder(i)) for i in range(n)))
+        stage.root.many("Auth/RoleGrantPermission", (permission(b"app", folder(i)) for i in range(n)))
         write_in_folders(stage, n)
         roles = stage.root.many("Auth/RoleGet", [{1: b"app"}] * REPEATS)
-        stage.root.many("Auth/RoleRevokePermission",
-                        ({1: b"app", 2: folder(i), 3: end_of(folder(i))} for i in range(n)))
+        stage.root.many(
+            "Auth/RoleRevokePermission", ({1: b"app", 2: folder(i), 3: end_of(folder(i))} for i in range(n))
+        )
     assert len(roles[-1].strings[2]) >= n
 
 
@@ -114,8 +118,7 @@ def tokens_of_different_clients(stage, n):
     stage.restart()
     with stage.measured():
         for batch in batches(enumerate(tokens)):
-            stage.etcd.finish([stage.etcd.start("KV/Put", {1: key(i)}, token)
-                               for i, token in batch])
+            stage.etcd.finish([stage.etcd.start("KV/Put", {1: key(i)}, token) for i, token in batch])
     assert count_keys(stage) == n
 
 

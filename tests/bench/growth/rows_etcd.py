@@ -4,8 +4,7 @@ those of proto/etcd.proto."""
 from calls import Grpc, batches
 from cluster import free_port, wait_for
 from stage import PREFIXES
-from table import (ALL, APP, REPEATS, count_keys, fill, grant, key, put, put_all, revision, row,
-                   write_versions)
+from table import ALL, APP, REPEATS, count_keys, fill, grant, key, put, put_all, revision, row, write_versions
 
 PERMISSION_DENIED = "7"
 
@@ -69,8 +68,13 @@ def keys_hashed_and_saved(stage, n):
 def status_among_keys_and_leases(stage, n):
     put_all(stage, (put(key(i), lease) for i, lease in enumerate(grant(stage, n))))
     with stage.measured():
-        for method in ("Maintenance/Status", "Maintenance/Alarm", "Cluster/MemberList",
-                       "Auth/AuthStatus", "Health/Check"):
+        for method in (
+            "Maintenance/Status",
+            "Maintenance/Alarm",
+            "Cluster/MemberList",
+            "Auth/AuthStatus",
+            "Health/Check",
+        ):
             assert len(stage.etcd.many(method, [{}] * n)) == n
 
 
@@ -95,6 +99,7 @@ def former_members(stage, n):
 
 # --- many versions of a key --------------------------------------------------------
 
+
 @row()
 def versions_read(stage, n):
     revisions = write_versions(stage, n)
@@ -111,6 +116,7 @@ def versions_compacted(stage, n):
 
 
 # --- many operations of a transaction ----------------------------------------------
+
 
 def repeat_txn(stage, txn, n_answers):
     with stage.measured():
@@ -163,6 +169,7 @@ def nested_transactions_in_each_other(stage, n):
 
 # --- many leases -----------------------------------------------------------------
 
+
 def renew(stage, leases):
     answers = stage.etcd.stream(stage.etcd.begin("Lease/LeaseKeepAlive"), ({1: i} for i in leases))
     assert [a.numbers[3] for a in answers] == [900] * len(leases)
@@ -198,6 +205,7 @@ def leases_asked_for(stage, n):
 
 
 # --- many keys of a lease ----------------------------------------------------------
+
 
 def leased_key(i):
     return PREFIXES[i % 2] + b"%d" % i
@@ -255,6 +263,7 @@ def keys_of_many_large_leases(stage, n):
 
 
 # --- many watchers -----------------------------------------------------------------
+
 
 def watch(stage, requests):
     """Create watchers in one stream of a connection of its own."""
@@ -333,6 +342,7 @@ def versions_watched(stage, n):
 
 
 # --- many locks and elections --------------------------------------------------------
+
 
 @row(size=500)
 def locks_of_different_names(stage, n):

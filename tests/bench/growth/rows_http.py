@@ -20,6 +20,7 @@ def for_keys(n, headers):
 
 # --- many keys -------------------------------------------------------------------
 
+
 @row()
 def http_keys_written_read_and_deleted(stage, n):
     with stage.measured():
@@ -49,8 +50,12 @@ def http_keys_that_expire(stage, n):
 def http_keys_listed(stage, n):
     fill(stage, n)
     with stage.measured():
-        for headers in ({}, {"X-Prefix": '{"key":"/app/"}'}, {"X-Delimiter": "/"},
-                        {"X-Search": "app", "X-Sizes": "true"}):
+        for headers in (
+            {},
+            {"X-Prefix": '{"key":"/app/"}'},
+            {"X-Delimiter": "/"},
+            {"X-Search": "app", "X-Sizes": "true"},
+        ):
             assert n_lines(stage.http.one("GET", APP, LIST | headers)) == n
         folder = {"X-Recursive": "true"}
         assert n_lines(stage.http.one("DELETE", APP, folder | {"X-Dry-Run": "true"})) == n
@@ -61,9 +66,9 @@ def http_keys_listed(stage, n):
 def http_keys_in_pages(stage, n):
     old = fill(stage, n)
     with stage.measured():
-        pages = stage.http.many("GET", (
-            (APP, LIST | {"X-Limit": 1, "X-After": key(i).decode(), "X-Revision": old})
-            for i in range(n)))
+        pages = stage.http.many(
+            "GET", ((APP, LIST | {"X-Limit": 1, "X-After": key(i).decode(), "X-Revision": old}) for i in range(n))
+        )
     assert n_lines(*pages) == n - 1
 
 
@@ -80,8 +85,7 @@ def http_pages_among_keys(stage, n):
     fill(stage, 10 * n)
     with stage.measured():
         client = stage.client(Http, "root")
-        for page in ("/health", "/livez", "/readyz", "/metrics", "/version", "/debug/vars",
-                     "/times"):
+        for page in ("/health", "/livez", "/readyz", "/metrics", "/version", "/debug/vars", "/times"):
             client.many("GET", [(page, {})] * n)
 
 
@@ -108,6 +112,7 @@ def http_calls_with_json(stage, n):
 
 
 # --- many changes ----------------------------------------------------------------
+
 
 @row()
 def http_versions_listed(stage, n):
@@ -162,6 +167,7 @@ def http_changes_of_an_author_undone(stage, n):
 
 
 # --- many watchers -----------------------------------------------------------------
+
 
 @row(size=300)
 def http_watchers_of_different_keys(stage, n):

@@ -30,8 +30,14 @@ SETTINGS = USUAL_SETTINGS | {"secret": Setting("secret", None)}
 # so that no single right covers all keys of a lease.
 PREFIXES = (b"/app/", b"/lib/")
 
-FLAGS = {"tick_ms": 100, "election_ticks": 100, "request_timeout": "100s", "max_txn_ops": 10000,
-         "bcrypt_cost": 4, "max_data": "1GiB"}
+FLAGS = {
+    "tick_ms": 100,
+    "election_ticks": 100,
+    "request_timeout": "100s",
+    "max_txn_ops": 10000,
+    "bcrypt_cost": 4,
+    "max_data": "1GiB",
+}
 
 READ_AND_WRITE = 2
 
@@ -41,8 +47,16 @@ def end_of(prefix):
 
 
 def token_line(token, rights, prefixes=()):
-    return " ".join([token + ":" + hashlib.sha256(token.encode()).hexdigest(), rights,
-                     *(prefix.decode() for prefix in prefixes)]) + "\n"
+    return (
+        " ".join(
+            [
+                token + ":" + hashlib.sha256(token.encode()).hexdigest(),
+                rights,
+                *(prefix.decode() for prefix in prefixes),
+            ]
+        )
+        + "\n"
+    )
 
 
 def permission(role, prefix):
@@ -85,8 +99,7 @@ class Stage(contextlib.ExitStack):
         self.callback(self.kill_nodes)
         self.leader = self.cluster.wait_leader()
         tls = self.cluster.secret.context(self.cluster.secret.issue("root"))
-        self.root = self.enter_context(
-            contextlib.closing(Grpc(self.leader.port, None, self.kinds, tls)))
+        self.root = self.enter_context(contextlib.closing(Grpc(self.leader.port, None, self.kinds, tls)))
 
     def kill_nodes(self):
         for node in self.cluster.running():
@@ -96,8 +109,9 @@ class Stage(contextlib.ExitStack):
         """Write the file of tokens, with `lines` before those of our two clients."""
         path = self.cluster.flags["tokens"]
         with open(path + ".new", "w") as f:
-            f.writelines([*lines, token_line("root", "read,write,members,admin"),
-                          token_line("app", "read,write", PREFIXES)])
+            f.writelines(
+                [*lines, token_line("root", "read,write,members,admin"), token_line("app", "read,write", PREFIXES)]
+            )
         os.replace(path + ".new", path)
 
     def enable_users(self):
@@ -114,8 +128,7 @@ class Stage(contextlib.ExitStack):
 
     def client(self, kind, name="app"):
         """Return a further connection to the leader. `kind` is Grpc or Http."""
-        return self.enter_context(
-            contextlib.closing(kind(self.leader.port, self.tokens.get(name), self.kinds)))
+        return self.enter_context(contextlib.closing(kind(self.leader.port, self.tokens.get(name), self.kinds)))
 
     def connect(self, leader):
         self.leader = leader
@@ -149,6 +162,5 @@ class Stage(contextlib.ExitStack):
         if self.setting.event == "election":
             self.elect()
         yield
-        self.cost_s = sum(processor_s(node.proc.pid) - before.get(node.proc.pid, 0)
-                          for node in self.cluster.nodes)
+        self.cost_s = sum(processor_s(node.proc.pid) - before.get(node.proc.pid, 0) for node in self.cluster.nodes)
         self.measured_kinds = set(self.kinds)

@@ -26,10 +26,11 @@ REPEATS = 10  # for requests that concern all n things
 def row(*settings, size=1000):
     """Add a function to the table, in the named settings or else in the usual ones. It runs at
     `size`, and at ten times that."""
+
     def add(function):
-        ROWS.extend(Row(function.__name__, function, setting, size)
-                    for setting in settings or USUAL_SETTINGS)
+        ROWS.extend(Row(function.__name__, function, setting, size) for setting in settings or USUAL_SETTINGS)
         return function
+
     return add
 
 

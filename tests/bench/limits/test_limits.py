@@ -34,6 +34,7 @@ class Measured:
     def limit_memory(self, node, allowed, within_s=0):
         def grown():
             return node.rss() - node.noted_rss
+
         if within_s:
             wait_for(lambda: grown() < allowed, "memory to be freed", within_s)
         print("    resident memory: %+.1f MiB of %.1f" % (grown() / MiB, allowed / MiB))
@@ -42,12 +43,14 @@ class Measured:
 
 def only(*names):
     """Return a decorator that removes the inherited tests of a class, except `names`."""
+
     def remove_others(cls):
         for name in dir(cls):
             if name.startswith("test_") and name not in (*names, *vars(cls)):
                 setattr(cls, name, None)
         assert all(getattr(cls, name) for name in names)
         return cls
+
     return remove_others
 
 
@@ -75,8 +78,7 @@ class Tls(Measured, test_security.Tls):
         """An idle connection keeps no memory of the requests that it has received."""
         with Cluster(1, certs="certs") as c:
             node = c.nodes[0]
-            request = request_bytes("GET", "/health", headers={"X-%d" % i: "x" * 3900
-                                                               for i in range(4)}, close=False)
+            request = request_bytes("GET", "/health", headers={"X-%d" % i: "x" * 3900 for i in range(4)}, close=False)
 
             def connect(n):
                 conns = [Conn(node.port, tls=c.tls) for _ in range(n)]
@@ -84,6 +86,7 @@ class Tls(Measured, test_security.Tls):
                     conn.send(request)
                     self.assertEqual(conn.response().status, 200)
                 return conns
+
             first = connect(50)
             before = node.rss()
             conns = connect(300)
@@ -94,8 +97,7 @@ class Tls(Measured, test_security.Tls):
                 conn.close()
 
 
-@only("test_connect_and_close_leaves_nothing", "test_1000_slow_clients",
-      "test_client_that_reads_single_bytes")
+@only("test_connect_and_close_leaves_nothing", "test_1000_slow_clients", "test_client_that_reads_single_bytes")
 class ManyClients(Measured, test_many_clients.ManyClients):
     def slowest_of(self, k, n=100):
         slowest = 0
@@ -114,14 +116,15 @@ class ManyClients(Measured, test_many_clients.ManyClients):
                 self.check_serves(c)
                 self.note_memory(c[1])
                 usual, beside = [], []
-                while (len(usual) < SLOW_ROUNDS[0]
-                       or statistics.median(beside) > 2 * statistics.median(usual)):
+                while len(usual) < SLOW_ROUNDS[0] or statistics.median(beside) > 2 * statistics.median(usual):
                     self.assertLess(len(usual), SLOW_ROUNDS[1], (sorted(usual), sorted(beside)))
                     usual.append(self.slowest_of(k))
                     with self.slow_clients(c[1], port):
                         beside.append(self.slowest_of(k))
-                print("    slowest of 100, median of %d: %.1f ms, without them: %.1f ms" % (
-                    len(usual), statistics.median(beside) * 1000, statistics.median(usual) * 1000))
+                print(
+                    "    slowest of 100, median of %d: %.1f ms, without them: %.1f ms"
+                    % (len(usual), statistics.median(beside) * 1000, statistics.median(usual) * 1000)
+                )
                 self.limit_memory(c[1], 16 * MiB)
 
 

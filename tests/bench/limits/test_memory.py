@@ -65,7 +65,7 @@ class Memory(unittest.TestCase):
             for first in range(0, n_writes, per_round):
                 numbers = range(first, min(first + per_round, n_writes))
                 for at in range(0, len(numbers), per_batch):
-                    batch = [("/k/%d" % (i % n_keys), value) for i in numbers[at:at + per_batch]]
+                    batch = [("/k/%d" % (i % n_keys), value) for i in numbers[at : at + per_batch]]
                     self.assertEqual(k.put_many(batch), len(batch))
                 self.stored = max(self.stored, keys_and_history(self.leader))
                 after_round()
@@ -77,9 +77,10 @@ class Memory(unittest.TestCase):
 
     def check_peak(self, node, extra=0):
         allowed = self.stored * 5 // 4 + FIXED + extra
-        print("    %s: peak of %d MiB, allowed %d, keys and history %d" % (
-            "leader" if node is self.leader else "follower",
-            peak(node) / MiB, allowed / MiB, self.stored / MiB))
+        print(
+            "    %s: peak of %d MiB, allowed %d, keys and history %d"
+            % ("leader" if node is self.leader else "follower", peak(node) / MiB, allowed / MiB, self.stored / MiB)
+        )
         self.assertLess(peak(node), allowed)
 
     def check_peaks(self):
@@ -139,8 +140,9 @@ class Memory(unittest.TestCase):
         with open(path, "w") as f:
             for i in range(100000):
                 print(json.dumps({"key": "/k/%d" % i, "value": "v" * 1000}), file=f)
-        subprocess.run([BINARY, "import", "http://127.0.0.1:%d" % self.leader.port, path],
-                       check=True, capture_output=True)
+        subprocess.run(
+            [BINARY, "import", "http://127.0.0.1:%d" % self.leader.port, path], check=True, capture_output=True
+        )
         self.stored = keys_and_history(self.leader)
         self.check_peaks()
 
@@ -151,6 +153,7 @@ class Memory(unittest.TestCase):
                 self.cluster.wait_caught_up()
             else:
                 self.follower.pause()
+
         self.write(OBJECT, 32768, 32768, stall_or_catch_up)
         self.check_peaks()
 

@@ -73,9 +73,23 @@ def enter():
         built("probe", "./probe")
         shorten_time_slices()
         env = {k: v for k, v in os.environ.items() if not k.lower().endswith("_proxy")}
-        os.execvpe("unshare", ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child",
-                               "--mount-proc", sys.executable, "-B", "-u", *sys.argv],
-                   dict(env, LAB_INSIDE="1"))
+        os.execvpe(
+            "unshare",
+            [
+                "unshare",
+                "--net",
+                "--mount",
+                "--pid",
+                "--fork",
+                "--kill-child",
+                "--mount-proc",
+                sys.executable,
+                "-B",
+                "-u",
+                *sys.argv,
+            ],
+            dict(env, LAB_INSIDE="1"),
+        )
     # Process 1 gets only signals that it handles. Its exit ends all others in the namespace.
     signal.signal(signal.SIGTERM, lambda number, _: os._exit(128 + number))
     sh("""set -e
@@ -101,9 +115,14 @@ class Cluster:
         shutil.rmtree("/mnt/run", ignore_errors=True)
         os.mkdir("/mnt/run")
         tuns = [self.add_host(i) for i in HOSTS]
-        self.wire = subprocess.Popen([TOOLS + "/wire", *map(str, tuns)], pass_fds=tuns,
-                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0,
-                                     start_new_session=True)
+        self.wire = subprocess.Popen(
+            [TOOLS + "/wire", *map(str, tuns)],
+            pass_fds=tuns,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            bufsize=0,
+            start_new_session=True,
+        )
         for tun in tuns:
             os.close(tun)
         self.write_hosts()
@@ -156,8 +175,9 @@ class Cluster:
         for x, y in [(a, b), (b, a)] if both else [(a, b)]:
             k = self.links.setdefault((x, y), dict(rtt=0, loss=0, mbit=0, mtu=0, idle=0))
             k.update(change)
-            self.tell("link", x, y, int(k["rtt"] * 500), int(k["loss"] * 1e6),
-                      int(k["mbit"] * 1e6), k["mtu"], k["idle"])
+            self.tell(
+                "link", x, y, int(k["rtt"] * 500), int(k["loss"] * 1e6), int(k["mbit"] * 1e6), k["mtu"], k["idle"]
+            )
 
     def links_of(self, a, others, **change):
         for b in others:
@@ -181,21 +201,41 @@ class Cluster:
     def flags_of(self, i):
         peers = [self.url(k, PEER_PORT) for k in MEMBERS]
         if not self.is_etcd:
-            return ["--id", str(i + 1), "--port", str(CLIENT_PORT), "--cluster", ",".join(peers),
-                    "--if-empty", "found"]
-        return ["--name", "m%d" % i,
-                "--listen-client-urls", "http://0.0.0.0:%d" % CLIENT_PORT,
-                "--listen-peer-urls", "http://0.0.0.0:%d" % PEER_PORT,
-                "--advertise-client-urls", self.url(i), "--initial-advertise-peer-urls", peers[i],
-                "--initial-cluster", ",".join("m%d=%s" % pair for pair in enumerate(peers))]
+            return ["--id", str(i + 1), "--port", str(CLIENT_PORT), "--cluster", ",".join(peers), "--if-empty", "found"]
+        return [
+            "--name",
+            "m%d" % i,
+            "--listen-client-urls",
+            "http://0.0.0.0:%d" % CLIENT_PORT,
+            "--listen-peer-urls",
+            "http://0.0.0.0:%d" % PEER_PORT,
+            "--advertise-client-urls",
+            self.url(i),
+            "--initial-advertise-peer-urls",
+            peers[i],
+            "--initial-cluster",
+            ",".join("m%d=%s" % pair for pair in enumerate(peers)),
+        ]
 
     def start(self, i):
         with open("/mnt/run/log%d" % i, "a") as log:
             self.procs[i] = subprocess.Popen(
-                ["nsenter", f"--net=/run/netns/h{i}", TOOLS + "/slowsync", f"/mnt/run/sync{i}",
-                 self.binary, "--data-dir", f"/mnt/run/data{i}", *self.flags_of(i), *self.flags],
-                stdout=log, stderr=log, start_new_session=True,
-                env={**os.environ, "RAFTEXAMPLE_INSECURE": "true"})
+                [
+                    "nsenter",
+                    f"--net=/run/netns/h{i}",
+                    TOOLS + "/slowsync",
+                    f"/mnt/run/sync{i}",
+                    self.binary,
+                    "--data-dir",
+                    f"/mnt/run/data{i}",
+                    *self.flags_of(i),
+                    *self.flags,
+                ],
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+                env={**os.environ, "RAFTEXAMPLE_INSECURE": "true"},
+            )
 
     def stop(self, i):
         p = self.procs.pop(i)
@@ -238,10 +278,19 @@ class Cluster:
 
     def spawn(self, op, at, **options):
         """Start the client. `result` waits for it."""
-        return subprocess.Popen([TOOLS + "/probe", "-op", op, "-at", ",".join(map(self.url, at)),
-                                 *("-%s=%s" % pair for pair in options.items())],
-                                stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                start_new_session=True)
+        return subprocess.Popen(
+            [
+                TOOLS + "/probe",
+                "-op",
+                op,
+                "-at",
+                ",".join(map(self.url, at)),
+                *("-%s=%s" % pair for pair in options.items()),
+            ],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            start_new_session=True,
+        )
 
     def load(self, op, at, **options):
         return result(self.spawn(op, at, **options))

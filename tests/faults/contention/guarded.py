@@ -14,8 +14,18 @@ import subprocess
 import sys
 import threading
 
-from cluster import (BINARY, NO_SYSTEM_CAS, PATIENCE, ROOT, Closed, Process, free_port,
-                     preloaded_library, preloading, wait_for)
+from cluster import (
+    BINARY,
+    NO_SYSTEM_CAS,
+    PATIENCE,
+    ROOT,
+    Closed,
+    Process,
+    free_port,
+    preloaded_library,
+    preloading,
+    wait_for,
+)
 
 sys.path.append(os.path.join(ROOT, "tests", "faults", "torture"))
 from nodes import Control, TortureCluster  # noqa: E402
@@ -50,8 +60,7 @@ class GuardedCluster(TortureCluster):
         self.cuts_mutex = threading.Lock()
         self.flags["tokens"] = self.path("tokens")
         with open(self.flags["tokens"], "w") as f:
-            for token, rights in ((CLIENT_TOKEN, "read,write " + PREFIX),
-                                  (ADMIN_TOKEN, "read,write,members,admin")):
+            for token, rights in ((CLIENT_TOKEN, "read,write " + PREFIX), (ADMIN_TOKEN, "read,write,members,admin")):
                 print(hashlib.sha256(token.encode()).hexdigest(), rights, file=f)
 
     def __enter__(self):
@@ -84,6 +93,7 @@ class GuardedCluster(TortureCluster):
     def insist(self, method, key, value=None, headers=None):
         """Send a request to one member after the other until it has been carried out,
         and return the response. Paused members are left out."""
+
         def attempt():
             for node in self.running():
                 if node.is_paused:
@@ -94,13 +104,24 @@ class GuardedCluster(TortureCluster):
                         assert r.status < 300 or r.status == 404, r
                         return r
             return None
+
         return wait_for(attempt, "an answer to %s %s" % (method, key))
 
     def run_as_admin(self, *words):
-        env = {**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_TOKEN": ADMIN_TOKEN,
-               "RAFTEXAMPLE_CACERT": os.path.join(self.certs, "ca.pem")}
-        r = subprocess.run([BINARY, *map(str, words)], env=env, capture_output=True, check=False,
-                           stdin=subprocess.DEVNULL, timeout=60 * PATIENCE)
+        env = {
+            **os.environ,
+            **NO_SYSTEM_CAS,
+            "RAFTEXAMPLE_TOKEN": ADMIN_TOKEN,
+            "RAFTEXAMPLE_CACERT": os.path.join(self.certs, "ca.pem"),
+        }
+        r = subprocess.run(
+            [BINARY, *map(str, words)],
+            env=env,
+            capture_output=True,
+            check=False,
+            stdin=subprocess.DEVNULL,
+            timeout=60 * PATIENCE,
+        )
         assert r.returncode == 0, r
 
     def prepare_restore(self):
@@ -109,8 +130,9 @@ class GuardedCluster(TortureCluster):
         members = ",".join("%d=%s" % (node.id, node.url) for node in self.nodes)
         self.run_as_admin("backup", "https://127.0.0.1:%d" % self.wait_leader().port, backup)
         for node in self.nodes:
-            self.run_as_admin("restore", backup, "--id", node.id, "--cluster", members,
-                              "--data-dir", node.data + ".restored")
+            self.run_as_admin(
+                "restore", backup, "--id", node.id, "--cluster", members, "--data-dir", node.data + ".restored"
+            )
         os.remove(backup)
 
     def switch_to_restored(self):
@@ -127,12 +149,16 @@ class GuardedCluster(TortureCluster):
         """Cut a node or a client off from all nodes during a with statement. With the
         rule "block" its data waits, and with "refuse" its connections are closed. Cuts
         may overlap, so a link works again only after the last one has ended."""
-        links = [link for node in self.nodes if node is not party
-                 for link in ((party.id, node.id), (node.id, party.id))]
+        links = [
+            link for node in self.nodes if node is not party for link in ((party.id, node.id), (node.id, party.id))
+        ]
         if party in self.nodes:
-            links += [link for client in self.clients
-                      for link in ((party.id, client.id), (client.id, party.id))
-                      if client.shares_partitions]
+            links += [
+                link
+                for client in self.clients
+                for link in ((party.id, client.id), (client.id, party.id))
+                if client.shares_partitions
+            ]
         with self.cuts_mutex:
             for link in links:
                 self.n_cuts[link] += 1
@@ -165,12 +191,15 @@ class Client(Process):
             port = free_port()
             cluster.relay.tell("link", self.id, node.id, port, node.port)
             control.route(node.port, port)
-        self.env = {**NO_SYSTEM_CAS, **preloading(shim(), {}),
-                    "TORTURE_CONTROL": control.path,
-                    "PATH": os.path.dirname(BINARY) + os.pathsep + os.environ["PATH"],
-                    "RAFTEXAMPLE_URL": client_urls(nodes),
-                    "RAFTEXAMPLE_CACERT": os.path.join(cluster.certs, "ca.pem"),
-                    "RAFTEXAMPLE_TOKEN": CLIENT_TOKEN}
+        self.env = {
+            **NO_SYSTEM_CAS,
+            **preloading(shim(), {}),
+            "TORTURE_CONTROL": control.path,
+            "PATH": os.path.dirname(BINARY) + os.pathsep + os.environ["PATH"],
+            "RAFTEXAMPLE_URL": client_urls(nodes),
+            "RAFTEXAMPLE_CACERT": os.path.join(cluster.certs, "ca.pem"),
+            "RAFTEXAMPLE_TOKEN": CLIENT_TOKEN,
+        }
         cluster.clients.append(self)
 
     def start(self, *words):

@@ -61,7 +61,11 @@ class NamedCluster(GuardedCluster):
 
     def __init__(self, flags):
         super().__init__(flags)
-        subprocess.run([os.path.join(ROOT, "scripts", "certificates"), self.certs, NAME], check=True,
-                       stdout=subprocess.DEVNULL, env={**os.environ, **NO_SYSTEM_CAS})
+        subprocess.run(
+            [os.path.join(ROOT, "scripts", "certificates"), self.certs, NAME],
+            check=True,
+            stdout=subprocess.DEVNULL,
+            env={**os.environ, **NO_SYSTEM_CAS},
+        )
         for node in self.nodes:
             node.command = functools.partial(node.command, client_url=client_urls([node]))

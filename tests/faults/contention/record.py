@@ -16,8 +16,11 @@ def parse(text):
 
 def turns(lines):
     """Return the first line of each stretch that one job wrote with one fence."""
-    return [line for before, line in zip([None, *lines], lines)
-            if before is None or (before.fence, before.job) != (line.fence, line.job)]
+    return [
+        line
+        for before, line in zip([None, *lines], lines)
+        if before is None or (before.fence, before.job) != (line.fence, line.job)
+    ]
 
 
 def violations(lines):

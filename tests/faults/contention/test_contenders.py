@@ -75,8 +75,7 @@ class Contender(Client):
                     return
                 self.job = "%s.%d" % (self.name, number)
                 self.signals = set()
-                self.start("lock", self.key, "--ttl", "%ds" % TTL_S, "--",
-                           JOB, self.job, steps, *manners)
+                self.start("lock", self.key, "--ttl", "%ds" % TTL_S, "--", JOB, self.job, steps, *manners)
             self.note(self.proc.wait(), manners)
 
     def note(self, status, manners):
@@ -124,8 +123,7 @@ class Contest(contextlib.ExitStack):
     def finish(self):
         for contender in self.contenders:
             contender.finish()
-        wait_for(lambda: not any(c.thread.is_alive() for c in self.contenders),
-                 "the contenders to end on SIGTERM")
+        wait_for(lambda: not any(c.thread.is_alive() for c in self.contenders), "the contenders to end on SIGTERM")
 
     def lines(self):
         return [record.parse(text) for text in self.cluster.lines_of("record")]
@@ -144,8 +142,8 @@ class Contest(contextlib.ExitStack):
         known = {line.job for line in self.lines()}
 
         def newcomers():
-            return {turn.job.partition(".")[0] for turn in record.turns(self.lines())
-                    if turn.job not in known}
+            return {turn.job.partition(".")[0] for turn in record.turns(self.lines()) if turn.job not in known}
+
         wait_for(lambda: len(newcomers()) >= n, "%d contenders to get the lock" % n)
 
     def processes_left(self):
@@ -173,9 +171,15 @@ class Faults:
         self.counts = collections.Counter()
         self.node_mutexes = {node: threading.Lock() for node in self.cluster.nodes}
         self.holder_mutex = threading.Lock()
-        self.weights = {self.node_fault: 12, self.majority_fault: 1,
-                        self.holder_fault: 4, self.contender_fault: 3,
-                        self.deletion: 4, self.restore: 2, self.name_server_fault: 2}
+        self.weights = {
+            self.node_fault: 12,
+            self.majority_fault: 1,
+            self.holder_fault: 4,
+            self.contender_fault: 3,
+            self.deletion: 4,
+            self.restore: 2,
+            self.name_server_fault: 2,
+        }
 
     def run(self, rng, n):
         """Begin `n` faults, about one a second, and wait until all of them are over."""
@@ -216,8 +220,7 @@ class Faults:
         nodes = sorted(rng.sample(self.cluster.nodes, rng.choice((2, 2, 3))), key=lambda n: n.id)
         with contextlib.ExitStack() as stack:
             for node in nodes:
-                stack.enter_context(
-                    self.failed_node(node, rng.choice(("kill", "pause", "partition"))))
+                stack.enter_context(self.failed_node(node, rng.choice(("kill", "pause", "partition"))))
             time.sleep(rng.uniform(0.3, 1.5) * TTL_S)
         return "loss of the majority"
 
@@ -265,13 +268,20 @@ class Faults:
         stay.unlink()
 
     def delete(self, first, end):
-        body = json.dumps({"key": base64.b64encode(first.encode()).decode(),
-                           "range_end": base64.b64encode(end.encode()).decode()})
+        body = json.dumps(
+            {"key": base64.b64encode(first.encode()).decode(), "range_end": base64.b64encode(end.encode()).decode()}
+        )
         self.cluster.insist("POST", "/v3/kv/deleterange", body)
 
     def deletion(self, rng):
-        what, first, end = rng.choice((("all keys", KEY, KEY + "0"), ("all keys", KEY, KEY + "0"),
-                                       ("the name", KEY, ""), ("the queue", KEY + "/", KEY + "0")))
+        what, first, end = rng.choice(
+            (
+                ("all keys", KEY, KEY + "0"),
+                ("all keys", KEY, KEY + "0"),
+                ("the name", KEY, ""),
+                ("the queue", KEY + "/", KEY + "0"),
+            )
+        )
         with self.holder_mutex, self.robbed_holder(rng) as how:
             self.delete(first, end)
         return "deletion of " + what + how
@@ -317,15 +327,16 @@ class Contenders(unittest.TestCase):
             self.assertTrue(name_servers.asked)
 
         statuses = sum((c.statuses for c in contest.contenders), collections.Counter())
-        print("    SEED=%d: %d faults, %d jobs, %d lines, no overlap"
-              % (SEED, FAULTS, len(record.turns(lines)), len(lines)))
+        print(
+            "    SEED=%d: %d faults, %d jobs, %d lines, no overlap"
+            % (SEED, FAULTS, len(record.turns(lines)), len(lines))
+        )
         print("    faults:", dict(sorted(faults.counts.items())))
         print("    statuses of lock:", dict(sorted(statuses.items())))
 
     def test_holder_that_is_cut_off_loses_the_lock(self):
         """The partitions above would prove nothing if `lock` found a way around the relays."""
-        with GuardedCluster(TIMERS) as cluster, \
-                Contest(cluster, [KEY] * 2) as contest:
+        with GuardedCluster(TIMERS) as cluster, Contest(cluster, [KEY] * 2) as contest:
             stay = pathlib.Path(cluster.path("every.stay"))
             stay.touch()
             holder, _ = contest.holder()
@@ -337,15 +348,15 @@ class Contenders(unittest.TestCase):
 
     def test_judge_finds_a_planted_overlap(self):
         """Two contenders use different locks, so nothing keeps their jobs apart."""
-        with GuardedCluster(TIMERS) as cluster, \
-                Contest(cluster, [PREFIX + "one", PREFIX + "other"]) as contest:
-            wait_for(lambda: any(text.startswith("overlap")
-                                 for text in record.violations(contest.lines())), "an overlap")
+        with GuardedCluster(TIMERS) as cluster, Contest(cluster, [PREFIX + "one", PREFIX + "other"]) as contest:
+            wait_for(
+                lambda: any(text.startswith("overlap") for text in record.violations(contest.lines())), "an overlap"
+            )
 
     def test_judge_finds_a_single_late_line_and_a_fence_that_does_not_rise(self):
         def judge(*texts):
-            return [text.partition(":")[0]
-                    for text in record.violations([record.parse(text) for text in texts])]
+            return [text.partition(":")[0] for text in record.violations([record.parse(text) for text in texts])]
+
         self.assertEqual(judge("5 a parent", "5 a child", "8 b parent"), [])
         self.assertEqual(judge("5 a parent", "8 b parent", "5 a child"), ["overlap"])
         self.assertEqual(judge("5 a parent", "5 b parent"), ["the fence did not rise"])

@@ -28,8 +28,7 @@ class Holders(unittest.TestCase):
         member that some holder uses, and the only one that it was told of."""
         for node in self.cluster.nodes:
             holder = Client(self.cluster, "holder%d" % len(self.holders), [node])
-            holder.start("lock", PREFIX + holder.name, "--",
-                         "sh", "-c", "echo the job runs; exec sleep 1000")
+            holder.start("lock", PREFIX + holder.name, "--", "sh", "-c", "echo the job runs; exec sleep 1000")
             holder.wait(lambda h=holder: h.said("the job runs"), "the job")
             self.holders.append(holder)
 

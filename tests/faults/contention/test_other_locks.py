@@ -51,9 +51,16 @@ def command_of(kind, node):
 def contend(kind, node):
     rng = random.Random("%d %s %d" % (SEED, kind, node.id))
     for _ in range(TURNS):
-        r = subprocess.run(command_of(kind, node), cwd=node.cluster.dir, text=True, check=False,
-                           stdin=subprocess.DEVNULL, capture_output=True,
-                           env=dict(os.environ, ETCDCTL_API="3"), timeout=120 * PATIENCE)
+        r = subprocess.run(
+            command_of(kind, node),
+            cwd=node.cluster.dir,
+            text=True,
+            check=False,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            env=dict(os.environ, ETCDCTL_API="3"),
+            timeout=120 * PATIENCE,
+        )
         assert r.returncode == 0, r
         # curl does not queue, so it only gets its turn if the others sometimes rest.
         time.sleep(rng.uniform(0, 0.3))
@@ -68,9 +75,10 @@ class OtherLocks(unittest.TestCase):
             for file in files:
                 file.write_text("0\n")
             with concurrent.futures.ThreadPoolExecutor(6) as pool:
-                loops = [pool.submit(contend, kind, cluster.nodes[number % 3])
-                         for number, kind in enumerate(
-                             ("lock", "lock", "etcdctl", "etcdctl", "curl", "curl"))]
+                loops = [
+                    pool.submit(contend, kind, cluster.nodes[number % 3])
+                    for number, kind in enumerate(("lock", "lock", "etcdctl", "etcdctl", "curl", "curl"))
+                ]
             for loop in loops:
                 loop.result()
             self.assertEqual([int(file.read_text()) for file in files], [4 * TURNS] * 2)

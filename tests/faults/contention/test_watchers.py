@@ -15,13 +15,16 @@ prepare = shim
 N_CHANGES = 1000
 
 # The pause lets changes arrive after the export has read the keys, but before the run is over.
-COMMAND = """
+COMMAND = (
+    """
     echo begin >>runs
     raftexample export %s >file.new && mv file.new file
     status=$?
     sleep 0.1
     echo end >>runs
-    exit $status""" % PREFIX
+    exit $status"""
+    % PREFIX
+)
 
 
 class Mirror:
@@ -51,8 +54,10 @@ class Mirror:
     def wait_equal(self):
         """Wait until the file equals the store, and no run is in progress. Then check
         that the runs so far did not overlap."""
-        self.watch.wait(lambda: self.in_file() == self.expected
-                        and self.cluster.lines_of("runs")[-1] == "end", "the file to be up to date")
+        self.watch.wait(
+            lambda: self.in_file() == self.expected and self.cluster.lines_of("runs")[-1] == "end",
+            "the file to be up to date",
+        )
         listing = self.cluster.insist("GET", PREFIX, headers={"Accept": "application/x-ndjson"})
         assert keys_of(listing.body.splitlines()) == self.expected, listing
         runs = self.cluster.lines_of("runs")
@@ -74,8 +79,7 @@ def compact(cluster):
 class Watchers(unittest.TestCase):
     def test_file_equals_the_store_after_changes_and_a_rolling_restart(self):
         rng = random.Random(SEED)
-        with GuardedCluster(USUAL_TIMERS) as cluster, \
-                concurrent.futures.ThreadPoolExecutor(1) as pool:
+        with GuardedCluster(USUAL_TIMERS) as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
             mirror = Mirror(cluster)
             restart = pool.submit(rolling.restart_all, cluster)
             n_changes = 0
@@ -110,12 +114,14 @@ class Watchers(unittest.TestCase):
             mirror.put("first", "1")
             for number in range(100):
                 mirror.cluster.insist("PUT", "/elsewhere", str(number))
+
         self.check_change_that_the_history_has_dropped(change)
 
     def test_history_has_passed_a_deletion(self):
         def change(mirror):
             mirror.delete("first")
             mirror.cluster.insist("PUT", "/elsewhere", "1")
+
         self.check_change_that_the_history_has_dropped(change)
 
     def test_history_begins_exactly_at_a_deletion(self):

@@ -30,8 +30,10 @@ FOLDER = {"key": b64(b"/config/"), "range_end": b64(b"/config0")}
 
 def version(number):
     """Return 500 keys. From one version to the next, some stay, some change, and some are replaced."""
-    return {"/config/%d/%d" % (i % 7, i): "same" if i % 5 == 0 else "version %d\n" % number
-            for i in range(number % 3 * 20, number % 3 * 20 + 500)}
+    return {
+        "/config/%d/%d" % (i % 7, i): "same" if i % 5 == 0 else "version %d\n" % number
+        for i in range(number % 3 * 20, number % 3 * 20 + 500)
+    }
 
 
 def decoded(kv, field):
@@ -62,11 +64,12 @@ class Watcher(threading.Thread):
         for port in itertools.takewhile(lambda _: not self.is_stopped, itertools.cycle(self.ports)):
             conn = http.client.HTTPSConnection("127.0.0.1", port, context=self.tls)
             try:
-                conn.request("POST", "/v3/watch",
-                             json.dumps({"create_request": {**FOLDER, "start_revision": self.revision + 1}}))
+                conn.request(
+                    "POST", "/v3/watch", json.dumps({"create_request": {**FOLDER, "start_revision": self.revision + 1}})
+                )
                 for line in conn.getresponse():
                     self.take(json.loads(line).get("result", {}).get("events", []))
-            except (OSError, http.client.HTTPException, json.JSONDecodeError):
+            except OSError, http.client.HTTPException, json.JSONDecodeError:
                 time.sleep(0.05)
             finally:
                 conn.close()
@@ -75,8 +78,9 @@ class Watcher(threading.Thread):
 class Deployments(unittest.TestCase):
     def setUp(self):
         self.c = self.enterContext(SecretCluster())
-        wait_for(lambda: self.c.listed[0].run("user", "add", "deploy", "--write", "/config/").returncode == 0,
-                 "the login")
+        wait_for(
+            lambda: self.c.listed[0].run("user", "add", "deploy", "--write", "/config/").returncode == 0, "the login"
+        )
         self.login = os.path.join(self.c.dir, "deploy.pem")
         self.env = {**NO_SYSTEM_CAS, "RAFTEXAMPLE_LOGIN": self.login}
         self.rng = random.Random(SEED)
@@ -93,11 +97,21 @@ class Deployments(unittest.TestCase):
 
     def deploy(self, number, accident=None):
         """Return the exit status and the messages. The accident strikes soon after the plan is shown."""
-        command = [BINARY, "import", self.rng.choice(self.c.listed).client_url, self.save(number),
-                   "--to", "/config/", "--prune", "/config/", "--yes"]
+        command = [
+            BINARY,
+            "import",
+            self.rng.choice(self.c.listed).client_url,
+            self.save(number),
+            "--to",
+            "/config/",
+            "--prune",
+            "/config/",
+            "--yes",
+        ]
         leader = self.c.wait_leader()
-        with subprocess.Popen(command, env={**os.environ, **self.env}, stdout=subprocess.DEVNULL,
-                              stderr=subprocess.PIPE, text=True) as p:
+        with subprocess.Popen(
+            command, env={**os.environ, **self.env}, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
+        ) as p:
             said = p.stderr.readline() + p.stderr.readline()
             time.sleep(self.rng.uniform(0, 0.03))
             if accident == "leader":

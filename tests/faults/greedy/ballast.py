@@ -48,8 +48,9 @@ class Ballast:
         """Return the keys in the folders that exist now."""
         if self.count("k/") != len(self.known_keys):
             with closing(Grpc(self.node)) as grpc:
-                self.known_keys = [kv.strings[1][0].decode() for kv in
-                                   grpc.ask(calls.names(self.FOLDER + "k/")).messages(2)]
+                self.known_keys = [
+                    kv.strings[1][0].decode() for kv in grpc.ask(calls.names(self.FOLDER + "k/")).messages(2)
+                ]
         return self.known_keys
 
     def room(self) -> int:

@@ -22,9 +22,17 @@ ROOM_MAX = 40 * MB  # ballast that one behaviour may replace
 class Greedy:
     """One run of a behaviour, with its choices and its clients."""
 
-    def __init__(self, name: str, behaviour: Callable[["Greedy"], Steps], seed: str, number: int,
-                 loop: Loop, ports: list[int], revision: Callable[[], int],
-                 ballast: Ballast | None) -> None:
+    def __init__(
+        self,
+        name: str,
+        behaviour: Callable[["Greedy"], Steps],
+        seed: str,
+        number: int,
+        loop: Loop,
+        ports: list[int],
+        revision: Callable[[], int],
+        ballast: Ballast | None,
+    ) -> None:
         """Most clients use the first of `ports`. `revision` returns the current revision."""
         self.name, self.revision, self.ballast = name, revision, ballast
         self.room = 0  # bytes of ballast that this behaviour has deleted
@@ -46,18 +54,25 @@ class Greedy:
     def value(self, size: int) -> bytes:
         """Return text, arbitrary bytes, or control characters, which grow sixfold in JSON."""
         kind = self.draw("bytes", ["text", "text", "binary", "control"])
-        return self.random.randbytes(size) if kind == "binary" else (
-            b"x" if kind == "text" else b"\1") * size
+        return self.random.randbytes(size) if kind == "binary" else (b"x" if kind == "text" else b"\1") * size
 
-    def open(self, n: int, apis: list[str], call: Call, paces: Sequence[str] = tuple(PACES),
-             depth: int = 1, withheld: int = 0) -> Steps:
+    def open(
+        self,
+        n: int,
+        apis: list[str],
+        call: Call,
+        paces: Sequence[str] = tuple(PACES),
+        depth: int = 1,
+        withheld: int = 0,
+    ) -> Steps:
         """Open `n` connections, each of which sends `call` `depth` times."""
         api, pace = self.draw("api", [*apis, "mixed"]), self.draw("reads", paces)
         if self.crowd.loop.tls:
             n = min(n, TLS_CLIENTS_MAX)
         for i in range(n):
-            client = self.crowd.connect(self.ports[i % len(self.ports)],
-                                        self.random.choice(apis) if api == "mixed" else api, pace)
+            client = self.crowd.connect(
+                self.ports[i % len(self.ports)], self.random.choice(apis) if api == "mixed" else api, pace
+            )
             for _ in range(depth):
                 client.request(call, withheld)
             if i * depth % 100 < depth:
@@ -66,8 +81,7 @@ class Greedy:
 
     def write(self, requests: Iterable[Call], size: int, apis: list[str] = ALL) -> Steps:
         """Send writes of about `size` bytes each, and wait for their answers."""
-        yield from self.crowd.write(self.write_port, self.draw("writer", apis), requests,
-                                    min(4 * MB // size, 1000))
+        yield from self.crowd.write(self.write_port, self.draw("writer", apis), requests, min(4 * MB // size, 1000))
 
     def make_room(self, total: int) -> Steps:
         """Delete as much ballast as the keys of this behaviour need, so that the store stays
@@ -87,8 +101,7 @@ class Greedy:
         for in_flight in (4 * MB, 200 * KB):
             before = self.crowd.n_successes()
             puts = (calls.put(f"{self.folder}{i % n_keys}", value) for i in range(n))
-            yield from self.crowd.write(self.write_port, api, puts,
-                                        max(1, min(in_flight // size, 1000)))
+            yield from self.crowd.write(self.write_port, api, puts, max(1, min(in_flight // size, 1000)))
             if self.crowd.n_successes() - before > n // 2:
                 break
 
@@ -99,8 +112,9 @@ class Greedy:
 
 def watchers(g: Greedy) -> Steps:
     """Many clients watch one large value."""
-    yield from g.open(g.draw("clients", [150, 300, 600]), WATCH_APIS,
-                      calls.watch(g.key, previous=g.draw("previous", [False, True])))
+    yield from g.open(
+        g.draw("clients", [150, 300, 600]), WATCH_APIS, calls.watch(g.key, previous=g.draw("previous", [False, True]))
+    )
     yield from g.write_key(g.draw("size", LARGE), g.draw("writes", [2, 10]))
 
 
@@ -172,8 +186,7 @@ def ranges(g: Greedy) -> Steps:
     """Clients list a large folder, whose keys are then overwritten."""
     total, size = g.draw("MB", [10, 30]) * MB, g.draw("size", [3 * KB, 50 * KB, MB])
     yield from g.fill(total, size)
-    yield from g.open(g.draw("clients", [20, 200]), ALL,
-                      calls.get(g.folder, g.draw("sorted", [False, True])))
+    yield from g.open(g.draw("clients", [20, 200]), ALL, calls.get(g.folder, g.draw("sorted", [False, True])))
     yield from g.fill(total, size)
 
 
@@ -234,6 +247,7 @@ def leases(g: Greedy) -> Steps:
             ids = range(g.lease + first, g.lease + first + 1000)
             yield from (calls.grant(lease, ttl) for lease in ids if by_grant)
             yield from (calls.put_expiring(f"{g.folder}{lease}", lease, ttl) for lease in ids)
+
     yield from g.write(batches(), KB, ETCD if by_grant else PLAIN)
 
 
@@ -257,7 +271,24 @@ def stalled_uploads(g: Greedy) -> Steps:
 
 BEHAVIOURS: dict[str, Callable[[Greedy], Steps]] = {
     behaviour.__name__.replace("_", "-"): behaviour
-    for behaviour in (watchers, deletion, history, leaked_watches, leaked_streams,
-                      leaked_connections, readers, pipelines, ranges, transactions, backups,
-                      undos, changing_sizes, full_store, overwrites, leases, uploads,
-                      stalled_uploads)}
+    for behaviour in (
+        watchers,
+        deletion,
+        history,
+        leaked_watches,
+        leaked_streams,
+        leaked_connections,
+        readers,
+        pipelines,
+        ranges,
+        transactions,
+        backups,
+        undos,
+        changing_sizes,
+        full_store,
+        overwrites,
+        leases,
+        uploads,
+        stalled_uploads,
+    )
+}

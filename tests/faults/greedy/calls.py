@@ -55,23 +55,33 @@ class Call:
     @functools.cached_property
     def grpc(self) -> tuple[bytes, bytes]:
         fields = {"content-type": "application/grpc", "te": "trailers"} | self.metadata
-        return (wire.header_block("POST", f"/{METHODS[self.rpc].package}.{self.rpc}", fields),
-                wire.to_grpc(self.message) * self.n_messages)
+        return (
+            wire.header_block("POST", f"/{METHODS[self.rpc].package}.{self.rpc}", fields),
+            wire.to_grpc(self.message) * self.n_messages,
+        )
 
     @functools.cached_property
     def gateway(self) -> bytes:
         # A node takes a client without a User-Agent for one of its own commands.
         method = METHODS[self.rpc]
         agent = {} if method.is_for_commands else {"user-agent": "greedy"}
-        return bytes(request_bytes("POST", "/v3/" + method.path,
-                                   wire.to_json(self.message) * self.n_messages,
-                                   agent | self.metadata, close=False))
+        return bytes(
+            request_bytes(
+                "POST",
+                "/v3/" + method.path,
+                wire.to_json(self.message) * self.n_messages,
+                agent | self.metadata,
+                close=False,
+            )
+        )
 
     @functools.cached_property
     def websocket(self) -> tuple[bytes, bytes]:
         fields = {name.lower(): text for name, text in wire.UPGRADE.items()} | self.metadata
-        return (request_bytes("GET", "/v3/" + METHODS[self.rpc].path, None, fields, close=False),
-                wire.websocket_text(wire.to_json(self.message)) * self.n_messages)
+        return (
+            request_bytes("GET", "/v3/" + METHODS[self.rpc].path, None, fields, close=False),
+            wire.websocket_text(wire.to_json(self.message)) * self.n_messages,
+        )
 
 
 def keys(path: str) -> Message:
@@ -84,8 +94,12 @@ def keys(path: str) -> Message:
 def get(path: str, by_value: bool = False) -> Call:
     """Read a key or a folder. With `by_value`, etcd's API sorts the keys by their values."""
     order: Message = {"5 sort_order": 2, "6 sort_target": 4} if by_value else {}
-    return Call("KV/Range", {**keys(path), **order}, path=path,
-                fields={"Accept": "application/x-ndjson"} if path.endswith("/") else {})
+    return Call(
+        "KV/Range",
+        {**keys(path), **order},
+        path=path,
+        fields={"Accept": "application/x-ndjson"} if path.endswith("/") else {},
+    )
 
 
 def count(folder: str) -> Call:
@@ -98,8 +112,13 @@ def names(folder: str) -> Call:
 
 def put(key: str, value: bytes, previous: bool = False, lease: int = 0) -> Call:
     """Only etcd's API has `previous` and `lease`."""
-    return Call("KV/Put", keys(key) | {"2 value": value, "3 lease": lease, "4 prev_kv": previous},
-                method="PUT", path=key, body=value)
+    return Call(
+        "KV/Put",
+        keys(key) | {"2 value": value, "3 lease": lease, "4 prev_kv": previous},
+        method="PUT",
+        path=key,
+        body=value,
+    )
 
 
 def padded_read(size: int) -> Call:
@@ -111,13 +130,17 @@ def padded_read(size: int) -> Call:
 
 def put_expiring(key: str, lease: int, ttl: int) -> Call:
     """Write a key with the lease `lease`. In the HTTP API, it gets a lease of its own."""
-    return Call("KV/Put", keys(key) | {"3 lease": lease},
-                method="PUT", path=key, fields={"X-TTL": f"{ttl}s"}, body=b"")
+    return Call("KV/Put", keys(key) | {"3 lease": lease}, method="PUT", path=key, fields={"X-TTL": f"{ttl}s"}, body=b"")
 
 
 def delete(folder: str, previous: bool = False) -> Call:
-    return Call("KV/DeleteRange", keys(folder) | {"3 prev_kv": previous},
-                method="DELETE", path=folder, fields={"X-Recursive": "true"})
+    return Call(
+        "KV/DeleteRange",
+        keys(folder) | {"3 prev_kv": previous},
+        method="DELETE",
+        path=folder,
+        fields={"X-Recursive": "true"},
+    )
 
 
 def transaction(calls: list[Call]) -> Call:
@@ -130,8 +153,9 @@ def watch(path: str, previous: bool = False, after: int = 0, count: int = 1) -> 
     API creates `count` watches."""
     create = keys(path) | {"3 start_revision": after and after + 1, "6 prev_kv": previous}
     resume = {"Last-Event-ID": str(after)} if after else {}
-    return Call("Watch/Watch", {"1 create_request": create}, count,
-                path=path, fields={"Accept": "text/event-stream"} | resume)
+    return Call(
+        "Watch/Watch", {"1 create_request": create}, count, path=path, fields={"Accept": "text/event-stream"} | resume
+    )
 
 
 def changes(path: str, after: int) -> Call:

@@ -98,8 +98,7 @@ class Crowd:
         while not self.is_quiet(QUIET_S) and time.monotonic() - began < most_s:
             yield
 
-    def write(self, port: int, api: str, calls: Iterable[Call], depth: int,
-              quiet_s: float = WRITE_QUIET_S) -> Steps:
+    def write(self, port: int, api: str, calls: Iterable[Call], depth: int, quiet_s: float = WRITE_QUIET_S) -> Steps:
         """Send calls, with at most `depth` unanswered ones. Give up if the node lets the client
         wait for `quiet_s`."""
         # A node executes the POST requests of a connection one at a time, which would take long.
@@ -218,7 +217,7 @@ class Client:
             return self.sock.sendmsg([self.out[i] for i in range(min(len(self.out), 512))])
         record = bytearray()
         for part in self.out:
-            record += part[:TLS_RECORD - len(record)]
+            record += part[: TLS_RECORD - len(record)]
             if len(record) == TLS_RECORD:
                 break
         return self.sock.send(record)
@@ -268,7 +267,7 @@ class Http1Client(Client):
             data, self.messages = call.websocket
         else:
             data = call.http if self.api == "http" else call.gateway
-        self.send(memoryview(data)[:len(data) - withheld])
+        self.send(memoryview(data)[: len(data) - withheld])
 
     def reads_at_once(self) -> bool:
         return bool(self.messages) or super().reads_at_once()
@@ -344,11 +343,11 @@ class Http2Client(Client):
         self.n_waiting += 1
         if body:
             stays_open = withheld or self.api == "grpc" and call.is_stream
-            self.bodies[stream] = Body(stream, memoryview(body)[:len(body) - withheld],
-                                       0 if stays_open else wire.END_STREAM)
+            self.bodies[stream] = Body(
+                stream, memoryview(body)[: len(body) - withheld], 0 if stays_open else wire.END_STREAM
+            )
             self.queue.append(self.bodies[stream])
-        self.send(wire.frame(wire.HEADERS, wire.END_HEADERS | wire.END_STREAM * (not body), stream,
-                             block))
+        self.send(wire.frame(wire.HEADERS, wire.END_HEADERS | wire.END_STREAM * (not body), stream, block))
 
     def on_output_sent(self) -> None:
         """Queue the next frames of the bodies, which take turns."""
@@ -360,8 +359,7 @@ class Http2Client(Client):
             if not body.is_queued:
                 continue
             part, body.data = body.data[:n], body.data[n:]
-            frames.append(wire.frame(wire.DATA, 0 if body.data else body.last_flags, body.stream,
-                                     part))
+            frames.append(wire.frame(wire.DATA, 0 if body.data else body.last_flags, body.stream, part))
             body.credit, self.window, budget = body.credit - n, self.window - n, budget - n
             if body.data:
                 self.queue.append(body)

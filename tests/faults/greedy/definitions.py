@@ -12,11 +12,11 @@ from cluster import ROOT
 
 
 def sources(*patterns: str) -> str:
-    return "\n".join(path.read_text() for pattern in patterns
-                     for path in sorted(Path(ROOT).glob(pattern)))
+    return "\n".join(path.read_text() for pattern in patterns for path in sorted(Path(ROOT).glob(pattern)))
 
 
 # --- etcd's API ------------------------------------------------------------------
+
 
 @dataclass(frozen=True)
 class Field:
@@ -64,15 +64,24 @@ def read_methods() -> Iterator[Method]:
             if not found:
                 raise ValueError(f"{table}: cannot read this row: {row}")
             paths = [f"auth/{found[2]}"] if found[2] else re.findall(r'\.path = "(.*?)"', row)
-            yield Method(f"{service}/{found[1]}", package, messages[found[3].replace("_", "")],
-                         "".join(paths), ".takes_many" in row, ".is_for_commands" in row)
+            yield Method(
+                f"{service}/{found[1]}",
+                package,
+                messages[found[3].replace("_", "")],
+                "".join(paths),
+                ".takes_many" in row,
+                ".is_for_commands" in row,
+            )
 
 
 PROTO = re.sub(r"//.*", "", sources("proto/etcd.proto"))
-ENUMS = {name: {label: int(n) for label, n in re.findall(r"(\w+) = (\d+);", body)}
-         for name, body in re.findall(r"enum (\w+) \{(.*?)\}", PROTO, re.S)}
-MESSAGES = {name: list(read_fields(name, body))
-            for name, body in re.findall(r"^message (\w+) \{(.*?)^\}", PROTO, re.S | re.M)}
+ENUMS = {
+    name: {label: int(n) for label, n in re.findall(r"(\w+) = (\d+);", body)}
+    for name, body in re.findall(r"enum (\w+) \{(.*?)\}", PROTO, re.S)
+}
+MESSAGES = {
+    name: list(read_fields(name, body)) for name, body in re.findall(r"^message (\w+) \{(.*?)^\}", PROTO, re.S | re.M)
+}
 METHODS = {method.name: method for method in read_methods()}
 
 
@@ -90,11 +99,16 @@ def paths_in(message: str, outer: tuple[Field, ...] = ()) -> Iterator[tuple[Fiel
 SERVER = sources("httpapi/*.c", "src/modules/*/*.c", "src/net/*.c", "src/rpc/*.c")
 
 # The headers of the table of the API, and all others that the server looks up by their names.
-HEADERS = sorted({name.lower() for name in
-                  re.findall(r'^    \{"([\w-]+)",', sources("httpapi/headers.c"), re.M) +
-                  re.findall(r'\b(?:http_head_\w+|http2_field)\([^,()]+,\s*"([\w-]+)"', SERVER)})
+HEADERS = sorted(
+    {
+        name.lower()
+        for name in re.findall(r'^    \{"([\w-]+)",', sources("httpapi/headers.c"), re.M)
+        + re.findall(r'\b(?:http_head_\w+|http2_field)\([^,()]+,\s*"([\w-]+)"', SERVER)
+    }
+)
 
-PARAMETERS = sorted({*re.findall(r'\bhealth_has\([^,()]+,\s*"(\w+)"', SERVER),
-                     *re.findall(r'\btext_is\([^,()]+,\s*"/?\?(\w+)', SERVER)})
+PARAMETERS = sorted(
+    {*re.findall(r'\bhealth_has\([^,()]+,\s*"(\w+)"', SERVER), *re.findall(r'\btext_is\([^,()]+,\s*"/?\?(\w+)', SERVER)}
+)
 
 PAGES = sorted({*re.findall(r'\b(?:page_is_at|text_is)\(path,\s*"(/[\w/]*)"', SERVER)})

@@ -38,7 +38,7 @@ def kinds_of(seed: int) -> list[str]:
 
 def overwrite_some(g: Greedy, ballast: Ballast, keys: list[str]) -> Steps:
     """Make changes for watches to report, and old versions for requests to read or restore."""
-    puts = [calls.put(key, ballast.value) for key in keys[:math.ceil(OVERWRITTEN / ballast.size)]]
+    puts = [calls.put(key, ballast.value) for key in keys[: math.ceil(OVERWRITTEN / ballast.size)]]
     yield from Crowd(g.crowd.loop).write(g.write_port, "http", puts, ballast.depth)
 
 
@@ -85,8 +85,7 @@ def flood(g: Greedy) -> Steps:
     yield from Crowd(g.crowd.loop).write(g.write_port, "grpc", preparation(LEASES), N_CLIENTS)
     keys, past = g.ballast.keys(), g.revision()
     yield from overwrite_some(g, g.ballast, keys)
-    store = Store(keys, g.ballast.value, g.revision(), past, LEASES,
-                  leader_revision(g.ballast.node))
+    store = Store(keys, g.ballast.value, g.revision(), past, LEASES, leader_revision(g.ballast.node))
     draft = Draft(g.name, store, str(g.random.random()))
     first = draft.call()
     api = g.draw("api", draft.apis)
@@ -100,8 +99,7 @@ def flood(g: Greedy) -> Steps:
 
     g.crowd.has_small_buffers = False
     pace = g.draw("reads", ["fast", "slow", "never"])
-    clients = [g.crowd.connect(g.ports[i % len(g.ports)], api, pace)
-               for i in range(min(N_CLIENTS, n_requests))]
+    clients = [g.crowd.connect(g.ports[i % len(g.ports)], api, pace) for i in range(min(N_CLIENTS, n_requests))]
     if size > LARGE and api in ("http", "gateway"):
         yield from use_before(clients)
     while any(client.handshake_events or client.out for client in clients if not client.is_closed):

@@ -50,10 +50,12 @@ class Store:
 def preparation(leases: range) -> list[Call]:
     """Return the calls that create what requests refer to. They fail where it exists."""
     name: Message = {"1 name": NAME.encode()}
-    return [*(calls.grant(lease, LEASE_TTL) for lease in [LEASE, *leases]),
-            Call("Auth/RoleAdd", name),
-            Call("Auth/UserAdd", name | {"3 options": {"1 no_password": True}}),
-            Call("Election/Campaign", name | {"2 lease": LEASE})]
+    return [
+        *(calls.grant(lease, LEASE_TTL) for lease in [LEASE, *leases]),
+        Call("Auth/RoleAdd", name),
+        Call("Auth/UserAdd", name | {"3 options": {"1 no_password": True}}),
+        Call("Election/Campaign", name | {"2 lease": LEASE}),
+    ]
 
 
 class Draft:
@@ -95,7 +97,7 @@ class Draft:
 
     def value(self) -> bytes:
         """Return a value that a full store accepts for our keys, if it fits into the request."""
-        return LONG_VALUE if self.is_large() else self.store.value[:LONG // self.n_ops]
+        return LONG_VALUE if self.is_large() else self.store.value[: LONG // self.n_ops]
 
     def past(self) -> int:
         """Return an old revision. Since revision 1, the whole store has been written."""
@@ -111,6 +113,7 @@ class Draft:
 
 
 # --- fields of etcd's API --------------------------------------------------------
+
 
 def first_key(d: Draft, field: Field) -> str:
     if d.is_long(field):
@@ -136,26 +139,44 @@ VALUES: dict[str, Callable[[Draft, Field], int | str | bytes]] = {
     "fingerprint": lambda d, _: d.random.randbytes(32),
     "issuer": lambda d, _: "raftexample 00000000",
     "issued": lambda d, _: 1,
-    "AuthLoginAddRequest.end": lambda d, _: 2 ** 32,
+    "AuthLoginAddRequest.end": lambda d, _: 2**32,
     # Clients with the same lease would not wait for each other.
-    **dict.fromkeys(["LockRequest.lease", "CampaignRequest.lease"],
-                    lambda d, _: d.store.leases[d.number() % len(d.store.leases)]),
+    **dict.fromkeys(
+        ["LockRequest.lease", "CampaignRequest.lease"], lambda d, _: d.store.leases[d.number() % len(d.store.leases)]
+    ),
     # These change what the cluster serves, so we ask only for what it refuses or does not mind.
     "AlarmRequest.action": lambda d, _: ENUMS["AlarmAction"][d.pick("do", ["GET", "DEACTIVATE"])],
-    **dict.fromkeys(["MemberRemoveRequest.ID", "MemberUpdateRequest.ID", "memberID", "targetID"],
-                    lambda d, _: NO_MEMBER),
-    **dict.fromkeys(["revision", "start_revision", "create_revision", "mod_revision"],
-                    lambda d, _: d.past()),
+    **dict.fromkeys(
+        ["MemberRemoveRequest.ID", "MemberUpdateRequest.ID", "memberID", "targetID"], lambda d, _: NO_MEMBER
+    ),
+    **dict.fromkeys(["revision", "start_revision", "create_revision", "mod_revision"], lambda d, _: d.past()),
     **dict.fromkeys(["min_mod_revision", "min_create_revision"], lambda d, _: 1),
     **dict.fromkeys(["max_mod_revision", "max_create_revision"], lambda d, _: FUTURE),
-    **dict.fromkeys(["name", "user", "role", "password", "service", "peerURLs",
-                     "DowngradeRequest.version"], Draft.name),
+    **dict.fromkeys(
+        ["name", "user", "role", "password", "service", "peerURLs", "DowngradeRequest.version"], Draft.name
+    ),
 }
 
 # Without these fields, a request would be refused or would do little.
-NEEDED = {"key", "name", "user", "role", "password", "perm", "leader", "ID", "TTL", "targetID",
-          "peerURLs", "PutRequest.value", "LockRequest.lease", "CampaignRequest.lease",
-          "LeaderKey.lease", "LeaderKey.rev", "CompactionRequest.revision"}
+NEEDED = {
+    "key",
+    "name",
+    "user",
+    "role",
+    "password",
+    "perm",
+    "leader",
+    "ID",
+    "TTL",
+    "targetID",
+    "peerURLs",
+    "PutRequest.value",
+    "LockRequest.lease",
+    "CampaignRequest.lease",
+    "LeaderKey.lease",
+    "LeaderKey.rev",
+    "CompactionRequest.revision",
+}
 
 # A request must not have both fields of such a pair.
 RIVALS = [{"ignore_value", "value"}, {"ignore_lease", "lease"}]
@@ -169,8 +190,8 @@ def fields_to_set(d: Draft, message: str, path: Path) -> list[Field]:
     chosen = list(path[:1])
     for field in sorted(MESSAGES[message], key=lambda f: f.type != "bool"):  # switches win
         is_excluded = field in chosen or any(
-            {field.name, other.name} in RIVALS or field.is_in_oneof and other.is_in_oneof
-            for other in chosen)
+            {field.name, other.name} in RIVALS or field.is_in_oneof and other.is_in_oneof for other in chosen
+        )
         is_needed = bool({field.name, str(field)} & NEEDED) or field.is_in_oneof
         if not is_excluded and (is_needed or d.pick(str(field), [False, False, True])):
             chosen.append(field)
@@ -203,7 +224,9 @@ def message_of(d: Draft, message: str, path: Path) -> Message:
         rest = path[1:] if (field,) == path[:1] else ()
         result[f"{field.number} {field.name}"] = (
             [value_of(d, field, rest) for _ in range(d.picks.get("repeats", 1))]
-            if field.is_repeated else value_of(d, field, rest))
+            if field.is_repeated
+            else value_of(d, field, rest)
+        )
     return result
 
 
@@ -212,8 +235,7 @@ def rpc_call(d: Draft, method: str, paths: Sequence[Path]) -> Call:
     m = METHODS[method]
     if "field" not in d.picks:
         ends = [path for path in paths_in(m.request) if not MESSAGES.get(path[-1].type)]
-        d.path = d.random.choice([end for end in ends for start in paths
-                                  if end[:len(start)] == start] or [()])
+        d.path = d.random.choice([end for end in ends for start in paths if end[: len(start)] == start] or [()])
         d.focus = d.path[-1] if d.path else None
         d.picks["field"] = ".".join([method, *(field.name for field in d.path)])
         if depth := sum(field.is_repeated for field in d.path):
@@ -247,6 +269,7 @@ WAYS = ways_to_fields()
 
 # --- headers of the HTTP API -----------------------------------------------------
 
+
 def with_header(call: Call, name: str, value: object) -> Call:
     others = {other: text for other, text in call.fields.items() if other.lower() != name}
     return dataclasses.replace(call, fields=others | {name: str(value)})
@@ -262,8 +285,12 @@ FORMS: dict[str, Callable[[Draft], Call]] = {
     "watch": lambda d: calls.watch(Ballast.FOLDER),
     "changes": lambda d: calls.changes(Ballast.FOLDER, d.past()),
     "undo": lambda d: calls.undo(Ballast.FOLDER, d.past()),
-    "undo-some": lambda d: Call(method="POST", path=Ballast.FOLDER, body=b"", fields={
-        "x-since": str(d.past()), "x-until": str(d.store.revision)}),
+    "undo-some": lambda d: Call(
+        method="POST",
+        path=Ballast.FOLDER,
+        body=b"",
+        fields={"x-since": str(d.past()), "x-until": str(d.store.revision)},
+    ),
     "undo-key": lambda d: Call(method="POST", path=d.key(), body=b""),
     "folder": lambda d: calls.delete(Ballast.FOLDER),
     "member": lambda d: Call(method="DELETE", path=f"/{NO_MEMBER}"),
@@ -280,8 +307,7 @@ def long_text(_: Draft) -> str:
 
 # For each header, the forms that it is for, and its value.
 HEADER_VALUES: dict[str, tuple[str, Callable[[Draft], object]]] = {
-    "accept": ("list page", lambda d: d.pick("type", ["application/x-ndjson", "text/event-stream",
-                                                      "text/html"])),
+    "accept": ("list page", lambda d: d.pick("type", ["application/x-ndjson", "text/event-stream", "text/html"])),
     "cache-control": ("watch", lambda d: "no-cache"),
     "connection": ("get put list", lambda d: "close"),
     "content-length": ("put", lambda d: len(d.value())),
@@ -315,16 +341,32 @@ HEADER_VALUES: dict[str, tuple[str, Callable[[Draft], object]]] = {
     "x-position": ("list watch", lambda d: "0-0"),
     "x-versions": ("get", lambda d: 100),
     **dict.fromkeys(["hasleader", "grpc-metadata-hasleader"], ("rpc", lambda d: "true")),
-    **{name.lower(): ("websocket", lambda d, value=value: value)
-       for name, value in UPGRADE.items() if name != "Connection"},
+    **{
+        name.lower(): ("websocket", lambda d, value=value: value)
+        for name, value in UPGRADE.items()
+        if name != "Connection"
+    },
     # The value of these selects no work, so a node can only spend memory on keeping it.
     "sec-websocket-protocol": ("websocket", long_text),
     **dict.fromkeys(["authorization", "token"], ("rpc put watch", long_text)),
-    **dict.fromkeys(["accept-encoding", "accept-language", "access-control-request-method",
-                     "content-range", "content-type", "host", "origin", "sec-fetch-dest",
-                     "sec-fetch-mode", "sec-fetch-site", "user-agent", "x-etcd-cluster-id",
-                     "x-peerurls"],
-                    ("put list watch", long_text)),
+    **dict.fromkeys(
+        [
+            "accept-encoding",
+            "accept-language",
+            "access-control-request-method",
+            "content-range",
+            "content-type",
+            "host",
+            "origin",
+            "sec-fetch-dest",
+            "sec-fetch-mode",
+            "sec-fetch-site",
+            "user-agent",
+            "x-etcd-cluster-id",
+            "x-peerurls",
+        ],
+        ("put list watch", long_text),
+    ),
 }
 
 ONLY_HTTP1 = {"connection", "host", "transfer-encoding"}

@@ -26,8 +26,9 @@ def own_mounts() -> bool:
     """Enter a mount namespace, whose mounts end with its last process. Returns whether this is
     permitted. Call it before any thread starts."""
     libc = ctypes.CDLL(None)
-    return bool(libc.unshare(CLONE_NEWNS) == 0 and
-                libc.mount(b"none", b"/", None, ctypes.c_ulong(MS_PRIVATE_ALL), None) == 0)
+    return bool(
+        libc.unshare(CLONE_NEWNS) == 0 and libc.mount(b"none", b"/", None, ctypes.c_ulong(MS_PRIVATE_ALL), None) == 0
+    )
 
 
 def keep_own_memory() -> None:
@@ -92,9 +93,9 @@ def mount_volume(directory: Path, size: int, number: int) -> bool:
         disk, options = directory.with_suffix(".img"), "loop,nobarrier"
         with disk.open("wb") as f:
             f.truncate(size)
-    return (succeeds("mkfs.ext4", "-qF", "-m0", "-b4096", "-N1024", "-O", "^has_journal", disk,
-                     f"{size // MiB}M") and
-            succeeds("mount", "-o", options, disk, directory))
+    return succeeds(
+        "mkfs.ext4", "-qF", "-m0", "-b4096", "-N1024", "-O", "^has_journal", disk, f"{size // MiB}M"
+    ) and succeeds("mount", "-o", options, disk, directory)
 
 
 class Member:
@@ -111,17 +112,18 @@ class Member:
 
     def counters(self, file: str) -> dict[str, int]:
         assert self.group
-        return {name: int(n) for name, n in
-                map(str.split, (self.group / file).read_text().splitlines())}
+        return {name: int(n) for name, n in map(str.split, (self.group / file).read_text().splitlines())}
 
     def is_under_version_2(self) -> bool:
         """Return whether the node runs in a control group of version 2 that has its limit, and
         that counts its memory."""
         if not self.group or not self.is_version_2:
             return False
-        return (str(self.node.proc.pid) in (self.group / "cgroup.procs").read_text().split() and
-                int((self.group / "memory.max").read_text()) == self.memory and
-                self.counters("memory.stat")["anon"] > 0)
+        return (
+            str(self.node.proc.pid) in (self.group / "cgroup.procs").read_text().split()
+            and int((self.group / "memory.max").read_text()) == self.memory
+            and self.counters("memory.stat")["anon"] > 0
+        )
 
     def was_killed(self) -> bool:
         """Return whether the kernel has killed the node for its memory."""
@@ -131,8 +133,7 @@ class Member:
     def describe(self) -> str:
         memory_by = f"control group v{1 + self.is_version_2}" if self.group else "ulimit -d"
         disk_by = "ext4" if self.is_mounted else "volume.c"
-        return (f"{self.memory // MiB} MiB of memory by {memory_by}, "
-                f"{self.disk // MiB} MiB of disk by {disk_by}")
+        return f"{self.memory // MiB} MiB of memory by {memory_by}, {self.disk // MiB} MiB of disk by {disk_by}"
 
     def limiter(self) -> list[str]:
         """Return the words that run a command with the limit of memory."""
@@ -141,9 +142,14 @@ class Member:
         return ["prlimit", f"--data={data_limit(self.memory)}"]
 
     def start(self) -> None:
-        env = {} if self.is_mounted else preloading(
-            preloaded_library("tests/faults/greedy/volume.c"),
-            {"VOLUME_DIR": str(self.directory), "VOLUME_BYTES": str(self.disk)})
+        env = (
+            {}
+            if self.is_mounted
+            else preloading(
+                preloaded_library("tests/faults/greedy/volume.c"),
+                {"VOLUME_DIR": str(self.directory), "VOLUME_BYTES": str(self.disk)},
+            )
+        )
         self.node.spawn(self.limiter() + self.node.command(data_dir=self.directory), env=env)
 
     def measure(self) -> None:

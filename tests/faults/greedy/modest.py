@@ -107,8 +107,9 @@ class Grpc:
         stream, self.next_stream = self.next_stream, self.next_stream + 2
         block, body = call.grpc
         flags = 0 if call.is_stream else wire.END_STREAM
-        self.sock.sendall(wire.frame(wire.HEADERS, wire.END_HEADERS, stream, block) +
-                          wire.frame(wire.DATA, flags, stream, body))
+        self.sock.sendall(
+            wire.frame(wire.HEADERS, wire.END_HEADERS, stream, block) + wire.frame(wire.DATA, flags, stream, body)
+        )
         return stream
 
     def send(self, stream: int, call: Call) -> None:
@@ -124,8 +125,7 @@ class Grpc:
                 self.data[stream] += payload
             elif kind == wire.HEADERS and flags & wire.END_STREAM:
                 fields = wire.header_fields(bytes(payload))
-                self.ends[stream] = (f"status {fields.get('grpc-status')} "
-                                     f"{fields.get('grpc-message', '')}".strip())
+                self.ends[stream] = f"status {fields.get('grpc-status')} {fields.get('grpc-message', '')}".strip()
             elif kind == wire.RST_STREAM:
                 self.ends.setdefault(stream, f"reset {int.from_bytes(payload, 'big')}")
             elif kind == wire.GOAWAY:
@@ -157,8 +157,7 @@ class Grpc:
     def watch(self, key: str) -> int:
         stream = self.begin(calls.watch(key))
         answer = self.next(stream)
-        expect({"created": answer.numbers.get(3), "refusal": answer.strings.get(6)},
-               {"created": 1, "refusal": None})
+        expect({"created": answer.numbers.get(3), "refusal": answer.strings.get(6)}, {"created": 1, "refusal": None})
         return stream
 
 
@@ -203,13 +202,20 @@ class Modest(threading.Thread):
             expect(self.events.next(), ("put", self.value))
         with self.step("gRPC Watch"):
             answer = self.grpc.next(self.watch)
-            expect({"values": [e.messages(2)[0].strings[5][0] for e in answer.messages(11)],
-                    "canceled": answer.numbers.get(4)}, {"values": [self.value], "canceled": None})
+            expect(
+                {
+                    "values": [e.messages(2)[0].strings[5][0] for e in answer.messages(11)],
+                    "canceled": answer.numbers.get(4),
+                },
+                {"values": [self.value], "canceled": None},
+            )
 
     def is_data_at_limit(self) -> bool:
         status = status_of(self.node)
-        return bool(status["warning"].startswith("no room: the keys") or
-                    status["data_bytes"] + LOCKS_BYTES > status["data_limit"])
+        return bool(
+            status["warning"].startswith("no room: the keys")
+            or status["data_bytes"] + LOCKS_BYTES > status["data_limit"]
+        )
 
     def take_lock(self) -> None:
         """Compete with the other modest clients for a lock. A lock is a new key, so the limit of
@@ -255,8 +261,7 @@ class Modest(threading.Thread):
             while not self.halt.wait(self.pause_s):
                 self.round()
         except Exception as e:  # an answer that cannot be decoded is a fault, too
-            self.fault = (f"the modest client of member {self.member}: "
-                          f"{e if isinstance(e, Wrong) else repr(e)}")
+            self.fault = f"the modest client of member {self.member}: {e if isinstance(e, Wrong) else repr(e)}"
         finally:
             self.http.close()
             self.grpc.close()

@@ -54,8 +54,7 @@ def to_json(value: Value) -> bytes:
         return b'"%s"' % value.encode()  # none of ours needs escapes
     if isinstance(value, list):
         return b"[%s]" % b",".join(map(to_json, value))
-    return b"{%s}" % b",".join(b'"%s":%s' % (name.split()[1].encode(), to_json(item))
-                               for name, item in value.items())
+    return b"{%s}" % b",".join(b'"%s":%s' % (name.split()[1].encode(), to_json(item)) for name, item in value.items())
 
 
 def take_varint(data: bytes, at: int) -> tuple[int, int]:
@@ -81,7 +80,7 @@ class Decoded:
             if tag & 7 == 0:
                 self.numbers[tag >> 3] = n
             else:
-                self.strings.setdefault(tag >> 3, []).append(data[at:at + n])
+                self.strings.setdefault(tag >> 3, []).append(data[at : at + n])
                 at += n
 
     def messages(self, number: int) -> list["Decoded"]:
@@ -119,7 +118,7 @@ def split_frames(data: bytes) -> tuple[list[Frame], bytes]:
         end = at + FRAME_HEAD.size + (first >> 8)
         if end > len(data):
             break
-        frames.append((first & 255, flags, stream, view[at + FRAME_HEAD.size:end]))
+        frames.append((first & 255, flags, stream, view[at + FRAME_HEAD.size : end]))
         at = end
     return frames, data[at:]
 
@@ -127,10 +126,11 @@ def split_frames(data: bytes) -> tuple[list[Frame], bytes]:
 def preface(window: int) -> bytes:
     """Return the first bytes of a client whose streams accept `window` bytes each. The server
     gets no table for header fields, so that each block of fields can be decoded alone."""
-    return (b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" +
-            frame(SETTINGS, 0, 0,
-                  struct.pack(">HIHI", HEADER_TABLE_SIZE, 0, INITIAL_WINDOW_SIZE, window)) +
-            frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", WINDOW_MAX - FIRST_WINDOW)))
+    return (
+        b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+        + frame(SETTINGS, 0, 0, struct.pack(">HIHI", HEADER_TABLE_SIZE, 0, INITIAL_WINDOW_SIZE, window))
+        + frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", WINDOW_MAX - FIRST_WINDOW))
+    )
 
 
 def header_string(text: str) -> bytes:
@@ -141,14 +141,24 @@ def header_string(text: str) -> bytes:
 def header_block(method: str, path: str, fields: dict[str, str]) -> bytes:
     """Encode the head of a request, without indexing or compression (RFC 7541, 6.2.2)."""
     head = {":method": method, ":scheme": "http", ":authority": "127.0.0.1", ":path": path}
-    return b"".join(b"\0" + header_string(name.lower()) + header_string(value)
-                    for name, value in (head | fields).items())
+    return b"".join(
+        b"\0" + header_string(name.lower()) + header_string(value) for name, value in (head | fields).items()
+    )
 
 
 # The code of RFC 7541, appendix B, is canonical, so the lengths of the codes determine it.
-HUFFMAN_LENGTHS = {5: "012aceiost", 6: " %-./3456789=A_bdfghlmnpru",
-                   7: ":BCDEFGHIJKLMNOPQRSTUVWYjkqvwxyz", 8: "&*,;XZ", 10: '!"()?', 11: "'+|",
-                   12: "#>", 13: "\0$@[]~", 14: "^}", 15: "<`{"}
+HUFFMAN_LENGTHS = {
+    5: "012aceiost",
+    6: " %-./3456789=A_bdfghlmnpru",
+    7: ":BCDEFGHIJKLMNOPQRSTUVWYjkqvwxyz",
+    8: "&*,;XZ",
+    10: '!"()?',
+    11: "'+|",
+    12: "#>",
+    13: "\0$@[]~",
+    14: "^}",
+    15: "<`{",
+}
 STATIC_STATUS = dict(enumerate(["200", "204", "206", "304", "400", "404", "500"], 8))
 
 
@@ -174,7 +184,7 @@ def take_integer(block: bytes, at: int, mask: int) -> tuple[int, int]:
 
 def take_string(block: bytes, at: int) -> tuple[str, int]:
     length, start = take_integer(block, at, 127)
-    data = block[start:start + length]
+    data = block[start : start + length]
     return from_huffman(data) if block[at] & 128 else data.decode(), start + length
 
 
@@ -198,13 +208,21 @@ def header_fields(block: bytes) -> dict[str, str]:
 
 # --- WebSockets ------------------------------------------------------------------
 
-UPGRADE = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
-           "Sec-WebSocket-Key": base64.b64encode(bytes(16)).decode()}
+UPGRADE = {
+    "Connection": "Upgrade",
+    "Upgrade": "websocket",
+    "Sec-WebSocket-Version": "13",
+    "Sec-WebSocket-Key": base64.b64encode(bytes(16)).decode(),
+}
 
 
 def websocket_text(text: bytes) -> bytes:
     """Return a frame. Its mask is 0, which leaves the text unchanged."""
-    head = (struct.pack(">BB", 0x81, 128 | len(text)) if len(text) < 126 else
-            struct.pack(">BBH", 0x81, 128 | 126, len(text)) if len(text) < 1 << 16 else
-            struct.pack(">BBQ", 0x81, 128 | 127, len(text)))
+    head = (
+        struct.pack(">BB", 0x81, 128 | len(text))
+        if len(text) < 126
+        else struct.pack(">BBH", 0x81, 128 | 126, len(text))
+        if len(text) < 1 << 16
+        else struct.pack(">BBQ", 0x81, 128 | 127, len(text))
+    )
     return head + bytes(4) + text

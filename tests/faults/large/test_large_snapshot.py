@@ -16,10 +16,10 @@ class LargeSnapshot(unittest.TestCase):
             joined = c.add_node(2)
             c[1].http("POST", "/2", joined.url)
             joined.start()
-            wait_for(lambda: joined.get_local("/k61").status == 200,
-                     "the snapshot", 300)  # more than 512 MiB are written twice
+            wait_for(
+                lambda: joined.get_local("/k61").status == 200, "the snapshot", 300
+            )  # more than 512 MiB are written twice
             self.assertEqual(joined.get_local("/k61").body, bytes(1500000))
             self.assertEqual(c[1].put("/after", "x").status, 204)
-            size = max(os.path.getsize(os.path.join(joined.snap_dir, n))
-                       for n in os.listdir(joined.snap_dir))
+            size = max(os.path.getsize(os.path.join(joined.snap_dir, n)) for n in os.listdir(joined.snap_dir))
             self.assertGreater(size, 512 << 20)

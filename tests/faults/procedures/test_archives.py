@@ -78,7 +78,7 @@ class Archives(Guide):
         self.restart_one_at_a_time(setting)
         self.you.type(verify)
         self.write_and_archive("first")
-        old, = wait_for(self.keys_in_use, "an encrypted full backup")
+        (old,) = wait_for(self.keys_in_use, "an encrypted full backup")
 
         add, install, check, remove = blocks(PAGE, "Replace the key")
         self.you.type(add)
@@ -86,7 +86,7 @@ class Archives(Guide):
         for computer in self.three:
             self.restart_one_at_a_time(computers=[computer])
             self.write_and_archive("after-" + computer.address)
-        new, = wait_for(lambda: self.keys_in_use() - {old}, "a full backup with the new key")
+        (new,) = wait_for(lambda: self.keys_in_use() - {old}, "a full backup with the new key")
         self.assertIn(old, self.you.type(check, status=1))
         self.leave_out_the_new_key(install)
 

@@ -64,8 +64,7 @@ class HardProcedures(procedures.Procedure):
         self.lose(3)
         self.assertNotIn("member replace", self.terminal.run("raftexample status")[1])
         self.age()
-        self.assertRegex(self.terminal.run("raftexample status")[1],
-                         r"raftexample member replace \S+ db3 NEW-PEER-URL")
+        self.assertRegex(self.terminal.run("raftexample status")[1], r"raftexample member replace \S+ db3 NEW-PEER-URL")
         self.replace()
         self.expect_voters(self.listing)
 

@@ -18,9 +18,11 @@ class Members(Guide):
 
     def expect(self, voters, others=()):
         """Wait until these machines are the members, and check that each has the data."""
+
         def roles():
             members = map(json.loads, self.you.terminal.run("raftexample member list --json")[1].splitlines())
             return {m["name"]: m["role"] in ("voter", "leader") for m in members}
+
         expected = {computer.address: computer in voters for computer in (*voters, *others)}
         wait_for(lambda: roles() == expected, "the members %s" % expected)
         for computer in voters:

@@ -14,7 +14,9 @@ class Secure(Guide):
         for port in (12379, 12380):
             self.wait_until_succeeds(
                 "openssl s_client -connect {0}:{1} 2>&1 | openssl x509 | cmp - certs/{0}/node.pem".format(
-                    computer.address, port))
+                    computer.address, port
+                )
+            )
 
     @needs("etcdctl")
     @follows("secure.md", "Users", "Replace a login", "Remove a user")
@@ -150,8 +152,10 @@ class Secure(Guide):
     def test_lost_root_password(self):
         self.set_up_three_with_own_ca()
         for command in ("user add root:FORGOTTEN", "user grant-role root root", "auth enable"):
-            self.you.type("etcdctl --endpoints=10.0.0.1:12380 --cacert certs/admin/ca.pem "
-                          "--cert certs/admin/client.pem --key certs/admin/client.key " + command)
+            self.you.type(
+                "etcdctl --endpoints=10.0.0.1:12380 --cacert certs/admin/ca.pem "
+                "--cert certs/admin/client.pem --key certs/admin/client.key " + command
+            )
         self.you.type("raftexample get /greeting", status=1)
 
         create, set_password, revoke, install, setting = blocks("troubleshooting.md", "The root password is lost")

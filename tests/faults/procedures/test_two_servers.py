@@ -26,9 +26,11 @@ class TwoServers(Guide):
 
     def expect(self, voter, copy):
         """Wait until these two servers are the members, and both are up."""
+
         def roles():
             members = map(json.loads, self.you.terminal.run("raftexample member list --json")[1].splitlines())
             return {m["name"]: m["role"] for m in members}
+
         expected = {voter.address: "leader", copy.address: "copy"}
         wait_for(lambda: roles() == expected, "the members %s" % expected)
         self.you.type("raftexample status --wait")
@@ -43,7 +45,7 @@ class TwoServers(Guide):
     def test_maintenance(self):
         """The vote moves to the other server and back. Each server is stopped while the
         other accepts writes."""
-        move_vote, = blocks(PAGE, "Shut down the voter for maintenance")
+        (move_vote,) = blocks(PAGE, "Shut down the voter for maintenance")
         self.you.type(move_vote)
         self.expect(self.copy, self.voter)
         self.voter.type("systemctl stop raftexample")

@@ -19,12 +19,17 @@ class Watching(Guide):
         self.assertRegex(self.you.type(check), r"SUCCESS: \d+ rules found")
 
         prometheus = Process(self.dir + "/prometheus.log")
-        self.you.jobs.append(prometheus.spawn(self.you.namespace.command(
-            "prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=series"), self.you.root))
+        self.you.jobs.append(
+            prometheus.spawn(
+                self.you.namespace.command("prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=series"),
+                self.you.root,
+            )
+        )
 
         def values():
             answer = self.you.terminal.run("curl -f http://127.0.0.1:9090/api/v1/query -d query=up")[1]
             return answer and [series["value"][1] for series in json.loads(answer)["data"]["result"]]
+
         prometheus.wait(lambda: values() == ["1"] * 3, "the metrics of all nodes")
 
     @needs("ping")
@@ -56,5 +61,7 @@ class Watching(Guide):
         self.you.type(install)
         values = dict(re.findall(r"(\w+): (.+)", self.filled_in(configuration)))
         for endpoint in json.loads(values["endpoints"]):
-            control_plane.type("$ etcdctl --endpoints={0} --cacert {caFile} --cert {certFile} --key {keyFile} "
-                               "get /greeting\n/greeting\nhello".format(endpoint, **values))
+            control_plane.type(
+                "$ etcdctl --endpoints={0} --cacert {caFile} --cert {certFile} --key {keyFile} "
+                "get /greeting\n/greeting\nhello".format(endpoint, **values)
+            )

@@ -61,6 +61,7 @@ class Accidents:
     def expect_warning(self, text):
         def is_reported():
             return any(text in (node.status() or {}).get("archive", {}).get("reason", "") for node in self.c.nodes)
+
         deadline = self.c.now() + 600
         while not is_reported():
             self.assertLess(self.c.now(), deadline, "no member reports: " + text)
@@ -114,6 +115,7 @@ class Accidents:
             shutil.copytree(source, target)
             for node in self.c.nodes:
                 node.start(env=self.env, **self.settings[node])
+
         copy_data(self.c.data, self.c.dir + "/image")
         self.work(60)
         copy_data(self.c.dir + "/image", self.c.data)

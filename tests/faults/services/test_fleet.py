@@ -21,9 +21,16 @@ class Fleet(fleet.Fleet):
             self.assertEqual(node.stop(), 0)
             node.start(wait=False)
             self.wait_spread()
-            print("    restart of %s: %d new connections, %d new revisions, %d keys; the nodes have %s connections"
-                  % (node.name, fleet.n_connections_opened() - opened, self.store()[0] - store[0], self.store()[1],
-                     self.spread()))
+            print(
+                "    restart of %s: %d new connections, %d new revisions, %d keys; the nodes have %s connections"
+                % (
+                    node.name,
+                    fleet.n_connections_opened() - opened,
+                    self.store()[0] - store[0],
+                    self.store()[1],
+                    self.spread(),
+                )
+            )
             self.assertEqual(self.store(), store)
             self.assertGreater(min(self.spread()), sum(spread) / 4)
 

@@ -55,8 +55,11 @@ class Services(ServicesPage):
 
     def start_services(self, n):
         ports = [free_port() for _ in range(n)]
-        self.start_nginx("services", "server { %s if (-f %s/down-$server_port) { return 500; } return 200 $server_port; }"
-                         % ("".join("listen 127.0.0.1:%d;" % port for port in ports), self.c.dir))
+        self.start_nginx(
+            "services",
+            "server { %s if (-f %s/down-$server_port) { return 500; } return 200 $server_port; }"
+            % ("".join("listen 127.0.0.1:%d;" % port for port in ports), self.c.dir),
+        )
         return ports
 
     def register(self, number, port):
@@ -68,8 +71,13 @@ class Services(ServicesPage):
         self.port = free_port()
         self.nginx = self.start_nginx("balancer", "include web*.conf;")
         self.save("web.conf", conf, {"8000": "127.0.0.1:%d" % self.port})
-        os.chmod(self.save("nginx", '#!/bin/sh\nexec %s -p %s -e stderr -c balancer.conf "$@"\n'
-                           % (shutil.which("nginx"), self.c.dir)), 0o755)
+        os.chmod(
+            self.save(
+                "nginx",
+                '#!/bin/sh\nexec %s -p %s -e stderr -c balancer.conf "$@"\n' % (shutil.which("nginx"), self.c.dir),
+            ),
+            0o755,
+        )
         os.chmod(self.save("update-web", script), 0o755)
         self.watch = self.start(watch)
         self.watch.wait(lambda: not is_free(self.port), "the load balancer")
@@ -100,9 +108,14 @@ class Services(ServicesPage):
 
         revision, cpu_s = self.revision(), sum(command.cpu_s() for command in commands)
         time.sleep(2 * TTL_S)
-        print("    an idle register: %.1f ms of processor time a second without its check, %d KiB resident, %d KiB private"
-              % (1000 * (sum(command.cpu_s() for command in commands) - cpu_s) / N_SERVICES / (2 * TTL_S),
-                 commands[0].rss() / 1024, private_kib(commands[0])))
+        print(
+            "    an idle register: %.1f ms of processor time a second without its check, %d KiB resident, %d KiB private"
+            % (
+                1000 * (sum(command.cpu_s() for command in commands) - cpu_s) / N_SERVICES / (2 * TTL_S),
+                commands[0].rss() / 1024,
+                private_kib(commands[0]),
+            )
+        )
         self.assertEqual((self.revision(), self.n_reloads()), (revision, 1))
         self.assertEqual({len(command.log().splitlines()) for command in commands}, {1})
 
@@ -126,13 +139,24 @@ class Services(ServicesPage):
         self.assertEqual(self.served(), {ports[0], *ports[3:]})
 
     def test_no_service_and_wrong_values(self):
-        port, = self.start_services(1)
+        (port,) = self.start_services(1)
         self.start_balancer()
         self.wait_reloads(1)
         self.assertEqual(reached(self.port), 502)
 
-        wrong = ["", "web:80", "127.0.0.1", "127.0.0.1:0", "127.0.0.1:65536", "127.0.0.256:80", b"\xff",
-                 "127.0.0.1:80 backup", "127.0.0.1:80;\nserver 127.0.0.1:81", '127.0.0.1:80"; }', "\n127.0.0.1:80"]
+        wrong = [
+            "",
+            "web:80",
+            "127.0.0.1",
+            "127.0.0.1:0",
+            "127.0.0.1:65536",
+            "127.0.0.256:80",
+            b"\xff",
+            "127.0.0.1:80 backup",
+            "127.0.0.1:80;\nserver 127.0.0.1:81",
+            '127.0.0.1:80"; }',
+            "\n127.0.0.1:80",
+        ]
         for n, value in enumerate(wrong, 2):
             self.assertEqual(self.c.nodes[0].put("/services/web/wrong", value).status, 204)
             self.wait_reloads(n)

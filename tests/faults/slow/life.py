@@ -30,16 +30,24 @@ def bucket_settings(bucket, directory):
     token = os.path.join(directory, "token")
     with open(token, "w") as f:
         f.write("WEB")
-    return {**settings("http://bucket.test:%d" % bucket.server_port),
-            "AWS_ENDPOINT_URL_STS": "http://sts.test:%d" % bucket.server_port,
-            "AWS_ACCESS_KEY_ID": "", "AWS_WEB_IDENTITY_TOKEN_FILE": token, "AWS_ROLE_ARN": "arn:aws:iam::1:role/a"}
+    return {
+        **settings("http://bucket.test:%d" % bucket.server_port),
+        "AWS_ENDPOINT_URL_STS": "http://sts.test:%d" % bucket.server_port,
+        "AWS_ACCESS_KEY_ID": "",
+        "AWS_WEB_IDENTITY_TOKEN_FILE": token,
+        "AWS_ROLE_ARN": "arn:aws:iam::1:role/a",
+    }
 
 
 def use_tls(c):
     """Give all nodes one certificate for HOSTS. Returns the file of its CA."""
     certs = os.path.join(c.dir, "certs")
-    subprocess.run([os.path.join(ROOT, "scripts", "certificates"), certs, *HOSTS], check=True,
-                   stdout=subprocess.DEVNULL, env={**os.environ, **NO_SYSTEM_CAS})
+    subprocess.run(
+        [os.path.join(ROOT, "scripts", "certificates"), certs, *HOSTS],
+        check=True,
+        stdout=subprocess.DEVNULL,
+        env={**os.environ, **NO_SYSTEM_CAS},
+    )
     ca = os.path.join(certs, "ca.pem")
     cert, key = (os.path.join(certs, HOSTS[0], name) for name in ("node.pem", "node.key"))
     c.flags.update(cert=cert, key=key, peer_cert=cert, peer_key=key, peer_ca=ca)

@@ -21,7 +21,7 @@ from collections import deque
 import machines
 
 CLONE_NEWNS = 0x20000
-TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454ca, 0x1, 0x1000
+TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000
 TYPE_A, TYPE_AAAA = 1, 28
 
 HERE = "198.51.100.1"
@@ -68,8 +68,11 @@ class Network(contextlib.ExitStack):
         """Lay our files over /etc. We cannot mount them one by one, because a minimal system lacks some."""
         layer = self.enter_context(tempfile.TemporaryDirectory())
         resolv = ["nameserver " + FIRST_SERVER, "nameserver " + SECOND_SERVER, "search " + (" ".join(search) or ".")]
-        for name, lines in (("resolv.conf", resolv), ("nsswitch.conf", ["hosts: files dns"]),
-                            ("hosts", ["127.0.0.1 localhost", HERE + " here"])):
+        for name, lines in (
+            ("resolv.conf", resolv),
+            ("nsswitch.conf", ["hosts: files dns"]),
+            ("hosts", ["127.0.0.1 localhost", HERE + " here"]),
+        ):
             with open(os.path.join(layer, name), "w") as f:
                 print(*lines, sep="\n", file=f)
         run("mount", "-t", "overlay", "overlay", "-o", "lowerdir=%s:/etc" % layer, "/etc")
@@ -91,8 +94,8 @@ class Network(contextlib.ExitStack):
         """Return the response to a query with one question [RFC 1035 4.1]."""
         labels, rest = [], query[12:]
         while rest[0] > 0:
-            labels.append(rest[1:1 + rest[0]].decode())
-            rest = rest[1 + rest[0]:]
+            labels.append(rest[1 : 1 + rest[0]].decode())
+            rest = rest[1 + rest[0] :]
         name, kind = ".".join(labels), int.from_bytes(rest[1:3], "big")
         self.asked.append(name)
 
@@ -101,9 +104,9 @@ class Network(contextlib.ExitStack):
             family, its_kind = (socket.AF_INET6, TYPE_AAAA) if ":" in address else (socket.AF_INET, TYPE_A)
             if its_kind == kind:
                 data = socket.inet_pton(family, address)
-                records.append(struct.pack("!HHHIH", 0xc000 + 12, kind, 1, 0, len(data)) + data)
+                records.append(struct.pack("!HHHIH", 0xC000 + 12, kind, 1, 0, len(data)) + data)
         flags = 0x8180 if name in self.names else 0x8183  # the second one says "no such name"
-        question = query[12:len(query) - len(rest) + 5]
+        question = query[12 : len(query) - len(rest) + 5]
         return query[:2] + struct.pack("!5H", flags, 1, len(records), 0, 0) + question + b"".join(records)
 
     # --- the long link ---

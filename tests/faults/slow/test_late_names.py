@@ -14,8 +14,10 @@ class LateNames(unittest.TestCase):
     def test_joining_with_search_domains(self):
         """Each lookup takes 10 s, because the names are in the second domain."""
         names = {"one.b.test": ["127.0.0.1"], "two.b.test": ["127.0.0.1"]}
-        with Network(names, is_first_server_down=True, search=["a.test", "b.test"]) as network, \
-                Cluster(2, {**DEFAULT_TIMING, "listen_peers": "127.0.0.1"}, start=False) as c:
+        with (
+            Network(names, is_first_server_down=True, search=["a.test", "b.test"]) as network,
+            Cluster(2, {**DEFAULT_TIMING, "listen_peers": "127.0.0.1"}, start=False) as c,
+        ):
             one, two = c.nodes
             one.urls = ["http://one:%d" % one.peer_port]
             two.urls = ["2=http://two:%d" % two.peer_port]
@@ -36,7 +38,17 @@ class LateNames(unittest.TestCase):
         with Network(names, is_first_server_down=True), Cluster(1, start=False) as c:
             node = c[1]
             members = ",".join("http://%s:%d" % (name, node.peer_port) for name in names)
-            node.spawn([node.binary, "--members", members, "--port", str(node.port), "--insecure",
-                        "--data-dir", os.path.join(c.dir, "seat")])
+            node.spawn(
+                [
+                    node.binary,
+                    "--members",
+                    members,
+                    "--port",
+                    str(node.port),
+                    "--insecure",
+                    "--data-dir",
+                    os.path.join(c.dir, "seat"),
+                ]
+            )
             page = wait_for(lambda: node.check() or node.page("/status"), "the status", LONG_S)
             self.assertEqual(json.loads(page.body)["seat"], "http://db2.test:%d" % node.peer_port)

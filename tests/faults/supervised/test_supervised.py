@@ -23,13 +23,26 @@ import booted
 import job_lines
 from cluster import BINARY, Process, wait_for
 from guides import needs
-from job_lines import (CRON_LINE, DNS_UNIT, LEADER_UNIT, NGINX_UNIT, REGISTER_CONTAINER, REGISTER_UNIT,
-                       WATCH_CONTAINER, WATCH_UNIT)
+from job_lines import (
+    CRON_LINE,
+    DNS_UNIT,
+    LEADER_UNIT,
+    NGINX_UNIT,
+    REGISTER_CONTAINER,
+    REGISTER_UNIT,
+    WATCH_CONTAINER,
+    WATCH_UNIT,
+)
 from jobs import AppHost, Jobs
 
 OUTAGE_S = int(os.environ.get("OUTAGE", "120"))
-UNITS = {"mailer": LEADER_UNIT, "shop-config": WATCH_UNIT, "web-register": REGISTER_UNIT, "web-dns": DNS_UNIT,
-         "update-web": NGINX_UNIT}
+UNITS = {
+    "mailer": LEADER_UNIT,
+    "shop-config": WATCH_UNIT,
+    "web-register": REGISTER_UNIT,
+    "web-dns": DNS_UNIT,
+    "update-web": NGINX_UNIT,
+}
 CONTAINERS = {"watch": WATCH_CONTAINER, "register": REGISTER_CONTAINER}
 
 # This stands for the script that feeds nginx.
@@ -58,8 +71,11 @@ def login_of(text):
 
 
 def children(pid):
-    return [int(child) for path in glob.glob("/proc/%d/task/*/children" % pid)
-            for child in pathlib.Path(path).read_text().split()]
+    return [
+        int(child)
+        for path in glob.glob("/proc/%d/task/*/children" % pid)
+        for child in pathlib.Path(path).read_text().split()
+    ]
 
 
 def name_of(pid):
@@ -80,13 +96,23 @@ class Container(Process):
 
     def find_process_1(self):
         """Our own child is nsenter, whose child is unshare."""
-        return next((pid for unshare in children(self.proc.pid) for pid in children(unshare)
-                     if name_of(pid) == "raftexample" and booted.is_process_1(str(pid))), None)
+        return next(
+            (
+                pid
+                for unshare in children(self.proc.pid)
+                for pid in children(unshare)
+                if name_of(pid) == "raftexample" and booted.is_process_1(str(pid))
+            ),
+            None,
+        )
 
     def check_reaping(self):
         """Leave an orphan, as `docker exec` can. Its output ends when it does."""
-        subprocess.run(["nsenter", "--pid", "--target", str(self.pid), "sh", "-c", "sleep 0.2 &"],
-                       stdout=subprocess.PIPE, check=True)
+        subprocess.run(
+            ["nsenter", "--pid", "--target", str(self.pid), "sh", "-c", "sleep 0.2 &"],
+            stdout=subprocess.PIPE,
+            check=True,
+        )
         self.wait(lambda: "sleep" not in map(name_of, children(self.pid)), "%s to reap an orphan" % self, 10)
 
     def stop(self):
@@ -113,8 +139,9 @@ class Host(AppHost):
             self.save_unit(name, self.line(place))
 
     def line(self, place):
-        return self.test.filled_in(job_lines.text(place),
-                                   {"10.0.0.11": self.address, "/services/web/1": self.key_of_container})
+        return self.test.filled_in(
+            job_lines.text(place), {"10.0.0.11": self.address, "/services/web/1": self.key_of_container}
+        )
 
     def start_lines(self):
         self.type("systemctl enable web-register web-dns\nsystemctl start web mailer shop-config update-web")
@@ -166,7 +193,10 @@ class Supervised(Jobs):
         for line in map(job_lines.text, job_lines.RUN):
             command, key = re.search(r"raftexample (lock|watch|register) (/\S+)", line).groups()
             rights[pathlib.Path(login_of(line)).stem].add(
-                {"lock": "--write " + key, "watch": "--read " + key, "register": "--write %s/" % os.path.dirname(key)}[command])
+                {"lock": "--write " + key, "watch": "--read " + key, "register": "--write %s/" % os.path.dirname(key)}[
+                    command
+                ]
+            )
         for name, flags in rights.items():
             self.you.type("raftexample user add %s %s" % (name, " ".join(flags)))
 
@@ -186,8 +216,12 @@ class Supervised(Jobs):
     def check_work(self, hosts, size):
         self.you.type("raftexample put /config/shop/size " + size)
         for host in hosts:
-            host.containers["watch"].wait(lambda: host.exported_sizes() == [size, size], "the exports on " + host.address)
-            self.wait_listed(host, "cat /run/instances || true", {key for other in hosts for key in other.service_keys()})
+            host.containers["watch"].wait(
+                lambda: host.exported_sizes() == [size, size], "the exports on " + host.address
+            )
+            self.wait_listed(
+                host, "cat /run/instances || true", {key for other in hosts for key in other.service_keys()}
+            )
         self.wait_listed(self.you, "raftexample ls /dns/", {"/dns/internal/web/" + host.name for host in hosts})
         self.wait_mailers(1)
 
@@ -196,8 +230,11 @@ class Supervised(Jobs):
         for host in self.hosts:
             for unit in UNITS:
                 restarts = "1" if unit == "mailer" and host is has_led else "0"
-                self.assertEqual((host.show(unit, "SubState"), host.show(unit, "NRestarts")), ("running", restarts),
-                                 "%s on %s" % (unit, host.address))
+                self.assertEqual(
+                    (host.show(unit, "SubState"), host.show(unit, "NRestarts")),
+                    ("running", restarts),
+                    "%s on %s" % (unit, host.address),
+                )
             for container in host.containers.values():
                 container.check()
                 container.check_reaping()
@@ -209,9 +246,11 @@ class Supervised(Jobs):
 
     def wait_cron_is_idle(self):
         """Return how many jobs have run on each machine."""
+
         def counts():
             jobs = [host.cron_jobs() for host in self.hosts]
             return all(started == ended for started, ended in jobs) and [ended for _, ended in jobs]
+
         return wait_for(counts, "the end of cron's jobs")
 
     def test_lines_live_through_an_outage(self):
@@ -224,7 +263,7 @@ class Supervised(Jobs):
             host.start_lines()
         self.start_cluster()
         self.check_work([first, second], "small")
-        leader, = (host for host in self.hosts if host.n_mailers())
+        (leader,) = (host for host in self.hosts if host.n_mailers())
 
         self.stop_nodes()
         late.start_lines()

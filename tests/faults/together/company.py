@@ -98,8 +98,9 @@ class Company(Jobs):
 
     def filled_in(self, text, own_values=None):
         roles = {str(n): computer.address for n, computer in enumerate(self.three + self.new, 1)}
-        return re.sub(r"\b10\.0\.0\.(\d+)", lambda m: roles.get(m[1], "10.77.0." + m[1]),
-                      super().filled_in(text, own_values))
+        return re.sub(
+            r"\b10\.0\.0\.(\d+)", lambda m: roles.get(m[1], "10.77.0." + m[1]), super().filled_in(text, own_values)
+        )
 
     def install_package(self, computer):
         """Every other machine gets make install in place of the package."""
@@ -192,12 +193,14 @@ class Company(Jobs):
                 try:
                     connection.request(*request)
                     return connection.getresponse().status
-                except (ConnectionError, ssl.SSLError, http.client.BadStatusLine):
+                except ConnectionError, ssl.SSLError, http.client.BadStatusLine:
                     return None
+
         return self.in_network.submit(ask).result()
 
     def check_refusals(self, computer, refusals):
         """`refusals` are the answers that the client port may give to a client without a login."""
+
         def expect(answers, *question, **options):
             self.assertIn(self.answer(computer, *question, **options), answers, (computer.address, question, options))
 

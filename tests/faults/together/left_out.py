@@ -6,25 +6,55 @@ is neither followed nor listed here. Each reason has either a whole page, or a p
 
 LEFT_OUT = {
     "These pages describe commands, requests and formats one by one, and change nothing about a cluster.": [
-        ("commands.md",), ("http-api.md",), ("etcd-api.md",), ("status-fields.md",), ("performance.md",)],
+        ("commands.md",),
+        ("http-api.md",),
+        ("etcd-api.md",),
+        ("status-fields.md",),
+        ("performance.md",),
+    ],
     "The examples are for a cluster on your own computer, which has no secret.": [
-        ("tutorial.md",), ("keys.md",), ("history.md",), ("import.md",),
-        ("monitoring.md", "At a glance", "Health checks", "Leaving out a check")],
-    "These build the program, which takes minutes. We install one that is already built.": [
-        ("install.md",)],
+        ("tutorial.md",),
+        ("keys.md",),
+        ("history.md",),
+        ("import.md",),
+        ("monitoring.md", "At a glance", "Health checks", "Leaving out a check"),
+    ],
+    "These build the program, which takes minutes. We install one that is already built.": [("install.md",)],
     "The nodes have fixed ids, run in pods, or begin as etcd.": [
-        ("fixed-ids.md",), ("kubernetes.md",), ("from-etcd.md",), ("kubernetes-store.md", "Static pods")],
+        ("fixed-ids.md",),
+        ("kubernetes.md",),
+        ("from-etcd.md",),
+        ("kubernetes-store.md", "Static pods"),
+    ],
     "The cluster has no secret, but its own CA, or no logins at all.": [
-        ("secure.md", "Close an open cluster", "Set up a cluster with certificates", "Renew a certificate",
-         "Revoke a certificate", "Replacing the CA", "The token file", "From tokens to users"),
-        ("troubleshooting.md", "The root password is lost"), ("upgrade.md", "From 0.8")],
+        (
+            "secure.md",
+            "Close an open cluster",
+            "Set up a cluster with certificates",
+            "Renew a certificate",
+            "Revoke a certificate",
+            "Replacing the CA",
+            "The token file",
+            "From tokens to users",
+        ),
+        ("troubleshooting.md", "The root password is lost"),
+        ("upgrade.md", "From 0.8"),
+    ],
     "The cluster has only one or two machines.": [
-        ("members.md", "Grow a single node"), ("troubleshooting.md", "The log of a single node is damaged"),
-        ("sites.md", "Set up two servers", "Shut down the voter for maintenance", "The copy is lost", "The voter is lost")],
-    "This needs a browser, as in tests/process/pages/test_page_certificate.py.": [
-        ("run.md", "Open the web page")],
+        ("members.md", "Grow a single node"),
+        ("troubleshooting.md", "The log of a single node is damaged"),
+        (
+            "sites.md",
+            "Set up two servers",
+            "Shut down the voter for maintenance",
+            "The copy is lost",
+            "The voter is lost",
+        ),
+    ],
+    "This needs a browser, as in tests/process/pages/test_page_certificate.py.": [("run.md", "Open the web page")],
     "These need Docker. tests/faults/supervised plays it, and we run the same commands in units.": [
-        ("config.md", "In a container"), ("services.md", "In a container")],
-    "The numbers are an order of precedence, and no steps.": [
-        ("backup.md", "Credentials")],
+        ("config.md", "In a container"),
+        ("services.md", "In a container"),
+    ],
+    "The numbers are an order of precedence, and no steps.": [("backup.md", "Credentials")],
 }

@@ -43,7 +43,9 @@ ExecStart=/usr/local/bin/kube-apiserver --etcd-servers={endpoints} --etcd-cafile
 KillSignal=SIGKILL
 """
 ASK_API_SERVER = "curl -fsk -H 'Authorization: Bearer word' https://10.0.0.12:6443"
-PROMETHEUS = "[Service]\nWorkingDirectory={}\nExecStart=prometheus --config.file=prometheus.yml --storage.tsdb.path=series\n"
+PROMETHEUS = (
+    "[Service]\nWorkingDirectory={}\nExecStart=prometheus --config.file=prometheus.yml --storage.tsdb.path=series\n"
+)
 
 # For each guide, the names of those that must come before it.
 GUIDES = {}
@@ -52,14 +54,16 @@ GUIDES = {}
 def prepare():
     jobs.install_coredns()
     if not shutil.which("kube-apiserver") and shutil.which("micromamba"):
-        subprocess.run(["micromamba", "create", "-y", "-q", "-p", KUBERNETES, "-c", "conda-forge", "kubernetes-server"],
-                       check=True)
+        subprocess.run(
+            ["micromamba", "create", "-y", "-q", "-p", KUBERNETES, "-c", "conda-forge", "kubernetes-server"], check=True
+        )
 
 
 def guide(after=()):
     def register(method):
         GUIDES[method.__name__] = set(after)
         return method
+
     return register
 
 
@@ -120,8 +124,11 @@ class Together(Company):
     @follows("services.md", "Register a service", "Feed nginx")
     def nginx(self):
         self.feed_nginx()
-        self.job_checks.append(lambda: self.check_web_is_followed(
-            blocks("services.md", "Feed nginx")[-1], "grep down /etc/nginx/web.servers"))
+        self.job_checks.append(
+            lambda: self.check_web_is_followed(
+                blocks("services.md", "Feed nginx")[-1], "grep down /etc/nginx/web.servers"
+            )
+        )
 
     @guide()
     @follows("services.md", "Find services through DNS")
@@ -134,7 +141,9 @@ class Together(Company):
 
         self.feed_coredns()
         self.restarts["coredns"] = restart
-        self.job_checks.append(lambda: self.check_web_is_followed(question, "dig @10.0.0.12 web.internal | grep NXDOMAIN"))
+        self.job_checks.append(
+            lambda: self.check_web_is_followed(question, "dig @10.0.0.12 web.internal | grep NXDOMAIN")
+        )
 
     @guide()
     @follows("locks.md", "Run a job under a lock", "Run a cron job once")
@@ -165,6 +174,7 @@ class Together(Company):
             def holder_runs_the_mailer():
                 holder = self.you.terminal.run(blocks("locks.md", "Elect a leader")[-1].strip())[1]
                 return any(host.name in holder and host.n_mailers() for host in self.hosts)
+
             wait_for(holder_runs_the_mailer, "a mailer", 90)
             self.assertEqual(self.traces("overlaps"), [])
 
@@ -203,8 +213,10 @@ class Together(Company):
     def replace_login(self):
         for block in blocks("secure.md", "Users"):
             self.you.type(block)
-        self.assertIn(self.filled_in(*blocks("secure.md", "Refusals")).strip(),
-                      self.you.type("raftexample put /billing/vat 0 --login shop.pem", status=1))
+        self.assertIn(
+            self.filled_in(*blocks("secure.md", "Refusals")).strip(),
+            self.you.type("raftexample put /billing/vat 0 --login shop.pem", status=1),
+        )
         add_again, end_old = blocks("secure.md", "Replace a login")
         self.remember_as_removed("shop.pem")
         self.you.type(add_again)
@@ -394,7 +406,7 @@ class Together(Company):
         self.you.type(add)
         self.type_for_each(install)
         self.restart_one_at_a_time()
-        new, = wait_for(lambda: self.keys_in_use() - old, "a full backup with the new key")
+        (new,) = wait_for(lambda: self.keys_in_use() - old, "a full backup with the new key")
         self.you.type(check, status=1)
 
         for name in self.bucket.objects.copy():
@@ -557,9 +569,13 @@ class Together(Company):
     def return_from_a_trial(self, computer):
         """Try the last backup on a member's machine, and then give it the settings of a member again."""
         computer.lose_disk()
-        computer.type("cp /etc/default/raftexample settings && sed -i '/^RAFTEXAMPLE_ARCHIVE=/d' /etc/default/raftexample")
-        computer.add_settings("RAFTEXAMPLE_MEMBERS=https://%s:12379\nRAFTEXAMPLE_CLUSTER_NAME=trial\n"
-                              "RAFTEXAMPLE_PORT=12390\nRAFTEXAMPLE_IF_EMPTY=wait\n" % computer.address)
+        computer.type(
+            "cp /etc/default/raftexample settings && sed -i '/^RAFTEXAMPLE_ARCHIVE=/d' /etc/default/raftexample"
+        )
+        computer.add_settings(
+            "RAFTEXAMPLE_MEMBERS=https://%s:12379\nRAFTEXAMPLE_CLUSTER_NAME=trial\n"
+            "RAFTEXAMPLE_PORT=12390\nRAFTEXAMPLE_IF_EMPTY=wait\n" % computer.address
+        )
         self.you.type("scp daily.backup %s:cluster.backup" % computer.address)
         computer.type(*blocks("backup.md", "Restore"))
         computer.type("systemctl start raftexample")

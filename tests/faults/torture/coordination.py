@@ -60,10 +60,16 @@ class Coordination:
             assert not c.is_alive(), "a counter never ended"
         self.watcher.finish(max(self.written, default=0))
         self.check()
-        return ("%d increments, of which %d were in doubt for a while; a watcher saw each "
-                "once, over %d connections, except at %d resets" % (
-                    len(self.written), sum(c.n_doubts for c in self.counters),
-                    self.watcher.n_connections, len(self.watcher.resets)))
+        return (
+            "%d increments, of which %d were in doubt for a while; a watcher saw each "
+            "once, over %d connections, except at %d resets"
+            % (
+                len(self.written),
+                sum(c.n_doubts for c in self.counters),
+                self.watcher.n_connections,
+                len(self.watcher.resets),
+            )
+        )
 
     def check(self):
         last = {}
@@ -71,8 +77,7 @@ class Coordination:
             key, word = self.written[revision]
             number = int(word.split()[0])
             if number != last.get(key, 0) + 1:
-                self.odd.append("%s goes from %d to %s at revision %d" % (
-                    key, last.get(key, 0), word, revision))
+                self.odd.append("%s goes from %d to %s at revision %d" % (key, last.get(key, 0), word, revision))
             last[key] = number
         seen = self.watcher.seen
         if [r for r, _, _ in seen] != sorted({r for r, _, _ in seen}):
@@ -85,8 +90,7 @@ class Coordination:
         if {r: (k, w) for r, k, w in seen} != expected:
             missing = sorted(set(expected) - {r for r, _, _ in seen})
             extra = sorted({r for r, _, _ in seen} - set(expected))
-            self.odd.append("a watcher missed revisions %s and had %s too much" % (
-                missing[:5], extra[:5]))
+            self.odd.append("a watcher missed revisions %s and had %s too much" % (missing[:5], extra[:5]))
 
 
 class Counter(threading.Thread):
@@ -114,7 +118,7 @@ class Counter(threading.Thread):
         data = request_bytes(method, key, body, headers, close=False)
         try:
             return self.links.ask(node, data)
-        except (OSError, Closed):
+        except OSError, Closed:
             return None
         except Exception as e:
             if type(e).__name__ != "Gone":
@@ -175,7 +179,7 @@ class Counter(threading.Thread):
                     if event[3] == word:
                         self.shared.note(event[1], key, word)
                         return
-            except (OSError, Closed, StopIteration):
+            except OSError, Closed, StopIteration:
                 time.sleep(0.02)
         raise AssertionError("no node has returned the changes since a write with an unknown outcome")
 
@@ -216,8 +220,13 @@ def parse(event):
     def field(pattern):
         found = re.search(pattern, event, re.M)
         return found.group(1) if found else ""
-    return (field(r"^event: (.*)$"), int(field(r"^id: (\d+)$") or 0),
-            field(r'"key":"([^"]*)"'), field(r'"value":"([^"]*)"'))
+
+    return (
+        field(r"^event: (.*)$"),
+        int(field(r"^id: (\d+)$") or 0),
+        field(r'"key":"([^"]*)"'),
+        field(r'"value":"([^"]*)"'),
+    )
 
 
 class Watcher(threading.Thread):
@@ -238,7 +247,7 @@ class Watcher(threading.Thread):
             node = self.rng.choice(self.shared.cluster.serving())
             try:
                 self.follow(node)
-            except (OSError, Closed):
+            except OSError, Closed:
                 time.sleep(0.02)
             except Exception as e:
                 self.shared.odd.append("the watcher ended with %r" % e)

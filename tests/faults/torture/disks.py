@@ -155,8 +155,7 @@ class PowerCluster(TortureCluster):
 
     def new_node(self, node_id):
         node = super().new_node(node_id)
-        self.disks[node_id] = Disk(
-            self.kind, os.path.join(self.dir, "image%d" % node_id), node.data)
+        self.disks[node_id] = Disk(self.kind, os.path.join(self.dir, "image%d" % node_id), node.data)
         return node
 
     def __exit__(self, *why):

@@ -245,8 +245,11 @@ class BadDisk(Fault):
             # visible later.
             node.failed_life = node.lives
             try:
-                wait_for(lambda: not node.is_running() or node.said("not saved"),
-                         "the end of node %d, or a line of its log" % node.id, 20)
+                wait_for(
+                    lambda: not node.is_running() or node.said("not saved"),
+                    "the end of node %d, or a line of its log" % node.id,
+                    20,
+                )
             except AssertionError as e:
                 self.nemesis.finding(node, str(e))
                 node.kill()
@@ -321,9 +324,25 @@ class RemoveMember(Fault):
 
 
 # The frequency of each fault.
-ALL = {Kill: 4, KillAll: 1, Pause: 3, HandOver: 1, Isolate: 3, OneWay: 2, Split: 2,
-       BadNet: 3, Reset: 2, SlowDisk: 2, HungDisk: 2, ShortWrites: 1, BadDisk: 1, FullDisk: 1,
-       WallClock: 1, AddMember: 2, RemoveMember: 2}
+ALL = {
+    Kill: 4,
+    KillAll: 1,
+    Pause: 3,
+    HandOver: 1,
+    Isolate: 3,
+    OneWay: 2,
+    Split: 2,
+    BadNet: 3,
+    Reset: 2,
+    SlowDisk: 2,
+    HungDisk: 2,
+    ShortWrites: 1,
+    BadDisk: 1,
+    FullDisk: 1,
+    WallClock: 1,
+    AddMember: 2,
+    RemoveMember: 2,
+}
 
 
 class Nemesis:
@@ -369,7 +388,7 @@ class Nemesis:
         leader = self.cluster.leader() or node  # leader() skips a node that is busy
         try:
             r = http(leader.peer_port, "GET", "/status", timeout=1)
-        except (OSError, Closed):
+        except OSError, Closed:
             return False
         return r.status == 200 and json.loads(r.body)["restart"].get(str(node.id), {}).get("safe")
 
@@ -386,7 +405,7 @@ class Nemesis:
                     continue
                 try:
                     r = asked.http(method, "/%d" % node.id, body, timeout=10)
-                except (OSError, Closed):
+                except OSError, Closed:
                     continue
                 if r.status == 204 or (method == "DELETE" and r.status == 404):
                     return True
@@ -395,6 +414,7 @@ class Nemesis:
                     self.finding(asked, "%s /%d: %r" % (method, node.id, r))
             self.step()  # end other faults, because the change may need this
             return False
+
         try:
             if method == "DELETE" and not may_be_unsafe:  # a fault may just have ended
                 wait_for(lambda: self.can_spare(node), "the other members to return", 60)

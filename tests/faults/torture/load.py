@@ -54,7 +54,7 @@ class Values:
         position."""
         text = name.encode() + b" "
         n = int(name[1:])
-        fill = bytes((n + 7 * i) & 0xff for i in range(256))
+        fill = bytes((n + 7 * i) & 0xFF for i in range(256))
         return (text + fill * (length // 256 + 1))[:length]
 
     def of_length(self, key, length):
@@ -194,8 +194,7 @@ class Client(threading.Thread):
         node = self.load.cluster.serving()[0]
         for epoch in range(self.n_epochs):
             try:
-                self.put(node, self.load.key(epoch, self.number), sizes=(0,),
-                         more=FIRST_BYTES)
+                self.put(node, self.load.key(epoch, self.number), sizes=(0,), more=FIRST_BYTES)
             except Gone:
                 pass  # the key keeps its small first value
 
@@ -227,8 +226,7 @@ class Client(threading.Thread):
         """Write a small value to the keys of past epochs, so that the memory of the
         nodes can be compared over hours. One client does this for each key, and repeats
         it until the write is acknowledged."""
-        while self.over and self.put(node, self.load.key(self.over[0], self.number),
-                                     sizes=(0,)):
+        while self.over and self.put(node, self.load.key(self.over[0], self.number), sizes=(0,)):
             self.over.popleft()
 
     def step(self, node, key):
@@ -247,7 +245,7 @@ class Client(threading.Thread):
         data = request_bytes(method, key, body, headers, close=False)
         try:
             r = self.links.ask(node, data, head=method == "HEAD")
-        except (OSError, Closed):
+        except OSError, Closed:
             self.count(0)
             return None
         self.count(r.status)
@@ -279,8 +277,7 @@ class Client(threading.Thread):
             self.event("fail put")
         else:
             self.event("info put")
-        if r is not None and r.status not in (202, 204, 503, 504) and not (
-                r.status == 507 and self.load.fills_disks):
+        if r is not None and r.status not in (202, 204, 503, 504) and not (r.status == 507 and self.load.fills_disks):
             self.load.odd("PUT %s on node %d: %r" % (key, node.id, r))
         return r is not None and r.status == 204
 
@@ -300,8 +297,7 @@ class Client(threading.Thread):
             length = len(r.body)
             name = self.load.values.of_bytes(key, r.body)
         if name is None:
-            self.load.odd("%s %s on node %d: %d bytes that nobody wrote" % (
-                method, key, node.id, length))
+            self.load.odd("%s %s on node %d: %d bytes that nobody wrote" % (method, key, node.id, length))
         return name or "never-written"
 
     def get(self, node, key, method="GET"):
@@ -346,7 +342,6 @@ class LocalReader(Client):
         self.names.add(name)
         past = self.past.setdefault((node.id, life, key), ["nil"])
         if name in past[:-1]:
-            self.load.odd("local GET %s on node %d went back from %s to %s" % (
-                key, node.id, past[-1], name))
+            self.load.odd("local GET %s on node %d went back from %s to %s" % (key, node.id, past[-1], name))
         if name != past[-1]:
             past.append(name)

@@ -23,8 +23,17 @@ ROUTES_MAX = 256
 class Control:
     """The numbers in struct control of shim.c."""
 
-    FIELDS = ("sync_errno", "write_errno", "sync_delay_us", "short_writes",
-              "clock_percent", "wall_offset_s", "n_syncs", "n_failed", "hangs")
+    FIELDS = (
+        "sync_errno",
+        "write_errno",
+        "sync_delay_us",
+        "short_writes",
+        "clock_percent",
+        "wall_offset_s",
+        "n_syncs",
+        "n_failed",
+        "hangs",
+    )
 
     def __init__(self, path):
         self.path = path
@@ -48,8 +57,7 @@ class Control:
         self.n_routes += 1
 
     def heal(self):
-        for field in ("sync_errno", "write_errno", "sync_delay_us", "short_writes",
-                      "wall_offset_s", "hangs"):
+        for field in ("sync_errno", "write_errno", "sync_delay_us", "short_writes", "wall_offset_s", "hangs"):
             self[field] = 0
 
 
@@ -71,8 +79,12 @@ class TortureNode(Node):
         return super().command(**dict(flags, data_dir=self.data))
 
     def start(self, env=None, wait=False, **flags):
-        env = {"LD_PRELOAD": SHIM, "TORTURE_CONTROL": self.control.path,
-               "ASAN_OPTIONS": "verify_asan_link_order=0", **(env or {})}
+        env = {
+            "LD_PRELOAD": SHIM,
+            "TORTURE_CONTROL": self.control.path,
+            "ASAN_OPTIONS": "verify_asan_link_order=0",
+            **(env or {}),
+        }
         return super().start(env=env, wait=wait, **flags)
 
 
@@ -82,8 +94,8 @@ class Relay:
     def __init__(self):
         self.lock = threading.Lock()
         self.proc = subprocess.Popen(
-            [sys.executable, os.path.join(HERE, "relay.py")], text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+            [sys.executable, os.path.join(HERE, "relay.py")], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        )
 
     def tell(self, *words):
         with self.lock:
@@ -125,8 +137,7 @@ class TortureCluster(Cluster):
     def add_node(self, node_id):
         node = self.new_node(node_id)
         urls = {m.id: m.url for m in self.nodes}
-        node.urls = [urls.get(i, "http://127.0.0.1:1")
-                     for i in range(1, node_id + 1)]
+        node.urls = [urls.get(i, "http://127.0.0.1:1") for i in range(1, node_id + 1)]
         node.join = True
         return node
 
@@ -140,7 +151,7 @@ class TortureCluster(Cluster):
                 r = http(node.peer_port, "GET", "/status", timeout=1, tls=self.tls)
                 if r.status == 200 and json.loads(r.body)["role"] == "leader":
                     return node
-            except (OSError, Closed):
+            except OSError, Closed:
                 pass
         return None
 
@@ -162,9 +173,11 @@ class TortureCluster(Cluster):
 
     def wait_answering(self, node, end=60):
         """Wait until a node that was started serves a linearizable read."""
+
         def answers():
             try:
                 return node.get("/", timeout=5).status in (200, 404)
-            except (OSError, Closed):
+            except OSError, Closed:
                 return False
+
         node.wait(answers, "node %d to answer" % node.id, end)

@@ -96,9 +96,10 @@ class Conn:
             self.far = await asyncio.open_connection(HOST, port)
             self.tasks = [
                 asyncio.create_task(self.pipe((src, dst), self.near[0], self.far[1])),
-                asyncio.create_task(self.pipe((dst, src), self.far[0], self.near[1]))]
+                asyncio.create_task(self.pipe((dst, src), self.far[0], self.near[1])),
+            ]
             await asyncio.gather(*self.tasks)
-        except (OSError, asyncio.CancelledError):
+        except OSError, asyncio.CancelledError:
             pass
         finally:
             self.net.conns.discard(self)
@@ -149,8 +150,7 @@ async def main():
     logging.getLogger("asyncio").setLevel(logging.CRITICAL)
     net = Net()
     commands = asyncio.StreamReader()
-    await loop.connect_read_pipe(
-        lambda: asyncio.StreamReaderProtocol(commands), sys.stdin)
+    await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(commands), sys.stdin)
     while line := await commands.readline():
         await obey(net, line.decode().split())
         print("ok", flush=True)

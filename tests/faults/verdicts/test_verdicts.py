@@ -53,10 +53,26 @@ class Links:
 
     def set_cut(self, pairs):
         self.cut = set(map(frozenset, pairs))
-        rules = ["meta skgid %d tcp dport %d drop" % (self.groups[source], target.peer_port)
-                 for pair in self.cut for source, target in itertools.permutations(pair)]
-        subprocess.run(["nft", "-f", "-"], check=True, text=True, input="\n".join([
-            "flush ruleset", "table inet cuts { chain out { type filter hook output priority 0", *rules, "}", "}", ""]))
+        rules = [
+            "meta skgid %d tcp dport %d drop" % (self.groups[source], target.peer_port)
+            for pair in self.cut
+            for source, target in itertools.permutations(pair)
+        ]
+        subprocess.run(
+            ["nft", "-f", "-"],
+            check=True,
+            text=True,
+            input="\n".join(
+                [
+                    "flush ruleset",
+                    "table inet cuts { chain out { type filter hook output priority 0",
+                    *rules,
+                    "}",
+                    "}",
+                    "",
+                ]
+            ),
+        )
 
     def reached_by(self, node):
         """Return the running nodes to which `node` has a link, including itself."""
@@ -153,15 +169,19 @@ class Series:
         if len(leaders) != 1 or len(group := self.reached_by(leaders[0])) < 2:
             return False
         lead = statuses[leaders[0]]
-        return all((status["leader"], status["applied"]) == (lead["id"], lead["commit"])
-                   if node in group else status["leader"] == 0 for node, status in statuses.items())
+        return all(
+            (status["leader"], status["applied"]) == (lead["id"], lead["commit"])
+            if node in group
+            else status["leader"] == 0
+            for node, status in statuses.items()
+        )
 
     def can_write(self, node):
         """Try a write. A full store still takes deletions."""
         try:
             status = node.put("/probe", "x", timeout=5).status
             return (node.http("DELETE", self.spare_keys.pop(), timeout=5).status if status == 507 else status) == 204
-        except (OSError, Closed):
+        except OSError, Closed:
             return False
 
     # --- checks ---
@@ -186,11 +206,22 @@ class Series:
             return ["the cluster has not settled: %s" % [node.status() for node in self.living()]], set()
         with ThreadPoolExecutor() as pool:
             statuses = dict(zip(self.living(), pool.map(status_at, self.living())))
-        objections = ["at %s: %s" % (name_of(node), text) for node, status in statuses.items() for text in self.objections(node, status)]
-        objections += ["%s outlives its node: %s" % (tab.url, shown) for node in self.cluster.nodes if node not in statuses
-                       for tab in self.tabs[node] if set((shown := tab.read())["members"].values()) != {"unknown"}]
-        safe = set().union(*(safe_in_status(status) for status in statuses.values() if status),
-                           *(safe_on_page(tab.read()) for tabs in self.tabs.values() for tab in tabs))
+        objections = [
+            "at %s: %s" % (name_of(node), text)
+            for node, status in statuses.items()
+            for text in self.objections(node, status)
+        ]
+        objections += [
+            "%s outlives its node: %s" % (tab.url, shown)
+            for node in self.cluster.nodes
+            if node not in statuses
+            for tab in self.tabs[node]
+            if set((shown := tab.read())["members"].values()) != {"unknown"}
+        ]
+        safe = set().union(
+            *(safe_in_status(status) for status in statuses.values() if status),
+            *(safe_on_page(tab.read()) for tabs in self.tabs.values() for tab in tabs),
+        )
         return objections, safe
 
     def wait_agreement(self):
@@ -205,7 +236,10 @@ class Series:
 
     def prove_safe(self, node):
         node.kill()
-        wait_for(lambda: any(map(self.can_write, self.living())), "a write without %s, which was called safe to restart" % name_of(node))
+        wait_for(
+            lambda: any(map(self.can_write, self.living())),
+            "a write without %s, which was called safe to restart" % name_of(node),
+        )
         node.start()
         self.n_proofs += 1
 
@@ -225,13 +259,25 @@ class Series:
             tried.append(name_of(node))
             self.prove_safe(node)
         headlines = {self.tabs[node][0].read()["headline"] for node in self.living()}
-        print("%3.0f s  %s: %s; restarted: %s" % (time.monotonic() - begun, what, " / ".join(sorted(headlines)), tried), flush=True)
+        print(
+            "%3.0f s  %s: %s; restarted: %s" % (time.monotonic() - begun, what, " / ".join(sorted(headlines)), tried),
+            flush=True,
+        )
 
     def run(self):
         """Go through all accidents in a random order. Half of the time, a second one follows before the
         first is mended. That one needs no majority, and loses no data."""
-        kinds = ROUNDS * [self.kill, self.freeze, self.wipe, self.isolate, self.part_from_leader, self.part_followers,
-                          self.no_space, self.corrupt, self.fill_store]
+        kinds = ROUNDS * [
+            self.kill,
+            self.freeze,
+            self.wipe,
+            self.isolate,
+            self.part_from_leader,
+            self.part_followers,
+            self.no_space,
+            self.corrupt,
+            self.fill_store,
+        ]
         self.random.shuffle(kinds)
         self.check("all is well")
         for kind in kinds:
@@ -270,8 +316,12 @@ class Verdicts(unittest.TestCase):
             cluster.start()
             token = self.log_in(cluster.nodes[0]) if has_secret(cluster) else None
             chromium = stack.enter_context(browser.Browser(flags=browser.ONE_PROCESS))
-            tabs = {node: [stack.enter_context(Tab(chromium, client_url(node) + path, token)) for path in ("/?cluster", "/")]
-                    for node in cluster.nodes}
+            tabs = {
+                node: [
+                    stack.enter_context(Tab(chromium, client_url(node) + path, token)) for path in ("/?cluster", "/")
+                ]
+                for node in cluster.nodes
+            }
             series = Series(cluster, links, tabs)
             series.run()
             self.assertGreater(series.n_proofs, 9 * ROUNDS)

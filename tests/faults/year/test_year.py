@@ -35,8 +35,7 @@ FIRST_CA_END_DAY = 300
 
 class Year(unittest.TestCase):
     def setUp(self):
-        self.c = c = CertifiedCluster({"archive": "archive", "snapshot_count": 200},
-                                      back_s=370 * DAY_S)
+        self.c = c = CertifiedCluster({"archive": "archive", "snapshot_count": 200}, back_s=370 * DAY_S)
         self.addCleanup(c.__exit__, None, None, None)
         self.written = {}
         with c.days_ago(3650 - FIRST_CA_END_DAY):
@@ -69,6 +68,7 @@ class Year(unittest.TestCase):
                 self.put(node, "/busy/" + node.name, str(i))
                 if end.wait(0.005):
                     return
+
         with ThreadPoolExecutor(1) as pool:
             writer = pool.submit(write)
             try:
@@ -80,12 +80,21 @@ class Year(unittest.TestCase):
     def command(self, *words):
         c = self.c
         files = c.files_of(c.nodes[0])
-        env = {"RAFTEXAMPLE_URL": ",".join("https://127.0.0.1:%d" % n.port for n in c.nodes),
-               "RAFTEXAMPLE_USER": LOGIN, "RAFTEXAMPLE_CACERT": files + "/ca.pem",
-               "RAFTEXAMPLE_CLIENT_CERT": files + "/node.pem",
-               "RAFTEXAMPLE_CLIENT_KEY": files + "/node.key"}
-        p = subprocess.run([BINARY, *words], env={**os.environ, **c.clock_env(), **env}, cwd=c.dir,
-                           capture_output=True, text=True, timeout=60 * PATIENCE)
+        env = {
+            "RAFTEXAMPLE_URL": ",".join("https://127.0.0.1:%d" % n.port for n in c.nodes),
+            "RAFTEXAMPLE_USER": LOGIN,
+            "RAFTEXAMPLE_CACERT": files + "/ca.pem",
+            "RAFTEXAMPLE_CLIENT_CERT": files + "/node.pem",
+            "RAFTEXAMPLE_CLIENT_KEY": files + "/node.key",
+        }
+        p = subprocess.run(
+            [BINARY, *words],
+            env={**os.environ, **c.clock_env(), **env},
+            cwd=c.dir,
+            capture_output=True,
+            text=True,
+            timeout=60 * PATIENCE,
+        )
         self.assertEqual(p.returncode, 0, (words, p.stdout, p.stderr))
         return p.stdout
 
@@ -113,13 +122,25 @@ class Year(unittest.TestCase):
 
     def alerts(self, before, after):
         """Return promtool's report if a shipped alert is pending or firing after two scrapes."""
-        series = [{"series": name, "values": "%s %s" % (
-            before.get(name, 0) if "_total{" in name else value, value)} for name, value in after.items()]
+        series = [
+            {"series": name, "values": "%s %s" % (before.get(name, 0) if "_total{" in name else value, value)}
+            for name, value in after.items()
+        ]
         path = os.path.join(self.c.dir, "alerts.json")
         with open(path, "w") as f:
-            json.dump({"rule_files": [RULES], "tests": [{
-                "interval": "1m", "input_series": series,
-                "promql_expr_test": [{"expr": "ALERTS", "eval_time": "1m", "exp_samples": []}]}]}, f)
+            json.dump(
+                {
+                    "rule_files": [RULES],
+                    "tests": [
+                        {
+                            "interval": "1m",
+                            "input_series": series,
+                            "promql_expr_test": [{"expr": "ALERTS", "eval_time": "1m", "exp_samples": []}],
+                        }
+                    ],
+                },
+                f,
+            )
         p = subprocess.run(["promtool", "test", "rules", path], capture_output=True, text=True)
         return p.stdout + p.stderr if p.returncode != 0 else ""
 
@@ -142,6 +163,7 @@ class Year(unittest.TestCase):
 
         def status_of(written_day):
             return node.get("/leased/%d" % written_day, headers=AS_ROOT).status
+
         r = node.put("/leased/%d" % day, "x", headers={**AS_ROOT, "X-TTL": "%dd" % TTL_DAYS})
         self.assertEqual(r.status, 204, r)
         oldest_alive = max(0, day - TTL_DAYS // JUMP_DAYS * JUMP_DAYS)

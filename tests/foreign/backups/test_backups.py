@@ -23,10 +23,20 @@ prepare = releases
 def ctl(server, *args, stdin=None, status=0):
     """Run etcdctl on a server of either kind. Returns its output, or its error if
     `status` is not 0."""
-    r = subprocess.run(["etcdctl", "--command-timeout=60s", "--dial-timeout=60s",
-                        "--endpoints=127.0.0.1:%d" % server.port, *map(str, args)],
-                       input=stdin, capture_output=True, timeout=120, check=False,
-                       env=dict(os.environ, ETCDCTL_API="3"))
+    r = subprocess.run(
+        [
+            "etcdctl",
+            "--command-timeout=60s",
+            "--dial-timeout=60s",
+            "--endpoints=127.0.0.1:%d" % server.port,
+            *map(str, args),
+        ],
+        input=stdin,
+        capture_output=True,
+        timeout=120,
+        check=False,
+        env=dict(os.environ, ETCDCTL_API="3"),
+    )
     assert r.returncode == status, (args, r.stderr[-2000:])
     return (r.stdout if status == 0 else r.stderr).decode("latin-1")
 
@@ -44,8 +54,7 @@ def leases(server):
     ids = [found["id"] for found in ctl_json(server, "lease", "list").get("leases") or []]
     found = {}
     for lease in ids:
-        left = json.loads(ctl(server, "lease", "timetolive", "--keys", "-w", "json", "--",
-                              "%x" % lease))
+        left = json.loads(ctl(server, "lease", "timetolive", "--keys", "-w", "json", "--", "%x" % lease))
         found[lease] = (left["granted-ttl"], sorted(left.get("keys") or []))
     return found
 
@@ -55,9 +64,11 @@ def put(server, *pairs):
     faster than a process per key."""
     connection = http.client.HTTPConnection("127.0.0.1", server.port, timeout=60)
     for key, value in pairs:
-        connection.request("POST", "/v3/kv/put", json.dumps({
-            "key": base64.b64encode(key).decode(),
-            "value": base64.b64encode(value).decode()}))
+        connection.request(
+            "POST",
+            "/v3/kv/put",
+            json.dumps({"key": base64.b64encode(key).decode(), "value": base64.b64encode(value).decode()}),
+        )
         answer = connection.getresponse()
         assert answer.status == 200, answer.read()
         answer.read()
@@ -68,9 +79,13 @@ def fill(server):
     """Write the same revisions on every server: keys with any bytes, large values, a
     lease, transactions, deletions."""
     ctl(server, "lease", "grant", "5000")
-    put(server, *((b"key %d" % (i % 20), b"value %d" % i) for i in range(60)),
-        (b"\x00\xff\xfe\n", b""), (b"large", b"x\n" * 700000))
-    ctl(server, "txn", stdin=b"\nput t1 1\nput t2 2\ndel \"key 3\"\n\n\n")
+    put(
+        server,
+        *((b"key %d" % (i % 20), b"value %d" % i) for i in range(60)),
+        (b"\x00\xff\xfe\n", b""),
+        (b"large", b"x\n" * 700000),
+    )
+    ctl(server, "txn", stdin=b'\nput t1 1\nput t2 2\ndel "key 3"\n\n\n')
     ctl(server, "del", "key 1", "--prefix")
     ctl(server, "put", "key 1", "again")
 
@@ -89,14 +104,19 @@ def new_lease(server):
 
 def restore_here(cluster, path, *flags):
     node = cluster[1]
-    r = subprocess.run([BINARY, "restore", path, "--id", "1", "--cluster", node.url,
-                        "--data-dir", cluster.data, *flags], capture_output=True,
-                       text=True, timeout=120, check=False)
+    r = subprocess.run(
+        [BINARY, "restore", path, "--id", "1", "--cluster", node.url, "--data-dir", cluster.data, *flags],
+        capture_output=True,
+        text=True,
+        timeout=120,
+        check=False,
+    )
     return r.returncode, r.stdout + r.stderr
 
 
 def each_release(test, available=releases):
     """Run a test with each release of etcd that is available."""
+
     @functools.wraps(test)
     def run_all(self):
         if not available():
@@ -104,6 +124,7 @@ def each_release(test, available=releases):
         for release in available():
             with self.subTest(release.name):
                 test(self, release)
+
     return run_all
 
 
@@ -163,10 +184,19 @@ class Backups(unittest.TestCase):
             before, granted = all_keys(node), leases(node)
             ctl(node, "auth", "enable")
             ctl(node, "--user=root:secret", "put", "later", "1")
-            subprocess.run([BINARY, "backup", "127.0.0.1:%d" % node.port, backup], check=True, capture_output=True,
-                           env={**os.environ, "RAFTEXAMPLE_USER": "root:secret"})
-            wait_for(lambda: b'"key"' in subprocess.run([BINARY, "export", archive, "later"], capture_output=True,
-                                                        check=False).stdout, "the last write in the archive")
+            subprocess.run(
+                [BINARY, "backup", "127.0.0.1:%d" % node.port, backup],
+                check=True,
+                capture_output=True,
+                env={**os.environ, "RAFTEXAMPLE_USER": "root:secret"},
+            )
+            wait_for(
+                lambda: (
+                    b'"key"'
+                    in subprocess.run([BINARY, "export", archive, "later"], capture_output=True, check=False).stdout
+                ),
+                "the last write in the archive",
+            )
             node.stop()
 
             def start_etcd(source, *flags):
@@ -204,8 +234,7 @@ class Backups(unittest.TestCase):
                 fill(s)
                 ctl(s, "compaction", "--physical", 50)
             with release.restore(self.save(release, c[1]), c.dir) as restored:
-                self.assertEqual(*(ctl_json(s, "endpoint", "hashkv")[0]["HashKV"]["hash"]
-                                   for s in (restored, server)))
+                self.assertEqual(*(ctl_json(s, "endpoint", "hashkv")[0]["HashKV"]["hash"] for s in (restored, server)))
 
     @each_release
     def test_etcd_here(self, release):
@@ -243,8 +272,9 @@ class Backups(unittest.TestCase):
                 fill(server)
                 before = all_keys(server)
                 ctl(server, "snapshot", "save", path)
-                self.assertIn("etcd is running or was killed", run(
-                    etcd, "--name=n1", "--data-dir=" + server.data, status=1))
+                self.assertIn(
+                    "etcd is running or was killed", run(etcd, "--name=n1", "--data-dir=" + server.data, status=1)
+                )
             here = Release("here", etcd, release.client, release.tool)
             server.release = here
             for new in [server] + [here.restore(path, c.dir)] * (release.name != "3.4"):
@@ -259,13 +289,25 @@ class Backups(unittest.TestCase):
     def test_users(self, release):
         """Users and roles move from etcd to a node and back: permissions for keys,
         ranges and prefixes, and a user without a password."""
-        permissions = (("--prefix=true", "readwrite", "/a/"), ("read", "one"),
-                       ("write", "c", "f"), ("--from-key=true", "read", "z"))
+        permissions = (
+            ("--prefix=true", "readwrite", "/a/"),
+            ("read", "one"),
+            ("write", "c", "f"),
+            ("--from-key=true", "read", "z"),
+        )
 
         def settings(s):
-            return [ctl(s, "--user=root:x", *what) for what in (
-                ("role", "get", "a"), ("role", "get", "empty"), ("role", "list"),
-                ("user", "get", "ann"), ("user", "get", "cert"), ("user", "list"))]
+            return [
+                ctl(s, "--user=root:x", *what)
+                for what in (
+                    ("role", "get", "a"),
+                    ("role", "get", "empty"),
+                    ("role", "list"),
+                    ("user", "get", "ann"),
+                    ("user", "get", "cert"),
+                    ("user", "list"),
+                )
+            ]
 
         def look(s):
             self.assertEqual(ctl(s, "--user=ann:word", "get", "/a/k"), "/a/k\n1\n")
@@ -274,8 +316,7 @@ class Backups(unittest.TestCase):
             ctl(s, "--user=ann:word", "put", "d", "1")
             ctl(s, "--user=ann:word", "get", "zz", "--from-key")
             for request in (("get", "/b"), ("get", "d"), ("put", "f", "1"), ("put", "one", "1")):
-                self.assertIn("permission denied",
-                              ctl(s, "--user=ann:word", *request, status=1))
+                self.assertIn("permission denied", ctl(s, "--user=ann:word", *request, status=1))
             return ctl(s, "--user=cert:x", "get", "/a/k", status=2).splitlines()[-1]
 
         with Cluster(1, start=False) as c, Cluster(1, start=False) as other:
@@ -286,8 +327,7 @@ class Backups(unittest.TestCase):
                 ctl(server, "role", "add", "empty")
                 for permission in permissions:
                     ctl(server, "role", "grant-permission", "a", *permission)
-                for user, grants in (("root:x", "root"), ("ann:word", "a"), ("ann:", "empty"),
-                                     ("cert", "a")):
+                for user, grants in (("root:x", "root"), ("ann:word", "a"), ("ann:", "empty"), ("cert", "a")):
                     if user != "ann:":
                         ctl(server, "user", "add", user, *["--no-password"] * (user == "cert"))
                     ctl(server, "user", "grant-role", user.split(":")[0], grants)
@@ -321,24 +361,30 @@ class Manual(unittest.TestCase):
     and without TLS. test_from_etcd.py follows the whole page with Debian's etcd."""
 
     def start(self, commands, c, etcd):
-        names = {"10.0.0.1:12380": "127.0.0.1:%d" % c[1].port,
-                 "10.0.0.9:2379": "127.0.0.1:%d" % etcd.port,
-                 "http://10.0.0.9:2380": etcd.peer_url,
-                 "/etc/default/raftexample": os.path.join(c.dir, "settings"),
-                 "/var/lib/etcd/default": etcd.data,
-                 "chown -R etcd:": "chown -R %d" % os.getuid()}
+        names = {
+            "10.0.0.1:12380": "127.0.0.1:%d" % c[1].port,
+            "10.0.0.9:2379": "127.0.0.1:%d" % etcd.port,
+            "http://10.0.0.9:2380": etcd.peer_url,
+            "/etc/default/raftexample": os.path.join(c.dir, "settings"),
+            "/var/lib/etcd/default": etcd.data,
+            "chown -R etcd:": "chown -R %d" % os.getuid(),
+        }
         for name, value in names.items():
             commands = commands.replace(name, value)
         tools = os.path.join(c.dir, "bin")
         os.makedirs(tools, exist_ok=True)
-        for name, path in (("raftexample", BINARY),
-                           ("etcdutl", shutil.which(releases()[-1].tool))):
+        for name, path in (("raftexample", BINARY), ("etcdutl", shutil.which(releases()[-1].tool))):
             if not os.path.exists(os.path.join(tools, name)):
                 os.symlink(path, os.path.join(tools, name))
         return subprocess.Popen(
-            ["bash", "-ec", commands], cwd=c.dir, stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            env=dict(os.environ, PATH=tools + ":" + os.environ["PATH"], ETCDCTL_API="3"))
+            ["bash", "-ec", commands],
+            cwd=c.dir,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            env=dict(os.environ, PATH=tools + ":" + os.environ["PATH"], ETCDCTL_API="3"),
+        )
 
     def run_all(self, commands, c, etcd):
         p = self.start(commands, c, etcd)
@@ -362,8 +408,7 @@ class Manual(unittest.TestCase):
             shutil.copytree(old.data, new.data)
             self.run_all("export RAFTEXAMPLE_URL=10.0.0.1:12380\n" + without_logins(save) + restore, c, new)
             with new:
-                self.assertEqual(all_keys(new), {**all_keys(c[1]), "header": all_keys(new)[
-                    "header"]})
+                self.assertEqual(all_keys(new), {**all_keys(c[1]), "header": all_keys(new)["header"]})
                 self.assertEqual(revision(new), revision(c[1]))
 
     def test_by_mirror(self):
@@ -375,12 +420,12 @@ class Manual(unittest.TestCase):
                 mirror = self.start(commands, c, etcd)
                 self.addCleanup(mirror.stdout.close)
                 try:
-                    wait_for(lambda: ctl(new, "get", "before") == ctl(old, "get", "before"),
-                             "the keys")
+                    wait_for(lambda: ctl(new, "get", "before") == ctl(old, "get", "before"), "the keys")
                     ctl(old, "put", "during", old.port)
                     ctl(old, "del", "before")
-                    wait_for(lambda: ctl(new, "get", "", "--from-key") ==
-                             ctl(old, "get", "", "--from-key"), "the changes")
+                    wait_for(
+                        lambda: ctl(new, "get", "", "--from-key") == ctl(old, "get", "", "--from-key"), "the changes"
+                    )
                 finally:
                     mirror.terminate()
                     mirror.wait()

@@ -21,10 +21,14 @@ class FromEtcd(Guide):
         members = [self.add_machine(n) for n in numbers]
         self.cluster = ",".join("n%d=http://%s:2380" % (n, m.address) for n, m in enumerate(members, 1))
         for n, member in enumerate(members, 1):
-            member.add_settings("ETCD_NAME=n{0}\nETCD_INITIAL_CLUSTER={2}\nETCD_INITIAL_CLUSTER_STATE=new\n"
-                                "ETCD_LISTEN_PEER_URLS={1}:2380\nETCD_INITIAL_ADVERTISE_PEER_URLS={1}:2380\n"
-                                "ETCD_LISTEN_CLIENT_URLS={1}:2379\nETCD_ADVERTISE_CLIENT_URLS={1}:2379\n"
-                                .format(n, "http://" + member.address, self.cluster), "etcd")
+            member.add_settings(
+                "ETCD_NAME=n{0}\nETCD_INITIAL_CLUSTER={2}\nETCD_INITIAL_CLUSTER_STATE=new\n"
+                "ETCD_LISTEN_PEER_URLS={1}:2380\nETCD_INITIAL_ADVERTISE_PEER_URLS={1}:2380\n"
+                "ETCD_LISTEN_CLIENT_URLS={1}:2379\nETCD_ADVERTISE_CLIENT_URLS={1}:2379\n".format(
+                    n, "http://" + member.address, self.cluster
+                ),
+                "etcd",
+            )
         self.type_on_all("systemctl start etcd", members)
         members[0].type(ETCDCTL + "put /greeting hello")
         return members
@@ -36,7 +40,7 @@ class FromEtcd(Guide):
 
     @follows("from-etcd.md", "Move with a snapshot", "Back to etcd")
     def test_snapshot_and_back(self):
-        etcd, = self.start_etcd(9)
+        (etcd,) = self.start_etcd(9)
         self.prepare_three()
         restore, start = blocks(PAGE, "Move with a snapshot")
         self.three[0].type(restore)
@@ -55,13 +59,18 @@ class FromEtcd(Guide):
         etcd.type(turn_off_logins, {"PASSWORD": password})
         self.expect(etcd, "etcd", "/later", "1")
 
-    @follows("from-etcd.md", "Replace etcd on its own machines", "Let members repair themselves", "Put etcd back on its machines")
+    @follows(
+        "from-etcd.md",
+        "Replace etcd on its own machines",
+        "Let members repair themselves",
+        "Put etcd back on its machines",
+    )
     def test_in_its_place_and_back(self):
         members = self.start_etcd(9, 8, 7)
         self.export_variables()
         check, allow, stop, swap, start = blocks(PAGE, "Replace etcd on its own machines")
-        heal, = blocks(PAGE, "Let members repair themselves")
-        undo, = blocks(PAGE, "Put etcd back on its machines")
+        (heal,) = blocks(PAGE, "Let members repair themselves")
+        (undo,) = blocks(PAGE, "Put etcd back on its machines")
         for member in members:
             self.install_package(member)
         self.you.type(check)
@@ -83,8 +92,15 @@ class FromEtcd(Guide):
         self.you.type(ETCDCTL + "snapshot save raftexample.db")
         self.type_for_each(stop, members, "10.0.0.9")
         for n, member in enumerate(members, 1):
-            member.type(restore, {**OLD_TOOL, "n1=http://10.0.0.9:2380": self.cluster,
-                                  "--name n1": "--name n%d" % n, "10.0.0.9": member.address})
+            member.type(
+                restore,
+                {
+                    **OLD_TOOL,
+                    "n1=http://10.0.0.9:2380": self.cluster,
+                    "--name n1": "--name n%d" % n,
+                    "10.0.0.9": member.address,
+                },
+            )
         self.type_on_all(undo, members)
         self.type_on_all(start, members)
         for member in members:

@@ -22,8 +22,17 @@ def prepare():
     if not releases() or not is_built():
         return releases()
     server = os.path.join(BUILT, "server-3.5")
-    why = golang.run(["-C", os.path.join(os.path.dirname(os.path.abspath(__file__)), "etcd-3.5"),
-                      "build", "-o", server, golang.ETCD], GOTOOLCHAIN="local")
+    why = golang.run(
+        [
+            "-C",
+            os.path.join(os.path.dirname(os.path.abspath(__file__)), "etcd-3.5"),
+            "build",
+            "-o",
+            server,
+            golang.ETCD,
+        ],
+        GOTOOLCHAIN="local",
+    )
     assert why is None, why
     return [*releases(), Release("3.5", server, "etcdctl", "etcdctl")]
 
@@ -54,11 +63,19 @@ class Member(Process):
 
     def start(self, program, members, *more):
         url = "http://127.0.0.1:%d" % self.port
-        self.spawn([*program, "--name=" + self.name, "--data-dir=" + self.data,
-                    "--listen-client-urls=" + url, "--advertise-client-urls=" + url,
-                    "--listen-peer-urls=" + self.peer_url,
-                    "--initial-advertise-peer-urls=" + self.peer_url,
-                    initial_cluster(members), *more])
+        self.spawn(
+            [
+                *program,
+                "--name=" + self.name,
+                "--data-dir=" + self.data,
+                "--listen-client-urls=" + url,
+                "--advertise-client-urls=" + url,
+                "--listen-peer-urls=" + self.peer_url,
+                "--initial-advertise-peer-urls=" + self.peer_url,
+                initial_cluster(members),
+                *more,
+            ]
+        )
         self.test.addCleanup(self.kill)
 
     def answers(self):
@@ -108,8 +125,16 @@ class Takeover(unittest.TestCase):
         put(members[0], *((b"key %d" % i, b"value %d" % i) for i in range(50)))
         with_lease(members[0], new_lease(members[0]))
         for name in "abc" if self.v2 else "":
-            self.assertEqual(http(members[0].port, "PUT", "/v2/keys/" + name, "value=1", headers={
-                "Content-Type": "application/x-www-form-urlencoded"}).status, 201)
+            self.assertEqual(
+                http(
+                    members[0].port,
+                    "PUT",
+                    "/v2/keys/" + name,
+                    "value=1",
+                    headers={"Content-Type": "application/x-www-form-urlencoded"},
+                ).status,
+                201,
+            )
         return members, all_keys(members[0])["kvs"], leases(members[0])
 
     def check_v2(self, member):
@@ -120,8 +145,10 @@ class Takeover(unittest.TestCase):
         for m in members:
             self.assertEqual(all_keys(m)["kvs"], keys)
             self.assertEqual(leases(m), held)
-            self.assertCountEqual([found["peerURLs"] for found in ctl_json(m, "member", "list")["members"]],
-                                  [[other.peer_url] for other in members])
+            self.assertCountEqual(
+                [found["peerURLs"] for found in ctl_json(m, "member", "list")["members"]],
+                [[other.peer_url] for other in members],
+            )
         stop_all(members)
 
     @each_release
@@ -210,8 +237,16 @@ class Takeover(unittest.TestCase):
         for has_run in (True, False):
             for m in members:
                 shutil.rmtree(m.data, ignore_errors=True)
-                run(release.tool, "snapshot", "restore", backup, "--name=" + m.name, "--data-dir=" + m.data,
-                    "--initial-advertise-peer-urls=" + m.peer_url, initial_cluster(members))
+                run(
+                    release.tool,
+                    "snapshot",
+                    "restore",
+                    backup,
+                    "--name=" + m.name,
+                    "--data-dir=" + m.data,
+                    "--initial-advertise-peer-urls=" + m.peer_url,
+                    initial_cluster(members),
+                )
             if has_run:
                 run_all(members, self.etcd)
                 stop_when_applied(members)
@@ -243,10 +278,22 @@ class Takeover(unittest.TestCase):
         dirs = {name: os.path.join(self.dir, name) for name in ("upper", "work", "merged")}
         for path in dirs.values():
             os.mkdir(path)
-        if subprocess.run(["mount", "-t", "overlay", "overlay", "-o",
-                           "lowerdir=%s,upperdir=%s,workdir=%s" % (
-                               member.data, dirs["upper"], dirs["work"]), dirs["merged"]],
-                          capture_output=True, check=False).returncode != 0:
+        if (
+            subprocess.run(
+                [
+                    "mount",
+                    "-t",
+                    "overlay",
+                    "overlay",
+                    "-o",
+                    "lowerdir=%s,upperdir=%s,workdir=%s" % (member.data, dirs["upper"], dirs["work"]),
+                    dirs["merged"],
+                ],
+                capture_output=True,
+                check=False,
+            ).returncode
+            != 0
+        ):
             self.skipTest("no overlayfs can be mounted")
         self.addCleanup(subprocess.run, ["umount", dirs["merged"]], check=True)
         member.data = dirs["merged"]

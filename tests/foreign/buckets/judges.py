@@ -18,8 +18,7 @@ import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from bucket import KEY, SECRET, settings
-from cluster import (BINARY, Closed, Cluster, KeepAlive, Process, free_port, make_certificates,
-                     wait_for)
+from cluster import BINARY, Closed, Cluster, KeepAlive, Process, free_port, make_certificates, wait_for
 
 INSTALLED = os.path.join(os.path.dirname(BINARY), "tests", "buckets")
 os.environ["PATH"] += ":" + INSTALLED + "/bin"
@@ -27,8 +26,10 @@ os.environ["PATH"] += ":" + INSTALLED + "/bin"
 
 def prepare():
     if not (shutil.which("rclone") and shutil.which("weed")) and shutil.which("micromamba"):
-        subprocess.run(["micromamba", "create", "-y", "-q", "-p", INSTALLED, "-c", "conda-forge",
-                        "rclone", "seaweedfs"], check=True)
+        subprocess.run(
+            ["micromamba", "create", "-y", "-q", "-p", INSTALLED, "-c", "conda-forge", "rclone", "seaweedfs"],
+            check=True,
+        )
 
 
 def need(*programs):
@@ -47,27 +48,48 @@ class Server(Process):
         os.mkdir(self.dir + "/data")
         try:
             self.start(free_port())
-            self.wait(lambda: self.rclone("mkdir", "s3:judge").returncode == 0 == self.rclone(
-                "copy", __file__, "s3:judge/ready").returncode, "the bucket", 120)
+            self.wait(
+                lambda: (
+                    self.rclone("mkdir", "s3:judge").returncode
+                    == 0
+                    == self.rclone("copy", __file__, "s3:judge/ready").returncode
+                ),
+                "the bucket",
+                120,
+            )
         except BaseException:
             self.close()
             raise
 
     def client_env(self):
         """Return the variables with which rclone has this server as the remote "s3:"."""
-        remote = {"TYPE": "s3", "PROVIDER": "Other", "ENDPOINT": self.env["AWS_ENDPOINT_URL"],
-                  "ACCESS_KEY_ID": KEY, "SECRET_ACCESS_KEY": SECRET}
-        return {**self.env, "AWS_CA_BUNDLE": "", "SSL_CERT_FILE": self.env.get("AWS_CA_BUNDLE", ""),
-                **{"RCLONE_CONFIG_S3_" + name: value for name, value in remote.items()}}
+        remote = {
+            "TYPE": "s3",
+            "PROVIDER": "Other",
+            "ENDPOINT": self.env["AWS_ENDPOINT_URL"],
+            "ACCESS_KEY_ID": KEY,
+            "SECRET_ACCESS_KEY": SECRET,
+        }
+        return {
+            **self.env,
+            "AWS_CA_BUNDLE": "",
+            "SSL_CERT_FILE": self.env.get("AWS_CA_BUNDLE", ""),
+            **{"RCLONE_CONFIG_S3_" + name: value for name, value in remote.items()},
+        }
 
     def rclone(self, *args):
         return subprocess.run(
             ["rclone", "--config", "", "--retries=1", "--low-level-retries=1", *args],
-            capture_output=True, text=True, env={**os.environ, **self.client_env()}, timeout=300)
+            capture_output=True,
+            text=True,
+            env={**os.environ, **self.client_env()},
+            timeout=300,
+        )
 
     def files(self, prefix):
-        return json.loads(self.rclone("lsjson", "-R", "--files-only", "--no-modtime",
-                                      "--no-mimetype", "s3:judge/" + prefix).stdout)
+        return json.loads(
+            self.rclone("lsjson", "-R", "--files-only", "--no-modtime", "--no-mimetype", "s3:judge/" + prefix).stdout
+        )
 
     def close(self):
         if self.proc:
@@ -82,9 +104,24 @@ class Rclone(Server):
         certs = self.dir + "/certs"
         make_certificates(certs)
         self.env = {**settings("https://127.0.0.1:%d" % port), "AWS_CA_BUNDLE": certs + "/ca.pem"}
-        self.spawn(["rclone", "--config", "", "serve", "s3", self.dir + "/data",
-                    "--addr", "127.0.0.1:%d" % port, "--auth-key", KEY + "," + SECRET,
-                    "--cert", certs + "/node.pem", "--key", certs + "/node.key"])
+        self.spawn(
+            [
+                "rclone",
+                "--config",
+                "",
+                "serve",
+                "s3",
+                self.dir + "/data",
+                "--addr",
+                "127.0.0.1:%d" % port,
+                "--auth-key",
+                KEY + "," + SECRET,
+                "--cert",
+                certs + "/node.pem",
+                "--key",
+                certs + "/node.key",
+            ]
+        )
 
 
 class Seaweed(Server):
@@ -93,16 +130,38 @@ class Seaweed(Server):
     def start(self, port):
         self.env = settings("http://127.0.0.1:%d" % port)
         with open(self.dir + "/keys.json", "w") as f:
-            json.dump({"identities": [{"name": "test", "actions": ["Admin"], "credentials": [
-                {"accessKey": KEY, "secretKey": SECRET}]}]}, f)
+            json.dump(
+                {
+                    "identities": [
+                        {"name": "test", "actions": ["Admin"], "credentials": [{"accessKey": KEY, "secretKey": SECRET}]}
+                    ]
+                },
+                f,
+            )
         ports = ["master.port", "volume.port", "filer.port"]
         ports += [name + ".grpc" for name in [*ports, "s3.port"]]
-        self.spawn(["weed", "-logtostderr", "server", "-dir=data", "-ip=127.0.0.1",
-                    "-master.telemetry=false", "-master.volumeSizeLimitMB=200", "-volume.max=40",
-                    "-volume.minFreeSpace=0", "-filer.localSocket=filer.sock",
-                    "-s3", "-s3.config=keys.json", "-s3.port=%d" % port, "-s3.port.iceberg=0",
-                    "-s3.localSocket=s3.sock", *("-%s=%d" % (name, free_port()) for name in ports)],
-                   self.dir, {**self.env, "AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""})
+        self.spawn(
+            [
+                "weed",
+                "-logtostderr",
+                "server",
+                "-dir=data",
+                "-ip=127.0.0.1",
+                "-master.telemetry=false",
+                "-master.volumeSizeLimitMB=200",
+                "-volume.max=40",
+                "-volume.minFreeSpace=0",
+                "-filer.localSocket=filer.sock",
+                "-s3",
+                "-s3.config=keys.json",
+                "-s3.port=%d" % port,
+                "-s3.port.iceberg=0",
+                "-s3.localSocket=s3.sock",
+                *("-%s=%d" % (name, free_port()) for name in ports),
+            ],
+            self.dir,
+            {**self.env, "AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""},
+        )
 
 
 class Ceph(Server):
@@ -159,8 +218,19 @@ class Ceph(Server):
         self.run("ceph", "osd", "new", osd)
         self.run("ceph-osd", "--id", "0", "--mkfs", "--osd-uuid", osd)
         self.start_daemon("ceph-osd", "--id", "0")
-        self.run("radosgw-admin", "user", "create", "--uid", "test", "--display-name", "test",
-                 "--access-key", KEY, "--secret", SECRET)
+        self.run(
+            "radosgw-admin",
+            "user",
+            "create",
+            "--uid",
+            "test",
+            "--display-name",
+            "test",
+            "--access-key",
+            KEY,
+            "--secret",
+            SECRET,
+        )
         self.spawn(self.with_config("radosgw", "-d"), self.dir)
 
     def with_config(self, program, *args):
@@ -171,8 +241,9 @@ class Ceph(Server):
         assert r.returncode == 0, r.stderr
 
     def start_daemon(self, program, *args):
-        self.daemons.append(Process("%s/%s.log" % (self.dir, program)).spawn(
-            self.with_config(program, "-d", *args), self.dir))
+        self.daemons.append(
+            Process("%s/%s.log" % (self.dir, program)).spawn(self.with_config(program, "-d", *args), self.dir)
+        )
 
     def close(self):
         for daemon in self.daemons:
@@ -248,8 +319,9 @@ class Recorder(threading.Thread):
     def send(self, key, value):
         try:
             return random.choice(self.cluster.running()).http(
-                "DELETE" if value is None else "PUT", key, value).status in (204, 404)
-        except (OSError, Closed, IndexError):
+                "DELETE" if value is None else "PUT", key, value
+            ).status in (204, 404)
+        except OSError, Closed, IndexError:
             return False
 
     def read(self, node):
@@ -277,9 +349,13 @@ def restored_spans(archive, recorders, env, second=None):
     """Restore a node, and return the result of spans_of for each recorder."""
     at = [time.strftime("--at=%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))] if second else []
     with Cluster(1, start=False) as new:
-        r = subprocess.run([BINARY, "restore", archive, *at, "--id", "1", "--cluster", new[1].url,
-                            "--data-dir", new.data], capture_output=True, text=True,
-                           env={**os.environ, **env}, timeout=300)
+        r = subprocess.run(
+            [BINARY, "restore", archive, *at, "--id", "1", "--cluster", new[1].url, "--data-dir", new.data],
+            capture_output=True,
+            text=True,
+            env={**os.environ, **env},
+            timeout=300,
+        )
         assert r.returncode == 0, r.stderr
         new.start()
         return [recorder.spans_of(recorder.read(new[1])) for recorder in recorders]
@@ -288,5 +364,7 @@ def restored_spans(archive, recorders, env, second=None):
 def wait_archived(cluster):
     """Wait until a member reports that the archive has all acknowledged writes."""
     revision = int(cluster.wait_leader().put("/mark", "1").headers["etag"].strip('"'))
-    wait_for(lambda: any(n.status()["archive"]["revision"] >= revision for n in cluster.running()),
-             "the archive to have revision %d" % revision)
+    wait_for(
+        lambda: any(n.status()["archive"]["revision"] >= revision for n in cluster.running()),
+        "the archive to have revision %d" % revision,
+    )

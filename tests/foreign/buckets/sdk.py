@@ -22,6 +22,7 @@ def capture(request, **_):
 
 def set_time(timestamp):
     """Make botocore sign as if its clock showed `timestamp`."""
+
     def modify(signer, request):
         request.context["timestamp"] = timestamp
         MODIFY(signer, request)
@@ -31,10 +32,18 @@ def set_time(timestamp):
 
 def make_request(call):
     client = SESSION.create_client(
-        call["service"], "us-east-1", endpoint_url=call["endpoint"], aws_access_key_id=call["key"],
-        aws_secret_access_key=call["secret"], aws_session_token=call["token"],
-        config=botocore.config.Config(signature_version="s3v4" if call["service"] == "s3" else None,
-                                      s3={"addressing_style": call["style"]}, retries={"max_attempts": 0}))
+        call["service"],
+        "us-east-1",
+        endpoint_url=call["endpoint"],
+        aws_access_key_id=call["key"],
+        aws_secret_access_key=call["secret"],
+        aws_session_token=call["token"],
+        config=botocore.config.Config(
+            signature_version="s3v4" if call["service"] == "s3" else None,
+            s3={"addressing_style": call["style"]},
+            retries={"max_attempts": 0},
+        ),
+    )
     parameters = call["parameters"]
     if "Body" in parameters:
         parameters["Body"] = bytes.fromhex(parameters["Body"])
@@ -42,7 +51,9 @@ def make_request(call):
     if "IfNoneMatch" in parameters and "IfNoneMatch" not in model.input_shape.members:
         # This version is older than conditional writes. It can still sign the field.
         condition = parameters.pop("IfNoneMatch")
-        client.meta.events.register("before-sign", lambda request, **_: request.headers.add_header("If-None-Match", condition))
+        client.meta.events.register(
+            "before-sign", lambda request, **_: request.headers.add_header("If-None-Match", condition)
+        )
     client.meta.events.register("before-send", capture)
     set_time(call["time"])
     try:
@@ -63,5 +74,13 @@ SESSION = botocore.session.get_session()
 
 for line in sys.stdin:
     r = make_request(json.loads(line))
-    print(json.dumps({"method": r.method, "url": r.url, "body": as_bytes(r.body).hex(),
-                      "fields": {name.lower(): as_bytes(value).decode() for name, value in r.headers.items()}}))
+    print(
+        json.dumps(
+            {
+                "method": r.method,
+                "url": r.url,
+                "body": as_bytes(r.body).hex(),
+                "fields": {name.lower(): as_bytes(value).decode() for name, value in r.headers.items()},
+            }
+        )
+    )

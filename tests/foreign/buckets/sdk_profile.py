@@ -13,7 +13,12 @@ def find(variables):
     try:
         session = botocore.session.get_session()
         keys = session.get_credentials()
-        return [session.create_client("s3", "us-east-1").meta.endpoint_url, keys.access_key, keys.secret_key, keys.token]
+        return [
+            session.create_client("s3", "us-east-1").meta.endpoint_url,
+            keys.access_key,
+            keys.secret_key,
+            keys.token,
+        ]
     except Exception:  # botocore has no common class for its complaints about a file
         return None
     finally:

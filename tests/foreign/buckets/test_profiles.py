@@ -104,8 +104,12 @@ class Profiles(unittest.TestCase):
             with open(os.path.join(home, ".aws", name), "wb") as f:
                 f.write(self.fill(text).encode())
         # If we chose Amazon by mistake, the request would end at a closed port on loopback.
-        return {"HOME": home, "AWS_EC2_METADATA_DISABLED": "true", "https_proxy": "http://127.0.0.1:%d" % free_port(),
-                **{name: self.fill(value) for name, value in variables.items()}}
+        return {
+            "HOME": home,
+            "AWS_EC2_METADATA_DISABLED": "true",
+            "https_proxy": "http://127.0.0.1:%d" % free_port(),
+            **{name: self.fill(value) for name, value in variables.items()},
+        }
 
     def ours(self, env):
         """Return what sdk_profile.py would print."""
@@ -123,8 +127,13 @@ class Profiles(unittest.TestCase):
     def results(self, cases):
         """Yield each case with our result and that of botocore."""
         environments = [self.environment(*c) for c in cases]
-        r = subprocess.run([sys.executable, SDK], input="\n".join(map(json.dumps, environments)), text=True,
-                           capture_output=True, env={"PYTHONPATH": test_sdk.CURRENT})
+        r = subprocess.run(
+            [sys.executable, SDK],
+            input="\n".join(map(json.dumps, environments)),
+            text=True,
+            capture_output=True,
+            env={"PYTHONPATH": test_sdk.CURRENT},
+        )
         self.assertEqual(r.returncode, 0, r.stderr)
         for c, env, theirs in zip(cases, environments, r.stdout.splitlines(), strict=True):
             yield c, self.ours(env), json.loads(theirs)

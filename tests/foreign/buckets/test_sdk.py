@@ -34,8 +34,10 @@ FIRST_RANGE = "bytes=0-%d" % (PART_BYTES - 1)
 
 # By default, newer versions send x-amz-checksum fields, which many stores reject. With these
 # settings, which Amazon documents for that case, they send what older versions do.
-NO_NEW_CHECKSUMS = {"AWS_REQUEST_CHECKSUM_CALCULATION": "when_required",
-                    "AWS_RESPONSE_CHECKSUM_VALIDATION": "when_required"}
+NO_NEW_CHECKSUMS = {
+    "AWS_REQUEST_CHECKSUM_CALCULATION": "when_required",
+    "AWS_RESPONSE_CHECKSUM_VALIDATION": "when_required",
+}
 
 # botocore sends these fields without signing them, and we leave them out. User-Agent and the
 # amz-sdk fields only go into Amazon's statistics. Expect saves sending a body that will be
@@ -56,8 +58,13 @@ def normalize(method, url, fields, body):
     fields = {name: value for name, value in fields.items() if name not in OPTIONAL_FIELDS}
     # HTTP libraries add Host later. A missing Content-Length means 0 [RFC 9112 6.3].
     fields = {"host": parts.netloc, "content-length": "0", **fields}
-    return {"method": method, "path": parts.path, "query": query, "fields": fields,
-            "body": body if len(body) < 1000 else hashlib.sha256(body).hexdigest()}
+    return {
+        "method": method,
+        "path": parts.path,
+        "query": query,
+        "fields": fields,
+        "body": body if len(body) < 1000 else hashlib.sha256(body).hexdigest(),
+    }
 
 
 def body_parameters(content):
@@ -81,8 +88,13 @@ class SameRequests:
 
     @classmethod
     def sdk_env(cls):
-        return {"PYTHONPATH": cls.path, "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
-                "AWS_EC2_METADATA_DISABLED": "true", **NO_NEW_CHECKSUMS}
+        return {
+            "PYTHONPATH": cls.path,
+            "AWS_CONFIG_FILE": os.devnull,
+            "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
+            "AWS_EC2_METADATA_DISABLED": "true",
+            **NO_NEW_CHECKSUMS,
+        }
 
     def setUp(self):
         self.bucket = self.enterContext(Recording())
@@ -90,8 +102,13 @@ class SameRequests:
 
     def backup(self, name, *flags, cluster=None, status=0, **env):
         member = "127.0.0.1:%d" % (cluster or self.cluster)[1].port
-        r = subprocess.run([BINARY, "backup", member, "s3://bucket/" + name, *flags], capture_output=True,
-                           text=True, timeout=120, env={**os.environ, **self.bucket.env, **env})
+        r = subprocess.run(
+            [BINARY, "backup", member, "s3://bucket/" + name, *flags],
+            capture_output=True,
+            text=True,
+            timeout=120,
+            env={**os.environ, **self.bucket.env, **env},
+        )
         self.assertEqual(r.returncode, status, r.stderr)
 
     def expect(self, requests, *calls):
@@ -101,22 +118,35 @@ class SameRequests:
         lines = []
         for request, (operation, parameters) in zip(requests, calls):
             is_sts = operation == "AssumeRoleWithWebIdentity"
-            lines.append(json.dumps({
-                **self.client, "service": "sts" if is_sts else "s3", "operation": operation,
-                "parameters": parameters if is_sts else {"Bucket": "bucket", **parameters},
-                "time": request.headers["x-amz-date"]}))
-        r = subprocess.run([self.python, SDK], input="\n".join(lines), capture_output=True, text=True, env=self.sdk_env())
+            lines.append(
+                json.dumps(
+                    {
+                        **self.client,
+                        "service": "sts" if is_sts else "s3",
+                        "operation": operation,
+                        "parameters": parameters if is_sts else {"Bucket": "bucket", **parameters},
+                        "time": request.headers["x-amz-date"],
+                    }
+                )
+            )
+        r = subprocess.run(
+            [self.python, SDK], input="\n".join(lines), capture_output=True, text=True, env=self.sdk_env()
+        )
         self.assertEqual(r.returncode, 0, r.stderr)
         self.maxDiff = None
         for ours, theirs in zip(requests, map(json.loads, r.stdout.splitlines()), strict=True):
             fields = {name.lower(): value for name, value in ours.headers.items()}
-            self.assertEqual(normalize(ours.method, ours.url.geturl(), fields, ours.body),
-                             normalize(theirs["method"], theirs["url"], theirs["fields"], bytes.fromhex(theirs["body"])))
+            self.assertEqual(
+                normalize(ours.method, ours.url.geturl(), fields, ours.body),
+                normalize(theirs["method"], theirs["url"], theirs["fields"], bytes.fromhex(theirs["body"])),
+            )
 
     def small_backup(self):
         """Return the calls that check the name of a small backup, and store it."""
-        return [("GetObject", {"Key": NAME, "Range": FIRST_RANGE}),
-                ("PutObject", {"Key": NAME, **body_parameters(self.bucket.objects[NAME])})]
+        return [
+            ("GetObject", {"Key": NAME, "Range": FIRST_RANGE}),
+            ("PutObject", {"Key": NAME, **body_parameters(self.bucket.objects[NAME])}),
+        ]
 
     def test_get_and_put(self):
         self.backup(NAME)
@@ -125,8 +155,12 @@ class SameRequests:
     def test_bucket_in_the_name_of_the_host(self):
         """The bucket also acts as the proxy, so the name is never looked up."""
         self.client.update(endpoint="http://localhost:%d" % self.bucket.server_address[1], style="virtual")
-        self.backup(NAME, AWS_ENDPOINT_URL=self.client["endpoint"], AWS_S3_ADDRESSING_STYLE="virtual",
-                    http_proxy=self.bucket.url)
+        self.backup(
+            NAME,
+            AWS_ENDPOINT_URL=self.client["endpoint"],
+            AWS_S3_ADDRESSING_STYLE="virtual",
+            http_proxy=self.bucket.url,
+        )
         self.expect(self.bucket.recorded, *self.small_backup())
 
     def test_web_identity_and_session_token(self):
@@ -148,8 +182,7 @@ class SameRequests:
         self.backup(NAME, status=1)
         get, (_, parameters) = self.small_backup()
         put = ("PutObject", {**parameters, "IfNoneMatch": "*"})
-        self.expect(self.bucket.recorded, get, put, put,
-                    ("ListObjectsV2", {"Prefix": NAME, "MaxKeys": 1}), get)
+        self.expect(self.bucket.recorded, get, put, put, ("ListObjectsV2", {"Prefix": NAME, "MaxKeys": 1}), get)
 
     def test_upload_in_parts_and_its_abort(self):
         def refuse_completion(handler):
@@ -165,13 +198,16 @@ class SameRequests:
             for i in range(9):
                 self.assertEqual(large[1].put("/%d" % i, os.urandom(1000000)).status, 204)
             self.backup(NAME, cluster=large, status=1)
-        ((_, upload_id), parts), = uploads.items()
+        (((_, upload_id), parts),) = uploads.items()
         upload = {"Key": NAME, "UploadId": upload_id}
         listed = [{"PartNumber": n, "ETag": parts[n][1]} for n in (1, 2)]
-        self.expect(self.bucket.recorded[1:], ("CreateMultipartUpload", {"Key": NAME}),
-                    *(("UploadPart", {**upload, "PartNumber": n, **body_parameters(parts[n][0])}) for n in (1, 2)),
-                    ("CompleteMultipartUpload", {**upload, "MultipartUpload": {"Parts": listed}, "IfNoneMatch": "*"}),
-                    ("AbortMultipartUpload", upload))
+        self.expect(
+            self.bucket.recorded[1:],
+            ("CreateMultipartUpload", {"Key": NAME}),
+            *(("UploadPart", {**upload, "PartNumber": n, **body_parameters(parts[n][0])}) for n in (1, 2)),
+            ("CompleteMultipartUpload", {**upload, "MultipartUpload": {"Parts": listed}, "IfNoneMatch": "*"}),
+            ("AbortMultipartUpload", upload),
+        )
 
     def requests_of(self, operation):
         return [r for r in self.bucket.recorded if r.operation == operation]
@@ -179,19 +215,22 @@ class SameRequests:
     def test_listing_in_pages_and_deletion(self):
         self.bucket.page_size = 1
         self.backup(FOLDER)
-        old, = self.bucket.objects
+        (old,) = self.bucket.objects
         self.assertEqual(self.cluster[1].put("/k", "1").status, 204)
         self.backup(FOLDER, "--keep", "1")
         token = base64.b64encode(old.encode()).decode()
-        self.expect(self.requests_of("ListObjectsV2") + self.requests_of("DeleteObject"),
-                    ("ListObjectsV2", {"Prefix": FOLDER}),
-                    ("ListObjectsV2", {"Prefix": FOLDER, "ContinuationToken": token}),
-                    ("DeleteObject", {"Key": old}))
+        self.expect(
+            self.requests_of("ListObjectsV2") + self.requests_of("DeleteObject"),
+            ("ListObjectsV2", {"Prefix": FOLDER}),
+            ("ListObjectsV2", {"Prefix": FOLDER, "ContinuationToken": token}),
+            ("DeleteObject", {"Key": old}),
+        )
 
     def test_listings_of_an_archive(self):
         """While the listing of all files is slow, a node lists only the folders. If the store ignores
         the delimiter, the node skips the files of a folder with start-after. The names of its own
         folders are random, so we take the parameters from the requests."""
+
         def delay_full_listing(handler):
             if "start-after" in handler.path:
                 has_skipped.set()
@@ -206,12 +245,21 @@ class SameRequests:
         with Cluster(1, start=False) as c:
             c[1].start(self.bucket.env, archive="s3://bucket/" + FOLDER)
             wait_for(lambda: has_skipped.is_set() and self.requests_of("ListMultipartUploads"), "the listings")
-        names = {"prefix": "Prefix", "delimiter": "Delimiter", "start-after": "StartAfter",
-                 "continuation-token": "ContinuationToken"}
+        names = {
+            "prefix": "Prefix",
+            "delimiter": "Delimiter",
+            "start-after": "StartAfter",
+            "continuation-token": "ContinuationToken",
+        }
         requests = self.requests_of("ListObjectsV2") + self.requests_of("ListMultipartUploads")
         self.assertTrue(all(r.query["prefix"].startswith(FOLDER) for r in requests))
-        self.expect(requests, *((r.operation, {names[name]: value for name, value in r.query.items() if name in names})
-                                for r in requests))
+        self.expect(
+            requests,
+            *(
+                (r.operation, {names[name]: value for name, value in r.query.items() if name in names})
+                for r in requests
+            ),
+        )
 
 
 class LikeDebiansBotocore(SameRequests, unittest.TestCase):

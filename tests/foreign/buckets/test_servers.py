@@ -53,9 +53,10 @@ def check_moments(test, archive, recorders, env, began, ended):
     for second in random.sample(seconds, min(N_MOMENTS, len(seconds))):
         for spans in restored_spans(archive, recorders, env, second):
             test.assertTrue(any(first <= second <= end for first, end in spans), (second, spans))
-    print("%d changes in %.0f s; %d random seconds are right; the last %.1f s are lost" % (
-        sum(len(r.changes) for r in recorders), ended - began, min(N_MOMENTS, len(seconds)),
-        max(ended - last, 0)))
+    print(
+        "%d changes in %.0f s; %d random seconds are right; the last %.1f s are lost"
+        % (sum(len(r.changes) for r in recorders), ended - began, min(N_MOMENTS, len(seconds)), max(ended - last, 0))
+    )
     return last
 
 
@@ -66,8 +67,9 @@ class WithServer:
         cls.addClassCleanup(cls.server.close)
 
     def command(self, *args, status=0, **env):
-        r = subprocess.run([BINARY, *args], capture_output=True, text=True, timeout=300,
-                           env={**os.environ, **self.server.env, **env})
+        r = subprocess.run(
+            [BINARY, *args], capture_output=True, text=True, timeout=300, env={**os.environ, **self.server.env, **env}
+        )
         self.assertEqual(r.returncode, status, r.stderr)
         self.assertNotIn(SECRET, r.stdout + r.stderr)
         return r.stdout + r.stderr
@@ -80,8 +82,9 @@ class WithServer:
                 self.assertEqual(old[1].put(key, value).status, 204)
             member = "127.0.0.1:%d" % old[1].port
             for wrong in ("AWS_SECRET_ACCESS_KEY", "AWS_ACCESS_KEY_ID"):
-                self.assertRegex(self.command("backup", member, url, status=1, **{wrong: "wrong"}),
-                                 "responds 40[03] .*: correct the")
+                self.assertRegex(
+                    self.command("backup", member, url, status=1, **{wrong: "wrong"}), "responds 40[03] .*: correct the"
+                )
             self.command("backup", member, url)
             self.assertEqual([f["Path"] for f in self.server.files("a b")], ["ä&+=~(1)"])
             self.command("restore", url, "--id", "1", "--cluster", new[1].url, "--data-dir", new.data)
@@ -101,8 +104,9 @@ class WithServer:
             for i in range(1100):
                 with open("%s/%d" % (many, i), "w") as f:
                     f.write("1")
-            self.assertEqual(self.server.rclone("copy", "--no-check-dest", "--s3-no-head", many,
-                                                "s3:judge/many").returncode, 0)
+            self.assertEqual(
+                self.server.rclone("copy", "--no-check-dest", "--s3-no-head", many, "s3:judge/many").returncode, 0
+            )
             for i in range(2):
                 self.assertEqual(c[1].put("/k", str(i)).status, 204)
                 self.command("backup", "127.0.0.1:%d" % c[1].port, "s3://judge/many/", "--keep", "1")
@@ -125,9 +129,14 @@ class WithServer:
         last = check_moments(self, url, recorders, self.server.env, began, ended)
         self.assertGreater(last, began + SECS / 2 + 1, "the next leader has not continued")
         files = self.server.files("seconds")
-        print("%d objects with %d bytes, for %d bytes of values" % (
-            len(files), sum(f["Size"] for f in files),
-            sum(len(change[1] or "") for r in recorders for change in r.changes)))
+        print(
+            "%d objects with %d bytes, for %d bytes of values"
+            % (
+                len(files),
+                sum(f["Size"] for f in files),
+                sum(len(change[1] or "") for r in recorders for change in r.changes),
+            )
+        )
 
     def test_cluster_returns_from_the_bucket(self):
         flags = {"archive": "s3://judge/returns", "if_empty": "restore"}
@@ -172,8 +181,8 @@ class OnRclone(WithServer, unittest.TestCase):
             self.skipTest("/dev/fuse is not available")
         with Cluster(1, start=False) as c, tempfile.TemporaryDirectory() as share:
             mount = Process(c.dir + "/mount.log").spawn(
-                ["rclone", "--config", "", "mount", "s3:judge/mount", share],
-                env=self.server.client_env())
+                ["rclone", "--config", "", "mount", "s3:judge/mount", share], env=self.server.client_env()
+            )
             try:
                 mount.wait(lambda: os.path.ismount(share), "the mount")
                 c[1].start(archive=share)
@@ -226,8 +235,9 @@ class WithKey(WithServer):
 
     def test_cluster_returns_from_the_bucket(self):
         super().test_cluster_returns_from_the_bucket()
-        self.assertIn("is encrypted", self.command("export", "s3://judge/returns", status=1,
-                                                   RAFTEXAMPLE_ARCHIVE_KEY=""))
+        self.assertIn(
+            "is encrypted", self.command("export", "s3://judge/returns", status=1, RAFTEXAMPLE_ARCHIVE_KEY="")
+        )
 
 
 class OnRcloneWithKey(WithKey, unittest.TestCase):

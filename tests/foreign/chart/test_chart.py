@@ -18,8 +18,7 @@ OLDEST_DEFAULTS = os.path.join(ROOT, "tests/foreign/chart/oldest_defaults.yaml")
 
 
 def run(*words, status=0, stdin=""):
-    done = subprocess.run(words, input=stdin, capture_output=True, text=True,
-                          timeout=120 * PATIENCE, check=False)
+    done = subprocess.run(words, input=stdin, capture_output=True, text=True, timeout=120 * PATIENCE, check=False)
     assert done.returncode == status, (words, done.stdout, done.stderr)
     return done.stdout if status == 0 else done.stderr
 
@@ -30,8 +29,16 @@ class Rendered:
     def __init__(self, *flags):
         text = run("helm", "template", NAME, CHART, "--namespace=shop", *flags)
         # An empty patch converts the YAML, which Python cannot read, to JSON.
-        lines = run("kubectl", "patch", "--local", "--filename=-", "--type=merge", "--patch={}",
-                    r'--output=jsonpath={@}{"\n"}', stdin=text).splitlines()
+        lines = run(
+            "kubectl",
+            "patch",
+            "--local",
+            "--filename=-",
+            "--type=merge",
+            "--patch={}",
+            r'--output=jsonpath={@}{"\n"}',
+            stdin=text,
+        ).splitlines()
         self.objects = {o["kind"] + "/" + o["metadata"]["name"]: o for o in map(json.loads, lines)}
         (self.set,) = (o["spec"] for o in self.objects.values() if o["kind"] == "StatefulSet")
         self.pod = self.set["template"]["spec"]
@@ -45,8 +52,11 @@ class Chart(unittest.TestCase):
         cls.full = Rendered(ALL_VALUES, "--set=serviceMonitor.enabled=true,serviceMonitor.labels.release=p")
 
     def test_manifest_is_what_the_chart_renders(self):
-        self.assertEqual(pathlib.Path(MANIFEST).read_text(), run("helm", "template", NAME, CHART, SECRET),
-                         "run: helm template raftexample deploy/chart --set secret=raftexample >deploy/raftexample.yaml")
+        self.assertEqual(
+            pathlib.Path(MANIFEST).read_text(),
+            run("helm", "template", NAME, CHART, SECRET),
+            "run: helm template raftexample deploy/chart --set secret=raftexample >deploy/raftexample.yaml",
+        )
 
     def test_defaults_of_an_old_installation(self):
         """helm upgrade --reuse-values keeps the defaults of the chart that was installed first."""
@@ -54,14 +64,17 @@ class Chart(unittest.TestCase):
         shutil.copy(OLDEST_DEFAULTS, chart + "/values.yaml")
         self.assertIn("--set insecure=true", run("helm", "template", NAME, chart, status=1))
         for choice in (SECRET, "--set=insecure=true"):
-            self.assertEqual(run("helm", "template", NAME, chart, choice),
-                             run("helm", "template", NAME, CHART, choice, "--values=" + OLDEST_DEFAULTS))
+            self.assertEqual(
+                run("helm", "template", NAME, chart, choice),
+                run("helm", "template", NAME, CHART, choice, "--values=" + OLDEST_DEFAULTS),
+            )
 
     def test_secret_is_mounted_but_never_made(self):
         rendered = Rendered(SECRET)
         self.assertEqual(rendered.env["RAFTEXAMPLE_SECRET"], "/secret/cluster.secret")
-        self.assertEqual(rendered.pod["volumes"],
-                         [{"name": "secret", "secret": {"secretName": "raftexample", "defaultMode": 0o440}}])
+        self.assertEqual(
+            rendered.pod["volumes"], [{"name": "secret", "secret": {"secretName": "raftexample", "defaultMode": 0o440}}]
+        )
         self.assertNotIn("RAFTEXAMPLE_INSECURE", rendered.env)
         self.assertEqual([name for name in rendered.objects if name.startswith(("Secret/", "Job/"))], [])
 
@@ -72,19 +85,20 @@ class Chart(unittest.TestCase):
 
     def test_pods_are_protected_or_insecure_on_request(self):
         for values, refusal in (
-                ("replicas=3", "--set secret=NAME"),
-                ("tokens.secret=t", "--set secret=NAME"),
-                ("env.RAFTEXAMPLE_INSECURE=false", "--set secret=NAME"),
-                ("insecure=true,env.RAFTEXAMPLE_INSECURE=", "--set secret=NAME"),
-                ("tls.secret=t", "no way to log in"),
-                ("secret=s,tls.secret=t", "remove one"),
-                ("insecure=true,env.RAFTEXAMPLE_MEMBERS_FROM=loopback", "RAFTEXAMPLE_MEMBERS_FROM is not a setting"),
-                ("secret=s,extraEnv[0].name=RAFTEXAMPLE_TOKNES,extraEnv[0].value=t", "RAFTEXAMPLE_TOKNES is not"),
-                ("env.RAFTEXAMPLE_INSECURE=true", None),
-                ("env.RAFTEXAMPLE_SECRET=/mounted/elsewhere", None),
-                ("secret=s,env.RAFTEXAMPLE_MEMBERS_FROM=", None),
-                ("tls.secret=t,tls.clientCertificates=true", None),
-                ("tls.secret=t,tokens.secret=t", None)):
+            ("replicas=3", "--set secret=NAME"),
+            ("tokens.secret=t", "--set secret=NAME"),
+            ("env.RAFTEXAMPLE_INSECURE=false", "--set secret=NAME"),
+            ("insecure=true,env.RAFTEXAMPLE_INSECURE=", "--set secret=NAME"),
+            ("tls.secret=t", "no way to log in"),
+            ("secret=s,tls.secret=t", "remove one"),
+            ("insecure=true,env.RAFTEXAMPLE_MEMBERS_FROM=loopback", "RAFTEXAMPLE_MEMBERS_FROM is not a setting"),
+            ("secret=s,extraEnv[0].name=RAFTEXAMPLE_TOKNES,extraEnv[0].value=t", "RAFTEXAMPLE_TOKNES is not"),
+            ("env.RAFTEXAMPLE_INSECURE=true", None),
+            ("env.RAFTEXAMPLE_SECRET=/mounted/elsewhere", None),
+            ("secret=s,env.RAFTEXAMPLE_MEMBERS_FROM=", None),
+            ("tls.secret=t,tls.clientCertificates=true", None),
+            ("tls.secret=t,tokens.secret=t", None),
+        ):
             with self.subTest(values):
                 output = run("helm", "template", NAME, CHART, "--set", values, status=1 if refusal else 0)
                 self.assertIn(refusal or "kind: StatefulSet", output)
@@ -97,10 +111,13 @@ class Chart(unittest.TestCase):
         self.assertEqual(env["RAFTEXAMPLE_AUTO_MOVE_LEADER"], "false")
         self.assertEqual(env["RAFTEXAMPLE_CLIENT_URL"], "https://store.example")
         self.assertEqual(env["RAFTEXAMPLE_ARCHIVE"], "s3://backups/config")
-        self.assertLess({"store", "store.$(NAMESPACE).svc.corp.example", "store.example"},
-                        set(env["RAFTEXAMPLE_HOSTS"].split(",")))
-        self.assertEqual(self.full.container["envFrom"],
-                         [{"secretRef": {"name": "my-bucket"}}, {"configMapRef": {"name": "settings"}}])
+        self.assertLess(
+            {"store", "store.$(NAMESPACE).svc.corp.example", "store.example"}, set(env["RAFTEXAMPLE_HOSTS"].split(","))
+        )
+        self.assertEqual(
+            self.full.container["envFrom"],
+            [{"secretRef": {"name": "my-bucket"}}, {"configMapRef": {"name": "settings"}}],
+        )
 
     def test_leftovers_in_env_turn_nothing_off(self):
         env = Rendered(ALL_VALUES, "--set=env.RAFTEXAMPLE_ARCHIVE=,env.RAFTEXAMPLE_TOKENS=null").env
@@ -115,9 +132,14 @@ class Chart(unittest.TestCase):
         self.assertEqual(mounted["/cas"]["configMap"], {"name": "cas"})
 
     def test_fields_of_the_pod(self):
-        expected = {"serviceAccountName": "store", "imagePullSecrets": [{"name": "registry"}],
-                    "nodeSelector": {"disk": "ssd"}, "tolerations": [{"key": "storage", "operator": "Exists"}],
-                    "priorityClassName": "high", "terminationGracePeriodSeconds": 60}
+        expected = {
+            "serviceAccountName": "store",
+            "imagePullSecrets": [{"name": "registry"}],
+            "nodeSelector": {"disk": "ssd"},
+            "tolerations": [{"key": "storage", "operator": "Exists"}],
+            "priorityClassName": "high",
+            "terminationGracePeriodSeconds": 60,
+        }
         self.assertEqual({field: self.full.pod[field] for field in expected}, expected)
         self.assertEqual(self.full.pod["topologySpreadConstraints"][0]["topologyKey"], "zone")
         self.assertCountEqual(self.full.pod["affinity"], ["nodeAffinity", "podAntiAffinity"])
@@ -132,8 +154,15 @@ class Chart(unittest.TestCase):
 
     def test_names(self):
         renamed = Rendered(SECRET, "--set=nameOverride=kv,serviceAccount.name=existing")
-        self.assertCountEqual(renamed.objects, ["PodDisruptionBudget/raftexample-kv", "Service/raftexample-kv",
-                                                "Service/raftexample-kv-members", "StatefulSet/raftexample-kv"])
+        self.assertCountEqual(
+            renamed.objects,
+            [
+                "PodDisruptionBudget/raftexample-kv",
+                "Service/raftexample-kv",
+                "Service/raftexample-kv-members",
+                "StatefulSet/raftexample-kv",
+            ],
+        )
         self.assertIn("//raftexample-kv-2.raftexample-kv-members.", renamed.env["RAFTEXAMPLE_MEMBERS"])
         self.assertEqual(renamed.pod["serviceAccountName"], "existing")
 
@@ -143,12 +172,16 @@ class Chart(unittest.TestCase):
 
         self.assertEqual(ids(self.full), [1000, None, 65534])
         self.assertEqual(ids(Rendered(SECRET, "--api-versions=security.openshift.io/v1")), [None, None, None])
-        self.assertEqual(self.full.container["securityContext"], {
-            "readOnlyRootFilesystem": False, "allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}})
+        self.assertEqual(
+            self.full.container["securityContext"],
+            {"readOnlyRootFilesystem": False, "allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
+        )
 
     def test_rules_select_what_the_monitor_scrapes(self):
-        monitor, rules, service = (self.full.objects[name] for name in (
-            "ServiceMonitor/store", "PrometheusRule/store", "Service/store-members"))
+        monitor, rules, service = (
+            self.full.objects[name]
+            for name in ("ServiceMonitor/store", "PrometheusRule/store", "Service/store-members")
+        )
         labels = service["metadata"]["labels"]
         self.assertLessEqual(monitor["spec"]["selector"]["matchLabels"].items(), labels.items())
         self.assertIn(monitor["spec"]["endpoints"][0]["port"], [p["name"] for p in service["spec"]["ports"]])
@@ -161,22 +194,23 @@ class Chart(unittest.TestCase):
 
     def test_wrong_values_are_refused(self):
         for values, named in (
-                ("replicaCount=5", "replicaCount"),
-                ("replicas=three", "replicas"),
-                ("replicas=0", "at least 1"),
-                ("storage.class=fast", "class"),
-                ("resources.limit.memory=1Gi", "limit"),
-                ("tls.clientCertificates=true", "needs tls.secret"),
-                ("archive.key=k", "key"),
-                ("archive.url=backups/config", "url"),
-                ("archive.url=s3://a,env.RAFTEXAMPLE_ARCHIVE=s3://b", "also set by"),
-                ("env.A.secretKeyRef.name=s", "valueFrom"),
-                ("env.A.valueFrom.secretRef.name=s", "secretRef"),
-                ("env.A={a,b}", "array"),
-                ("serviceAccount.annotations.role=r", "needs serviceAccount.create"),
-                (r"podLabels.app\.kubernetes\.io/name=x", "app.kubernetes.io/name"),
-                ("fullnameOverride=" + "x" * 53, "52 characters"),
-                ("terminationGracePeriodSeconds=10", "terminationGracePeriodSeconds")):
+            ("replicaCount=5", "replicaCount"),
+            ("replicas=three", "replicas"),
+            ("replicas=0", "at least 1"),
+            ("storage.class=fast", "class"),
+            ("resources.limit.memory=1Gi", "limit"),
+            ("tls.clientCertificates=true", "needs tls.secret"),
+            ("archive.key=k", "key"),
+            ("archive.url=backups/config", "url"),
+            ("archive.url=s3://a,env.RAFTEXAMPLE_ARCHIVE=s3://b", "also set by"),
+            ("env.A.secretKeyRef.name=s", "valueFrom"),
+            ("env.A.valueFrom.secretRef.name=s", "secretRef"),
+            ("env.A={a,b}", "array"),
+            ("serviceAccount.annotations.role=r", "needs serviceAccount.create"),
+            (r"podLabels.app\.kubernetes\.io/name=x", "app.kubernetes.io/name"),
+            ("fullnameOverride=" + "x" * 53, "52 characters"),
+            ("terminationGracePeriodSeconds=10", "terminationGracePeriodSeconds"),
+        ):
             with self.subTest(values):
                 self.assertIn(named, run("helm", "template", NAME, CHART, SECRET, "--set", values, status=1))
 

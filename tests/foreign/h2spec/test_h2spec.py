@@ -14,8 +14,7 @@ H2SPEC = os.path.join(os.path.dirname(os.path.abspath(BINARY)), "h2spec")
 
 
 def go(*args):
-    return subprocess.run(["go", *args], cwd=HERE, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT)
+    return subprocess.run(["go", *args], cwd=HERE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
 def prepare():
@@ -37,12 +36,14 @@ class H2spec(unittest.TestCase):
 
     def check(self, certs, *options):
         with Cluster(1, certs=certs) as c:
-            r = subprocess.run([H2SPEC, "--strict", "--timeout", "20", "--port",
-                                str(c.nodes[0].port), *options],
-                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            r = subprocess.run(
+                [H2SPEC, "--strict", "--timeout", "20", "--port", str(c.nodes[0].port), *options],
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+            )
         text = r.stdout.decode()
         self.assertIn(" tests, ", text)
-        self.assertEqual(r.returncode, 0, text[text.find("Failures:"):])
+        self.assertEqual(r.returncode, 0, text[text.find("Failures:") :])
 
     def test_with_tls(self):
         self.check("certs", "--tls", "--insecure")

@@ -52,8 +52,7 @@ class MixedNode(Node):
     def command(self, **flags):
         if self.kind == "c":
             return super().command(**flags)
-        args = [self.program, "--id", str(self.id), "--cluster",
-                ",".join(self.urls), "--port", str(self.port)]
+        args = [self.program, "--id", str(self.id), "--cluster", ",".join(self.urls), "--port", str(self.port)]
         return args + (["--join"] if self.join else [])
 
     def start(self, env=None, wait=True, **flags):
@@ -89,9 +88,12 @@ class MixedNode(Node):
         if self.kind == "c":
             st = self.status()
             return st and (st["leader"], st["term"])
-        found = re.findall(r"INFO: raft\.node: %x (?:(lost) leader [0-9a-f]+|elected leader "
-                           r"([0-9a-f]+)|changed leader from [0-9a-f]+ to ([0-9a-f]+))"
-                           r" at term (\d+)" % self.id, self.log())
+        found = re.findall(
+            r"INFO: raft\.node: %x (?:(lost) leader [0-9a-f]+|elected leader "
+            r"([0-9a-f]+)|changed leader from [0-9a-f]+ to ([0-9a-f]+))"
+            r" at term (\d+)" % self.id,
+            self.log(),
+        )
         if not found:
             return None
         lost, elected, changed, term = found[-1]
@@ -103,14 +105,14 @@ class MixedNode(Node):
         """Return the value of a key, or None if there is none or no response."""
         try:
             r = self.get(key, timeout=10)
-        except (OSError, Closed):
+        except OSError, Closed:
             return None
         return r.body if r.status == 200 else None
 
     def try_put(self, key, value, timeout):
         try:
             return self.put(key, value, timeout=timeout).status == 204
-        except (OSError, Closed):
+        except OSError, Closed:
             return False
 
     def put_surely(self, key, value):
@@ -130,6 +132,7 @@ class MixedNode(Node):
                 return True
             except AssertionError:
                 return False
+
         wait_for(done, "a PUT of %s at %r" % (key, self), 90)
 
 
@@ -164,9 +167,11 @@ class MixedCluster(Cluster):
         if node.kind == "c":
             return Cluster.complaints(node)
         with open(node.log_path, errors="replace") as f:
-            return ["%r: %s" % (node, l.strip()) for l in f
-                    if l.startswith("panic: ")
-                    and not any(words in l for words in node.may_panic)]
+            return [
+                "%r: %s" % (node, l.strip())
+                for l in f
+                if l.startswith("panic: ") and not any(words in l for words in node.may_panic)
+            ]
 
     def start(self):
         for node in self.nodes:
@@ -216,15 +221,15 @@ class MixedCluster(Cluster):
             for key, value in pairs.items():
                 value = value if isinstance(value, bytes) else value.encode()
                 if node.kind == "c":
+
                     def there():
                         r = node.get(key)
                         return r.status != 503 and r  # no leader yet
+
                     r = wait_for(there, "an answer of %r" % node)
-                    assert r.status == 200 and r.body == value, (
-                        "%r: %s: %r instead of %r" % (node, key, r, value[:200]))
+                    assert r.status == 200 and r.body == value, "%r: %s: %r instead of %r" % (node, key, r, value[:200])
                 else:
-                    wait_for(lambda: node.value(key) == value,
-                             "%s at %r" % (key, node))
+                    wait_for(lambda: node.value(key) == value, "%s at %r" % (key, node))
 
     def settle(self):
         """Wait until every node has applied all entries that are committed now."""
@@ -244,8 +249,7 @@ class MixedCluster(Cluster):
                 for key, value in pairs.items():
                     value = value if isinstance(value, bytes) else value.encode()
                     r = k.get(key)
-                    assert r.status == 200 and r.body == value, (
-                        "%r: %s: %r instead of %r" % (node, key, r, value[:200]))
+                    assert r.status == 200 and r.body == value, "%r: %s: %r instead of %r" % (node, key, r, value[:200])
 
 
 class MixedWriter(Writer):
@@ -270,8 +274,7 @@ COMMON = ("hard_state", "log", "entry", "marker", "snapshot", "pair", "start")
 
 
 def dump(directory):
-    r = subprocess.run([DUMP, "--json", directory], stdout=subprocess.PIPE,
-                       stderr=subprocess.PIPE, timeout=120)
+    r = subprocess.run([DUMP, "--json", directory], stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=120)
     assert r.returncode == 0, r.stderr
     return [json.loads(l) for l in r.stdout.splitlines()]
 
@@ -282,8 +285,7 @@ def godump(wal_dir, snap_dir):
     with tempfile.TemporaryDirectory() as copy:
         if os.path.isdir(snap_dir):
             snap_dir = shutil.copytree(snap_dir, os.path.join(copy, "snap"))
-        r = subprocess.run([GODUMP, wal_dir, snap_dir], stdout=subprocess.PIPE,
-                           stderr=subprocess.PIPE, timeout=120)
+        r = subprocess.run([GODUMP, wal_dir, snap_dir], stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=120)
     assert r.returncode == 0, r.stderr
     return [json.loads(l) for l in r.stdout.splitlines()]
 
@@ -322,11 +324,12 @@ def check_directory(wal_dir, snap_dir):
         # marker, but raftexample-dump lists only snapshots from which a node could
         # start.
         theirs = [l for l in theirs if l["kind"] != "marker" or l["index"] >= first]
-        ours = [base if l["kind"] == "log" and l["last_index"] == base["last_index"]
-                else l for l in ours
-                if l["kind"] != "entry" or l["index"] > base["base_index"]]
+        ours = [
+            base if l["kind"] == "log" and l["last_index"] == base["last_index"] else l
+            for l in ours
+            if l["kind"] != "entry" or l["index"] > base["base_index"]
+        ]
     for a, b in zip(ours, theirs):
-        assert a == b, "%s: ours: %s, etcd's: %s" % (
-            wal_dir, str(a)[:300], str(b)[:300])
+        assert a == b, "%s: ours: %s, etcd's: %s" % (wal_dir, str(a)[:300], str(b)[:300])
     assert len(ours) == len(theirs), (wal_dir, len(ours), len(theirs))
     return len(ours)

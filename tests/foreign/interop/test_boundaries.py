@@ -29,8 +29,7 @@ def revisions_of_responses(route, port, name, start, n_events):
     responses = []
     with boundaries.watch(route, port, name, start=start) as stream:
         while sum(map(len, responses)) < n_events:
-            responses.append([int(e["kv"]["mod_revision"]) - start
-                              for e in stream.next()["events"]])
+            responses.append([int(e["kv"]["mod_revision"]) - start for e in stream.next()["events"]])
     return responses
 
 
@@ -41,13 +40,13 @@ class Boundaries(unittest.TestCase):
         directory = self.enterContext(tempfile.TemporaryDirectory())
         self.ports = [
             self.enterContext(etcd.Member(command + boundaries.FLAGS, directory)).port
-            for command in ([etcd.newest().server], [BINARY, "etcd"])]
+            for command in ([etcd.newest().server], [BINARY, "etcd"])
+        ]
 
     def compare(self, scene):
         theirs, ours = (boundaries.play(scene, port, ROUTES) for port in self.ports)
         self.assertEqual(ours, theirs)
-        print("    %s, with fragments: %s" % (
-            scene.__name__, [s.events for s in theirs[Frames, True]]))
+        print("    %s, with fragments: %s" % (scene.__name__, [s.events for s in theirs[Frames, True]]))
 
     def test_values_up_to_the_limit(self):
         self.compare(boundaries.values_up_to_the_limit)

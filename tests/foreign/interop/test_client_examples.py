@@ -26,8 +26,7 @@ PYTHON_PACKAGES = os.path.join(os.path.dirname(etcd.BUILT), "etcd3gw")
 ETCD3GW = "etcd3gw==2.8.0"
 LOCK_TTL = 20  # as in the programs
 ADMIN = {"Authorization": "Basic " + base64.b64encode(b"root:root").decode()}
-JOB = ["took the lock", "finished step 1", "finished step 2", "finished step 3",
-       "released the lock"]
+JOB = ["took the lock", "finished step 1", "finished step 2", "finished step 3", "released the lock"]
 
 
 @functools.cache
@@ -47,8 +46,12 @@ def install_etcd3gw():
     """Returns None, or the reason why the package cannot be installed."""
     if os.path.isdir(os.path.join(PYTHON_PACKAGES, ETCD3GW.replace("==", "-") + ".dist-info")):
         return None
-    r = subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--upgrade", "--target",
-                        PYTHON_PACKAGES, ETCD3GW], capture_output=True, text=True, check=False)
+    r = subprocess.run(
+        [sys.executable, "-m", "pip", "install", "-q", "--upgrade", "--target", PYTHON_PACKAGES, ETCD3GW],
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     return "no etcd3gw: " + r.stderr[-500:] if r.returncode != 0 else None
 
 
@@ -129,9 +132,11 @@ class Relays:
 class Program(Process):
     def lines(self):
         """Return what the program has reported about its steps, without warnings."""
-        return [line for line in self.log().splitlines()
-                if line.startswith(("wrote ", "this is ", "took ", "finished ", "released ",
-                                    "the greeting "))]
+        return [
+            line
+            for line in self.log().splitlines()
+            if line.startswith(("wrote ", "this is ", "took ", "finished ", "released ", "the greeting "))
+        ]
 
     def wait_line(self, line):
         self.wait(lambda: line in self.lines(), "%s to say: %s" % (self, line))
@@ -146,8 +151,7 @@ class Example:
     def setUp(self):
         if why := self.why_missing():
             self.skipTest(why)
-        self.cluster = self.enterContext(
-            Cluster(3, {"tick_ms": 100, "election_ticks": 10}, start=False, certs="certs"))
+        self.cluster = self.enterContext(Cluster(3, {"tick_ms": 100, "election_ticks": 10}, start=False, certs="certs"))
         tokens = os.path.join(self.cluster.dir, "tokens")
         with open(tokens, "w", encoding="ascii") as f:
             print(hashlib.sha256(b"root").hexdigest(), "read,write,members,admin", file=f)
@@ -160,10 +164,18 @@ class Example:
 
     def start_program(self, log="program.log"):
         flags = self.cluster.flags
-        program = Program(os.path.join(self.cluster.dir, log)).spawn(self.command, env={
-            "RAFTEXAMPLE_URL": self.relays.urls, "RAFTEXAMPLE_CACERT": flags["client_ca"],
-            "RAFTEXAMPLE_CLIENT_CERT": flags["cert"], "RAFTEXAMPLE_CLIENT_KEY": flags["key"],
-            "PYTHONPATH": PYTHON_PACKAGES, "no_proxy": "127.0.0.1", **self.login})
+        program = Program(os.path.join(self.cluster.dir, log)).spawn(
+            self.command,
+            env={
+                "RAFTEXAMPLE_URL": self.relays.urls,
+                "RAFTEXAMPLE_CACERT": flags["client_ca"],
+                "RAFTEXAMPLE_CLIENT_CERT": flags["cert"],
+                "RAFTEXAMPLE_CLIENT_KEY": flags["key"],
+                "PYTHONPATH": PYTHON_PACKAGES,
+                "no_proxy": "127.0.0.1",
+                **self.login,
+            },
+        )
         self.addCleanup(program.kill)
         return program
 
@@ -174,8 +186,13 @@ class Example:
         return self.call("kv/put", key=key.encode(), value=value.encode(), **fields)
 
     def find(self, prefix):
-        return self.call("kv/range", key=prefix.encode(), range_end=prefix.encode() + b"\xff",
-                         sort_target="CREATE", sort_order="ASCEND").get("kvs", [])
+        return self.call(
+            "kv/range",
+            key=prefix.encode(),
+            range_end=prefix.encode() + b"\xff",
+            sort_target="CREATE",
+            sort_order="ASCEND",
+        ).get("kvs", [])
 
     def counter(self):
         found = self.call("kv/range", key=b"/app/counter").get("kvs")
@@ -194,8 +211,7 @@ class Example:
 
     def use_a_user(self):
         self.call("auth/role/add", name="app")
-        self.call("auth/role/grant", name="app",
-                  perm={"permType": "READWRITE", "key": b"/app/", "range_end": b"/app0"})
+        self.call("auth/role/grant", name="app", perm={"permType": "READWRITE", "key": b"/app/", "range_end": b"/app0"})
         for name, password in (("root", "root"), ("app", "pass:word")):
             self.call("auth/user/add", name=name, password=password)
             self.call("auth/user/grant", user=name, role=name)
@@ -204,13 +220,15 @@ class Example:
 
     def lose_each_response(self):
         """After each write of the program, kill the leader and drop the response."""
-        points = [lambda: self.find("/app/greeting"),
-                  self.counter,
-                  lambda: not self.find("/app/counter-receipts/"),
-                  lambda: self.call("lease/leases").get("leases"),
-                  lambda: self.find("/app/lock/"),
-                  lambda: self.find("/app/job/2"),
-                  lambda: not self.find("/app/lock/")]
+        points = [
+            lambda: self.find("/app/greeting"),
+            self.counter,
+            lambda: not self.find("/app/counter-receipts/"),
+            lambda: self.call("lease/leases").get("leases"),
+            lambda: self.find("/app/lock/"),
+            lambda: self.find("/app/job/2"),
+            lambda: not self.find("/app/lock/"),
+        ]
 
         def kill_at_next_point():
             if not points or not points[0]():
@@ -225,8 +243,7 @@ class Example:
         program = self.start_program()
         program.wait_line("the greeting is 'hello'")
         self.assertEqual(points, [])
-        self.assertEqual(program.lines(),
-                         ["wrote the greeting", "this is run 1", *JOB, "the greeting is 'hello'"])
+        self.assertEqual(program.lines(), ["wrote the greeting", "this is run 1", *JOB, "the greeting is 'hello'"])
         self.assertEqual(self.counter(), 2)
 
     def test_lost_responses_with_a_token(self):
@@ -240,9 +257,14 @@ class Example:
         with SecretCluster() as c:
             self.assertEqual(c[1].run("user", "add", "app", "--write", "/app/").returncode, 0)
             c[1].kill()
-            program = Program(os.path.join(c.dir, "program.log")).spawn(self.command, env={
-                "RAFTEXAMPLE_LOGIN": os.path.join(c.dir, "app.pem"), "PYTHONPATH": PYTHON_PACKAGES,
-                "no_proxy": "127.0.0.1"})
+            program = Program(os.path.join(c.dir, "program.log")).spawn(
+                self.command,
+                env={
+                    "RAFTEXAMPLE_LOGIN": os.path.join(c.dir, "app.pem"),
+                    "PYTHONPATH": PYTHON_PACKAGES,
+                    "no_proxy": "127.0.0.1",
+                },
+            )
             self.addCleanup(program.kill)
             program.wait_line("the greeting is 'hello'")
             self.assertEqual(program.lines(), ["wrote the greeting", "this is run 1", *JOB, "the greeting is 'hello'"])
@@ -379,8 +401,7 @@ class Example:
         for node in paused:
             node.pause()
         wait_for(lambda: self.cluster.nodes[0].status()["leader"] == 0, "the loss of the leader")
-        program.wait(lambda: program.said(" again: ") or program.said("the next node"),
-                     "the watch to end")
+        program.wait(lambda: program.said(" again: ") or program.said("the next node"), "the watch to end")
         for node in paused:
             node.resume()
         self.put("/app/greeting", "after")
@@ -395,15 +416,17 @@ class Example:
 
     def test_two_programs_without_tls_or_login(self):
         with Cluster(3) as plain:
-            env = {"RAFTEXAMPLE_URL": ",".join("http://127.0.0.1:%d" % n.port for n in plain.nodes),
-                   "PYTHONPATH": PYTHON_PACKAGES, "no_proxy": "127.0.0.1"}
+            env = {
+                "RAFTEXAMPLE_URL": ",".join("http://127.0.0.1:%d" % n.port for n in plain.nodes),
+                "PYTHONPATH": PYTHON_PACKAGES,
+                "no_proxy": "127.0.0.1",
+            }
             programs = [Program(os.path.join(plain.dir, name)) for name in ("a.log", "b.log")]
             for program in programs:
                 self.addCleanup(program.spawn(self.command, env=env).kill)
             for program in programs:
                 program.wait_line("released the lock")
-            self.assertCountEqual([program.lines()[1] for program in programs],
-                                  ["this is run 1", "this is run 2"])
+            self.assertCountEqual([program.lines()[1] for program in programs], ["this is run 1", "this is run 2"])
             # If the jobs have not overlapped, the second began after the first had ended.
             first = plain[1].call("kv/range", key=b"/app/job/1")["kvs"][0]
             last = plain[1].call("kv/range", key=b"/app/job/3")["kvs"][0]
@@ -422,13 +445,15 @@ class Python(Example, unittest.TestCase):
     def test_every_form_of_a_failed_stream(self):
         """A server in front of a node fails the first watches, in the forms of several releases and
         of a proxy, and passes on all other requests."""
-        failures = [(503, b'{"error":"no leader","message":"no leader","code":14}'),
-                    (503, b'{"error":{"grpc_code":14,"http_code":503,"message":"no leader"}}'),
-                    (200, b'{"error":{"code":14,"message":"no leader"}}\n'),
-                    (429, b'{"error":{"code":8,"message":"etcdserver: too many requests"}}\n'),
-                    (502, b"<html>Bad Gateway</html>"),
-                    (200, b'{"result":{"hea'),
-                    (403, b'{"error":{"code":7,"message":"the last refusal"}}\n')]
+        failures = [
+            (503, b'{"error":"no leader","message":"no leader","code":14}'),
+            (503, b'{"error":{"grpc_code":14,"http_code":503,"message":"no leader"}}'),
+            (200, b'{"error":{"code":14,"message":"no leader"}}\n'),
+            (429, b'{"error":{"code":8,"message":"etcdserver: too many requests"}}\n'),
+            (502, b"<html>Bad Gateway</html>"),
+            (200, b'{"result":{"hea'),
+            (403, b'{"error":{"code":7,"message":"the last refusal"}}\n'),
+        ]
         plain = self.enterContext(Cluster(1))
 
         class Front(http.server.BaseHTTPRequestHandler):

@@ -16,16 +16,14 @@ SAMPLES = os.path.join(ROOT, "tests", "lib", "samples", "data")
 
 class Directories(unittest.TestCase):
     def test_ours_with_snapshots_and_without_its_first_segment(self):
-        with MixedCluster(("c",), {"snapshot_count": 20,
-                                   "snapshot_catchup_entries": 5}) as c:
+        with MixedCluster(("c",), {"snapshot_count": 20, "snapshot_catchup_entries": 5}) as c:
             node = c[1]
             wait_for(lambda: node.put("/k", "v").status == 204, "a leader")
             big = b"x" * (1 << 20)
             for i in range(110):
                 self.assertEqual(node.put("/big", big).status, 204)
             node.wait_snapshots()
-            wait_for(lambda: not glob.glob(node.wal_dir + "/0000000000000000-*"),
-                     "the first segment to go")
+            wait_for(lambda: not glob.glob(node.wal_dir + "/0000000000000000-*"), "the first segment to go")
             node.stop()
             segments = [l["file"] for l in dump(node.wal_dir) if l["kind"] == "segment"]
             self.assertGreater(segments[0], "0000000000000001")
@@ -52,8 +50,7 @@ class Directories(unittest.TestCase):
             # A C node starts from this snapshot and has all keys.
             node.swap()
             node.start()
-            c.check_all(dict({"/k%d" % j: "v" for j in range(2000)},
-                             **{"/first": "x", "/last": "x"}))
+            c.check_all(dict({"/k%d" % j: "v" for j in range(2000)}, **{"/first": "x", "/last": "x"}))
 
     def refuses_directory(self, node):
         """Start the Go program on the node's directory. It must exit, and change nothing."""
@@ -78,6 +75,7 @@ class Directories(unittest.TestCase):
                 """The segment goes when both snapshots are past it, and only writes cause snapshots."""
                 node.put_surely("/big", b"x" * (1 << 20))
                 return not glob.glob(node.wal_dir + "/0000000000000000-*")
+
             wait_for(has_lost_its_start, "the first segment to go")
             self.refuses_directory(node)
             node.start()

@@ -30,38 +30,64 @@ def endpoints(nodes):
 # Requests to the JSON gateway that etcd and a node must both accept, or both refuse.
 RANGE = "/v3/kv/range"
 TXN = "/v3/kv/txn"
-JSON_REQUESTS = [
-    (TXN, b'{"success":[{"request_put":{"key":"YQ=="},"request_range":{"key":"YQ=="}}]}'),
-    (TXN, b'{"success":[{"request_put":null,"request_range":{"key":"YQ=="}}]}'),
-    (TXN, b'{"compare":[{"key":"YQ==","version":0,"value":"YQ=="}]}'),
-    (TXN, b'{"success":[null]}'),
-    (TXN, b'{"success":null}'),
-    (TXN, b'{"success":{}}'),
-    (RANGE, b'{"key":"YQ==","key":"YQ=="}'),
-    (RANGE, b'{"key":null,"key":"YQ=="}'),
-    (RANGE, b'{"key":"YQ==","range_end":"Yg==","rangeEnd":"Yg=="}'),
-    (RANGE, b'{"key":"YQ==","new":1,"new":2}'),
-    (RANGE, b'{"key":"YQ==","\xff":1}'),
-    (RANGE, b'{"key":"YQ==","new":"\\ud800"}'),
-    (RANGE, b'{"key":"YQ==",}'),
-    (RANGE, b'\xef\xbb\xbf{"key":"YQ=="}'),
-    ("/v3/auth/user/add", b'{"name":"m\xfcller","password":"x"}'),
-    ("/v3/auth/user/add", b'{"name":"m\\u00fcller","password":"x"}'),
-    ("/v3/auth/user/add", b'{"name":7,"password":"x"}'),
-    ("/v3/lease/grant", b'{"TTL":"6e1","ID":7.0}'),
-] + [
-    (RANGE, b'{"key":"YQ==","limit":%s}' % v) for v in (
-        b'99.0', b'"1e2"', b'1E+2', b'1.5', b'1.5e1', b'150e-1', b'155e-1', b'01', b'"01"',
-        b'+1', b'-0', b'0e99999', b'1e99999', b'1.', b'.5e1', b'1e', b'" 1"', b'"1x"', b'""',
-        b'"\\u0031"', b'9223372036854775807.0', b'9223372036854775808', b'true', b'[1]',
-        b'9.223372036854775807e18', b'null')
-] + [
-    (RANGE, b'{"key":%s}' % v) for v in (
-        b'"YQ"', b'"YQ="', b'"YR=="', b'"Y Q=="', b'"_-8="', b'"Y"', b'"YQ==YQ=="', b'7')
-] + [
-    (RANGE, b'{"key":"YQ==","sort_order":%s}' % v) for v in (
-        b'"DESCEND"', b'1.0', b'7', b'null', b'true')
-]
+JSON_REQUESTS = (
+    [
+        (TXN, b'{"success":[{"request_put":{"key":"YQ=="},"request_range":{"key":"YQ=="}}]}'),
+        (TXN, b'{"success":[{"request_put":null,"request_range":{"key":"YQ=="}}]}'),
+        (TXN, b'{"compare":[{"key":"YQ==","version":0,"value":"YQ=="}]}'),
+        (TXN, b'{"success":[null]}'),
+        (TXN, b'{"success":null}'),
+        (TXN, b'{"success":{}}'),
+        (RANGE, b'{"key":"YQ==","key":"YQ=="}'),
+        (RANGE, b'{"key":null,"key":"YQ=="}'),
+        (RANGE, b'{"key":"YQ==","range_end":"Yg==","rangeEnd":"Yg=="}'),
+        (RANGE, b'{"key":"YQ==","new":1,"new":2}'),
+        (RANGE, b'{"key":"YQ==","\xff":1}'),
+        (RANGE, b'{"key":"YQ==","new":"\\ud800"}'),
+        (RANGE, b'{"key":"YQ==",}'),
+        (RANGE, b'\xef\xbb\xbf{"key":"YQ=="}'),
+        ("/v3/auth/user/add", b'{"name":"m\xfcller","password":"x"}'),
+        ("/v3/auth/user/add", b'{"name":"m\\u00fcller","password":"x"}'),
+        ("/v3/auth/user/add", b'{"name":7,"password":"x"}'),
+        ("/v3/lease/grant", b'{"TTL":"6e1","ID":7.0}'),
+    ]
+    + [
+        (RANGE, b'{"key":"YQ==","limit":%s}' % v)
+        for v in (
+            b"99.0",
+            b'"1e2"',
+            b"1E+2",
+            b"1.5",
+            b"1.5e1",
+            b"150e-1",
+            b"155e-1",
+            b"01",
+            b'"01"',
+            b"+1",
+            b"-0",
+            b"0e99999",
+            b"1e99999",
+            b"1.",
+            b".5e1",
+            b"1e",
+            b'" 1"',
+            b'"1x"',
+            b'""',
+            b'"\\u0031"',
+            b"9223372036854775807.0",
+            b"9223372036854775808",
+            b"true",
+            b"[1]",
+            b"9.223372036854775807e18",
+            b"null",
+        )
+    ]
+    + [
+        (RANGE, b'{"key":%s}' % v)
+        for v in (b'"YQ"', b'"YQ="', b'"YR=="', b'"Y Q=="', b'"_-8="', b'"Y"', b'"YQ==YQ=="', b"7")
+    ]
+    + [(RANGE, b'{"key":"YQ==","sort_order":%s}' % v) for v in (b'"DESCEND"', b"1.0", b"7", b"null", b"true")]
+)
 
 
 def post(node, path, body):
@@ -80,12 +106,15 @@ class Conformance(unittest.TestCase):
             self.skipTest("this needs Go 1.27, and etcd's modules")
 
     def run_all(self, nodes):
-        r = subprocess.run([os.path.join(etcd.BUILT, "conformance"), endpoints(nodes)],
-                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                           timeout=600)
+        r = subprocess.run(
+            [os.path.join(etcd.BUILT, "conformance"), endpoints(nodes)],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=600,
+        )
         lines = r.stdout.splitlines()
-        self.assertEqual(r.returncode, 0, "\n".join(
-            l for l in lines if not l.startswith("ok ")))
+        self.assertEqual(r.returncode, 0, "\n".join(l for l in lines if not l.startswith("ok ")))
         # A smaller number would mean that some cases were not run.
         passed = int(re.match(r"(\d+) passed, 0 failed", lines[-1]).group(1))
         self.assertGreaterEqual(passed, 112)
@@ -102,9 +131,12 @@ class Conformance(unittest.TestCase):
         """etcd and a node give the same responses to random requests."""
         with tempfile.TemporaryDirectory() as d, cluster_of(1) as c:
             with etcd.Server(etcd.newest(), d) as server:
-                r = subprocess.run([os.path.join(etcd.BUILT, "compare"), "-seed=1", "-n=5000",
-                                    *endpoints([server, c[1]]).split(",")], text=True,
-                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                r = subprocess.run(
+                    [os.path.join(etcd.BUILT, "compare"), "-seed=1", "-n=5000", *endpoints([server, c[1]]).split(",")],
+                    text=True,
+                    stdout=subprocess.PIPE,
+                    stderr=subprocess.STDOUT,
+                )
         self.assertEqual(r.returncode, 0, r.stdout)
 
     def test_json_requests(self):
@@ -134,23 +166,33 @@ class Etcdctl(unittest.TestCase):
         self.cluster.wait_leader()
 
     def command(self, *args, nodes=None):
-        return ["etcdctl", "--command-timeout=20s",
-                "--endpoints=" + endpoints(nodes or self.cluster.nodes[:1])] + list(args)
+        return ["etcdctl", "--command-timeout=20s", "--endpoints=" + endpoints(nodes or self.cluster.nodes[:1])] + list(
+            args
+        )
 
     def ctl(self, *args, stdin="", nodes=None, status=0):
         """Run etcdctl and return its output. If `status` is not 0, return the last line
         of stderr, which is etcdctl's own message."""
-        r = subprocess.run(self.command(*args, nodes=nodes), input=stdin,
-                           capture_output=True, text=True, timeout=120,
-                           env=dict(os.environ, ETCDCTL_API="3"))
+        r = subprocess.run(
+            self.command(*args, nodes=nodes),
+            input=stdin,
+            capture_output=True,
+            text=True,
+            timeout=120,
+            env=dict(os.environ, ETCDCTL_API="3"),
+        )
         self.assertEqual(r.returncode, status, (args, r.stdout, r.stderr))
         return r.stdout if status == 0 else r.stderr.splitlines()[-1]
 
     def start(self, *args):
         """Start an etcdctl command that runs until it is stopped."""
-        p = subprocess.Popen(self.command(*args), stdin=subprocess.DEVNULL,
-                             stdout=subprocess.PIPE, text=True,
-                             env=dict(os.environ, ETCDCTL_API="3"))
+        p = subprocess.Popen(
+            self.command(*args),
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            text=True,
+            env=dict(os.environ, ETCDCTL_API="3"),
+        )
         self.addCleanup(p.stdout.close)
         self.addCleanup(p.wait)
         self.addCleanup(p.kill)
@@ -172,32 +214,26 @@ class Etcdctl(unittest.TestCase):
         self.assertEqual(self.ctl("txn", stdin=txn), "SUCCESS\n\nOK\n")
         self.assertEqual(self.ctl("txn", stdin=txn), "FAILURE\n\n/a\n2\n")
         now = self.revision()
-        self.assertEqual(self.ctl("compaction", str(now)),
-                         "compacted revision %d\n" % now)
-        self.assertEqual(self.ctl("get", "/a", "--rev=1", status=1),
-                         "Error: etcdserver: mvcc: required revision has been compacted")
+        self.assertEqual(self.ctl("compaction", str(now)), "compacted revision %d\n" % now)
+        self.assertEqual(
+            self.ctl("get", "/a", "--rev=1", status=1), "Error: etcdserver: mvcc: required revision has been compacted"
+        )
 
     def test_watch(self):
         first = self.revision() + 1
         self.ctl("put", "/w/1", "x")
         watch = self.start("watch", "--prefix", "/w/", "--rev=%d" % first)
-        self.assertEqual([watch.stdout.readline() for _ in range(3)],
-                         ["PUT\n", "/w/1\n", "x\n"])
+        self.assertEqual([watch.stdout.readline() for _ in range(3)], ["PUT\n", "/w/1\n", "x\n"])
         self.ctl("del", "/w/1")
-        self.assertEqual([watch.stdout.readline() for _ in range(2)],
-                         ["DELETE\n", "/w/1\n"])
+        self.assertEqual([watch.stdout.readline() for _ in range(2)], ["DELETE\n", "/w/1\n"])
 
     def test_leases(self):
-        lease = re.match(r"lease ([0-9a-f]+) granted with TTL\(60s\)",
-                         self.ctl("lease", "grant", "60")).group(1)
+        lease = re.match(r"lease ([0-9a-f]+) granted with TTL\(60s\)", self.ctl("lease", "grant", "60")).group(1)
         self.ctl("put", "--lease=" + lease, "/l", "1")
-        self.assertIn("attached keys([/l])",
-                      self.ctl("lease", "timetolive", lease, "--keys"))
+        self.assertIn("attached keys([/l])", self.ctl("lease", "timetolive", lease, "--keys"))
         self.assertEqual(self.ctl("lease", "list"), "found 1 leases\n%s\n" % lease)
-        self.assertIn("keepalived with TTL(60)",
-                      self.ctl("lease", "keep-alive", "--once", lease))
-        self.assertEqual(self.ctl("lease", "revoke", lease),
-                         "lease %s revoked\n" % lease)
+        self.assertIn("keepalived with TTL(60)", self.ctl("lease", "keep-alive", "--once", lease))
+        self.assertEqual(self.ctl("lease", "revoke", lease), "lease %s revoked\n" % lease)
         self.assertEqual(self.ctl("get", "/l"), "")
 
     def test_locks_and_elections(self):
@@ -211,22 +247,27 @@ class Etcdctl(unittest.TestCase):
 
     def test_members_and_endpoints(self):
         nodes = self.cluster.nodes
-        members = ["%d, started, raftexample%d, %s, http://127.0.0.1:%d, false" % (
-            n.id, n.id, n.url, n.port) for n in nodes]
+        members = [
+            "%d, started, raftexample%d, %s, http://127.0.0.1:%d, false" % (n.id, n.id, n.url, n.port) for n in nodes
+        ]
         wait_for(lambda: self.ctl("member", "list").splitlines() == members, "their names")
         for all_of_them in (dict(nodes=nodes), {}):
             # Without --cluster, etcdctl prints the lines to stderr.
-            r = subprocess.run(self.command(
-                "endpoint", "health", *([] if all_of_them else ["--cluster"]),
-                **all_of_them), capture_output=True, text=True,
-                env=dict(os.environ, ETCDCTL_API="3"))
+            r = subprocess.run(
+                self.command("endpoint", "health", *([] if all_of_them else ["--cluster"]), **all_of_them),
+                capture_output=True,
+                text=True,
+                env=dict(os.environ, ETCDCTL_API="3"),
+            )
             self.assertEqual((r.stdout + r.stderr).count("is healthy"), 3, r)
         status = json.loads(self.ctl("endpoint", "status", "-w", "json", nodes=nodes))
         leader = status[0]["Status"]["leader"]
         self.assertEqual({s["Status"]["leader"] for s in status}, {leader})
         other = leader % 3 + 1
-        self.assertEqual(self.ctl("move-leader", "%x" % other, nodes=nodes),
-                         "Leadership transferred from %x to %x\n" % (leader, other))
+        self.assertEqual(
+            self.ctl("move-leader", "%x" % other, nodes=nodes),
+            "Leadership transferred from %x to %x\n" % (leader, other),
+        )
         hashes = self.ctl("endpoint", "hashkv", nodes=nodes).splitlines()
         self.assertEqual(len({l.split(", ")[1] for l in hashes}), 1, hashes)
         self.assertEqual(self.ctl("alarm", "list"), "")
@@ -235,30 +276,35 @@ class Etcdctl(unittest.TestCase):
 
     def test_member_joins(self):
         node = self.cluster.add_node(4, "c")
-        self.assertRegex(self.ctl("member", "add", "raftexample4", "--learner",
-                                  "--peer-urls=" + node.url), "^Member +4 added")
+        self.assertRegex(
+            self.ctl("member", "add", "raftexample4", "--learner", "--peer-urls=" + node.url), "^Member +4 added"
+        )
         node.start()
         wait_for(lambda: node.applied() > 0, "the learner")
 
         def promoted():
-            r = subprocess.run(self.command("member", "promote", "4"),
-                               capture_output=True, text=True,
-                               env=dict(os.environ, ETCDCTL_API="3"))
+            r = subprocess.run(
+                self.command("member", "promote", "4"),
+                capture_output=True,
+                text=True,
+                env=dict(os.environ, ETCDCTL_API="3"),
+            )
             return r.returncode == 0
+
         wait_for(promoted, "the promotion")
-        self.assertIn("4, started, raftexample4, %s, http://127.0.0.1:%d, false" % (
-            node.url, node.port), wait_for(
-                lambda: ("4, started" in self.ctl("member", "list")) and
-                self.ctl("member", "list"), "its client URL"))
+        self.assertIn(
+            "4, started, raftexample4, %s, http://127.0.0.1:%d, false" % (node.url, node.port),
+            wait_for(
+                lambda: ("4, started" in self.ctl("member", "list")) and self.ctl("member", "list"), "its client URL"
+            ),
+        )
         self.assertRegex(self.ctl("member", "remove", "4"), "^Member +4 removed")
 
     def test_check_and_mirror(self):
-        self.assertIn("PASS: Approximate system memory used",
-                      self.ctl("check", "datascale", "--load=s"))
+        self.assertIn("PASS: Approximate system memory used", self.ctl("check", "datascale", "--load=s"))
         with cluster_of(1) as mirror:
             self.ctl("put", "/m/1", "x")
-            self.start("make-mirror", "--prefix", "/m/",
-                       "127.0.0.1:%d" % mirror[1].port)
+            self.start("make-mirror", "--prefix", "/m/", "127.0.0.1:%d" % mirror[1].port)
             wait_for(lambda: mirror[1].get("/m/1").body == b"x", "the copy")
             self.ctl("put", "/m/2", "y")
             wait_for(lambda: mirror[1].get("/m/2").body == b"y", "the next one")
@@ -273,10 +319,21 @@ class Etcdctl(unittest.TestCase):
             self.ctl("snapshot", "save", backup)
             with cluster_of(3, start=False) as new:
                 for node in new.nodes:
-                    subprocess.run([BINARY, "restore", backup, "--id", str(node.id),
-                                    "--cluster", ",".join(node.urls),
-                                    "--data-dir", new.data],
-                                   check=True, capture_output=True)
+                    subprocess.run(
+                        [
+                            BINARY,
+                            "restore",
+                            backup,
+                            "--id",
+                            str(node.id),
+                            "--cluster",
+                            ",".join(node.urls),
+                            "--data-dir",
+                            new.data,
+                        ],
+                        check=True,
+                        capture_output=True,
+                    )
                 new.start()
                 new.wait_leader()
                 new.check_all(pairs)

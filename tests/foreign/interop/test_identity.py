@@ -11,8 +11,8 @@ class Identity(unittest.TestCase):
     def wait_level_2(self, nodes):
         def same():
             seen = [n.status() for n in nodes]
-            return all(s and s["level"] == 2 for s in seen) and \
-                len({s["cluster"] for s in seen}) == 1
+            return all(s and s["level"] == 2 for s in seen) and len({s["cluster"] for s in seen}) == 1
+
         wait_for(same, "level 2")
 
     def test_go_node_in_a_cluster_at_level_2(self):
@@ -37,12 +37,13 @@ class Identity(unittest.TestCase):
         with MixedCluster(("c", "go", "c")) as c:
             c[1].put_surely("/k", "v")
             for method, key, headers in (
-                    ("PUT", "/k", {"If-None-Match": "*"}),
-                    ("PUT", "/k", {"If-Match": '"2"'}),
-                    ("PUT", "/k", {"X-TTL": "30s"}),
-                    ("DELETE", "/k", {}),
-                    ("GET", "/", {"Accept": "application/x-ndjson"}),
-                    ("GET", "/", {"Accept": "text/event-stream"})):
+                ("PUT", "/k", {"If-None-Match": "*"}),
+                ("PUT", "/k", {"If-Match": '"2"'}),
+                ("PUT", "/k", {"X-TTL": "30s"}),
+                ("DELETE", "/k", {}),
+                ("GET", "/", {"Accept": "application/x-ndjson"}),
+                ("GET", "/", {"Accept": "text/event-stream"}),
+            ):
                 r = c[1].http(method, key, "x" if method == "PUT" else None, headers)
                 self.assertEqual(r.status, 501, (method, headers, r))
                 self.assertIn(b"start it with --level 3", r.body)

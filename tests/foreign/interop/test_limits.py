@@ -47,5 +47,4 @@ class Alone(unittest.TestCase):
                     fresh = node.get("/k").body == value
                     self.assertTrue(fresh or node.kind == "go")
                     stale[node.kind] = stale.get(node.kind, 0) + (not fresh)
-            print("    after 100 answered writes: %d stale reads of a Go node, %d of "
-                  "ours" % (stale["go"], stale["c"]))
+            print("    after 100 answered writes: %d stale reads of a Go node, %d of ours" % (stale["go"], stale["c"]))

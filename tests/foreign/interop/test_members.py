@@ -10,8 +10,7 @@ class Members(unittest.TestCase):
         """Change the members. The status 204 of a C node means that the change is
         applied. That of a Go node only means that it has received the request, so
         callers must wait for the effect."""
-        r = wait_for(lambda: (lambda r: r.status != 503 and r)(
-            node.http(method, target, body)), "an answer")
+        r = wait_for(lambda: (lambda r: r.status != 503 and r)(node.http(method, target, body)), "an answer")
         self.assertEqual(r.status, 204, r)
 
     def gone(self, node, words):
@@ -91,9 +90,12 @@ class Members(unittest.TestCase):
         with MixedCluster(("c", "go", "go")) as c:
             c.wait_leader()
             for target, body, status in (
-                    ("/4", "nonsense", 400), ("/4", "", 400),
-                    ("/4", "http://127.0.0.1:1/path", 400),
-                    ("/2", c[1].url, 409), ("/x", c[1].url, 400)):
+                ("/4", "nonsense", 400),
+                ("/4", "", 400),
+                ("/4", "http://127.0.0.1:1/path", 400),
+                ("/2", c[1].url, 409),
+                ("/x", c[1].url, 400),
+            ):
                 r = c[1].http("POST", target, body)
                 self.assertEqual(r.status, status, (target, body, r))
             self.assertEqual(c[1].http("DELETE", "/7").status, 404)
@@ -113,8 +115,9 @@ class Members(unittest.TestCase):
                 self.assertNotEqual(go.wait_exit(), 0)
                 for node in c.ours():
                     node.put_surely("/after-%d" % node.id, "x")
-                    wait_for(lambda: [l for l in node.log().splitlines()
-                                      if " warn " in l and "member" in l], "a warning")
+                    wait_for(
+                        lambda: [l for l in node.log().splitlines() if " warn " in l and "member" in l], "a warning"
+                    )
                 c.read_everywhere({"/k": "v", "/after-1": "x", "/after-3": "x"})
                 # A C node can use the directory of the crashed node.
                 go.swap()

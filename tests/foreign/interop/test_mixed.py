@@ -4,14 +4,12 @@ import unittest
 
 from interop import MixedCluster, MixedWriter, wait_for
 
-VALUES = {"0B": b"", "1B": b"x", "1KiB": b"k" * 1024,
-          "1MiB": bytes(range(32, 127)) * (1 << 20 >> 6)}
-VALUES["1MiB"] = VALUES["1MiB"][:1 << 20]
+VALUES = {"0B": b"", "1B": b"x", "1KiB": b"k" * 1024, "1MiB": bytes(range(32, 127)) * (1 << 20 >> 6)}
+VALUES["1MiB"] = VALUES["1MiB"][: 1 << 20]
 assert len(VALUES["1MiB"]) == 1 << 20
 
 # The key is the request target as it was sent, neither decoded nor cut.
-KEYS = ("/a%2Fb", "/k?a=b", "/k?", "/ключ".encode().decode("latin-1"), "//x",
-        "/p%20q")
+KEYS = ("/a%2Fb", "/k?a=b", "/k?", "/ключ".encode().decode("latin-1"), "//x", "/p%20q")
 
 
 class Mixed(unittest.TestCase):
@@ -76,9 +74,10 @@ class Mixed(unittest.TestCase):
                 self.assertEqual(len(set(found)), 1, (key, found))
                 self.assertIn(found[0], (None, value))
                 lost += found[0] is None
-            print("    %s: %d of %d writes that a Go node answered with 204 are "
-                  "lost, none of %d of ours" % (
-                      "+".join(kinds), lost, len(asked.acked), len(writer.acked)))
+            print(
+                "    %s: %d of %d writes that a Go node answered with 204 are "
+                "lost, none of %d of ours" % ("+".join(kinds), lost, len(asked.acked), len(writer.acked))
+            )
 
     def test_kill9_of_each_with_one_go_node(self):
         self.check_kill9(("c", "c", "go"))

@@ -15,8 +15,10 @@ prepare = etcd.is_built
 # The calls that etcd allows and we refuse, with both answers.
 STRICTER = {
     # A lease can get a key before its end, and the members then check the user.
-    ("a certificate of no user", "LeaseRevoke no lease"):
-        ("allowed", "PermissionDenied: etcdserver: permission denied"),
+    ("a certificate of no user", "LeaseRevoke no lease"): (
+        "allowed",
+        "PermissionDenied: etcdserver: permission denied",
+    ),
     # We refuse a stranger's transaction before we have read it, because it can be large.
     ("nobody", "Txn empty"): ("allowed", "InvalidArgument: etcdserver: user name is empty"),
 }
@@ -28,8 +30,7 @@ def ask(member, *flags, name=None):
     if name:
         own = os.path.join(member.certs, name, "client.")
         flags += ("-ca=" + member.certs + "/ca.pem", "-cert=" + own + "pem", "-key=" + own + "key")
-    return etcd.run(os.path.join(etcd.BUILT, "permissions"), *flags,
-                    "127.0.0.1:%d" % member.port)
+    return etcd.run(os.path.join(etcd.BUILT, "permissions"), *flags, "127.0.0.1:%d" % member.port)
 
 
 def table(command, directory, certs):
@@ -46,8 +47,7 @@ def table(command, directory, certs):
             "that, and a token": ask(tls, "-user=app", name="nobody"),
             "another user's, and a token": ask(tls, "-user=app", name="root"),
         }
-    return {(client, *line.split("\t")) for client, text in answers.items()
-            for line in text.splitlines()}
+    return {(client, *line.split("\t")) for client, text in answers.items() for line in text.splitlines()}
 
 
 class Permissions(unittest.TestCase):
@@ -58,8 +58,11 @@ class Permissions(unittest.TestCase):
             certs = os.path.join(d, "certs")
             make_certificates(certs)
             for name in ("app", "root", "nobody"):
-                subprocess.run([os.path.join(ROOT, "scripts", "certificates"), certs,
-                                "--client", name], check=True, stdout=subprocess.DEVNULL)
+                subprocess.run(
+                    [os.path.join(ROOT, "scripts", "certificates"), certs, "--client", name],
+                    check=True,
+                    stdout=subprocess.DEVNULL,
+                )
             right = table([etcd.newest().server], d, certs)
             ours = table([BINARY, "etcd"], d, certs)
         self.assertGreaterEqual(len(right), 7 * 83)

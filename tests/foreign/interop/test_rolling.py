@@ -22,8 +22,12 @@ class Rolling(unittest.TestCase):
 
     def restart(self, cluster, *flags):
         scheme = "https" if cluster.tls else "http"
-        restart_under(cluster, os.path.join(etcd.BUILT, "rolling"), *flags,
-                      *("%s://127.0.0.1:%d" % (scheme, n.port) for n in cluster.nodes))
+        restart_under(
+            cluster,
+            os.path.join(etcd.BUILT, "rolling"),
+            *flags,
+            *("%s://127.0.0.1:%d" % (scheme, n.port) for n in cluster.nodes),
+        )
 
     def test_plain(self):
         with Cluster(3) as c:
@@ -31,9 +35,11 @@ class Rolling(unittest.TestCase):
 
     def test_tls_and_users(self):
         with Cluster(3, certs="certs") as c:
-            for path, body in (("user/add", {"name": "root", "password": "secret"}),
-                               ("user/grant", {"user": "root", "role": "root"}),
-                               ("enable", {})):
+            for path, body in (
+                ("user/add", {"name": "root", "password": "secret"}),
+                ("user/grant", {"user": "root", "role": "root"}),
+                ("enable", {}),
+            ):
                 r = c[1].http("POST", "/v3/auth/" + path, json.dumps(body))
                 self.assertEqual(r.status, 200, r)
             self.restart(c, "-ca=" + os.path.join(c.certs, "ca.pem"), "-user=root:secret")

@@ -28,16 +28,14 @@ class Snapshots(unittest.TestCase):
                 self.assertEqual((r.status, r.body), (200, value), key)
 
     def test_leader_of_ours_brings_a_go_node_back(self):
-        with MixedCluster(("c", "c", "go"), {"snapshot_count": 2000,
-                                             "snapshot_catchup_entries": 100}) as c:
+        with MixedCluster(("c", "c", "go"), {"snapshot_count": 2000, "snapshot_catchup_entries": 100}) as c:
             lead = c.move_leader(lambda n: n.kind == "c")
             lead.put_surely("/bytes", BYTES)
             c.settle()
             c[3].kill()
             self.write(c, lead, PAIRS)
             lead.put_surely("/last", "x")
-            wait_for(lambda: lead.status()["first_index"] > 5000,
-                     "the log to be compacted")
+            wait_for(lambda: lead.status()["first_index"] > 5000, "the log to be compacted")
             # Deficiency 2 does not apply here. At its start the node has no snapshot
             # yet. It opens its client port as soon as its last entry is known to be
             # committed, which the first heartbeat reports, before any snapshot is sent.
@@ -82,15 +80,14 @@ class Snapshots(unittest.TestCase):
                 nonlocal n
                 if len(lead.said("compacted log at index")) >= 2:
                     return True
-                self.write(c, lead, {"/filler/%d" % i: b"x"
-                                     for i in range(n, n + 2000)})
+                self.write(c, lead, {"/filler/%d" % i: b"x" for i in range(n, n + 2000)})
                 n += 2000
+
             wait_for(compacted_twice, "the second snapshot")
             lead.put_surely("/last", "x")
             c[1].start()
             self.check_all_keys(c[1])
-            wait_for(lambda: min(c[1].status()[k] for k in (
-                "snapshot_index", "first_index")) > 20000, "its snapshot")
+            wait_for(lambda: min(c[1].status()[k] for k in ("snapshot_index", "first_index")) > 20000, "its snapshot")
             # Deficiency 12: bytes that are not text are lost in the Go program's
             # snapshot, while the Go nodes still have them in memory.
             self.assertEqual(c[1].value("/bytes"), AS_TEXT)

@@ -15,8 +15,12 @@ from seated import SeatedCluster
 
 prepare = etcd.is_built
 
-REQUESTS = {"watch": '{"create_request": {"key": "YQ=="}}', "lease/keepalive": '{"ID": 7}',
-            "election/observe": '{"name": "YQ=="}', "maintenance/snapshot": "{}"}
+REQUESTS = {
+    "watch": '{"create_request": {"key": "YQ=="}}',
+    "lease/keepalive": '{"ID": 7}',
+    "election/observe": '{"name": "YQ=="}',
+    "maintenance/snapshot": "{}",
+}
 NEEDS_LEADER = {"Grpc-Metadata-hasleader": "true"}
 
 
@@ -55,8 +59,11 @@ def without_rights(port):
     call(port, "auth/role/add", name="root")
     call(port, "auth/user/grant", user="root", role="root")
     call(port, "auth/enable")
-    logins = {"none": {}, "wrong": {"Authorization": "wrong.1"},
-              "ann": {"Authorization": call(port, "auth/authenticate", name="ann", password="word")["token"]}}
+    logins = {
+        "none": {},
+        "wrong": {"Authorization": "wrong.1"},
+        "ann": {"Authorization": call(port, "auth/authenticate", name="ann", password="word")["token"]},
+    }
     return {(who, path): first_line(port, path, login) for who, login in logins.items() for path in REQUESTS}
 
 
@@ -85,14 +92,16 @@ class StreamRefusals(unittest.TestCase):
         """We do not send etcd 3.4's `http_status`, which is only the name of `http_code`."""
         fields = theirs[1]["error"].keys() - {"http_status", *left_out}
         self.assertIsInstance(ours[1]["error"], dict)
-        self.assertEqual(*((status, {name: line["error"].get(name) for name in fields})
-                           for status, line in (ours, theirs)))
+        self.assertEqual(
+            *((status, {name: line["error"].get(name) for name in fields}) for status, line in (ours, theirs))
+        )
 
     def refusals_of_etcd_without_leader(self, command):
         """The only member loses its majority when we add one that never starts."""
         with self.member(command) as m:
-            return without_leader(m.port, lambda: call(m.port, "cluster/member/add",
-                                                       peerURLs=["http://127.0.0.1:%d" % free_port()]))
+            return without_leader(
+                m.port, lambda: call(m.port, "cluster/member/add", peerURLs=["http://127.0.0.1:%d" % free_port()])
+            )
 
     def test_no_leader(self):
         with Cluster(3, {"tick_ms": 100, "election_ticks": 10}) as c:
@@ -113,8 +122,12 @@ class StreamRefusals(unittest.TestCase):
         for who, path in theirs:
             with self.subTest(path, client=who):
                 if path == "watch":  # the stream goes on, and only this watch is cancelled
-                    self.assertEqual(*((found[who, path][0], found[who, path][1]["result"]["cancel_reason"])
-                                       for found in (ours, theirs)))
+                    self.assertEqual(
+                        *(
+                            (found[who, path][0], found[who, path][1]["result"]["cancel_reason"])
+                            for found in (ours, theirs)
+                        )
+                    )
                 elif path == "election/observe":  # etcd ends it without saying why
                     self.assert_same_error(ours[who, path], theirs[who, "lease/keepalive"])
                 else:

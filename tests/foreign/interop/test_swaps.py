@@ -88,8 +88,7 @@ class Damage(unittest.TestCase):
                     node.swap()
                     node.start()
             records = [l for l in dump(node.wal_dir) if l["kind"] == "record"]
-            at = [l["offset"] for l in records
-                  if l.get("entry", {}).get("key") == "/go5"][0]
+            at = [l["offset"] for l in records if l.get("entry", {}).get("key") == "/go5"][0]
             path = os.path.join(node.wal_dir, "0" * 16 + "-" + "0" * 16 + ".wal")
             with open(path, "r+b") as f:
                 f.seek(at)
@@ -104,5 +103,4 @@ class Damage(unittest.TestCase):
                 f.seek(at)
                 f.write(kept)
             node.start()
-            c.check_all({"/%s%d" % (kind, i): "x"
-                         for kind in ("c", "go") for i in range(20)})
+            c.check_all({"/%s%d" % (kind, i): "x" for kind in ("c", "go") for i in range(20)})

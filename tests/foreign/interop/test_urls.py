@@ -9,8 +9,7 @@ import unittest
 from interop import MixedCluster
 from cluster import Conn, request_bytes, wait_for
 
-GOOD = {"X-Server-Version": "3.4.23", "X-Min-Cluster-Version": "3.0.0",
-        "X-Etcd-Cluster-ID": "1000"}
+GOOD = {"X-Server-Version": "3.4.23", "X-Min-Cluster-Version": "3.0.0", "X-Etcd-Cluster-ID": "1000"}
 
 STRANGER = 9
 # A MsgPreVote of the stranger in term 1, which is over, so it is refused with a
@@ -28,8 +27,7 @@ def taken_request(listener):
             data += conn.recv(65536)
         head, body = data.split(b"\r\n\r\n", 1)
         lines = head.decode().split("\r\n")
-        fields = {l.split(":", 1)[0].lower(): l.split(":", 1)[1].strip()
-                  for l in lines[1:]}
+        fields = {l.split(":", 1)[0].lower(): l.split(":", 1)[1].strip() for l in lines[1:]}
         while len(body) < int(fields["content-length"]):
             body += conn.recv(65536)
         conn.sendall(b"HTTP/1.1 204 No Content\r\n\r\n")
@@ -39,16 +37,20 @@ def taken_request(listener):
 class Urls(unittest.TestCase):
     def change(self, node, method, target, body=None, force=False):
         fields = {"X-Force": "true"} if force else None
-        wait_for(lambda: node.http(method, target, body, fields).status in (204, 404),
-                 "%s %s" % (method, target))
+        wait_for(lambda: node.http(method, target, body, fields).status in (204, 404), "%s %s" % (method, target))
 
     def is_answered(self, node, url, listener):
         """Send the stranger's message, and return whether the node connects to `url`
         within a second. A node does not repeat a response that it could not deliver."""
         with Conn(node.peer_port) as conn:
-            conn.send(request_bytes(
-                "POST", "/raft", PRE_VOTE + bytes([node.id]),
-                dict(GOOD, **{"X-Server-From": "%x" % STRANGER, "X-PeerURLs": url})))
+            conn.send(
+                request_bytes(
+                    "POST",
+                    "/raft",
+                    PRE_VOTE + bytes([node.id]),
+                    dict(GOOD, **{"X-Server-From": "%x" % STRANGER, "X-PeerURLs": url}),
+                )
+            )
             self.assertEqual(conn.response().status, 204)
         return select.select([listener], [], [], 1)[0]
 
@@ -63,8 +65,7 @@ class Urls(unittest.TestCase):
                     self.assertEqual(line, "POST /raft HTTP/1.1")
                     self.assertEqual(fields["x-server-from"], "%x" % node.id)
                     self.assertEqual(body[:2], bytes([0x08, 18]))  # MsgPreVoteResp
-                    self.assertEqual(fields.get("x-peerurls"),
-                                     node.url if node.kind == "c" else None)
+                    self.assertEqual(fields.get("x-peerurls"), node.url if node.kind == "c" else None)
             c[1].put_surely("/k", "w")
             c.read_everywhere({"/k": "w"})
 
@@ -98,8 +99,7 @@ class Urls(unittest.TestCase):
                 newer.start()
                 self.change(c[2], "DELETE", "/1")
                 self.change(newer, "DELETE", "/2", force=True)
-                wait_for(lambda: [m["id"] for m in newer.status()["members"]]
-                         == [3, 4], "the others to be gone")
+                wait_for(lambda: [m["id"] for m in newer.status()["members"]] == [3, 4], "the others to be gone")
                 for gone in (c[1], c[2]):
                     if gone.is_running():
                         gone.kill()  # waits for the stopped member

@@ -8,22 +8,25 @@ import unittest
 from interop import GO_PROGRAMS, Closed, MixedCluster, wait_for
 from cluster import BINARY, Conn
 
-GOOD = {"X-Server-From": "3", "X-Server-Version": "3.4.23",
-        "X-Min-Cluster-Version": "3.0.0", "X-Etcd-Cluster-ID": "1000"}
+GOOD = {
+    "X-Server-From": "3",
+    "X-Server-Version": "3.4.23",
+    "X-Min-Cluster-Version": "3.0.0",
+    "X-Etcd-Cluster-ID": "1000",
+}
 
 
 class Answers(unittest.TestCase):
     def ask(self, node, method, path, headers, body=b""):
         """Return the status, text and headers of the response. The status is None if
         the connection was closed without one."""
-        lines = ["%s %s HTTP/1.1" % (method, path), "Host: x", "Connection: close",
-                 "Content-Length: %d" % len(body)]
+        lines = ["%s %s HTTP/1.1" % (method, path), "Host: x", "Connection: close", "Content-Length: %d" % len(body)]
         lines += ["%s: %s" % h for h in headers.items()]
         with Conn(node.peer_port) as c:
             c.send("\r\n".join(lines + ["", ""]).encode() + body)
             try:
                 first = c._line().split()
-            except (OSError, Closed):
+            except OSError, Closed:
                 return None, {}
             status = int(first[1])
             found = {}
@@ -58,8 +61,7 @@ class Answers(unittest.TestCase):
         version = (412, "incompatible version")
         cluster = (412, "cluster ID mismatch")
         both = [  # for streams and for messages
-            ("no versions", {"X-Server-Version": None,
-                             "X-Min-Cluster-Version": None}, version),
+            ("no versions", {"X-Server-Version": None, "X-Min-Cluster-Version": None}, version),
             ("server too old", {"X-Server-Version": "2.3.0"}, version),
             ("server without version", {"X-Server-Version": None}, version),
             ("wants newer", {"X-Min-Cluster-Version": "3.9.0"}, version),
@@ -67,8 +69,7 @@ class Answers(unittest.TestCase):
             ("other cluster", {"X-Etcd-Cluster-ID": "1001"}, cluster),
             ("cluster with zero", {"X-Etcd-Cluster-ID": "01000"}, cluster),
             ("no cluster", {"X-Etcd-Cluster-ID": None}, cluster),
-            ("version before cluster", {"X-Etcd-Cluster-ID": "1",
-                                        "X-Server-Version": "2.0.0"}, version),
+            ("version before cluster", {"X-Etcd-Cluster-ID": "1", "X-Server-Version": "2.0.0"}, version),
         ]
         fine = [
             ("oldest", {"X-Server-Version": "3.0.0"}),
@@ -84,21 +85,15 @@ class Answers(unittest.TestCase):
         cases += [(n, "POST", "/raft", h, (204, "")) for n, h in fine]
         to = (412, "to field mismatch")
         cases += [
-            ("unknown sender", "GET", "/raft/stream/msgapp/9", {},
-             (404, "error sender not found")),
-            ("sender in capitals", "GET", "/raft/stream/msgapp/AB", {},
-             (404, "error sender not found")),
+            ("unknown sender", "GET", "/raft/stream/msgapp/9", {}, (404, "error sender not found")),
+            ("sender in capitals", "GET", "/raft/stream/msgapp/AB", {}, (404, "error sender not found")),
             ("sender with zero", "GET", "/raft/stream/msgapp/03", {}, (200, "")),
-            ("sender no number", "GET", "/raft/stream/msgapp/x", {},
-             (404, "invalid from")),
-            ("no such stream", "GET", "/raft/stream/other/3", {},
-             (404, "invalid path")),
+            ("sender no number", "GET", "/raft/stream/msgapp/x", {}, (404, "invalid from")),
+            ("no such stream", "GET", "/raft/stream/other/3", {}, (404, "invalid path")),
             ("to another", "GET", stream % "message", {"X-Raft-To": "7"}, to),
             ("to nobody", "GET", stream % "message", {"X-Raft-To": None}, to),
-            ("unknown before to", "GET", "/raft/stream/message/9",
-             {"X-Raft-To": "7"}, (404, "error sender not found")),
-            ("method of a stream", "POST", stream % "msgapp", {},
-             (405, "Method Not Allowed")),
+            ("unknown before to", "GET", "/raft/stream/message/9", {"X-Raft-To": "7"}, (404, "error sender not found")),
+            ("method of a stream", "POST", stream % "msgapp", {}, (405, "Method Not Allowed")),
             ("method of a message", "GET", "/raft", {}, (405, "Method Not Allowed")),
         ]
         # The third node is stopped, so that only this test sends requests in its name.
@@ -109,11 +104,9 @@ class Answers(unittest.TestCase):
             for node in (c[1], c[2]):
                 # If the version is malformed, the handler of a Go node panics, which
                 # closes the connection. A C node responds with the reason.
-                headers = dict(GOOD, **{"X-Raft-To": "%x" % node.id,
-                                        "X-Server-Version": "3.4"})
+                headers = dict(GOOD, **{"X-Raft-To": "%x" % node.id, "X-Server-Version": "3.4"})
                 got, _ = self.ask(node, "GET", stream % "msgapp", headers)
-                self.assertEqual(got, None if node.kind == "go" else
-                                 (412, "incompatible version"))
+                self.assertEqual(got, None if node.kind == "go" else (412, "incompatible version"))
                 got, _ = self.ask(node, "POST", "/raft", dict(GOOD), b"\xff")
                 self.assertEqual(got, (400, "error unmarshalling raft message"))
             c[3].start()
@@ -122,12 +115,12 @@ class Answers(unittest.TestCase):
             # program does not check whether an id was removed, and responds with 404.
             c[3].stop()
             self.assertEqual(c[1].http("DELETE", "/3").status, 204)
-            self.check([c[1]], [("removed", "GET", "/raft/stream/msgapp/3", {},
-                                 (410, "removed member"))])
-            unknown = [("removed", "GET", "/raft/stream/msgapp/3", {},
-                        (404, "error sender not found"))]
-            wait_for(lambda: self.ask(c[2], "GET", "/raft/stream/msgapp/3", dict(
-                GOOD, **{"X-Raft-To": "2"}))[0][0] == 404, "the Go node to apply it")
+            self.check([c[1]], [("removed", "GET", "/raft/stream/msgapp/3", {}, (410, "removed member"))])
+            unknown = [("removed", "GET", "/raft/stream/msgapp/3", {}, (404, "error sender not found"))]
+            wait_for(
+                lambda: self.ask(c[2], "GET", "/raft/stream/msgapp/3", dict(GOOD, **{"X-Raft-To": "2"}))[0][0] == 404,
+                "the Go node to apply it",
+            )
             self.check([c[2]], unknown)
 
 
@@ -141,8 +134,9 @@ class Refused(unittest.TestCase):
             for node in c.nodes:
                 node.start(wait=False)
             c[1].wait_listening()
-            subprocess.run([BINARY, "init", "127.0.0.1:%d" % c[1].port, "--force"], check=True,
-                           stdout=subprocess.DEVNULL)  # the two begin without it
+            subprocess.run(
+                [BINARY, "init", "127.0.0.1:%d" % c[1].port, "--force"], check=True, stdout=subprocess.DEVNULL
+            )  # the two begin without it
             c[1].put_surely("/k", "v")
             c[3].wait_said(words)
             self.assertTrue(c[3].is_running())

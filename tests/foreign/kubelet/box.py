@@ -57,9 +57,22 @@ class Box:
         self.groups = [self.make_control_group(parent) for parent in own_control_groups()]
         self.processes = []
         self.holder = subprocess.Popen(
-            self.in_groups("unshare", "--cgroup", "--mount", "--uts", "--ipc", "--pid", "--kill-child",
-                           "--mount-proc", HERE / "box-init", self.dir),
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            self.in_groups(
+                "unshare",
+                "--cgroup",
+                "--mount",
+                "--uts",
+                "--ipc",
+                "--pid",
+                "--kill-child",
+                "--mount-proc",
+                HERE / "box-init",
+                self.dir,
+            ),
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
         test.addCleanup(self.close)
         test.assertEqual(self.holder.stdout.readline(), "ready\n")
 
@@ -67,7 +80,11 @@ class Box:
         network = Namespace()
         self.test.addCleanup(network.close)
         network.enter()
-        network.run("ip", "-batch", "-", stdin=f"""
+        network.run(
+            "ip",
+            "-batch",
+            "-",
+            stdin=f"""
             link add box0 type veth peer name box1
             address add {ADDRESS}/24 dev box0
             address add {ADDRESS_6}/64 dev box0 nodad
@@ -75,7 +92,8 @@ class Box:
             link set box1 up
             route add 0.0.0.0/0 dev box0
             route add ::/0 dev box0
-            """.strip())
+            """.strip(),
+        )
 
     def make_control_group(self, parent):
         group = parent / self.dir.name
@@ -102,16 +120,29 @@ class Box:
         """Return the words that run a program in the box, in the user's home directory."""
         own = f"/proc/{self.holder.pid}/ns"
         return self.in_groups(
-            "nsenter", f"--pid={own}/pid_for_children", f"--mount={own}/mnt", f"--net={own}/net",
-            f"--cgroup={own}/cgroup", f"--uts={own}/uts", f"--ipc={own}/ipc",
-            "env", "-i", "-C", self.home, f"HOME={self.home}", f"TMPDIR={self.dir}/tmp",
+            "nsenter",
+            f"--pid={own}/pid_for_children",
+            f"--mount={own}/mnt",
+            f"--net={own}/net",
+            f"--cgroup={own}/cgroup",
+            f"--uts={own}/uts",
+            f"--ipc={own}/ipc",
+            "env",
+            "-i",
+            "-C",
+            self.home,
+            f"HOME={self.home}",
+            f"TMPDIR={self.dir}/tmp",
             f"PATH={HERE}/bin:{os.path.dirname(BINARY)}:{os.environ['PATH']}",
-            "IMAGE=" + os.environ["IMAGE"], *words)
+            "IMAGE=" + os.environ["IMAGE"],
+            *words,
+        )
 
     def run(self, *words, stdin=""):
         """Run a program, which must succeed, and return its output."""
-        done = subprocess.run(self.command(*words), input=stdin, capture_output=True, text=True,
-                              timeout=300 * PATIENCE, check=False)
+        done = subprocess.run(
+            self.command(*words), input=stdin, capture_output=True, text=True, timeout=300 * PATIENCE, check=False
+        )
         self.test.assertEqual(done.returncode, 0, f"{words}\n{done.stdout}{done.stderr}")
         return done.stdout
 

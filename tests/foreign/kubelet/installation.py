@@ -30,7 +30,8 @@ class Installation:
         service = node.get(f"/api/v1/namespaces/{namespace}/services/{NAME}")
         self.service_addresses = service["spec"]["clusterIPs"]
         self.writer = self.test.enterContext(
-            Writer((self.service_addresses[0], CLIENT_PORT), f"{NAME}.{namespace}.svc", tls))
+            Writer((self.service_addresses[0], CLIENT_PORT), f"{NAME}.{namespace}.svc", tls)
+        )
 
     def pods(self):
         return self.node.get(f"/api/v1/namespaces/{self.namespace}/pods")["items"]
@@ -61,7 +62,8 @@ class Installation:
             is_ready(pod)
             and pod["metadata"]["labels"]["controller-revision-hash"] == state["status"]["updateRevision"]
             and [m["role"] for m in self.status(pod).get("members", [])] == ["voter"] * size
-            for pod in pods)
+            for pod in pods
+        )
 
     def check(self, after, size=3):
         """Wait for a healthy cluster. No pod may have crashed, and each must have all

@@ -22,10 +22,22 @@ class Names:
 
     def __enter__(self):
         self.hosts.touch()
-        self.dnsmasq.spawn([
-            "setpriv", "--pdeathsig=KILL", "dnsmasq", "--no-daemon", "--conf-file=/dev/null",
-            "--no-resolv", "--no-hosts", "--local=/#/", "--local-ttl=5",
-            f"--addn-hosts={self.hosts}", f"--listen-address={ADDRESS}", "--bind-interfaces"])
+        self.dnsmasq.spawn(
+            [
+                "setpriv",
+                "--pdeathsig=KILL",
+                "dnsmasq",
+                "--no-daemon",
+                "--conf-file=/dev/null",
+                "--no-resolv",
+                "--no-hosts",
+                "--local=/#/",
+                "--local-ttl=5",
+                f"--addn-hosts={self.hosts}",
+                f"--listen-address={ADDRESS}",
+                "--bind-interfaces",
+            ]
+        )
         self.dnsmasq.wait_said("started")
         self.thread.start()
         return self

@@ -17,8 +17,10 @@ from names import Names
 
 N_VOLUMES = 40
 PAUSE_IMAGE = "registry.example/pause:1"
-CONTROLLERS = ("statefulset,endpointslice,disruption,garbagecollector,nodelifecycle,"
-               "persistentvolume-binder,pvc-protection,pv-protection")
+CONTROLLERS = (
+    "statefulset,endpointslice,disruption,garbagecollector,nodelifecycle,"
+    "persistentvolume-binder,pvc-protection,pv-protection"
+)
 
 CONTAINERD = f"""\
 version = 2
@@ -32,9 +34,18 @@ bin_dir = "/usr/lib/cni"
 conf_dir = "/etc/pod-network"
 """
 
-POD_NETWORK = {"cniVersion": "1.0.0", "name": "pods", "plugins": [{
-    "type": "bridge", "bridge": "pods0", "isDefaultGateway": True,
-    "ipam": {"type": "host-local", "ranges": [[{"subnet": "10.78.0.0/24"}], [{"subnet": "fd00:78::/64"}]]}}]}
+POD_NETWORK = {
+    "cniVersion": "1.0.0",
+    "name": "pods",
+    "plugins": [
+        {
+            "type": "bridge",
+            "bridge": "pods0",
+            "isDefaultGateway": True,
+            "ipam": {"type": "host-local", "ranges": [[{"subnet": "10.78.0.0/24"}], [{"subnet": "fd00:78::/64"}]]},
+        }
+    ],
+}
 
 KUBELET = f"""\
 apiVersion: kubelet.config.k8s.io/v1beta1
@@ -113,8 +124,13 @@ class Node:
         # End the box first, because the API server waits for the watches of its programs.
         test.addCleanup(self.box.close)
         test.enterContext(Names(self.box, self.server))
-        self.kubectl("config", "set-cluster", "box", f"--server=https://127.0.0.1:{self.server.port}",
-                     "--certificate-authority=" + self.server.ca)
+        self.kubectl(
+            "config",
+            "set-cluster",
+            "box",
+            f"--server=https://127.0.0.1:{self.server.port}",
+            "--certificate-authority=" + self.server.ca,
+        )
         self.kubectl("config", "set-credentials", "box", "--token=" + TOKEN)
         self.kubectl("config", "set-context", "box", "--cluster=box", "--user=box")
         self.kubectl("config", "use-context", "box")
@@ -128,12 +144,18 @@ class Node:
         box.write("/etc/pod-network/pods.conflist", json.dumps(POD_NETWORK))
         containerd = box.start("containerd", "--config", box.write("/etc/containerd/config.toml", CONTAINERD))
         containerd.wait(lambda: containerd.said("successfully booted"), "containerd")
-        kubelet = box.start("kubelet", self.kubeconfig, f"--node-ip={ADDRESS},{ADDRESS_6}",
-                            "--config", box.write("/etc/kubelet.yaml", KUBELET))
+        kubelet = box.start(
+            "kubelet",
+            self.kubeconfig,
+            f"--node-ip={ADDRESS},{ADDRESS_6}",
+            "--config",
+            box.write("/etc/kubelet.yaml", KUBELET),
+        )
         kubelet.wait(self.accepts_pods, "the node to be ready", 120)
         # The size of the table of connections is a setting of the host.
-        box.start("kube-proxy", self.kubeconfig, "--proxy-mode=nftables", "--conntrack-max-per-core=0",
-                  "--oom-score-adj=0")
+        box.start(
+            "kube-proxy", self.kubeconfig, "--proxy-mode=nftables", "--conntrack-max-per-core=0", "--oom-score-adj=0"
+        )
         box.start("follow-pods")
 
     def accepts_pods(self):
@@ -143,14 +165,18 @@ class Node:
         directories = [self.box.dir / "volumes" / f"volume-{i}" for i in range(N_VOLUMES)]
         for directory in directories:
             directory.mkdir(parents=True)
-        self.kubectl("create", "-f", "-",
-                     stdin=STORAGE_CLASS + "".join(VOLUME.format(directory=d) for d in directories))
+        self.kubectl(
+            "create", "-f", "-", stdin=STORAGE_CLASS + "".join(VOLUME.format(directory=d) for d in directories)
+        )
 
     def erase_volumes(self):
         """Wait until no volume has a claim, and delete the files of those that were used."""
+
         def phases():
-            return {volume["spec"]["local"]["path"]: volume["status"]["phase"]
-                    for volume in self.get("/api/v1/persistentvolumes")["items"]}
+            return {
+                volume["spec"]["local"]["path"]: volume["status"]["phase"]
+                for volume in self.get("/api/v1/persistentvolumes")["items"]
+            }
 
         wait_for(lambda: "Bound" not in phases().values(), "all volumes to be released")
         for directory, phase in phases().items():

@@ -66,6 +66,7 @@ class Containers(unittest.TestCase):
 
     def check_time_zone(self, docker_exec, container, zone):
         """Check that the time of a new write is printed in `zone`."""
+
         def now():
             return f"{datetime.datetime.now(zoneinfo.ZoneInfo(zone)):%Y-%m-%d %H:%M:%S}"
 

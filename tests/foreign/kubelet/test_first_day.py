@@ -40,18 +40,23 @@ class FirstDay(unittest.TestCase):
             "kubectl create secret generic bucket --dry-run=client -o yaml"
             f" --from-literal=AWS_ENDPOINT_URL={self.bucket.url.replace(ADDRESS, BUCKET_HOST)}"
             f" --from-literal=AWS_ACCESS_KEY_ID={bucket.KEY} --from-literal=AWS_SECRET_ACCESS_KEY={secret_key}"
-            " | kubectl apply -f -")
+            " | kubectl apply -f -"
+        )
 
     def wait_for_archived_writes(self):
-        wait_for(lambda: any(MARK.encode() in gzip.decompress(content)
-                             for content in self.bucket.objects.copy().values()), "writes in the archive")
+        wait_for(
+            lambda: any(MARK.encode() in gzip.decompress(content) for content in self.bucket.objects.copy().values()),
+            "writes in the archive",
+        )
 
     def test_mistyped_bucket_key(self):
         """Apart from correcting the secret, type only what the notes and the log print."""
         self.bucket = self.enterContext(bucket.Bucket(host=ADDRESS))
         self.set_bucket_secret(bucket.SECRET + "x")
-        notes = self.terminal.type(f"helm install raftexample deploy/chart --set image={IMAGE},secret=raftexample"
-                                   " --set archive.url=s3://backups/config,archive.secret=bucket")
+        notes = self.terminal.type(
+            f"helm install raftexample deploy/chart --set image={IMAGE},secret=raftexample"
+            " --set archive.url=s3://backups/config,archive.secret=bucket"
+        )
         store = Installation(self.node, tls=self.tls)
 
         def log_with_advice():
@@ -75,10 +80,15 @@ class FirstDay(unittest.TestCase):
         """The pods cannot start, and helm upgrade alone does not replace them."""
         self.bucket = self.enterContext(bucket.Bucket(host=ADDRESS))
         self.set_bucket_secret(bucket.SECRET)
-        notes = self.terminal.type(f"helm install raftexample deploy/chart --set image={IMAGE},secret=raftexample"
-                                   " --set archive.url=s3://backups/config,archive.secret=bukcet")
-        wait_for(lambda: 'secret "bukcet" not found' in self.terminal.run(command_in(notes, "describe"))[1],
-                 "the reason in the pod's events", 120)
+        notes = self.terminal.type(
+            f"helm install raftexample deploy/chart --set image={IMAGE},secret=raftexample"
+            " --set archive.url=s3://backups/config,archive.secret=bukcet"
+        )
+        wait_for(
+            lambda: 'secret "bukcet" not found' in self.terminal.run(command_in(notes, "describe"))[1],
+            "the reason in the pod's events",
+            120,
+        )
 
         self.terminal.type("helm upgrade raftexample deploy/chart --reuse-values --set archive.secret=bucket")
         self.terminal.type(command_in(notes, "delete"))

@@ -39,9 +39,15 @@ class KubernetesPage(unittest.TestCase):
         self.box = Box(self)
         self.node = Node(self.box)
         self.bucket = self.enterContext(bucket.Bucket(host=ADDRESS))
-        self.manual = Manual(self.box.terminal(), PAGE, {
-            "https://s3.example": self.bucket.url.replace(ADDRESS, BUCKET_HOST),
-            "my-key-id": bucket.KEY, "my-secret": bucket.SECRET})
+        self.manual = Manual(
+            self.box.terminal(),
+            PAGE,
+            {
+                "https://s3.example": self.bucket.url.replace(ADDRESS, BUCKET_HOST),
+                "my-key-id": bucket.KEY,
+                "my-secret": bucket.SECRET,
+            },
+        )
 
     def test_every_block(self):
         self.install()
@@ -124,8 +130,12 @@ class KubernetesPage(unittest.TestCase):
 
     def decrypt(self, content):
         """Return the content of a file of age, without its compression."""
-        plain = subprocess.run(["age", "--decrypt", "--identity", self.box.home / "archive.key"],
-                               input=content, stdout=subprocess.PIPE, check=True).stdout
+        plain = subprocess.run(
+            ["age", "--decrypt", "--identity", self.box.home / "archive.key"],
+            input=content,
+            stdout=subprocess.PIPE,
+            check=True,
+        ).stdout
         return gzip.decompress(plain) if plain.startswith(GZIP_MAGIC) else plain
 
     def check_bucket_is_encrypted(self):
@@ -171,8 +181,10 @@ class KubernetesPage(unittest.TestCase):
         remove, start, restore = (self.manual.take(FROM_BACKUP) for _ in range(3))
         source = re.search(r"replace\s+`-`\s+with\s+`(s3://\S+ --at) '[^']+'`", PAGE)[1]
         moment, at_moment = self.mark_moment()
-        to_moment = [command.replace("restore - ", f"restore {source} '{moment}' ").replace("<cluster.backup", "")
-                     for command in restore]
+        to_moment = [
+            command.replace("restore - ", f"restore {source} '{moment}' ").replace("<cluster.backup", "")
+            for command in restore
+        ]
         self.go_back("To an earlier moment", remove, start + to_moment, at_moment)
         self.go_back("From a backup", remove, start + restore, self.in_backup)
 

@@ -45,7 +45,7 @@ class Writer:
             connection.request(method, path, body, {"Accept": "application/x-ndjson"})
             response = connection.getresponse()
             return response.status, response.read()
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return 0, b""
         finally:
             connection.close()
@@ -71,6 +71,7 @@ class Writer:
 
     def stored(self, address):
         """Return the keys and values that the server at `address` has."""
+
         def read():
             status, body = self.call(address, "GET", f"/{MARK}/", timeout=30 * PATIENCE)
             return [body] if status == 200 else None

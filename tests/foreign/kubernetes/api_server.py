@@ -18,25 +18,36 @@ class ApiServer(Process):
         self.port = free_port()
         self.dir = os.path.join(cluster.dir, "api-server")
         self.ca = os.path.join(self.dir, "apiserver.crt")  # created by the server
-        self.servers = ",".join("%s://127.0.0.1:%d" % ("https" if cluster.tls else "http", n.port)
-                                for n in cluster.nodes)
+        self.servers = ",".join(
+            "%s://127.0.0.1:%d" % ("https" if cluster.tls else "http", n.port) for n in cluster.nodes
+        )
         super().__init__(self.dir + ".log")
 
     def __enter__(self):
         os.mkdir(self.dir)
         key, tokens = (os.path.join(self.dir, name) for name in ("accounts.key", "tokens"))
-        subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True,
-                       capture_output=True)
+        subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
         with open(tokens, "w", encoding="utf-8") as f:
             f.write(TOKEN + ",admin,1,system:masters\n")
-        self.spawn([os.environ["API_SERVER"], "--etcd-servers=" + self.servers,
-                    "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
-                    "--secure-port=%d" % self.port, "--cert-dir=" + self.dir,
-                    "--token-auth-file=" + tokens, "--authorization-mode=RBAC",
-                    "--service-cluster-ip-range=10.0.0.0/24", "--endpoint-reconciler-type=none",
-                    "--service-account-issuer=https://test", "--service-account-key-file=" + key,
-                    "--service-account-signing-key-file=" + key,
-                    "--disable-admission-plugins=ServiceAccount", *self.flags])
+        self.spawn(
+            [
+                os.environ["API_SERVER"],
+                "--etcd-servers=" + self.servers,
+                "--bind-address=127.0.0.1",
+                "--advertise-address=127.0.0.1",
+                "--secure-port=%d" % self.port,
+                "--cert-dir=" + self.dir,
+                "--token-auth-file=" + tokens,
+                "--authorization-mode=RBAC",
+                "--service-cluster-ip-range=10.0.0.0/24",
+                "--endpoint-reconciler-type=none",
+                "--service-account-issuer=https://test",
+                "--service-account-key-file=" + key,
+                "--service-account-signing-key-file=" + key,
+                "--disable-admission-plugins=ServiceAccount",
+                *self.flags,
+            ]
+        )
         self.wait(self.is_ready, "the API server")
         return self
 
@@ -44,8 +55,7 @@ class ApiServer(Process):
         self.stop()
 
     def get(self, path):
-        return http(self.port, "GET", path, headers={"Authorization": "Bearer " + TOKEN},
-                    tls=strict_context(self.ca))
+        return http(self.port, "GET", path, headers={"Authorization": "Bearer " + TOKEN}, tls=strict_context(self.ca))
 
     def is_ready(self):
         try:

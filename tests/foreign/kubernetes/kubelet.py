@@ -95,19 +95,26 @@ class Pod(Process):
     def make_root(self):
         """Create the root file system. Returns the commands that mount its parts."""
         (self.root / "etc").mkdir(parents=True)
-        (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n%s %s.%s.%s.svc.cluster.local %s\n" % (
-            self.address, self.name, self.spec["subdomain"], NAMESPACE, self.name))
+        (self.root / "etc/hosts").write_text(
+            "127.0.0.1 localhost\n%s %s.%s.%s.svc.cluster.local %s\n"
+            % (self.address, self.name, self.spec["subdomain"], NAMESPACE, self.name)
+        )
         (self.root / "etc/resolv.conf").write_text(
             "nameserver %s\nsearch %s.svc.cluster.local svc.cluster.local cluster.local\n"
-            "options ndots:5\n" % (GATEWAY, NAMESPACE))
+            "options ndots:5\n" % (GATEWAY, NAMESPACE)
+        )
         (self.root / "raftexample").touch()
         (self.root / "proc").mkdir()
-        mounts = [["--bind", self.root, self.root], ["-t", "proc", "proc", self.root / "proc"],
-                  ["--bind", "-r", BINARY, self.root / "raftexample"]]
+        mounts = [
+            ["--bind", self.root, self.root],
+            ["-t", "proc", "proc", self.root / "proc"],
+            ["--bind", "-r", BINARY, self.root / "raftexample"],
+        ]
         # Unlike the program in the image, this one needs shared libraries.
         parts = [(p, p, True) for p in ("/usr", "/lib", "/lib64", "/dev") if os.path.exists(p)]
-        parts += [(self.directory(m["name"]), m["mountPath"], m.get("readOnly"))
-                  for m in self.container["volumeMounts"]]
+        parts += [
+            (self.directory(m["name"]), m["mountPath"], m.get("readOnly")) for m in self.container["volumeMounts"]
+        ]
         for source, target, is_read_only in parts:
             (self.root / target[1:]).mkdir()
             mounts.append(["--bind", "-r" if is_read_only else "-w", source, self.root / target[1:]])
@@ -118,17 +125,37 @@ class Pod(Process):
     def command(self, *words):
         """Return the command that runs `words` with the root, user and variables of the pod."""
         user = self.spec["securityContext"]
-        return ["chroot", str(self.root), "setpriv", "--reuid=%d" % user["runAsUser"],
-                "--regid=%d" % user["runAsGroup"], "--groups=%d" % user["fsGroup"],
-                "--no-new-privs", "--bounding-set=-all", "--pdeathsig=keep", "env", "-i",
-                *("%s=%s" % v for v in self.variables().items()), *words]
+        return [
+            "chroot",
+            str(self.root),
+            "setpriv",
+            "--reuid=%d" % user["runAsUser"],
+            "--regid=%d" % user["runAsGroup"],
+            "--groups=%d" % user["fsGroup"],
+            "--no-new-privs",
+            "--bounding-set=-all",
+            "--pdeathsig=keep",
+            "env",
+            "-i",
+            *("%s=%s" % v for v in self.variables().items()),
+            *words,
+        ]
 
     def start(self):
         words = self.container.get("command", ENTRYPOINT) + self.container.get("args", [])
         steps = [*self.mounts, ["hostname", self.spec["hostname"]], ["exec", *self.command(*words)]]
-        self.spawn(self.network.command(
-            "unshare", "--mount", "--uts", "--pid", "--kill-child", "sh", "-ec",
-            "\n".join(shlex.join(map(str, step)) for step in steps)))
+        self.spawn(
+            self.network.command(
+                "unshare",
+                "--mount",
+                "--uts",
+                "--pid",
+                "--kill-child",
+                "sh",
+                "-ec",
+                "\n".join(shlex.join(map(str, step)) for step in steps),
+            )
+        )
         self.failures = {"startupProbe": 0, "livenessProbe": 0, "readinessProbe": 0}
         self.due = dict.fromkeys(self.failures, time.monotonic() + 0.5)
         self.is_started = "startupProbe" not in self.container
@@ -138,18 +165,17 @@ class Pod(Process):
         try:
             with open("/proc/%d/task/%d/children" % (self.proc.pid, self.proc.pid)) as f:
                 return int(f.read())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
 
     def exec_command(self, *words):
         """Return a command that has the effect of kubectl exec."""
-        return ["nsenter", "--target=%s" % self.pid(), "--mount", "--uts", "--net", "--pid",
-                *self.command(*words)]
+        return ["nsenter", "--target=%s" % self.pid(), "--mount", "--uts", "--net", "--pid", *self.command(*words)]
 
     def end(self, grace_s):
         """Send SIGTERM, and SIGKILL after `grace_s` seconds."""
         until = time.monotonic() + grace_s
-        for number in (signal.SIGTERM, signal.SIGKILL)[grace_s == 0:]:
+        for number in (signal.SIGTERM, signal.SIGKILL)[grace_s == 0 :]:
             try:
                 os.kill(self.pid() or self.proc.pid, number) if self.is_running() else None
             except ProcessLookupError:
@@ -163,19 +189,28 @@ class Pod(Process):
     def passes(self, probe):
         if "exec" in probe:
             try:
-                return self.pid() is not None and subprocess.run(
-                    self.exec_command(*probe["exec"]["command"]), timeout=probe["timeoutSeconds"],
-                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False).returncode == 0
+                return (
+                    self.pid() is not None
+                    and subprocess.run(
+                        self.exec_command(*probe["exec"]["command"]),
+                        timeout=probe["timeoutSeconds"],
+                        stdout=subprocess.DEVNULL,
+                        stderr=subprocess.DEVNULL,
+                        check=False,
+                    ).returncode
+                    == 0
+                )
             except subprocess.TimeoutExpired:
                 return False
         ports = {p["name"]: p["containerPort"] for p in self.container["ports"]}
         get = probe["httpGet"]
-        c = http.client.HTTPConnection(self.address, ports.get(get["port"], get["port"]),
-                                       timeout=probe["timeoutSeconds"])
+        c = http.client.HTTPConnection(
+            self.address, ports.get(get["port"], get["port"]), timeout=probe["timeoutSeconds"]
+        )
         try:
             c.request("GET", get["path"], headers={"User-Agent": "kube-probe/1", "Accept": "*/*"})
             return 200 <= c.getresponse().status < 400
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return False
         finally:
             c.close()
@@ -195,10 +230,19 @@ class Pod(Process):
 
     def report(self, is_ready, phase="Running"):
         self.is_ready = is_ready
-        self.kubelet.call("PATCH", "pods/%s/status" % self.name, {
-            "metadata": {"uid": self.uid},
-            "status": {"phase": phase, "podIP": self.address, "podIPs": [{"ip": self.address}],
-                       "conditions": [{"type": "Ready", "status": str(is_ready)}]}})
+        self.kubelet.call(
+            "PATCH",
+            "pods/%s/status" % self.name,
+            {
+                "metadata": {"uid": self.uid},
+                "status": {
+                    "phase": phase,
+                    "podIP": self.address,
+                    "podIPs": [{"ip": self.address}],
+                    "conditions": [{"type": "Ready", "status": str(is_ready)}],
+                },
+            },
+        )
 
     # --- the life of a pod ---
 
@@ -221,8 +265,9 @@ class Pod(Process):
         self.network = Namespace()
         bridge, link = self.kubelet.network, "v%d" % self.number
         try:
-            bridge.run("ip", "link", "add", link, "type", "veth", "peer", "name", "eth0",
-                       "netns", str(self.network.holder.pid))
+            bridge.run(
+                "ip", "link", "add", link, "type", "veth", "peer", "name", "eth0", "netns", str(self.network.holder.pid)
+            )
             bridge.run("ip", "link", "set", link, "master", "br0", "up")
             self.network.run("ip", "addr", "add", self.address + "/24", "dev", "eth0")
             self.network.run("ip", "link", "set", "eth0", "up")
@@ -236,8 +281,7 @@ class Pod(Process):
                 self.end(0)
             self.network.close()
         self.report(False, "Succeeded")
-        self.kubelet.call("DELETE", "pods/" + self.name,
-                          {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}})
+        self.kubelet.call("DELETE", "pods/" + self.name, {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}})
 
 
 class Kubelet:
@@ -280,6 +324,7 @@ class Kubelet:
                 work()
             except Exception:
                 self.errors.append(traceback.format_exc())
+
         self.threads.append(threading.Thread(target=run, daemon=True))
         self.threads[-1].start()
 
@@ -287,9 +332,15 @@ class Kubelet:
         """Send a request about NAMESPACE. By default, the object may have been deleted."""
         c = http.client.HTTPSConnection("127.0.0.1", self.server.port, timeout=60, context=self.tls)
         try:
-            c.request(method, "/api/v1/namespaces/%s/%s" % (NAMESPACE, path), body and json.dumps(body), {
-                "Authorization": "Bearer " + TOKEN,
-                "Content-Type": "application/" + ("merge-patch+json" if method == "PATCH" else "json")})
+            c.request(
+                method,
+                "/api/v1/namespaces/%s/%s" % (NAMESPACE, path),
+                body and json.dumps(body),
+                {
+                    "Authorization": "Bearer " + TOKEN,
+                    "Content-Type": "application/" + ("merge-patch+json" if method == "PATCH" else "json"),
+                },
+            )
             answer = c.getresponse()
             text = answer.read()
         finally:
@@ -305,15 +356,34 @@ class Kubelet:
         makes the controller create them."""
         name = pod["metadata"]["name"]
         self.claims = self.list("persistentvolumeclaims")
-        claims = [self.claims.get(v["persistentVolumeClaim"]["claimName"])
-                  for v in pod["spec"]["volumes"] if "persistentVolumeClaim" in v]
+        claims = [
+            self.claims.get(v["persistentVolumeClaim"]["claimName"])
+            for v in pod["spec"]["volumes"]
+            if "persistentVolumeClaim" in v
+        ]
         if all(c and "deletionTimestamp" not in c["metadata"] for c in claims):
-            self.call("POST", "pods/%s/binding" % name, {
-                "metadata": {"name": name, "uid": pod["metadata"]["uid"]}, "target": {"name": "node"}})
+            self.call(
+                "POST",
+                "pods/%s/binding" % name,
+                {"metadata": {"name": name, "uid": pod["metadata"]["uid"]}, "target": {"name": "node"}},
+            )
         else:
-            self.call("PATCH", "pods/%s/status" % name, {"status": {"conditions": [{
-                "type": "PodScheduled", "status": "False", "reason": "Unschedulable",
-                "message": "a claim is being deleted" if all(claims) else "a claim is missing"}]}})
+            self.call(
+                "PATCH",
+                "pods/%s/status" % name,
+                {
+                    "status": {
+                        "conditions": [
+                            {
+                                "type": "PodScheduled",
+                                "status": "False",
+                                "reason": "Unschedulable",
+                                "message": "a claim is being deleted" if all(claims) else "a claim is missing",
+                            }
+                        ]
+                    }
+                },
+            )
 
     def follow(self):
         while not self.is_over.wait(0.25):
@@ -337,13 +407,22 @@ class Kubelet:
     def endpoints(self, service):
         """Return the pods to which a service leads."""
         spec = self.services.get(service, {}).get("spec")
-        return [p for p in self.pods.values() if spec and matches(spec["selector"], p.object)
-                and (spec.get("publishNotReadyAddresses") or p.is_ready and not p.is_deleted)]
+        return [
+            p
+            for p in self.pods.values()
+            if spec
+            and matches(spec["selector"], p.object)
+            and (spec.get("publishNotReadyAddresses") or p.is_ready and not p.is_deleted)
+        ]
 
     def publish_names(self):
-        names = {"%s.%s.%s.svc.cluster.local" % (p.spec["hostname"], name, NAMESPACE): p.address
-                 for name, service in self.services.items() if service["spec"]["clusterIP"] == "None"
-                 for p in self.endpoints(name) if p.spec["subdomain"] == name}
+        names = {
+            "%s.%s.%s.svc.cluster.local" % (p.spec["hostname"], name, NAMESPACE): p.address
+            for name, service in self.services.items()
+            if service["spec"]["clusterIP"] == "None"
+            for p in self.endpoints(name)
+            if p.spec["subdomain"] == name
+        }
         if names != self.records[-1][1]:
             self.records.append((time.monotonic() + self.names_lag_s, names))
 
@@ -356,12 +435,12 @@ class Kubelet:
                 continue
             labels, at = [], 12
             while query[at] > 0:
-                labels.append(query[at + 1:at + 1 + query[at]].decode().lower())
+                labels.append(query[at + 1 : at + 1 + query[at]].decode().lower())
                 at += 1 + query[at]
             names = next(n for since, n in reversed(self.records) if since <= time.monotonic())
             address = names.get(".".join(labels))
             record = b""
-            if address and query[at + 1:at + 3] == b"\0\1":
-                record = struct.pack(">HHHIH", 0xc00c, 1, 1, 5, 4) + socket.inet_aton(address)
+            if address and query[at + 1 : at + 3] == b"\0\1":
+                record = struct.pack(">HHHIH", 0xC00C, 1, 1, 5, 4) + socket.inet_aton(address)
             head = struct.pack(">HHHHH", 0x8580 if address else 0x8583, 1, bool(record), 0, 0)
-            self.names.sendto(query[:2] + head + query[12:at + 5] + record, sender)
+            self.names.sendto(query[:2] + head + query[12 : at + 5] + record, sender)

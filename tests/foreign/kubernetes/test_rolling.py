@@ -13,8 +13,7 @@ from rolling import restart_under
 class Rolling(unittest.TestCase):
     def test_api_server(self):
         with Cluster(3, {"watch_progress_notify_interval": "5s"}) as c, ApiServer(c) as server:
-            restart_under(c, os.environ["CLIENTS"], "https://127.0.0.1:%d" % server.port,
-                          server.ca, TOKEN)
+            restart_under(c, os.environ["CLIENTS"], "https://127.0.0.1:%d" % server.port, server.ca, TOKEN)
             self.assertEqual(server.failed_requests(), [])
 
 

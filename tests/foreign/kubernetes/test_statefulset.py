@@ -28,8 +28,9 @@ ELECTION_S = 2  # the longest election timeout with the default flags
 
 
 def run(*words, status=0):
-    done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          timeout=120 * PATIENCE, check=False)
+    done = subprocess.run(
+        words, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120 * PATIENCE, check=False
+    )
     assert done.returncode == status, (words, done.stdout, done.stderr)
     return done.stdout if status == 0 else done.stderr
 
@@ -73,7 +74,7 @@ class Clients:
             c.request(method, path, body, {"Accept": "application/x-ndjson"})
             answer = c.getresponse()
             return answer.status, answer.read()
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return 0, b""
         finally:
             c.close()
@@ -120,18 +121,33 @@ class StatefulSet(unittest.TestCase):
         network = self.stack.enter_context(machines.Machines(0, None)).network
         network.enter()
         self.server = server = self.start_api_server()
-        os.environ.update({name: os.path.join(self.dir, name) for name in (
-            "KUBECONFIG", "KUBECACHEDIR", "HELM_CACHE_HOME", "HELM_CONFIG_HOME")})
-        kubectl("config", "set-cluster", "test", "--server=https://127.0.0.1:%d" % server.port,
-                "--certificate-authority=" + server.ca)
+        os.environ.update(
+            {
+                name: os.path.join(self.dir, name)
+                for name in ("KUBECONFIG", "KUBECACHEDIR", "HELM_CACHE_HOME", "HELM_CONFIG_HOME")
+            }
+        )
+        kubectl(
+            "config",
+            "set-cluster",
+            "test",
+            "--server=https://127.0.0.1:%d" % server.port,
+            "--certificate-authority=" + server.ca,
+        )
         kubectl("config", "set-credentials", "test", "--token=" + TOKEN)
         kubectl("config", "set-context", "test", "--cluster=test", "--user=test", "--namespace=" + NAMESPACE)
         kubectl("config", "use-context", "test")
         kubectl("create", "namespace", NAMESPACE)
         kubectl("label", "namespace", NAMESPACE, "pod-security.kubernetes.io/enforce=restricted")
-        controllers = Process(os.path.join(self.dir, "controllers.log")).spawn([
-            "kube-controller-manager", "--kubeconfig=" + os.environ["KUBECONFIG"], "--secure-port=0",
-            "--leader-elect=false", "--controllers=statefulset,disruption,pvc-protection"])
+        controllers = Process(os.path.join(self.dir, "controllers.log")).spawn(
+            [
+                "kube-controller-manager",
+                "--kubeconfig=" + os.environ["KUBECONFIG"],
+                "--secure-port=0",
+                "--leader-elect=false",
+                "--controllers=statefulset,disruption,pvc-protection",
+            ]
+        )
         self.stack.callback(controllers.kill)
         self.kubelet = self.stack.enter_context(Kubelet(server, network, self.dir))
         self.size, self.cluster, self.pauses = 3, None, {}
@@ -142,8 +158,11 @@ class StatefulSet(unittest.TestCase):
         self.dir = store.dir
         self.assertEqual(store[1].run("user", "add", "kube-apiserver", "--admin", "--for", "365d").returncode, 0)
         login = self.dir + "/kube-apiserver.pem"
-        return self.stack.enter_context(ApiServer(
-            store, "--etcd-cafile=%s/ca.pem" % self.dir, "--etcd-certfile=" + login, "--etcd-keyfile=" + login))
+        return self.stack.enter_context(
+            ApiServer(
+                store, "--etcd-cafile=%s/ca.pem" % self.dir, "--etcd-certfile=" + login, "--etcd-keyfile=" + login
+            )
+        )
 
     # --- verdicts ---
 
@@ -157,6 +176,7 @@ class StatefulSet(unittest.TestCase):
         def check():
             self.assertEqual(self.kubelet.errors, [])
             return condition()
+
         wait_for(check, what, 120)
 
     def has_members(self, n):
@@ -164,13 +184,18 @@ class StatefulSet(unittest.TestCase):
         names = ["%s-%d" % (NAME, i) for i in range(n)]
         pods = [p for p in self.kubelet.endpoints(NAME) if p.name in names]
         return len(pods) == n and all(
-            sorted((m["url"].split("//")[1].split(".")[0], m["role"])
-                   for m in self.clients.status(p).get("members", [])) ==
-            [(name, "voter") for name in names] for p in pods)
+            sorted(
+                (m["url"].split("//")[1].split(".")[0], m["role"]) for m in self.clients.status(p).get("members", [])
+            )
+            == [(name, "voter") for name in names]
+            for p in pods
+        )
 
     def settle(self):
-        self.wait(lambda: self.has_members(self.size) and len(self.kubelet.pods) == self.size,
-                  "%d pods that are ready and vote" % self.size)
+        self.wait(
+            lambda: self.has_members(self.size) and len(self.kubelet.pods) == self.size,
+            "%d pods that are ready and vote" % self.size,
+        )
         kubectl("rollout", "status", "statefulset/" + NAME)
         n_writes = len(self.clients.confirmed)
         self.wait(lambda: len(self.clients.confirmed) > n_writes + 20, "more writes")
@@ -187,8 +212,10 @@ class StatefulSet(unittest.TestCase):
         yield
         self.settle()
         pause = self.clients.longest_pause(begin)
-        print("    %-40s healed in %4.1f s, longest pause of writes %5.2f s"
-              % (what, time.monotonic() - begin, pause), flush=True)
+        print(
+            "    %-40s healed in %4.1f s, longest pause of writes %5.2f s" % (what, time.monotonic() - begin, pause),
+            flush=True,
+        )
         if not stops_writes:
             self.pauses[what] = pause
 
@@ -203,12 +230,23 @@ class StatefulSet(unittest.TestCase):
 
     def init(self):
         def succeeds():
-            return subprocess.run(self.pod(0).exec_command("/raftexample", "init"), capture_output=True,
-                                  check=False).returncode == 0
+            return (
+                subprocess.run(
+                    self.pod(0).exec_command("/raftexample", "init"), capture_output=True, check=False
+                ).returncode
+                == 0
+            )
 
-        self.wait(lambda: len(self.kubelet.pods) == self.size and all(
-            self.clients.call(pod, "GET", "/livez", port=12381)[0] == 200 for pod in list(self.kubelet.pods.values())),
-            "the pods to run")
+        self.wait(
+            lambda: (
+                len(self.kubelet.pods) == self.size
+                and all(
+                    self.clients.call(pod, "GET", "/livez", port=12381)[0] == 200
+                    for pod in list(self.kubelet.pods.values())
+                )
+            ),
+            "the pods to run",
+        )
         self.wait(succeeds, "raftexample init")
 
     def create_secret(self):
@@ -243,9 +281,14 @@ class StatefulSet(unittest.TestCase):
 
     def evict(self):
         """Evict pods as kubectl drain does. The budget must allow only one at a time."""
+
         def evict(pod, status):
-            self.kubelet.call("POST", "pods/%s/eviction" % pod.name, {
-                "apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}}, [status])
+            self.kubelet.call(
+                "POST",
+                "pods/%s/eviction" % pod.name,
+                {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}},
+                [status],
+            )
 
         kubectl("wait", "pdb/" + NAME, "--for=jsonpath={.status.disruptionsAllowed}=1")
         with self.accident("evict two pods"):
@@ -299,9 +342,16 @@ class StatefulSet(unittest.TestCase):
 
     def test_manifest(self):
         def set_list(n):
-            kubectl("set", "env", "statefulset/" + NAME, "RAFTEXAMPLE_MEMBERS=" + ",".join(
-                "raftexample-%d=http://raftexample-%d.raftexample-members.$(NAMESPACE).svc:12379" % (i, i)
-                for i in range(n)))
+            kubectl(
+                "set",
+                "env",
+                "statefulset/" + NAME,
+                "RAFTEXAMPLE_MEMBERS="
+                + ",".join(
+                    "raftexample-%d=http://raftexample-%d.raftexample-members.$(NAMESPACE).svc:12379" % (i, i)
+                    for i in range(n)
+                ),
+            )
 
         def scale(n):
             kubectl("scale", "statefulset/" + NAME, "--replicas=%d" % n)
@@ -309,7 +359,11 @@ class StatefulSet(unittest.TestCase):
         self.run_accidents(
             install=lambda: kubectl("apply", "-f", MANIFEST),
             set_image=lambda image: kubectl("set", "image", "statefulset/" + NAME, "raftexample=" + image),
-            grow=lambda n: (set_list(n), scale(n)), list_fewer=set_list, scale_down=scale, tls=self.create_secret())
+            grow=lambda n: (set_list(n), scale(n)),
+            list_fewer=set_list,
+            scale_down=scale,
+            tls=self.create_secret(),
+        )
 
     def test_open_cluster_is_closed(self):
         self.clients = self.stack.enter_context(Clients(self.kubelet, None))
@@ -327,6 +381,7 @@ class StatefulSet(unittest.TestCase):
 
     def test_upgrade_while_a_pod_is_down(self):
         """The node of pod 0 hangs. We follow the steps in the refusal, which replace that pod first."""
+
         def is_down():
             conditions = self.kubelet.call("GET", "pods/%s-0" % NAME)["status"]["conditions"]
             return {"type": "Ready", "status": "False"}.items() <= conditions[0].items()
@@ -362,14 +417,24 @@ class StatefulSet(unittest.TestCase):
 
         certs = os.path.join(self.dir, "certs")
         run(os.path.join(ROOT, "scripts", "certificates"), certs, "%s.%s.svc" % (NAME, NAMESPACE), "*." + DOMAIN)
-        kubectl("create", "secret", "generic", "tls", *(
-            "--from-file=%s=%s/%s" % (name, certs, file)
-            for name, file in (("tls.crt", "node.pem"), ("tls.key", "node.key"), ("ca.crt", "ca.pem"))))
+        kubectl(
+            "create",
+            "secret",
+            "generic",
+            "tls",
+            *(
+                "--from-file=%s=%s/%s" % (name, certs, file)
+                for name, file in (("tls.crt", "node.pem"), ("tls.key", "node.key"), ("ca.crt", "ca.pem"))
+            ),
+        )
         self.run_accidents(
             install=lambda: run("helm", "install", NAME, CHART, "--set", "tls.secret=tls,tls.clientCertificates=true"),
             set_image=lambda image: upgrade("image=" + image),
-            grow=lambda n: upgrade("replicas=%d" % n), list_fewer=list_fewer,
-            scale_down=lambda n: upgrade("replicas=%d,members=0" % n), tls=tls_context(certs))
+            grow=lambda n: upgrade("replicas=%d" % n),
+            list_fewer=list_fewer,
+            scale_down=lambda n: upgrade("replicas=%d,members=0" % n),
+            tls=tls_context(certs),
+        )
 
 
 if __name__ == "__main__":

@@ -32,8 +32,7 @@ try:
     assert [next_event()["kv"]["key"] for _ in keys] == keys
     client.delete_prefix("/jobs/")
     deleted = [next_event() for _ in range(KEYS + 1)]
-    assert [(e["type"], e["kv"]["key"]) for e in deleted] == [
-        ("DELETE", key) for key in keys + [b"/jobs/large"]]
+    assert [(e["type"], e["kv"]["key"]) for e in deleted] == [("DELETE", key) for key in keys + [b"/jobs/large"]]
     client.put("/jobs/next", "new")
     assert next_event()["kv"]["key"] == b"/jobs/next"
 finally:

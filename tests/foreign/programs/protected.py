@@ -15,19 +15,22 @@ class Member(etcd.Member):
     def __init__(self, directory):
         certs = os.path.join(directory, "certs")
         make_certificates(certs)
-        subprocess.run([os.path.join(ROOT, "scripts", "certificates"), certs, "--client", "nobody"],
-                       check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            [os.path.join(ROOT, "scripts", "certificates"), certs, "--client", "nobody"],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
         super().__init__([BINARY, "etcd"], directory, certs)
-        self.ca, self.cert, self.key = (os.path.join(certs, path) for path in (
-            "ca.pem", "nobody/client.pem", "nobody/client.key"))
+        self.ca, self.cert, self.key = (
+            os.path.join(certs, path) for path in ("ca.pem", "nobody/client.pem", "nobody/client.key")
+        )
 
     def __enter__(self):
         super().__enter__()
         for name, password, role in (("root", "root", "root"), (USER, PASSWORD, "all")):
             if role != "root":
                 self.call("role/add", name=role)
-                self.call("role/grant", name=role,
-                          perm={"permType": "READWRITE", "key": "AA==", "range_end": "AA=="})
+                self.call("role/grant", name=role, perm={"permType": "READWRITE", "key": "AA==", "range_end": "AA=="})
             self.call("user/add", name=name, password=password)
             self.call("user/grant", user=name, role=role)
         self.call("enable")

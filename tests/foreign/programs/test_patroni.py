@@ -21,8 +21,7 @@ from cluster import PATIENCE, Closed, Cluster, Process, free_port, http, wait_fo
 
 PACKAGES = ("patroni[etcd3]==4.1.5", "psycopg2-binary")
 PLACE = os.path.join(os.path.dirname(etcd.BUILT), "patroni")
-POSTGRESQL = max(map(os.path.dirname, glob.glob("/usr/lib/postgresql/*/bin/postgres")),
-                 default=None)
+POSTGRESQL = max(map(os.path.dirname, glob.glob("/usr/lib/postgresql/*/bin/postgres")), default=None)
 PASSWORD = secrets.token_hex()
 
 # The shortest lease that Patroni permits. It pauses for loop_wait seconds after each of
@@ -31,8 +30,7 @@ TIMES = {"ttl": 20, "loop_wait": 1, "retry_timeout": 9}
 KILLS, CYCLES = 8, 4
 
 # PostgreSQL refuses to run as root.
-AS_USER = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] \
-    if os.geteuid() == 0 else []
+AS_USER = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
 
 
 @functools.cache
@@ -41,8 +39,10 @@ def prepare():
     if POSTGRESQL is None:
         return "there is no PostgreSQL"
     # The system's Python, because another one may be in a private home directory.
-    for command in (["/usr/bin/python3", "-m", "venv", PLACE],
-                    [PLACE + "/bin/python", "-m", "pip", "install", "-q", *PACKAGES]):
+    for command in (
+        ["/usr/bin/python3", "-m", "venv", PLACE],
+        [PLACE + "/bin/python", "-m", "pip", "install", "-q", *PACKAGES],
+    ):
         r = subprocess.run(command, capture_output=True, text=True, check=False)
         if r.returncode != 0:
             return "no Patroni: " + (r.stderr.strip().splitlines() or ["?"])[-1]
@@ -70,23 +70,36 @@ class Database(Process):
         super().__init__(self.data + ".log")
         address, api = "127.0.0.1:%d" % self.port, "127.0.0.1:%d" % self.api_port
         with open(self.data + ".yml", "w", encoding="ascii") as f:
-            json.dump({
-                "scope": "test", "name": name,
-                "etcd3": {"hosts": ["127.0.0.1:%d" % n.port for n in cluster.nodes]},
-                "restapi": {"listen": api, "connect_address": api},
-                "bootstrap": {"dcs": TIMES, "initdb": ["no-sync"]},
-                "watchdog": {"mode": "off"},
-                "postgresql": {
-                    "listen": address, "connect_address": address, "data_dir": self.data,
-                    "bin_dir": POSTGRESQL, "pgpass": self.data + ".pgpass",
-                    "authentication": {
-                        "superuser": {"username": "postgres", "password": PASSWORD},
-                        "replication": {"username": "replicator", "password": PASSWORD}},
-                    "basebackup": {"checkpoint": "fast"},
-                    "pg_hba": ["host all,replication all 127.0.0.1/32 scram-sha-256"],
-                    "parameters": {"unix_socket_directories": "", "fsync": "off"}}}, f)
-        self.spawn([*AS_USER, directory + "/patroni/bin/python", "-m", "patroni",
-                    self.data + ".yml"], directory, {"HOME": directory, "LC_ALL": "C"})
+            json.dump(
+                {
+                    "scope": "test",
+                    "name": name,
+                    "etcd3": {"hosts": ["127.0.0.1:%d" % n.port for n in cluster.nodes]},
+                    "restapi": {"listen": api, "connect_address": api},
+                    "bootstrap": {"dcs": TIMES, "initdb": ["no-sync"]},
+                    "watchdog": {"mode": "off"},
+                    "postgresql": {
+                        "listen": address,
+                        "connect_address": address,
+                        "data_dir": self.data,
+                        "bin_dir": POSTGRESQL,
+                        "pgpass": self.data + ".pgpass",
+                        "authentication": {
+                            "superuser": {"username": "postgres", "password": PASSWORD},
+                            "replication": {"username": "replicator", "password": PASSWORD},
+                        },
+                        "basebackup": {"checkpoint": "fast"},
+                        "pg_hba": ["host all,replication all 127.0.0.1/32 scram-sha-256"],
+                        "parameters": {"unix_socket_directories": "", "fsync": "off"},
+                    },
+                },
+                f,
+            )
+        self.spawn(
+            [*AS_USER, directory + "/patroni/bin/python", "-m", "patroni", self.data + ".yml"],
+            directory,
+            {"HOME": directory, "LC_ALL": "C"},
+        )
 
     def __enter__(self):
         return self
@@ -108,17 +121,24 @@ class Database(Process):
         """Return Patroni's report, or None unless PostgreSQL runs in this role."""
         try:
             r = http(self.api_port, "GET", "/" + role)
-        except (OSError, Closed):
+        except OSError, Closed:
             return None
         return json.loads(r.body) if r.status == 200 else None
 
     def psql(self, *args):
-        return [POSTGRESQL + "/psql", "-XqAt", "-v", "ON_ERROR_STOP=1", *args,
-                "postgresql://postgres:%s@127.0.0.1:%d/postgres" % (PASSWORD, self.port)]
+        return [
+            POSTGRESQL + "/psql",
+            "-XqAt",
+            "-v",
+            "ON_ERROR_STOP=1",
+            *args,
+            "postgresql://postgres:%s@127.0.0.1:%d/postgres" % (PASSWORD, self.port),
+        ]
 
     def sql(self, statement):
-        return subprocess.run(self.psql("-c", statement), stdout=subprocess.PIPE, text=True,
-                              timeout=60 * PATIENCE, check=True).stdout
+        return subprocess.run(
+            self.psql("-c", statement), stdout=subprocess.PIPE, text=True, timeout=60 * PATIENCE, check=True
+        ).stdout
 
     def n_rows(self):
         return int(self.sql("SELECT count(*) FROM writes"))
@@ -174,8 +194,10 @@ class Patroni(unittest.TestCase):
                 leader = cluster.wait_leader()
                 leader.kill()
                 n_a, n_b, n_rows = a.n_cycles(), b.n_cycles(), a.n_rows()
-                session.wait(lambda: a.n_cycles() >= n_a + CYCLES and b.n_cycles() > n_b
-                             and b.n_rows() > n_rows, "cycles and writes without a node")
+                session.wait(
+                    lambda: a.n_cycles() >= n_a + CYCLES and b.n_cycles() > n_b and b.n_rows() > n_rows,
+                    "cycles and writes without a node",
+                )
                 self.assertEqual(primary_key(cluster), key)
                 leader.start()
                 cluster.wait_ready()
@@ -189,8 +211,13 @@ class Patroni(unittest.TestCase):
         b.wait(lambda: b.sql("SELECT id FROM writes WHERE id = 0"), "the last row")
         a.crash()
         # Patroni reports the new role before PostgreSQL has taken it.
-        b.wait(lambda: b.said("no action. I am (b), the leader with the lock")
-               and b.sql("SELECT pg_is_in_recovery()") == "f\n", "the promotion", 120)
+        b.wait(
+            lambda: (
+                b.said("no action. I am (b), the leader with the lock") and b.sql("SELECT pg_is_in_recovery()") == "f\n"
+            ),
+            "the promotion",
+            120,
+        )
         self.assertRegex(b.log(), "promoted self to leader")
         self.assertEqual(b.state_as("primary")["timeline"], 2)
         self.assertEqual(base64.b64decode(primary_key(cluster)[0]["value"]), b"b")

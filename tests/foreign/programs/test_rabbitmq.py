@@ -33,26 +33,44 @@ class Broker(Process):
         os.makedirs(self.dir)
         super().__init__(self.dir + ".log")
         with open(self.dir + "/rabbitmq.conf", "w", encoding="ascii") as f:
-            f.write(SETTINGS.format(port=free_port(), etcd=member.port, user=USER,
-                                    password=PASSWORD, ca=member.ca, cert=member.cert,
-                                    key=member.key))
+            f.write(
+                SETTINGS.format(
+                    port=free_port(),
+                    etcd=member.port,
+                    user=USER,
+                    password=PASSWORD,
+                    ca=member.ca,
+                    cert=member.cert,
+                    key=member.key,
+                )
+            )
         with open(self.dir + "/plugins", "w", encoding="ascii") as f:
             f.write("[rabbitmq_peer_discovery_etcd].\n")
         self.env = dict(
-            HOME=directory, RUNNING_UNDER_SYSTEMD="true",  # run as one process
-            ERL_EPMD_PORT=str(epmd), ERL_EPMD_ADDRESS="127.0.0.1",
-            RABBITMQ_NODENAME=self.name, RABBITMQ_DIST_PORT=str(free_port()),
-            RABBITMQ_MNESIA_BASE=self.dir, RABBITMQ_LOG_BASE=self.dir,
+            HOME=directory,
+            RUNNING_UNDER_SYSTEMD="true",  # run as one process
+            ERL_EPMD_PORT=str(epmd),
+            ERL_EPMD_ADDRESS="127.0.0.1",
+            RABBITMQ_NODENAME=self.name,
+            RABBITMQ_DIST_PORT=str(free_port()),
+            RABBITMQ_MNESIA_BASE=self.dir,
+            RABBITMQ_LOG_BASE=self.dir,
             RABBITMQ_CONFIG_FILE=self.dir + "/rabbitmq",
             RABBITMQ_ENABLED_PLUGINS_FILE=self.dir + "/plugins",
-            RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1}")
+            RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1}",
+        )
         self.spawn([PROGRAMS + "rabbitmq-server"], self.dir, self.env)
 
     def running(self):
         """Return the nodes of the broker's cluster."""
-        r = subprocess.run([PROGRAMS + "rabbitmqctl", "-n", self.name, "cluster_status",
-                            "--formatter", "json"], env=dict(os.environ, **self.env),
-                           capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
+        r = subprocess.run(
+            [PROGRAMS + "rabbitmqctl", "-n", self.name, "cluster_status", "--formatter", "json"],
+            env=dict(os.environ, **self.env),
+            capture_output=True,
+            text=True,
+            timeout=60 * PATIENCE,
+            check=False,
+        )
         return sorted(json.loads(r.stdout)["running_nodes"]) if r.returncode == 0 else []
 
 

@@ -35,12 +35,24 @@ class SeaweedFS(unittest.TestCase):
         if not prepare():
             self.skipTest("this needs Go 1.27, and SeaweedFS's modules")
         with tempfile.TemporaryDirectory() as d, Member(d) as member:
-            settings = {"SERVERS": "127.0.0.1:%d" % member.port, "TIMEOUT": "30s",
-                        "USERNAME": USER, "PASSWORD": PASSWORD, "KEY_PREFIX": "seaweedfs.",
-                        "TLS_CA_FILE": member.ca, "TLS_CLIENT_CRT_FILE": member.cert,
-                        "TLS_CLIENT_KEY_FILE": member.key}
-            r = subprocess.run([PROGRAM, "-test.v"], capture_output=True, text=True, cwd=d,
-                               timeout=120 * PATIENCE, check=False,
-                               env=dict(os.environ, **{"WEED_" + k: v for k, v in settings.items()}))
+            settings = {
+                "SERVERS": "127.0.0.1:%d" % member.port,
+                "TIMEOUT": "30s",
+                "USERNAME": USER,
+                "PASSWORD": PASSWORD,
+                "KEY_PREFIX": "seaweedfs.",
+                "TLS_CA_FILE": member.ca,
+                "TLS_CLIENT_CRT_FILE": member.cert,
+                "TLS_CLIENT_KEY_FILE": member.key,
+            }
+            r = subprocess.run(
+                [PROGRAM, "-test.v"],
+                capture_output=True,
+                text=True,
+                cwd=d,
+                timeout=120 * PATIENCE,
+                check=False,
+                env=dict(os.environ, **{"WEED_" + k: v for k, v in settings.items()}),
+            )
         self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
         self.assertIn("--- PASS: TestStore", r.stdout)

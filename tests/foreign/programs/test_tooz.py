@@ -14,8 +14,7 @@ import etcd
 from cluster import BINARY, PATIENCE
 
 # The tests also import the drivers for other servers.
-PACKAGES = ("tooz==9.2.0", "etcd3gw==2.8.0", "testtools", "fixtures", "sysv_ipc", "pymemcache",
-            "redis")
+PACKAGES = ("tooz==9.2.0", "etcd3gw==2.8.0", "testtools", "fixtures", "sysv_ipc", "pymemcache", "redis")
 PLACE = os.path.join(os.path.dirname(etcd.BUILT), "tooz")
 PYTHON = os.path.join(PLACE, "bin", "python")
 
@@ -23,8 +22,7 @@ PYTHON = os.path.join(PLACE, "bin", "python")
 @functools.cache
 def prepare():
     """Install the packages. Returns None, or the reason why this is not possible."""
-    for command in ([sys.executable, "-m", "venv", PLACE],
-                    [PYTHON, "-m", "pip", "install", "-q", *PACKAGES]):
+    for command in ([sys.executable, "-m", "venv", PLACE], [PYTHON, "-m", "pip", "install", "-q", *PACKAGES]):
         r = subprocess.run(command, capture_output=True, text=True, check=False)
         if r.returncode != 0:
             return "no tooz: " + (r.stderr.strip().splitlines() or ["?"])[-1]
@@ -44,10 +42,15 @@ class Tooz(unittest.TestCase):
 
     def test_coordinator(self):
         with tempfile.TemporaryDirectory() as d, etcd.Member([BINARY, "etcd"], d) as member:
-            r = subprocess.run([PYTHON, "-m", "unittest", "tooz.tests.test_coordination.TestAPI"],
-                               capture_output=True, text=True, cwd=d, timeout=400 * PATIENCE,
-                               env=dict(os.environ, TOOZ_TEST_URL="etcd3+http://127.0.0.1:%d" %
-                                        member.port), check=False)
+            r = subprocess.run(
+                [PYTHON, "-m", "unittest", "tooz.tests.test_coordination.TestAPI"],
+                capture_output=True,
+                text=True,
+                cwd=d,
+                timeout=400 * PATIENCE,
+                env=dict(os.environ, TOOZ_TEST_URL="etcd3+http://127.0.0.1:%d" % member.port),
+                check=False,
+            )
         self.assertEqual(r.returncode, 0, r.stderr)
         # Some tests are for functions that this driver does not have.
         n, skipped = re.search(r"Ran (\d+) tests.*skipped=(\d+)", r.stderr, re.S).groups()

@@ -35,8 +35,14 @@ def start_command(node, *words):
     env = {**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_URL": client_url(node)}
     if has_secret(node.cluster):
         env["RAFTEXAMPLE_SECRET"] = node.cluster.secret.path
-    return subprocess.Popen([BINARY, *map(str, words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                            stderr=subprocess.PIPE, text=True, env=env)
+    return subprocess.Popen(
+        [BINARY, *map(str, words)],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        env=env,
+    )
 
 
 def status_at(node):
@@ -53,6 +59,7 @@ def status_at(node):
 
 
 # --- accidents ---
+
 
 def lose_disk(node):
     """Kill the node, and delete its data."""

@@ -60,11 +60,26 @@ class Booted:
         self.console = tempfile.TemporaryFile("w+", errors="replace")
         # With --pdeathsig, the container shuts down even if the test is killed.
         self.nspawn = subprocess.Popen(
-            namespace.command("setpriv", "--pdeathsig", "TERM", "unshare", "--mount", "sh", "-c", BOOT,
-                              self.disk, self.group, "--machine=" + self.name, "--bind=" + shared,
-                              "--bind-ro=" + ROOT),
+            namespace.command(
+                "setpriv",
+                "--pdeathsig",
+                "TERM",
+                "unshare",
+                "--mount",
+                "sh",
+                "-c",
+                BOOT,
+                self.disk,
+                self.group,
+                "--machine=" + self.name,
+                "--bind=" + shared,
+                "--bind-ro=" + ROOT,
+            ),
             env={"PATH": PATH, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"},
-            stdin=subprocess.DEVNULL, stdout=self.console, stderr=self.console)
+            stdin=subprocess.DEVNULL,
+            stdout=self.console,
+            stderr=self.console,
+        )
 
     def __enter__(self):
         try:
@@ -98,5 +113,16 @@ class Booted:
 
     def command(self, *words):
         """Return the words that run a command in the container, without our own variables."""
-        return ["nsenter", "--all", "--target", self.pid,
-                "env", "-i", "-C", self.shared, "PATH=" + PATH, "HOME=" + self.shared, *words]
+        return [
+            "nsenter",
+            "--all",
+            "--target",
+            self.pid,
+            "env",
+            "-i",
+            "-C",
+            self.shared,
+            "PATH=" + PATH,
+            "HOME=" + self.shared,
+            *words,
+        ]

@@ -57,8 +57,12 @@ class Stream:
 
     def begin(self, method, path, fields, body=b""):
         """Send a request of HTTP/1.1, and skip the head of the response."""
-        lines = [f"{method} /v3/{path} HTTP/1.1", "Host: 127.0.0.1", "User-Agent: test",
-                 *(f"{name}: {value}" for name, value in fields.items())]
+        lines = [
+            f"{method} /v3/{path} HTTP/1.1",
+            "Host: 127.0.0.1",
+            "User-Agent: test",
+            *(f"{name}: {value}" for name, value in fields.items()),
+        ]
         self.sock.sendall("\r\n".join(lines + ["", ""]).encode() + body)
         status = self.file.readline()
         assert status.split()[1] in (b"200", b"101"), status
@@ -113,9 +117,10 @@ class Http2(Stream):
         super().__init__(port)
         self.data = bytearray()
         self.sock.sendall(
-            wire.preface(wire.WINDOW_MAX) +
-            wire.frame(wire.HEADERS, wire.END_HEADERS, 1, wire.header_block("POST", path, fields)) +
-            wire.frame(wire.DATA, wire.END_STREAM, 1, body))
+            wire.preface(wire.WINDOW_MAX)
+            + wire.frame(wire.HEADERS, wire.END_HEADERS, 1, wire.header_block("POST", path, fields))
+            + wire.frame(wire.DATA, wire.END_STREAM, 1, body)
+        )
 
     def read_frame(self):
         """Add the next frame to self.data if it has data."""
@@ -155,9 +160,9 @@ class Messages(Http2):
     METHODS = {"watch": "/etcdserverpb.Watch/Watch"}
 
     def __init__(self, port, path, request):
-        super().__init__(port, self.METHODS[path],
-                         {"content-type": "application/grpc", "te": "trailers"},
-                         wire.to_grpc(request))
+        super().__init__(
+            port, self.METHODS[path], {"content-type": "application/grpc", "te": "trailers"}, wire.to_grpc(request)
+        )
 
     def next(self):
         return wire.Decoded(self.take(struct.unpack(">xI", self.take(5))[0]))
@@ -169,14 +174,18 @@ class Messages(Http2):
 
 # --- watches ---------------------------------------------------------------------
 
+
 def folder(name):
     return {"1 key": name + b"/", "2 range_end": name + b"0"}
 
 
 def watch(route, port, name, fragment=False, start=0):
     """Watch a folder with previous values, and return the stream once the watcher exists."""
-    stream = route(port, "watch", {"1 create_request": folder(name) | {
-        "3 start_revision": start, "6 prev_kv": True, "8 fragment": fragment}})
+    stream = route(
+        port,
+        "watch",
+        {"1 create_request": folder(name) | {"3 start_revision": start, "6 prev_kv": True, "8 fragment": fragment}},
+    )
     assert stream.next_shape() == Shape(0, False)
     return stream
 
@@ -195,9 +204,11 @@ def put(port, key, size):
 
 
 def put_many(port, name, n, size):
-    call(port, "kv/txn", {"2 success": [
-        {"2 request_put": {"1 key": b"%s/%05d" % (name, i), "2 value": b"v" * size}}
-        for i in range(n)]})
+    call(
+        port,
+        "kv/txn",
+        {"2 success": [{"2 request_put": {"1 key": b"%s/%05d" % (name, i), "2 value": b"v" * size}} for i in range(n)]},
+    )
 
 
 def delete(port, name):
@@ -205,6 +216,7 @@ def delete(port, name):
 
 
 # A scene writes to a folder. After each revision, it yields the number of events.
+
 
 def values_up_to_the_limit(port, name):
     """The last event has two values of the largest size."""
@@ -234,8 +246,7 @@ def play(scene, port, routes):
     """Watch a scene on all routes at once. Returns the shapes of the responses, by the route
     and by whether the watcher accepts fragments."""
     name = scene.__name__.encode()
-    streams = {(route, fragment): watch(route, port, name, fragment)
-               for route in routes for fragment in (False, True)}
+    streams = {(route, fragment): watch(route, port, name, fragment) for route in routes for fragment in (False, True)}
     shapes = {key: [] for key in streams}
     try:
         for n_events in scene(port, name):
@@ -249,12 +260,17 @@ def play(scene, port, routes):
 
 # --- other streams ---------------------------------------------------------------
 
+
 def observed_sizes(port, sizes):
     """Proclaim values of these sizes in an election. Returns the sizes that an observer gets."""
     lease = int(call(port, "lease/grant", {"1 TTL": 600})["ID"])
     leader = call(port, "election/campaign", {"1 name": b"office", "2 lease": lease})["leader"]
-    leader = {"1 name": b"office", "2 key": base64.b64decode(leader["key"]),
-              "3 rev": int(leader["rev"]), "4 lease": lease}
+    leader = {
+        "1 name": b"office",
+        "2 key": base64.b64decode(leader["key"]),
+        "3 rev": int(leader["rev"]),
+        "4 lease": lease,
+    }
     seen = []
     with Chunks(port, "election/observe", {"1 name": b"office"}) as stream:
         stream.next()

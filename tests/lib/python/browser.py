@@ -16,18 +16,26 @@ import time
 
 from cluster import PATIENCE, wait_for
 
-PROGRAM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser",
-                                               "google-chrome"))), None)
-FLAGS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--no-first-run",
-         "--disable-dev-shm-usage", "--disable-extensions", "--hide-scrollbars",
-         "--disable-background-networking", "--disable-component-update",
-         "--disable-sync", "--no-proxy-server", "--remote-debugging-pipe",
-         # Tabs stand for visible windows. Chromium would throttle those in the background,
-         # so that a stall of 3 s delays their updates by more than a minute.
-         "--disable-background-timer-throttling",
-         # Parts of the window are pages, too. Nobody sees them, and they need much time.
-         "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI,"
-         "InitialWebUI,WebUIReloadButton"]
+PROGRAM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
+FLAGS = [
+    "--headless=new",
+    "--no-sandbox",
+    "--disable-gpu",
+    "--no-first-run",
+    "--disable-dev-shm-usage",
+    "--disable-extensions",
+    "--hide-scrollbars",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+    "--no-proxy-server",
+    "--remote-debugging-pipe",
+    # Tabs stand for visible windows. Chromium would throttle those in the background,
+    # so that a stall of 3 s delays their updates by more than a minute.
+    "--disable-background-timer-throttling",
+    # Parts of the window are pages, too. Nobody sees them, and they need much time.
+    "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI,InitialWebUI,WebUIReloadButton",
+]
 # Further flags with which a new tab needs no new process.
 ONE_PROCESS = ["--disable-site-isolation-trials", "--renderer-process-limit=1"]
 
@@ -54,11 +62,16 @@ class Browser:
         def give_pipes():
             os.dup2(their_in, 3)
             os.dup2(their_out, 4)
+
         self.proc = subprocess.Popen(
             [PROGRAM, "--user-data-dir=" + self.profile, *FLAGS, *flags, "about:blank"],
-            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL, preexec_fn=give_pipes, pass_fds=(3, 4),
-            env=dict(os.environ, HOME=self.profile))
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            preexec_fn=give_pipes,
+            pass_fds=(3, 4),
+            env=dict(os.environ, HOME=self.profile),
+        )
         os.close(their_in)
         os.close(their_out)
         self.new_tab()
@@ -109,12 +122,12 @@ class Browser:
         tab."""
         self.session = None
         target = self.call("Target.createTarget", url="about:blank")["targetId"]
-        self.session = self.call("Target.attachToTarget", targetId=target,
-                                 flatten=True)["sessionId"]
+        self.session = self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
 
     def resize(self, width, height, scale=1):
-        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height,
-                  deviceScaleFactor=scale, mobile=False)
+        self.call(
+            "Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=scale, mobile=False
+        )
 
     def before_page(self, script):
         """Run the script in each page that is opened from now on, before the page's own
@@ -128,6 +141,7 @@ class Browser:
     def wait_across_pages(self, condition, what):
         """Wait until a JavaScript expression is true, while one page may replace another. The browser
         refuses a script that arrives between the two."""
+
         def is_true():
             try:
                 return self.run(condition)
@@ -135,6 +149,7 @@ class Browser:
                 if "navigated" not in str(error):
                     raise
                 return False
+
         wait_for(is_true, what)
 
     def leave(self, script):
@@ -148,8 +163,7 @@ class Browser:
 
     def run(self, script):
         """Return the value of a JavaScript expression in the page."""
-        result = self.call("Runtime.evaluate", expression=script,
-                           returnByValue=True, awaitPromise=True)
+        result = self.call("Runtime.evaluate", expression=script, returnByValue=True, awaitPromise=True)
         if "exceptionDetails" in result:
             raise AssertionError("%s: %s" % (script, result["exceptionDetails"]))
         return result["result"].get("value")

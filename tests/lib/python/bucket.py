@@ -18,11 +18,18 @@ from s3_rules import KEY, SECRET, Refusal, Request, require
 
 def settings(endpoint):
     """Return variables that lead to `endpoint` only, whatever the environment has."""
-    return {**{name: "" for name in os.environ if name.startswith("AWS_")},
-            "AWS_ENDPOINT_URL": endpoint, "AWS_ENDPOINT_URL_STS": endpoint,
-            "AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET,
-            "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "AWS_CONFIG_FILE": os.devnull,
-            "http_proxy": "", "https_proxy": "", "no_proxy": ""}
+    return {
+        **{name: "" for name in os.environ if name.startswith("AWS_")},
+        "AWS_ENDPOINT_URL": endpoint,
+        "AWS_ENDPOINT_URL_STS": endpoint,
+        "AWS_ACCESS_KEY_ID": KEY,
+        "AWS_SECRET_ACCESS_KEY": SECRET,
+        "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
+        "AWS_CONFIG_FILE": os.devnull,
+        "http_proxy": "",
+        "https_proxy": "",
+        "no_proxy": "",
+    }
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -60,18 +67,28 @@ class Handler(BaseHTTPRequestHandler):
         """Exchange a web identity token that begins with "WEB" for the keys."""
         form = dict(urllib.parse.parse_qsl(self.body.decode()))
         require(self.headers.get_content_type() == "application/x-www-form-urlencoded", 400, "MissingAction")
-        require((form.get("Action"), form.get("Version")) == ("AssumeRoleWithWebIdentity", "2011-06-15"), 400, "InvalidAction")
+        require(
+            (form.get("Action"), form.get("Version")) == ("AssumeRoleWithWebIdentity", "2011-06-15"),
+            400,
+            "InvalidAction",
+        )
         require(form.get("RoleArn") and form.get("RoleSessionName"), 400, "ValidationError")
         require(form.get("WebIdentityToken", "").startswith("WEB"), 400, "InvalidIdentityToken")
-        return 200, ("<Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s</SecretAccessKey>"
-                     "<SessionToken>a+b=</SessionToken></Credentials>" % (KEY, SECRET))
+        return 200, (
+            "<Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s</SecretAccessKey>"
+            "<SessionToken>a+b=</SessionToken></Credentials>" % (KEY, SECRET)
+        )
 
     def serve_keys(self):
         """Exchange the token "POD" for the keys."""
         if self.headers["Authorization"] != "POD":
             return self.respond(400)
-        self.respond(200, json.dumps({"AccessKeyId": KEY, "SecretAccessKey": SECRET, "Token": "a+b=",
-                                      "Expiration": "2100-01-01T00:00:00Z"}))
+        self.respond(
+            200,
+            json.dumps(
+                {"AccessKeyId": KEY, "SecretAccessKey": SECRET, "Token": "a+b=", "Expiration": "2100-01-01T00:00:00Z"}
+            ),
+        )
 
     def execute(self, request):
         if self.command == "POST" and self.path == "/":

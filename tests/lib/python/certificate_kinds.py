@@ -21,8 +21,15 @@ VERSION_1 = None  # in place of extensions
 # the index `trusted`, and the client sends all below it.
 Kind = collections.namedtuple("Kind", "chain is_accepted trusted", defaults=[0])
 
-USAGES = ("digitalSignature", "keyEncipherment", "keyAgreement", "nonRepudiation", "dataEncipherment",
-          "keyCertSign", "digitalSignature,keyEncipherment")
+USAGES = (
+    "digitalSignature",
+    "keyEncipherment",
+    "keyAgreement",
+    "nonRepudiation",
+    "dataEncipherment",
+    "keyCertSign",
+    "digitalSignature,keyEncipherment",
+)
 
 KINDS = {
     **{"key usage " + usage: Kind([CA, BOTH + "keyUsage=critical," + usage], True) for usage in USAGES},
@@ -55,7 +62,9 @@ KINDS = {
     "intermediate without its root": Kind([CA, CA, BOTH], True, trusted=1),
     "intermediate for any purpose": Kind([CA, CA + ANY, BOTH], True),
     "intermediate for servers": Kind([CA, CA + "extendedKeyUsage=serverAuth", ANY], False),
-    "intermediate for servers, without its root": Kind([CA, CA + "extendedKeyUsage=serverAuth", BOTH], False, trusted=1),
+    "intermediate for servers, without its root": Kind(
+        [CA, CA + "extendedKeyUsage=serverAuth", BOTH], False, trusted=1
+    ),
     "intermediate of Netscape's type for mail": Kind([CA, CA + "nsCertType=emailCA", BOTH], True),
     "intermediate that is no CA": Kind([CA, "basicConstraints=CA:FALSE", BOTH], False),
     "intermediate without basicConstraints": Kind([CA, "keyUsage=keyCertSign", BOTH], False),
@@ -71,8 +80,19 @@ def openssl(*args, text=None):
 
 def issue(path, extensions, issuer):
     """Write a certificate and its key to the file `path`, and return the certificate."""
-    request = openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                      "-keyout", path, "-subj", "/CN=" + os.path.basename(path))
+    request = openssl(
+        "req",
+        "-new",
+        "-newkey",
+        "ec",
+        "-pkeyopt",
+        "ec_paramgen_curve:P-256",
+        "-nodes",
+        "-keyout",
+        path,
+        "-subj",
+        "/CN=" + os.path.basename(path),
+    )
     flags = ["-CA", issuer, "-CAkey", issuer, "-set_serial", "2"] if issuer else ["-signkey", path]
     if extensions is not VERSION_1:
         pathlib.Path(path + ".ext").write_text(extensions + "\n")
@@ -92,7 +112,7 @@ def make(directory, name, kind):
         chain.append(issue(path, extensions, issuer))
     with open(directory + "/ca.pem", "a") as cas, open(path, "a") as shown:
         cas.write(chain[kind.trusted])
-        shown.writelines(reversed(chain[kind.trusted + 1:-1]))
+        shown.writelines(reversed(chain[kind.trusted + 1 : -1]))
     return path
 
 
@@ -107,11 +127,24 @@ class Member(Process):
 
     def start(self, command, members):
         url = "https://127.0.0.1:%d" % self.port
-        tls = ["--" + port + flag for port in ("", "peer-")
-               for flag in ("client-cert-auth", "cert-file=" + self.own, "key-file=" + self.own, "trusted-ca-file=ca.pem")]
-        self.spawn([*command, "--name=" + self.name, "--listen-client-urls=" + url, "--advertise-client-urls=" + url,
-                    "--listen-peer-urls=" + self.peer_url, "--initial-advertise-peer-urls=" + self.peer_url,
-                    "--initial-cluster=" + ",".join(m.name + "=" + m.peer_url for m in members), *tls], self.directory)
+        tls = [
+            "--" + port + flag
+            for port in ("", "peer-")
+            for flag in ("client-cert-auth", "cert-file=" + self.own, "key-file=" + self.own, "trusted-ca-file=ca.pem")
+        ]
+        self.spawn(
+            [
+                *command,
+                "--name=" + self.name,
+                "--listen-client-urls=" + url,
+                "--advertise-client-urls=" + url,
+                "--listen-peer-urls=" + self.peer_url,
+                "--initial-advertise-peer-urls=" + self.peer_url,
+                "--initial-cluster=" + ",".join(m.name + "=" + m.peer_url for m in members),
+                *tls,
+            ],
+            self.directory,
+        )
 
     def wait_ready(self):
         self.wait_said("ready to serve client requests")
@@ -123,7 +156,7 @@ def is_served(port, shown):
     context.load_cert_chain(shown)
     try:
         return http(port, "GET", "/version", tls=context).status == 200
-    except (ssl.SSLError, ConnectionError, Closed):
+    except ssl.SSLError, ConnectionError, Closed:
         return False
 
 
@@ -135,7 +168,10 @@ def try_all(command, directory):
     member.start(command, [member])
     try:
         member.wait_ready()
-        return [{name for name, shown in files.items() if is_served(port, shown)} for port in (member.port, member.peer_port)]
+        return [
+            {name for name, shown in files.items() if is_served(port, shown)}
+            for port in (member.port, member.peer_port)
+        ]
     finally:
         member.kill()
 

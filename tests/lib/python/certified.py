@@ -23,8 +23,12 @@ def give_host(c, node, number):
     subprocess.run([os.path.join(ROOT, "scripts", "certificates"), c.certs, host], check=True, capture_output=True)
     files = os.path.join(c.certs, host)
     node.peer_host, node.peer_context = host, tls_context(files)
-    return {"peer_cert": files + "/node.pem", "peer_key": files + "/node.key",
-            "host": "127.0.0.1", "listen_peers": "%s,127.0.0.1" % host}
+    return {
+        "peer_cert": files + "/node.pem",
+        "peer_key": files + "/node.key",
+        "host": "127.0.0.1",
+        "listen_peers": "%s,127.0.0.1" % host,
+    }
 
 
 class CertifiedCluster(SeatedCluster):
@@ -36,9 +40,12 @@ class CertifiedCluster(SeatedCluster):
         self.certs = os.path.join(self.dir, "certs")
 
     def certificates(self, *words):
-        subprocess.run([os.path.join(ROOT, "scripts", "certificates"), self.certs, *words],
-                       env={**os.environ, **NO_SYSTEM_CAS, **self.clock_env()},
-                       check=True, capture_output=True)
+        subprocess.run(
+            [os.path.join(ROOT, "scripts", "certificates"), self.certs, *words],
+            env={**os.environ, **NO_SYSTEM_CAS, **self.clock_env()},
+            check=True,
+            capture_output=True,
+        )
 
     @contextlib.contextmanager
     def days_ago(self, days):
@@ -52,11 +59,18 @@ class CertifiedCluster(SeatedCluster):
         return os.path.join(self.dir, "tls-" + node.name)
 
     def env_of(self, node, env):
-        files = {"CERT": "node.pem", "KEY": "node.key", "CLIENT_CA": "ca.pem",
-                 "PEER_CERT": "node.pem", "PEER_KEY": "node.key", "PEER_CA": "ca.pem"}
-        return super().env_of(node, {**env, **{
-            "RAFTEXAMPLE_" + flag: os.path.join(self.files_of(node), name)
-            for flag, name in files.items()}})
+        files = {
+            "CERT": "node.pem",
+            "KEY": "node.key",
+            "CLIENT_CA": "ca.pem",
+            "PEER_CERT": "node.pem",
+            "PEER_KEY": "node.key",
+            "PEER_CA": "ca.pem",
+        }
+        return super().env_of(
+            node,
+            {**env, **{"RAFTEXAMPLE_" + flag: os.path.join(self.files_of(node), name) for flag, name in files.items()}},
+        )
 
     def install(self, node):
         """Copy the files of a node to it, and wait until it has loaded them."""
@@ -89,16 +103,18 @@ class CertifiedCluster(SeatedCluster):
 
     def end_of(self, node):
         """Return when the installed certificate of a node expires."""
-        text = subprocess.check_output(["openssl", "x509", "-noout", "-enddate", "-in",
-                                        self.files_of(node) + "/node.pem"], text=True)
+        text = subprocess.check_output(
+            ["openssl", "x509", "-noout", "-enddate", "-in", self.files_of(node) + "/node.pem"], text=True
+        )
         return ssl.cert_time_to_seconds(text.strip().partition("=")[2])
 
     def wait_renewed(self):
         """Wait until each node reports the installed certificates of the others."""
+
         def reported(node):
-            found = re.findall(r'kind="member",port="peer",source="(.*?)".* (\d+)',
-                               node.page("/metrics").body.decode())
+            found = re.findall(r'kind="member",port="peer",source="(.*?)".* (\d+)', node.page("/metrics").body.decode())
             return {url: int(end) for url, end in found if url != node.url}
+
         for node in self.nodes:
             ends = {other.url: self.end_of(other) for other in self.others(node)}
             wait_for(lambda n=node, e=ends: reported(n) == e, "the new certificates")
@@ -111,9 +127,15 @@ class CertifiedCluster(SeatedCluster):
     @contextlib.contextmanager
     def undisturbed(self):
         """Check that no link between members breaks during a with statement."""
+
         def breaks():
-            return [line for node in self.nodes for line in node.log().splitlines()
-                    if re.search("stream (ended|broken|cannot)|rejected connection|: certificate:", line)]
+            return [
+                line
+                for node in self.nodes
+                for line in node.log().splitlines()
+                if re.search("stream (ended|broken|cannot)|rejected connection|: certificate:", line)
+            ]
+
         before, term = breaks(), self.wait_leader().status()["term"]
         yield
         assert breaks() == before, [line for line in breaks() if line not in before]

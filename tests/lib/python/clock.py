@@ -48,8 +48,9 @@ class TimedCluster(Cluster):
         return cluster.preloading(prepare(), {"TEST_CLOCK": path})
 
     def env_of(self, node, env):
-        return cluster.preloading(prepare(), {
-            **self.clock_env(), **env, "TEST_CLOCK_NODE": str(self.nodes.index(node))})
+        return cluster.preloading(
+            prepare(), {**self.clock_env(), **env, "TEST_CLOCK_NODE": str(self.nodes.index(node))}
+        )
 
     def now(self):
         """Return the wall clock of the nodes, like time.time()."""
@@ -60,8 +61,12 @@ class TimedCluster(Cluster):
         self.shared[AHEAD_MS] += ms
         time.sleep(0.001)
         for i, node in enumerate(self.nodes):
-            while (self.shared[DONE_MS + i] < self.shared[AHEAD_MS] and node.is_running()
-                   and not node.is_paused and not is_over()):
+            while (
+                self.shared[DONE_MS + i] < self.shared[AHEAD_MS]
+                and node.is_running()
+                and not node.is_paused
+                and not is_over()
+            ):
                 time.sleep(0.001)
 
     def pass_time(self, seconds, step_ms=None):
@@ -72,6 +77,7 @@ class TimedCluster(Cluster):
 
         def is_over():
             assert time.monotonic() < deadline, "a node does not run its event loop"
+
         self.shared[IS_MOVING] = True
         for left in range(round(1000 * seconds), 0, -step_ms):
             self._step(min(left, step_ms), is_over)
@@ -93,6 +99,7 @@ class TimedCluster(Cluster):
             while not end.wait(pause_s):
                 if not unless():
                     self._step(self.flags["tick_ms"], end.is_set)
+
         mover = threading.Thread(target=move)
         self.shared[IS_MOVING] = True
         mover.start()

@@ -27,8 +27,7 @@ import time
 import unittest
 
 ROOT = os.path.abspath(os.path.join(__file__, "../../../.."))
-BINARY = os.path.abspath(os.environ.pop("RAFTEXAMPLE_BINARY",
-                                        os.path.join(ROOT, "build", "raftexample")))
+BINARY = os.path.abspath(os.environ.pop("RAFTEXAMPLE_BINARY", os.path.join(ROOT, "build", "raftexample")))
 
 # Factor for all time limits, for slow machines and instrumented builds.
 PATIENCE = float(os.environ.get("PATIENCE", "1"))
@@ -56,6 +55,7 @@ NO_SYSTEM_CAS = {"SSL_CERT_FILE": os.devnull}
 
 # --- programs that tests build -------------------------------------------------
 
+
 def compiled(name, sources, *options):
     """Return the path of the file `name` next to the server. It is compiled first if one
     of `sources` is newer. Call this from the function prepare() of a file of tests, which
@@ -64,8 +64,7 @@ def compiled(name, sources, *options):
     if not os.path.exists(path) or os.path.getmtime(path) < max(map(os.path.getmtime, sources)):
         os.makedirs(os.path.dirname(path), exist_ok=True)
         new = "%s.%d" % (path, os.getpid())
-        subprocess.run([*os.environ.get("CC", "cc").split(), "-O2", "-o", new, *sources,
-                        *options], check=True)
+        subprocess.run([*os.environ.get("CC", "cc").split(), "-O2", "-o", new, *sources, *options], check=True)
         os.replace(new, path)
     return path
 
@@ -73,19 +72,24 @@ def compiled(name, sources, *options):
 def preloaded_library(source):
     """Return the path of the shared library that is compiled from a file of the
     repository."""
-    return compiled(os.path.basename(source)[:-2] + ".so", [os.path.join(ROOT, source)],
-                    "-D_GNU_SOURCE", "-shared", "-fPIC", "-ldl")
+    return compiled(
+        os.path.basename(source)[:-2] + ".so", [os.path.join(ROOT, source)], "-D_GNU_SOURCE", "-shared", "-fPIC", "-ldl"
+    )
 
 
 def preloading(library, env):
     """Return the variables `env`, and those that load a library before all others."""
     others = env.get("LD_PRELOAD", os.environ.get("LD_PRELOAD", "")).split()
-    return {**env, "LD_PRELOAD": " ".join(dict.fromkeys([library, *others])),
-            # The library of a sanitizer otherwise insists on being the first.
-            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+    return {
+        **env,
+        "LD_PRELOAD": " ".join(dict.fromkeys([library, *others])),
+        # The library of a sanitizer otherwise insists on being the first.
+        "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0",
+    }
 
 
 # --- waiting -------------------------------------------------------------------
+
 
 def wait_for(condition, what, end=60):
     """Call `condition` until it returns a true value, and return this value."""
@@ -104,13 +108,20 @@ def wait_for(condition, what, end=60):
 def with_hosts(path):
     """Return the beginning of a command that replaces /etc/hosts by `path`. A minimal
     Debian has no such file as a mount point, so an overlay is mounted on /etc."""
-    return ["unshare", "--mount", "sh", "-c", """
+    return [
+        "unshare",
+        "--mount",
+        "sh",
+        "-c",
+        """
         if [ -e /etc/hosts ]; then
             mount --bind "$0" /etc/hosts
         else
             mkdir -p "$0.layer" && cp "$0" "$0.layer/hosts" &&
             mount -t overlay overlay -o "lowerdir=$0.layer:/etc" /etc
-        fi && exec "$@" """, path]
+        fi && exec "$@" """,
+        path,
+    ]
 
 
 PROCFILE_PORTS = [12379, 22379, 32379, 12380, 22380, 32380]
@@ -134,8 +145,9 @@ def server_at(port):
         if os.path.exists(table):
             with open(table) as f:
                 rows = [line.split() for line in f]
-            sockets |= {"socket:[%s]" % row[9] for row in rows[1:]
-                        if row[1].endswith(":%04X" % port) and row[3] == "0A"}
+            sockets |= {
+                "socket:[%s]" % row[9] for row in rows[1:] if row[1].endswith(":%04X" % port) and row[3] == "0A"
+            }
     for link in glob.glob("/proc/[0-9]*/fd/*") if sockets else ():
         try:
             if os.readlink(link) in sockets:
@@ -163,8 +175,16 @@ def other_ports():
 
 # Ports of the members in the samples of tests/releases. They are recorded in the samples'
 # files.
-SAMPLE_PORTS = [*range(15417, 15421), 24062, *range(27100, 27103), 27116, 27200,
-                *range(27300, 27303), *range(27400, 27403), 29295]
+SAMPLE_PORTS = [
+    *range(15417, 15421),
+    24062,
+    *range(27100, 27103),
+    27116,
+    27200,
+    *range(27300, 27303),
+    *range(27400, 27403),
+    29295,
+]
 
 _given = {*PROCFILE_PORTS, *SAMPLE_PORTS}
 
@@ -190,6 +210,7 @@ def free_port():
 
 
 # --- HTTP over a raw socket ----------------------------------------------------
+
 
 class Closed(Exception):
     """The connection ended before the response was complete."""
@@ -295,7 +316,7 @@ class Conn:
             while self._more():
                 pass
             return True
-        except (TimeoutError, socket.timeout):
+        except TimeoutError, socket.timeout:
             return False
 
 
@@ -327,8 +348,7 @@ def http(port, method, target, body=None, headers=None, timeout=30, tls=None):
 # --- logs of failed tests --------------------------------------------------------
 
 # The runner sets this to test_FILE.test_NAME, or to test_FILE for fixtures.
-current_test = "%s-%d" % (os.path.basename(os.path.dirname(os.path.abspath(sys.argv[0]))),
-                          os.getpid())
+current_test = "%s-%d" % (os.path.basename(os.path.dirname(os.path.abspath(sys.argv[0]))), os.getpid())
 
 # The log of each process by its path, with the last test in which it existed. The files
 # stay open, so that they can be read after the test has deleted its directories.
@@ -352,8 +372,7 @@ def _remember_log(path=None):
 def keep_logs():
     """Copy the logs of the current test and of its fixtures to a folder of their own, and
     print the end of each. Print more in CI, where the files may be lost."""
-    folder = os.path.join(os.environ.get("TEST_LOGS") or os.path.join(ROOT, "build", "failed"),
-                          current_test)
+    folder = os.path.join(os.environ.get("TEST_LOGS") or os.path.join(ROOT, "build", "failed"), current_test)
     n_lines = 40 if os.environ.get("CI") else 6
     _remember_log()
     if folder not in _kept:
@@ -369,12 +388,12 @@ def keep_logs():
             f.write(text)
         if copy not in _kept:
             _kept.add(copy)
-            print("--- the end of " + copy,
-                  *text.decode(errors="replace").splitlines()[-n_lines:], sep="\n")
+            print("--- the end of " + copy, *text.decode(errors="replace").splitlines()[-n_lines:], sep="\n")
     sys.stdout.flush()
 
 
 # --- processes -------------------------------------------------------------------
+
 
 class Process:
     """A program whose output is appended to a file. log() and said() return only the
@@ -395,15 +414,15 @@ class Process:
             _remember_log(self.log_path)
             self.log_start = log.tell()
             self.is_paused = False
-            self.proc = subprocess.Popen(args, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                         cwd=cwd, env=dict(os.environ, **(env or {})))
+            self.proc = subprocess.Popen(
+                args, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=cwd, env=dict(os.environ, **(env or {}))
+            )
         return self
 
     def check(self):
         """Raise an error with the end of the log if the process has ended."""
         if self.proc.poll() is not None:
-            raise AssertionError("%s: ended with %s:\n%s" % (self, self.proc.returncode,
-                                                            self.log()[-3000:]))
+            raise AssertionError("%s: ended with %s:\n%s" % (self, self.proc.returncode, self.log()[-3000:]))
 
     def wait(self, condition, what, end=60):
         """Call wait_for, and fail at once if the process ends."""
@@ -456,8 +475,8 @@ class Process:
         def is_stopped(task):
             with open("%s/%s/stat" % (tasks, task)) as f:
                 return f.read().rsplit(")", 1)[1].split()[0] == "T"
-        wait_for(lambda: all(map(is_stopped, os.listdir(tasks))),
-                 "%s to stand still" % self)
+
+        wait_for(lambda: all(map(is_stopped, os.listdir(tasks))), "%s to stand still" % self)
 
     def resume(self):
         self.signal(signal.SIGCONT)
@@ -479,6 +498,7 @@ class Process:
 
 
 # --- nodes -----------------------------------------------------------------------
+
 
 class Node(Process):
     peer_host = "127.0.0.1"
@@ -508,8 +528,17 @@ class Node(Process):
         return self.wal_dir + "-snap"
 
     def command(self, **flags):
-        args = [self.binary, "--id", str(self.id), "--cluster", ",".join(self.urls),
-                "--port", str(self.port), "--data-dir", self.cluster.data]
+        args = [
+            self.binary,
+            "--id",
+            str(self.id),
+            "--cluster",
+            ",".join(self.urls),
+            "--port",
+            str(self.port),
+            "--data-dir",
+            self.cluster.data,
+        ]
         if self.join:
             args.append("--join")
         for name, value in dict(self.cluster.flags, **flags).items():
@@ -532,13 +561,13 @@ class Node(Process):
                 return True
             except OSError:
                 return False
+
         self.wait(listening, "node %d to listen" % self.id)
 
     # --- client requests ---
 
     def http(self, method, target, body=None, headers=None, timeout=30):
-        return http(self.port, method, target, body, headers, timeout,
-                    self.cluster.tls)
+        return http(self.port, method, target, body, headers, timeout, self.cluster.tls)
 
     def put(self, key, value, **kw):
         return self.http("PUT", key, value, **kw)
@@ -564,7 +593,7 @@ class Node(Process):
         """Return the response to GET on the peer port, or None if there is none."""
         try:
             return http(self.peer_port, "GET", path, timeout=10, tls=self.peer_context or self.cluster.tls)
-        except (OSError, Closed):
+        except OSError, Closed:
             return None
 
     def status(self):
@@ -581,9 +610,12 @@ class Node(Process):
             return None
         leader = int(known[-1][0] or 0)
         snapshots = [n for n in os.listdir(self.snap_dir) if n.endswith((".snap", ".snap2"))]
-        return {"leader": leader, "term": int(known[-1][1]),
-                "role": "leader" if leader == self.id else "follower",
-                "snapshot_index": max((int(n[17:33], 16) for n in snapshots), default=0)}
+        return {
+            "leader": leader,
+            "term": int(known[-1][1]),
+            "role": "leader" if leader == self.id else "follower",
+            "snapshot_index": max((int(n[17:33], 16) for n in snapshots), default=0),
+        }
 
     def is_ready(self):
         st = self.status()
@@ -601,16 +633,22 @@ class Node(Process):
 
         def is_over():
             st = self.status()
-            return (st.get("applied", 0) - st["snapshot_index"] <= count
-                    and (st["snapshot_index"] > 0 or st.get("level", 1) < 2)
-                    and len({n.split(".")[0] for n in os.listdir(self.snap_dir)
-                             if ".snap" in n}) <= 2)
+            return (
+                st.get("applied", 0) - st["snapshot_index"] <= count
+                and (st["snapshot_index"] > 0 or st.get("level", 1) < 2)
+                and len({n.split(".")[0] for n in os.listdir(self.snap_dir) if ".snap" in n}) <= 2
+            )
+
         wait_for(is_over, "the snapshots of node %d" % self.id)
 
 
 def make_certificates(directory):
-    subprocess.run([os.path.join(ROOT, "scripts", "certificates"), directory], check=True,
-                   stdout=subprocess.DEVNULL, env={**os.environ, **NO_SYSTEM_CAS})
+    subprocess.run(
+        [os.path.join(ROOT, "scripts", "certificates"), directory],
+        check=True,
+        stdout=subprocess.DEVNULL,
+        env={**os.environ, **NO_SYSTEM_CAS},
+    )
 
 
 def strict_context(ca):
@@ -623,8 +661,7 @@ def tls_context(directory, has_cert=True):
     it also contains the certificate of a node."""
     context = strict_context(os.path.join(directory, "ca.pem"))
     if has_cert:
-        context.load_cert_chain(os.path.join(directory, "node.pem"),
-                                os.path.join(directory, "node.key"))
+        context.load_cert_chain(os.path.join(directory, "node.pem"), os.path.join(directory, "node.key"))
     return context
 
 
@@ -642,12 +679,9 @@ class Cluster:
             self.certs = os.path.join(self.dir, certs)
             make_certificates(self.certs)
             self.tls = tls_context(self.certs)
-            cert, key, ca = (os.path.join(self.certs, name)
-                             for name in ("node.pem", "node.key", "ca.pem"))
-            self.flags.update(cert=cert, key=key, peer_cert=cert, peer_key=key,
-                              peer_ca=ca)
-        self.nodes = [Node(self, i, free_port(), free_port())
-                      for i in range(1, n + 1)]
+            cert, key, ca = (os.path.join(self.certs, name) for name in ("node.pem", "node.key", "ca.pem"))
+            self.flags.update(cert=cert, key=key, peer_cert=cert, peer_key=key, peer_ca=ca)
+        self.nodes = [Node(self, i, free_port(), free_port()) for i in range(1, n + 1)]
         for node in self.nodes:
             node.urls = [m.url for m in self.nodes]
         if start:
@@ -693,8 +727,11 @@ class Cluster:
         assertions, leaks."""
         bad = ("assertion failed", "Sanitizer", "runtime error:", "unreachable")
         with open(node.log_path, errors="replace") as f:
-            return ["node %d: %s" % (node.id, l.strip()) for l in f
-                    if any(b in l for b in bad) and "is not reachable" not in l][:5]
+            return [
+                "node %d: %s" % (node.id, l.strip())
+                for l in f
+                if any(b in l for b in bad) and "is not reachable" not in l
+            ][:5]
 
     def start(self):
         for node in self.nodes:
@@ -721,8 +758,7 @@ class Cluster:
         # node uses.
         urls = {m.id: m.url for m in self.nodes}
         urls[node_id] = node.url
-        node.urls = [urls.get(i, "http://127.0.0.1:1")
-                     for i in range(1, node_id + 1)]
+        node.urls = [urls.get(i, "http://127.0.0.1:1") for i in range(1, node_id + 1)]
         node.join = True
         self.nodes.append(node)
         return node
@@ -744,8 +780,7 @@ class Cluster:
         seen = [(n, s) for n, s in seen if s]
         for node, st in seen:
             if st["role"] == "leader":
-                follow = [1 for _, s in seen
-                          if s["leader"] == node.id and s["term"] == st["term"]]
+                follow = [1 for _, s in seen if s["leader"] == node.id and s["term"] == st["term"]]
                 if 2 * len(follow) > len(seen):
                     return node
         return None
@@ -768,8 +803,7 @@ class Cluster:
             node.wait(node.is_ready, "node %d to have nothing pending" % node.id)
 
     def wait_level(self, level):
-        wait_for(lambda: {(n.status() or {}).get("level") for n in self.running()} == {level},
-                 "level %d" % level)
+        wait_for(lambda: {(n.status() or {}).get("level") for n in self.running()} == {level}, "level %d" % level)
         self.wait_ready()
 
     def followers(self):
@@ -789,8 +823,8 @@ class Cluster:
             if st and "commit" not in st:  # a program without modules
                 lead.put(mark, "x")
                 return all(n.get_local(mark).status == 200 for n in (nodes or self.running()))
-            return st and all(n.applied() >= st["commit"]
-                              for n in (nodes or self.running()))
+            return st and all(n.applied() >= st["commit"] for n in (nodes or self.running()))
+
         wait_for(equal, "nodes to catch up", 120)
 
 
@@ -830,7 +864,7 @@ class Writer(threading.Thread):
                     self.unknown += 1
                 else:
                     self.odd.append((key, r))
-            except (OSError, Closed):
+            except OSError, Closed:
                 self.unknown += 1
                 time.sleep(0.005)
             i += 1
@@ -846,11 +880,9 @@ class Writer(threading.Thread):
         for node in nodes:
             with KeepAlive(node) as c:
                 for (key, value), r in zip(self.acked.items(), c.get_many(self.acked)):
-                    assert r.status == 200 and r.body == value, (
-                        "node %d: %s: %r" % (node.id, key, r))
+                    assert r.status == 200 and r.body == value, "node %d: %s: %r" % (node.id, key, r)
                 for key, r in zip(self.refused, c.get_many(self.refused)):
-                    assert r.status == 404, (
-                        "node %d: refused, but there: %s: %r" % (node.id, key, r))
+                    assert r.status == 404, "node %d: refused, but there: %s: %r" % (node.id, key, r)
 
 
 class KeepAlive:

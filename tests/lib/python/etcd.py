@@ -14,16 +14,30 @@ import golang
 from cluster import BINARY, PATIENCE, Process, free_port, http
 
 BUILT = os.path.join(os.path.dirname(os.path.abspath(BINARY)), "tests", "etcd")
-PACKAGES = (golang.ETCD, "go.etcd.io/etcd/etcdctl/v3", "go.etcd.io/etcd/etcdutl/v3",
-            "go.etcd.io/bbolt/cmd/bbolt", "./conformance", "./compare", "./permissions",
-            "./rolling")
+PACKAGES = (
+    golang.ETCD,
+    "go.etcd.io/etcd/etcdctl/v3",
+    "go.etcd.io/etcd/etcdutl/v3",
+    "go.etcd.io/bbolt/cmd/bbolt",
+    "./conformance",
+    "./compare",
+    "./permissions",
+    "./rolling",
+)
 
 
 def run(*args, status=0, **kw):
     """Run a program, check its exit status, and return its output."""
-    r = subprocess.run([str(a) for a in args], stdin=subprocess.DEVNULL,
-                       capture_output=True, text=True, timeout=120 * PATIENCE,
-                       env=dict(os.environ, ETCDCTL_API="3"), check=False, **kw)
+    r = subprocess.run(
+        [str(a) for a in args],
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=120 * PATIENCE,
+        env=dict(os.environ, ETCDCTL_API="3"),
+        check=False,
+        **kw,
+    )
     assert r.returncode == status, (args, r.returncode, r.stdout, r.stderr[-3000:])
     return r.stdout if status == 0 else r.stderr
 
@@ -56,17 +70,22 @@ class Release:
     def restore(self, path, directory):
         """Create a server with the state of a snapshot. It is not started."""
         server = Server(self, directory)
-        run(self.tool, "snapshot", "restore", path, "--name=n1",
+        run(
+            self.tool,
+            "snapshot",
+            "restore",
+            path,
+            "--name=n1",
             "--initial-cluster=n1=" + server.peer_url,
             "--initial-advertise-peer-urls=" + server.peer_url,
-            "--data-dir=" + server.data)
+            "--data-dir=" + server.data,
+        )
         return server
 
 
 def newest():
     """Return the release that is_built() has built."""
-    return Release("3.7", *(os.path.join(BUILT, program)
-                            for program in ("server", "etcdctl", "etcdutl")))
+    return Release("3.7", *(os.path.join(BUILT, program) for program in ("server", "etcdctl", "etcdutl")))
 
 
 def releases():
@@ -92,11 +111,18 @@ class Server(Process):
 
     def __enter__(self):
         url = "http://127.0.0.1:%d" % self.port
-        self.spawn([self.release.server, "--name=n1", "--data-dir=" + self.data,
-                    "--listen-client-urls=" + url, "--advertise-client-urls=" + url,
-                    "--listen-peer-urls=" + self.peer_url,
-                    "--initial-advertise-peer-urls=" + self.peer_url,
-                    "--initial-cluster=n1=" + self.peer_url])
+        self.spawn(
+            [
+                self.release.server,
+                "--name=n1",
+                "--data-dir=" + self.data,
+                "--listen-client-urls=" + url,
+                "--advertise-client-urls=" + url,
+                "--listen-peer-urls=" + self.peer_url,
+                "--initial-advertise-peer-urls=" + self.peer_url,
+                "--initial-cluster=n1=" + self.peer_url,
+            ]
+        )
         self.wait(self.answers, "etcd " + self.release.name)
         return self
 
@@ -123,13 +149,29 @@ class Member(Process):
     def __enter__(self):
         url = "%s://127.0.0.1:%d" % ("https" if self.certs else "http", self.port)
         peer_url = "http://127.0.0.1:%d" % free_port()
-        tls = ["--client-cert-auth", "--cert-file=" + self.certs + "/node.pem",
-               "--key-file=" + self.certs + "/node.key",
-               "--trusted-ca-file=" + self.certs + "/ca.pem"] if self.certs else []
-        self.spawn([*self.command, "--name=n1", "--data-dir=" + self.data,
-                    "--listen-client-urls=" + url, "--advertise-client-urls=" + url,
-                    "--listen-peer-urls=" + peer_url, "--initial-cluster=n1=" + peer_url,
-                    "--initial-advertise-peer-urls=" + peer_url, *tls])
+        tls = (
+            [
+                "--client-cert-auth",
+                "--cert-file=" + self.certs + "/node.pem",
+                "--key-file=" + self.certs + "/node.key",
+                "--trusted-ca-file=" + self.certs + "/ca.pem",
+            ]
+            if self.certs
+            else []
+        )
+        self.spawn(
+            [
+                *self.command,
+                "--name=n1",
+                "--data-dir=" + self.data,
+                "--listen-client-urls=" + url,
+                "--advertise-client-urls=" + url,
+                "--listen-peer-urls=" + peer_url,
+                "--initial-cluster=n1=" + peer_url,
+                "--initial-advertise-peer-urls=" + peer_url,
+                *tls,
+            ]
+        )
         self.wait(lambda: self.said("ready to serve client requests"), "the start")
         return self
 

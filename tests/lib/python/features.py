@@ -20,23 +20,33 @@ def name_of_new_key(node, folder):
     its name there."""
     assert node.put(folder + "ticket%20%2312", b"1").status == 204
     listed = node.http("GET", folder, headers={"Accept": "application/x-ndjson"})
-    return json.loads(listed.body.splitlines()[0])["key"][len(folder):]
+    return json.loads(listed.body.splitlines()[0])["key"][len(folder) :]
 
 
 def recorded_releases(node):
     """Return the release of each member according to the log on the node's disk, or None if the
     last entry about the member has no release."""
-    dump = subprocess.run([os.path.join(os.path.dirname(BINARY), "raftexample-dump"), "--json",
-                           node.wal_dir], capture_output=True, text=True, check=False)
+    dump = subprocess.run(
+        [os.path.join(os.path.dirname(BINARY), "raftexample-dump"), "--json", node.wal_dir],
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     items = map(json.loads, dump.stdout.splitlines())
-    return {member["id"]: member.get("release")
-            for item in items if item["kind"] == "entry" for member in item.get("names", [])}
+    return {
+        member["id"]: member.get("release")
+        for item in items
+        if item["kind"] == "entry"
+        for member in item.get("names", [])
+    }
 
 
 def wait_recorded(c):
     """Wait until the leader has logged the releases of all members, and all have applied that."""
+
     def is_logged():
         releases = recorded_releases(c.wait_leader())
         return all(releases.get(node.id) for node in c.nodes)
+
     wait_for(is_logged, "the releases in the log")
     c.wait_caught_up()

@@ -79,10 +79,24 @@ class Fleet(unittest.TestCase):
         """Real services have machines of their own, so ours must not keep the nodes from running."""
         with self.log.open("ab") as log:
             for _ in range(n):
-                self.services.append(subprocess.Popen(
-                    ["chrt", "--idle", "0", BINARY, "register", "/services/%d" % len(self.services), "10.0.0.11:8080"],
-                    stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.c.dir,
-                    env={**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_LOGIN": "web.pem"}))
+                self.services.append(
+                    subprocess.Popen(
+                        [
+                            "chrt",
+                            "--idle",
+                            "0",
+                            BINARY,
+                            "register",
+                            "/services/%d" % len(self.services),
+                            "10.0.0.11:8080",
+                        ],
+                        stdin=subprocess.DEVNULL,
+                        stdout=log,
+                        stderr=log,
+                        cwd=self.c.dir,
+                        env={**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_LOGIN": "web.pem"},
+                    )
+                )
 
     def kill_services(self):
         for service in self.services:
@@ -105,6 +119,7 @@ class Fleet(unittest.TestCase):
             if (opened := n_connections_opened()) != last[0]:
                 last[:] = opened, time.monotonic()
             return time.monotonic() > last[1] + 20 and sum(self.spread()) == 2 * N_SERVICES
+
         wait_for(is_settled, "the services to settle", 400)
 
     def store(self):
@@ -120,6 +135,8 @@ class Fleet(unittest.TestCase):
         opened = n_connections_opened() - opened
         cpu_s = [node.cpu_s() - before for node, before in zip(self.c.nodes, cpu_s)]
         cores = sum(cpu_s) / (time.monotonic() - began)
-        print("    %d services for %d s: %d new connections, %d new revisions, %s s of processor time (%.2f cores)"
-              % (N_SERVICES, SECONDS, opened, self.store()[0] - revision, " + ".join("%.1f" % s for s in cpu_s), cores))
+        print(
+            "    %d services for %d s: %d new connections, %d new revisions, %s s of processor time (%.2f cores)"
+            % (N_SERVICES, SECONDS, opened, self.store()[0] - revision, " + ".join("%.1f" % s for s in cpu_s), cores)
+        )
         return opened, cores

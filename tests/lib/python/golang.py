@@ -13,9 +13,15 @@ ETCD = "go.etcd.io/etcd/server/v3"  # the etcd server, in the release of go.mod
 def run(args, **env):
     """Run go. Returns None, or the reason why it failed."""
     try:
-        done = subprocess.run(["go"] + args, env=dict(os.environ, **env), cwd=MODULE,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, check=False)
+        done = subprocess.run(
+            ["go"] + args,
+            env=dict(os.environ, **env),
+            cwd=MODULE,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            check=False,
+        )
     except OSError:
         return "there is no go"
     if done.returncode != 0:
@@ -54,5 +60,4 @@ def build_packaged(out, *args):
     cache = os.environ.get("GOCACHE", os.path.join(os.path.dirname(out), "cache"))
     # Go refuses options for modules here.
     flags = [f for f in os.environ.get("GOFLAGS", "").split() if not f.startswith("-mod")]
-    return run(["build", "-o", out, *args], GO111MODULE="off", GOPATH=GOPATH,
-               GOFLAGS=" ".join(flags), GOCACHE=cache)
+    return run(["build", "-o", out, *args], GO111MODULE="off", GOPATH=GOPATH, GOFLAGS=" ".join(flags), GOCACHE=cache)

@@ -40,11 +40,14 @@ class on_both_clusters:
 
 def begin_logged_in(chromium, token):
     """Let the current tab begin with the login of ADMIN at each node."""
-    chromium.before_page("""
+    chromium.before_page(
+        """
         if (sessionStorage.hasBegun === undefined) {
             sessionStorage.hasBegun = true;
             sessionStorage[`login at ${location.origin}`] = JSON.stringify(%s);
-        }""" % json.dumps({"token": token, "user": ADMIN, "person": "user " + ADMIN}))
+        }"""
+        % json.dumps({"token": token, "user": ADMIN, "person": "user " + ADMIN})
+    )
 
 
 class Proxy(http.server.BaseHTTPRequestHandler):
@@ -56,8 +59,16 @@ class Proxy(http.server.BaseHTTPRequestHandler):
     def forward(self, path, body, fields=()):
         """Send the request to the node, and its response with additional fields."""
         node = http.client.HTTPConnection("127.0.0.1", self.server.node.port, timeout=60)
-        node.request(self.command, path, body, {
-            name: value for name, value in self.headers.items() if name.lower() not in ("host", "origin", "connection")})
+        node.request(
+            self.command,
+            path,
+            body,
+            {
+                name: value
+                for name, value in self.headers.items()
+                if name.lower() not in ("host", "origin", "connection")
+            },
+        )
         answer = node.getresponse()
         self.send_response(answer.status)
         self.send_header("Content-Type", answer.getheader("Content-Type"))
@@ -148,8 +159,10 @@ class Page(unittest.TestCase):
     def token_of(self, user):
         """Log in as a user. We wait until the leader has enabled users."""
         login = json.dumps({"name": user, "password": PASSWORD})
-        return wait_for(lambda: json.loads(self.node.http("POST", "/v3/auth/authenticate", login).body).get("token"),
-                        "a token for " + user)
+        return wait_for(
+            lambda: json.loads(self.node.http("POST", "/v3/auth/authenticate", login).body).get("token"),
+            "a token for " + user,
+        )
 
     def url(self, place="", node=None):
         """Return the address of a page. `place` is, for example, "#key=/k" or "?cluster"."""
@@ -163,8 +176,10 @@ class Page(unittest.TestCase):
         it. The state at a second is that before its first change."""
         before = self.cluster.now() - time.time()
         second = self.cluster.next_second()
-        self.browser.run("{ const now = Date.now; Date.now = () => now() + %d; }"
-                         % (1000 * (self.cluster.now() - time.time() - before)))
+        self.browser.run(
+            "{ const now = Date.now; Date.now = () => now() + %d; }"
+            % (1000 * (self.cluster.now() - time.time() - before))
+        )
         return second
 
     def text(self, selector):
@@ -177,24 +192,25 @@ class Page(unittest.TestCase):
         self.browser.run("document.querySelector('%s').click()" % selector)
 
     def fill(self, selector, text):
-        self.browser.run("""(() => {
+        self.browser.run(
+            """(() => {
             const field = document.querySelector('%s');
             field.value = %s;
             field.dispatchEvent(new Event('input', {bubbles: true}));
-        })()""" % (selector, json.dumps(text)))
+        })()"""
+            % (selector, json.dumps(text))
+        )
 
     def rows(self):
         """Return the names in the tree."""
-        return self.browser.run("[...document.querySelectorAll('#tree .name')]"
-                                ".map((name) => name.textContent)")
+        return self.browser.run("[...document.querySelectorAll('#tree .name')].map((name) => name.textContent)")
 
     def wait_rows(self, *names):
         wait_for(lambda: self.rows() == list(names), "the tree to show %s" % (names,))
 
     def choose(self, name):
         wait_for(lambda: name in self.rows(), "the row " + name)
-        self.browser.run("document.querySelectorAll('#tree li')[%d].click()"
-                         % self.rows().index(name))
+        self.browser.run("document.querySelectorAll('#tree li')[%d].click()" % self.rows().index(name))
 
     def value(self):
         return self.browser.run("document.querySelector('#value')?.value")

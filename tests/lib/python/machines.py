@@ -27,8 +27,7 @@ def missing(programs=("unshare", "nsenter", "ip", "nft", "curl")):
 
 
 def output(words, check, stdin=""):
-    r = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                       input=stdin)
+    r = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, input=stdin)
     if check and r.returncode != 0:
         raise AssertionError("%s: %s" % (" ".join(words), r.stdout))
     return r.stdout if r.returncode == 0 else None
@@ -73,15 +72,27 @@ class Machine(Namespace, Process):
         self.host = self.address  # the name by which other members reach this node
         self.binary = BINARY
         self.hosts = None  # a file that replaces /etc/hosts
-        network.run("ip", "link", "add", "v%d" % n, "type", "veth", "peer", "name", "eth0",
-                    "netns", str(self.holder.pid))
+        network.run(
+            "ip", "link", "add", "v%d" % n, "type", "veth", "peer", "name", "eth0", "netns", str(self.holder.pid)
+        )
         network.run("ip", "link", "set", "v%d" % n, "master", "br0", "up")
         self.run("ip", "addr", "add", self.address + "/24", "dev", "eth0")
         self.run("ip", "link", "set", "eth0", "up")
 
     def start(self, machines, *flags):
-        words = [self.binary, "--id", str(self.id), "--port", "2379", "--data-dir", self.dir, "--insecure",
-                 "--cluster", ",".join("http://%s:2380" % m.host for m in machines), *flags]
+        words = [
+            self.binary,
+            "--id",
+            str(self.id),
+            "--port",
+            "2379",
+            "--data-dir",
+            self.dir,
+            "--insecure",
+            "--cluster",
+            ",".join("http://%s:2380" % m.host for m in machines),
+            *flags,
+        ]
         words += ["--if-empty", "found"]
         if self.hosts:
             words = with_hosts(self.hosts) + words
@@ -95,8 +106,11 @@ class Machine(Namespace, Process):
         """Apply a rule of nft to incoming packets. None removes it."""
         self.run("nft", "flush", "ruleset")
         if rule is not None:
-            self.run("nft", "add table inet f; add chain inet f in "
-                     "{ type filter hook input priority 0; }; add rule inet f in " + rule)
+            self.run(
+                "nft",
+                "add table inet f; add chain inet f in "
+                "{ type filter hook input priority 0; }; add rule inet f in " + rule,
+            )
 
     def close(self):
         if self.is_running():
@@ -131,8 +145,7 @@ class Machines:
 
     def status(self, m):
         """Return the status of a machine's node, or None if it does not respond."""
-        text = self.network.run("curl", "-sm2", "http://%s:2380/status" % m.address,
-                                check=False)
+        text = self.network.run("curl", "-sm2", "http://%s:2380/status" % m.address, check=False)
         return json.loads(text) if text else None
 
     def leader(self, among=None):
@@ -146,5 +159,16 @@ class Machines:
 
     def put(self, m, key, value):
         """Write a key, and return the status code as text."""
-        return m.run("curl", "-sm10", "-o", "/dev/null", "-w", "%{http_code}", "-T", "-",
-                     "http://%s:2379/%s" % (m.address, key), check=False, stdin=value)
+        return m.run(
+            "curl",
+            "-sm10",
+            "-o",
+            "/dev/null",
+            "-w",
+            "%{http_code}",
+            "-T",
+            "-",
+            "http://%s:2379/%s" % (m.address, key),
+            check=False,
+            stdin=value,
+        )

@@ -41,9 +41,11 @@ class OtherBrowser:
 
     def spawn(self, *command, **more):
         env = {**os.environ, "HOME": self.dir, "XDG_RUNTIME_DIR": self.dir, **more.pop("env", {})}
-        self.processes.append(subprocess.Popen(
-            command, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL, **more))
+        self.processes.append(
+            subprocess.Popen(
+                command, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, **more
+            )
+        )
 
 
 class WebKit(OtherBrowser):
@@ -58,12 +60,22 @@ class WebKit(OtherBrowser):
         with os.fdopen(display) as f:
             number = f.readline().strip()
         self.port = free_port()
-        self.spawn("WebKitWebDriver", "--host=127.0.0.1", "--port=%d" % self.port,
-                   env={"DISPLAY": ":" + number, "WEBKIT_DISABLE_COMPOSITING_MODE": "1",
-                        "LIBGL_ALWAYS_SOFTWARE": "1"})
+        self.spawn(
+            "WebKitWebDriver",
+            "--host=127.0.0.1",
+            "--port=%d" % self.port,
+            env={"DISPLAY": ":" + number, "WEBKIT_DISABLE_COMPOSITING_MODE": "1", "LIBGL_ALWAYS_SOFTWARE": "1"},
+        )
         options = {"binary": WEBKIT[0], "args": ["--automation"]}
-        self.session = "/session/" + wait_for(lambda: self.try_call("/session", {
-            "capabilities": {"alwaysMatch": {"webkitgtk:browserOptions": options}}}), "WebKit")["sessionId"]
+        self.session = (
+            "/session/"
+            + wait_for(
+                lambda: self.try_call(
+                    "/session", {"capabilities": {"alwaysMatch": {"webkitgtk:browserOptions": options}}}
+                ),
+                "WebKit",
+            )["sessionId"]
+        )
 
     def call(self, path, body):
         request = urllib.request.Request("http://127.0.0.1:%d%s" % (self.port, path), json.dumps(body).encode())
@@ -86,19 +98,28 @@ class WebKit(OtherBrowser):
 
 # Settings that keep Firefox from using any other host.
 PREFS = {
-    "app.normandy.enabled": False, "app.update.disabledForTesting": True,
-    "browser.safebrowsing.malware.enabled": False, "browser.safebrowsing.phishing.enabled": False,
-    "browser.startup.page": 0, "datareporting.policy.dataSubmissionEnabled": False,
-    "marionette.port": 0, "network.captive-portal-service.enabled": False,
-    "network.connectivity-service.enabled": False, "network.dns.disabled": True,
-    "services.settings.server": "data:,", "toolkit.telemetry.enabled": False,
+    "app.normandy.enabled": False,
+    "app.update.disabledForTesting": True,
+    "browser.safebrowsing.malware.enabled": False,
+    "browser.safebrowsing.phishing.enabled": False,
+    "browser.startup.page": 0,
+    "datareporting.policy.dataSubmissionEnabled": False,
+    "marionette.port": 0,
+    "network.captive-portal-service.enabled": False,
+    "network.connectivity-service.enabled": False,
+    "network.dns.disabled": True,
+    "services.settings.server": "data:,",
+    "toolkit.telemetry.enabled": False,
 }
 # It also starts no processes and extensions that the page does not need.
 PREFS |= {
-    "browser.newtab.preload": False, "browser.newtabpage.enabled": False,
+    "browser.newtab.preload": False,
+    "browser.newtabpage.enabled": False,
     "browser.tabs.remote.separatePrivilegedContentProcess": False,
-    "dom.ipc.processPrelaunch.enabled": False, "extensions.enabledScopes": 0,
-    "extensions.webextensions.remote": False, "network.process.enabled": False,
+    "dom.ipc.processPrelaunch.enabled": False,
+    "extensions.enabledScopes": 0,
+    "extensions.webextensions.remote": False,
+    "network.process.enabled": False,
 }
 
 
@@ -110,8 +131,9 @@ class Firefox(OtherBrowser):
 
     def start(self):
         with open(os.path.join(self.dir, "user.js"), "w", encoding="utf-8") as f:
-            f.writelines("user_pref(%s, %s);\n" % (json.dumps(name), json.dumps(value))
-                         for name, value in PREFS.items())
+            f.writelines(
+                "user_pref(%s, %s);\n" % (json.dumps(name), json.dumps(value)) for name, value in PREFS.items()
+            )
         self.spawn(self.program, "--headless", "--marionette", "--no-remote", "--profile", self.dir)
         port = os.path.join(self.dir, "MarionetteActivePort")
         wait_for(lambda: os.path.exists(port) and os.path.getsize(port) > 0, "Firefox")

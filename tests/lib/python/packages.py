@@ -35,11 +35,14 @@ def pack(commit, program, version, file):
     """Take the package's own files from `commit`, or from the working tree if that is None."""
     archive = ["git", "archive", commit] if commit else ["tar", "-c"]
     with tempfile.TemporaryDirectory() as work:
-        subprocess.run(["tar", "-x", "-C", work], input=subprocess.check_output([*archive, *SOURCES], cwd=ROOT),
-                       check=True)
+        subprocess.run(
+            ["tar", "-x", "-C", work], input=subprocess.check_output([*archive, *SOURCES], cwd=ROOT), check=True
+        )
         machines.output(["env", "-C", work, "sh", "-c", PACK, program, version, file], check=True)
 
 
 # The beginning of a command such as `make install`. It takes the programs as they are, and leaves out the
 # libraries, so nothing is compiled.
-MAKE = "make -s -C {0} BUILD={1} -o {2} -o {2}-dump ONLY='bin doc service' ".format(ROOT, os.path.dirname(BINARY), BINARY)
+MAKE = "make -s -C {0} BUILD={1} -o {2} -o {2}-dump ONLY='bin doc service' ".format(
+    ROOT, os.path.dirname(BINARY), BINARY
+)

@@ -22,8 +22,7 @@ def cluster_of(program, flags=None):
     return c
 
 
-@unittest.skipUnless(OLD, "no program of the last release: "
-                     "make check-last-release builds it in a clone with history")
+@unittest.skipUnless(OLD, "no program of the last release: make check-last-release builds it in a clone with history")
 class Releases(unittest.TestCase):
     def upgrade(self, c, *nodes, **flags):
         """Restart these nodes with the present program, one after the other."""

@@ -27,23 +27,25 @@ END = b"\xff" * 9  # after all keys
 
 # --- names and spellings ---------------------------------------------------------
 
+
 def name_of(key):
     """Return the name of a key that is stored, or sent as a URL, in any spelling."""
+
     def decode(match):
         byte = bytes([int(match[1], 16)])
         return match[0].upper() if byte in b"/?" else byte
 
     path, mark, query = key.partition(b"?")
-    return (re.sub(rb"%([0-9A-Fa-f]{2})", decode, path) + mark
-            + re.sub(rb"%([89A-Fa-f][0-9A-Fa-f])", decode, query))
+    return re.sub(rb"%([0-9A-Fa-f]{2})", decode, path) + mark + re.sub(rb"%([89A-Fa-f][0-9A-Fa-f])", decode, query)
 
 
 def escaped(name, safe, lower=False):
     """Escape all characters of a name except letters, digits and those in `safe`. With
     `lower`, escapes of letters such as \u00df have lower-case digits."""
     path, mark, query = name.partition(b"?")
-    text = "".join(part if i % 2 else quote(part, safe="/" + safe)
-                   for i, part in enumerate(re.split("(%2F|%3F)", path.decode())))
+    text = "".join(
+        part if i % 2 else quote(part, safe="/" + safe) for i, part in enumerate(re.split("(%2F|%3F)", path.decode()))
+    )
     text += mark.decode() + quote(query, safe=string.punctuation)
     if lower:
         text = re.sub("%[89A-F][0-9A-F]", lambda m: m[0].lower(), text)
@@ -57,22 +59,27 @@ URI = "!$&'()*+,:;=@"
 def stored(name, safe=LEGAL + " "):
     """Return the spelling in which the program stores a new key: only characters with a
     meaning in a URL are escaped."""
-    return re.sub(rb"(?:%[89A-F][0-9A-F])+", lambda m: bytes.fromhex(m[0].decode().replace("%", "")),
-                  escaped(name, safe))
+    return re.sub(
+        rb"(?:%[89A-F][0-9A-F])+", lambda m: bytes.fromhex(m[0].decode().replace("%", "")), escaped(name, safe)
+    )
 
 
 def spellings(name):
     """Return the spellings of common programs. The first one is that of etcdctl."""
-    return [name, stored(name),
-            stored(name, LEGAL),  # new keys of release 0.4
-            escaped(name, LEGAL, lower=True),  # curl
-            escaped(name, URI),  # encodeURI
-            escaped(name, "$&+,:;=@"),  # Go
-            escaped(name, "!'()*"),  # encodeURIComponent
-            escaped(name, "")]  # Python
+    return [
+        name,
+        stored(name),
+        stored(name, LEGAL),  # new keys of release 0.4
+        escaped(name, LEGAL, lower=True),  # curl
+        escaped(name, URI),  # encodeURI
+        escaped(name, "$&+,:;=@"),  # Go
+        escaped(name, "!'()*"),  # encodeURIComponent
+        escaped(name, ""),
+    ]  # Python
 
 
 # --- rights ----------------------------------------------------------------------
+
 
 def end_of(prefix):
     """Return the first key after all keys that begin with `prefix`."""
@@ -116,27 +123,33 @@ class Client:
 
     def may_use(self, right, name):
         """Return whether HTTP permits the use of the key."""
-        return (any(self.may(right, key) for key in spellings(name))
-                and self.may_decoded(right, name, name + b"\0"))
+        return any(self.may(right, key) for key in spellings(name)) and self.may_decoded(right, name, name + b"\0")
 
     def may_use_all(self, right, path):
         """Return whether HTTP permits the use of all keys that begin with the path."""
-        return (any(self.may(right, key, end_of(key)) for key in spellings(path))
-                and self.may_decoded(right, path, end_of(path)))
+        return any(self.may(right, key, end_of(key)) for key in spellings(path)) and self.may_decoded(
+            right, path, end_of(path)
+        )
 
     def may_find(self, path):
         """Return whether the client gets the names by which it finds some keys below the
         path. Only clients with a token or user do."""
-        return self.is_known and any(low < end_of(key) and key < high
-                   for low, high in self.ranges[READ] for key in spellings(path))
+        return self.is_known and any(
+            low < end_of(key) and key < high for low, high in self.ranges[READ] for key in spellings(path)
+        )
 
 
 # --- random requests -------------------------------------------------------------
 
-FOLDERS = [name.encode() for name in (
-    "/app/", "/my keys/", "/stra\u00dfe/", "/my keys/\u00fc%2F/", "/app/sub/", "/x (1):y/", "/50%/")]
-NAMES = [folder + name.encode() for folder in FOLDERS
-         for name in ("lock", "b", "\u00fc", "\u00fc%2F", "a b", "k:1", "(x)", "q?a=\u00e4&b=c")]
+FOLDERS = [
+    name.encode()
+    for name in ("/app/", "/my keys/", "/stra\u00dfe/", "/my keys/\u00fc%2F/", "/app/sub/", "/x (1):y/", "/50%/")
+]
+NAMES = [
+    folder + name.encode()
+    for folder in FOLDERS
+    for name in ("lock", "b", "\u00fc", "\u00fc%2F", "a b", "k:1", "(x)", "q?a=\u00e4&b=c")
+]
 PATHS = [b"/", b"/a", b"/my", b"/my k", "/stra\u00df".encode(), b"/none/", *FOLDERS, *FOLDERS]
 PAGES = [b"/", b"/health", b"/livez", b"/readyz", b"/version", b"/metrics", b"/times"]
 
@@ -232,10 +245,19 @@ class Random:
         self.rng = random.Random(SEED)
         self.store = Store()
         self.n_granted = 0
-        self.by_http = [self.get] * 9 + [self.put] * 9 + [self.delete] * 4 + [self.list] * 6 + [
-            self.folders] * 4 + [self.changes] * 2 + [self.undo] * 2 + [self.page, self.member]
-        self.by_etcd = [self.range] * 5 + [self.write] * 3 + [self.transaction] * 3 + [
-            self.lock, self.elect, self.back_up]
+        self.by_http = (
+            [self.get] * 9
+            + [self.put] * 9
+            + [self.delete] * 4
+            + [self.list] * 6
+            + [self.folders] * 4
+            + [self.changes] * 2
+            + [self.undo] * 2
+            + [self.page, self.member]
+        )
+        self.by_etcd = (
+            [self.range] * 5 + [self.write] * 3 + [self.transaction] * 3 + [self.lock, self.elect, self.back_up]
+        )
 
     def change_rights(self):
         """Change the rights of a client, if they can change."""
@@ -254,8 +276,9 @@ class Random:
             try:
                 door()
             except AssertionError as e:
-                raise AssertionError("request %d (SEED=%d): %s\nby %s\n%s" % (
-                    i, SEED, self.asked, self.client, e)) from None
+                raise AssertionError(
+                    "request %d (SEED=%d): %s\nby %s\n%s" % (i, SEED, self.asked, self.client, e)
+                ) from None
         for conn in self.conns.values():
             conn.close()
         # The requests must not all be refused.
@@ -286,8 +309,9 @@ class Random:
         path, mark, query = self.rng.choice(spellings(name)[2:]).partition(b"?")
         if self.rng.randrange(5) == 0:
             letter = self.rng.choice("mpsx")
-            path = self.rng.choice([path.replace(letter.encode(), b"%%%X" % ord(letter), 1),
-                                    path.replace(b"%2F", b"%2f")])
+            path = self.rng.choice(
+                [path.replace(letter.encode(), b"%%%X" % ord(letter), 1), path.replace(b"%2F", b"%2f")]
+            )
         url = path + mark + query
         self.asked = "%s %r %s %s" % (method, url, headers, body)
         return self.send(method, url, {**self.client.headers, **(headers or {})}, body)
@@ -296,9 +320,15 @@ class Random:
         """Return the headers of a random condition, and whether it is true."""
         revision = self.store.keys[key][1] if key else 0
         other = self.rng.choice([revision, revision, 1]) or 1
-        return self.rng.choice([
-            ({}, True), ({}, True), ({"If-None-Match": "*"}, key is None),
-            ({"If-Match": "*"}, key is not None), ({"If-Match": '"%d"' % other}, revision == other)])
+        return self.rng.choice(
+            [
+                ({}, True),
+                ({}, True),
+                ({"If-None-Match": "*"}, key is None),
+                ({"If-Match": "*"}, key is not None),
+                ({"If-Match": '"%d"' % other}, revision == other),
+            ]
+        )
 
     def get(self):
         name = self.rng.choice(NAMES)
@@ -323,13 +353,13 @@ class Random:
     def new_key(self, name):
         """Return the spelling in which a new key was stored. It can be that of its first
         folder that has several spellings, if another program has written keys there."""
-        folders = (name[:m.end()] for m in re.finditer(b"/", name))
+        folders = (name[: m.end()] for m in re.finditer(b"/", name))
         folder = next((f for f in folders if len(set(spellings(f))) > 1), None)
         if folder is None or not self.store.below(folder):
             return stored(name)
         found = self.root("kv/range", key=b64(b"/"), range_end=b64(b"0"), keys_only=True)
         keys = [base64.b64decode(pair["key"]) for pair in found["kvs"]]
-        key, = (key for key in keys if name_of(key) == name)
+        (key,) = (key for key in keys if name_of(key) == name)
         self.test.assertIn(key, spellings(name))
         return key
 
@@ -356,8 +386,10 @@ class Random:
             below = {key for key in below if key.startswith(prefix)}
         r = self.ask("GET", path, headers)
         if self.check(r, self.client.may_use_all(READ, path)):
-            self.test.assertEqual({member(line, "key"): member(line, "value") for line in lines(r)},
-                                  {key: self.store.keys[key][0] for key in below})
+            self.test.assertEqual(
+                {member(line, "key"): member(line, "value") for line in lines(r)},
+                {key: self.store.keys[key][0] for key in below},
+            )
 
     def folders(self):
         """List the names in a folder. A client that may read only some of its keys gets the
@@ -369,7 +401,7 @@ class Random:
             return
         found = {name_of(member(line, "key") or member(line, "folder")) for line in lines(r)}
         names = {key: name_of(key) for key in self.store.below(path)}
-        children = {key: name[:name.find(b"/", len(path)) + 1] or name for key, name in names.items()}
+        children = {key: name[: name.find(b"/", len(path)) + 1] or name for key, name in names.items()}
         if is_whole:
             self.test.assertEqual(found, set(children.values()))
             return
@@ -383,15 +415,23 @@ class Random:
         path = self.rng.choice(PATHS)
         self.asked = "watch %r" % path
         with Conn(self.port) as conn:
-            conn.send(request_bytes("GET", self.rng.choice(spellings(path)[2:]), None, {
-                "Accept": "text/event-stream", **self.client.headers}, close=False))
+            conn.send(
+                request_bytes(
+                    "GET",
+                    self.rng.choice(spellings(path)[2:]),
+                    None,
+                    {"Accept": "text/event-stream", **self.client.headers},
+                    close=False,
+                )
+            )
             if not self.client.may_use_all(READ, path):
                 self.check(conn.response(), False)
                 return
             while b"event: synced" not in conn.data:
                 self.test.assertTrue(conn._more(), conn.data)
-        keys = {member(json.loads(line[6:]), "key") for line in conn.data.splitlines()
-                if line.startswith(b'data: {"key')}
+        keys = {
+            member(json.loads(line[6:]), "key") for line in conn.data.splitlines() if line.startswith(b'data: {"key')
+        }
         self.test.assertEqual(keys, self.store.below(path))
 
     def changes(self):
@@ -399,19 +439,20 @@ class Random:
         revision = max(1, self.store.revision - self.rng.randrange(20))
         r = self.ask("GET", path, {"X-Since": str(revision)})
         if self.check(r, self.client.may_use_all(READ, path)):
-            self.test.assertEqual({member(line, "key") for line in lines(r)},
-                                  set(self.store.since(revision, path)))
+            self.test.assertEqual({member(line, "key") for line in lines(r)}, set(self.store.since(revision, path)))
 
     def undo(self):
         path = self.rng.choice([path for path in PATHS if path != b"/"])
         revision = max(1, self.store.revision - self.rng.randrange(20))
-        headers = {"X-Undo-To": str(revision), "X-Longer-Names": "true",
-                   **self.rng.choice([{}, {"X-Dry-Run": "true"}])}
+        headers = {"X-Undo-To": str(revision), "X-Longer-Names": "true", **self.rng.choice([{}, {"X-Dry-Run": "true"}])}
         r = self.ask("POST", path, headers)
         if self.check(r, self.client.may_use_all(READ, path) and self.client.may_use_all(WRITE, path)):
             # Locks are left to their clients.
-            old = {key: value for key, value in self.store.since(revision, path).items()
-                   if value != self.store.keys.get(key, (None,))[0] and b"free/" not in key}
+            old = {
+                key: value
+                for key, value in self.store.since(revision, path).items()
+                if value != self.store.keys.get(key, (None,))[0] and b"free/" not in key
+            }
             self.test.assertEqual({member(line, "key"): member(line, "value") for line in lines(r)}, old)
             if "X-Dry-Run" not in headers:
                 self.store.write(old)
@@ -464,11 +505,11 @@ class Random:
 
     def range(self):
         start, end = self.some_keys()
-        answer = self.call("kv/range", self.client.may(READ, start, end),
-                           key=b64(start), range_end=b64(end))
+        answer = self.call("kv/range", self.client.may(READ, start, end), key=b64(start), range_end=b64(end))
         if answer:
-            self.test.assertEqual({base64.b64decode(pair["key"]) for pair in answer.get("kvs", [])},
-                                  self.store.between(start, end))
+            self.test.assertEqual(
+                {base64.b64decode(pair["key"]) for pair in answer.get("kvs", [])}, self.store.between(start, end)
+            )
 
     def write(self):
         start, end = self.some_keys()
@@ -490,13 +531,14 @@ class Random:
         rights for all parts, also for those that are not executed."""
         compared, written = (self.store.find(name) or name for name in self.rng.choices(NAMES, k=2))
         start, end = self.some_keys()
-        may = (self.client.may(READ, compared) and self.client.may(WRITE, written)
-               and self.client.may(READ, start, end))
-        answer = self.call("kv/txn", may,
-                           compare=[{"key": b64(compared), "target": "CREATE", "result": "GREATER",
-                                     "create_revision": "0"}],
-                           success=[{"request_put": {"key": b64(written), "value": b64(b"txn")}}],
-                           failure=[{"request_range": {"key": b64(start), "range_end": b64(end)}}])
+        may = self.client.may(READ, compared) and self.client.may(WRITE, written) and self.client.may(READ, start, end)
+        answer = self.call(
+            "kv/txn",
+            may,
+            compare=[{"key": b64(compared), "target": "CREATE", "result": "GREATER", "create_revision": "0"}],
+            success=[{"request_put": {"key": b64(written), "value": b64(b"txn")}}],
+            failure=[{"request_range": {"key": b64(start), "range_end": b64(end)}}],
+        )
         if answer:
             self.test.assertEqual(answer.get("succeeded", False), compared in self.store.keys)
             if compared in self.store.keys:
@@ -519,8 +561,12 @@ class Random:
         leader = self.root("election/campaign", name=b64(name), value=b64(b"root"))["leader"]
         key = base64.b64decode(leader["key"])
         self.store.write({key: b"root"})
-        if self.call("election/proclaim", self.client.may(READ, key) and self.client.may(WRITE, key),
-                     leader=leader, value=b64(b"other")):
+        if self.call(
+            "election/proclaim",
+            self.client.may(READ, key) and self.client.may(WRITE, key),
+            leader=leader,
+            value=b64(b"other"),
+        ):
             self.store.write({key: b"other"})
         answer = self.call("election/leader", self.client.may(READ, name + b"/", name + b"0"), name=b64(name))
         if answer:
@@ -533,12 +579,18 @@ class Random:
         self.asked = "watch %r to %r" % (start, end)
         may = self.client.may(READ, start, end)
         with Conn(self.port) as conn:
-            conn.send(request_bytes("POST", "/v3/watch", json.dumps({"create_request": {
-                "key": b64(start), "range_end": b64(end)}}).encode(), self.client.for_etcd(), close=False))
+            conn.send(
+                request_bytes(
+                    "POST",
+                    "/v3/watch",
+                    json.dumps({"create_request": {"key": b64(start), "range_end": b64(end)}}).encode(),
+                    self.client.for_etcd(),
+                    close=False,
+                )
+            )
             while b"}" not in conn.data.partition(b"\r\n\r\n")[2]:
                 self.test.assertTrue(conn._more(), conn.data)
-        self.test.assertEqual(b'"created":true' in conn.data and b'"canceled":true' not in conn.data, may,
-                              conn.data)
+        self.test.assertEqual(b'"created":true' in conn.data and b'"canceled":true' not in conn.data, may, conn.data)
 
     def back_up(self):
         self.call("maintenance/snapshot", self.client.is_admin)
@@ -551,10 +603,24 @@ class Random:
         self.asked = "gRPC %s %r" % (method, key)
         headers = {"Content-Type": "application/grpc", "TE": "trailers", **self.client.for_etcd()}
         out = subprocess.run(
-            ["curl", "-s", "-m", "60", "--http2-prior-knowledge", "-D", "-", "-o", os.devnull,
-             *(word for item in headers.items() for word in ("-H", "%s: %s" % item)),
-             "--data-binary", "@-", "http://127.0.0.1:%d/etcdserverpb.KV/%s" % (self.port, method)],
-            input=b"\0" + len(message).to_bytes(4, "big") + message, stdout=subprocess.PIPE).stdout
+            [
+                "curl",
+                "-s",
+                "-m",
+                "60",
+                "--http2-prior-knowledge",
+                "-D",
+                "-",
+                "-o",
+                os.devnull,
+                *(word for item in headers.items() for word in ("-H", "%s: %s" % item)),
+                "--data-binary",
+                "@-",
+                "http://127.0.0.1:%d/etcdserverpb.KV/%s" % (self.port, method),
+            ],
+            input=b"\0" + len(message).to_bytes(4, "big") + message,
+            stdout=subprocess.PIPE,
+        ).stdout
         may = self.client.may(right, key)
         want = ["0"] if may else ["7"] if self.client.is_known else ["3", "16"]
         self.test.assertIn(re.search(r"(?i)grpc-status: (\d+)", out.decode())[1], want)
@@ -568,8 +634,16 @@ class RandomUsers(Random):
     def __init__(self, test, ports):
         self.users = [Client("u%d" % i, {}) for i in range(20)]
         root = Client("root", {}, is_admin=True)
-        super().__init__(test, ports, [root, Client("nobody", {}, is_known=False), *self.users,
-                                      Client("unknown", {"Authorization": "Bearer x.1"}, is_known=False)])
+        super().__init__(
+            test,
+            ports,
+            [
+                root,
+                Client("nobody", {}, is_known=False),
+                *self.users,
+                Client("unknown", {"Authorization": "Bearer x.1"}, is_known=False),
+            ],
+        )
         self.granted = {user: {} for user in self.users}  # (start, end) -> rights
         for user in [root, *self.users]:
             self.root("auth/user/add", name=user.name, password="word")
@@ -581,15 +655,15 @@ class RandomUsers(Random):
         for i, user in enumerate([root, *self.users]):
             user.token = self.root("auth/authenticate", name=user.name, password="word")["token"]
             user.headers["Authorization"] = (
-                "Bearer " + user.token if i % 5 else "Basic " + b64(user.name.encode() + b":word"))
+                "Bearer " + user.token if i % 5 else "Basic " + b64(user.name.encode() + b":word")
+            )
 
     def change_rights(self):
         user = self.rng.choice(self.users)
         granted = self.granted[user]
 
         def range_of(start, end):
-            return {"key": b64(start), "range_end": b64(
-                b"" if end == start + b"\0" else b"\0" if end == END else end)}
+            return {"key": b64(start), "range_end": b64(b"" if end == start + b"\0" else b"\0" if end == END else end)}
 
         if len(granted) > 3:
             old, _ = granted.popitem()
@@ -597,8 +671,9 @@ class RandomUsers(Random):
         else:
             new = random_range(self.rng, has_intervals=True)
             granted[new] = random_rights(self.rng)
-            self.root("auth/role/grant", name=user.name,
-                      perm={"permType": "".join(granted[new]).upper(), **range_of(*new)})
+            self.root(
+                "auth/role/grant", name=user.name, perm={"permType": "".join(granted[new]).upper(), **range_of(*new)}
+            )
         for self.port in self.conns:  # wait until each member has the change
             self.root("kv/range", key=b64(b"/none"))
         for right in (READ, WRITE):

@@ -29,8 +29,7 @@ def restart_under(cluster, *command):
     """Restart the nodes while `command` runs. It prints "started" when its clients are
     connected, ends with its standard input, and exits with 0 if there was no error.
     Prints its last line."""
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                          text=True) as clients:
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as clients:
         try:
             first = clients.stdout.readline()
             assert first == "started\n", first

@@ -82,11 +82,17 @@ class Request:
         require(not {self.method, self.operation} & self.bucket.denied, 403, "AccessDenied")
         require(len(self.key.encode()) <= KEY_BYTES_MAX, 400, "KeyTooLongError")
         with self.bucket.lock:
-            return {"PutObject": self.put_object, "GetObject": self.get_object,
-                    "DeleteObject": self.delete_object, "ListObjectsV2": self.list_objects,
-                    "CreateMultipartUpload": self.create_upload, "UploadPart": self.upload_part,
-                    "CompleteMultipartUpload": self.complete_upload, "AbortMultipartUpload": self.abort_upload,
-                    "ListMultipartUploads": self.list_uploads}[self.operation]()
+            return {
+                "PutObject": self.put_object,
+                "GetObject": self.get_object,
+                "DeleteObject": self.delete_object,
+                "ListObjectsV2": self.list_objects,
+                "CreateMultipartUpload": self.create_upload,
+                "UploadPart": self.upload_part,
+                "CompleteMultipartUpload": self.complete_upload,
+                "AbortMultipartUpload": self.abort_upload,
+                "ListMultipartUploads": self.list_uploads,
+            }[self.operation]()
 
     # --- authentication ---
 
@@ -94,39 +100,62 @@ class Request:
         """Amazon decodes the target and encodes it again in its own way. A client that escapes
         differently therefore gets another signature."""
         query = sorted((quote(name, safe=""), quote(value, safe="")) for name, value in self.query.items())
-        return "\n".join([
-            self.method, quote(unquote_to_bytes(self.url.path)), "&".join(map("=".join, query)),
-            *("%s:%s" % (name, " ".join(self.headers.get(name, "").split())) for name in names), "",
-            ";".join(names), self.headers["x-amz-content-sha256"]])
+        return "\n".join(
+            [
+                self.method,
+                quote(unquote_to_bytes(self.url.path)),
+                "&".join(map("=".join, query)),
+                *("%s:%s" % (name, " ".join(self.headers.get(name, "").split())) for name in names),
+                "",
+                ";".join(names),
+                self.headers["x-amz-content-sha256"],
+            ]
+        )
 
     def check_signature(self):
         date = self.headers["x-amz-date"]
         require(self.headers["Authorization"] and date, 403, "AccessDenied")
-        found = re.fullmatch(r"AWS4-HMAC-SHA256 Credential=([^/]+)/(%s/[^/]+/s3/aws4_request), ?"
-                             r"SignedHeaders=(\S+), ?Signature=(\w+)" % date[:8], self.headers["Authorization"])
+        found = re.fullmatch(
+            r"AWS4-HMAC-SHA256 Credential=([^/]+)/(%s/[^/]+/s3/aws4_request), ?"
+            r"SignedHeaders=(\S+), ?Signature=(\w+)" % date[:8],
+            self.headers["Authorization"],
+        )
         require(found, 400, "AuthorizationHeaderMalformed")
         key_id, scope, names, signature = found.groups()
         names = sorted(names.split(";"))
         require(key_id == KEY, 403, "InvalidAccessKeyId")
         require(self.headers["x-amz-content-sha256"], 400, "InvalidRequest", "x-amz-content-sha256 is missing")
-        require(abs(calendar.timegm(time.strptime(date, "%Y%m%dT%H%M%SZ")) - time.time()) <= SKEW_MAX_S,
-                403, "RequestTimeTooSkewed")
-        unsigned = [name for name in map(str.lower, self.headers) if ALWAYS_SIGNED.fullmatch(name) and name not in names]
+        require(
+            abs(calendar.timegm(time.strptime(date, "%Y%m%dT%H%M%SZ")) - time.time()) <= SKEW_MAX_S,
+            403,
+            "RequestTimeTooSkewed",
+        )
+        unsigned = [
+            name for name in map(str.lower, self.headers) if ALWAYS_SIGNED.fullmatch(name) and name not in names
+        ]
         require(not unsigned, 403, "AccessDenied", "These fields are not signed: " + " ".join(unsigned))
-        text = "\n".join(["AWS4-HMAC-SHA256", date, scope, hashlib.sha256(self.canonical_form(names).encode()).hexdigest()])
+        text = "\n".join(
+            ["AWS4-HMAC-SHA256", date, scope, hashlib.sha256(self.canonical_form(names).encode()).hexdigest()]
+        )
         key = ("AWS4" + SECRET).encode()
         for step in [*scope.split("/"), text]:
             key = hmac.digest(key, step.encode(), "sha256")
         require(key.hex() == signature, 403, "SignatureDoesNotMatch")
 
     def check_body(self):
-        require(self.headers["x-amz-content-sha256"] in (hashlib.sha256(self.body).hexdigest(), "UNSIGNED-PAYLOAD"),
-                400, "XAmzContentSHA256Mismatch")
+        require(
+            self.headers["x-amz-content-sha256"] in (hashlib.sha256(self.body).hexdigest(), "UNSIGNED-PAYLOAD"),
+            400,
+            "XAmzContentSHA256Mismatch",
+        )
         if self.method == "PUT":
             require(self.headers["Content-Length"], 411, "MissingContentLength")
             require(self.headers["Content-MD5"], 400, "InvalidRequest", "Object lock requires a checksum")
-        require(self.headers["Content-MD5"] in (None, base64.b64encode(hashlib.md5(self.body).digest()).decode()),
-                400, "BadDigest")
+        require(
+            self.headers["Content-MD5"] in (None, base64.b64encode(hashlib.md5(self.body).digest()).decode()),
+            400,
+            "BadDigest",
+        )
 
     # --- objects ---
 
@@ -166,7 +195,11 @@ class Request:
             return 200, content, fields
         first, last = int(asked[1]), min(int(asked[2]), len(content) - 1)
         require(first <= last, 416, "InvalidRange")
-        return 206, content[first:last + 1], {**fields, "Content-Range": "bytes %d-%d/%d" % (first, last, len(content))}
+        return (
+            206,
+            content[first : last + 1],
+            {**fields, "Content-Range": "bytes %d-%d/%d" % (first, last, len(content))},
+        )
 
     def delete_object(self):
         self.bucket.objects.pop(self.key, None)
@@ -183,10 +216,10 @@ class Request:
         entries = {}  # the content of each object, and None for each folder
         for key, content in self.bucket.objects.copy().items():
             end = key.find(delimiter, len(prefix)) if delimiter else -1
-            name = key if end < 0 else key[:end + len(delimiter)]
+            name = key if end < 0 else key[: end + len(delimiter)]
             if key.startswith(prefix) and name > after:
                 entries[name] = content if end < 0 else None
-        page = sorted(entries)[:min(int(self.query.get("max-keys", 1000)), self.bucket.page_size)]
+        page = sorted(entries)[: min(int(self.query.get("max-keys", 1000)), self.bucket.page_size)]
         is_truncated = len(entries) > len(page)
         items = [element("IsTruncated", str(is_truncated).lower())]
         if is_truncated:
@@ -201,7 +234,10 @@ class Request:
         if content is None:
             return "<CommonPrefixes>%s</CommonPrefixes>" % element("Prefix", shown)
         return "<Contents>%s%s%s</Contents>" % (
-            element("Key", shown), element("ETag", self.etag_of(name, content)), element("Size", len(content)))
+            element("Key", shown),
+            element("ETag", self.etag_of(name, content)),
+            element("Size", len(content)),
+        )
 
     # --- uploads in parts ---
 
@@ -224,9 +260,11 @@ class Request:
     def listed_parts(self):
         """Return the number and the ETag of each part that the body names."""
         try:
-            listed = [(int(part.findtext("{*}PartNumber")), part.findtext("{*}ETag"))
-                      for part in ElementTree.fromstring(self.body).findall("{*}Part")]
-        except (ElementTree.ParseError, TypeError, ValueError):
+            listed = [
+                (int(part.findtext("{*}PartNumber")), part.findtext("{*}ETag"))
+                for part in ElementTree.fromstring(self.body).findall("{*}Part")
+            ]
+        except ElementTree.ParseError, TypeError, ValueError:
             listed = []
         require(listed, 400, "MalformedXML")
         return listed
@@ -252,5 +290,12 @@ class Request:
 
     def list_uploads(self):
         found = sorted(pair for pair in self.bucket.uploads if pair[0].startswith(self.query.get("prefix", "")))
-        items = ["<Upload>%s%s</Upload>" % (element("Key", key), element("UploadId", upload_id)) for key, upload_id in found[:1000]]
-        return 200, document("ListMultipartUploadsResult", element("IsTruncated", str(len(found) > 1000).lower()), *items), {}
+        items = [
+            "<Upload>%s%s</Upload>" % (element("Key", key), element("UploadId", upload_id))
+            for key, upload_id in found[:1000]
+        ]
+        return (
+            200,
+            document("ListMultipartUploadsResult", element("IsTruncated", str(len(found) > 1000).lower()), *items),
+            {},
+        )

@@ -23,8 +23,17 @@ class Seat(Node):
 
     def command(self, **flags):
         members = ",".join("%s=%s" % (n.name, n.url) for n in self.listing or self.cluster.listed)
-        args = [self.binary, "--members", members, "--name", self.name,
-                "--port", str(self.port), "--data-dir", self.data]
+        args = [
+            self.binary,
+            "--members",
+            members,
+            "--name",
+            self.name,
+            "--port",
+            str(self.port),
+            "--data-dir",
+            self.data,
+        ]
         for name, value in dict(self.cluster.flags, **flags).items():
             name = "--" + name.replace("_", "-")
             args += [name] if value is True else [name, str(value)]
@@ -57,8 +66,9 @@ class SeatedCluster(TimedCluster):
     have few ticks, and the test moves the clock."""
 
     def __init__(self, n=3, flags=None, start=True, **options):
-        super().__init__(0, {"tick_ms": 250, "election_ticks": 4 * cluster.ELECTION_S,
-                             **(flags or {})}, start=False, **options)
+        super().__init__(
+            0, {"tick_ms": 250, "election_ticks": 4 * cluster.ELECTION_S, **(flags or {})}, start=False, **options
+        )
         self.listed = [self.add_seat() for _ in range(n)]
         if start:
             try:
@@ -78,5 +88,4 @@ class SeatedCluster(TimedCluster):
 
     def wait_reason(self, node, text):
         """Wait until the reason for which a node waits contains `text`."""
-        self.hurry_until(lambda: node.check() or text in node.waits_for(),
-                         "%s to wait for: %s" % (node.name, text))
+        self.hurry_until(lambda: node.check() or text in node.waits_for(), "%s to wait for: %s" % (node.name, text))

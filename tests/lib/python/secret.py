@@ -17,8 +17,9 @@ BEFORE_KEY, AFTER_KEY = bytes.fromhex("30310201010420"), bytes.fromhex("a00a0608
 
 
 def openssl(*words, stdin=None):
-    return subprocess.run(["openssl", *words], input=stdin, check=True, capture_output=True,
-                          env={**os.environ, **NO_SYSTEM_CAS}).stdout
+    return subprocess.run(
+        ["openssl", *words], input=stdin, check=True, capture_output=True, env={**os.environ, **NO_SYSTEM_CAS}
+    ).stdout
 
 
 class Secret:
@@ -33,23 +34,64 @@ class Secret:
             self.path, self.line = path, f.readline()
         self.ca, self.ca_key = path + ".ca.pem", path + ".ca.key"
         mac = hmac.digest(self.line.strip().encode(), b"raftexample ca 1", "sha256")
-        openssl("pkey", "-inform", "DER", "-out", self.ca_key,
-                stdin=BEFORE_KEY + bytes([mac[0] & 0x7f]) + mac[1:] + AFTER_KEY)
+        openssl(
+            "pkey",
+            "-inform",
+            "DER",
+            "-out",
+            self.ca_key,
+            stdin=BEFORE_KEY + bytes([mac[0] & 0x7F]) + mac[1:] + AFTER_KEY,
+        )
         point = openssl("pkey", "-in", self.ca_key, "-pubout", "-outform", "DER")[-64:]
-        openssl("req", "-config", os.devnull, "-x509", "-key", self.ca_key, "-days", "3650", "-out", self.ca,
-                "-subj", "/CN=raftexample " + point[:4].hex(),
-                "-addext", "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=critical,keyCertSign",
-                "-addext", "subjectKeyIdentifier=hash")
+        openssl(
+            "req",
+            "-config",
+            os.devnull,
+            "-x509",
+            "-key",
+            self.ca_key,
+            "-days",
+            "3650",
+            "-out",
+            self.ca,
+            "-subj",
+            "/CN=raftexample " + point[:4].hex(),
+            "-addext",
+            "basicConstraints=critical,CA:TRUE",
+            "-addext",
+            "keyUsage=critical,keyCertSign",
+            "-addext",
+            "subjectKeyIdentifier=hash",
+        )
 
     def issue(self, kind, name=None):
         """Return the path of a file with a new key and its certificate. `kind` is "node", "user" or
         "root"."""
         name = name or kind
         path = "%s.%s.%s.pem" % (self.path, kind, name)
-        pem = openssl("req", "-config", os.devnull, "-x509", "-CA", self.ca, "-CAkey", self.ca_key,
-                      "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "-",
-                      "-days", "3650", "-subj", "/OU=raftexample %s/CN=%s" % (kind, name),
-                      "-addext", "extendedKeyUsage=clientAuth" + (",serverAuth" if kind == "node" else ""))
+        pem = openssl(
+            "req",
+            "-config",
+            os.devnull,
+            "-x509",
+            "-CA",
+            self.ca,
+            "-CAkey",
+            self.ca_key,
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-keyout",
+            "-",
+            "-days",
+            "3650",
+            "-subj",
+            "/OU=raftexample %s/CN=%s" % (kind, name),
+            "-addext",
+            "extendedKeyUsage=clientAuth" + (",serverAuth" if kind == "node" else ""),
+        )
         with open(path, "wb") as f:
             f.write(pem)
         return path
@@ -72,7 +114,7 @@ class SecretSeat(Seat):
     def page(self, path):
         try:
             return http(self.peer_port, "GET", path, timeout=10, tls=self.cluster.node_tls)
-        except (OSError, Closed):
+        except OSError, Closed:
             return None
 
     def run(self, *words, env=None, stdin=b""):
@@ -80,8 +122,14 @@ class SecretSeat(Seat):
         calls this node with the secret."""
         if env is None:
             env = {"RAFTEXAMPLE_URL": self.client_url, "RAFTEXAMPLE_SECRET": self.cluster.secret.path}
-        return subprocess.run([BINARY, *words], input=stdin, capture_output=True, cwd=self.cluster.dir,
-                              env={**os.environ, **NO_SYSTEM_CAS, **env}, timeout=60 * PATIENCE)
+        return subprocess.run(
+            [BINARY, *words],
+            input=stdin,
+            capture_output=True,
+            cwd=self.cluster.dir,
+            env={**os.environ, **NO_SYSTEM_CAS, **env},
+            timeout=60 * PATIENCE,
+        )
 
 
 class SecretCluster(SeatedCluster):

@@ -40,9 +40,18 @@ class ServicesPage(unittest.TestCase):
 
     def add_user(self, block):
         """Type the block's first line. The login file is then already where the unit expects it."""
-        subprocess.run(["sh", "-ec", block.splitlines()[0]], cwd=self.c.dir, check=True, capture_output=True, env={
-            **os.environ, **self.env, "RAFTEXAMPLE_URL": self.c.listed[0].client_url,
-            "RAFTEXAMPLE_SECRET": self.c.secret.path})
+        subprocess.run(
+            ["sh", "-ec", block.splitlines()[0]],
+            cwd=self.c.dir,
+            check=True,
+            capture_output=True,
+            env={
+                **os.environ,
+                **self.env,
+                "RAFTEXAMPLE_URL": self.c.listed[0].client_url,
+                "RAFTEXAMPLE_SECRET": self.c.secret.path,
+            },
+        )
 
     def spawn(self, *args):
         self.n_started += 1

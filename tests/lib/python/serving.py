@@ -14,8 +14,7 @@ def limit_descriptors(node, limit):
     """Limit the descriptors of a node from its next start on. The shell sets the soft
     and the hard limit, because the node would raise the soft limit to the hard one."""
     real = node.command
-    node.command = lambda **f: ["sh", "-c", "ulimit -n %d; exec \"$@\"" % limit,
-                                "sh"] + real(**f)
+    node.command = lambda **f: ["sh", "-c", 'ulimit -n %d; exec "$@"' % limit, "sh"] + real(**f)
 
 
 class Serving(unittest.TestCase):

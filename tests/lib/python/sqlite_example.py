@@ -21,7 +21,7 @@ class Client:
                     s.settimeout(120)
                     s.connect(self.path)
                     self.stream = s.makefile("rwb", buffering=4096)
-        except (FileNotFoundError, ConnectionError):
+        except FileNotFoundError, ConnectionError:
             return "not done", []
         try:
             self.stream.write(line.encode() + b"\n")

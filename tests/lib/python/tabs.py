@@ -45,7 +45,10 @@ def differences(shown, status):
         "is well": (shown["severity"] == "good", status["exit_code"] == 0),
         "members": (set(shown["members"]), set(members_in(status))),
         # A page says nothing about restarting a member that is not up.
-        "safe to restart": (safe_on_page(shown), {name for name in safe_in_status(status) if members_in(status)[name]["state"] == "up"}),
+        "safe to restart": (
+            safe_on_page(shown),
+            {name for name in safe_in_status(status) if members_in(status)[name]["state"] == "up"},
+        ),
         "warnings": (list(map(str.lower, warnings)), list(map(str.lower, status["warnings"]))),
         "advice": (shown["advice"], [("%(text)s %(command)s" % step).strip() for step in status["advice"]]),
     }
@@ -105,9 +108,12 @@ class Tab:
 
     def record(self):
         """From now on, keep all that the page shows, even for a moment. A reload loses the record."""
-        self.run("""window.shown = [];
+        self.run(
+            """window.shown = [];
             new MutationObserver(() => window.shown.push(%s))
-                .observe(document.body, {subtree: true, childList: true, attributes: true})""" % READ)
+                .observe(document.body, {subtree: true, childList: true, attributes: true})"""
+            % READ
+        )
 
     def recorded(self):
         return self.run("window.shown")

@@ -18,8 +18,9 @@ def log_in(node):
 def has_key_of(token, data):
     """Return whether any 32 bytes in a row of `data` are the key that has signed the token."""
     text, _, signature = token.rpartition(".")
-    return any(hmac.digest(data[i:i + 32], (text + ".").encode(), "sha256").hex() == signature
-               for i in range(len(data) - 31))
+    return any(
+        hmac.digest(data[i : i + 32], (text + ".").encode(), "sha256").hex() == signature for i in range(len(data) - 31)
+    )
 
 
 def content_of(path):

@@ -2,6 +2,7 @@
 
 This follows leaderless.c, conflict.c and in_place.c of src/seats.
 """
+
 from typing import NamedTuple, Optional
 
 from compare import lacks_writes, may_yield, on_one_line, own_writes
@@ -46,6 +47,7 @@ def loss_of(view: View, kept: Report, lost: Report) -> int:
 
 # --- recover --in-place ---
 
+
 def accepts_recovery(view: View, chooses: bool, is_running: bool, is_stopped: bool) -> bool:
     """`is_running` means that Raft runs, and `is_stopped` that a rival is why it does not."""
     own = view.own
@@ -80,10 +82,12 @@ def loss_of_recovery(view: View, kept: Report) -> int:
 
 # --- two histories ---
 
+
 def only_of(view: View, side: Report, other: Report) -> list[Report]:
     """Return the nodes of one history. A node that lags behind the fork has both, and is left out."""
-    return [r for r in view.shown
-            if r == side or (view.heeds(r) and on_one_line(r, side) and not on_one_line(r, other))]
+    return [
+        r for r in view.shown if r == side or (view.heeds(r) and on_one_line(r, side) and not on_one_line(r, other))
+    ]
 
 
 def needs_no_recovery(view: View, kept: Report, lost: Report) -> bool:
@@ -115,6 +119,7 @@ def both_ways(view: View, one: Report, two: Report) -> list[Way]:
 
 
 # --- the message of a node ---
+
 
 def advice_of(view: View) -> list[Way]:
     """Return the ways that a node offers while all listed nodes answer."""

@@ -2,6 +2,7 @@
 
 This follows src/seats/compare.c.
 """
+
 from functools import lru_cache
 from typing import Optional
 
@@ -52,7 +53,7 @@ def own_writes(own: Files, other: Files) -> int:
         is_parent = any(epoch.parent == Parent(own.cluster, own.point) for epoch in other.epochs)
         return 0 if is_parent else own.n_writes
     shared = min(own.epochs[n - 1].n_writes, other.epochs[n - 1].n_writes)
-    return sum(epoch.n_writes for epoch in own.epochs[n - 1:]) - shared
+    return sum(epoch.n_writes for epoch in own.epochs[n - 1 :]) - shared
 
 
 def lacks_entries(own: Report, other: Report) -> bool:
@@ -80,14 +81,14 @@ def writes_beyond(files: Files, mark: Mark) -> Optional[int]:
     ids = [epoch.id for epoch in files.epochs]
     if mark.epoch not in ids:
         return None
-    marked, *later = files.epochs[ids.index(mark.epoch):]
+    marked, *later = files.epochs[ids.index(mark.epoch) :]
     if any(epoch.kind is not Kind.LEADER for epoch in later):
         return None
     return max(marked.n_writes - mark.n_writes, 0) + sum(epoch.n_writes for epoch in later)
 
 
 def marks_since_parting(own: Files, other: Files) -> list[Mark]:
-    return [mark for epoch in own.epochs[n_common_epochs(own, other):] for mark in epoch.marks]
+    return [mark for epoch in own.epochs[n_common_epochs(own, other) :] for mark in epoch.marks]
 
 
 def has_seen(own: Files, other: Files) -> bool:
@@ -97,8 +98,11 @@ def has_seen(own: Files, other: Files) -> bool:
 
 def was_chosen(own: Files, other: Files) -> bool:
     """Return whether a recovery of `own` has given up the history of `other`, even if that went on."""
-    given_up = [mark for mark in marks_since_parting(own, other)
-                if not any(e.id == mark.epoch and e.n_writes >= mark.n_writes for e in own.epochs)]
+    given_up = [
+        mark
+        for mark in marks_since_parting(own, other)
+        if not any(e.id == mark.epoch and e.n_writes >= mark.n_writes for e in own.epochs)
+    ]
     return has_seen(own, other) or any(writes_beyond(other, mark) is not None for mark in given_up)
 
 

@@ -3,6 +3,7 @@
 A URL is one letter, so that "abc" is a list of three machines. All values are immutable, which
 lets a search keep them in sets. We model only committed entries, and only count them.
 """
+
 from enum import IntEnum
 from typing import NamedTuple, Optional
 

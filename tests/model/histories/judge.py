@@ -4,6 +4,7 @@ A lost write is a fault in any step, so World.check_loss looks for that. The che
 site at rest, in which each node has the current reports of all that it reaches. Until then, two
 histories may serve, because they have not yet heard of each other.
 """
+
 from itertools import combinations
 
 from compare import is_empty
@@ -20,8 +21,9 @@ def serving(world: World) -> str:
 def waiting(world: World) -> list[Node]:
     """Return the nodes of production that run, but do not serve."""
     served = {node.url for group in world.groups().values() for node in group}
-    return [node for node in world.nodes.values()
-            if node.runs and node.purpose == PRODUCTION and node.url not in served]
+    return [
+        node for node in world.nodes.values() if node.runs and node.purpose == PRODUCTION and node.url not in served
+    ]
 
 
 def all_writes(world: World) -> set[str]:
@@ -40,10 +42,16 @@ def check_one_history_serves(world: World) -> None:
 def equals_of(world: World, node: Node) -> list[Node]:
     """Return the running members in reach that have the same log as this one."""
     seats = {(member.id, member.url) for member in node.data.roster}
-    return [peer for peer in world.nodes.values()
-            if peer.files is not None and world.reaches(node.url, peer.url)
-            and peer.files.epochs == node.data.epochs and peer.purpose == node.purpose
-            and peer.files.home == peer.url and (peer.files.member, peer.url) in seats]
+    return [
+        peer
+        for peer in world.nodes.values()
+        if peer.files is not None
+        and world.reaches(node.url, peer.url)
+        and peer.files.epochs == node.data.epochs
+        and peer.purpose == node.purpose
+        and peer.files.home == peer.url
+        and (peer.files.member, peer.url) in seats
+    ]
 
 
 def is_working_majority(nodes: list[Node]) -> bool:

@@ -3,6 +3,7 @@
 Scenarios and searches call the public methods of Site by name. Most take the URLs of several
 machines, so that "wipe ab" empties two disks.
 """
+
 import copy
 from typing import Optional
 

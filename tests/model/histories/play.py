@@ -3,6 +3,7 @@
 A line of a script names methods of Site and their arguments: "stop c, wipe b". What is on one line
 happens at once. After each line the nodes come to rest, and the judge looks at them.
 """
+
 from random import Random
 
 import judge

@@ -1,4 +1,5 @@
 """The rules that the wrong variants replace (variants.py). The defaults are those of the product."""
+
 from dataclasses import dataclass
 from typing import Callable
 

@@ -1,4 +1,5 @@
 """The searches for a broken promise. Each raises Finding at the first fault."""
+
 from collections import deque
 from contextlib import contextmanager
 from random import Random
@@ -40,6 +41,7 @@ def play_scenario(rules: Rules, scenario: Scenario, seed: int) -> None:
 
 
 # --- all orders of steps after one accident ---
+
 
 def successors(site: Site, may_write: bool) -> Iterator[Step]:
     """A node asks all others in one step here, or there would be too many states. Its reports still
@@ -83,9 +85,23 @@ def all_orders(rules: Rules, script: list[str], n_writes: int) -> int:
 # --- all short series of accidents ---
 
 SMALL_ACCIDENTS = [
-    "write a", "write c", "image abc", "set_back a", "set_back ab", "set_back c", "wipe ab", "wipe c",
-    "install c", "restore a", "wipe b, restore a", "clone a c", "cut c", "cut a", "mend",
-    "recover a --force", "recover c --choose --force",
+    "write a",
+    "write c",
+    "image abc",
+    "set_back a",
+    "set_back ab",
+    "set_back c",
+    "wipe ab",
+    "wipe c",
+    "install c",
+    "restore a",
+    "wipe b, restore a",
+    "clone a c",
+    "cut c",
+    "cut a",
+    "mend",
+    "recover a --force",
+    "recover c --choose --force",
 ]
 
 
@@ -124,13 +140,31 @@ def random_accident(site: Site, random: Random, listed: str) -> str:
     if site.nodes[one].purpose != PRODUCTION:
         return f"reclaim {one} {listed}"
     ours = "".join(url for url in urls if site.nodes[url].purpose == PRODUCTION)
-    some, most = ours[:random.randint(1, len(ours))], ours[:len(listed) // 2 + 1]
+    some, most = ours[: random.randint(1, len(ours))], ours[: len(listed) // 2 + 1]
     accidents = [
-        f"wipe {one}", f"wipe {some}", f"image {some}", f"image {ours}", f"set_back {one}",
-        f"set_back {most}", f"set_back {some}", f"clone {ours[-1]} {one}", f"install {one}",
-        f"stop {one}", f"start {some}", f"start {ours}", f"cut {some}", "mend", "mend",
-        f"backup {one}", f"archive {one}", f"restore {one}", f"image {most}, wipe {most}, restore {one}",
-        f"recover {one}", f"recover {one} --force", f"recover {one} --choose", f"recover {one} --choose --force",
+        f"wipe {one}",
+        f"wipe {some}",
+        f"image {some}",
+        f"image {ours}",
+        f"set_back {one}",
+        f"set_back {most}",
+        f"set_back {some}",
+        f"clone {ours[-1]} {one}",
+        f"install {one}",
+        f"stop {one}",
+        f"start {some}",
+        f"start {ours}",
+        f"cut {some}",
+        "mend",
+        "mend",
+        f"backup {one}",
+        f"archive {one}",
+        f"restore {one}",
+        f"image {most}, wipe {most}, restore {one}",
+        f"recover {one}",
+        f"recover {one} --force",
+        f"recover {one} --choose",
+        f"recover {one} --choose --force",
     ]
     if len(ours) > 1:
         accidents.append(f"devote {one} trial, restore {one}, start {one} {one}")
@@ -141,7 +175,7 @@ def random_accident(site: Site, random: Random, listed: str) -> str:
 
 def random_growth(site: Site, random: Random, listed: str) -> tuple[str, list[str]]:
     """Return a list with two more machines, and the lines that introduce it."""
-    new = "abcde"[len(listed):len(listed) + 2]
+    new = "abcde"[len(listed) : len(listed) + 2]
     package = random.choice(["", f"install {new[0]}, ", f"install {new}, "])
     restarts = [f"start {url} {listed + new}" for url in listed if site.nodes[url].purpose == PRODUCTION]
     return listed + new, [f"{package}start {new} {listed + new}"] + restarts

@@ -1,4 +1,5 @@
 """How one node groups the reports that it has by their histories. This follows src/seats/sides.c."""
+
 from typing import Iterable, Optional
 
 from compare import is_empty, may_yield, names, on_one_line
@@ -23,8 +24,16 @@ def n_entries(report: Report) -> int:
 class View:
     """All that one node knows. It never looks at the other machines themselves."""
 
-    def __init__(self, rules: Rules, url: Url, listed: str, files: Optional[Files], leads: bool,
-                 answers: frozenset[Report], kept: frozenset[Report]) -> None:
+    def __init__(
+        self,
+        rules: Rules,
+        url: Url,
+        listed: str,
+        files: Optional[Files],
+        leads: bool,
+        answers: frozenset[Report],
+        kept: frozenset[Report],
+    ) -> None:
         self.rules = rules
         self.url = url
         self.listed = listed
@@ -58,8 +67,9 @@ class View:
         line = [report] + [r for r in self.shown if on_one_line(report, r)]
         # A node that lags behind a fork is on one line with both sides, and counts the machines of
         # both. So we only believe the counts of nodes that have come at least as far.
-        n_present = max(r.n_present for r in line
-                        if n_entries(r) >= n_entries(report) or self.rules.believes_lagging_counts)
+        n_present = max(
+            r.n_present for r in line if n_entries(r) >= n_entries(report) or self.rules.believes_lagging_counts
+        )
         are_empty = all(is_empty(r.files) for r in line)
         seated = max((r for r in line if r.is_seated), key=n_entries, default=None)
         if seated is None:

@@ -1,4 +1,5 @@
 """Wrong rules. The checks must find a fault in each, or they would prove nothing about that rule."""
+
 from dataclasses import replace
 from typing import Optional
 
@@ -14,8 +15,10 @@ def with_row(number: int, row: Optional[Row]) -> Rules:
 
 def assuming(number: int, ours: dict[str, bool], theirs: dict[str, bool]) -> Rules:
     """Return the rules with a row that takes some facts for granted."""
+
     def row(us: Facts, them: Facts) -> bool:
         return TABLE[number](replace(us, **ours), replace(them, **theirs))
+
     return with_row(number, row)
 
 

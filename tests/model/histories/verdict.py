@@ -1,4 +1,5 @@
 """The table that decides which of two parted histories serves. This follows src/seats/verdict.c."""
+
 from dataclasses import dataclass
 from typing import Callable, NamedTuple
 

@@ -4,6 +4,7 @@ Raft is left to seats.pml. Here a leader commits an entry on all its followers i
 a node that was out of touch can lag. Asking another node is a step of its own, so whatever a node
 knows may be stale when it acts on it.
 """
+
 from functools import lru_cache
 from typing import Callable, Iterator, NamedTuple, Optional
 
@@ -108,8 +109,7 @@ class World:
     def restart(self, url: Url) -> None:
         """Forget all that is not on disk. The others see a new process, and compare it again."""
         node = self.nodes[url]
-        self.put(Node(url, node.listed, node.runs, node.files, node.kept,
-                      purpose=node.purpose, n_ids=node.n_ids))
+        self.put(Node(url, node.listed, node.runs, node.files, node.kept, purpose=node.purpose, n_ids=node.n_ids))
         for peer in list(self.nodes.values()):
             if url in peer.admitted:
                 self.put(peer._replace(admitted=peer.admitted - {url}))
@@ -147,8 +147,11 @@ class World:
                 urls |= {member.url for member in report.files.roster}
         if node.files is not None:
             urls |= {member.url for member in node.files.roster} | {node.files.home}
-            urls |= {peer.url for peer in self.nodes.values()
-                     if peer.files and any(m.id == node.files.member for m in peer.files.roster)}
+            urls |= {
+                peer.url
+                for peer in self.nodes.values()
+                if peer.files and any(m.id == node.files.member for m in peer.files.roster)
+            }
         urls |= {peer.url for peer in self.nodes.values() if peer.runs and node.url in peer.listed}
         urls |= node.asked | {report.url for report in node.kept}
         return sorted(urls - {node.url})
@@ -183,8 +186,7 @@ class World:
                     admitted |= {other}
             elif set(node.listed) == set(peer.listed):
                 empty |= {other}
-        self.put(node._replace(asked=node.asked | {other}, reports=reports, kept=kept, empty=empty,
-                               admitted=admitted))
+        self.put(node._replace(asked=node.asked | {other}, reports=reports, kept=kept, empty=empty, admitted=admitted))
         self.review(url)
 
     def ask_all(self, url: Url) -> None:
@@ -219,8 +221,9 @@ class World:
 
     def supporters(self, node: Node) -> list[Node]:
         """Return the nodes that would vote for this one, or follow it, including itself."""
-        return [peer for peer in self.nodes.values()
-                if self.talk(node, peer) and peer.data.n_entries <= node.data.n_entries]
+        return [
+            peer for peer in self.nodes.values() if self.talk(node, peer) and peer.data.n_entries <= node.data.n_entries
+        ]
 
     def group(self, leader: Node) -> list[Node]:
         """Return the nodes that serve clients with this leader, if it has a quorum."""

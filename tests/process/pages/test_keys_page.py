@@ -41,8 +41,9 @@ class Fields(unittest.TestCase):
         for tag in (b"style", b"script"):
             content = re.search(rb"<%s\b[^>]*>(.*?)</%s>" % (tag, tag), page.body, re.S)
             want = "%s-src %s;" % (tag.decode(), source(content[1]))
-            self.assertIn(want, policy[1].decode(), "put this into the policy of "
-                          "src/modules/pages/keys_page.html: " + want)
+            self.assertIn(
+                want, policy[1].decode(), "put this into the policy of src/modules/pages/keys_page.html: " + want
+            )
 
     def test_other_programs_get_keys(self):
         self.assertEqual(self.get(headers={"Accept": "*/*"}).status, 404)
@@ -55,12 +56,17 @@ class Keys(Page):
     @on_both_clusters
     def test_more_keeps_the_previews(self):
         for first in range(0, 300, 100):
-            self.node.call("kv/txn", success=[{"request_put": {"key": b"/%03d" % i, "value": b"v"}} for i in range(first, first + 100)])
+            self.node.call(
+                "kv/txn",
+                success=[{"request_put": {"key": b"/%03d" % i, "value": b"v"}} for i in range(first, first + 100)],
+            )
         self.open()
         n_previews = "[...document.querySelectorAll('#tree .note')].filter((note) => note.textContent === 'v').length"
         wait_for(lambda: self.browser.run(n_previews) == 200, "the first previews")
-        self.browser.run("window.fewest = 200; new MutationObserver(() => { fewest = Math.min(fewest, %s); })"
-                         ".observe(document.querySelector('#tree'), {subtree: true, childList: true})" % n_previews)
+        self.browser.run(
+            "window.fewest = 200; new MutationObserver(() => { fewest = Math.min(fewest, %s); })"
+            ".observe(document.querySelector('#tree'), {subtree: true, childList: true})" % n_previews
+        )
         self.choose("more")
         wait_for(lambda: self.browser.run(n_previews) == 300, "all previews")
         self.assertEqual(self.browser.run("fewest"), 200)
@@ -126,7 +132,8 @@ class Keys(Page):
     def hold(self, path):
         """In pages that are opened from now on, responses for this path are held back
         while window.isHeld is true."""
-        self.browser.before_page("""
+        self.browser.before_page(
+            """
             const ask = window.fetch;
             window.isHeld = false;
             window.fetch = async (path, options) => {
@@ -139,7 +146,9 @@ class Keys(Page):
                     window.hasHeld = false;
                 }});
                 return String(path).endsWith('%s') ? new Response(answer.body.pipeThrough(hold), answer) : answer;
-            };""" % path)
+            };"""
+            % path
+        )
 
     def test_changes_that_are_heard_of_late(self):
         """The response to a request may arrive before the event of the watch."""
@@ -276,8 +285,10 @@ class Keys(Page):
     def test_packed_values(self):
         """Values that are packed with gzip, and objects of Kubernetes, are readable but
         not editable."""
+
         def field(number, content):
             return bytes([number << 3 | 2, len(content)]) + content
+
         metadata = field(1, b"web") + field(3, b"shop") + field(11, field(1, b"tier") + field(2, b"front"))
         pod = field(1, metadata) + field(2, field(10, b"node-7"))
         self.node.put("/gzip", gzip.compress(b"level: info\n"))
@@ -287,19 +298,26 @@ class Keys(Page):
         self.wait_value("level: info\n")
         self.wait_text("#about", "gzip, unpacked")
         self.choose("/pod")
-        self.wait_value("apiVersion: v1\nkind: Pod\nmetadata:\n  name: web\n  namespace: shop\n"
-                        "  labels:\n    tier: front\nspec:\n  field 10: node-7")
+        self.wait_value(
+            "apiVersion: v1\nkind: Pod\nmetadata:\n  name: web\n  namespace: shop\n"
+            "  labels:\n    tier: front\nspec:\n  field 10: node-7"
+        )
         self.assertTrue(self.browser.run("document.querySelector('#save').hidden"))
 
     def test_locks(self):
         """The page shows which client holds a lock of etcd's clients, and which clients
         wait."""
+
         def lock(lease):
             self.node.http("POST", "/v3/lease/grant", json.dumps({"ID": lease, "TTL": 600}))
-            self.node.http("POST", "/v3/kv/put", json.dumps({
-                "key": base64.b64encode(b"/lock/%x" % lease).decode(), "lease": lease}))
-        lock(0xb)
-        lock(0xa)
+            self.node.http(
+                "POST",
+                "/v3/kv/put",
+                json.dumps({"key": base64.b64encode(b"/lock/%x" % lease).decode(), "lease": lease}),
+            )
+
+        lock(0xB)
+        lock(0xA)
         self.open()
         self.choose("/lock/")
         self.wait_rows("/lock/", "a", "b")
@@ -323,8 +341,10 @@ class Keys(Page):
         self.node.kill()
         self.wait_text("#message", "It may have been written")
         # The page repeats its requests, and the message stays.
-        self.browser.run("new Promise((done) => { const ask = fetch; let n = 0;"
-                         "window.fetch = (...all) => { n++ > 2 && done(); return ask(...all); }; })")
+        self.browser.run(
+            "new Promise((done) => { const ask = fetch; let n = 0;"
+            "window.fetch = (...all) => { n++ > 2 && done(); return ask(...all); }; })"
+        )
         self.wait_text("#message", "It may have been written")
         self.node.start()
         self.node.put("/k", "theirs")
@@ -358,11 +378,14 @@ class Keys(Page):
     def test_history_that_is_gone(self):
         """A tab was hidden for so long that the node no longer has the changes since
         then."""
+
         def set_hidden(is_hidden):
-            self.browser.run("Object.defineProperty(document, 'hidden',"
-                             "{value: %s, configurable: true});"
-                             "document.dispatchEvent(new Event('visibilitychange'))"
-                             % json.dumps(is_hidden))
+            self.browser.run(
+                "Object.defineProperty(document, 'hidden',"
+                "{value: %s, configurable: true});"
+                "document.dispatchEvent(new Event('visibilitychange'))" % json.dumps(is_hidden)
+            )
+
         self.node.put("/k", "one")
         self.open()
         self.choose("/k")
@@ -370,8 +393,12 @@ class Keys(Page):
         set_hidden(True)
         self.node.put("/later", "v")
         etag = self.node.put("/k", "two").headers["etag"]
-        self.assertEqual(self.node.http("POST", "/v3/kv/compaction", json.dumps(
-            {"revision": etag.strip('"'), "physical": True})).status, 200)
+        self.assertEqual(
+            self.node.http(
+                "POST", "/v3/kv/compaction", json.dumps({"revision": etag.strip('"'), "physical": True})
+            ).status,
+            200,
+        )
         set_hidden(False)
         self.wait_value("two")
         self.wait_rows("/k", "/later")
@@ -380,11 +407,18 @@ class Keys(Page):
     def test_line_ends_stay(self):
         """Text is shown as text with any line ends, and saving changes only the edited lines."""
         self.open()
-        for i, (value, typed, saved) in enumerate((
-                (b"a\r\nb\r\n", "a\nb\nc\n", b"a\r\nb\r\nc\r\n"), (b"a\nb", "a\nb", b"a\nb"), (b"a\rb", "a\nb", b"a\rb"),
-                (b"\n\r\r\na\r", "\n\n\na\n", b"\n\r\r\na\r"), (b"a\r\nb\nc\r\nd", "a\nB\nc\nd", b"a\r\nB\nc\r\nd"),
-                (b"a\r\nb\nc\r\nd\n", "new\na\nc\nd\n", b"new\r\na\r\nc\r\nd\n"), (b"a\rb\nc", "a\n\nc", b"a\r\rc"),
-                (b"a\r\nb\n", "", b""))):
+        for i, (value, typed, saved) in enumerate(
+            (
+                (b"a\r\nb\r\n", "a\nb\nc\n", b"a\r\nb\r\nc\r\n"),
+                (b"a\nb", "a\nb", b"a\nb"),
+                (b"a\rb", "a\nb", b"a\rb"),
+                (b"\n\r\r\na\r", "\n\n\na\n", b"\n\r\r\na\r"),
+                (b"a\r\nb\nc\r\nd", "a\nB\nc\nd", b"a\r\nB\nc\r\nd"),
+                (b"a\r\nb\nc\r\nd\n", "new\na\nc\nd\n", b"new\r\na\r\nc\r\nd\n"),
+                (b"a\rb\nc", "a\n\nc", b"a\r\rc"),
+                (b"a\r\nb\n", "", b""),
+            )
+        ):
             with self.subTest(value):
                 key = "/%d" % i
                 self.node.put(key, value)
@@ -410,7 +444,6 @@ class Keys(Page):
         self.click("#save")
         self.wait_text("#message", "too large. Nothing was written.")
 
-
     def test_phone(self):
         """On a small screen, the value is below the tree, and the page scrolls to
         it."""
@@ -420,18 +453,21 @@ class Keys(Page):
         self.open()
         self.choose("/00")
         self.wait_value("v")
-        wait_for(lambda: self.browser.run(
-            "document.querySelector('#value').getBoundingClientRect().bottom <= innerHeight"),
-            "the value to be seen")
+        wait_for(
+            lambda: self.browser.run("document.querySelector('#value').getBoundingClientRect().bottom <= innerHeight"),
+            "the value to be seen",
+        )
 
     def test_names_and_values_stay_text(self):
         """The page also shows keys that no URL can contain, and values that are not
         text."""
         key = "/<img src=x onerror=alert(1)> \u202e"
         for name, value in ((key.encode(), b"<script>"), (b"\xff\x00", b"\x00\xff")):
-            self.node.http("POST", "/v3/kv/put", json.dumps({
-                "key": base64.b64encode(name).decode(),
-                "value": base64.b64encode(value).decode()}))
+            self.node.http(
+                "POST",
+                "/v3/kv/put",
+                json.dumps({"key": base64.b64encode(name).decode(), "value": base64.b64encode(value).decode()}),
+            )
         self.open()
         shown = "/<img src=x onerror=alert(1)> \\u{202e}"
         self.wait_rows(shown, "\\xff\\x00")
@@ -443,14 +479,13 @@ class Keys(Page):
         self.click("#save")
         self.wait_text("#message", "Saved.")
         self.assertEqual(self.browser.run("document.querySelectorAll('img').length"), 0)
-        listed = self.node.http("POST", "/v3/kv/range", json.dumps(
-            {"key": base64.b64encode(b"\xff\x00").decode()}))
-        self.assertEqual(json.loads(listed.body)["kvs"][0]["value"],
-                         base64.b64encode(b"\x00\xfe").decode())
+        listed = self.node.http("POST", "/v3/kv/range", json.dumps({"key": base64.b64encode(b"\xff\x00").decode()}))
+        self.assertEqual(json.loads(listed.body)["kvs"][0]["value"], base64.b64encode(b"\x00\xfe").decode())
 
     def test_users(self):
         def call(path, body):
             self.assertEqual(self.node.http("POST", "/v3/auth/" + path, json.dumps(body)).status, 200)
+
         self.node.put("/k", "v")
         call("user/add", {"name": "root", "password": "secret"})
         call("user/grant", {"user": "root", "role": "root"})
@@ -461,11 +496,18 @@ class Keys(Page):
         self.log_in("root", "secret")
         self.wait_rows("/k")
         # A new password invalidates the token.
-        token = json.loads(self.node.http("POST", "/v3/auth/authenticate", json.dumps(
-            {"name": "root", "password": "secret"})).body)["token"]
-        self.assertEqual(self.node.http(
-            "POST", "/v3/auth/user/changepw", json.dumps({"name": "root", "password": "new"}),
-            {"Authorization": token}).status, 200)
+        token = json.loads(
+            self.node.http("POST", "/v3/auth/authenticate", json.dumps({"name": "root", "password": "secret"})).body
+        )["token"]
+        self.assertEqual(
+            self.node.http(
+                "POST",
+                "/v3/auth/user/changepw",
+                json.dumps({"name": "root", "password": "new"}),
+                {"Authorization": token},
+            ).status,
+            200,
+        )
         self.choose("/k")
         self.try_login("root", "new")
         wait_for(lambda: self.browser.run("document.querySelector('#login').hidden"), "the page")
@@ -475,8 +517,10 @@ class Keys(Page):
     def test_user_with_some_of_the_keys(self):
         """The user sees only these keys and their changes, even without permission to
         write."""
+
         def call(path, body):
             self.assertEqual(self.node.http("POST", "/v3/auth/" + path, json.dumps(body)).status, 200)
+
         start, end = (base64.b64encode(key).decode() for key in (b"/web/", b"/web0"))
         self.node.put("/web/a", "one")
         self.node.put("/other", "v")
@@ -492,8 +536,10 @@ class Keys(Page):
         self.open()
         self.log_in("ann", "secret")
         self.wait_rows("/web/a")
-        self.browser.run("document.querySelector('#time').dispatchEvent("
-                         "new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))")
+        self.browser.run(
+            "document.querySelector('#time').dispatchEvent("
+            "new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))"
+        )
         self.wait_text("#changes", "one\u00a0\u2192 two")
         self.click("#changes button")
         self.wait_value("one")
@@ -505,12 +551,15 @@ class Keys(Page):
         """Tokens work with any user name."""
         self.node.put("/k", "v")
         self.node.put("/web/a", "v")
-        self.node.http("POST", "/v3/kv/put", json.dumps(
-            {"key": base64.b64encode("/a/ü b/c".encode()).decode()}))
+        self.node.http("POST", "/v3/kv/put", json.dumps({"key": base64.b64encode("/a/ü b/c".encode()).decode()}))
         path = os.path.join(self.cluster.dir, "tokens")
         with open(path, "w", encoding="utf-8") as f:
-            for token, rights in (("web", "read,write /web/"), ("deep", "read '/a/ü b/'"),
-                                  ("two", "read /web/ /a/"), ("admin", "read,write")):
+            for token, rights in (
+                ("web", "read,write /web/"),
+                ("deep", "read '/a/ü b/'"),
+                ("two", "read /web/ /a/"),
+                ("admin", "read,write"),
+            ):
                 f.write("%s %s\n" % (hashlib.sha256(token.encode()).hexdigest(), rights))
         self.node.stop()
         self.node.start(tokens=path)

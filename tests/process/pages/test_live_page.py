@@ -41,8 +41,9 @@ class Fields(unittest.TestCase):
         policy = re.search(rb'Content-Security-Policy" content="([^"]*)"', page.body)
         for tag in (b"style", b"script"):
             want = "%s-src %s;" % (tag.decode(), hash_of(page.body, tag))
-            self.assertIn(want, policy.group(1).decode(), "put this into the policy "
-                          "of src/modules/pages/live_page.html: " + want)
+            self.assertIn(
+                want, policy.group(1).decode(), "put this into the policy of src/modules/pages/live_page.html: " + want
+            )
 
     def test_client_port(self):
         """Only browsers get the page, by the same rules as the page of the keys."""
@@ -54,11 +55,16 @@ class Fields(unittest.TestCase):
         self.assertEqual(node.put("/?cluster", "v").status, 204)
         self.assertEqual(node.get("/?cluster").body, b"v")
         link = {"Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate", "Sec-Fetch-Dest": "document"}
-        for headers, status in ((link, 200), ({**link, "Sec-Fetch-Dest": "iframe"}, 403),
-                                ({**link, "Host": "example.com"}, 421)):
+        for headers, status in (
+            (link, 200),
+            ({**link, "Sec-Fetch-Dest": "iframe"}, 403),
+            ({**link, "Host": "example.com"}, 421),
+        ):
             with self.subTest(headers):
-                self.assertEqual([node.get(path, headers={**html, **headers}).status for path in ("/", "/?cluster")],
-                                 [status, status])
+                self.assertEqual(
+                    [node.get(path, headers={**html, **headers}).status for path in ("/", "/?cluster")],
+                    [status, status],
+                )
 
     def test_pages_of_other_members_may_not_read(self):
         c = self.cluster
@@ -80,16 +86,19 @@ class Shown(unittest.TestCase):
 
     def roles(self):
         """Return the role that the page shows for each member, by id."""
-        return {int(member_id): role for member_id, role in self.browser.run(
-            "[...document.querySelectorAll('.member')].map("
-            "(m) => [m.dataset.id, m.querySelector('.role').textContent])")}
+        return {
+            int(member_id): role
+            for member_id, role in self.browser.run(
+                "[...document.querySelectorAll('.member')].map("
+                "(m) => [m.dataset.id, m.querySelector('.role').textContent])"
+            )
+        }
 
     def wait_roles(self, roles):
         wait_for(lambda: self.roles() == roles, "the page to show %s" % roles)
 
     def wait_text(self, selector, text):
-        wait_for(lambda: text in self.browser.run(
-            "document.querySelector('%s')?.textContent ?? ''" % selector), text)
+        wait_for(lambda: text in self.browser.run("document.querySelector('%s')?.textContent ?? ''" % selector), text)
 
     def wait_down(self, node):
         self.wait_text('.member[data-id="%d"][data-state=down] .note' % node.id, "down")
@@ -138,11 +147,10 @@ class Shown(unittest.TestCase):
     def test_member_that_was_never_there(self):
         """The id of the member is too large for a JavaScript number."""
         c = self.cluster
-        big = 2 ** 64 - 1
+        big = 2**64 - 1
         self.browser.open(c.wait_leader().url + "/")
         self.wait_text("#verdict", "All 3 members are up")
-        self.assertEqual(c[1].http("POST", "/%d" % big,
-                                   "http://127.0.0.1:%d" % free_port()).status, 204)
+        self.assertEqual(c[1].http("POST", "/%d" % big, "http://127.0.0.1:%d" % free_port()).status, 204)
         self.wait_text("#advice", "--id %d " % big)
         self.assertEqual(self.roles()[big], "Copy")
 
@@ -155,25 +163,35 @@ class Shown(unittest.TestCase):
         self.wait_text("#detail", "The page shows the state at ")
         # The plots still follow the size of the window.
         self.browser.resize(420, 900)
-        wait_for(lambda: self.browser.run(
-            "[...document.querySelectorAll('#rate-plot .grid')].every((line) =>"
-            "line.x2.baseVal.value === document.querySelector('#rate-plot').clientWidth)"),
-            "a narrow plot")
+        wait_for(
+            lambda: self.browser.run(
+                "[...document.querySelectorAll('#rate-plot .grid')].every((line) =>"
+                "line.x2.baseVal.value === document.querySelector('#rate-plot').clientWidth)"
+            ),
+            "a narrow plot",
+        )
         self.browser.run("document.querySelector('#pause').click()")
         self.wait_text("#verdict", "All 3 members are up")
         # Simulate a hidden tab.
-        self.browser.run("Object.defineProperty(document, 'hidden',"
-                         "{value: true, configurable: true});"
-                         "document.dispatchEvent(new Event('visibilitychange'))")
+        self.browser.run(
+            "Object.defineProperty(document, 'hidden',"
+            "{value: true, configurable: true});"
+            "document.dispatchEvent(new Event('visibilitychange'))"
+        )
         self.wait_text("title", "Paused")
-        self.browser.run("delete document.hidden;"
-                         "document.dispatchEvent(new Event('visibilitychange'))")
+        self.browser.run("delete document.hidden;document.dispatchEvent(new Event('visibilitychange'))")
         self.wait_text("title", "All 3 members are up")
 
     def test_browser_without_a_network(self):
         def set_offline(is_offline):
-            self.browser.call("Network.emulateNetworkConditions", offline=is_offline,
-                              latency=0, downloadThroughput=-1, uploadThroughput=-1)
+            self.browser.call(
+                "Network.emulateNetworkConditions",
+                offline=is_offline,
+                latency=0,
+                downloadThroughput=-1,
+                uploadThroughput=-1,
+            )
+
         self.browser.open(self.cluster[1].url + "/")
         self.wait_text("#verdict", "All 3 members are up")
         self.browser.call("Network.enable")
@@ -188,8 +206,7 @@ class Metrics(unittest.TestCase):
     def test_members_with_tls(self):
         """The page at the port of --listen-metrics shows all members, although the browser
         has no certificate for their peer ports."""
-        with Cluster(3, certs="certs", start=False) as c, \
-                browser.Browser() as b:
+        with Cluster(3, certs="certs", start=False) as c, browser.Browser() as b:
             ports = {node.id: free_port() for node in c.nodes}
             for node in c.nodes:
                 node.start(listen_metrics="127.0.0.1:%d" % ports[node.id])
@@ -218,9 +235,13 @@ class ClientPort(Page):
         self.wait_text("#verdict", "Member %d is down" % other.id)
         self.assertEqual(self.text(".member[data-state=down] h3 a"), "Member %d" % other.id)
         self.assertNotIn("up to date", self.text(".replica.gone"))
-        self.assertEqual(self.browser.run(
-            "performance.getEntriesByType('resource').map(({name}) => name)"
-            ".filter((url) => new URL(url).origin !== location.origin)"), [])
+        self.assertEqual(
+            self.browser.run(
+                "performance.getEntriesByType('resource').map(({name}) => name)"
+                ".filter((url) => new URL(url).origin !== location.origin)"
+            ),
+            [],
+        )
 
         # The end of this node reveals nothing about the others.
         other.start()
@@ -301,7 +322,16 @@ class Labels(Page):
         members = ",".join("%s=%s" % (name, node.url) for node, name in names.items())
         for node, name in names.items():
             node.command = lambda node=node, name=name: [
-                BINARY, "--members", members, "--name", name, "--port", str(node.port), "--data-dir", data_of(node)]
+                BINARY,
+                "--members",
+                members,
+                "--name",
+                name,
+                "--port",
+                str(node.port),
+                "--data-dir",
+                data_of(node),
+            ]
             node.start()
         wait_ready(c.nodes)
         self.browser.open(self.node.url + "/")

@@ -24,9 +24,11 @@ def put_key(node, key, headers=None):
 
 def add_user(node, name, *rights):
     """Add a user who may read the folders and keys in `rights`."""
+
     def call(path, **body):
         answer = node.http("POST", "/v3/auth/" + path, json.dumps(body))
         assert answer.status == 200, answer
+
     call("user/add", name=name, password="secret")
     call("role/add", name=name)
     call("user/grant", user=name, role=name)
@@ -52,6 +54,7 @@ class OtherBrowsers(unittest.TestCase):
 
         def wait_shown(script, what):
             wait_for(lambda: browser.run(script), what)
+
         wait_shown("document.querySelector('#tree').textContent.includes('/first')", "the first key")
         node.put("/second", "v")
         wait_shown("document.querySelector('#tree').textContent.includes('/second')", "the second key")
@@ -162,9 +165,17 @@ class Access(Page):
         self.wait_text("#latest", "/web/a")
         self.choose("/web/")
         self.wait_rows("/jobs/", "/single", "/web/", "a")
-        put_key(self.node, "/jobs/b", {
-            "Authorization": json.loads(self.node.http("POST", "/v3/auth/authenticate", json.dumps(
-                {"name": "root", "password": "secret"})).body)["token"]})
+        put_key(
+            self.node,
+            "/jobs/b",
+            {
+                "Authorization": json.loads(
+                    self.node.http(
+                        "POST", "/v3/auth/authenticate", json.dumps({"name": "root", "password": "secret"})
+                    ).body
+                )["token"]
+            },
+        )
         self.wait_text("#tree li:first-child .note", "2")
 
     def test_key_that_ends_with_a_slash(self):
@@ -184,12 +195,25 @@ class Access(Page):
         self.wait_value("of /app/")
 
     def test_names_that_look_alike(self):
-        names = {"/a b": "/a b", "/a b ": "/a b\u2423", " /a b": "\u2423/", "/a  b": "/a\u2423\u2423b",
-                 "/a b\u2423": r"/a b\u{2423}", "/a\u00a0b": r"/a\u{a0}b", "/a\u3000b": r"/a\u{3000}b",
-                 "/a b\n": r"/a b\u{a}", r"/a b\u{a}": r"/a b\u{5c}u{a}", "/a b\u00ad": r"/a b\u{ad}",
-                 "/a b\ufe0f": r"/a b\u{fe0f}", "/a b\U000e0041": r"/a b\u{e0041}",
-                 "/a b\x01": r"/a b\x01", r"/a b\x01": r"/a b\u{5c}x01", r"/a\b": r"/a\b",
-                 "/caf\u00e9": "/caf\u00e9", "/cafe\u0301": r"/cafe\u{301}"}
+        names = {
+            "/a b": "/a b",
+            "/a b ": "/a b\u2423",
+            " /a b": "\u2423/",
+            "/a  b": "/a\u2423\u2423b",
+            "/a b\u2423": r"/a b\u{2423}",
+            "/a\u00a0b": r"/a\u{a0}b",
+            "/a\u3000b": r"/a\u{3000}b",
+            "/a b\n": r"/a b\u{a}",
+            r"/a b\u{a}": r"/a b\u{5c}u{a}",
+            "/a b\u00ad": r"/a b\u{ad}",
+            "/a b\ufe0f": r"/a b\u{fe0f}",
+            "/a b\U000e0041": r"/a b\u{e0041}",
+            "/a b\x01": r"/a b\x01",
+            r"/a b\x01": r"/a b\u{5c}x01",
+            r"/a\b": r"/a\b",
+            "/caf\u00e9": "/caf\u00e9",
+            "/cafe\u0301": r"/cafe\u{301}",
+        }
         for key in names:
             put_key(self.node, key)
         self.open()
@@ -228,9 +252,11 @@ class Access(Page):
 
     def test_keyboard(self):
         """/ leads to the search, the arrows to the keys, and Enter opens one."""
+
         def press(key):
             for kind in ("rawKeyDown", "keyUp"):
                 self.browser.call("Input.dispatchKeyEvent", type=kind, key=key)
+
         for key in ("/app/one", "/app/two"):
             self.node.put(key, "of " + key)
         self.open()
@@ -255,17 +281,22 @@ class Access(Page):
         self.wait_value("v")
         self.check_heights()
         wait_for(lambda: self.browser.run("document.querySelectorAll('#bars rect').length"), "the bars")
-        self.browser.run("document.querySelector('#time').dispatchEvent("
-                         "new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))")
+        self.browser.run(
+            "document.querySelector('#time').dispatchEvent("
+            "new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))"
+        )
         self.wait_text("#about", "New since then")
         self.check_heights()
 
     def check_heights(self):
-        self.assertEqual(self.browser.run("""
+        self.assertEqual(
+            self.browser.run("""
             [...document.querySelectorAll('main *, header *')]
                 .filter((item) => item.matches('a, button, input, select, summary, [role=treeitem]'))
                 .filter((item) => item.offsetParent !== null && item.getBoundingClientRect().height < 43.9)
-                .map((item) => item.outerHTML)"""), [])
+                .map((item) => item.outerHTML)"""),
+            [],
+        )
 
     def test_slow_drawing(self):
         """After a drawing that seems to take 1000 s, the page continues."""
@@ -279,7 +310,9 @@ class Access(Page):
             performance.now = () => now() + late;
             bars.replaceChildren = (...all) => { delete bars.replaceChildren; late = 1e6; bars.replaceChildren(...all); };
         })()""")
-        wait_for(lambda: self.browser.run("!Object.hasOwn(document.querySelector('#bars'), 'replaceChildren')"),
-                 "the slow drawing")
+        wait_for(
+            lambda: self.browser.run("!Object.hasOwn(document.querySelector('#bars'), 'replaceChildren')"),
+            "the slow drawing",
+        )
         self.node.put("/k", "two")
         self.wait_text("#tree .note", "two")

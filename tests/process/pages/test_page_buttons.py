@@ -131,7 +131,7 @@ class Pressing(Page):
 
     def keys(self):
         lines = self.node.get(self.folder, headers={"Accept": "application/x-ndjson"}).body.splitlines()
-        return {pair["key"][len(self.folder):]: pair["value"] for pair in map(json.loads, lines)}
+        return {pair["key"][len(self.folder) :]: pair["value"] for pair in map(json.loads, lines)}
 
     def go(self, name=None, **place):
         """Show a key of the folder, or the folder itself if `name` is empty."""
@@ -152,30 +152,50 @@ class Pressing(Page):
         wait_for(lambda: self.on(selector, "e !== null && e.checkVisibility() && !e.disabled"), selector)
 
     def wait_settled(self):
-        wait_for(lambda: self.browser.run("!document.body.classList.contains('acting') || "
-                                          "document.querySelector('#question').open || window.hasHeld"), "the action")
+        wait_for(
+            lambda: self.browser.run(
+                "!document.body.classList.contains('acting') || "
+                "document.querySelector('#question').open || window.hasHeld"
+            ),
+            "the action",
+        )
 
     def aim(self, selector):
         """Put the pointer and the focus on a button."""
         self.wait_button(selector)
         self.pressed.add(self.on(selector, "e.dataset.action"))
-        self.point = self.on(selector, """{
+        self.point = self.on(
+            selector,
+            """{
             e.style = ''; e.scrollIntoView({block: 'center'}); e.focus();
             const {x, y, width, height} = e.getBoundingClientRect();
             return {x: x + width / 2, y: y + height / 2};
-        }""")
+        }""",
+        )
 
     def mouse(self, after=5, count=1):
         """Click `after` seconds after the last event. The system takes it for click number `count`."""
         self.event_time += after
         for kind in ("mousePressed", "mouseReleased"):
-            self.browser.call("Input.dispatchMouseEvent", type=kind, button="left", clickCount=count,
-                              timestamp=self.event_time, **self.point)
+            self.browser.call(
+                "Input.dispatchMouseEvent",
+                type=kind,
+                button="left",
+                clickCount=count,
+                timestamp=self.event_time,
+                **self.point,
+            )
 
     def key(self, key, code, after=5, **fields):
         self.event_time += after
-        self.browser.call("Input.dispatchKeyEvent", type="keyDown", key=key, windowsVirtualKeyCode=code,
-                          timestamp=self.event_time, **fields)
+        self.browser.call(
+            "Input.dispatchKeyEvent",
+            type="keyDown",
+            key=key,
+            windowsVirtualKeyCode=code,
+            timestamp=self.event_time,
+            **fields,
+        )
 
     def enter(self, after=5, **fields):
         self.key("Enter", 13, after, text="\r", **fields)
@@ -272,13 +292,16 @@ class EveryButton(Pressing):
     def lure(self):
         """Move the button that has appeared, if there is one, under the pointer. Some layout
         will put it there."""
-        self.browser.run("""Object.assign((document.querySelector('%s') ?? document.querySelector('#message button'))?.style ?? {},
-            {position: 'fixed', zIndex: 1, left: '%dpx', top: '%dpx'}) && 0""" % (CONFIRM, self.point["x"] - 15, self.point["y"] - 15))
+        self.browser.run(
+            """Object.assign((document.querySelector('%s') ?? document.querySelector('#message button'))?.style ?? {},
+            {position: 'fixed', zIndex: 1, left: '%dpx', top: '%dpx'}) && 0"""
+            % (CONFIRM, self.point["x"] - 15, self.point["y"] - 15)
+        )
 
     def twice(self, button, first, second):
         """Press the button twice, and then also the button of its question. The page has
         finished with the first press when the second one comes."""
-        for selector in [button.selector, CONFIRM][:1 + button.asks]:
+        for selector in [button.selector, CONFIRM][: 1 + button.asks]:
             self.assertEqual(self.revision(), self.before)
             self.aim(selector)
             first()
@@ -312,7 +335,9 @@ class EveryButton(Pressing):
     def check_clicks_before_the_answer(self, button):
         self.begin_write(button)
         self.mouse(0.05)
-        self.browser.run("document.querySelectorAll('main [data-action]:not(#reload)').forEach((button) => button.click())")
+        self.browser.run(
+            "document.querySelectorAll('main [data-action]:not(#reload)').forEach((button) => button.click())"
+        )
         self.end_write()
         self.expect(button.keys, 1, "^" + button.done)
 
@@ -404,7 +429,9 @@ class WhatIsWritten(Pressing):
         self.go("a", at=self.begin)
         self.wait_text("#restore", "Restore the state of")
         self.wait_text("#authors", "anna")
-        self.browser.run("[...document.querySelectorAll('#authors button')].find((b) => b.textContent === 'anna').click()")
+        self.browser.run(
+            "[...document.querySelectorAll('#authors button')].find((b) => b.textContent === 'anna').click()"
+        )
         self.assertEqual((self.on("#restore", "e.hidden"), self.text("#revert")), (True, "Undo the changes of anna"))
         self.press("#revert")
         self.wait_text("#question", "newest\u00a0\u2192 ben's")
@@ -452,7 +479,9 @@ class WhatIsWritten(Pressing):
         self.go("a")
         self.wait_text("#conflict:not([hidden]) .plus .text", "ben's")
         self.press("#save")
-        self.assertEqual([self.text("#question .%s .text" % sign) for sign in ("minus", "plus")], ["ben's", "mine and ben's"])
+        self.assertEqual(
+            [self.text("#question .%s .text" % sign) for sign in ("minus", "plus")], ["ben's", "mine and ben's"]
+        )
         self.press(CONFIRM)
         self.assertEqual((self.keys()["a"], self.on("#conflict", "e.hidden")), ("mine and ben's", True))
         self.press("#message button")
@@ -468,8 +497,12 @@ class WhatIsWritten(Pressing):
     @on_both_clusters
     def test_lost_answers(self):
         for way in (self.to_save, self.to_undo_list, self.to_delete_folder):
-            for fate, message in (("cut", "may have been written|has your value"), ("timeout", "may have been written|has your value"),
-                                  ("repeated", "already as you wanted|has your value"), ("refused", "no leader. Nothing was written")):
+            for fate, message in (
+                ("cut", "may have been written|has your value"),
+                ("timeout", "may have been written|has your value"),
+                ("repeated", "already as you wanted|has your value"),
+                ("refused", "no leader. Nothing was written"),
+            ):
                 self.new_folder()
                 button = way()
                 self.browser.run("window.fate = '%s'" % fate)
@@ -494,7 +527,9 @@ class WhatIsWritten(Pressing):
             self.press("#restore")
             self.write("ben", "b", "theirs")
             self.press(CONFIRM)
-            self.assertEqual(self.text("#message"), "Changed 1 key. 1 key that was written later stays as it is. Take this back")
+            self.assertEqual(
+                self.text("#message"), "Changed 1 key. 1 key that was written later stays as it is. Take this back"
+            )
             pair = self.node.call("kv/range", key=self.folder.encode() + b"a")["kvs"][0]
             self.assertEqual((base64.b64decode(pair["value"]), int(pair.get("lease", 0))), (value, lease))
 
@@ -520,9 +555,14 @@ class WhatIsWritten(Pressing):
             self.key("x", 88, text="x")
             self.assertTrue(self.value().endswith("x"))
             # The last line ends 11 px above the lower edge of the editor.
-            wait_for(lambda: self.on("#value", "e.getBoundingClientRect().bottom - 11 + e.scrollHeight - e.clientHeight - e.scrollTop"
-                                     " <= Math.min(innerHeight, document.querySelector('#foot').getBoundingClientRect().top)"),
-                     "the last line to be above the buttons")
+            wait_for(
+                lambda: self.on(
+                    "#value",
+                    "e.getBoundingClientRect().bottom - 11 + e.scrollHeight - e.clientHeight - e.scrollTop"
+                    " <= Math.min(innerHeight, document.querySelector('#foot').getBoundingClientRect().top)",
+                ),
+                "the last line to be above the buttons",
+            )
 
 
 class LimitedRights(Pressing):
@@ -542,8 +582,14 @@ class LimitedRights(Pressing):
         else:
             path = os.path.join(self.cluster.dir, "tokens")
             with open(path, "w", encoding="utf-8") as f:
-                for name, right, folders in (("anna", "read,write", []), ("carla", "read", readable), ("carla", "read,write", writable)):
-                    f.write("%s:%s %s %s\n" % (name, hashlib.sha256(name.encode()).hexdigest(), right, " ".join(folders)))
+                for name, right, folders in (
+                    ("anna", "read,write", []),
+                    ("carla", "read", readable),
+                    ("carla", "read,write", writable),
+                ):
+                    f.write(
+                        "%s:%s %s %s\n" % (name, hashlib.sha256(name.encode()).hexdigest(), right, " ".join(folders))
+                    )
             self.node.stop()
             self.node.start(tokens=path)
 
@@ -580,7 +626,9 @@ class LimitedRights(Pressing):
         self.press("#undo")
         self.assertRegex(self.text("#message"), r"carla may not write /2/a\b.* Nothing was written\.$")
         self.carry_out(self.to_delete_folder())
-        self.assertRegex(self.text("#message"), r"carla may not write all keys that begin with /2/.* Nothing was written\.$")
+        self.assertRegex(
+            self.text("#message"), r"carla may not write all keys that begin with /2/.* Nothing was written\.$"
+        )
         self.go("a")
         self.press("#delete")
         self.assertRegex(self.text("#message"), r"carla may not write /2/a\b.* Nothing was written\.$")

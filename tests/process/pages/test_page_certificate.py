@@ -33,6 +33,9 @@ class WithSecret(Guide):
             b.leave("location = %r" % url)
             wait_for(lambda: b.run("document.querySelector('#login')?.hidden === false"), "the login")
             self.assertNotIn("greeting", b.run("document.body.innerText"))
-            b.run("document.querySelector('#user').value = 'anna'; document.querySelector('#password').value = %r" % password)
+            b.run(
+                "document.querySelector('#user').value = 'anna'; document.querySelector('#password').value = %r"
+                % password
+            )
             b.follow("#submit")
             wait_for(lambda: "greeting" in b.run("document.body.innerText"), "the keys on the page")

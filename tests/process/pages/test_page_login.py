@@ -44,12 +44,17 @@ class Logins(LoggedOut):
             self.as_admin = {"Authorization": self.token_of("root")}
 
     def wait_form(self, title):
-        self.browser.wait_across_pages("document.querySelector('#login')?.checkVisibility() && "
-                                       "document.querySelector('#login-title').textContent === %r" % title, title)
+        self.browser.wait_across_pages(
+            "document.querySelector('#login')?.checkVisibility() && "
+            "document.querySelector('#login-title').textContent === %r" % title,
+            title,
+        )
 
     def wait_handed_over(self):
         """Wait until a new window has got the login from another one."""
-        self.browser.wait_across_pages("document.querySelector('#identity')?.textContent === 'Logged in as anna'", "the login")
+        self.browser.wait_across_pages(
+            "document.querySelector('#identity')?.textContent === 'Logged in as anna'", "the login"
+        )
 
     def open_as_anna(self):
         self.add_people()
@@ -201,7 +206,9 @@ class Logins(LoggedOut):
         self.click("#new")
         self.fill("#name", "/ben/other")
         self.click("#save")
-        wait_for(lambda: "anna may not " in self.text("#message") and "/ben/other" in self.text("#message"), "the refusal")
+        wait_for(
+            lambda: "anna may not " in self.text("#message") and "/ben/other" in self.text("#message"), "the refusal"
+        )
         self.assertFalse(self.is_shown("#login"))
 
     @on_both_clusters
@@ -290,12 +297,27 @@ class Certificates(LoggedOut):
         store, bundle = "sql:%s/.pki/nssdb" % home, home + "/login.p12"
         for folder in (".pki/nssdb", "Default"):
             os.makedirs(os.path.join(home, folder))
-        for command in (["openssl", "pkcs12", "-export", "-in", pem, "-out", bundle, "-passout", "pass:"],
-                        ["certutil", "-d", store, "-N", "--empty-password"], ["pk12util", "-d", store, "-i", bundle, "-W", ""]):
+        for command in (
+            ["openssl", "pkcs12", "-export", "-in", pem, "-out", bundle, "-passout", "pass:"],
+            ["certutil", "-d", store, "-N", "--empty-password"],
+            ["pk12util", "-d", store, "-i", bundle, "-W", ""],
+        ):
             subprocess.run(command, check=True, capture_output=True)
         with open(home + "/Default/Preferences", "w", encoding="utf-8") as f:
-            json.dump({"profile": {"content_settings": {"exceptions": {"auto_select_certificate": {
-                self.url().rstrip("/") + ",*": {"setting": {"filters": [{}]}}}}}}}, f)
+            json.dump(
+                {
+                    "profile": {
+                        "content_settings": {
+                            "exceptions": {
+                                "auto_select_certificate": {
+                                    self.url().rstrip("/") + ",*": {"setting": {"filters": [{}]}}
+                                }
+                            }
+                        }
+                    }
+                },
+                f,
+            )
         self.browser = self.enterContext(browser.Browser(flags=browser.ONE_PROCESS, profile=home))
         self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
 
@@ -319,6 +341,9 @@ class Certificates(LoggedOut):
 
     def test_stranger_learns_nothing_with_secret(self):
         for token, kind in ((None, "none"), ("1.2.3", "user")):
-            headers = {"Accept": "application/vnd.raftexample.identity+json", **({"Authorization": token} if token else {})}
+            headers = {
+                "Accept": "application/vnd.raftexample.identity+json",
+                **({"Authorization": token} if token else {}),
+            }
             answer = http(self.node.port, "GET", "/", None, headers, tls=self.cluster.secret.context())
             self.assertEqual((answer.status, json.loads(answer.body)), (401, {"kind": kind}))

@@ -28,11 +28,34 @@ class Display(Page):
 
     def say(self, url="http://10.0.0.%d:2380", client_urls=("", "", ""), **fields):
         """Replace the responses of the node from now on. `fields` are those of the verdict."""
-        members = [{"id": str(i), "name": "db%d" % i, "peer_url": url % i, "client_url": page, "role": "voter",
-                    "is_self": i == 1, "state": "up", "severity": "good", "text": "up", "lag": 0, "progress": None}
-                   for i, page in enumerate(client_urls, 1)]
-        verdict = {"severity": "good", "headline": "All is well", "detail": "", "progress": None, "members": members,
-                   "advice": [], "warnings": [], "store": None, "protection": None, **fields}
+        members = [
+            {
+                "id": str(i),
+                "name": "db%d" % i,
+                "peer_url": url % i,
+                "client_url": page,
+                "role": "voter",
+                "is_self": i == 1,
+                "state": "up",
+                "severity": "good",
+                "text": "up",
+                "lag": 0,
+                "progress": None,
+            }
+            for i, page in enumerate(client_urls, 1)
+        ]
+        verdict = {
+            "severity": "good",
+            "headline": "All is well",
+            "detail": "",
+            "progress": None,
+            "members": members,
+            "advice": [],
+            "warnings": [],
+            "store": None,
+            "protection": None,
+            **fields,
+        }
         own = json.dumps({"id": 1, "keys": 100263, "data_bytes": 27e6, "data_limit": 1.8e9})
         answer = {"members": [{"id": "1", "status": own}], "minutes": [], "verdict": verdict}
         self.browser.run("window.madeUp = %s" % json.dumps(json.dumps(answer)))
@@ -41,10 +64,17 @@ class Display(Page):
         text = "<b>a</b>"
         for tab in ("Keys", "Cluster"):
             with self.subTest(tab):
-                self.say(headline=text, detail=text, advice=[{"text": text, "command": text}], warnings=[{"text": text, "remedy": text}])
+                self.say(
+                    headline=text,
+                    detail=text,
+                    advice=[{"text": text, "command": text}],
+                    warnings=[{"text": text, "remedy": text}],
+                )
                 self.wait_text("#verdict", text)
-                self.assertEqual([self.text(part) for part in ("#detail", "#advice", "#warnings")],
-                                 [text, text + " " + text, "%s. What to do: %s." % (text, text)])
+                self.assertEqual(
+                    [self.text(part) for part in ("#detail", "#advice", "#warnings")],
+                    [text, text + " " + text, "%s. What to do: %s." % (text, text)],
+                )
             if tab == "Keys":
                 self.browser.follow("#members-page")
 
@@ -57,7 +87,9 @@ class Display(Page):
         wait_for(lambda: self.text("#cluster") == "prod-eu.example", "what their hosts have in common")
 
     def test_links_that_a_browser_can_follow(self):
-        self.say(client_urls=("http://10.0.0.1:2379", "http://10.0.0.2:6000", "javascript:void(0)", "http://10.0.0.4:2379"))
+        self.say(
+            client_urls=("http://10.0.0.1:2379", "http://10.0.0.2:6000", "javascript:void(0)", "http://10.0.0.4:2379")
+        )
         self.wait_text("#members", "db4")
         # A member that is down has no client URL in the verdict, but may return.
         self.say(client_urls=("", "", "", ""), headline="Others are down")
@@ -74,12 +106,15 @@ class Display(Page):
         self.browser.run("window.madeUp = 'no answer'")
         self.wait_text("#state", "This node does not answer. Open the page of db2 or db3.")
         self.wait_text("#moment", "As it was at ")
-        self.assertEqual(self.browser.run("""(() => {
+        self.assertEqual(
+            self.browser.run("""(() => {
             const link = document.querySelector('#detail a');
             link.addEventListener('click', (event) => event.preventDefault());
             link.click();
             return link.href;
-        })()"""), "http://kv2.example:2379/#key=/k")
+        })()"""),
+            "http://kv2.example:2379/#key=/k",
+        )
 
 
 class Members(Page):
@@ -94,7 +129,10 @@ class Members(Page):
         self.open()
         # While the node is waiting for the others, the headline must not be "No
         # majority".
-        wait_for(lambda: self.text("#verdict") not in ("", "Contacting this node", "Waiting for the members to answer"), "a headline")
+        wait_for(
+            lambda: self.text("#verdict") not in ("", "Contacting this node", "Waiting for the members to answer"),
+            "a headline",
+        )
         self.assertEqual(self.text("#verdict"), "All 3 members are up")
         self.wait_text("#detail", "Writes continue if one fails")
         # Later responses must not end a selection.
@@ -164,7 +202,10 @@ class NewMember(Page):
         printed = command("member", "add", url, 16, "%s://127.0.0.1:%d" % (peer_scheme, free_port()), *flags)
         self.browser.open(page)
         self.wait_text("#advice", "--join")
-        self.assertEqual([self.text("#advice li:last-child code")], [line.strip() for line in printed.splitlines() if " --join " in line])
+        self.assertEqual(
+            [self.text("#advice li:last-child code")],
+            [line.strip() for line in printed.splitlines() if " --join " in line],
+        )
 
     def test_plain(self):
         self.check(client_url(self.node), client_url(self.node), "http")

@@ -23,8 +23,10 @@ class Time(Page):
 
     def put_all(self, pairs, deleted="/none"):
         """Write all pairs in one transaction, and therefore in the same second."""
+
         def encoded(text):
             return base64.b64encode(text.encode()).decode()
+
         changes = [{"request_put": {"key": encoded(key), "value": encoded(value)}} for key, value in pairs.items()]
         changes.append({"request_delete_range": {"key": encoded(deleted)}})
         self.assertEqual(self.node.http("POST", "/v3/kv/txn", json.dumps({"success": changes})).status, 200)
@@ -32,27 +34,38 @@ class Time(Page):
     def go_back(self):
         """Show the moment before the last second with changes."""
         wait_for(lambda: self.browser.run("document.querySelectorAll('#bars rect').length"), "the bars")
-        self.browser.run("document.querySelector('#time').dispatchEvent("
-                         "new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))")
+        self.browser.run(
+            "document.querySelector('#time').dispatchEvent("
+            "new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))"
+        )
         wait_for(lambda: not self.browser.run("document.querySelector('#view').hidden"), "the keys of then")
 
     def changes(self):
         """Return the text of each row in the list of changes, without its time."""
-        return self.browser.run("[...document.querySelectorAll('#changed:not([hidden]) #changes li')].map((item) => "
-                                "item.querySelector('.name').textContent + ': ' + item.querySelector('.what').textContent)")
+        return self.browser.run(
+            "[...document.querySelectorAll('#changed:not([hidden]) #changes li')].map((item) => "
+            "item.querySelector('.name').textContent + ': ' + item.querySelector('.what').textContent)"
+        )
 
     def wait_changes(self, *texts):
         wait_for(lambda: sorted(self.changes()) == sorted(texts), texts)
 
     def open_change(self, key):
-        self.browser.run("[...document.querySelectorAll('#changes button')].find((button) =>"
-                         "button.querySelector('.name').textContent === %s).click()" % json.dumps(key))
+        self.browser.run(
+            "[...document.querySelectorAll('#changes button')].find((button) =>"
+            "button.querySelector('.name').textContent === %s).click()" % json.dumps(key)
+        )
         self.wait_text("#title", key)
 
     def test_what_has_changed(self):
         self.go_back()
-        self.wait_changes("/k: old\u00a0\u2192 new", "/later: new: v", "/gone: v\u00a0\u2192 deleted",
-                          "/config/a: 1\u00a0\u2192 one", "/config/c: new: 3")
+        self.wait_changes(
+            "/k: old\u00a0\u2192 new",
+            "/later: new: v",
+            "/gone: v\u00a0\u2192 deleted",
+            "/config/a: 1\u00a0\u2192 one",
+            "/config/c: new: 3",
+        )
         self.wait_text("#since", "5 changes since")
         self.wait_text("#heading", "What has changed since")
         self.node.put("/k", "newer")
@@ -81,6 +94,7 @@ class Time(Page):
         def go(text):
             self.fill("#go", text)
             self.browser.run("document.querySelector('#go').dispatchEvent(new Event('change'))")
+
         # The page's clock is behind the node's by up to a second, plus the time of a request.
         moment = int(self.cluster.now())
         self.cluster.pass_time(60, 1000)
@@ -88,9 +102,12 @@ class Time(Page):
         self.browser.new_tab()
         self.open()
         wait_for(lambda: self.browser.run("document.querySelectorAll('#bars rect').length"), "the bars")
-        for text in ("1s", time.strftime("%H:%M:%S", time.localtime(moment)),
-                     time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(moment)),
-                     time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(moment))):
+        for text in (
+            "1s",
+            time.strftime("%H:%M:%S", time.localtime(moment)),
+            time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(moment)),
+            time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(moment)),
+        ):
             with self.subTest(text):
                 go(text)
                 self.wait_text("#moment", "As it was at ")
@@ -103,12 +120,21 @@ class Time(Page):
     def test_key_is_put_back(self):
         self.go_back()
         moment = self.browser.run("location.hash")
-        for key, then, now, effect, reverse in (("/k", b"old", b"new", "changes", "changes"), ("/gone", b"v", None, "creates", "deletes"),
-                                                ("/later", None, b"v", "deletes", "creates")):
+        for key, then, now, effect, reverse in (
+            ("/k", b"old", b"new", "changes", "changes"),
+            ("/gone", b"v", None, "creates", "deletes"),
+            ("/later", None, b"v", "deletes", "creates"),
+        ):
             with self.subTest(key):
+
                 def wait_key(value):
-                    wait_for(lambda: (self.node.get(key).status == 404) if value is None
-                             else self.node.get(key).body == value, value)
+                    wait_for(
+                        lambda: (
+                            (self.node.get(key).status == 404) if value is None else self.node.get(key).body == value
+                        ),
+                        value,
+                    )
+
                 wait_for(lambda: key in str(self.changes()), "the change")
                 self.open_change(key)
                 wait_for(lambda: not self.browser.run("document.querySelector('#difference').hidden"), "lines")
@@ -164,8 +190,10 @@ class Time(Page):
         self.wait_text("#message", "Changed 2 keys, created 1 key, deleted 2 keys.")
 
         # The page is back in the present, and shows the result until a key is chosen.
-        self.assertEqual([self.text(part) for part in ("#moment", "#title", "#message button")],
-                         ["Now", "Restored", "Take this back"])
+        self.assertEqual(
+            [self.text(part) for part in ("#moment", "#title", "#message button")],
+            ["Now", "Restored", "Take this back"],
+        )
         self.assertIn("/knew\u00a0\u2192 old", self.text("#undone:not([hidden])"))
         self.assertIsNone(self.browser.run("document.querySelector('#undo').offsetParent"))
         self.wait_rows("/config/", "/gone", "/k")
@@ -217,8 +245,11 @@ class Time(Page):
         self.wait_text("#difference", "new")
         self.click("#curl")
         command = self.text("#command")
-        self.assertEqual(subprocess.run(["bash", "-c", command + " -s"], stdout=subprocess.PIPE, timeout=60,
-                                        check=True).stdout, b"old", command)
+        self.assertEqual(
+            subprocess.run(["bash", "-c", command + " -s"], stdout=subprocess.PIPE, timeout=60, check=True).stdout,
+            b"old",
+            command,
+        )
         self.click("#etcdctl")
         self.assertRegex(self.text("#command"), r"^etcdctl --endpoints=\S+ get --rev=[0-9]+ -- '/k'$")
         self.click("#link")
@@ -236,10 +267,12 @@ class Time(Page):
         self.choose("/k")
         self.wait_value("new")
         etag = self.node.put("/k", "newest").headers["etag"].strip('"')
-        self.assertEqual(self.node.http("POST", "/v3/kv/compaction", json.dumps(
-            {"revision": etag, "physical": True})).status, 200)
-        self.browser.run("document.querySelector('#time').dispatchEvent("
-                         "new KeyboardEvent('keydown', {key: 'Home', bubbles: true}))")
+        self.assertEqual(
+            self.node.http("POST", "/v3/kv/compaction", json.dumps({"revision": etag, "physical": True})).status, 200
+        )
+        self.browser.run(
+            "document.querySelector('#time').dispatchEvent(new KeyboardEvent('keydown', {key: 'Home', bubbles: true}))"
+        )
         wait_for(lambda: "has forgotten" in self.text("#message"), "a reason")
         self.wait_text("#moment", "Now")
         self.assertTrue(self.browser.run("document.querySelector('#now').disabled"))

@@ -58,7 +58,8 @@ class Stretch(Page):
         keeps its old rows, so we leave those out."""
         return self.browser.run(
             "[...document.querySelectorAll('#changed:not([hidden]) #changes li')].map((item) => ['.name', '.by', '.what'].map("
-            "(part) => item.querySelector(part)?.textContent.replaceAll('\\u00a0', ' ')).join('|'))")
+            "(part) => item.querySelector(part)?.textContent.replaceAll('\\u00a0', ' ')).join('|'))"
+        )
 
     def wait_changes(self, *rows):
         wait_for(lambda: self.changes() == list(rows), rows)
@@ -250,9 +251,15 @@ class Stretch(Page):
     @on_both_clusters
     def test_link_that_cannot_be_read(self):
         at = link_time(self.write_twice())
-        for part, why in (("at=noon", "it is not a time"), ("at=1", "it is not a time"), ("at=2999-01-01", "it is in the future"),
-                          ("version=3x", "it is not a revision"), ("at=%s&until=soon" % at, "it is not a time"),
-                          ("until=" + at, "the link has no earlier time"), ("time=" + at, "it does not know that part")):
+        for part, why in (
+            ("at=noon", "it is not a time"),
+            ("at=1", "it is not a time"),
+            ("at=2999-01-01", "it is in the future"),
+            ("version=3x", "it is not a revision"),
+            ("at=%s&until=soon" % at, "it is not a time"),
+            ("until=" + at, "the link has no earlier time"),
+            ("time=" + at, "it does not know that part"),
+        ):
             with self.subTest(part):
                 self.open("#key=/a&" + part)
                 self.wait_text("#message", 'ignores "%s" in the link, because %s' % (part.split("&")[-1], why))
@@ -260,14 +267,22 @@ class Stretch(Page):
     @on_both_clusters
     def test_changes_that_are_hard_to_see(self):
         end = "(the line feed at the end)"
-        cases = (("a\nb\n", "a\nb", ["-" + end]), ("1", "1\n", ["+" + end]), ('{"a":1}', '{"a":1}\n', ["+" + end]),
-                 ("a\r\nb\n", "a\nb\n", ["-a\\r", "+a"]), ("a\nb\n", "a \nb\t\n", ["-a", "+a\u2423", "-b", "+b\\t"]),
-                 ('{"a":1}', '{"a": 1}', ['-{"a":1}', '+{"a": 1}']), ("a b", "a\u00a0b", ["-a b", "+a\\u{a0}b"]))
+        cases = (
+            ("a\nb\n", "a\nb", ["-" + end]),
+            ("1", "1\n", ["+" + end]),
+            ('{"a":1}', '{"a":1}\n', ["+" + end]),
+            ("a\r\nb\n", "a\nb\n", ["-a\\r", "+a"]),
+            ("a\nb\n", "a \nb\t\n", ["-a", "+a\u2423", "-b", "+b\\t"]),
+            ('{"a":1}', '{"a": 1}', ['-{"a":1}', '+{"a": 1}']),
+            ("a b", "a\u00a0b", ["-a b", "+a\\u{a0}b"]),
+        )
         for i, (before, after, _) in enumerate(cases):
             self.node.put("/%d" % i, before)
             self.node.put("/%d" % i, after)
-        changed = ("[...document.querySelectorAll('#difference :is(.minus, .plus)')]"
-                   ".map((row) => row.querySelector('.sign').textContent + row.querySelector('.text').textContent)")
+        changed = (
+            "[...document.querySelectorAll('#difference :is(.minus, .plus)')]"
+            ".map((row) => row.querySelector('.sign').textContent + row.querySelector('.text').textContent)"
+        )
         for i, (_, after, rows) in enumerate(cases):
             with self.subTest(after):
                 self.open("#key=/%d&version=latest" % i)
@@ -292,6 +307,7 @@ class Stretch(Page):
 
         def place(i):
             return self.browser.run(bars + ".map(({x, y, width, height}) => [x + width / 2, y + height / 2])[%d]" % i)
+
         self.mouse("mousePressed", place(0))
         self.mouse("mouseReleased", place(0))
         self.wait_changes("/first||new: v")
@@ -380,8 +396,12 @@ class Stretch(Page):
         self.press("Delete 1 key")
         self.wait_text("#message", "Deleted 1 key.")
         self.click("#message button")
-        wait_for(lambda: self.browser.run("[window.undone['X-Since'], window.undone['X-Until']]")
-                 == [str(last), str(last + 3)], "an undo of three revisions")
+        wait_for(
+            lambda: (
+                self.browser.run("[window.undone['X-Since'], window.undone['X-Until']]") == [str(last), str(last + 3)]
+            ),
+            "an undo of three revisions",
+        )
 
     def test_old_change_of_a_busy_key(self):
         """A click shows the change, although the key has more than 100 later versions."""
@@ -417,8 +437,9 @@ class Stretch(Page):
         etag = self.node.put("/k", "older").headers["etag"].strip('"')
         self.next_second()
         self.node.put("/k", "new")
-        self.assertEqual(self.node.http("POST", "/v3/kv/compaction", json.dumps(
-            {"revision": etag, "physical": True})).status, 200)
+        self.assertEqual(
+            self.node.http("POST", "/v3/kv/compaction", json.dumps({"revision": etag, "physical": True})).status, 200
+        )
         self.next_second()
         self.browser.open("http://127.0.0.1:%d/#key=/k&at=%s" % (self.node.port, link_time(begin)))
         self.wait_text("#message", "This node has forgotten the state at ")
@@ -434,26 +455,39 @@ class Stretch(Page):
         none = re.search(r"texts\[\] = \{(.*?)\};", cases, re.S)[1]
         tables = {}
         zone = None
-        for found in re.finditer(r'use_zone\("([^"]+)"\)|expect(?:_at\((\w+)(?: \+ (\d+))?, |\()"([^"]+)", "([^"]+)"\)', cases):
+        for found in re.finditer(
+            r'use_zone\("([^"]+)"\)|expect(?:_at\((\w+)(?: \+ (\d+))?, |\()"([^"]+)", "([^"]+)"\)', cases
+        ):
             if found[1]:
                 zone = ZONES[found[1]]
             else:
-                tables.setdefault(zone, []).append([found[4], defined[found[2] or "NOW"] + int(found[3] or 0), found[5]])
+                tables.setdefault(zone, []).append(
+                    [found[4], defined[found[2] or "NOW"] + int(found[3] or 0), found[5]]
+                )
         tables["UTC"] += [[text, defined["NOW"], "no moment"] for text in re.findall('"([^"]*)"', none)]
-        tables["UTC"] += [["13:40 to 13:50", defined["NOW"], "2026-12-23T13:40:00Z to 2026-12-23T13:50:00Z"],
-                          ["23:50 to 00:10", defined["NOW"], "2026-12-22T23:50:00Z to 2026-12-23T00:10:00Z"],
-                          ["2026-12-21 13:40 to 13:50", defined["NOW"], "2026-12-21T13:40:00Z to 2026-12-21T13:50:00Z"],
-                          ["9:30 to 15:00", defined["NOW"], "2026-12-23T09:30:00Z to 2026-12-23T15:00:00Z"],
-                          ["23:50 to 0:10", defined["NOW"], "2026-12-22T23:50:00Z to 2026-12-23T00:10:00Z"],
-                          ["13:50 to 9:30", defined["NOW"], "no moment"],
-                          ["13:50 to 13:40", defined["NOW"], "no moment"], ["10m to 20m", defined["NOW"], "no moment"]]
+        tables["UTC"] += [
+            ["13:40 to 13:50", defined["NOW"], "2026-12-23T13:40:00Z to 2026-12-23T13:50:00Z"],
+            ["23:50 to 00:10", defined["NOW"], "2026-12-22T23:50:00Z to 2026-12-23T00:10:00Z"],
+            ["2026-12-21 13:40 to 13:50", defined["NOW"], "2026-12-21T13:40:00Z to 2026-12-21T13:50:00Z"],
+            ["9:30 to 15:00", defined["NOW"], "2026-12-23T09:30:00Z to 2026-12-23T15:00:00Z"],
+            ["23:50 to 0:10", defined["NOW"], "2026-12-22T23:50:00Z to 2026-12-23T00:10:00Z"],
+            ["13:50 to 9:30", defined["NOW"], "no moment"],
+            ["13:50 to 13:40", defined["NOW"], "no moment"],
+            ["10m to 20m", defined["NOW"], "no moment"],
+        ]
         self.assertGreater(sum(map(len, tables.values())), 70)
         for zone, rows in tables.items():
             self.browser.call("Emulation.setTimezoneOverride", timezoneId=zone)
-            self.assertEqual(self.browser.run("""(() => { %s
+            self.assertEqual(
+                self.browser.run(
+                    """(() => { %s
                 const print = (second) => new Date(1000 * second).toISOString().replace('.000', '');
                 return %s.map(([text, now, want]) => {
                     const [begin, end] = parseStretch(text, now);
                     const got = Number.isNaN(begin) ? 'no moment' : end === null ? print(begin) : `${print(begin)} to ${print(end)}`;
                     return got === want ? '' : `${text}: ${got}, not ${want}`;
-                }).join(''); })()""" % (script, json.dumps(rows))), "")
+                }).join(''); })()"""
+                    % (script, json.dumps(rows))
+                ),
+                "",
+            )

@@ -33,20 +33,19 @@ class Rights(unittest.TestCase):
                 answer = node.http("POST", "/v3/auth/" + path, json.dumps(body))
                 self.assertEqual(answer.status, 200)
                 return json.loads(answer.body)
+
             node.put("/k", "v")
             node.put("/k/2", "v")
             for name in ("root", "ann"):
                 call("user/add", {"name": name, "password": "secret"})
             call("role/add", {"name": "one"})
-            call("role/grant", {"name": "one", "perm": {
-                "permType": "READ", "key": base64.b64encode(b"/k").decode()}})
+            call("role/grant", {"name": "one", "perm": {"permType": "READ", "key": base64.b64encode(b"/k").decode()}})
             call("user/grant", {"user": "root", "role": "root"})
             call("user/grant", {"user": "ann", "role": "one"})
             call("enable", {})
             token = call("authenticate", {"name": "ann", "password": "secret"})["token"]
             for key, status in (("/k", 200), ("/k/2", 403)):
-                answer = node.http("GET", key, headers={
-                    "X-Versions": "9", "Authorization": "Bearer " + token})
+                answer = node.http("GET", key, headers={"X-Versions": "9", "Authorization": "Bearer " + token})
                 self.assertEqual((key, answer.status), (key, status))
 
 
@@ -57,21 +56,32 @@ class Blame(unittest.TestCase):
 
             def lines(*args):
                 """Return the lines without the digits of their times."""
-                return re.sub(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d", "TIME",
-                              command("blame", client_url(node), "/k", *args)).splitlines()
+                return re.sub(
+                    r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d", "TIME", command("blame", client_url(node), "/k", *args)
+                ).splitlines()
+
             node.put("/k", '{"a":1,"b":2}')
             revision = node.put("/k", '{"a":1,"b":3}').headers["etag"].strip('"')
             later = node.put("/k", '{"a":1,"b":3,"c":[]}').headers["etag"].strip('"')
-            self.assertEqual(lines(), [
-                'TIME  -  1  {', 'TIME  -  2    "a": 1,', 'TIME  -  3    "b": 3,',
-                'TIME  -  4    "c": []', 'TIME  -  5  }'])
-            self.assertEqual(lines("--at", revision)[2:], ['TIME  -  3    "b": 3', 'TIME  -  4  }'])
+            self.assertEqual(
+                lines(),
+                [
+                    "TIME  -  1  {",
+                    'TIME  -  2    "a": 1,',
+                    'TIME  -  3    "b": 3,',
+                    'TIME  -  4    "c": []',
+                    "TIME  -  5  }",
+                ],
+            )
+            self.assertEqual(lines("--at", revision)[2:], ['TIME  -  3    "b": 3', "TIME  -  4  }"])
             self.assertIn("/none: there is no such key", command("blame", client_url(node), "/none", status=1))
 
             # After a compaction, the writers of old lines are unknown.
             self.assertEqual(node.http("POST", "/v3/kv/compaction", json.dumps({"revision": revision})).status, 200)
-            self.assertEqual(lines()[1:4], [
-                'before TIME  -  2    "a": 1,', 'TIME         -  3    "b": 3,', 'TIME         -  4    "c": []'])
+            self.assertEqual(
+                lines()[1:4],
+                ['before TIME  -  2    "a": 1,', 'TIME         -  3    "b": 3,', 'TIME         -  4    "c": []'],
+            )
             self.assertEqual(lines("--at", later), lines())
             node.put("/k", "new")
             self.assertEqual(lines(), ["TIME  -  1  new"])
@@ -88,8 +98,11 @@ class Value(Page):
 
     def lines(self, selector):
         """Return the author, sign and text of each line."""
-        return self.browser.run("""[...document.querySelectorAll('%s .table div')].map((line) =>
-            ['b', '.sign', '.text'].map((part) => line.querySelector(part)?.textContent.trim() ?? '').join('|'))""" % selector)
+        return self.browser.run(
+            """[...document.querySelectorAll('%s .table div')].map((line) =>
+            ['b', '.sign', '.text'].map((part) => line.querySelector(part)?.textContent.trim() ?? '').join('|'))"""
+            % selector
+        )
 
     def wait_lines(self, selector, *lines):
         try:
@@ -102,8 +115,10 @@ class Value(Page):
             self.browser.call("Input.dispatchKeyEvent", type=kind, key=key, modifiers=modifiers)
 
     def versions(self):
-        return self.browser.run("[...document.querySelectorAll('#versions button')].map((button) =>"
-                                "button.textContent.replace(/.* /, '') + (button.ariaPressed === 'true' ? ' *' : ''))")
+        return self.browser.run(
+            "[...document.querySelectorAll('#versions button')].map((button) =>"
+            "button.textContent.replace(/.* /, '') + (button.ariaPressed === 'true' ? ' *' : ''))"
+        )
 
     def test_who_wrote_each_line(self):
         self.write("anna", "timeout: 30", "replicas: 4", "region: eu")
@@ -134,8 +149,10 @@ class Value(Page):
 
         # A moment shows all changes since then.
         self.browser.new_tab()
-        self.browser.open("http://127.0.0.1:%d/#key=/k&at=%s" % (
-            self.node.port, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))))
+        self.browser.open(
+            "http://127.0.0.1:%d/#key=/k&at=%s"
+            % (self.node.port, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second)))
+        )
         self.wait_text("#about", "2 of 3 lines")
         self.wait_text("#about", "anna, ben")
 
@@ -164,14 +181,20 @@ class Value(Page):
             with self.subTest(row):
                 versions, want = row.split(" => ")
                 texts = ["" if text == "-" else text.replace(" ", "\n") for text in versions.split(" | ")]
-                self.assertEqual(self.browser.run("""(() => {
+                self.assertEqual(
+                    self.browser.run(
+                        """(() => {
                     const texts = %s;
                     const blame = beginBlame(texts.at(-1));
                     for (let i = texts.length - 1; i > 0; i--) {
                         blameLines(blame, texts[i - 1], i + 1);
                     }
                     return blame.writers.map((writer) => writer ?? 1).join(' ');
-                })()""" % json.dumps(texts)), want)
+                })()"""
+                        % json.dumps(texts)
+                    ),
+                    want,
+                )
         for case in read(CASES, "spread").strip("\n").split("\n\n"):
             text, want = case.split("\n", 1)
             with self.subTest(text):
@@ -182,10 +205,13 @@ class Value(Page):
         self.browser.resize(390, 420)
         self.browser.open("http://127.0.0.1:%d/#key=/k" % self.node.port)
         wait_for(self.value, "the value")
-        wait_for(lambda: self.browser.run("""(() => {
+        wait_for(
+            lambda: self.browser.run("""(() => {
             const [save, value] = ['#save', '#value'].map((id) => document.querySelector(id).getBoundingClientRect());
             return value.top < innerHeight && value.top > -save.top && save.top > 0 && save.bottom <= innerHeight;
-        })()"""), "the value and the button")
+        })()"""),
+            "the value and the button",
+        )
 
         self.fill("#value", "two\n")
         self.press("s", modifiers=2)

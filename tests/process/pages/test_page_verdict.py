@@ -66,7 +66,9 @@ class DeadNodes(Accidents):
             shown = tab.wait_headline("This node does not answer")
             self.assertEqual(shown["members"], {name_of(node): "unknown" for node in self.cluster.nodes})
             self.assertCountEqual(shown["links"], ["%s/%s" % (client_url(node), place) for node in (self.b, self.c)])
-            self.assertNotRegex(tab.run("document.querySelector('#known, header').textContent"), "(?i)safe to|leader,|up to date")
+            self.assertNotRegex(
+                tab.run("document.querySelector('#known, header').textContent"), "(?i)safe to|leader,|up to date"
+            )
         self.assertEqual([tabs[0].read()[part] for part in ("store", "protection")], ["Unknown", "Unknown"])
         with self.hurried():
             self.a.start()
@@ -102,8 +104,12 @@ class DeadNodes(Accidents):
             self.b.start()
             tab = self.open_tabs(self.a)[0]
             self.wait_all_up([tab])
-            tab.wait(lambda shown: any(re.match(r"The cluster had no majority for about \d\d s", event) for event in shown["events"]),
-                     "the outage")
+            tab.wait(
+                lambda shown: any(
+                    re.match(r"The cluster had no majority for about \d\d s", event) for event in shown["events"]
+                ),
+                "the outage",
+            )
 
 
 class LostDisks(Accidents):
@@ -126,7 +132,9 @@ class LostDisks(Accidents):
                 start_empty(self.b, listen_peers="127.0.0.1:%d" % port)
                 tabs_of_b = self.open_tabs(self.b)
                 for tab in tabs + tabs_of_b:
-                    tab.wait(lambda shown: "fetching its data" in shown["headline"] and shown["progress"], "the transfer")
+                    tab.wait(
+                        lambda shown: "fetching its data" in shown["headline"] and shown["progress"], "the transfer"
+                    )
             for tab in tabs_of_b:
                 tab.record()
             for tab in tabs + tabs_of_b:
@@ -146,7 +154,9 @@ class LostDisks(Accidents):
             self.wait_all_up(tabs + tabs_of_b)
             for tab in tabs_of_b:
                 self.assertTrue(tab.recorded(), "the page was not reloaded")
-            tabs_of_b[1].wait(lambda _: "small" in tabs_of_b[1].run("document.querySelector('#tree').textContent"), "the keys")
+            tabs_of_b[1].wait(
+                lambda _: "small" in tabs_of_b[1].run("document.querySelector('#tree').textContent"), "the keys"
+            )
 
     @on_both_clusters
     def test_all_are_healed_during_a_pause(self):
@@ -177,7 +187,10 @@ class Alarms(Accidents):
             with self.subTest(alarm):
                 set_alarm(self.a, alarm, member, True)
                 for tab in tabs:
-                    tab.wait(lambda shown, alarm=alarm: shown["severity"] in ("warn", "bad") and alarm in str(shown), "the alarm")
+                    tab.wait(
+                        lambda shown, alarm=alarm: shown["severity"] in ("warn", "bad") and alarm in str(shown),
+                        "the alarm",
+                    )
                 self.wait_same_as_status(tabs, self.a)
                 for tab in tabs if alarm == "CORRUPT" else ():
                     self.assertNotIn(name_of(self.b), safe_on_page(tab.read()))

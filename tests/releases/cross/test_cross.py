@@ -25,8 +25,7 @@ def client_url(node):
 
 def run(program, *args):
     """Run a command, and return its output."""
-    r = subprocess.run([program, *map(str, args)], capture_output=True, text=True,
-                       timeout=60 * PATIENCE, check=False)
+    r = subprocess.run([program, *map(str, args)], capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
     assert r.returncode == 0, "%s: %s" % (args, r.stderr)
     return r.stdout
 
@@ -65,9 +64,11 @@ class Kinds(unittest.TestCase):
                 self.assertEqual(n.get(key).body, value)
         lease = node.call("lease/grant", TTL=1000)["ID"]
         key = b64("/txn/%d" % node.id)
-        txn = {"compare": [{"key": key, "target": "VERSION", "result": "EQUAL", "version": 0}],
-               "success": [{"requestPut": {"key": key, "value": b64("1"), "lease": lease}}],
-               "failure": [{"requestRange": {"key": key}}]}
+        txn = {
+            "compare": [{"key": key, "target": "VERSION", "result": "EQUAL", "version": 0}],
+            "success": [{"requestPut": {"key": key, "value": b64("1"), "lease": lease}}],
+            "failure": [{"requestRange": {"key": key}}],
+        }
         self.assertTrue(node.call("kv/txn", **txn)["succeeded"])
         for n in c.nodes:
             r = n.call("kv/txn", **txn)
@@ -113,8 +114,7 @@ class Kinds(unittest.TestCase):
                 self.check_alike(c)
                 for node in c.nodes:
                     for i in range(50 * (life + 1)):
-                        self.assertEqual(node.get_local("/%d/%d" % divmod(i, 50)).body,
-                                         b"%d" % (i % 50))
+                        self.assertEqual(node.get_local("/%d/%d" % divmod(i, 50)).body, b"%d" % (i % 50))
                 for node in c.nodes:  # without a clean shutdown
                     node.kill()
             self.check_dumps(c)
@@ -133,8 +133,7 @@ class Kinds(unittest.TestCase):
             for args in (("health",), ("member", "list"), ("export",), ("changes",)):
                 for node in c.nodes:
                     with self.subTest(command=args, member=node.id):
-                        said = {run(program, *args, client_url(node))
-                                for program in PROGRAMS.values()}
+                        said = {run(program, *args, client_url(node)) for program in PROGRAMS.values()}
                         self.assertEqual(len(said), 1, said)
 
     def test_tls(self):
@@ -158,8 +157,7 @@ class Kinds(unittest.TestCase):
 
     def check_backup(self, backup, restores, opens):
         with Cluster(1, EMULATED, start=False) as c:
-            run(restores, "restore", backup, "--id", 1, "--cluster", "1=" + c[1].url,
-                "--data-dir", c.data)
+            run(restores, "restore", backup, "--id", 1, "--cluster", "1=" + c[1].url, "--data-dir", c.data)
             c[1].binary = opens
             c.start()
             for i, value in enumerate(VALUES):

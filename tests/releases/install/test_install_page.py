@@ -38,11 +38,33 @@ class InstallPage(unittest.TestCase):
         directory = self.enterContext(tempfile.TemporaryDirectory(dir=os.path.join(ROOT, "build")))
         # The reader answers each question of apt with yes.
         pathlib.Path(directory, "apt.conf").write_text('APT::Get::Assume-Yes "true";\n')
-        env = {"APT_CONFIG": directory + "/apt.conf", "DEBIAN_FRONTEND": "noninteractive",
-               "MAKEFLAGS": "-j%d" % os.cpu_count(), "DEB_BUILD_OPTIONS": "parallel=%d" % os.cpu_count()}
-        self.terminal = BuildTerminal(self, directory, env, (
-            "env", "-u", "CFLAGS", "-u", "WERROR",
-            "unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", OVERLAY, directory))
+        env = {
+            "APT_CONFIG": directory + "/apt.conf",
+            "DEBIAN_FRONTEND": "noninteractive",
+            "MAKEFLAGS": "-j%d" % os.cpu_count(),
+            "DEB_BUILD_OPTIONS": "parallel=%d" % os.cpu_count(),
+        }
+        self.terminal = BuildTerminal(
+            self,
+            directory,
+            env,
+            (
+                "env",
+                "-u",
+                "CFLAGS",
+                "-u",
+                "WERROR",
+                "unshare",
+                "--mount",
+                "--pid",
+                "--fork",
+                "--kill-child",
+                "sh",
+                "-c",
+                OVERLAY,
+                directory,
+            ),
+        )
         self.terminal.type("git init -q clone && cd clone && git fetch -q --depth=1 %s HEAD" % ROOT)
         self.terminal.type("git checkout -q FETCH_HEAD")
 
@@ -54,9 +76,11 @@ class InstallPage(unittest.TestCase):
     def check_program(self, path):
         """Start a node in a network of its own, and write and read a key."""
         self.assertIn("raftexample " + VERSION, self.terminal.type(path + " --version"))
-        script = ('ip link set lo up; timeout 60 {0} --data-dir "$(mktemp -d)" & node=$!; '
-                  "export RAFTEXAMPLE_URL=127.0.0.1:9121; "
-                  "{0} status --wait >&2 && {0} put /a hello >&2 && {0} get /a; kill $node; wait $node")
+        script = (
+            'ip link set lo up; timeout 60 {0} --data-dir "$(mktemp -d)" & node=$!; '
+            "export RAFTEXAMPLE_URL=127.0.0.1:9121; "
+            "{0} status --wait >&2 && {0} put /a hello >&2 && {0} get /a; kill $node; wait $node"
+        )
         self.assertEqual(self.terminal.type("unshare --net sh -c '%s'" % script.format(path)), "hello")
 
     def headers_of(self, path):

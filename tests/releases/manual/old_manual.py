@@ -7,15 +7,34 @@ import machines
 from cluster import ROOT
 from released import OLD, OLD_COMMIT
 
-MISSING = (machines.missing(("unshare", "ip", "curl", "etcdctl", "jq", "openssl")) if OLD else
-           "no program of the last release: make check-last-manual builds it in a clone with history")
+MISSING = (
+    machines.missing(("unshare", "ip", "curl", "etcdctl", "jq", "openssl"))
+    if OLD
+    else "no program of the last release: make check-last-manual builds it in a clone with history"
+)
 
 
 def unpack(case):
     """Return a directory with the files of that release. It lasts as long as the class `case`."""
     tree = case.enterClassContext(tempfile.TemporaryDirectory())
-    archive = subprocess.run(["git", "-C", ROOT, "archive", OLD_COMMIT, "README.md", "Procfile", "debian", "docs", "scripts",
-                              "tests/lib/python", "tests/process", "tests/faults/procedures"],
-                             stdout=subprocess.PIPE, check=True)
+    archive = subprocess.run(
+        [
+            "git",
+            "-C",
+            ROOT,
+            "archive",
+            OLD_COMMIT,
+            "README.md",
+            "Procfile",
+            "debian",
+            "docs",
+            "scripts",
+            "tests/lib/python",
+            "tests/process",
+            "tests/faults/procedures",
+        ],
+        stdout=subprocess.PIPE,
+        check=True,
+    )
     subprocess.run(["tar", "-x", "-C", tree], input=archive.stdout, check=True)
     return tree

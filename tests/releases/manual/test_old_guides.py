@@ -14,9 +14,15 @@ from concurrent.futures import ThreadPoolExecutor
 import old_manual
 from cluster import BINARY
 
-FILES = ["process/test_guides", "process/test_troubleshooting", "faults/procedures/test_archives",
-         "faults/procedures/test_members_with_tls", "faults/procedures/test_secure",
-         "faults/procedures/test_two_servers", "faults/procedures/test_watching"]
+FILES = [
+    "process/test_guides",
+    "process/test_troubleshooting",
+    "faults/procedures/test_archives",
+    "faults/procedures/test_members_with_tls",
+    "faults/procedures/test_secure",
+    "faults/procedures/test_two_servers",
+    "faults/procedures/test_watching",
+]
 
 # These tests do what a step of the changelog forbids. They must fail there, and name this step.
 REFUSED = {
@@ -40,19 +46,28 @@ class Guides(unittest.TestCase):
 
     def follow(self, file, name):
         folder, module = os.path.split(file)
-        return subprocess.run([self.tree + "/tests/process/run", "-d", self.tree + "/tests/" + folder, BINARY, module + "." + name],
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        return subprocess.run(
+            [self.tree + "/tests/process/run", "-d", self.tree + "/tests/" + folder, BINARY, module + "." + name],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
 
     def test_all(self):
-        tests = [(file, name) for file in FILES
-                 for name in re.findall(r"def (test_\w+)", pathlib.Path(self.tree, "tests", file + ".py").read_text())
-                 if name not in LEFT_OUT]
+        tests = [
+            (file, name)
+            for file in FILES
+            for name in re.findall(r"def (test_\w+)", pathlib.Path(self.tree, "tests", file + ".py").read_text())
+            if name not in LEFT_OUT
+        ]
         self.assertLessEqual(set(REFUSED), {name for _, name in tests})
         with ThreadPoolExecutor(3) as pool:
             for (_, name), done in zip(tests, pool.map(lambda test: self.follow(*test), tests)):
                 with self.subTest(name):
                     if name in REFUSED:
-                        self.assertTrue(done.returncode == 1 and "CHANGELOG.md#" + REFUSED[name] in done.stdout, done.stdout)
+                        self.assertTrue(
+                            done.returncode == 1 and "CHANGELOG.md#" + REFUSED[name] in done.stdout, done.stdout
+                        )
                     else:
                         self.assertTrue(done.stdout.endswith(" passed, 0 failed\n"), done.stdout)
 

@@ -66,9 +66,16 @@ def run(program, setup, script):
     with tempfile.TemporaryDirectory() as home:
         os.symlink(program, home + "/raftexample")
         whole = "%s\n{ %s\n} >setup.log\nkeys >before\ntrap 'keys >after' EXIT\n%s" % (PRELUDE, setup, script)
-        done = subprocess.run([*MACHINE, "bash", "-c", whole], cwd=home, stdin=subprocess.DEVNULL, capture_output=True,
-                              text=True, errors="replace", timeout=60 * PATIENCE,
-                              env={**NO_SYSTEM_CAS, "PATH": home + ":" + os.environ["PATH"], "HOME": home, "TZ": "UTC"})
+        done = subprocess.run(
+            [*MACHINE, "bash", "-c", whole],
+            cwd=home,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            errors="replace",
+            timeout=60 * PATIENCE,
+            env={**NO_SYSTEM_CAS, "PATH": home + ":" + os.environ["PATH"], "HOME": home, "TZ": "UTC"},
+        )
         assert os.path.exists(home + "/after"), "the setup has failed with %s:\n%s" % (program, done.stderr)
         before, after = (steady(pathlib.Path(home, name).read_text()) for name in ("before", "after"))
         return Outcome(done.returncode, steady(done.stdout), done.stderr, before, after)
@@ -77,7 +84,7 @@ def run(program, setup, script):
 def step_of_changelog(heading):
     """Return the commands of a step, for a machine whose /etc is in the current directory."""
     step = printed.page("CHANGELOG.md").split("\n#### %s\n" % heading)[1].split("\n###")[0]
-    block, = printed.blocks(step)
+    (block,) = printed.blocks(step)
     return block.replace("/etc/", "etc/")
 
 
@@ -95,8 +102,10 @@ class Case(unittest.TestCase):
     def procfile(self):
         """Return the commands that start the three nodes of the README."""
         lines = re.findall(r"^raftexample\d: exec (.*)", printed.page(self.tree + "/Procfile"), re.M)
-        return ("".join(line + " 2>>nodes.log &\n" for line in lines)
-                + "for n in 1 2 3; do await_node http://127.0.0.1:${n}2380; done; raftexample status $url --wait\n")
+        return (
+            "".join(line + " 2>>nodes.log &\n" for line in lines)
+            + "for n in 1 2 3; do await_node http://127.0.0.1:${n}2380; done; raftexample status $url --wait\n"
+        )
 
     def run_both(self, setup, script):
         with ThreadPoolExecutor() as pool:
@@ -143,15 +152,17 @@ class Pages(Case):
 
     def test_tutorial(self):
         text = printed.page(self.tree + "/docs/tutorial.md")
-        self.same(self.session(text[text.index("## Start"):text.index("## Clean up")]), setup=":")
+        self.same(self.session(text[text.index("## Start") : text.index("## Clean up")]), setup=":")
 
     def test_readme(self):
         add, remove = self.blocks("README.md", "Add and remove members")
         remove, _ = remove.split("$ ./raftexample member list")
-        self.same("%s 2>>nodes.log &\nawait_node http://127.0.0.1:14380; raftexample status $url --wait >/dev/null\n%s\n"
-                  "await curl -f http://127.0.0.1:12379/members; curl http://127.0.0.1:12379/members | jq -c 'map(.id)'"
-                  % (add.strip(), "\n".join(command for command, _ in printed.steps(remove))),
-                  self.procfile() + "put /my-key bar")
+        self.same(
+            "%s 2>>nodes.log &\nawait_node http://127.0.0.1:14380; raftexample status $url --wait >/dev/null\n%s\n"
+            "await curl -f http://127.0.0.1:12379/members; curl http://127.0.0.1:12379/members | jq -c 'map(.id)'"
+            % (add.strip(), "\n".join(command for command, _ in printed.steps(remove))),
+            self.procfile() + "put /my-key bar",
+        )
 
 
 class Jobs(Case):
@@ -159,27 +170,42 @@ class Jobs(Case):
 
     def test_locks(self):
         once = "raftexample lock /l --timeout 0 --at-least 10m -- echo ran"
-        self.same("%s; %s || echo $?; call -X DELETE $url/l; raftexample del /l --prefix --yes >/dev/null" % (once, once))
+        self.same(
+            "%s; %s || echo $?; call -X DELETE $url/l; raftexample del /l --prefix --yes >/dev/null" % (once, once)
+        )
         self.same("raftexample lock /l -- sh -c 'test $RAFTEXAMPLE_FENCE -gt 0 && exit 7' || echo $?")
         self.same("raftexample lock /l --timeout 0 -- true || echo $?", ONE_NODE + "put /l anna")
         self.same("raftexample lock /l --timeout 1s -- true || echo $?", "export RAFTEXAMPLE_URL=127.0.0.1:12380")
 
     def test_watch_keeps_a_folder(self):
-        self.same("raftexample watch /config/ -- raftexample export /config/ --into files >/dev/null &\n"
-                  "put /config/size large; await grep large files/size; stat -c %a files/size")
+        self.same(
+            "raftexample watch /config/ -- raftexample export /config/ --into files >/dev/null &\n"
+            "put /config/size large; await grep large files/size; stat -c %a files/size"
+        )
 
     def test_service_is_registered(self):
-        self.same("raftexample register /services/web/1 10.0.0.11:8080 --check true &\n"
-                  "await call $url/services/web/1; raftexample export /services/web/ | jq .value; kill $!; wait $! || echo $?")
+        self.same(
+            "raftexample register /services/web/1 10.0.0.11:8080 --check true &\n"
+            "await call $url/services/web/1; raftexample export /services/web/ | jq .value; kill $!; wait $! || echo $?"
+        )
 
     def test_recipes(self):
         """A script has a copy of the old file, or reads the installed one, which the upgrade replaces."""
-        update, list_pages, delete_below = (self.blocks("docs/keys.md", heading)[0]
-                                            for heading in ("Update a value", "Paged list", "Deletion in parts"))
+        update, list_pages, delete_below = (
+            self.blocks("docs/keys.md", heading)[0] for heading in ("Update a value", "Paged list", "Deletion in parts")
+        )
         for installed in self.tree, ROOT:
-            setup = (ONE_NODE + "recipes=%s; [ raftexample -ef %s ] || recipes=%s\n" % (self.tree, OLD, installed)
-                     + ". $recipes/docs/recipes.sh; put /services/web/1 10.0.0.1:8080")
-            self.same("\n".join([update, "call $url/visits | head -n 1; call -X DELETE $url/visits", list_pages, delete_below]), setup)
+            setup = (
+                ONE_NODE
+                + "recipes=%s; [ raftexample -ef %s ] || recipes=%s\n" % (self.tree, OLD, installed)
+                + ". $recipes/docs/recipes.sh; put /services/web/1 10.0.0.1:8080"
+            )
+            self.same(
+                "\n".join(
+                    [update, "call $url/visits | head -n 1; call -X DELETE $url/visits", list_pages, delete_below]
+                ),
+                setup,
+            )
 
     def test_job_and_the_env_file(self):
         """The variables of the file are for the command. The old manual does not pass them on to the job."""
@@ -188,31 +214,52 @@ class Jobs(Case):
 
     def test_watch_sees_a_new_value_with_a_ttl(self):
         """The old manual promises a run after each change. A write that only renews a key is none."""
-        self.same("raftexample watch /web/ -- sh -c 'raftexample get /web/1 >seen' & await grep one seen\n"
-                  "put /web/1 one -H 'X-TTL: 1h'; put /web/1 two -H 'X-TTL: 1h'; await grep two seen", ONE_NODE + "put /web/1 one -H 'X-TTL: 1h'")
+        self.same(
+            "raftexample watch /web/ -- sh -c 'raftexample get /web/1 >seen' & await grep one seen\n"
+            "put /web/1 one -H 'X-TTL: 1h'; put /web/1 two -H 'X-TTL: 1h'; await grep two seen",
+            ONE_NODE + "put /web/1 one -H 'X-TTL: 1h'",
+        )
 
 
 class Pipelines(Case):
     CONFIG = ONE_NODE + "put /config/a 1; put /config/b 2; raftexample export /config/ >config.jsonl\n"
 
     def test_copies(self):
-        self.same("raftexample export /config/ | raftexample import - --from /config/ --to /test/ >/dev/null", self.CONFIG)
+        self.same(
+            "raftexample export /config/ | raftexample import - --from /config/ --to /test/ >/dev/null", self.CONFIG
+        )
         self.same("head -n 1 config.jsonl | raftexample import - --prune /config/ --yes >/dev/null", self.CONFIG)
         self.same("raftexample del /config/a; raftexample import config.jsonl --missing >/dev/null", self.CONFIG)
         self.same("head -n 1 config.jsonl | raftexample import - --prune /config/ || echo $?", self.CONFIG)
-        self.same("""echo '[{"key":"app/a","flags":0,"value":"b24="}]' | raftexample import - --from app/ --to /app/ >/dev/null""")
+        self.same(
+            """echo '[{"key":"app/a","flags":0,"value":"b24="}]' | raftexample import - --from app/ --to /app/ >/dev/null"""
+        )
         self.same("raftexample backup - | raftexample export /dev/stdin", self.CONFIG)
 
     def test_json_and_exit_statuses(self):
-        for command in ("ls /config/", "ls /config/ --json", "get /config/a", "changes / --since 1 --json", "blame /config/a --json",
-                        "undo /config/ --to 2 --dry-run --json", "put /c 1", "del /config/a",
-                        "get /none --exit-code || echo $?", "put /config/a 2 --if-missing --exit-code || echo $?",
-                        "member list --json", "health"):
+        for command in (
+            "ls /config/",
+            "ls /config/ --json",
+            "get /config/a",
+            "changes / --since 1 --json",
+            "blame /config/a --json",
+            "undo /config/ --to 2 --dry-run --json",
+            "put /c 1",
+            "del /config/a",
+            "get /none --exit-code || echo $?",
+            "put /config/a 2 --if-missing --exit-code || echo $?",
+            "member list --json",
+            "health",
+        ):
             self.same("raftexample " + command, self.CONFIG)
 
     def test_fields_and_metrics_stay(self):
         fields = " | jq -r 'paths(scalars) | map(strings) | join(\".\")'"
-        for command in ("call http://127.0.0.1:9021/status" + fields, "raftexample status --json" + fields, "call $url/metrics | grep '^# TYPE'"):
+        for command in (
+            "call http://127.0.0.1:9021/status" + fields,
+            "raftexample status --json" + fields,
+            "call $url/metrics | grep '^# TYPE'",
+        ):
             with self.subTest(command):
                 old, new = self.run_both(self.CONFIG, command)
                 self.assertNotEqual(old.output, "")
@@ -227,7 +274,12 @@ class Pipelines(Case):
     def test_times_without_a_zone(self):
         setup = self.CONFIG + "sleep 1.1"
         now = "$(date '+%F %T')"
-        self.refused("give-times-a-zone", 'call -H "X-Revision: %s" $url/config/a' % now, setup, step_of_changelog("Give times a zone"))
+        self.refused(
+            "give-times-a-zone",
+            'call -H "X-Revision: %s" $url/config/a' % now,
+            setup,
+            step_of_changelog("Give times a zone"),
+        )
         self.refused("give-times-a-zone", 'call -H "X-Since: %s" $url/config/' % now, setup)
         self.same('raftexample export /config/ --at "%s"' % now, setup)
 
@@ -235,8 +287,12 @@ class Pipelines(Case):
         """Without CAP_FOWNER, root may not change the mode of another user's file either."""
         setup = self.CONFIG + "rm config.jsonl; umask 022; touch config.jsonl; chown 65534 config.jsonl"
         show = "\nstat -c %a config.jsonl; cat config.jsonl"
-        self.refused("check-redirections", "setpriv --bounding-set=-fowner raftexample export /config/ >config.jsonl" + show,
-                     setup, step_of_changelog("Check redirections") + show)
+        self.refused(
+            "check-redirections",
+            "setpriv --bounding-set=-fowner raftexample export /config/ >config.jsonl" + show,
+            setup,
+            step_of_changelog("Check redirections") + show,
+        )
 
     def test_accept_with_several_types(self):
         self.same("call -H 'Accept: application/json, text/event-stream' $url/config/a", self.CONFIG)
@@ -248,16 +304,26 @@ class Pipelines(Case):
 
     def test_view(self):
         _, read = self.blocks("docs/backup.md", "Look before you restore")
-        (command, _), = printed.steps(read)
-        setup = ONE_NODE + "put /greeting hello; raftexample backup b; raftexample view b >said 2>&1 & await grep token= said"
+        ((command, _),) = printed.steps(read)
+        setup = (
+            ONE_NODE
+            + "put /greeting hello; raftexample backup b; raftexample view b >said 2>&1 & await grep token= said"
+        )
         self.same("eval $(grep -o 'export .*' said)\n" + command.replace("TOKEN", "$RAFTEXAMPLE_TOKEN"), setup)
 
     def test_recover_with_a_write_that_was_not_committed(self):
-        setup = self.procfile() + """
+        setup = (
+            self.procfile()
+            + """
             raftexample move-leader $url 1; put /a 1
             kill -STOP %2 %3; put /a 2 || :; kill -KILL %1 %2 %3; wait"""
+        )
         recover = "raftexample recover raftexample-1 --id 1 --cluster 1=http://127.0.0.1:9021 --data-dir new >/dev/null"
-        self.same(recover + " --uncommitted\nraftexample --port 12380 --data-dir new & await_node; call $url/a; call -X DELETE $url/a", setup)
+        self.same(
+            recover
+            + " --uncommitted\nraftexample --port 12380 --data-dir new & await_node; call $url/a; call -X DELETE $url/a",
+            setup,
+        )
 
 
 class Nodes(Case):
@@ -269,23 +335,37 @@ class Nodes(Case):
         return "printf 'RAFTEXAMPLE_%%s\\n' PORT=12380 %s >etc/default/raftexample\n" % " ".join(lines)
 
     def test_open_port(self):
-        self.same(self.START + "await raftexample init $url; raftexample put http://10.0.0.1:12380 /a 1",
-                  self.settings("HOST=0.0.0.0", "INSECURE=true"))
+        self.same(
+            self.START + "await raftexample init $url; raftexample put http://10.0.0.1:12380 /a 1",
+            self.settings("HOST=0.0.0.0", "INSECURE=true"),
+        )
 
     def test_new_cluster(self):
         start, init = self.blocks("docs/fixed-ids.md", "Starting a new cluster")
         start = start.strip().replace("--id 1", "--id $n").replace("/var/lib/raftexample", ".")
-        self.same("for n in 1 2 3; do %s 2>>nodes.log & done\nawait %s\nraftexample put http://10.0.0.2:12380 /a 1" % (start, init), setup=":")
+        self.same(
+            "for n in 1 2 3; do %s 2>>nodes.log & done\nawait %s\nraftexample put http://10.0.0.2:12380 /a 1"
+            % (start, init),
+            setup=":",
+        )
 
     def test_token_prefix(self):
-        setup = ("token shop 'read,write /web /jobs*'\n" + self.settings("TOKENS=etc/raftexample/tokens")
-                 + "export RAFTEXAMPLE_TOKEN=shop\n" + self.START + "await_node")
+        setup = (
+            "token shop 'read,write /web /jobs*'\n"
+            + self.settings("TOKENS=etc/raftexample/tokens")
+            + "export RAFTEXAMPLE_TOKEN=shop\n"
+            + self.START
+            + "await_node"
+        )
         self.same("for key in /web /web/1 /webhooks /jobs2; do raftexample put $url $key 1 || echo $?; done", setup)
 
     def test_refused_stream_of_the_gateway(self):
         setup = "token shop read\n" + self.settings("TOKENS=etc/raftexample/tokens") + self.START + "await_node"
-        self.same("curl -s -w '%{http_code}' -o body -H 'Authorization: Bearer shop' -d {} $url/v3/maintenance/snapshot\n"
-                  "jq -c '[.code, (.message | type), has(\"error\")]' body", setup)
+        self.same(
+            "curl -s -w '%{http_code}' -o body -H 'Authorization: Bearer shop' -d {} $url/v3/maintenance/snapshot\n"
+            "jq -c '[.code, (.message | type), has(\"error\")]' body",
+            setup,
+        )
 
 
 if __name__ == "__main__":

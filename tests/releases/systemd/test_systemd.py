@@ -133,8 +133,10 @@ class Systemd(Guide):
     # --- logins ---
 
     def status_of(self, computer, key, login=""):
-        return self.you.type("curl -s -o /dev/null -w '%%{http_code}' --cacert ca.pem %s https://%s:12380%s"
-                             % (login and "--cert " + login, computer.address, key))
+        return self.you.type(
+            "curl -s -o /dev/null -w '%%{http_code}' --cacert ca.pem %s https://%s:12380%s"
+            % (login and "--cert " + login, computer.address, key)
+        )
 
     def assert_is_closed(self, computers):
         for computer in computers:
@@ -181,7 +183,7 @@ class Systemd(Guide):
     def set_up_old_cluster(self, has_secret):
         """Without a secret, the cluster has the setting with which it once came from 0.8."""
         settings, start = old_blocks("Start the nodes")
-        variables, = old_blocks("Connect")
+        (variables,) = old_blocks("Connect")
         for computer in (self.you, *self.three):
             computer.install("old")
         if has_secret:
@@ -189,9 +191,13 @@ class Systemd(Guide):
             self.you.type(create)
             self.type_for_each(copy)
         else:
-            insecure, = blocks("upgrade.md", "From 0.8")
-            settings = "".join(settings.splitlines(keepends=True)[:2]).replace("https", "http") + self.filled_in(insecure)
-            variables = "export RAFTEXAMPLE_URL=" + ",".join("http://%s:12380" % computer.address for computer in self.three)
+            (insecure,) = blocks("upgrade.md", "From 0.8")
+            settings = "".join(settings.splitlines(keepends=True)[:2]).replace("https", "http") + self.filled_in(
+                insecure
+            )
+            variables = "export RAFTEXAMPLE_URL=" + ",".join(
+                "http://%s:12380" % computer.address for computer in self.three
+            )
         for computer in self.three:
             computer.add_settings(settings)
         self.type_on_all(start)
@@ -248,8 +254,10 @@ class Systemd(Guide):
         self.you.type("age -d -i archive.key daily.backup | grep -ac " + greeting)
 
     def destroy_data(self):
-        self.type_on_all("systemctl kill --signal=KILL raftexample; systemctl stop raftexample\n"
-                         "find /var/lib/raftexample* -mindepth 1 -delete")
+        self.type_on_all(
+            "systemctl kill --signal=KILL raftexample; systemctl stop raftexample\n"
+            "find /var/lib/raftexample* -mindepth 1 -delete"
+        )
 
     def restore(self, source, greeting):
         set_aside, restore, start, wait = blocks("troubleshooting.md", "All machines are lost")
