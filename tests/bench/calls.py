@@ -7,8 +7,8 @@ import itertools
 import socket
 import struct
 
-import wire
-from cluster import PATIENCE, Conn, request_bytes
+from tests.faults.greedy import wire
+from tests.lib.python.cluster import PATIENCE, Conn, request_bytes
 
 AT_ONCE = 100  # requests that a client sends before it reads their answers
 TIMEOUT_S = 120

@@ -8,8 +8,8 @@ import re
 import socket
 import subprocess
 
-import contenders
-from contenders import Contender, ask, free_port, golang, which
+from tests.bench import contenders
+from tests.bench.contenders import Contender, ask, free_port, golang, which
 
 JARS = "/usr/share/java"
 NATS = "github.com/nats-io/nats-server/v2@v2.15.4"

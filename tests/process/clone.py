@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import BINARY, PATIENCE, ROOT, STEADY, Process, free_port, other_ports
+from tests.lib.python.cluster import BINARY, PATIENCE, ROOT, STEADY, Process, free_port, other_ports
 
 
 class CloneTest(unittest.TestCase):
@@ -39,11 +39,6 @@ class CloneTest(unittest.TestCase):
         self.write("scripts/deps", "#!/bin/sh\n")
         self.write("Makefile", "all demo:\n\t@:\n")
         self.write("Procfile", self.moved("Procfile"))
-
-    def need(self, *programs):
-        for name in programs:
-            if shutil.which(name) is None:
-                self.skipTest("needs %s in PATH" % name)
 
     def need_demo(self):
         if not os.path.exists(self.demo):

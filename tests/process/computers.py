@@ -14,9 +14,9 @@ import shlex
 import shutil
 import socket
 
-import booted
-import printed
-from cluster import BINARY, ROOT, Process, wait_for
+from tests.lib.python import booted
+from tests.lib.python.cluster import BINARY, ROOT, Process, wait_for
+from tests.process import printed
 
 UNITS = {
     "raftexample": ROOT + "/debian/raftexample.service",

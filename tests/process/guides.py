@@ -12,11 +12,11 @@ import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import machines
-import printed
-from bucket import KEY, SECRET, Bucket, settings
-from cluster import BINARY, NO_SYSTEM_CAS, ROOT, wait_for
-from computers import Computer
+from tests.lib.python import machines
+from tests.lib.python.bucket import KEY, SECRET, Bucket, settings
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, ROOT, wait_for
+from tests.process import printed
+from tests.process.computers import Computer
 
 MISSING = machines.missing(("unshare", "nsenter", "ip", "curl", "openssl", "script"))
 
@@ -51,11 +51,6 @@ def follows(page, *headings):
         return checked
 
     return decorate
-
-
-def needs(*programs):
-    why = machines.missing(programs)
-    return unittest.skipIf(why, why)
 
 
 @unittest.skipIf(MISSING, MISSING)

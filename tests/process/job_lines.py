@@ -8,8 +8,8 @@ import glob
 import os
 import re
 
-import printed
-from cluster import ROOT
+from tests.lib.python.cluster import ROOT
+from tests.process import printed
 
 SCHEDULE = r"^(?:@[a-z]+|[\d*][\d*/,-]*(?: +[\w*/,-]+){4})(?= .*raftexample)"
 KINDS = {

@@ -10,12 +10,11 @@ import re
 import shutil
 import subprocess
 
-import job_lines
-import machines
-import printed
-from cluster import BINARY, wait_for
-from computers import BootedComputer
-from guides import Guide, blocks
+from tests.lib.python import machines
+from tests.lib.python.cluster import BINARY, wait_for
+from tests.process import job_lines, printed
+from tests.process.computers import BootedComputer
+from tests.process.guides import Guide, blocks
 
 COREDNS = os.path.join(os.path.dirname(BINARY), "tests", "coredns")
 os.environ["PATH"] += ":" + COREDNS + "/bin"

@@ -8,9 +8,9 @@ import os
 import re
 import unittest
 
-import printed
-from cluster import BINARY, NO_SYSTEM_CAS, Writer, wait_for
-from seated import SeatedCluster
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, Writer, wait_for
+from tests.lib.python.seated import SeatedCluster
+from tests.process import printed
 
 PAGE = "docs/members.md"
 MACHINE = r"10\.0\.0\.(\d)"

@@ -9,9 +9,9 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import BINARY, ELECTION_S, Closed, free_port, wait_for
-from seated import SeatedCluster
-from test_lost_disks import run
+from tests.lib.python.cluster import BINARY, ELECTION_S, Closed, free_port, wait_for
+from tests.lib.python.seated import SeatedCluster
+from tests.process.test_lost_disks import run
 
 WAITS = "the files stay in place"
 

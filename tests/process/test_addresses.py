@@ -9,8 +9,8 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import Cluster, Node, free_port, wait_for, with_hosts
-from test_dump import member_changes
+from tests.lib.python.cluster import Cluster, Node, free_port, wait_for, with_hosts
+from tests.process.test_dump import member_changes
 
 
 def move(c, nodes=None):

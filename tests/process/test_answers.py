@@ -7,8 +7,8 @@ import subprocess
 import unittest
 from datetime import datetime, timedelta, timezone
 
-from cluster import BINARY, PATIENCE, Cluster, wait_for
-from test_commands import client_url, command
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, wait_for
+from tests.process.test_commands import client_url, command
 
 MISTYPED = {"TZ": "Asia/Tokio"}
 

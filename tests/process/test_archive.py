@@ -14,12 +14,9 @@ import threading
 import time
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import BINARY, PATIENCE, SEED, Cluster, wait_for
-from test_commands import client_url, command, start_command
-
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, PATIENCE, SEED, Cluster, wait_for
+from tests.process.test_commands import client_url, command, start_command
 
 KEYS = 4
 MOMENTS = int(os.environ.get("MOMENTS", "5"))
@@ -66,7 +63,7 @@ class Client(threading.Thread):
 
 
 def text_of(second):
-    return datetime.datetime.fromtimestamp(second, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return datetime.datetime.fromtimestamp(second, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def revision_of(answer):
@@ -477,7 +474,3 @@ class Archive(unittest.TestCase):
         os.truncate(path, rng.randint(size // 3, size))
         found = [self.check_moment(copy, clients, s) for s in sorted(rng.randint(begin, end) for _ in range(MOMENTS))]
         self.assertEqual(found, sorted(found, reverse=True))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,19 +6,15 @@ import os
 import pathlib
 import re
 import shlex
-import shutil
 import subprocess
 import unittest
 
-import clock
-from bucket import Bucket
-from clock import TimedCluster
-from cluster import BINARY, PATIENCE, Process, free_port, wait_for
-from test_archive import bases_in, replace_data, wait_archived, wait_begun
-from test_commands import ALONE, client_url, command, files_of
-from test_lost_disks import start, wait_ready
-
-prepare = clock.prepare
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, PATIENCE, Process, free_port, wait_for
+from tests.process.test_archive import bases_in, replace_data, wait_archived, wait_begun
+from tests.process.test_commands import ALONE, client_url, command, files_of
+from tests.process.test_lost_disks import start, wait_ready
 
 
 def output(*args, data=None, **env):
@@ -27,7 +23,6 @@ def output(*args, data=None, **env):
     ).stdout
 
 
-@unittest.skipUnless(shutil.which("age"), "age is not installed")
 class ArchiveKey(unittest.TestCase):
     def setUp(self):
         c = self.c = TimedCluster(1, start=False, back_s=3600)

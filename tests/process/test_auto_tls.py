@@ -1,12 +1,11 @@
 """TLS with certificates that the nodes generate."""
 
 import os
-import shutil
 import ssl
 import subprocess
 import unittest
 
-from cluster import Cluster, http, strict_context, wait_for
+from tests.lib.python.cluster import Cluster, http, strict_context, wait_for
 
 
 def auto_cluster(n, **flags):
@@ -74,7 +73,7 @@ class AutoTls(unittest.TestCase):
                 )
                 self.assertIn('"health":"true"', out.stdout)
                 # Go resolves localhost only with /etc/hosts.
-                if host == "127.0.0.1" and shutil.which("etcdctl") is not None:
+                if host == "127.0.0.1":
                     out = subprocess.run(
                         ["etcdctl", "--endpoints", url, "--cacert", cert, "put", "a", "b"],
                         capture_output=True,
@@ -90,7 +89,3 @@ class AutoTls(unittest.TestCase):
             with auto_cluster(1) as c:
                 c.nodes[0].start(wait=False, join=member.url)
                 c.nodes[0].wait_said("the server requires a certificate")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,18 +7,14 @@ import pathlib
 import pty
 import re
 import select
-import shutil
 import subprocess
 import unittest
 
-import clock
-from bucket import Bucket
-from clock import TimedCluster
-from cluster import BINARY, ROOT, Process, http
-from test_key_commands import url_of
-from test_scripts import DOWN, run
-
-prepare = clock.prepare
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, ROOT, Process, http
+from tests.process.test_key_commands import url_of
+from tests.process.test_scripts import DOWN, run
 
 
 def exported(*args, **env):
@@ -52,7 +48,6 @@ class BackupFiles(unittest.TestCase):
         self.assertIn("age of this state is unknown", run("restore", old, *member, self.c.dir + "/old").stdout)
         self.assertNotIn("time", json.loads(run("archive", old, "--json").stdout))
 
-    @unittest.skipUnless(shutil.which("etcdctl"), "etcdctl is not installed")
     def test_snapshot_of_etcdctl(self):
         subprocess.run(
             ["etcdctl", "--endpoints", self.url, "snapshot", "save", self.snapshot],

@@ -12,14 +12,11 @@ import shutil
 import subprocess
 import unittest
 
-import test_disk
-from bucket import Bucket
-from clock import TimedCluster
-from cluster import BINARY, PATIENCE, Cluster, free_port, wait_for
-from test_commands import ALONE, client_url, command, finish, make_members, start_command
-from test_disk import WithShim
-
-prepare = test_disk.prepare
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, free_port, wait_for
+from tests.process.test_commands import ALONE, client_url, command, finish, make_members, start_command
+from tests.process.test_disk import WithShim
 
 DAY = 24 * 3600
 
@@ -360,7 +357,3 @@ class Backups(WithShim):
         )
         self.assertIn("not a backup of raftexample", said)
         self.assertEqual(self.kept(), set())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,10 +4,9 @@ large it is. tests/foreign/interop/test_boundaries.py plays the same scenes besi
 import tempfile
 import unittest
 
-import boundaries
-import etcd
-from boundaries import Chunks, Frames, Lines, Messages, Shape
-from cluster import BINARY
+from tests.lib.python import boundaries, etcd
+from tests.lib.python.boundaries import Chunks, Frames, Lines, Messages, Shape
+from tests.lib.python.cluster import BINARY
 
 ONE = Shape(1, False)
 
@@ -38,7 +37,3 @@ class Boundaries(unittest.TestCase):
     def test_observer_of_large_values(self):
         sizes = [70000, 300001, boundaries.VALUE_MAX]
         self.assertEqual(boundaries.observed_sizes(self.port, sizes), sizes)
-
-
-if __name__ == "__main__":
-    unittest.main()

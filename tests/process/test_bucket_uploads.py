@@ -4,9 +4,9 @@ import os
 import subprocess
 import unittest
 
-from bucket import Bucket
-from cluster import BINARY, Cluster, wait_for
-from s3_rules import CUSTOMER_KEY, KMS_DISABLED, Refusal
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.cluster import BINARY, Cluster, wait_for
+from tests.lib.python.s3_rules import CUSTOMER_KEY, KMS_DISABLED, Refusal
 
 LAST_REQUESTS = ("PutObject", "CompleteMultipartUpload")
 

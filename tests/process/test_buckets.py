@@ -10,10 +10,9 @@ import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-from bucket import SECRET, Bucket
-from cluster import BINARY, NO_SYSTEM_CAS, Cluster, free_port, make_certificates, wait_for
-from test_commands import client_url, finish, start_command
-
+from tests.lib.python.bucket import SECRET, Bucket
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, Cluster, free_port, make_certificates, wait_for
+from tests.process.test_commands import client_url, finish, start_command
 
 NO_TMP = {"TMPDIR": "/nonexistent"}
 

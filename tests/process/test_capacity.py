@@ -9,8 +9,8 @@ import re
 import resource
 import unittest
 
-import printed
-from cluster import Cluster, KeepAlive, preloaded_library, preloading
+from tests.lib.python.cluster import Cluster, KeepAlive, preloaded_library, preloading
+from tests.process import printed
 
 UNITS = {"MiB": 1 << 20, "GiB": 1 << 30}
 ROUNDING = 1.1  # a figure of the node may be this many times that of the page

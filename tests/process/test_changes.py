@@ -14,9 +14,9 @@ import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-from cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
-from test_commands import client_url
-from test_history import FakeMember, answer
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
+from tests.process.test_commands import client_url
+from tests.process.test_history import FakeMember, answer
 
 
 def run(*args, **kw):
@@ -520,7 +520,3 @@ class Follow(unittest.TestCase):
                     second.put("/other", b"")
                     second.put("/k/%d" % (i + 1), b"")
                 self.assertEqual(p.wait(), 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -8,7 +8,9 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import BINARY, Cluster, Node, free_port
+import pytest
+
+from tests.lib.python.cluster import BINARY, Cluster, Node, free_port
 
 
 def run(*args, env=None, cwd=None):
@@ -105,7 +107,7 @@ class Usage(unittest.TestCase):
 
     def test_modes_of_files(self):
         with Cluster(1, {"snapshot_count": 5}) as c:
-            for i in range(20):
+            for _i in range(20):
                 self.assertEqual(c[1].put("/k", "v").status, 204)
             c[1].wait_snapshots()
             for d in (c[1].wal_dir, c[1].snap_dir):
@@ -174,13 +176,9 @@ class Usage(unittest.TestCase):
                 pass
             self.refused(c[1], c[1].wal_dir)
 
+    @pytest.mark.unsanitized
     def test_hardening(self):
         """The program contains the hardening of the release build."""
-        if not shutil.which("readelf"):
-            self.skipTest("there is no readelf")
-        with open(BINARY, "rb") as f:
-            if b"__asan_init" in f.read():
-                self.skipTest("an instrumented build")
 
         def readelf(flag):
             return subprocess.run(["readelf", flag, "-W", BINARY], capture_output=True, text=True).stdout

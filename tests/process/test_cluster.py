@@ -11,8 +11,10 @@ import socket
 import subprocess
 import time
 
-from clone import CloneTest
-from cluster import BINARY, free_port, http, is_free
+import pytest
+
+from tests.lib.python.cluster import BINARY, free_port, http, is_free
+from tests.process.clone import CloneTest
 
 
 def is_open(port):
@@ -60,6 +62,7 @@ class ClusterScript(CloneTest):
             self.assertEqual(http(port, "GET", "/my-key").body, b"hello", port)
         self.stop(signal.SIGTERM)
 
+    @pytest.mark.slow
     def test_no_signal_is_lost(self):
         """Ctrl-C ends the script at any moment of its wait for the nodes. Its sleep and
         its curl return at once here, so that most signals arrive between them."""
@@ -83,6 +86,7 @@ class ClusterScript(CloneTest):
                 self.script.signal(signal.SIGINT)
                 self.assertEqual(self.script.wait_exit(), 0, self.said())
 
+    @pytest.mark.slow
     def test_ctrl_c_in_a_terminal(self):
         """A terminal sends the signal to all commands of the script. The script ends
         only after its nodes."""
@@ -120,15 +124,18 @@ class ClusterScript(CloneTest):
     def test_printed_commands(self):
         self.check_printed_commands()
 
+    @pytest.mark.slow
     def test_printed_commands_with_tls(self):
         get = self.check_printed_commands("--tls")
         self.assertIn(" https://", get)
 
+    @pytest.mark.slow
     def test_printed_commands_with_tls_and_demo(self):
         self.need_demo()
         get = self.check_printed_commands("--tls", "--demo")
         self.assertIn("Coffee", self.output(get.replace("/key", "/metrics")))
 
+    @pytest.mark.slow
     def test_reports_a_killed_node_and_goes_on(self):
         self.start_nodes()
         # Kill a follower, so that the others need no election.
@@ -139,6 +146,7 @@ class ClusterScript(CloneTest):
         self.assertEqual(http(self.client_ports[victim % 3], "PUT", "/b", "2").status, 204)
         self.stop(signal.SIGINT)
 
+    @pytest.mark.slow
     def test_a_removed_member_does_not_come_up(self):
         """A member that was removed is still in the Procfile."""
         self.start_nodes()
@@ -151,6 +159,7 @@ class ClusterScript(CloneTest):
         self.assertEqual(re.findall(r"(\w+): kill \d+\n", self.said()), ["raftexample1", "raftexample2"])
         self.stop(signal.SIGINT)
 
+    @pytest.mark.slow
     def test_procfile_as_people_save_it(self):
         """The Procfile has a byte-order mark, CR LF, comments, quotes, variables, and
         no newline at the end."""
@@ -168,6 +177,7 @@ class ClusterScript(CloneTest):
         self.stop(signal.SIGINT)
         self.assertTrue(is_free(port))
 
+    @pytest.mark.slow
     def test_with_a_shell_that_is_not_bash(self):
         """`sh scripts/cluster` works up to the Procfile, which is empty here."""
         self.write("Procfile", "")
@@ -182,6 +192,7 @@ class ClusterScript(CloneTest):
                 self.assertEqual((p.returncode, p.stderr), (1, ""), p)
                 self.assertIn("the Procfile has no line", p.stdout)
 
+    @pytest.mark.slow
     def test_busy_port_is_a_clear_line(self):
         with socket.socket() as s:
             s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -191,11 +202,13 @@ class ClusterScript(CloneTest):
             self.assertEqual(self.script.wait_exit(), 1, self.said())
         self.assertIn("port %d of raftexample3 is in use" % self.client_ports[2], self.said())
 
+    @pytest.mark.slow
     def test_unknown_runner_is_a_clear_line(self):
         self.start(RUNNER="nothing")
         self.assertEqual(self.script.wait_exit(), 2)
         self.assertIn("RUNNER=nothing is unknown", self.said())
 
+    @pytest.mark.slow
     def test_demo(self):
         """The nodes start with an hour of changes that they did not live through."""
         self.need_demo()

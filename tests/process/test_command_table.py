@@ -9,12 +9,9 @@ import signal
 import subprocess
 import unittest
 
-import clock
-from cluster import BINARY, ROOT, Cluster, free_port, is_free, wait_for
-from secret import SecretCluster
-from test_commands import client_url, command, finish, start_command
-
-prepare = clock.prepare
+from tests.lib.python.cluster import BINARY, ROOT, Cluster, free_port, is_free, wait_for
+from tests.lib.python.secret import SecretCluster
+from tests.process.test_commands import client_url, command, finish, start_command
 
 DOWN = "localhost:1"
 FLAG = re.compile(r"^  (--[a-z-]+)", re.M)

@@ -14,11 +14,17 @@ import threading
 import unittest
 import urllib.request
 
-import clock
-from clock import TimedCluster
-from cluster import BINARY, PATIENCE, Cluster, KeepAlive, Writer, free_port, make_certificates, wait_for
-
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import (
+    BINARY,
+    PATIENCE,
+    Cluster,
+    KeepAlive,
+    Writer,
+    free_port,
+    make_certificates,
+    wait_for,
+)
 
 ALONE = ("--id", "1", "--cluster", "1=http://127.0.0.1:9021")
 

@@ -2,7 +2,7 @@
 tmpfs, and for commands that run beside the node. None of these may get the node killed.
 
 The container is a control group. Only version 2 charges for sockets, so we also add them up
-ourselves. `tests/faults/with-cgroup-v2 tests/process/run test_container` uses that version."""
+ourselves. `tests/faults/with-cgroup-v2 scripts/test test_container` uses that version."""
 
 import contextlib
 import os
@@ -14,11 +14,13 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import BINARY, ROOT, Cluster, KeepAlive, Process, request_bytes, wait_for
-from test_volume import SmallCluster, can_mount
+import pytest
 
-sys.path.append(os.path.join(ROOT, "tests", "faults", "greedy"))
-from limits import MiB, data_limit, make_group  # noqa: E402
+from tests.faults.greedy.limits import MiB, make_group
+from tests.lib.python.cluster import BINARY, Cluster, KeepAlive, Process, request_bytes, wait_for
+from tests.process.test_volume import SmallCluster, can_mount
+
+pytestmark = pytest.mark.slow
 
 MEMORY = 128 * MiB
 VALUE_BYTES = 100000
@@ -42,15 +44,9 @@ def write_keys(node, size):
         return sum(conn.put("/k/%d" % i, value).status == 204 for i in range(n)) / n
 
 
+@pytest.mark.unsanitized
 class Container(unittest.TestCase):
     def setUp(self):
-        if (
-            subprocess.run(
-                ["prlimit", "--data=%d" % data_limit(MEMORY), BINARY, "--version"], capture_output=True, check=False
-            ).returncode
-            != 0
-        ):
-            self.skipTest("a sanitizer needs more memory")
         self.stack = contextlib.ExitStack()
         self.addCleanup(self.stack.close)
         self.group = self.new_group("node", MEMORY)

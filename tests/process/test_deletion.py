@@ -4,7 +4,7 @@ import base64
 import json
 import unittest
 
-from cluster import Cluster
+from tests.lib.python.cluster import Cluster
 
 DRY_RUN = {"X-Dry-Run": "true"}
 RECURSIVE = {"X-Recursive": "true"}
@@ -42,7 +42,3 @@ class Deletion(unittest.TestCase):
             for other in c.nodes:
                 r = other.get("/", headers={"Accept": "application/x-ndjson"})
                 self.assertEqual(json.loads(r.body)["key"], "/k")
-
-
-if __name__ == "__main__":
-    unittest.main()

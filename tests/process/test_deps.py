@@ -8,7 +8,11 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import ROOT
+import pytest
+
+from tests.lib.python.cluster import ROOT
+
+pytestmark = pytest.mark.slow
 
 TOOLS = (
     "sh",

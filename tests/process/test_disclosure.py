@@ -6,13 +6,10 @@ import json
 import pathlib
 import unittest
 
-import clock
-from bucket import Bucket
-from clock import TimedCluster
-from cluster import free_port, http
-from test_commands import client_url, command
-
-prepare = clock.prepare
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import free_port, http
+from tests.process.test_commands import client_url, command
 
 ADMIN = {"Authorization": "Bearer secret-of-the-administrator"}
 PAGES = (

@@ -8,22 +8,17 @@ import json
 import os
 import shutil
 import stat
-import sys
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import ROOT, Closed, Cluster, KeepAlive, preloaded_library, preloading, wait_for
-from seated import SeatedCluster
-from test_commands import command
-
-sys.path.append(os.path.join(ROOT, "tests", "faults", "torture"))
-from nodes import Control  # noqa: E402
+from tests.faults.torture.nodes import Control
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import Closed, Cluster, KeepAlive, preloaded_library, preloading, wait_for
+from tests.lib.python.seated import SeatedCluster
+from tests.process.test_commands import command
 
 
 def prepare():
     """Build the clock, and the library that injects faults, whose path is returned."""
-    clock.prepare()
     return preloaded_library("tests/faults/torture/shim.c")
 
 

@@ -6,11 +6,10 @@ scripts/lint/citations checks links."""
 import glob
 import os
 import re
-import shutil
 import unittest
 
-import printed
-from cluster import BINARY, ROOT, Cluster, wait_for
+from tests.lib.python.cluster import BINARY, ROOT, Cluster, wait_for
+from tests.process import printed
 
 PAGES = sorted(glob.glob(os.path.join(ROOT, "docs", "**", "*.md"), recursive=True))
 
@@ -131,6 +130,5 @@ class Docs(unittest.TestCase):
             with self.subTest(name):
                 self.follow(name)
 
-    @unittest.skipUnless(shutil.which("etcdctl"), "needs etcdctl in PATH")
     def test_etcdctl_as_printed(self):
         self.follow("etcd-api.md")

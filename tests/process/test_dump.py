@@ -7,15 +7,13 @@ import os
 import subprocess
 import unittest
 
-from cluster import BINARY, Cluster, KeepAlive
+from tests.lib.python.cluster import BINARY, Cluster, KeepAlive
 
 DUMP = os.path.join(os.path.dirname(BINARY), "raftexample-dump")
 
 
 def dump(*args, **kw):
-    return subprocess.run(
-        [DUMP] + list(args), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=60, **kw
-    )
+    return subprocess.run([DUMP] + list(args), stdin=subprocess.DEVNULL, capture_output=True, timeout=60, **kw)
 
 
 def member_changes(node):

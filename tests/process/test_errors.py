@@ -7,8 +7,8 @@ import json
 import random
 import unittest
 
-from cluster import Closed, Cluster, KeepAlive, request_bytes, wait_for
-from test_dump import member_changes
+from tests.lib.python.cluster import Closed, Cluster, KeepAlive, request_bytes, wait_for
+from tests.process.test_dump import member_changes
 
 
 def random_request(rng, keys, key, value):
@@ -66,7 +66,7 @@ class Api(unittest.TestCase):
     def test_pipelined_writes_keep_their_order(self):
         with self.node.conn() as c:
             c.send(b"".join(request_bytes("PUT", "/same", b"%d" % i, close=False) for i in range(100)))
-            for i in range(100):
+            for _i in range(100):
                 self.assertEqual(c.response().status, 204)
         self.assertEqual(self.node.get("/same").body, b"99")
 

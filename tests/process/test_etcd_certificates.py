@@ -3,8 +3,8 @@
 import tempfile
 import unittest
 
-import certificate_kinds as kinds
-from cluster import BINARY
+from tests.lib.python import certificate_kinds as kinds
+from tests.lib.python.cluster import BINARY
 
 
 class Certificates(unittest.TestCase):
@@ -30,7 +30,3 @@ class Certificates(unittest.TestCase):
         for member in members:
             member.wait_ready()
             self.assertEqual(member.said("certificate:") + member.said("refuse"), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -12,7 +12,18 @@ import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-from cluster import BINARY, PATIENCE, ROOT, Closed, Process, free_port, http, make_certificates, tls_context, wait_for
+from tests.lib.python.cluster import (
+    BINARY,
+    PATIENCE,
+    ROOT,
+    Closed,
+    Process,
+    free_port,
+    http,
+    make_certificates,
+    tls_context,
+    wait_for,
+)
 
 # The timers of cluster.STEADY, in ms.
 STEADY_ETCD = {"ETCD_HEARTBEAT_INTERVAL": "20", "ETCD_ELECTION_TIMEOUT": "10000"}
@@ -505,7 +516,3 @@ class EtcdPlace(unittest.TestCase):
         self.assertIn("the data of an etcd server", self.run_etcd("--data-dir", data, status=1))
         self.assertEqual(os.listdir(data), ["member"])
         shutil.rmtree(data)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,24 +5,24 @@ another is removed. Reads must contain all lines that were acknowledged before. 
 end, every member must have each of these lines once and in order.
 
 A founder whose disk was lost must not help to elect a member that lacks a line.
-
-    python3 tests/process/test_example.py [SECONDS]     default: 20
 """
 
 import os
 import random
 import shutil
-import signal
 import socket
-import sys
 import tempfile
 import threading
 import time
 import unittest
 
-from cluster import BINARY, ROOT, SEED, Process, compiled, free_port, wait_for
+import pytest
 
-SECONDS = 20
+from tests.lib.python.cluster import BINARY, ROOT, SEED, Process, compiled, free_port, time_for, wait_for
+
+pytestmark = pytest.mark.slow
+
+SECONDS = time_for(20)
 CLIENTS = 4
 SOURCE = os.path.join(ROOT, "examples", "replicated_log.c")
 LIBRARIES = os.path.join(os.path.dirname(BINARY), "etcdraft")
@@ -197,10 +197,3 @@ class Example(unittest.TestCase):
             "    %d s, %d lines appended, %d of them acknowledged, %d in the log, "
             "%d reads" % (SECONDS, sum(c.n for c in clients), acked, n_lines, sum(c.n_reads for c in clients))
         )
-
-
-if __name__ == "__main__":
-    if len(sys.argv) > 1:
-        SECONDS = int(sys.argv.pop(1))
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    unittest.main()

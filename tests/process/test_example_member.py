@@ -6,8 +6,8 @@ import resource
 import tempfile
 import unittest
 
-from cluster import BINARY, Process, free_port, wait_for
-from sqlite_example import ask
+from tests.lib.python.cluster import BINARY, Process, free_port, wait_for
+from tests.lib.python.sqlite_example import ask
 
 # examples/counter.c, which is built next to the server.
 PROGRAM = os.path.join(os.path.dirname(BINARY), "tests", "counter")

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import (
+from tests.lib.python.cluster import (
     BINARY,
     NO_SYSTEM_CAS,
     PATIENCE,
@@ -21,7 +21,7 @@ from cluster import (
     wait_for,
     with_hosts,
 )
-from test_addresses import can_have_hosts
+from tests.process.test_addresses import can_have_hosts
 
 FOREIGN = "192.0.2.1"  # addresses of TEST-NET-1 are never assigned
 CLUSTER_PAGE = {"Accept": "application/vnd.raftexample.cluster+json"}
@@ -97,7 +97,7 @@ class Refusals(unittest.TestCase):
         if os.geteuid() != 0 or not can_have_hosts():
             self.skipTest("needs root, for an /etc/hosts of the node's own")
         hosts = pathlib.Path(self.certs, "hosts")
-        hosts.write_text("127.0.0.2 both\n{0} both\n{0} localhost\n127.0.1.1 own\n".format(FOREIGN))
+        hosts.write_text(f"127.0.0.2 both\n{FOREIGN} both\n{FOREIGN} localhost\n127.0.1.1 own\n")
         for args in (
             ["--host", "both"],
             ["--host", "localhost"],
@@ -194,7 +194,3 @@ class Logins(unittest.TestCase):
                 self.assertEqual(c[1].put("/payroll/ann", "1").status, 204)
                 text = b"".join(http(port, "GET", page).body for page in ("/status", "/status?minutes", "/metrics"))
                 self.assertEqual((b"payroll" in text, b'"clients"' in text), (False, is_shown))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,8 +6,8 @@ import signal
 import threading
 import unittest
 
-from cluster import Cluster, free_port, request_bytes, wait_for
-from test_commands import command
+from tests.lib.python.cluster import Cluster, free_port, request_bytes, wait_for
+from tests.process.test_commands import command
 
 SLOW = {"election_ticks": 10000}
 
@@ -166,7 +166,3 @@ class Failover(unittest.TestCase):
                 node.urls = [m.url for m in c.nodes]
             c[1].start()
             wait_for(lambda: c[1].put("/a", "2").status == 204, "a write")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -10,14 +10,11 @@ import ssl
 import subprocess
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import ROOT, Cluster, http, tls_context, wait_for
-from test_archive import bases_in
-from test_commands import command
-from token_key import content_of, enable_users, has_key_of, log_in
-
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import ROOT, Cluster, http, tls_context, wait_for
+from tests.lib.python.token_key import content_of, enable_users, has_key_of, log_in
+from tests.process.test_archive import bases_in
+from tests.process.test_commands import command
 
 ADMIN = {"Authorization": "Bearer admin"}
 SHOP = {"Authorization": "Bearer shop"}
@@ -319,7 +316,3 @@ class Copies(unittest.TestCase):
             self.assertEqual(status(copy[1], token), 401)
             c.start()
             self.assertEqual(status(c[1], other), 401)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,12 +2,9 @@
 
 import unittest
 
-import clock
-from clock import FEW_TICKS, TimedCluster
-from cluster import Cluster
-from features import add_user, name_of_new_key, wait_recorded
-
-prepare = clock.prepare
+from tests.lib.python.clock import FEW_TICKS, TimedCluster
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.features import add_user, name_of_new_key, wait_recorded
 
 
 class MemberIsDown(unittest.TestCase):
@@ -64,7 +61,3 @@ class MemberIsDown(unittest.TestCase):
                     break
             self.assertEqual(r.status, 507)
             self.assertIn(b"by --max-data of member 3", r.body)
-
-
-if __name__ == "__main__":
-    unittest.main()

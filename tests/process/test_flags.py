@@ -7,7 +7,7 @@ import os
 import subprocess
 import unittest
 
-from cluster import Closed, Cluster, free_port, http, make_certificates, tls_context, wait_for
+from tests.lib.python.cluster import Closed, Cluster, free_port, http, make_certificates, tls_context, wait_for
 
 
 def puts(n):
@@ -80,7 +80,3 @@ class Flags(unittest.TestCase):
         for more in (["-revoke", certs + "/node.pem"], ["-gencrl", "-out", certs + "/crl"]):
             subprocess.run(ca + more, check=True, capture_output=True, timeout=60)
         return certs + "/crl"
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -12,11 +12,11 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Cluster, wait_for
-from secret import SecretCluster
-from test_changes import run
-from test_commands import client_url
-from test_import import b64, delete_all, stored
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Cluster, wait_for
+from tests.lib.python.secret import SecretCluster
+from tests.process.test_changes import run
+from tests.process.test_commands import client_url
+from tests.process.test_import import b64, delete_all, stored
 
 LIST = ".raftexample-files"
 
@@ -332,7 +332,3 @@ class RoundTrip(unittest.TestCase):
                         wait_for(is_copied, "the files")
                 finally:
                     watch.terminate()
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,19 +1,15 @@
 """The generated requests of tests/faults/greedy cover the API, and a node understands them."""
 
-import os
-import sys
 import unittest
 from contextlib import closing
 
-from cluster import ROOT, Cluster
-
-sys.path.append(os.path.join(ROOT, "tests", "faults", "greedy"))
-import calls  # noqa: E402
-from ballast import LEASE, Ballast  # noqa: E402
-from clients import Crowd, Loop  # noqa: E402
-from definitions import HEADERS, MESSAGES, Field  # noqa: E402
-from floods import kinds_of, leader_revision  # noqa: E402
-from generated import HEADER_VALUES, KINDS, WAYS, Draft, Store, preparation, value_of  # noqa: E402
+from tests.faults.greedy import calls
+from tests.faults.greedy.ballast import LEASE, Ballast
+from tests.faults.greedy.clients import Crowd, Loop
+from tests.faults.greedy.definitions import HEADERS, MESSAGES, Field
+from tests.faults.greedy.floods import kinds_of, leader_revision
+from tests.faults.greedy.generated import HEADER_VALUES, KINDS, WAYS, Draft, Store, preparation, value_of
+from tests.lib.python.cluster import Cluster
 
 KEYS = [f"{Ballast.FOLDER}{i}" for i in range(4)]
 LEASES = range(LEASE + 1, LEASE + 2)

@@ -10,10 +10,9 @@ import re
 import runpy
 import unittest
 
-import job_lines
-import printed
-from cluster import BINARY, ROOT, wait_for
-from guides import Guide, blocks, follows
+from tests.lib.python.cluster import BINARY, ROOT, wait_for
+from tests.process import job_lines, printed
+from tests.process.guides import Guide, blocks, follows
 
 # Pages of which a test reads all blocks by other means than guides.follows.
 READ_BY = {

@@ -9,15 +9,12 @@ import re
 import subprocess
 import unittest
 
-import clock
-from bucket import Bucket
-from clock import TimedCluster
-from cluster import BINARY, free_port
-from test_archive import bases_in, replace_data, wait_archived, wait_begun
-from test_commands import command, start_command
-from test_lost_disks import start, wait_ready
-
-prepare = clock.prepare
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, free_port
+from tests.process.test_archive import bases_in, replace_data, wait_archived, wait_begun
+from tests.process.test_commands import command, start_command
+from tests.process.test_lost_disks import start, wait_ready
 
 
 class HandledArchive(unittest.TestCase):

@@ -8,14 +8,11 @@ import subprocess
 import tempfile
 import unittest
 
-import clock
-import printed
-from clock import TimedCluster
-from cluster import BINARY, Cluster, Process, free_port, wait_for
-from secret import Secret
-from test_commands import client_url, command
-
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, Cluster, Process, free_port, wait_for
+from tests.lib.python.secret import Secret
+from tests.process import printed
+from tests.process.test_commands import client_url, command
 
 
 class Health(unittest.TestCase):
@@ -186,7 +183,3 @@ class Container(unittest.TestCase):
         ):
             with self.subTest(script):
                 self.assertIn("http://127.0.0.1:7777 ", self.check("sh", "-c", script % os.path.abspath(BINARY)))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -11,9 +11,9 @@ import unittest
 import unittest.mock
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-import clock
-from cluster import BINARY, Cluster, Writer, free_port, wait_for
-from test_commands import client_url, command
+from tests.lib.python import clock
+from tests.lib.python.cluster import BINARY, Cluster, Writer, free_port, wait_for
+from tests.process.test_commands import client_url, command
 
 NDJSON = {"Accept": "application/x-ndjson"}
 
@@ -209,10 +209,6 @@ class Clock(unittest.TestCase):
             for args in (("undo", self.url, "/", "--to", "10m", "--yes"), ("export", self.url, "--at", "10m")):
                 self.assertIn("the clocks of the members differ", command(*args, status=1))
             self.assertEqual(len(OtherClock.seen), n)
-
-
-def prepare():
-    clock.prepare()
 
 
 class Step(unittest.TestCase):

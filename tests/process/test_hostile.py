@@ -4,14 +4,11 @@ bounded, and the log has a few lines about them."""
 import random
 import socket
 import struct
-import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import SEED, Cluster, Conn, KeepAlive, request_bytes, wait_for
-from serving import MiB, Serving
-
-prepare = clock.prepare
+from tests.lib.python import clock
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import SEED, Cluster, Conn, KeepAlive, request_bytes, wait_for
+from tests.lib.python.serving import MiB, Serving
 
 
 class Hostile(Serving):
@@ -40,7 +37,7 @@ class Hostile(Serving):
             term = c.wait_leader().status()["term"]
             for node in c.nodes:
                 self.note_memory(node)
-            for name, data in garbage.items():
+            for _name, data in garbage.items():
                 for node in c.nodes:
                     for _ in range(20):
                         with Conn(node.peer_port) as conn:
@@ -83,7 +80,3 @@ class Hostile(Serving):
                     conn.send(request_bytes("PUT", "/k%d" % i, b"v", close=False) * 5)
             self.check_serves(c)
             wait_for(lambda: all(n.status()["pending_proposals"] == 0 for n in c.nodes), "nothing pending")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,11 +3,14 @@ bounded.
 
 The frames are built by hand, because no client library sends such frames."""
 
-import socket
 import struct
 
-from cluster import Cluster, Conn, KeepAlive
-from serving import MiB, Serving
+import pytest
+
+from tests.lib.python.cluster import Cluster, Conn, KeepAlive
+from tests.lib.python.serving import MiB, Serving
+
+pytestmark = pytest.mark.slow
 
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 DATA, HEADERS, RST_STREAM, SETTINGS, PING, WINDOW_UPDATE, CONTINUATION = 0, 1, 3, 4, 6, 8, 9
@@ -58,7 +61,7 @@ class HostileHttp2(Serving):
             conn.sock.sendall(PREFACE + frame(SETTINGS, settings))
             for part in parts:
                 conn.sock.sendall(part)
-        except socket.timeout, ConnectionError:
+        except TimeoutError, ConnectionError:
             pass
         return conn
 

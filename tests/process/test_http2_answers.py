@@ -7,7 +7,7 @@ import os
 import subprocess
 import unittest
 
-from cluster import Cluster, wait_for
+from tests.lib.python.cluster import Cluster, wait_for
 
 TIMES = 10
 LARGE = 2000000

@@ -4,7 +4,11 @@ import os
 import subprocess
 import unittest
 
-from cluster import BINARY, PATIENCE, Cluster
+import pytest
+
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster
+
+pytestmark = pytest.mark.slow
 
 # The program of tests/http, which is built next to the server.
 PROGRAM = os.path.join(os.path.dirname(BINARY), "tests", "check_http")

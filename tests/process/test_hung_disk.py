@@ -6,13 +6,10 @@ import http.client
 import json
 import os
 
-import test_disk
-from clock import TimedCluster
-from cluster import Cluster, request_bytes, wait_for
-from test_disk import WithShim
-from test_watches import Stream, of_etcd, text64
-
-prepare = test_disk.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import Cluster, request_bytes, wait_for
+from tests.process.test_disk import WithShim
+from tests.process.test_watches import Stream, of_etcd, text64
 
 
 class HungDisk(WithShim):

@@ -3,11 +3,13 @@ for others, regardless of their protocol. Connections with a request stay open."
 
 import unittest
 
-import clock
-from cluster import Cluster, Conn, free_port, http, request_bytes, wait_for
-from serving import FD_LIMIT, limit_descriptors
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python import clock
+from tests.lib.python.cluster import Cluster, Conn, free_port, http, request_bytes, wait_for
+from tests.lib.python.serving import FD_LIMIT, limit_descriptors
+
+pytestmark = pytest.mark.slow
 
 # With FD_LIMIT descriptors, a node accepts 8 clients, and 16 connections at its other
 # ports.
@@ -98,7 +100,3 @@ class IdleConnections(unittest.TestCase):
         c.wait_caught_up()
         for conn in conns:
             conn.close()
-
-
-if __name__ == "__main__":
-    unittest.main()

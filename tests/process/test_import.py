@@ -6,15 +6,16 @@ import hashlib
 import json
 import os
 import re
-import shutil
 import subprocess
 import unittest
 
-import etcd
-from cluster import ROOT, Cluster
-from test_changes import run
-from test_commands import client_url
-from test_history import answer
+import pytest
+
+from tests.lib.python import etcd
+from tests.lib.python.cluster import ROOT, Cluster
+from tests.process.test_changes import run
+from tests.process.test_commands import client_url
+from tests.process.test_history import answer
 
 CONSUL = os.path.join(ROOT, "tests", "lib", "samples", "exports", "consul-1.7.3.json")
 
@@ -87,7 +88,7 @@ class Formats(WithNode):
         for form in (text, as_lines(json.loads(text))):
             self.check(form, expected, "1 keys have flags of Consul")
 
-    @unittest.skipUnless(all(map(shutil.which, ("etcd", "etcdctl", "jq"))), "no etcd, or no jq")
+    @pytest.mark.needs("etcd", "jq")
     def test_etcdctl(self):
         with etcd.Server(etcd.Release("3.4", "etcd", "etcdctl", "etcdctl"), self.dir) as server:
 
@@ -295,7 +296,3 @@ class Scripts(WithNode):
             for r in (run(*args, "--yes", input=exported), run(*args, input='{"key":"/a","value":"2"}')):
                 self.assertEqual(r.stdout, "1 keys are set\n", r.stderr)
                 self.assertIn("overwritten without a comparison", r.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

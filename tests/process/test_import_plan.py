@@ -11,13 +11,12 @@ import os
 import signal
 import subprocess
 import threading
-import unittest
 
-from cluster import BINARY, PATIENCE, Cluster
-from test_changes import run
-from test_history import revision_of
-from test_import import as_lines, b64
-from test_import_prune import TTL, WithFolder, lines_of, undo, undo_commands
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster
+from tests.process.test_changes import run
+from tests.process.test_history import revision_of
+from tests.process.test_import import as_lines, b64
+from tests.process.test_import_prune import TTL, WithFolder, lines_of, undo, undo_commands
 
 WRITE = "/v3/kv/large-txn"
 
@@ -304,7 +303,3 @@ class Showing(WithFolder):
         self.fill(version("old", 100))
         text = lines_of({"/app/000": "old", "/app/050a": "new", "/app/099": "new"})
         self.assertIn("1 new, 1 with another value, 1 unchanged", self.load(text, "--dry-run").stdout)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -10,10 +10,9 @@ import re
 import subprocess
 import threading
 import time
-import unittest
 
-from cluster import BINARY, PATIENCE
-from test_import_prune import WithFolder, lines_of
+from tests.lib.python.cluster import BINARY, PATIENCE
+from tests.process.test_import_prune import WithFolder, lines_of
 
 ERASE = "\033[K"
 PAIRS = {"/app/a": "1", "/app/b": "2"}
@@ -84,7 +83,3 @@ class Progress(WithFolder):
             shown = self.shown_by("export", "/app/", *flags)
             self.assertRegex(shown, "%s: 2 keys" % step)
             self.check_cleared(shown)
-
-
-if __name__ == "__main__":
-    unittest.main()

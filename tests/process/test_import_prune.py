@@ -8,10 +8,10 @@ import os
 import subprocess
 import unittest
 
-from cluster import PATIENCE, Cluster
-from test_changes import run
-from test_history import answer, revision_of
-from test_import import WithNode, as_lines, b64, stored
+from tests.lib.python.cluster import PATIENCE, Cluster
+from tests.process.test_changes import run
+from tests.process.test_history import answer, revision_of
+from tests.process.test_import import WithNode, as_lines, b64, stored
 
 TTL = {"X-TTL": "1h"}
 
@@ -259,7 +259,3 @@ class Rights(unittest.TestCase):
             self.assertEqual(typed("export", *connection, "/app/").stdout, before.splitlines(True)[0])
             undo(r.stderr, RAFTEXAMPLE_TOKEN="deploy")
             self.assertEqual(typed("ls", *connection, "/app/").stdout, "/app/a\n/app/b\n")
-
-
-if __name__ == "__main__":
-    unittest.main()

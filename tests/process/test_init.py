@@ -10,11 +10,11 @@ import subprocess
 import tempfile
 import unittest
 
-import machines
-from clock import FEW_TICKS, TimedCluster
-from cluster import BINARY, ELECTION_S, NO_SYSTEM_CAS, PATIENCE, Cluster, wait_for
-from seated import SeatedCluster
-from secret import SecretCluster
+from tests.lib.python import machines
+from tests.lib.python.clock import FEW_TICKS, TimedCluster
+from tests.lib.python.cluster import BINARY, ELECTION_S, NO_SYSTEM_CAS, PATIENCE, Cluster, wait_for
+from tests.lib.python.seated import SeatedCluster
+from tests.lib.python.secret import SecretCluster
 
 ALL_EMPTY = (
     "all members are empty: mount their volumes, or run raftexample init for a new cluster "
@@ -296,7 +296,3 @@ class Urls(Case):
             self.assertEqual(run("get", "/a/k", env=settings).stdout.strip(), "v")
             done = run("backup", os.path.join(c.dir, "backup"), "--node-settings", path)
             self.assertEqual(done.returncode, 0, done)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -12,10 +12,10 @@ import sys
 import unittest
 from pathlib import Path
 
-from cluster import BINARY, PATIENCE, free_port, wait_for
-from test_command_table import help_of, names
-from test_key_commands import run
-from test_lock import POLITE, STUBBORN, Locks
+from tests.lib.python.cluster import BINARY, PATIENCE, free_port, wait_for
+from tests.process.test_command_table import help_of, names
+from tests.process.test_key_commands import run
+from tests.process.test_lock import POLITE, STUBBORN, Locks
 
 CONTAINER = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
@@ -305,7 +305,3 @@ class ProcessOne(Locks):
             (orphan,) = children(pid)
             os.kill(orphan, signal.SIGKILL)
             box.wait(lambda: not children(pid), "the orphan to be reaped")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -10,11 +10,8 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import clock
-from clock import TimedCluster
-from cluster import ELECTION_S, Cluster, Closed, KeepAlive, free_port, wait_for
-
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import ELECTION_S, Closed, Cluster, KeepAlive, free_port, wait_for
 
 ETCDCTL = shutil.which("etcdctl")
 KEY = '{"key": "L2s="}'  # /k
@@ -64,35 +61,34 @@ class Joining(unittest.TestCase):
                 [200, 200, 200, 503, 503],
             )
             self.assertIn(why, ask("/health").body.decode())
-        if ETCDCTL:
-            for args in (
-                ["member", "list"],
-                ["get", "--consistency=s", "/k"],
-                ["endpoint", "status"],
-                ["lease", "list"],
-                ["alarm", "list"],
+        for args in (
+            ["member", "list"],
+            ["get", "--consistency=s", "/k"],
+            ["endpoint", "status"],
+            ["lease", "list"],
+            ["alarm", "list"],
+        ):
+            # etcdctl prints each refusal, and repeats its request until its time limit.
+            with (
+                node.cluster.hurried(),
+                subprocess.Popen(
+                    [
+                        ETCDCTL,
+                        "--endpoints",
+                        "127.0.0.1:%d" % node.port,
+                        "--dial-timeout=60s",
+                        "--command-timeout=60s",
+                        *args,
+                    ],
+                    env={"ETCDCTL_API": "3"},
+                    stdout=subprocess.PIPE,
+                    stderr=subprocess.STDOUT,
+                    text=True,
+                ) as p,
             ):
-                # etcdctl prints each refusal, and repeats its request until its time limit.
-                with (
-                    node.cluster.hurried(),
-                    subprocess.Popen(
-                        [
-                            ETCDCTL,
-                            "--endpoints",
-                            "127.0.0.1:%d" % node.port,
-                            "--dial-timeout=60s",
-                            "--command-timeout=60s",
-                            *args,
-                        ],
-                        env={"ETCDCTL_API": "3"},
-                        stdout=subprocess.PIPE,
-                        stderr=subprocess.STDOUT,
-                        text=True,
-                    ) as p,
-                ):
-                    is_told = any("joins a cluster" in line for line in p.stdout)
-                    p.kill()
-                self.assertTrue(is_told, args)
+                is_told = any("joins a cluster" in line for line in p.stdout)
+                p.kill()
+            self.assertTrue(is_told, args)
 
     def first_answers(self, node):
         """Return all successful responses of a node until it is ready, at least one."""
@@ -208,7 +204,3 @@ class Joining(unittest.TestCase):
                 return r.status == 200 and json.loads(r.body)["members"]
 
             self.assertEqual([m.get("peerURLs") for m in wait_for(members, "the members")], [[first.url], [node.url]])
-
-
-if __name__ == "__main__":
-    unittest.main()

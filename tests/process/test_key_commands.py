@@ -15,8 +15,8 @@ import threading
 import unittest
 from urllib.parse import quote
 
-from clock import TimedCluster
-from cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
 
 
 def url_of(*nodes):
@@ -503,7 +503,3 @@ class Clusters(unittest.TestCase):
             wait_for(lambda: len(watch.said("/ä b/")) == 4, "all changes")
             for name, *args in (["get"], ["put", "x"], ["del"], ["ls"], ["watch"]):
                 self.assertIn("permission denied", run(name, url, "/secret", *args, env=env, status=1))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,18 +7,16 @@ import json
 import os
 import random
 import re
-import shutil
 import socket
 import subprocess
 import threading
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import PATIENCE, SEED, Closed, Cluster, KeepAlive, free_port, is_free, wait_for
-from serving import Serving
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import PATIENCE, SEED, Closed, Cluster, KeepAlive, free_port, is_free, wait_for
+from tests.lib.python.serving import Serving
 
 NDJSON = {"Accept": "application/x-ndjson"}
 EVENTS = {"Accept": "text/event-stream"}
@@ -333,7 +331,7 @@ class Keys:
             self.assertIs(conn.sock, sock)
         conn.close()
 
-    @unittest.skipIf(shutil.which("nginx") is None, "there is no nginx")
+    @pytest.mark.needs("nginx")
     def test_a_large_list_behind_nginx(self):
         """nginx either reuses its connections to the node, or opens one for each
         request."""

@@ -7,7 +7,7 @@ import os
 import random
 import unittest
 
-from cluster import SEED, Cluster, Writer, wait_for
+from tests.lib.python.cluster import SEED, Cluster, Writer, wait_for
 
 CYCLES = int(os.environ.get("KILL9_CYCLES", "5"))
 
@@ -27,7 +27,7 @@ class Kill9(unittest.TestCase):
                 goal = acked() + n
                 wait_for(lambda: acked() >= goal, "%d more writes" % n, 120)
 
-            for cycle in range(CYCLES):
+            for _cycle in range(CYCLES):
                 progress(30)
                 if rng.randrange(5) == 0:
                     victims = list(c.nodes)

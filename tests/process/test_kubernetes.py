@@ -6,7 +6,7 @@ import re
 import subprocess
 import unittest
 
-from cluster import BINARY, Cluster
+from tests.lib.python.cluster import BINARY, Cluster
 
 
 class Kubernetes(unittest.TestCase):
@@ -26,7 +26,3 @@ class Kubernetes(unittest.TestCase):
         self.assertEqual(version["etcdcluster"], re.sub(r"\d+$", "0", release))
         # The first release with RangeStream, which API servers use.
         self.assertGreaterEqual([int(n) for n in release.split(".")], [3, 7, 0])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,9 +7,12 @@ import socket
 import threading
 import unittest
 
-import clock
-from clock import FEW_TICKS, TimedCluster
-from cluster import ELECTION_S, Conn, free_port, preloaded_library, preloading, request_bytes, wait_for
+import pytest
+
+from tests.lib.python.clock import FEW_TICKS, TimedCluster
+from tests.lib.python.cluster import ELECTION_S, Conn, free_port, preloaded_library, preloading, request_bytes, wait_for
+
+pytestmark = pytest.mark.slow
 
 # A link heartbeat: type 8, to node 0 (docs/dev/formats.md).
 HEARTBEAT = b"\x08\x08\x10\x00"
@@ -17,7 +20,6 @@ SNAPSHOTS = {"tick_ms": 1000, "election_ticks": 1000, "snapshot_count": 1, "snap
 
 
 def prepare():
-    clock.prepare()
     return preloaded_library("tests/lib/python/silent_names.c")
 
 

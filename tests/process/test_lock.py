@@ -16,11 +16,11 @@ import socket
 import subprocess
 import unittest
 
-import printed
-from clock import TimedCluster
-from cluster import BINARY, PATIENCE, Cluster, Process, wait_for
-from secret import SecretCluster
-from test_key_commands import run, stored, url_of
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, Process, wait_for
+from tests.lib.python.secret import SecretCluster
+from tests.process import printed
+from tests.process.test_key_commands import run, stored, url_of
 
 # A start script whose descendants are hard to end: one ignores SIGTERM, one has a process
 # group of its own, and one has left both its session and its parent.
@@ -162,7 +162,6 @@ class Keys(Locks):
         self.assertEqual(waiter.wait_exit(), 0)
         self.assertEqual(self.node.put("/a%20b", "ben", headers=take).status, 204)
 
-    @unittest.skipUnless(shutil.which("etcdctl"), "there is no etcdctl")
     def test_lock_of_etcdctl(self):
         def etcdctl(script):
             return self.spawn("etcdctl", "--endpoints", self.url, "lock", "/l", "--", "sh", "-c", script)
@@ -561,7 +560,3 @@ class Manual(unittest.TestCase):
         with SecretCluster(1) as c:
             self.assertEqual(c[1].run("user", "add", "shop", "--write", "/shop/leaders/mailer").returncode, 0)
             self.assertEqual(c[1].run(*words, env={variable: os.path.basename(path)}).stdout, b"mailed\n")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -10,8 +10,8 @@ import subprocess
 import tempfile
 import unittest
 
-import machines
-from cluster import BINARY, PATIENCE, Cluster, Process, wait_for
+from tests.lib.python import machines
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, Process, wait_for
 
 
 class LogOutput(unittest.TestCase):

@@ -9,8 +9,8 @@ import signal
 import subprocess
 import unittest
 
-from bucket import Bucket
-from cluster import BINARY, PATIENCE, Cluster, preloaded_library, preloading, wait_for
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, preloaded_library, preloading, wait_for
 
 STOP_AT_RENAME = "tests/lib/python/stop_at_rename.c"
 

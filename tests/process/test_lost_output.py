@@ -8,8 +8,8 @@ import subprocess
 import threading
 import unittest
 
-from cluster import BINARY, PATIENCE, Cluster, wait_for
-from test_commands import client_url, command
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, wait_for
+from tests.process.test_commands import client_url, command
 
 
 def break_connections(listener):

@@ -7,8 +7,12 @@ import threading
 import time
 import unittest
 
-from cluster import SEED, Closed, Cluster, Writer, free_port, wait_for
-from test_commands import command, finish, make_members, start_command
+import pytest
+
+from tests.lib.python.cluster import SEED, Closed, Cluster, Writer, free_port, wait_for
+from tests.process.test_commands import command, finish, make_members, start_command
+
+pytestmark = pytest.mark.slow
 
 
 class Reader(threading.Thread):
@@ -116,7 +120,3 @@ class Maintenance(unittest.TestCase):
             self.writer.check(new.nodes)
             url = "https://127.0.0.1:%d" % new[1].port
             self.assertEqual(command("member", "list", url, "--cacert", new.flags["peer_ca"]).count("https://"), 6)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,12 +4,9 @@ The response contains the way to force it."""
 import json
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import ELECTION_S, Cluster, wait_for
-from test_commands import client_url, command
-
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import ELECTION_S, Cluster, wait_for
+from tests.process.test_commands import client_url, command
 
 
 def remove_as_etcd(node, member):
@@ -77,7 +74,3 @@ class Majority(unittest.TestCase):
             self.assertEqual(remove_as_etcd(leader, left).status, 503)
             self.expect_writes(leader)
             away.resume()
-
-
-if __name__ == "__main__":
-    unittest.main()

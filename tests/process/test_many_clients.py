@@ -7,14 +7,14 @@ import glob
 import os
 import socket
 import struct
-import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import PATIENCE, Cluster, Conn, KeepAlive, wait_for
-from serving import FD_LIMIT, MiB, Serving, Writer, limit_descriptors
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import PATIENCE, Cluster, Conn, KeepAlive, wait_for
+from tests.lib.python.serving import FD_LIMIT, MiB, Serving, Writer, limit_descriptors
+
+pytestmark = pytest.mark.slow
 
 CONNECTS = int(os.environ.get("CONNECTS") or "3000")
 SLOW = 1000
@@ -160,7 +160,7 @@ class ManyClients(Serving):
                 conn.sock.settimeout(0.5)
                 try:
                     conn.send(b"GET /big HTTP/1.1\r\nHost: t\r\n\r\n" * 1000)
-                except TimeoutError, socket.timeout:
+                except TimeoutError:
                     pass  # the node has stopped reading
                 conn.sock.settimeout(30 * PATIENCE)
                 for _ in range(50 * at_a_time):
@@ -179,7 +179,3 @@ class ManyClients(Serving):
                 self.assertEqual(k.put("/k", "v").status, 204)
                 c.pass_time(301, 1000)
                 self.assertTrue(k.conn.is_closed(60))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,15 +4,12 @@ import re
 import socket
 import unittest
 
-import test_roaming
-from cluster import Cluster, free_port, wait_for
-from seated import SeatedCluster
-from secret import SecretCluster
-from test_key_commands import Proxy, run, stored, url_of
-from test_roaming import Commands, Relay
-from test_volume import MB, SmallCluster, can_mount
-
-prepare = test_roaming.prepare
+from tests.lib.python.cluster import Cluster, free_port, wait_for
+from tests.lib.python.seated import SeatedCluster
+from tests.lib.python.secret import SecretCluster
+from tests.process.test_key_commands import Proxy, run, stored, url_of
+from tests.process.test_roaming import Commands, Relay
+from tests.process.test_volume import MB, SmallCluster, can_mount
 
 
 def refusal(status, fields=""):
@@ -250,7 +247,3 @@ class OneCluster(Commands):
         self.assertEqual(stored(others[0]), {b"/k": b"old", b"/imported": b"v"})
         self.assertEqual(full.put("/k", "v").status, 507)
         full.kill()
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,12 +4,10 @@ and a certificate of its own, and we change the members as the manual says."""
 import subprocess
 import unittest
 
-import clock
-from certified import give_host
-from cluster import BINARY, Closed, Process, http, wait_for
-from seated import SeatedCluster
-
-prepare = clock.prepare
+from tests.lib.python import clock
+from tests.lib.python.certified import give_host
+from tests.lib.python.cluster import BINARY, Closed, Process, http, wait_for
+from tests.lib.python.seated import SeatedCluster
 
 REFUSED = "it names no member's host"
 
@@ -106,7 +104,3 @@ class FixedIds(unittest.TestCase):
             absent.start(**flags[absent])
             wait_for(lambda: absent.get("/a").body == b"1", "the absent member to catch up")
             self.assertIs(c.wait_leader(), new)
-
-
-if __name__ == "__main__":
-    unittest.main()

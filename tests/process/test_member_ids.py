@@ -5,9 +5,9 @@ import re
 import unittest
 from contextlib import ExitStack
 
-from cluster import Cluster, request_bytes
-from test_commands import client_url, command
-from test_dump import dump
+from tests.lib.python.cluster import Cluster, request_bytes
+from tests.process.test_commands import client_url, command
+from tests.process.test_dump import dump
 
 IDS = (0xCAD, 0xDAB, 0xFAB)
 IN_HEX = re.compile(r"\b(%s)\b" % "|".join("%x" % i for i in IDS))
@@ -55,7 +55,3 @@ class MemberIds(unittest.TestCase):
             self.assertGreaterEqual(len(ids), 180)
             self.assertEqual(len(set(ids)), len(ids))
             self.assertGreater(len({i[:4] for i in ids}), 1)
-
-
-if __name__ == "__main__":
-    unittest.main()

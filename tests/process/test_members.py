@@ -7,8 +7,8 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import Cluster, wait_for
-from test_commands import client_url, command
+from tests.lib.python.cluster import Cluster, wait_for
+from tests.process.test_commands import client_url, command
 
 ETCDCTL = shutil.which("etcdctl")
 
@@ -30,7 +30,6 @@ def listed(node):
     return members
 
 
-@unittest.skipUnless(ETCDCTL, "no etcdctl")
 class Members(unittest.TestCase):
     def restart(self, c, node, **flags):
         self.assertEqual(node.stop(), 0)
@@ -126,7 +125,3 @@ class Memory(unittest.TestCase):
             c.wait_leader()
             good[0].call("maintenance/alarm", action="DEACTIVATE", memberID=bad.id, alarm="CORRUPT")
             wait_for(lambda: bad.get("/a").body == value.encode(), "the member")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,16 +5,14 @@ import os
 import re
 import resource
 import signal
-import subprocess
-import sys
 import tempfile
 import unittest
 from contextlib import closing, contextmanager
 
-from cluster import BINARY, ROOT, Cluster, preloaded_library, preloading
+import pytest
 
-sys.path.append(os.path.join(ROOT, "tests", "faults", "greedy"))
-from limits import Member, MiB, data_limit  # noqa: E402
+from tests.faults.greedy.limits import Member, MiB, data_limit
+from tests.lib.python.cluster import Cluster, preloaded_library, preloading
 
 
 def prepare():
@@ -38,16 +36,8 @@ def small_node(memory, may_group=True):
         yield c[1]
 
 
+@pytest.mark.unsanitized
 class Memory(unittest.TestCase):
-    def setUp(self):
-        if (
-            subprocess.run(
-                ["prlimit", "--data=%d" % data_limit(128 * MiB), BINARY, "--version"], capture_output=True, check=False
-            ).returncode
-            != 0
-        ):
-            self.skipTest("a sanitizer needs more memory")
-
     def test_leak_stops_growth_until_it_ends(self):
         with small_node(128 * MiB) as node:
             self.assertEqual(node.put("/old", b"1").status, 204)

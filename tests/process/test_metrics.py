@@ -3,17 +3,17 @@
 import json
 import os
 import re
-import shutil
 import subprocess
 import tempfile
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import PATIENCE, ROOT, Cluster, free_port, http, wait_for
-from seated import SeatedCluster
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import PATIENCE, ROOT, Cluster, free_port, http, wait_for
+from tests.lib.python.seated import SeatedCluster
+
+pytestmark = pytest.mark.slow
 
 MONITORING = os.path.join(ROOT, "docs", "monitoring")
 
@@ -40,11 +40,9 @@ def requests(kind, code):
     return "raftexample_request_duration_seconds_count code=%s kind=%s" % (code, kind)
 
 
+@pytest.mark.needs("promtool")
 class Metrics(unittest.TestCase):
     def promtool(self, *args, page=None):
-        if shutil.which("promtool") is None:
-            print("    left out: promtool is not installed")
-            return
         done = subprocess.run(["promtool", *args], input=page, capture_output=True, timeout=300 * PATIENCE)
         self.assertEqual((done.returncode, done.stderr), (0, b""), done.stdout)
 

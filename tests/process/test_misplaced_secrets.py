@@ -7,8 +7,8 @@ import re
 import tempfile
 import unittest
 
-from cluster import free_port, make_certificates
-from test_cli import run
+from tests.lib.python.cluster import free_port, make_certificates
+from tests.process.test_cli import run
 
 SECRET = "open-sesame"
 PEM = "-----BEGIN PRIVATE KEY-----\n%s\n-----END PRIVATE KEY-----\n" % SECRET

@@ -9,12 +9,10 @@ import subprocess
 import threading
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import Cluster, wait_for
-from test_commands import client_url, command
-
-prepare = clock.prepare
+from tests.lib.python import clock
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import Cluster, wait_for
+from tests.process.test_commands import client_url, command
 
 
 class Mistakes(unittest.TestCase):

@@ -5,8 +5,8 @@ import os
 import subprocess
 import unittest
 
-from cluster import BINARY, PATIENCE, Cluster
-from test_commands import client_url
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster
+from tests.process.test_commands import client_url
 
 MOUNT = """mount -t tmpfs secret "$0" && mkdir "$0/..data" && ln -s ..data/env "$0/env" &&
     echo RAFTEXAMPLE_TOKEN= > "$0/env" && chmod 644 "$0/env" &&
@@ -34,7 +34,3 @@ class MountedSecret(unittest.TestCase):
             self.assertIn("chmod 600", with_secret(folder, "rw", *command).stderr)
             done = with_secret(folder, "ro", *command)
             self.assertEqual(done.returncode, 0, done.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

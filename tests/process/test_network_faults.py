@@ -5,12 +5,17 @@ import os
 import tempfile
 import unittest
 
-from cluster import wait_for
-from machines import Machines, missing
+import pytest
+
+from tests.lib.python.cluster import wait_for
+from tests.lib.python.machines import Machines, missing
+
+pytestmark = pytest.mark.slow
 
 REFUSALS = ("reject with tcp reset", "reject with icmp type port-unreachable", "reject with icmp type admin-prohibited")
 
 
+@pytest.mark.needs("nft")
 @unittest.skipIf(missing(), missing())
 class NetworkFaults(unittest.TestCase):
     def setUp(self):
@@ -81,7 +86,3 @@ class NetworkFaults(unittest.TestCase):
         leader.kill()
         wait_for(lambda: ms.put(others[0], "a", "2") == "204", "a write")
         others[0].wait_said("has closed its connections")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,11 +6,9 @@ import json
 import shutil
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import Cluster, request_bytes, wait_for
-
-prepare = clock.prepare
+from tests.lib.python import clock
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import Cluster, request_bytes, wait_for
 
 KEY = {"key": "YQ=="}
 # Name, request, and expected part of the response.
@@ -111,7 +109,3 @@ class NewCluster(unittest.TestCase):
             self.check(c[1])
             if c[3].is_running():
                 self.assertFalse(is_healthy(c[3]))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,7 +4,7 @@ the other's URL in its log."""
 
 import unittest
 
-from cluster import Cluster, wait_for
+from tests.lib.python.cluster import Cluster, wait_for
 
 
 class NewerMember(unittest.TestCase):

@@ -3,9 +3,9 @@
 import json
 import unittest
 
-from cluster import Cluster
-from test_changes import run
-from test_key_commands import url_of
+from tests.lib.python.cluster import Cluster
+from tests.process.test_changes import run
+from tests.process.test_key_commands import url_of
 
 
 class NoGuessing(unittest.TestCase):
@@ -89,7 +89,3 @@ class NoGuessing(unittest.TestCase):
             r = self.command("changes", "/config/", "--since", since, "--json", status=status)
             self.assertEqual(json.loads(r.stdout)["key"], "/config/new")
             self.assertIn("begins after revision " + oldest, r.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,11 +4,8 @@ majority is back, everything works again without a restart."""
 import threading
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import Closed, wait_for
-
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import Closed, wait_for
 
 
 class NoMajority(unittest.TestCase):

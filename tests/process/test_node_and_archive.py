@@ -12,9 +12,9 @@ import random
 import subprocess
 import unittest
 
-from cluster import BINARY, SEED, Cluster, wait_for
-from test_commands import client_url, command
-from test_view import View, encoded
+from tests.lib.python.cluster import BINARY, SEED, Cluster, wait_for
+from tests.process.test_commands import client_url, command
+from tests.process.test_view import View, encoded
 
 AUTHORS = ("deploy", "ben", "-")  # the token "-" has no name
 KEYS = ["/a/%d" % i for i in range(12)] + ["/b/with blank", "/b/straße", "noslash"]

@@ -2,14 +2,15 @@
 
 import os
 import re
-import shutil
 import signal
 import socket
 import subprocess
 import tempfile
 import unittest
 
-from cluster import BINARY, PATIENCE, ROOT, Cluster
+import pytest
+
+from tests.lib.python.cluster import BINARY, PATIENCE, ROOT, Cluster
 
 
 def next_state(s):
@@ -59,11 +60,9 @@ class Notify(unittest.TestCase):
             c[1].signal(signal.SIGHUP)
             self.assertIn(c[1].get("/").status, (200, 401, 404))
 
+    @pytest.mark.needs("systemd-analyze")
     def test_unit(self):
         """Check the service of the Debian package with systemd-analyze."""
-        if shutil.which("systemd-analyze") is None:
-            print("    left out: systemd-analyze is not installed")
-            return
         with open(os.path.join(ROOT, "debian/raftexample.service"), encoding="utf-8") as f:
             unit = f.read().replace("/usr/bin/raftexample", BINARY)
         with tempfile.TemporaryDirectory() as d:

@@ -7,8 +7,8 @@ import shlex
 import shutil
 import unittest
 
-from cluster import Closed, Cluster, wait_for
-from test_lost_disks import check, data_of, put, run, start, wait_ready, wipe
+from tests.lib.python.cluster import Closed, Cluster, wait_for
+from tests.process.test_lost_disks import check, data_of, put, run, start, wait_ready, wipe
 
 
 def status_of_put(node):

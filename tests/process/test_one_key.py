@@ -1,10 +1,8 @@
 """A key with spaces and letters beyond ASCII is the same key for curl, Python, Go, browsers,
 etcdctl and the commands, although each sends its name in another spelling."""
 
-import functools
 import json
 import os
-import shutil
 import subprocess
 import threading
 import unittest
@@ -12,15 +10,12 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-import browser
-import golang
-from cluster import BINARY, Cluster
-from test_commands import client_url, command
+import pytest
+import requests
 
-try:
-    import requests
-except ImportError:
-    requests = None
+from tests.lib.python import browser, golang
+from tests.lib.python.cluster import BINARY, Cluster
+from tests.process.test_commands import client_url, command
 
 KEY = "/stra\u00dfe/haus nr: 1"
 FOLDER = "/stra\u00dfe/"
@@ -97,12 +92,6 @@ HTTP = [by_curl, by_python, by_browser]
 GO_PROGRAM = os.path.join(os.path.dirname(BINARY), "tests", "request")
 
 
-@functools.cache
-def prepare():
-    """Build the Go program. Returns None, or the reason why it failed."""
-    return golang.build(GO_PROGRAM, "./request")
-
-
 def keys_of(node, folder=FOLDER):
     r = node.http("GET", urllib.parse.quote(folder), headers={"Accept": "application/x-ndjson"})
     return [json.loads(line)["key"] for line in r.body.splitlines()]
@@ -132,7 +121,6 @@ class OneKey(unittest.TestCase):
             self.c[1].http("DELETE", urllib.parse.quote(KEY))
             self.assertEqual(keys_of(self.c[1]), [])
 
-    @unittest.skipIf(shutil.which("etcdctl") is None, "no etcdctl")
     def test_etcdctl(self):
         for ask in HTTP:
             by_etcdctl(self.c[1], KEY, "etcd")
@@ -171,35 +159,25 @@ class OneKey(unittest.TestCase):
 
     def test_escaped_slash(self):
         """The slash at the end is a part of the name, and not a separator."""
-        programs = list(HTTP)
-        missing = [] if shutil.which("etcdctl") else ["etcdctl"]
-        programs += [] if missing else [by_etcdctl]
-        if requests is None:
-            missing.append("the library requests")
-        else:
-            programs.append(by_requests)
-        why = prepare()
-        if why is None:
-            programs.append(by_go)
-        else:
-            missing.append(why)
-        if browser.PROGRAM is None:
-            self.check_all(programs)
-            missing.append("Chromium")
-        else:
-            with browser.Browser() as b:
-                b.open(client_url(self.c[1]) + "/version")
+        self.check_all([*HTTP, by_etcdctl, by_requests])
 
-                def by_fetch(_, key, value=None):
-                    """Use fetch in a page of the node."""
-                    options = {} if value is None else {"method": "PUT", "body": value}
-                    return b.run(
-                        "fetch(%s, %s).then((r) => r.ok ? r.text() : null)" % (json.dumps(key), json.dumps(options))
-                    )
+    @pytest.mark.needs(browser.PROGRAM)
+    def test_escaped_slash_in_a_page(self):
+        with browser.Browser() as b:
+            b.open(client_url(self.c[1]) + "/version")
 
-                self.check_all([*programs, by_fetch])
-        if missing:
-            self.skipTest("tested without " + ", ".join(missing))
+            def by_fetch(_, key, value=None):
+                options = {} if value is None else {"method": "PUT", "body": value}
+                return b.run(
+                    "fetch(%s, %s).then((r) => r.ok ? r.text() : null)" % (json.dumps(key), json.dumps(options))
+                )
+
+            self.check_all([by_curl, by_etcdctl, by_fetch])
+
+    @pytest.mark.needs("go")
+    def test_escaped_slash_in_go(self):
+        self.assertIsNone(golang.build(GO_PROGRAM, "./request"))
+        self.check_all([by_curl, by_etcdctl, by_go])
 
     def test_all_at_once(self):
         """Each round creates one key in three spellings, at three nodes."""
@@ -223,7 +201,3 @@ class OneKey(unittest.TestCase):
         by_curl(self.c[1], FOLDER + "a", "x")
         command("undo", url, "--to", revision.headers["x-revision"], "--yes")
         self.assertEqual(by_python(self.c[1], FOLDER + "a"), "a")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -13,9 +13,9 @@ import ssl
 import tempfile
 import unittest
 
-import test_hostile_http2 as h2
-from cluster import ROOT, Closed, Cluster, Conn, free_port, http, request_bytes, tls_context, wait_for
-from secret import SecretCluster
+from tests.lib.python.cluster import ROOT, Closed, Cluster, Conn, free_port, http, request_bytes, tls_context, wait_for
+from tests.lib.python.secret import SecretCluster
+from tests.process import test_hostile_http2 as h2
 
 METHODS = ("GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS")
 KEY, VALUE = "/payroll/ann", "salary-4711"
@@ -174,7 +174,3 @@ class OpenRoutes(unittest.TestCase):
             node = c[1].start(host="0.0.0.0", tokens=f.name)
             wait_for(lambda: node.put(KEY, VALUE, headers={"Authorization": "Bearer boss"}).status == 204, "a write")
             self.check_client_port(node.port, tls_context(c.certs, has_cert=False))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,18 +4,13 @@ plain words, and members have the names that `status` shows."""
 import re
 import unittest
 
-import clock
-from cluster import Cluster, wait_for
-from seated import SeatedCluster
-from test_commands import client_url, command
+from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.seated import SeatedCluster
+from tests.process.test_commands import client_url, command
 
 # With --members, a line must not refer to a member by its id.
 NUMBERED = r"\b(member|members|peer|node|leader is|leadership to|in place of) \d+(?![\d.]*\.\d)"
 TRANSPORT_WORDS = r"msgapp|message stream|posted message|probe"
-
-
-def prepare():
-    clock.prepare()
 
 
 def lines_of(c):
@@ -166,7 +161,3 @@ class Incidents(Reading):
             node = c.nodes[0].start()
             c.hurry_until(lambda: node.said("warn  waiting for db2"), "the warning")
             self.assertIn("info  waiting for db2", node.said("waiting for db2")[0])
-
-
-if __name__ == "__main__":
-    unittest.main()

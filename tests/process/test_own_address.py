@@ -7,8 +7,8 @@ import subprocess
 import tempfile
 import unittest
 
-import machines
-from cluster import BINARY, with_hosts
+from tests.lib.python import machines
+from tests.lib.python.cluster import BINARY, with_hosts
 
 MISSING = machines.missing(("unshare", "nsenter", "ip", "ss", "curl", "hostname"))
 PEERS, CLIENTS = 2380, 2379
@@ -112,7 +112,3 @@ class OwnAddress(unittest.TestCase):
             )
             self.assertEqual(done.returncode, 2)
             self.assertIn("no member is", done.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,11 +3,8 @@ does not start an election against a healthy leader."""
 
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import ELECTION_S, wait_for
-
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import ELECTION_S, wait_for
 
 # The pause is longer than any election timeout, which is at most twice the minimum.
 GAP_S = 2.5 * ELECTION_S
@@ -37,7 +34,3 @@ class Pause(unittest.TestCase):
             self.assertEqual(c.wait_leader(), leader)
             follower.stop()  # after this, the log is complete
             self.assertEqual(len(follower.said("candidate")), campaigns)
-
-
-if __name__ == "__main__":
-    unittest.main()

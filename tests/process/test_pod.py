@@ -6,9 +6,9 @@ import re
 import socket
 import unittest
 
-from bucket import Bucket
-from cluster import ROOT, Cluster, free_port, preloaded_library, preloading
-from test_lost_disks import start
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.cluster import ROOT, Cluster, free_port, preloaded_library, preloading
+from tests.process.test_lost_disks import start
 
 NO_IPV6 = "tests/lib/python/no_ipv6.c"
 
@@ -97,7 +97,3 @@ class Pod(unittest.TestCase):
             source("docs/monitoring/alerts.yml"),
             "run: cp docs/monitoring/alerts.yml deploy/chart",
         )
-
-
-if __name__ == "__main__":
-    unittest.main()

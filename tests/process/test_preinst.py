@@ -10,8 +10,8 @@ import subprocess
 import tempfile
 import unittest
 
-import machines
-from cluster import BINARY, NO_SYSTEM_CAS, ROOT, Process, wait_for
+from tests.lib.python import machines
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, ROOT, Process, wait_for
 
 VARIABLES = pathlib.Path(ROOT, "deploy/chart/variables.txt").read_text()
 OF_COMMANDS = {"URL", "LOGIN", "TOKEN", "USER", "PASSWORD", "CACERT", "CLIENT_CERT", "CLIENT_KEY"}
@@ -141,7 +141,3 @@ class Preinst(unittest.TestCase):
         ):
             with self.subTest(text):
                 self.assertEqual(self.preinst(text)[0], status)
-
-
-if __name__ == "__main__":
-    unittest.main()

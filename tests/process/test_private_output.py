@@ -6,8 +6,8 @@ import stat
 import subprocess
 import unittest
 
-from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, free_port, wait_for
-from secret import SecretCluster
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, free_port, wait_for
+from tests.lib.python.secret import SecretCluster
 
 SECRET = "hunter2"
 PRIVATE = [
@@ -97,7 +97,3 @@ class Redirections(unittest.TestCase):
         for advice in {"umask": "077"}, {"to": "| cat >out"}:
             redirect("raftexample export", **advice)
             self.shell("grep %s out" % SECRET)
-
-
-if __name__ == "__main__":
-    unittest.main()

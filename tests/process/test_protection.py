@@ -8,15 +8,12 @@ import shutil
 import subprocess
 import unittest
 
-import clock
-import machines
-from bucket import Bucket
-from clock import TimedCluster
-from cluster import wait_for
-from test_commands import client_url, command
-from test_lost_disks import start, wait_ready
-
-prepare = clock.prepare
+from tests.lib.python import machines
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import wait_for
+from tests.process.test_commands import client_url, command
+from tests.process.test_lost_disks import start, wait_ready
 
 DAY_S = 86400
 NO_NETWORK = machines.missing(("unshare", "nsenter", "ip"))
@@ -146,7 +143,6 @@ class Backups(Case):
             command("backup", client_url(c[1]), "s3://b/daily/", env=bucket.env, status=1)
         self.assertEqual(last_backup(c[1]), 0)
 
-    @unittest.skipUnless(shutil.which("etcdctl"), "etcdctl is not installed")
     def test_backup_by_etcdctl_counts(self):
         c = self.cluster(1)
         c.start()
@@ -182,7 +178,6 @@ class Backups(Case):
         self.assertEqual((fields["archive"], fields["encrypted"]), ("failing", False))
 
 
-@unittest.skipUnless(shutil.which("age-keygen"), "age is not installed")
 class KeyFile(Case):
     def test_changed_and_deleted_key_file(self):
         c = self.cluster(1)

@@ -10,9 +10,11 @@ import os
 import re
 import signal
 
-import printed
-from clone import CloneTest
-from cluster import Closed, free_port, http, is_free, wait_for
+import pytest
+
+from tests.lib.python.cluster import Closed, free_port, http, is_free, wait_for
+from tests.process import printed
+from tests.process.clone import CloneTest
 
 # Commands that fetch, install or compile. CI runs them before the tests.
 NOT_RUN = ("git clone ", "scripts/test", "go install ", "export PATH=")
@@ -43,8 +45,8 @@ class Newcomer(CloneTest):
 
 
 class Readme(Newcomer):
+    @pytest.mark.needs("goreman")
     def test_commands_as_printed(self):
-        self.need("goreman", "etcdctl")
         self.need_demo()
         steps = printed.session(self.moved("README.md"))
         for command, answer in steps:

@@ -4,14 +4,15 @@ is etcd and what to use there. tests/foreign/interop repeats this with the newes
 import base64
 import json
 import os
-import shutil
 import subprocess
 import tempfile
 import unittest
 
-import etcd
-from cluster import BINARY, PATIENCE, Process, free_port, http, wait_for
-from test_command_table import help_of, names
+import pytest
+
+from tests.lib.python import etcd
+from tests.lib.python.cluster import BINARY, PATIENCE, Process, free_port, http, wait_for
+from tests.process.test_command_table import help_of, names
 
 PEER = "http://127.0.0.1:9"
 
@@ -62,10 +63,9 @@ class Table(unittest.TestCase):
             self.assertTrue(hasattr(OnEtcd, test), test)
 
 
+@pytest.mark.needs("etcd")
 class OnEtcd(unittest.TestCase):
     def release(self):
-        if not shutil.which("etcd") or not shutil.which("etcdctl"):
-            self.skipTest("there is no etcd")
         return etcd.Release("3.4", "etcd", "etcdctl", "etcdctl")
 
     def setUp(self):
@@ -267,7 +267,3 @@ class OnEtcd(unittest.TestCase):
             self.typed("backup", "%d.db" % i, env=env)
             self.typed("member list", env=env)
             self.assertIn("runs etcd", self.typed("ls", status=1, env=env))
-
-
-if __name__ == "__main__":
-    unittest.main()

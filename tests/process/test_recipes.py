@@ -15,9 +15,13 @@ import tempfile
 import threading
 import unittest
 
-import printed
-from cluster import PATIENCE, ROOT, Cluster, Conn, wait_for
-from secret import SecretCluster
+import pytest
+
+from tests.lib.python.cluster import PATIENCE, ROOT, Cluster, Conn, wait_for
+from tests.lib.python.secret import SecretCluster
+from tests.process import printed
+
+pytestmark = pytest.mark.slow
 
 
 def read_docs(name):

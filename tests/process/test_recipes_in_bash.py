@@ -1,6 +1,10 @@
 """Run those recipes in bash that depend on the shell."""
 
-import test_recipes
+import pytest
+
+from tests.process import test_recipes
+
+pytestmark = pytest.mark.slow
 
 
 class Recipes(test_recipes.Recipes):

@@ -6,15 +6,11 @@ expires by itself. tests/faults/services has the tests in real time, with nginx.
 import os
 import shutil
 import signal
-import unittest
 
-import clock
-from cluster import BINARY, wait_for
-from secret import SecretCluster
-from test_key_commands import run, stored
-from test_lock import STUBBORN, Locks
-
-prepare = clock.prepare
+from tests.lib.python.cluster import BINARY, wait_for
+from tests.lib.python.secret import SecretCluster
+from tests.process.test_key_commands import run, stored
+from tests.process.test_lock import STUBBORN, Locks
 
 CHECK = "cat healthy"
 TTL_S = 150
@@ -318,7 +314,3 @@ class Logins(Registrations):
         self.pass_time_until(lambda: command.check() or command.said("is still registered"), "a renewal")
         command.stop()
         self.assertEqual(node.get("/s/1").status, 404)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,11 +3,9 @@
 import contextlib
 import unittest
 
-import clock
-from certified import DAY_S, CertifiedCluster
-from cluster import Writer
-
-prepare = clock.prepare
+from tests.lib.python import clock
+from tests.lib.python.certified import DAY_S, CertifiedCluster
+from tests.lib.python.cluster import Writer
 
 
 class Renewal(unittest.TestCase):

@@ -6,11 +6,11 @@ import shutil
 import subprocess
 import unittest
 
-import machines
-from bucket import Bucket
-from cluster import BINARY, PATIENCE, ROOT, Cluster
-from test_key_commands import url_of
-from test_scripts import run
+from tests.lib.python import machines
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.cluster import BINARY, PATIENCE, ROOT, Cluster
+from tests.process.test_key_commands import url_of
+from tests.process.test_scripts import run
 
 NO_MOUNTS = "needs root" if os.geteuid() != 0 else machines.missing(("unshare", "mount"))
 

@@ -8,13 +8,11 @@ import shutil
 import subprocess
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import BINARY, ELECTION_S, PATIENCE, Cluster
-from test_archive import bases_in, replace_data, wait_archived, wait_begun
-from test_commands import client_url, command
-
-prepare = clock.prepare
+from tests.lib.python import clock
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, ELECTION_S, PATIENCE, Cluster
+from tests.process.test_archive import bases_in, replace_data, wait_archived, wait_begun
+from tests.process.test_commands import client_url, command
 
 
 def set_alarm(node, kind, action="ACTIVATE"):

@@ -2,7 +2,7 @@
 for pages and for backups. Each response must be the one that the model in rights.py
 predicts.
 
-RIGHTS_REQUESTS is the number of requests of each test: make check-rights.
+RIGHTS_REQUESTS is the number of requests of each test: .ci/run foreign/rights.
 """
 
 import hashlib
@@ -10,8 +10,8 @@ import os
 import random
 import unittest
 
-from cluster import SEED, Cluster
-from rights import READ, Client, Random, RandomUsers, end_of, random_range, random_rights
+from tests.lib.python.cluster import SEED, Cluster
+from tests.lib.python.rights import READ, Client, Random, RandomUsers, end_of, random_range, random_rights
 
 REQUESTS = int(os.environ.get("RIGHTS_REQUESTS", "2000"))
 
@@ -69,7 +69,3 @@ class Rights(unittest.TestCase):
     def test_users(self):
         with Cluster(3, {"bcrypt_cost": 4}) as c:
             RandomUsers(self, [node.port for node in c.nodes]).run(REQUESTS)
-
-
-if __name__ == "__main__":
-    unittest.main()

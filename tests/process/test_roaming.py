@@ -14,12 +14,12 @@ import threading
 import time
 import unittest
 
-import cluster
-from clock import TimedCluster
-from cluster import BINARY, NO_SYSTEM_CAS, Cluster, Process, free_port, wait_for
-from secret import SecretCluster
-from test_key_commands import Proxy, run, url_of
-from test_lock import POLITE
+from tests.lib.python import cluster
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, Cluster, Process, free_port, wait_for
+from tests.lib.python.secret import SecretCluster
+from tests.process.test_key_commands import Proxy, run, url_of
+from tests.process.test_lock import POLITE
 
 DAY_S = 24 * 3600
 
@@ -577,7 +577,3 @@ class Logins(Commands):
         self.c.wait_ready()
         node.put("/key", "v")
         watch.wait_said("/key")
-
-
-if __name__ == "__main__":
-    unittest.main()

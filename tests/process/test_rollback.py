@@ -5,9 +5,9 @@ import glob
 import os
 import struct
 
-import strays
-from cluster import ELECTION_S
-from strays import command_in, url_of, ways_in
+from tests.lib.python.cluster import ELECTION_S
+from tests.process import strays
+from tests.process.strays import command_in, url_of, ways_in
 
 
 def saved_position(node, member):

@@ -9,12 +9,9 @@ import shutil
 import subprocess
 import unittest
 
-import clock
-from cluster import Cluster, KeepAlive, wait_for
-from seated import SeatedCluster
-from test_commands import command, files_of
-
-prepare = clock.prepare
+from tests.lib.python.cluster import Cluster, KeepAlive, wait_for
+from tests.lib.python.seated import SeatedCluster
+from tests.process.test_commands import command, files_of
 
 
 def write_keys(node, n):

@@ -6,10 +6,10 @@ import subprocess
 import tempfile
 import unittest
 
-import machines
-from bucket import Bucket
-from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Cluster, Process, make_certificates
-from test_key_commands import stored, url_of
+from tests.lib.python import machines
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Cluster, Process, make_certificates
+from tests.process.test_key_commands import stored, url_of
 
 DOWN = "127.0.0.1:1"
 MISSING = machines.missing(("unshare", "nsenter", "ip"))

@@ -1,5 +1,5 @@
 """The process of a node with --members: its flags, its ports while it waits, starting over,
-and who may take a seat. The simulator has the accidents, and tests/faults/judge has them
+and who may take a seat. The simulator has the accidents, and tests/faults/judge.py has them
 with real processes."""
 
 import base64
@@ -13,8 +13,7 @@ import tempfile
 import unittest
 import unittest.mock
 
-import clock
-from cluster import (
+from tests.lib.python.cluster import (
     BINARY,
     NO_SYSTEM_CAS,
     PATIENCE,
@@ -27,14 +26,13 @@ from cluster import (
     preloading,
     wait_for,
 )
-from seated import SeatedCluster
+from tests.lib.python.seated import SeatedCluster
 
 SILENT_NAMES = "tests/lib/python/silent_names.c"
 ROOT_USER = {"Authorization": "Basic " + base64.b64encode(b"root:secret").decode()}
 
 
 def prepare():
-    clock.prepare()
     preloaded_library(SILENT_NAMES)
 
 
@@ -384,7 +382,3 @@ class Guests(unittest.TestCase):
             c.nodes[0].start()
             c.wait_ready()
             self.assertEqual([m["role"] for m in guest.status()["members"]], ["voter"] * 2)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,11 +6,8 @@ import subprocess
 import tempfile
 import unittest
 
-import clock
-from cluster import BINARY, Cluster, Conn, request_bytes
-from secret import Secret, SecretCluster
-
-prepare = clock.prepare
+from tests.lib.python.cluster import BINARY, Cluster, Conn, request_bytes
+from tests.lib.python.secret import Secret, SecretCluster
 
 
 class OneSecret(unittest.TestCase):

@@ -7,11 +7,9 @@ import ssl
 import threading
 import unittest
 
-import clock
-from cluster import Closed, wait_for
-from secret import Secret, SecretCluster, SecretSeat
-
-prepare = clock.prepare
+from tests.lib.python import clock
+from tests.lib.python.cluster import Closed, wait_for
+from tests.lib.python.secret import Secret, SecretCluster, SecretSeat
 
 DAY_MS = 24 * 60 * 60 * 1000
 

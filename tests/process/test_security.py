@@ -12,14 +12,21 @@ import subprocess
 import threading
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import BINARY, PATIENCE, ROOT, Cluster, Conn, http, make_certificates, request_bytes, tls_context, wait_for
-from serving import MiB, Serving
-from test_watches import Stream
-
-prepare = clock.prepare
-
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import (
+    BINARY,
+    PATIENCE,
+    ROOT,
+    Cluster,
+    Conn,
+    http,
+    make_certificates,
+    request_bytes,
+    tls_context,
+    wait_for,
+)
+from tests.lib.python.serving import MiB, Serving
+from tests.process.test_watches import Stream
 
 EC = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
 
@@ -771,7 +778,3 @@ class Tokens(unittest.TestCase):
             f.write(text.replace("/public/", "/PUBLIC/"))
         os.utime(self.path, ns=(before.st_atime_ns, before.st_mtime_ns))
         wait_for(lambda: self.status("GET", "/public/a") == 401, "the new file")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -9,8 +9,8 @@ import threading
 import time
 import unittest
 
-from cluster import PATIENCE, Closed, Cluster, KeepAlive, Writer, wait_for
-from rolling import ROUNDS, restart_all
+from tests.lib.python.cluster import PATIENCE, Closed, Cluster, KeepAlive, Writer, wait_for
+from tests.lib.python.rolling import ROUNDS, restart_all
 
 
 def write_with_curl(cluster, w, counts, end, errors):

@@ -7,13 +7,14 @@ import hashlib
 import http.server as web
 import json
 import os
-import shutil
 import subprocess
 import threading
 import unittest
 
-import browser
-from cluster import Cluster, free_port, http, is_free, wait_for
+import pytest
+
+from tests.lib.python import browser
+from tests.lib.python.cluster import Cluster, free_port, http, is_free, wait_for
 
 EVIL = "http://evil.example"
 # Headers that browsers send for a page of EVIL: to this machine, over https, and to
@@ -290,7 +291,7 @@ WORK = """(async () => {
 })()"""
 
 
-@unittest.skipIf(browser.PROGRAM is None, "what pages may do: there is no Chromium")
+@pytest.mark.needs(browser.PROGRAM)
 class InABrowser(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -349,7 +350,7 @@ class InABrowser(unittest.TestCase):
         wait_for(lambda: self.node.put("/a", "mine").status == 204, "a write")
         self.assertIn('"value":"mine"', self.run_for(ATTEMPTS["events"]))
 
-    @unittest.skipIf(shutil.which("nginx") is None, "there is no nginx")
+    @pytest.mark.needs("nginx")
     def test_nginx(self):
         """Run nginx with an upstream and a name of its own, as docs/secure.md
         describes."""
@@ -386,7 +387,3 @@ class InABrowser(unittest.TestCase):
             self.assertEqual(self.browser.run("fetch('/a').then((r) => r.status)"), 421)
             self.assertEqual(self.browser.run("fetch('/a', {method: 'PUT', body: 'x'}).then((r) => r.status)"), 421)
         self.assertEqual(self.node.get("/a").body, b"mine")
-
-
-if __name__ == "__main__":
-    unittest.main()

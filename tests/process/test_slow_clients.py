@@ -7,11 +7,12 @@ import socket
 import time
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import Cluster, wait_for
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import Cluster, wait_for
+
+pytestmark = pytest.mark.slow
 
 VALUE = 1500000
 RANGE = b'{"key":"L3Yv","range_end":"L3Yw"}'  # /v/ to /v0
@@ -141,7 +142,3 @@ class SlowClients(unittest.TestCase):
                     end = (end + data)[-5:]
             self.assertNotEqual(end, b"0\r\n\r\n")
             wait_for(lambda: not c.nodes[0].is_running(), "the end of the node")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,14 +3,13 @@ while clients write large values. It stays alive, and catches up."""
 
 import os
 import subprocess
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import ROOT, Cluster, Node, preloaded_library, preloading
+import pytest
 
-sys.path.append(os.path.join(ROOT, "tests", "faults", "torture"))
-from nodes import Control  # noqa: E402
+from tests.faults.torture.nodes import Control
+from tests.lib.python.cluster import Cluster, Node, preloaded_library, preloading
 
 LIMIT = 200 << 20  # of which the stacks of the threads take a third
 VALUE = b"v" * 1000000
@@ -22,13 +21,12 @@ def prepare():
     return preloaded_library("tests/faults/torture/shim.c")
 
 
+@pytest.mark.unsanitized
 class SmallMember(unittest.TestCase):
     def test_slow_disk_does_not_fill_the_memory(self):
         limit = ["prlimit", "--data=%d" % LIMIT]
         with Cluster(3, start=False) as c:
             small = c[3]
-            if subprocess.run([*limit, small.binary, "--version"], capture_output=True, check=False).returncode != 0:
-                self.skipTest("a sanitizer needs more address space")
             c[1].start(wait=False)
             c[2].start(wait=False)
             control = Control(os.path.join(c.dir, "control"))
@@ -48,7 +46,3 @@ class SmallMember(unittest.TestCase):
             control.heal()
             c.wait_caught_up()
             self.assertEqual(small.get("/k0").body, VALUE)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -10,7 +10,7 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import Cluster, KeepAlive, wait_for
+from tests.lib.python.cluster import Cluster, KeepAlive, wait_for
 
 DISK_WRITES = int(os.environ.get("DISK_WRITES", "20000"))
 

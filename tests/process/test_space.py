@@ -2,11 +2,10 @@
 requests that add data, and accept all others."""
 
 import os
-import shutil
 import subprocess
 import unittest
 
-from cluster import Cluster, wait_for
+from tests.lib.python.cluster import Cluster, wait_for
 
 VALUE = b"x" * 20000
 
@@ -57,8 +56,6 @@ class Space(unittest.TestCase):
             self.alarm(c, "")
 
     def alarm(self, c, want):
-        if shutil.which("etcdctl") is None:
-            return
         run = subprocess.run(
             ["etcdctl", "--endpoints=127.0.0.1:%d" % c[3].port, "alarm", "list"],
             check=True,
@@ -66,7 +63,3 @@ class Space(unittest.TestCase):
             env=dict(os.environ, ETCDCTL_API="3"),
         )
         self.assertEqual(run.stdout.decode().strip(), want)
-
-
-if __name__ == "__main__":
-    unittest.main()

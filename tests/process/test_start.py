@@ -6,7 +6,7 @@ import os
 import time
 import unittest
 
-from cluster import Cluster, free_port, request_bytes, wait_for
+from tests.lib.python.cluster import Cluster, free_port, request_bytes, wait_for
 
 # The election timeout is 1,000 s, so a test that waited for one would fail.
 NO_TIMEOUTS = {"tick_ms": 100, "election_ticks": 10000, "request_timeout": "60s"}
@@ -148,7 +148,3 @@ class Log(unittest.TestCase):
             c[1].start()
             c[1].wait_said("warn  peer 2: ")
             c[1].wait_said("waiting for member 2, which does not respond")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,9 +6,9 @@ import os
 import subprocess
 import unittest
 
-from cluster import BINARY, PATIENCE, Cluster, Process, wait_for
-from test_key_commands import at_terminal, run, url_of
-from test_lost_disks import lose_majority, start, wait_ready
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, Process, wait_for
+from tests.process.test_key_commands import at_terminal, run, url_of
+from tests.process.test_lost_disks import lose_majority, start, wait_ready
 
 
 def status(*args):
@@ -141,7 +141,3 @@ class Status(unittest.TestCase):
             self.assertIn("NOSPACE", " ".join(report["warnings"]))
             for args in (["--may-restart", "x"], ["--timeout", "1m"], ["--wait", "--timeout", "x"]):
                 run("status", url, *args, status=2)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,13 +1,10 @@
 """A stray node never stops a healthy cluster, and no advice empties one. The slower cases are in
 tests/faults/procedures/test_more_strays.py."""
 
-import clock
-import strays
-from cluster import free_port
-from strays import SNAPSHOTS, WAITS, command_in, url_of, ways_in
-from test_lost_disks import run
-
-prepare = clock.prepare
+from tests.lib.python.cluster import free_port
+from tests.process import strays
+from tests.process.strays import SNAPSHOTS, WAITS, command_in, url_of, ways_in
+from tests.process.test_lost_disks import run
 
 
 class StrayNodes(strays.Strays):

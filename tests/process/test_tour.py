@@ -3,7 +3,7 @@
 import os
 import unittest
 
-from cluster import STEADY, Cluster, wait_for
+from tests.lib.python.cluster import STEADY, Cluster, wait_for
 
 
 class Tour(unittest.TestCase):

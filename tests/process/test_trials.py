@@ -9,13 +9,10 @@ import shlex
 import shutil
 import tempfile
 
-import clock
-import strays
-from cluster import free_port, wait_for
-from secret import SecretCluster
-from strays import keys_of, url_of
-
-prepare = clock.prepare
+from tests.lib.python.cluster import free_port, wait_for
+from tests.lib.python.secret import SecretCluster
+from tests.process import strays
+from tests.process.strays import keys_of, url_of
 
 REFUSAL = "looks like a trial"
 
@@ -187,7 +184,8 @@ class Trials(strays.Strays):
         node.start(wait=False, cluster_name="trial")
         self.assertEqual(node.wait_exit(), 1)
         node.wait_said(REFUSAL)
-        for node.port, flags in ((free_port(), {"cluster_name": "trial"}), (node.port, {})):
+        for port, flags in ((free_port(), {"cluster_name": "trial"}), (node.port, {})):
+            node.port = port
             node.start(**flags)
             c.wait_ready()
             self.assertEqual(keys_of(node), {"/k/a"})

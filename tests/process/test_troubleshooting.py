@@ -4,9 +4,13 @@ test_guides.py has the repairs that need an archive, and tests/faults/procedures
 import os
 import re
 
-from cluster import wait_for
-from guides import Guide, blocks, follows, needs
-from test_salvage import damage
+import pytest
+
+from tests.lib.python.cluster import wait_for
+from tests.process.guides import Guide, blocks, follows
+from tests.process.test_salvage import damage
+
+pytestmark = pytest.mark.slow
 
 PAGE = "troubleshooting.md"
 
@@ -112,7 +116,6 @@ class Troubleshooting(Guide):
         self.you.type("raftexample get /later --exit-code", status=3)
         self.three[0].type("ls /var/lib/raftexample/before-recover")
 
-    @needs("etcdctl")
     @follows("troubleshooting.md", "The store is full")
     def test_full_store(self):
         self.set_up_three("RAFTEXAMPLE_MAX_DATA=1MiB\n")

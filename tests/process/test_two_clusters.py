@@ -8,11 +8,9 @@ import shutil
 import subprocess
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import BINARY, Cluster, Node, free_port, wait_for
-
-prepare = clock.prepare
+from tests.lib.python import clock
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, Cluster, Node, free_port, wait_for
 
 
 def wait_level_2(cluster):
@@ -257,7 +255,3 @@ class TwoClusters(unittest.TestCase):
                 wait_level_2(c)
                 self.assertEqual(c[2].get("/a0").status, 200)
                 self.assertEqual({n.status()["level"] for n in c.nodes}, {3})
-
-
-if __name__ == "__main__":
-    unittest.main()

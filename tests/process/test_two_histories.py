@@ -6,8 +6,8 @@ import os
 import shutil
 import unittest
 
-from cluster import Cluster
-from test_lost_disks import check, data_of, put, recover, run, start, wait_ready
+from tests.lib.python.cluster import Cluster
+from tests.process.test_lost_disks import check, data_of, put, recover, run, start, wait_ready
 
 
 def write_history(nodes, key, n_writes=1):

@@ -7,10 +7,10 @@ import os
 import subprocess
 import unittest
 
-from cluster import PATIENCE, Cluster
-from test_changes import keys_in, run
-from test_history import answer
-from test_key_commands import url_of
+from tests.lib.python.cluster import PATIENCE, Cluster
+from tests.process.test_changes import keys_in, run
+from tests.process.test_history import answer
+from tests.process.test_key_commands import url_of
 
 REFUSAL = "may or may not include %s/teapot"
 
@@ -147,7 +147,3 @@ class OneKey(unittest.TestCase):
         self.assertIn("there is no key /:", self.command("undo", "/", *everything, status=1).stderr)
         self.command("undo", "", *everything, status=2)
         self.assertEqual(self.values(), {"/tea": "0.00", "/teapot": "24.00"})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -9,7 +9,17 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import BINARY, Closed, Cluster, Process, free_port, http, make_certificates, tls_context, wait_for
+from tests.lib.python.cluster import (
+    BINARY,
+    Closed,
+    Cluster,
+    Process,
+    free_port,
+    http,
+    make_certificates,
+    tls_context,
+    wait_for,
+)
 
 
 class Addresses(unittest.TestCase):
@@ -138,7 +148,3 @@ class Members(unittest.TestCase):
             self.assertEqual(c.wait_leader().put("/a", "1").status, 204)
             for node in c.nodes:
                 self.assertEqual(node.get("/a").body, b"1")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -9,11 +9,17 @@ import tempfile
 import threading
 import unittest
 
-import clock
-from cluster import NO_SYSTEM_CAS, PATIENCE, Closed, Conn, http, request_bytes, strict_context, wait_for
-from secret import Secret, SecretCluster, openssl
-
-prepare = clock.prepare
+from tests.lib.python.cluster import (
+    NO_SYSTEM_CAS,
+    PATIENCE,
+    Closed,
+    Conn,
+    http,
+    request_bytes,
+    strict_context,
+    wait_for,
+)
+from tests.lib.python.secret import Secret, SecretCluster, openssl
 
 WATCH = {"Accept": "text/event-stream"}
 
@@ -150,7 +156,6 @@ class ClosedCluster(Case):
             self.tool("curl", "-sS", "--cacert", "ca.pem", "--cert", "shop.pem", url + "/shop/a").stdout, "1"
         )
 
-    @unittest.skipUnless(shutil.which("etcdctl"), "etcdctl is not installed")
     def test_file_is_all_that_etcdctl_needs(self):
         self.add("till", "--write", "/till/")
         url = self.c.listed[1].client_url

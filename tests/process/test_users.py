@@ -5,22 +5,25 @@ import base64
 import hashlib
 import json
 import os
-import shutil
 import subprocess
 import tempfile
 import time
 import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import BINARY, ROOT, Cluster, free_port, http, is_free, request_bytes, tls_context, wait_for
+import jwt
 
-prepare = clock.prepare
-
-try:
-    import jwt
-except ImportError:
-    jwt = None
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import (
+    BINARY,
+    ROOT,
+    Cluster,
+    free_port,
+    http,
+    is_free,
+    request_bytes,
+    tls_context,
+    wait_for,
+)
 
 
 def basic(user, password):
@@ -585,8 +588,6 @@ class Users(unittest.TestCase):
 
     def test_json_web_tokens(self):
         """PyJWT creates and reads the same tokens."""
-        if jwt is None:
-            self.skipTest("PyJWT is missing: run scripts/tools clients")
         kinds = {"RS": ["RSA"], "PS": ["RSA"], "Ed": ["ED25519"], "ES": ["EC", "-pkeyopt", "ec_paramgen_curve:"]}
         with Cluster(1) as c:
             self.set_up(c)
@@ -680,8 +681,6 @@ class Users(unittest.TestCase):
         return r.returncode, r.stdout + r.stderr
 
     def test_etcdctl(self):
-        if shutil.which("etcdctl") is None:
-            self.skipTest("etcdctl is missing: install etcd-client")
         root, ann = "root:secret", "ann:word"
         with Cluster(3) as c:
             for args, user, ok, text in (
@@ -725,7 +724,3 @@ class Users(unittest.TestCase):
             ):
                 code, out = self.etcdctl(c, *args, user=user)
                 self.assertEqual((code == 0, text in out), (ok, True), (args, out))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,11 +5,11 @@ import json
 import os
 import unittest
 
-from cluster import Closed, Cluster, free_port, http, wait_for
-from secret import SecretCluster
-from test_key_commands import url_of
-from test_lost_disks import start, wait_ready, wipe
-from test_status_command import status
+from tests.lib.python.cluster import Closed, Cluster, free_port, http, wait_for
+from tests.lib.python.secret import SecretCluster
+from tests.process.test_key_commands import url_of
+from tests.process.test_lost_disks import start, wait_ready, wipe
+from tests.process.test_status_command import status
 
 CLUSTER_PAGE = {"Accept": "application/vnd.raftexample.cluster+json"}
 ALL_UP = "All 3 members are up"
@@ -137,7 +137,3 @@ class Verdicts(unittest.TestCase):
             page = wait_for(good_page, ALL_UP)
             self.assertEqual(list(page), ["verdict"])
             self.assertEqual([m["is_self"] for m in page["verdict"]["members"] if "client_url" in m], [True])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -10,16 +10,15 @@ import shutil
 import subprocess
 import unittest
 
-import browser
-import clock
-from bucket import Bucket
-from clock import TimedCluster
-from cluster import BINARY, Process, free_port, http, wait_for
-from seated import SeatedCluster
-from test_archive import bases_in, text_of, wait_archived
-from test_commands import command
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python import browser
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, Process, free_port, http, wait_for
+from tests.lib.python.seated import SeatedCluster
+from tests.process.test_archive import bases_in, text_of, wait_archived
+from tests.process.test_commands import command
 
 NDJSON = {"Accept": "application/x-ndjson"}
 REFUSAL = "read-only view of an archive"
@@ -250,7 +249,6 @@ class Small(unittest.TestCase):
                 self.assertEqual(status, 400, (method, answer))
                 self.assertIn(REFUSAL, json.dumps(answer))
 
-    @unittest.skipIf(shutil.which("etcdctl") is None, "there is no etcdctl")
     def test_etcdctl(self):
         def etcdctl(*args):
             return subprocess.run(
@@ -321,7 +319,7 @@ class Small(unittest.TestCase):
         self.assertIn("is not a port", refused(self.archive, "--port", "0"))
         self.assertIn("usage:", refused())
 
-    @unittest.skipIf(browser.PROGRAM is None, "there is no Chromium")
+    @pytest.mark.needs(browser.PROGRAM)
     def test_page(self):
         with self.view("--at", text_of(self.middle)) as v, browser.Browser() as b:
 
@@ -366,7 +364,3 @@ class Large(unittest.TestCase):
                 self.assertEqual(v.value("/a", X_Revision="3"), b"0")
                 last = json.loads(v.http("GET", "/times").body)["revision"]
                 self.assertEqual(v.value("/a", X_Revision=str(last)), b"end")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -15,9 +15,9 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import BINARY, Cluster, KeepAlive, request_bytes, wait_for
-from test_key_commands import url_of
-from test_status_command import status
+from tests.lib.python.cluster import BINARY, Cluster, KeepAlive, request_bytes, wait_for
+from tests.process.test_key_commands import url_of
+from tests.process.test_status_command import status
 
 MB = 1000000
 UNSHARE = ["unshare", "--mount"] + ([] if os.geteuid() == 0 else ["--map-root-user"])

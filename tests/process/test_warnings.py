@@ -8,13 +8,9 @@ import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-import clock
-from cluster import Cluster, wait_for
-from test_key_commands import run, url_of
-
-
-def prepare():
-    clock.prepare()
+from tests.lib.python import clock
+from tests.lib.python.cluster import Cluster, wait_for
+from tests.process.test_key_commands import run, url_of
 
 
 def details_of(node):
@@ -200,7 +196,3 @@ class OtherNodes(unittest.TestCase):
         for version in ("0.8.0", "0.10.0", "1.0.0", "unknown"):
             with self.subTest(version):
                 self.assertIn("is not from a member", run("ls", self.serve_release(version), status=1))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,11 +3,10 @@
 import os
 import shutil
 import signal
-import unittest
 
-from cluster import BINARY, wait_for
-from test_key_commands import run
-from test_lock import STUBBORN, Locks
+from tests.lib.python.cluster import BINARY, wait_for
+from tests.process.test_key_commands import run
+from tests.process.test_lock import STUBBORN, Locks
 
 RECORD = '%s get "$0" /w/a >>seen; echo >>seen' % BINARY
 
@@ -131,7 +130,3 @@ class Watch(Locks):
         run("put", self.url, "--", "-w1", "v")
         watch.wait_said("-w1")
         self.assertFalse(os.path.exists(self.path("-w")))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,7 +6,7 @@ import http.client
 import json
 import unittest
 
-from cluster import PATIENCE, Cluster, wait_for
+from tests.lib.python.cluster import PATIENCE, Cluster, wait_for
 
 
 def text64(text):
@@ -170,7 +170,3 @@ class Watches(unittest.TestCase):
                 w.until(b"created")
                 node.put("/w/new", "event")
                 w.until(text64("event").encode())
-
-
-if __name__ == "__main__":
-    unittest.main()

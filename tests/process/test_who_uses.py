@@ -9,9 +9,9 @@ import socket
 import struct
 import unittest
 
-from cluster import PATIENCE, Cluster, Conn, free_port, http, request_bytes, wait_for
-from serving import FD_LIMIT, limit_descriptors
-from test_key_commands import at_terminal, run, url_of
+from tests.lib.python.cluster import PATIENCE, Cluster, Conn, free_port, http, request_bytes, wait_for
+from tests.lib.python.serving import FD_LIMIT, limit_descriptors
+from tests.process.test_key_commands import at_terminal, run, url_of
 
 ADMIN, READER, WEB = "admin-" + "a" * 20, "reader-" + "r" * 20, "web-" + "w" * 20
 WATCH = request_bytes("GET", "/w", headers={"Accept": "text/event-stream"})
@@ -248,7 +248,3 @@ class Hog(unittest.TestCase):
 
     def test_uploads(self):
         self.check(request_bytes("PUT", "/a", b"12345")[:-1])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,14 +7,11 @@ import os
 import socket
 import subprocess
 
-import clock
-import strays
-from cluster import BINARY, PATIENCE, wait_for
-from seated import SeatedCluster
-from strays import WAITS, command_in, url_of, ways_in
-from test_lost_disks import run
-
-prepare = clock.prepare
+from tests.lib.python.cluster import BINARY, PATIENCE, wait_for
+from tests.lib.python.seated import SeatedCluster
+from tests.process import strays
+from tests.process.strays import WAITS, command_in, url_of, ways_in
+from tests.process.test_lost_disks import run
 
 
 class WholeAdvice(strays.Strays):

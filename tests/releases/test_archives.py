@@ -9,14 +9,10 @@ import re
 import shlex
 import shutil
 import subprocess
-import unittest
 
-import clock
-from clock import TimedCluster
-from cluster import BINARY, PATIENCE, SEED
-from released import OLD, Releases
-
-prepare = clock.prepare
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, PATIENCE, SEED
+from tests.lib.python.released import OLD, Releases
 
 ROUNDS = int(os.environ.get("ROUNDS", "1"))  # copies of the archive that lose files
 
@@ -88,7 +84,3 @@ class Archives(Releases):
                 for path in rng.sample(sorted(glob.glob(copy + "/*/*/*.gz")), rng.randint(1, 6)):
                     os.remove(path)
                 self.compare(copy)
-
-
-if __name__ == "__main__":
-    unittest.main()

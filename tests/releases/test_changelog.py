@@ -4,8 +4,8 @@ import pathlib
 import re
 import unittest
 
-import printed
-from cluster import ROOT
+from tests.lib.python.cluster import ROOT
+from tests.process import printed
 
 
 def steps():
@@ -38,7 +38,3 @@ class Steps(unittest.TestCase):
             named = found_in([folder], r"CHANGELOG\.md#([\w-]+)")
             self.assertIn("protect-open-ports", named)
             self.assertLessEqual(named, {anchor for _, anchor in steps()})
-
-
-if __name__ == "__main__":
-    unittest.main()

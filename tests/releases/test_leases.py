@@ -1,13 +1,9 @@
 """Leaders of this release and of the last one take turns, and no lease expires early."""
 
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import clock
-from cluster import KeepAlive
-from released import OLD, Releases, cluster_of
-
-prepare = clock.prepare
+from tests.lib.python.cluster import KeepAlive
+from tests.lib.python.released import OLD, Releases, cluster_of
 
 TTL = 7200
 RENEWED, FORGOTTEN = 7, 8  # ids of leases
@@ -99,7 +95,3 @@ class Leases(Releases):
             self.assertEqual(c[2].status()["leases"], CROWD)
             self.hand_over(c, c[2])
             self.assertAlmostEqual(self.left(c[2], last), TTL / 2, delta=300)
-
-
-if __name__ == "__main__":
-    unittest.main()

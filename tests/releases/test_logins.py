@@ -4,14 +4,10 @@ releases can give out and end further ones at any point."""
 import os
 import re
 import subprocess
-import unittest
 
-import clock
-from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, wait_for
-from released import OLD, Releases
-from secret import SecretCluster
-
-prepare = clock.prepare
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, wait_for
+from tests.lib.python.released import OLD, Releases
+from tests.lib.python.secret import SecretCluster
 
 
 class Logins(Releases):
@@ -66,7 +62,3 @@ class Logins(Releases):
             for member in c.nodes:
                 self.assertEqual(self.must(BINARY, member, "get", "/shop/a", login="shop.pem"), "1")
                 self.assertEqual(self.status_with(member, token), 200)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,10 +7,9 @@ manual on machines that were installed in this way.
 import tempfile
 import unittest
 
-import booted
-import machines
-import printed
-from packages import MAKE
+from tests.lib.python import booted, machines
+from tests.lib.python.packages import MAKE
+from tests.process import printed
 
 TIMER = "raftexample-backup.timer"
 SETTINGS = "/etc/default/raftexample /etc/default/raftexample-backup"

@@ -1,13 +1,9 @@
 """A cluster with an own CA upgrades node by node."""
 
-import unittest
-
-import clock
-from certified import give_host
-from cluster import wait_for
-from released import OLD, Releases
-
-prepare = clock.prepare
+from tests.lib.python import clock
+from tests.lib.python.certified import give_host
+from tests.lib.python.cluster import wait_for
+from tests.lib.python.released import OLD, Releases
 
 
 class OwnCa(Releases):
@@ -22,7 +18,3 @@ class OwnCa(Releases):
                 wait_for(lambda n=node: n.put("/a", str(n.id)).status == 204, "a write")
                 self.assertEqual({other.get("/a").body for other in c.nodes}, {b"%d" % node.id})
             self.assertEqual([line for node in c.nodes for line in node.said("rejected connection")], [])
-
-
-if __name__ == "__main__":
-    unittest.main()

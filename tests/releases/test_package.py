@@ -9,12 +9,10 @@ import shlex
 import tempfile
 import unittest
 
-import booted
-import machines
-import packages
-import printed
-from cluster import BINARY, wait_for
-from released import OLD, OLD_COMMIT, Releases
+from tests.lib.python import booted, machines, packages
+from tests.lib.python.cluster import BINARY, wait_for
+from tests.lib.python.released import OLD, OLD_COMMIT, Releases
+from tests.process import printed
 
 LAST, PRESENT = "0.9", "0.10"  # the versions of our packages of both releases
 OPEN = "0.8"  # a version whose nodes did not check their ports
@@ -150,7 +148,7 @@ class Package(Releases):
             self.type("systemctl is-enabled " + TIMER, "enabled")
             self.install(PRESENT)
         self.back_up()
-        self.type("stat -c %a {0} {0}/*".format(BACKUPS), "700\n600")
+        self.type(f"stat -c %a {BACKUPS} {BACKUPS}/*", "700\n600")
 
     def test_timer_that_was_turned_off_stays_off(self):
         self.run_last_release()
@@ -168,7 +166,7 @@ class Package(Releases):
 
     def test_backups_leave_room_for_the_node(self):
         self.install(PRESENT)
-        self.type("mkdir {0} && mount -t tmpfs -o size=4m none {0}".format(BACKUPS))
+        self.type(f"mkdir {BACKUPS} && mount -t tmpfs -o size=4m none {BACKUPS}")
         self.type("systemctl start raftexample && head -c 700000 /dev/urandom | raftexample put 127.0.0.1:9121 /large")
         for key in ("/first", "/second"):
             self.type("raftexample put 127.0.0.1:9121 %s 1 && systemctl start %s" % (key, SERVICE))
@@ -267,7 +265,3 @@ class Package(Releases):
         self.assertEqual(len(self.backups()), 1)
         self.install(PRESENT)
         self.assertEqual(self.state(TIMER), "inactive")
-
-
-if __name__ == "__main__":
-    unittest.main()

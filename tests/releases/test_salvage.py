@@ -6,8 +6,8 @@ import re
 import subprocess
 import unittest
 
-from cluster import BINARY, Cluster
-from test_data import SAMPLES, unpack
+from tests.lib.python.cluster import BINARY, Cluster
+from tests.releases.test_data import SAMPLES, unpack
 
 
 def recover(log_dir, new_dir, *flags):

@@ -5,14 +5,10 @@ import contextlib
 import itertools
 import os
 import subprocess
-import unittest
 
-import clock
-from cluster import BINARY, PATIENCE, Writer, free_port
-from released import OLD, Releases
-from seated import SeatedCluster
-
-prepare = clock.prepare
+from tests.lib.python.cluster import BINARY, PATIENCE, Writer, free_port
+from tests.lib.python.released import OLD, Releases
+from tests.lib.python.seated import SeatedCluster
 
 FLAGS = {"snapshot_count": 200, "auto_move_leader=false": True}
 
@@ -159,7 +155,3 @@ class Seated(Releases):
             used = self.grow_onto_the_package(c, "/own")
             c.wait_reason(used, "the files stay in place")
             self.assertEqual(first.put("/real", "2").status, 204)
-
-
-if __name__ == "__main__":
-    unittest.main()

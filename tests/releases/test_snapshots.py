@@ -1,12 +1,7 @@
 """Large snapshots pass between this release and the last one."""
 
-import unittest
-
-import clock
-from cluster import BINARY, KeepAlive, wait_for
-from released import OLD, Releases, cluster_of
-
-prepare = clock.prepare
+from tests.lib.python.cluster import BINARY, KeepAlive, wait_for
+from tests.lib.python.released import OLD, Releases, cluster_of
 
 
 class Snapshots(Releases):
@@ -29,7 +24,3 @@ class Snapshots(Releases):
                 c.wait_caught_up()
                 away.wait_said("restored from a snapshot")
                 self.assertEqual(away.get_local("/k7").body, value)
-
-
-if __name__ == "__main__":
-    unittest.main()

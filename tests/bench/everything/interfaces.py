@@ -10,10 +10,10 @@ import socket
 import struct
 from http.client import HTTPSConnection
 
-import wire
-from calls import TIMEOUT_S, batches
-from cluster import Conn, request_bytes
-from kinds import gateway_paths
+from tests.bench.calls import TIMEOUT_S, batches
+from tests.bench.kinds import gateway_paths
+from tests.faults.greedy import wire
+from tests.lib.python.cluster import Conn, request_bytes
 
 AT_ONCE = 32
 

@@ -9,7 +9,7 @@ follow, as in "import --prune" and "gateway: put"."""
 from collections.abc import Callable
 from typing import NamedTuple
 
-from contenders import Ours, knows
+from tests.bench.contenders import Ours, knows
 
 ROWS = []
 

@@ -2,10 +2,11 @@
 
 import os
 
-from cluster import free_port
-from contenders import knows
 from everything.row import row
 from everything.stage import READY, until
+
+from tests.bench.contenders import knows
+from tests.lib.python.cluster import free_port
 
 REPEATS = 10
 

@@ -3,11 +3,12 @@
 import os
 import shutil
 
-from cluster import free_port
 from everything.moving import COPY, SAVE, WRITE
 from everything.row import row
 from everything.rows_keys import delete_half
 from everything.stores import KEYS, WORK
+
+from tests.lib.python.cluster import free_port
 
 FILES = 5000  # in a folder that is imported or exported, at a scale of 1
 

@@ -3,8 +3,6 @@
 import json
 import resource
 
-import wire
-from cluster import http
 from everything.interfaces import Http
 from everything.moving import ANSWERED, STORED
 from everything.row import row
@@ -12,6 +10,9 @@ from everything.rows_cluster import new_peer_url
 from everything.rows_etcd import ALL_KEYS, FEW, numbers
 from everything.rows_keys import KEY, delete_half
 from everything.stores import KEYS, WORK
+
+from tests.faults.greedy import wire
+from tests.lib.python.cluster import http
 
 LIST = {"Accept": "application/x-ndjson"}
 WATCH = {"Accept": "text/event-stream"}

@@ -7,11 +7,12 @@ import tempfile
 import threading
 import time
 
-from calls import Grpc
-from clients import Failed, Usage, memory, processor_s
-from contenders import EtcdMutualTls, Ours, golang
 from everything.moving import Way
 from everything.stores import KEYS, WORK, end_of
+
+from tests.bench.calls import Grpc
+from tests.bench.clients import Failed, Usage, memory, processor_s
+from tests.bench.contenders import EtcdMutualTls, Ours, golang
 
 TIMEOUT_S = 300
 

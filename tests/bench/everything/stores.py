@@ -5,7 +5,7 @@ import functools
 import json
 import random
 
-from calls import batches, encode
+from tests.bench.calls import batches, encode
 
 # The number of keys at a scale of 1, the bytes of each value, and whether the values are text.
 STORES = {

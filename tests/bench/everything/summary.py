@@ -1,6 +1,6 @@
 """Format the results, and judge them against those of the earlier build."""
 
-from report import REGRESSION
+from tests.bench.report import REGRESSION
 
 OURS, EARLIER, ETCD = "secret", "earlier-secret", "etcd-mtls"
 

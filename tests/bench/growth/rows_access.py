@@ -1,8 +1,8 @@
 """Rows for many users, roles, rights and tokens."""
 
-from calls import batches
-from stage import end_of, permission, token_line
-from table import REPEATS, count_keys, key, row
+from tests.bench.calls import batches
+from tests.bench.growth.stage import end_of, permission, token_line
+from tests.bench.growth.table import REPEATS, count_keys, key, row
 
 WITH_USERS = ("users", "election")
 

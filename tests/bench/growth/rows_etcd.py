@@ -1,10 +1,23 @@
 """Rows for the keys, leases, watches and locks of etcd's API. The numbers of the fields are
 those of proto/etcd.proto."""
 
-from calls import Grpc, batches
-from cluster import free_port, wait_for
-from stage import PREFIXES
-from table import ALL, APP, REPEATS, count_keys, fill, grant, key, put, put_all, revision, row, write_versions
+from tests.bench.calls import Grpc, batches
+from tests.bench.growth.stage import PREFIXES
+from tests.bench.growth.table import (
+    ALL,
+    APP,
+    REPEATS,
+    count_keys,
+    fill,
+    grant,
+    key,
+    put,
+    put_all,
+    revision,
+    row,
+    write_versions,
+)
+from tests.lib.python.cluster import free_port, wait_for
 
 PERMISSION_DENIED = "7"
 

@@ -2,9 +2,9 @@
 
 import json
 
-from calls import Http
-from cluster import free_port, wait_for
-from table import APP, REPEATS, count_keys, fill, grant, key, put, put_all, row, write_versions
+from tests.bench.calls import Http
+from tests.bench.growth.table import APP, REPEATS, count_keys, fill, grant, key, put, put_all, row, write_versions
+from tests.lib.python.cluster import free_port, wait_for
 
 LIST = {"Accept": "application/x-ndjson"}
 WATCH = {"Accept": "text/event-stream"}

@@ -5,10 +5,10 @@ import hashlib
 import os
 from typing import NamedTuple
 
-from calls import Grpc, Http
-from clients import processor_s
-from cluster import Cluster, wait_for
-from secret import SecretCluster
+from tests.bench.calls import Grpc, Http
+from tests.bench.clients import processor_s
+from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.secret import SecretCluster
 
 
 class Setting(NamedTuple):

@@ -7,7 +7,7 @@ import re
 import time
 import unittest
 
-from cluster import Cluster, KeepAlive, wait_for
+from tests.lib.python.cluster import Cluster, KeepAlive, wait_for
 
 IDLE_S = 2
 USUAL_TICKS = {"tick_ms": 100, "election_ticks": 50}
@@ -55,7 +55,3 @@ class Idle(unittest.TestCase):
         with Cluster(1, USUAL_TICKS) as c:
             self.assertEqual(c.wait_leader().put("/k", "v").status, 204)
             wait_for(lambda: wakes_a_second(c.nodes[0]) < 15, "the node to sleep")
-
-
-if __name__ == "__main__":
-    unittest.main()

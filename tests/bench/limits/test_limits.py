@@ -3,24 +3,15 @@
 Most scenarios are tests of tests/process, which state their limits but measure
 nothing. Run them on an idle machine, with a build without sanitizers:
 
-    tests/process/run -j 1 -d tests/bench/limits
+    scripts/test tests/bench/limits
 """
 
 import statistics
 import time
-import unittest
 
-import clock
-import test_hostile
-import test_hostile_http2
-import test_keys
-import test_many_clients
-import test_security
-import test_sigterm
-from cluster import Cluster, Conn, KeepAlive, request_bytes, wait_for
-from serving import MiB
-
-prepare = clock.prepare
+from tests.lib.python.cluster import Cluster, Conn, KeepAlive, request_bytes, wait_for
+from tests.lib.python.serving import MiB
+from tests.process import test_hostile, test_hostile_http2, test_keys, test_many_clients, test_security, test_sigterm
 
 SLOW_ROUNDS = (3, 30)  # minimum, maximum
 
@@ -126,7 +117,3 @@ class ManyClients(Measured, test_many_clients.ManyClients):
                     % (len(usual), statistics.median(beside) * 1000, statistics.median(usual) * 1000)
                 )
                 self.limit_memory(c[1], 16 * MiB)
-
-
-if __name__ == "__main__":
-    unittest.main()

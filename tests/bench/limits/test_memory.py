@@ -11,8 +11,8 @@ import re
 import subprocess
 import unittest
 
-from cluster import BINARY, Cluster, KeepAlive, wait_for
-from serving import MiB
+from tests.lib.python.cluster import BINARY, Cluster, KeepAlive, wait_for
+from tests.lib.python.serving import MiB
 
 FIXED = 64 * MiB
 # A node keeps this much of the log in memory even if no member needs it.
@@ -181,7 +181,3 @@ class Memory(unittest.TestCase):
         self.check_long_absence()
         self.follower.resume()
         self.check_peaks()
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -23,10 +23,8 @@ import time
 import urllib.error
 import urllib.request
 
-ROOT = os.path.abspath(os.path.join(__file__, "../../../.."))
-sys.path.insert(0, os.path.join(ROOT, "tests", "lib", "python"))
-
-import golang  # noqa: E402
+from tests.lib.python import golang
+from tests.lib.python.cluster import ROOT
 
 TOOLS = os.path.abspath(os.environ.get("LAB_TOOLS", os.path.join(ROOT, "build", "bench")))
 NET = "10.77.0."
@@ -84,9 +82,8 @@ def enter():
                 "--kill-child",
                 "--mount-proc",
                 sys.executable,
-                "-B",
                 "-u",
-                *sys.argv,
+                *sys.orig_argv[1:],
             ],
             dict(env, LAB_INSIDE="1"),
         )

@@ -11,14 +11,13 @@ import hashlib
 import os
 import shutil
 import subprocess
-import sys
 import threading
 
-from cluster import (
+from tests.faults.torture.nodes import Control, TortureCluster
+from tests.lib.python.cluster import (
     BINARY,
     NO_SYSTEM_CAS,
     PATIENCE,
-    ROOT,
     Closed,
     Process,
     free_port,
@@ -26,9 +25,6 @@ from cluster import (
     preloading,
     wait_for,
 )
-
-sys.path.append(os.path.join(ROOT, "tests", "faults", "torture"))
-from nodes import Control, TortureCluster  # noqa: E402
 
 # The clients may use only the keys below PREFIX. The test itself may do everything.
 PREFIX = "/app/"

@@ -9,14 +9,11 @@ import functools
 import os
 import select
 import subprocess
-import sys
 import threading
 
-from cluster import NO_SYSTEM_CAS, ROOT
-from guarded import GuardedCluster, client_urls
-
-sys.path.append(os.path.join(ROOT, "tests", "faults", "slow"))
-from network import FIRST_SERVER, SECOND_SERVER, Network  # noqa: E402
+from tests.faults.contention.guarded import GuardedCluster, client_urls
+from tests.faults.slow.network import FIRST_SERVER, SECOND_SERVER, Network
+from tests.lib.python.cluster import NO_SYSTEM_CAS, ROOT
 
 NAME = "db.test"
 SERVERS = (FIRST_SERVER, SECOND_SERVER)

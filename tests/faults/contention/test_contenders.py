@@ -20,10 +20,10 @@ import threading
 import time
 import unittest
 
-import record
-from cluster import PATIENCE, SEED, wait_for
-from guarded import PREFIX, Client, GuardedCluster, shim
-from named import SERVERS, NamedCluster, NameServers
+from tests.faults.contention import record
+from tests.faults.contention.guarded import PREFIX, Client, GuardedCluster, shim
+from tests.faults.contention.named import SERVERS, NamedCluster, NameServers
+from tests.lib.python.cluster import PATIENCE, SEED, wait_for
 
 prepare = shim
 

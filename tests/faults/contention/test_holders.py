@@ -5,9 +5,9 @@ import contextlib
 import signal
 import unittest
 
-import rolling
-from cluster import wait_for
-from guarded import PREFIX, USUAL_TIMERS, Client, GuardedCluster, shim
+from tests.faults.contention.guarded import PREFIX, USUAL_TIMERS, Client, GuardedCluster, shim
+from tests.lib.python import rolling
+from tests.lib.python.cluster import wait_for
 
 prepare = shim
 

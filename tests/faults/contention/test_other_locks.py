@@ -15,7 +15,7 @@ import subprocess
 import time
 import unittest
 
-from cluster import BINARY, PATIENCE, SEED, Cluster
+from tests.lib.python.cluster import BINARY, PATIENCE, SEED, Cluster
 
 KEY = "/locks/report"
 TURNS = 40  # of each of the six contenders

@@ -6,9 +6,9 @@ import os
 import random
 import unittest
 
-import rolling
-from cluster import SEED, wait_for
-from guarded import AS_ADMIN, PREFIX, USUAL_TIMERS, Client, GuardedCluster, shim
+from tests.faults.contention.guarded import AS_ADMIN, PREFIX, USUAL_TIMERS, Client, GuardedCluster, shim
+from tests.lib.python import rolling
+from tests.lib.python.cluster import SEED, wait_for
 
 prepare = shim
 

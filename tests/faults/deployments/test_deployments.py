@@ -17,11 +17,11 @@ import threading
 import time
 import unittest
 
-from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, wait_for
-from secret import SecretCluster
-from test_import import b64
-from test_import_plan import WithRelay
-from test_import_prune import undo, undo_commands
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, wait_for
+from tests.lib.python.secret import SecretCluster
+from tests.process.test_import import b64
+from tests.process.test_import_plan import WithRelay
+from tests.process.test_import_prune import undo, undo_commands
 
 DEPLOYMENTS = int(os.environ.get("DEPLOYMENTS", 200))
 SEED = int(os.environ.get("SEED", 1))
@@ -179,7 +179,3 @@ class LostCluster(WithRelay):
         self.assertIn("more may have been", said)
         undo(said)
         self.assertEqual(self.pairs(), old)
-
-
-if __name__ == "__main__":
-    unittest.main()

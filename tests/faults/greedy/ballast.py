@@ -6,11 +6,11 @@ import time
 from collections.abc import Iterator
 from contextlib import closing
 
-import calls
-from calls import FOLDER, KB, MB, Call
-from clients import Crowd, Loop, Steps
-from cluster import PATIENCE, Node
-from modest import ANSWER_S, Grpc, Wrong, expect, status_of
+from tests.faults.greedy import calls
+from tests.faults.greedy.calls import FOLDER, KB, MB, Call
+from tests.faults.greedy.clients import Crowd, Loop, Steps
+from tests.faults.greedy.modest import ANSWER_S, Grpc, Wrong, expect, status_of
+from tests.lib.python.cluster import PATIENCE, Node
 
 FULL = 0.98
 KEY_BYTES = 192 + 24  # what a key of the ballast counts beside its value

@@ -5,10 +5,10 @@ import random
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TypeVar
 
-import calls
-from ballast import Ballast
-from calls import ALL, ETCD, FOLDER, KB, MB, PLAIN, Call
-from clients import PACES, Crowd, Loop, Steps
+from tests.faults.greedy import calls
+from tests.faults.greedy.ballast import Ballast
+from tests.faults.greedy.calls import ALL, ETCD, FOLDER, KB, MB, PLAIN, Call
+from tests.faults.greedy.clients import PACES, Crowd, Loop, Steps
 
 T = TypeVar("T")
 
@@ -25,7 +25,7 @@ class Greedy:
     def __init__(
         self,
         name: str,
-        behaviour: Callable[["Greedy"], Steps],
+        behaviour: Callable[[Greedy], Steps],
         seed: str,
         number: int,
         loop: Loop,

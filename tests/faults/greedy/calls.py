@@ -3,10 +3,10 @@
 import functools
 from dataclasses import dataclass, field
 
-import wire
-from cluster import request_bytes
-from definitions import METHODS
-from wire import Message
+from tests.faults.greedy import wire
+from tests.faults.greedy.definitions import METHODS
+from tests.faults.greedy.wire import Message
+from tests.lib.python.cluster import request_bytes
 
 # "http2" is the HTTP API over HTTP/2. "gateway" is etcd's API in JSON.
 PLAIN = ["http", "http2"]

@@ -14,9 +14,9 @@ from collections import Counter, deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
-import wire
-from calls import Call
-from cluster import PATIENCE
+from tests.faults.greedy import wire
+from tests.faults.greedy.calls import Call
+from tests.lib.python.cluster import PATIENCE
 
 # How a client reads. A "windowless" client of HTTP/2 reads its socket, but never enlarges the
 # windows of its streams, like a gRPC library whose caller has stopped reading.
@@ -82,7 +82,7 @@ class Crowd:
         # have the segments of Ethernet and small buffers.
         self.has_small_buffers = True
 
-    def connect(self, port: int, api: str, pace: str) -> "Client":
+    def connect(self, port: int, api: str, pace: str) -> Client:
         kind = Http2Client if api in ("http2", "grpc") else Http1Client
         return kind(self, port, api, pace)
 

@@ -6,14 +6,14 @@ import random
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 
-import calls
-from ballast import LEASE, Ballast
-from behaviours import Greedy
-from calls import KB, MB, Call
-from clients import Client, Crowd, Steps
-from cluster import PATIENCE, Node
-from generated import KINDS, LEADER_KEY, Draft, Store, preparation
-from modest import Grpc
+from tests.faults.greedy import calls
+from tests.faults.greedy.ballast import LEASE, Ballast
+from tests.faults.greedy.behaviours import Greedy
+from tests.faults.greedy.calls import KB, MB, Call
+from tests.faults.greedy.clients import Client, Crowd, Steps
+from tests.faults.greedy.generated import KINDS, LEADER_KEY, Draft, Store, preparation
+from tests.faults.greedy.modest import Grpc
+from tests.lib.python.cluster import PATIENCE, Node
 
 KINDS_PER_SEED = 9
 N_CLIENTS = 110

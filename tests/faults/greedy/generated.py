@@ -16,11 +16,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-import calls
-from ballast import LEASE, LEASE_TTL, Ballast
-from calls import ETCD, FOLDER, PLAIN, Call
-from definitions import ENUMS, HEADERS, MESSAGES, METHODS, PAGES, PARAMETERS, Field, paths_in
-from wire import UPGRADE, Message, Value
+from tests.faults.greedy import calls
+from tests.faults.greedy.ballast import LEASE, LEASE_TTL, Ballast
+from tests.faults.greedy.calls import ETCD, FOLDER, PLAIN, Call
+from tests.faults.greedy.definitions import ENUMS, HEADERS, MESSAGES, METHODS, PAGES, PARAMETERS, Field, paths_in
+from tests.faults.greedy.wire import UPGRADE, Message, Value
 
 T = TypeVar("T")
 Path = tuple[Field, ...]

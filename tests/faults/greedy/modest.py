@@ -13,10 +13,9 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from typing import Any
 
-import calls
-import wire
-from calls import Call
-from cluster import Closed, Node
+from tests.faults.greedy import calls, wire
+from tests.faults.greedy.calls import Call
+from tests.lib.python.cluster import Closed, Node
 
 # Longest wait for an answer. It is shorter than the 30 s after which a node ends a stalled
 # client, so an answer that has to wait for this counts as missing.

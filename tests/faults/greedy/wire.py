@@ -7,13 +7,12 @@ import base64
 import functools
 import struct
 from collections.abc import Sequence
-from typing import TypeAlias
 
 # --- messages of etcd's API ------------------------------------------------------
 
 # A field is named by its number and its name, such as "2 range_end". A list is a repeated field.
-Message: TypeAlias = "dict[str, Value]"
-Value: TypeAlias = "int | bytes | str | Message | Sequence[Value]"
+type Message = "dict[str, Value]"
+type Value = "int | bytes | str | Message | Sequence[Value]"
 
 
 def varint(n: int) -> bytes:
@@ -83,7 +82,7 @@ class Decoded:
                 self.strings.setdefault(tag >> 3, []).append(data[at : at + n])
                 at += n
 
-    def messages(self, number: int) -> list["Decoded"]:
+    def messages(self, number: int) -> list[Decoded]:
         return [Decoded(data) for data in self.strings.get(number, [])]
 
 
@@ -103,7 +102,7 @@ FRAME_MAX = 16384
 
 FRAME_HEAD = struct.Struct(">IBI")  # length and type, flags, stream
 
-Frame: TypeAlias = tuple[int, int, int, memoryview]  # type, flags, stream, payload
+type Frame = tuple[int, int, int, memoryview]  # type, flags, stream, payload
 
 
 def frame(kind: int, flags: int, stream: int, payload: bytes | memoryview = b"") -> bytes:

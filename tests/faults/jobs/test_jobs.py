@@ -4,16 +4,18 @@ Kubernetes is in tests/faults/procedures/test_watching.py."""
 import shutil
 import unittest
 
-import booted
-import jobs
-from cluster import wait_for
-from guides import follows, needs
+import pytest
+
+from tests.lib.python import booted
+from tests.lib.python.cluster import wait_for
+from tests.process import jobs
+from tests.process.guides import follows
 
 prepare = jobs.install_coredns
 
 
 @unittest.skipIf(booted.MISSING, booted.MISSING)
-@needs("busybox", "cron", "flock", "pgrep")
+@pytest.mark.needs("busybox", "cron", "flock", "pgrep")
 class EachJob(jobs.Jobs):
     def setUp(self):
         super().setUp()
@@ -25,7 +27,7 @@ class EachJob(jobs.Jobs):
     def test_configuration(self):
         self.deploy_configuration()
 
-    @needs("nginx")
+    @pytest.mark.needs("nginx")
     @follows("services.md", "Register a service", "Feed nginx")
     def test_nginx(self):
         self.feed_nginx()
@@ -41,7 +43,7 @@ class EachJob(jobs.Jobs):
         records = [line.split() for line in output.splitlines() if line and not line.startswith(";")]
         return sorted((record[1], record[4 if kind == "A" else 6]) for record in records)
 
-    @needs("dig")
+    @pytest.mark.needs("dig")
     @follows("services.md", "Find services through DNS")
     def test_coredns(self):
         if not shutil.which("coredns"):

@@ -3,7 +3,7 @@
 import os
 import unittest
 
-from cluster import Cluster, KeepAlive, wait_for
+from tests.lib.python.cluster import Cluster, KeepAlive, wait_for
 
 
 class LargeSnapshot(unittest.TestCase):

@@ -2,16 +2,13 @@
 
 import os
 import resource
-import sys
 import tempfile
 import unittest
 from contextlib import ExitStack, closing
 
-from cluster import ROOT, Cluster
-
-sys.path.append(os.path.join(ROOT, "tests", "faults", "greedy"))
-from limits import Member, MiB  # noqa: E402
-from modest import Grpc  # noqa: E402
+from tests.faults.greedy.limits import Member, MiB
+from tests.faults.greedy.modest import Grpc
+from tests.lib.python.cluster import Cluster
 
 
 class ManyWatchers(unittest.TestCase):

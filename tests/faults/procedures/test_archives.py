@@ -4,9 +4,9 @@ import json
 import pathlib
 import re
 
-from cluster import wait_for
-from guides import Guide, blocks, follows, needs
-from secret import Secret
+from tests.lib.python.cluster import wait_for
+from tests.lib.python.secret import Secret
+from tests.process.guides import Guide, blocks, follows
 
 PAGE = "backup.md"
 
@@ -42,7 +42,6 @@ class Archives(Guide):
         self.you.type("raftexample status --wait")
         self.assert_has_greeting()
 
-    @needs("age")
     @follows("backup.md", "Turn on encryption")
     def test_turn_encryption_on(self):
         self.set_up_three_with_archive()
@@ -68,7 +67,6 @@ class Archives(Guide):
         self.restore_all_machines()
         self.you.type("$ raftexample get /config/password\nswordfish")
 
-    @needs("age")
     @follows("backup.md", "Replace the key", "Turn off encryption")
     def test_replace_the_key_and_turn_it_off(self):
         self.set_up_three_with_archive()

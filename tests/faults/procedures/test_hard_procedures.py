@@ -1,23 +1,17 @@
 """The procedures of docs/members.md as people need them: the leader has led for an hour, all
 disks are slow, and a member may be dead."""
 
-import os
 import shlex
-import sys
 
-import clock
-import printed
-import procedures
-from cluster import BINARY, ROOT, preloaded_library, preloading
-
-sys.path.append(os.path.join(ROOT, "tests", "faults", "torture"))
-from nodes import Control  # noqa: E402
+from tests.faults.torture.nodes import Control
+from tests.lib.python import clock
+from tests.lib.python.cluster import BINARY, preloaded_library, preloading
+from tests.process import printed, procedures
 
 SYNC_DELAY_US = 30000
 
 
 def prepare():
-    clock.prepare()
     return preloaded_library("tests/faults/torture/shim.c")
 
 

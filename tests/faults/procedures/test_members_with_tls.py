@@ -3,8 +3,8 @@
 
 import json
 
-from cluster import wait_for
-from guides import Guide, blocks, follows
+from tests.lib.python.cluster import wait_for
+from tests.process.guides import Guide, blocks, follows
 
 PAGE = "members.md"
 

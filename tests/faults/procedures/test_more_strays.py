@@ -1,11 +1,8 @@
 """The cases of tests/process/test_strays.py that are too slow for the gate."""
 
-import clock
-import strays
-from strays import WAITS
-from test_lost_disks import run
-
-prepare = clock.prepare
+from tests.process import strays
+from tests.process.strays import WAITS
+from tests.process.test_lost_disks import run
 
 
 class MoreStrays(strays.Strays):

@@ -3,7 +3,7 @@
 
 import time
 
-from guides import Guide, blocks, follows, needs
+from tests.process.guides import Guide, blocks, follows
 
 PAGE = "secure.md"
 
@@ -13,12 +13,9 @@ class Secure(Guide):
         """Wait until both ports of a node show the certificate that its folder in certs has."""
         for port in (12379, 12380):
             self.wait_until_succeeds(
-                "openssl s_client -connect {0}:{1} 2>&1 | openssl x509 | cmp - certs/{0}/node.pem".format(
-                    computer.address, port
-                )
+                f"openssl s_client -connect {computer.address}:{port} 2>&1 | openssl x509 | cmp - certs/{computer.address}/node.pem"
             )
 
-    @needs("etcdctl")
     @follows("secure.md", "Users", "Replace a login", "Remove a user")
     def test_life_of_a_user(self):
         def has_access(login):
@@ -147,7 +144,6 @@ class Secure(Guide):
         self.assertEqual(self.you.type(with_token + "https://10.0.0.1:12380/greeting"), "401")
         self.you.type("grep -q hello " + self.make_daily_backup())
 
-    @needs("etcdctl")
     @follows("troubleshooting.md", "The root password is lost")
     def test_lost_root_password(self):
         self.set_up_three_with_own_ca()

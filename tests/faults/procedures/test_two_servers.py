@@ -2,8 +2,8 @@
 
 import json
 
-from cluster import wait_for
-from guides import Guide, blocks, follows
+from tests.lib.python.cluster import wait_for
+from tests.process.guides import Guide, blocks, follows
 
 PAGE = "sites.md"
 

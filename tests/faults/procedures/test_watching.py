@@ -3,12 +3,14 @@
 import json
 import re
 
-from cluster import Process
-from guides import Guide, blocks, follows, needs
+import pytest
+
+from tests.lib.python.cluster import Process
+from tests.process.guides import Guide, blocks, follows
 
 
 class Watching(Guide):
-    @needs("prometheus", "promtool")
+    @pytest.mark.needs("prometheus", "promtool")
     @follows("monitoring.md", "Prometheus")
     def test_prometheus(self):
         self.set_up_three()
@@ -32,7 +34,7 @@ class Watching(Guide):
 
         prometheus.wait(lambda: values() == ["1"] * 3, "the metrics of all nodes")
 
-    @needs("ping")
+    @pytest.mark.needs("ping")
     @follows("troubleshooting.md", "Writes are slow")
     def test_slow_writes(self):
         self.set_up_three()
@@ -51,7 +53,6 @@ class Watching(Guide):
         self.restart_one_at_a_time(ticks)
         self.assert_has_greeting()
 
-    @needs("etcdctl")
     @follows("kubernetes-store.md", "Connect the API servers")
     def test_login_of_the_api_server(self):
         """kubeadm does not run. etcdctl connects with the values of its configuration."""

@@ -12,13 +12,10 @@ import shutil
 import time
 import unittest
 
-import clock
-from bucket import Bucket
-from clock import TimedCluster
-from test_commands import client_url, command
-from test_protection import new_key
-
-prepare = clock.prepare
+from tests.lib.python.bucket import Bucket
+from tests.lib.python.clock import TimedCluster
+from tests.process.test_commands import client_url, command
+from tests.process.test_protection import new_key
 
 
 class Accidents:

@@ -1,10 +1,7 @@
 """Thousands of healthy services change nothing, not even in a rolling restart (fleet.py)."""
 
-import unittest
-
-import fleet
-import rolling
-from cluster import wait_for
+from tests.lib.python import fleet, rolling
+from tests.lib.python.cluster import wait_for
 
 
 class Fleet(fleet.Fleet):
@@ -36,7 +33,3 @@ class Fleet(fleet.Fleet):
 
         opened, _ = self.observe()
         self.assertEqual((opened, self.store()), (0, store))
-
-
-if __name__ == "__main__":
-    unittest.main()

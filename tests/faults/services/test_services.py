@@ -8,12 +8,9 @@ import shutil
 import time
 import unittest
 
-import clock
-import rolling
-from cluster import free_port, http, is_free, wait_for
-from services_page import ServicesPage, blocks
-
-prepare = clock.prepare
+from tests.lib.python import rolling
+from tests.lib.python.cluster import free_port, http, is_free, wait_for
+from tests.lib.python.services_page import ServicesPage, blocks
 
 N_SERVICES = int(os.environ.get("SERVICES", "100"))
 TTL_S = 15
@@ -211,7 +208,3 @@ class Services(ServicesPage):
         self.wait_reloads(3)
         self.assertLess(time.monotonic() - began, TTL_S + 2)
         self.assertEqual(reached(self.port), 502)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,11 +4,11 @@ import os
 import re
 import subprocess
 
-from bucket import Bucket, settings
-from cluster import NO_SYSTEM_CAS, ROOT, Cluster, strict_context, wait_for
-from network import DEAD, FAR, HERE, NO_ROUTE
-from seated import Seat
-from test_commands import command, start_command
+from tests.faults.slow.network import DEAD, FAR, HERE, NO_ROUTE
+from tests.lib.python.bucket import Bucket, settings
+from tests.lib.python.cluster import NO_SYSTEM_CAS, ROOT, Cluster, strict_context, wait_for
+from tests.lib.python.seated import Seat
+from tests.process.test_commands import command, start_command
 
 HOSTS = ["db1.test", "db2.test", "db3.test"]
 NAMES = {name: [NO_ROUTE, DEAD, *FAR] for name in [*HOSTS, "bucket.test", "sts.test"]}

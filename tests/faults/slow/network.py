@@ -18,7 +18,7 @@ import time
 import unittest
 from collections import deque
 
-import machines
+from tests.lib.python import machines
 
 CLONE_NEWNS = 0x20000
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000

@@ -4,10 +4,10 @@ import json
 import os
 import unittest
 
-from cluster import Cluster, wait_for
-from life import DEFAULT_TIMING, LONG_S, write
-from network import DEAD, Network
-from test_commands import command
+from tests.faults.slow.life import DEFAULT_TIMING, LONG_S, write
+from tests.faults.slow.network import DEAD, Network
+from tests.lib.python.cluster import Cluster, wait_for
+from tests.process.test_commands import command
 
 
 class LateNames(unittest.TestCase):

@@ -2,8 +2,8 @@
 
 import unittest
 
-import life
-from network import Network
+from tests.faults.slow import life
+from tests.faults.slow.network import Network
 
 
 class LongLinkAndLateNames(unittest.TestCase):

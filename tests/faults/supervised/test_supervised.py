@@ -19,11 +19,12 @@ import subprocess
 import time
 import unittest
 
-import booted
-import job_lines
-from cluster import BINARY, Process, wait_for
-from guides import needs
-from job_lines import (
+import pytest
+
+from tests.lib.python import booted
+from tests.lib.python.cluster import BINARY, Process, wait_for
+from tests.process import job_lines
+from tests.process.job_lines import (
     CRON_LINE,
     DNS_UNIT,
     LEADER_UNIT,
@@ -33,7 +34,7 @@ from job_lines import (
     WATCH_CONTAINER,
     WATCH_UNIT,
 )
-from jobs import AppHost, Jobs
+from tests.process.jobs import AppHost, Jobs
 
 OUTAGE_S = int(os.environ.get("OUTAGE", "120"))
 UNITS = {
@@ -185,7 +186,7 @@ class Host(AppHost):
 
 
 @unittest.skipIf(booted.MISSING, booted.MISSING)
-@needs("cron", "busybox", "pgrep", "flock")
+@pytest.mark.needs("cron", "busybox", "pgrep", "flock")
 class Supervised(Jobs):
     def add_users(self):
         """Each login gets only the rights that its lines need."""

@@ -5,8 +5,8 @@ import contextlib
 import time
 import unittest
 
-from cluster import Cluster, wait_for
-from test_commands import command
+from tests.lib.python.cluster import Cluster, wait_for
+from tests.process.test_commands import command
 
 
 class Throttled(unittest.TestCase):

@@ -13,11 +13,11 @@ import re
 import ssl
 from concurrent.futures import ThreadPoolExecutor
 
-import packages
-from cluster import BINARY, SEED, wait_for
-from computers import BootedComputer
-from guides import blocks
-from jobs import Jobs
+from tests.lib.python import packages
+from tests.lib.python.cluster import BINARY, SEED, wait_for
+from tests.process.computers import BootedComputer
+from tests.process.guides import blocks
+from tests.process.jobs import Jobs
 
 PEER_PORT, CLIENT_PORT, METRICS_PORT = 12379, 12380, 12381
 BACKUPS = "/var/lib/raftexample-backups"

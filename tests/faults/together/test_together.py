@@ -22,12 +22,13 @@ import subprocess
 import time
 import unittest
 
-import booted
-import jobs
-import printed
-from cluster import BINARY, SEED, wait_for
-from company import Company
-from guides import blocks, follows, needs
+import pytest
+
+from tests.faults.together.company import Company
+from tests.lib.python import booted
+from tests.lib.python.cluster import BINARY, SEED, wait_for
+from tests.process import jobs, printed
+from tests.process.guides import blocks, follows
 
 KUBERNETES = os.path.join(os.path.dirname(BINARY), "tests", "api-server")
 os.environ["PATH"] += ":" + KUBERNETES + "/bin"
@@ -76,7 +77,9 @@ def random_order(generator):
 
 
 @unittest.skipIf(booted.MISSING, booted.MISSING)
-@needs("age", "busybox", "cron", "dh_installsystemd", "dig", "etcdctl", "nginx", "pgrep", "ping", "prometheus")
+@pytest.mark.needs(
+    "age", "busybox", "cron", "dh_installsystemd", "dig", "etcdctl", "nginx", "pgrep", "ping", "prometheus"
+)
 class Together(Company):
     def test_all_guides_on_one_cluster(self):
         for program in ("coredns", "kube-apiserver"):

@@ -14,7 +14,7 @@ import re
 import threading
 import time
 
-from cluster import Closed, Conn, request_bytes, wait_for
+from tests.lib.python.cluster import Closed, Conn, request_bytes, wait_for
 
 COUNTERS = 2
 CLIENTS = 4
@@ -272,7 +272,7 @@ class Watcher(threading.Thread):
     def take_state(self, stream):
         """Record the keys that follow a reset, and return their revision."""
         state = {}
-        for name, revision, key, word in stream:
+        for name, revision, key, word in stream:  # noqa: B007 - we need the last revision
             if name == "put":
                 state[key] = word
             elif name == "synced":

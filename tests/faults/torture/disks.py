@@ -24,7 +24,7 @@ import struct
 import subprocess
 import tempfile
 
-from nodes import TortureCluster
+from tests.faults.torture.nodes import TortureCluster
 
 libc = ctypes.CDLL(None)
 

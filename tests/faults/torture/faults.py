@@ -10,7 +10,7 @@ import random
 import signal
 import time
 
-from cluster import Closed, http, wait_for
+from tests.lib.python.cluster import Closed, http, wait_for
 
 MEMBERS_MAX = 5
 NODES_MAX = 200  # ids are not reused

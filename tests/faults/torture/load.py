@@ -10,7 +10,7 @@ import random
 import threading
 import time
 
-from cluster import Closed, Conn, request_bytes
+from tests.lib.python.cluster import Closed, Conn, request_bytes
 
 KEY_SECONDS = 2.0
 KEYS_AT_ONCE = 4
@@ -114,7 +114,7 @@ class Links:
             try:
                 conn = Conn(node.port, timeout)
             except OSError:
-                raise Gone()
+                raise Gone() from None
             if node.lives != life:
                 conn.close()
                 raise Gone()

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import threading
 
-from cluster import ROOT, Closed, Cluster, Node, free_port, http
+from tests.lib.python.cluster import ROOT, Closed, Cluster, Node, free_port, http
 
 SHIM = os.environ.get("TORTURE_SHIM", os.path.join(ROOT, "build", "tests", "shim.so"))
 HERE = os.path.dirname(os.path.abspath(__file__))

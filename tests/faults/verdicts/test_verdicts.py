@@ -18,17 +18,24 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import browser
-import clock
-import machines
-from accidents import client_url, fill, has_secret, lose_disk, name_of, set_alarm, start_empty, status_at
-from clock import TimedCluster
-from cluster import SEED, Closed, KeepAlive, wait_for
-from keys_page import ADMIN, PASSWORD, QUICK_LOGINS
-from secret import SecretCluster
-from tabs import Tab, differences, members_in, safe_in_status, safe_on_page
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python import browser, machines
+from tests.lib.python.accidents import (
+    client_url,
+    fill,
+    has_secret,
+    lose_disk,
+    name_of,
+    set_alarm,
+    start_empty,
+    status_at,
+)
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import SEED, Closed, KeepAlive, wait_for
+from tests.lib.python.keys_page import ADMIN, PASSWORD, QUICK_LOGINS
+from tests.lib.python.secret import SecretCluster
+from tests.lib.python.tabs import Tab, differences, members_in, safe_in_status, safe_on_page
 
 ROUNDS = int(os.environ.get("ROUNDS", "2"))
 FLAGS = {"tick_ms": 100, "election_ticks": 10, "max_data": "1MiB", **QUICK_LOGINS}
@@ -292,7 +299,7 @@ class Series:
             self.check("mended")
 
 
-@unittest.skipIf(browser.PROGRAM is None, "there is no Chromium")
+@pytest.mark.needs(browser.PROGRAM)
 class Verdicts(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

@@ -15,11 +15,8 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import clock
-from certified import DAY_S, CertifiedCluster
-from cluster import BINARY, PATIENCE, ROOT, Cluster, wait_for
-
-prepare = clock.prepare
+from tests.lib.python.certified import DAY_S, CertifiedCluster
+from tests.lib.python.cluster import BINARY, PATIENCE, ROOT, Cluster, wait_for
 
 RULES = os.path.join(ROOT, "docs", "monitoring", "alerts.yml")
 LOGIN = "root:secret"

@@ -13,9 +13,9 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import BINARY, Cluster, KeepAlive, wait_for
-from etcd import BUILT, Release, Server, releases, run
-from guides import blocks
+from tests.lib.python.cluster import BINARY, Cluster, KeepAlive, wait_for
+from tests.lib.python.etcd import BUILT, Release, Server, releases, run
+from tests.process.guides import blocks
 
 prepare = releases
 

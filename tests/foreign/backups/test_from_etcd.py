@@ -6,15 +6,17 @@ import re
 import shutil
 import unittest
 
-from computers import UNITS
-from guides import Guide, blocks, follows, needs
+import pytest
+
+from tests.process.computers import UNITS
+from tests.process.guides import Guide, blocks, follows
 
 PAGE = "from-etcd.md"
 ETCDCTL = "etcdctl --endpoints=10.0.0.9:2379 "
 OLD_TOOL = {} if shutil.which("etcdutl") else {"etcdutl": "etcdctl"}
 
 
-@needs("etcd", "etcdctl")
+@pytest.mark.needs("etcd", "etcdctl")
 @unittest.skipUnless(os.path.exists(UNITS["etcd"]), "Debian's etcd-server is not installed")
 class FromEtcd(Guide):
     def start_etcd(self, *numbers):

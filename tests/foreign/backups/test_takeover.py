@@ -9,11 +9,11 @@ import subprocess
 import tempfile
 import unittest
 
-import golang
-import test_backups
-from cluster import BINARY, Process, free_port, http, wait_for
-from etcd import BUILT, Release, is_built, releases, run
-from test_backups import all_keys, ctl, ctl_json, leases, new_lease, put, with_lease
+from tests.foreign.backups import test_backups
+from tests.foreign.backups.test_backups import all_keys, ctl, ctl_json, leases, new_lease, put, with_lease
+from tests.lib.python import golang
+from tests.lib.python.cluster import BINARY, Process, free_port, http, wait_for
+from tests.lib.python.etcd import BUILT, Release, is_built, releases, run
 
 
 @functools.cache
@@ -349,7 +349,3 @@ class Takeover(unittest.TestCase):
         run_all(members, self.ours)
         for m in members:
             self.assertEqual(all_keys(m)["kvs"], keys)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -17,8 +17,8 @@ import urllib.parse
 import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from bucket import KEY, SECRET, settings
-from cluster import BINARY, Closed, Cluster, KeepAlive, Process, free_port, make_certificates, wait_for
+from tests.lib.python.bucket import KEY, SECRET, settings
+from tests.lib.python.cluster import BINARY, Closed, Cluster, KeepAlive, Process, free_port, make_certificates, wait_for
 
 INSTALLED = os.path.join(os.path.dirname(BINARY), "tests", "buckets")
 os.environ["PATH"] += ":" + INSTALLED + "/bin"

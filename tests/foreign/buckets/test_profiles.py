@@ -11,11 +11,9 @@ import sys
 import tempfile
 import unittest
 
-import test_sdk
-from bucket import KEY, SECRET
-from cluster import BINARY, free_port
-
-prepare = test_sdk.prepare
+from tests.foreign.buckets import test_sdk
+from tests.lib.python.bucket import KEY, SECRET
+from tests.lib.python.cluster import BINARY, free_port
 
 SDK = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sdk_profile.py")
 KEYS = "aws_access_key_id = %s\naws_secret_access_key = %s\n" % (KEY, SECRET)

@@ -20,10 +20,10 @@ import threading
 import unittest
 import urllib.parse
 
-from bucket import KEY, SECRET, Bucket
-from cluster import BINARY, Cluster, wait_for
-from judges import INSTALLED
-from s3_rules import Refusal
+from tests.foreign.buckets.judges import INSTALLED
+from tests.lib.python.bucket import KEY, SECRET, Bucket
+from tests.lib.python.cluster import BINARY, Cluster, wait_for
+from tests.lib.python.s3_rules import Refusal
 
 CURRENT = INSTALLED + "-botocore"
 SDK = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sdk.py")

@@ -9,12 +9,11 @@ import tempfile
 import time
 import unittest
 
-import clock
-import judges
-from bucket import SECRET
-from cluster import BINARY, SEED, Cluster, Process, wait_for
-from judges import Recorder, restored_spans, wait_archived
-from seated import SeatedCluster
+from tests.foreign.buckets import judges
+from tests.foreign.buckets.judges import Recorder, restored_spans, wait_archived
+from tests.lib.python.bucket import SECRET
+from tests.lib.python.cluster import BINARY, SEED, Cluster, Process, wait_for
+from tests.lib.python.seated import SeatedCluster
 
 SECS = int(os.environ.get("SECS") or 30)
 N_MOMENTS = 10
@@ -22,7 +21,6 @@ random.seed(SEED)
 
 
 def prepare():
-    clock.prepare()
     judges.prepare()
 
 

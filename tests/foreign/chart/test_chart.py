@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import PATIENCE, ROOT
+from tests.lib.python.cluster import PATIENCE, ROOT
 
 NAME = "raftexample"
 CHART, MANIFEST = (os.path.join(ROOT, "deploy", name) for name in ("chart", "raftexample.yaml"))
@@ -213,7 +213,3 @@ class Chart(unittest.TestCase):
         ):
             with self.subTest(values):
                 self.assertIn(named, run("helm", "template", NAME, CHART, SECRET, "--set", values, status=1))
-
-
-if __name__ == "__main__":
-    unittest.main()

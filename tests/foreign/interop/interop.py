@@ -19,7 +19,7 @@ import shutil
 import subprocess
 import tempfile
 
-from cluster import BINARY, Closed, Cluster, KeepAlive, Node, Writer, free_port, wait_for
+from tests.lib.python.cluster import BINARY, Closed, Cluster, KeepAlive, Node, Writer, free_port, wait_for
 
 GO_PROGRAMS = os.environ["GO_PROGRAMS"]
 DUMP = os.path.join(os.path.dirname(BINARY), "raftexample-dump")
@@ -274,7 +274,7 @@ COMMON = ("hard_state", "log", "entry", "marker", "snapshot", "pair", "start")
 
 
 def dump(directory):
-    r = subprocess.run([DUMP, "--json", directory], stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=120)
+    r = subprocess.run([DUMP, "--json", directory], capture_output=True, timeout=120)
     assert r.returncode == 0, r.stderr
     return [json.loads(l) for l in r.stdout.splitlines()]
 
@@ -285,7 +285,7 @@ def godump(wal_dir, snap_dir):
     with tempfile.TemporaryDirectory() as copy:
         if os.path.isdir(snap_dir):
             snap_dir = shutil.copytree(snap_dir, os.path.join(copy, "snap"))
-        r = subprocess.run([GODUMP, wal_dir, snap_dir], stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=120)
+        r = subprocess.run([GODUMP, wal_dir, snap_dir], capture_output=True, timeout=120)
     assert r.returncode == 0, r.stderr
     return [json.loads(l) for l in r.stdout.splitlines()]
 

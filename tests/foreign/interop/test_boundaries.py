@@ -4,10 +4,9 @@ messages, and compare the places."""
 import tempfile
 import unittest
 
-import boundaries
-import etcd
-from boundaries import Chunks, Frames, Messages
-from cluster import BINARY
+from tests.lib.python import boundaries, etcd
+from tests.lib.python.boundaries import Chunks, Frames, Messages
+from tests.lib.python.cluster import BINARY
 
 prepare = etcd.is_built
 

@@ -3,8 +3,8 @@
 import tempfile
 import unittest
 
-import certificate_kinds as kinds
-import etcd
+from tests.lib.python import certificate_kinds as kinds
+from tests.lib.python import etcd
 
 prepare = etcd.is_built
 
@@ -17,7 +17,3 @@ class Table(unittest.TestCase):
             clients, peers = kinds.try_all([etcd.newest().server], directory)
         self.assertEqual(clients, kinds.ACCEPTED)
         self.assertEqual(peers, kinds.ACCEPTED)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -15,10 +15,9 @@ import threading
 import time
 import unittest
 
-import etcd
-import golang
-from cluster import ROOT, Cluster, Process, free_port, wait_for
-from secret import SecretCluster
+from tests.lib.python import etcd, golang
+from tests.lib.python.cluster import ROOT, Cluster, Process, free_port, wait_for
+from tests.lib.python.secret import SecretCluster
 
 EXAMPLES = os.path.join(ROOT, "examples", "clients")
 GO_PROGRAM = os.path.join(etcd.BUILT, "client-example")

@@ -1,7 +1,7 @@
 """Repeat tests/process/test_real_etcd.py with the newest release of etcd."""
 
-import etcd
-import test_real_etcd
+from tests.lib.python import etcd
+from tests.process import test_real_etcd
 
 
 class OnNewestEtcd(test_real_etcd.OnEtcd):

@@ -8,8 +8,8 @@ import shutil
 import tempfile
 import unittest
 
-from cluster import ROOT
-from interop import KeepAlive, MixedCluster, check_directory, dump, wait_for
+from tests.foreign.interop.interop import KeepAlive, MixedCluster, check_directory, dump, wait_for
+from tests.lib.python.cluster import ROOT
 
 SAMPLES = os.path.join(ROOT, "tests", "lib", "samples", "data")
 
@@ -20,7 +20,7 @@ class Directories(unittest.TestCase):
             node = c[1]
             wait_for(lambda: node.put("/k", "v").status == 204, "a leader")
             big = b"x" * (1 << 20)
-            for i in range(110):
+            for _i in range(110):
                 self.assertEqual(node.put("/big", big).status, 204)
             node.wait_snapshots()
             wait_for(lambda: not glob.glob(node.wal_dir + "/0000000000000000-*"), "the first segment to go")

@@ -12,9 +12,9 @@ import unittest
 import urllib.error
 import urllib.request
 
-import etcd
-from cluster import BINARY, wait_for
-from interop import MixedCluster
+from tests.foreign.interop.interop import MixedCluster
+from tests.lib.python import etcd
+from tests.lib.python.cluster import BINARY, wait_for
 
 prepare = etcd.is_built
 

@@ -4,7 +4,7 @@ support are refused."""
 
 import unittest
 
-from interop import MixedCluster, wait_for
+from tests.foreign.interop.interop import MixedCluster, wait_for
 
 
 class Identity(unittest.TestCase):
@@ -50,7 +50,3 @@ class Identity(unittest.TestCase):
             r = c[1].get("/k")
             self.assertEqual((r.status, r.body, r.headers.get("etag")), (200, b"v", None))
             c.check_all({"/k": "v"})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,7 +3,7 @@
 
 import unittest
 
-from interop import MixedCluster, wait_for
+from tests.foreign.interop.interop import MixedCluster, wait_for
 
 
 class Alone(unittest.TestCase):

@@ -2,7 +2,7 @@
 
 import unittest
 
-from interop import MixedCluster, wait_for
+from tests.foreign.interop.interop import MixedCluster, wait_for
 
 
 class Members(unittest.TestCase):

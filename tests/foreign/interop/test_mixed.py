@@ -2,7 +2,7 @@
 
 import unittest
 
-from interop import MixedCluster, MixedWriter, wait_for
+from tests.foreign.interop.interop import MixedCluster, MixedWriter, wait_for
 
 VALUES = {"0B": b"", "1B": b"x", "1KiB": b"k" * 1024, "1MiB": bytes(range(32, 127)) * (1 << 20 >> 6)}
 VALUES["1MiB"] = VALUES["1MiB"][: 1 << 20]

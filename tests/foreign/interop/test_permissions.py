@@ -7,8 +7,8 @@ import subprocess
 import tempfile
 import unittest
 
-import etcd
-from cluster import BINARY, ROOT, make_certificates
+from tests.lib.python import etcd
+from tests.lib.python.cluster import BINARY, ROOT, make_certificates
 
 prepare = etcd.is_built
 

@@ -5,8 +5,8 @@ import os
 import tempfile
 import unittest
 
-import etcd
-from rights import RandomUsers
+from tests.lib.python import etcd
+from tests.lib.python.rights import RandomUsers
 
 prepare = etcd.is_built
 
@@ -18,7 +18,3 @@ class RightsOfEtcd(unittest.TestCase):
         with tempfile.TemporaryDirectory() as d, etcd.Server(etcd.newest(), d) as server:
             users = RandomUsers(self, [server.port])
             users.run(int(os.environ.get("RIGHTS_REQUESTS", "2000")), users.by_etcd)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,9 +6,9 @@ import json
 import os
 import unittest
 
-import etcd
-from cluster import Cluster
-from rolling import restart_under
+from tests.lib.python import etcd
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.rolling import restart_under
 
 prepare = etcd.is_built
 
@@ -43,7 +43,3 @@ class Rolling(unittest.TestCase):
                 r = c[1].http("POST", "/v3/auth/" + path, json.dumps(body))
                 self.assertEqual(r.status, 200, r)
             self.restart(c, "-ca=" + os.path.join(c.certs, "ca.pem"), "-user=root:secret")
-
-
-if __name__ == "__main__":
-    unittest.main()

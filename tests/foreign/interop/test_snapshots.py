@@ -5,7 +5,7 @@ it. So the beginning of its log is deleted only after 20,000 entries."""
 
 import unittest
 
-from interop import KeepAlive, MixedCluster, check_directory, wait_for
+from tests.foreign.interop.interop import KeepAlive, MixedCluster, check_directory, wait_for
 
 PAIRS = {"/key%d" % i: b"value %d" % i for i in range(10000)}
 

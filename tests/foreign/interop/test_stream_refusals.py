@@ -9,9 +9,9 @@ import tempfile
 import unittest
 from http.client import HTTPConnection
 
-import etcd
-from cluster import BINARY, PATIENCE, Cluster, free_port, http
-from seated import SeatedCluster
+from tests.lib.python import etcd
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, free_port, http
+from tests.lib.python.seated import SeatedCluster
 
 prepare = etcd.is_built
 

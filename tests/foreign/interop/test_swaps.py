@@ -8,7 +8,7 @@ import glob
 import os
 import unittest
 
-from interop import MixedCluster, check_directory, dump
+from tests.foreign.interop.interop import MixedCluster, check_directory, dump
 
 
 class Swaps(unittest.TestCase):
@@ -56,7 +56,7 @@ class Swaps(unittest.TestCase):
                     # In round 0, C nodes begin and fill a segment. The Go program
                     # continues it, and begins the next one in round 1.
                     big = b"%d" % round * (1 << 20)
-                    for i in range(34):
+                    for _ in range(34):
                         c.nodes[0].put_surely("/big", big)
                     pairs["/big"] = big
                 c.check_all(pairs)

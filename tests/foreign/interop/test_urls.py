@@ -6,8 +6,8 @@ import select
 import socket
 import unittest
 
-from interop import MixedCluster
-from cluster import Conn, request_bytes, wait_for
+from tests.foreign.interop.interop import MixedCluster
+from tests.lib.python.cluster import Conn, request_bytes, wait_for
 
 GOOD = {"X-Server-Version": "3.4.23", "X-Min-Cluster-Version": "3.0.0", "X-Etcd-Cluster-ID": "1000"}
 

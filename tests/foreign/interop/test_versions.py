@@ -5,8 +5,8 @@ import os
 import subprocess
 import unittest
 
-from interop import GO_PROGRAMS, Closed, MixedCluster, wait_for
-from cluster import BINARY, Conn
+from tests.foreign.interop.interop import GO_PROGRAMS, Closed, MixedCluster, wait_for
+from tests.lib.python.cluster import BINARY, Conn
 
 GOOD = {
     "X-Server-From": "3",

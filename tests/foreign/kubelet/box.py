@@ -12,9 +12,9 @@ import shutil
 import subprocess
 import tempfile
 
-from cluster import BINARY, PATIENCE, ROOT, Process, wait_for
-from machines import Namespace
-from printed import Terminal
+from tests.lib.python.cluster import BINARY, PATIENCE, ROOT, Process, wait_for
+from tests.lib.python.machines import Namespace
+from tests.process.printed import Terminal
 
 HERE = pathlib.Path(__file__).parent
 ADDRESS = "10.77.0.1"  # of the box, for its containers

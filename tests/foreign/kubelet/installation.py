@@ -3,9 +3,9 @@
 import json
 import urllib.request
 
-from cluster import wait_for
-from secret import Secret
-from writer import Writer
+from tests.foreign.kubelet.writer import Writer
+from tests.lib.python.cluster import wait_for
+from tests.lib.python.secret import Secret
 
 NAME = "raftexample"
 CLIENT_PORT, METRICS_PORT = 12380, 12381

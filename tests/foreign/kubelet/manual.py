@@ -2,7 +2,7 @@
 
 import re
 
-import printed
+from tests.process import printed
 
 
 class Manual:

@@ -4,8 +4,8 @@ import json
 import signal
 import threading
 
-from box import ADDRESS
-from cluster import Process
+from tests.foreign.kubelet.box import ADDRESS
+from tests.lib.python.cluster import Process
 
 BUCKET_HOST = "s3.example"
 

@@ -9,11 +9,11 @@ import json
 import os
 import shutil
 
-import images
-from api_server import TOKEN, ApiServer
-from box import ADDRESS, ADDRESS_6
-from cluster import Cluster, wait_for
-from names import Names
+from tests.foreign.kubelet import images
+from tests.foreign.kubelet.box import ADDRESS, ADDRESS_6
+from tests.foreign.kubelet.names import Names
+from tests.foreign.kubernetes.api_server import TOKEN, ApiServer
+from tests.lib.python.cluster import Cluster, wait_for
 
 N_VOLUMES = 40
 PAUSE_IMAGE = "registry.example/pause:1"

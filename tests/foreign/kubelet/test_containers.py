@@ -9,12 +9,12 @@ import re
 import unittest
 import zoneinfo
 
-import images
-import printed
-from box import Box
-from cluster import wait_for
-from manual import Manual
-from writer import Writer
+from tests.foreign.kubelet import images
+from tests.foreign.kubelet.box import Box
+from tests.foreign.kubelet.manual import Manual
+from tests.foreign.kubelet.writer import Writer
+from tests.lib.python.cluster import wait_for
+from tests.process import printed
 
 SECTION = printed.section("docs/install.md", "Containers")
 COMPOSE_PORTS = (12380, 22380, 32380)

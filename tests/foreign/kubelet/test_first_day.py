@@ -5,15 +5,15 @@ import os
 import re
 import unittest
 
-import bucket
-import images
-from box import ADDRESS, Box
-from cluster import ROOT, wait_for
-from installation import Installation, as_root
-from names import BUCKET_HOST
-from node import Node
-from released import OLD, OLD_COMMIT
-from writer import MARK
+from tests.foreign.kubelet import images
+from tests.foreign.kubelet.box import ADDRESS, Box
+from tests.foreign.kubelet.installation import Installation, as_root
+from tests.foreign.kubelet.names import BUCKET_HOST
+from tests.foreign.kubelet.node import Node
+from tests.foreign.kubelet.writer import MARK
+from tests.lib.python import bucket
+from tests.lib.python.cluster import ROOT, wait_for
+from tests.lib.python.released import OLD, OLD_COMMIT
 
 IMAGE = "registry.example/raftexample:1"
 OLD_IMAGE = "registry.example/raftexample:old"

@@ -14,15 +14,15 @@ import re
 import subprocess
 import unittest
 
-import bucket
-import printed
-from box import ADDRESS, Box
-from cluster import strict_context, tls_context, wait_for
-from installation import CLIENT_PORT, Installation, as_root
-from manual import Manual
-from names import BUCKET_HOST
-from node import Node
-from writer import MARK, Writer
+from tests.foreign.kubelet.box import ADDRESS, Box
+from tests.foreign.kubelet.installation import CLIENT_PORT, Installation, as_root
+from tests.foreign.kubelet.manual import Manual
+from tests.foreign.kubelet.names import BUCKET_HOST
+from tests.foreign.kubelet.node import Node
+from tests.foreign.kubelet.writer import MARK, Writer
+from tests.lib.python import bucket
+from tests.lib.python.cluster import strict_context, tls_context, wait_for
+from tests.process import printed
 
 PAGE = printed.page("docs/kubernetes.md")
 ARCHIVE = "Keep an archive in a bucket"
@@ -31,7 +31,7 @@ GZIP_MAGIC = b"\x1f\x8b"
 
 
 def now():
-    return datetime.datetime.now(datetime.timezone.utc)
+    return datetime.datetime.now(datetime.UTC)
 
 
 class KubernetesPage(unittest.TestCase):

@@ -8,7 +8,7 @@ import os
 import socket
 import threading
 
-from cluster import PATIENCE, wait_for
+from tests.lib.python.cluster import PATIENCE, wait_for
 
 # Each key and each value contains this text, so that a test can search files for them.
 MARK = "written-in-clear"

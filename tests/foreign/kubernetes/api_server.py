@@ -4,7 +4,7 @@ import os
 import re
 import subprocess
 
-from cluster import Process, free_port, http, strict_context
+from tests.lib.python.cluster import Process, free_port, http, strict_context
 
 TOKEN = "secret"
 

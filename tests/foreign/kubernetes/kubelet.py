@@ -22,9 +22,9 @@ import threading
 import time
 import traceback
 
-from api_server import TOKEN
-from cluster import BINARY, ROOT, Process, strict_context
-from machines import Namespace
+from tests.foreign.kubernetes.api_server import TOKEN
+from tests.lib.python.cluster import BINARY, ROOT, Process, strict_context
+from tests.lib.python.machines import Namespace
 
 NAMESPACE = "shop"
 GATEWAY = "10.77.0.254"  # the bridge of machines.py

@@ -37,7 +37,7 @@ func freeURL(t *testing.T) string {
 func startNode(t *testing.T) *kubeclient.Client {
 	t.Helper()
 	url, peer := freeURL(t), freeURL(t)
-	cmd := exec.Command(os.Getenv("RAFTEXAMPLE_BINARY"), "etcd", "--name=n1",
+	cmd := exec.Command(os.Getenv("TEST_BINARY"), "etcd", "--name=n1",
 		"--data-dir="+t.TempDir(), "--initial-cluster=n1="+peer,
 		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+peer,
 		"--listen-client-urls="+url, "--advertise-client-urls="+url,

@@ -5,9 +5,9 @@ program kube-apiserver, CLIENTS the program of rolling/main.go."""
 import os
 import unittest
 
-from api_server import TOKEN, ApiServer
-from cluster import Cluster
-from rolling import restart_under
+from tests.foreign.kubernetes.api_server import TOKEN, ApiServer
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.rolling import restart_under
 
 
 class Rolling(unittest.TestCase):
@@ -15,7 +15,3 @@ class Rolling(unittest.TestCase):
         with Cluster(3, {"watch_progress_notify_interval": "5s"}) as c, ApiServer(c) as server:
             restart_under(c, os.environ["CLIENTS"], "https://127.0.0.1:%d" % server.port, server.ca, TOKEN)
             self.assertEqual(server.failed_requests(), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -15,11 +15,11 @@ import threading
 import time
 import unittest
 
-import machines
-from api_server import TOKEN, ApiServer
-from cluster import PATIENCE, ROOT, Process, tls_context, wait_for
-from kubelet import NAMESPACE, Kubelet
-from secret import Secret, SecretCluster
+from tests.foreign.kubernetes.api_server import TOKEN, ApiServer
+from tests.foreign.kubernetes.kubelet import NAMESPACE, Kubelet
+from tests.lib.python import machines
+from tests.lib.python.cluster import PATIENCE, ROOT, Process, tls_context, wait_for
+from tests.lib.python.secret import Secret, SecretCluster
 
 NAME = "raftexample"
 DOMAIN = "%s-members.%s.svc" % (NAME, NAMESPACE)
@@ -435,7 +435,3 @@ class StatefulSet(unittest.TestCase):
             scale_down=lambda n: upgrade("replicas=%d,members=0" % n),
             tls=tls_context(certs),
         )
-
-
-if __name__ == "__main__":
-    unittest.main()

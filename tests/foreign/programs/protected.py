@@ -5,8 +5,8 @@ import json
 import os
 import subprocess
 
-import etcd
-from cluster import BINARY, ROOT, http, make_certificates, tls_context
+from tests.lib.python import etcd
+from tests.lib.python.cluster import BINARY, ROOT, http, make_certificates, tls_context
 
 USER, PASSWORD = "program", "secret"
 

@@ -16,8 +16,8 @@ import subprocess
 import tempfile
 import unittest
 
-import etcd
-from cluster import PATIENCE, Closed, Cluster, Process, free_port, http, wait_for
+from tests.lib.python import etcd
+from tests.lib.python.cluster import PATIENCE, Closed, Cluster, Process, free_port, http, wait_for
 
 PACKAGES = ("patroni[etcd3]==4.1.5", "psycopg2-binary")
 PLACE = os.path.join(os.path.dirname(etcd.BUILT), "patroni")

@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import PATIENCE, Process, free_port
-from protected import PASSWORD, USER, Member
+from tests.foreign.programs.protected import PASSWORD, USER, Member
+from tests.lib.python.cluster import PATIENCE, Process, free_port
 
 PROGRAMS = "/usr/lib/rabbitmq/bin/"
 

@@ -7,10 +7,9 @@ import subprocess
 import tempfile
 import unittest
 
-import etcd
-import golang
-from cluster import PATIENCE
-from protected import PASSWORD, USER, Member
+from tests.foreign.programs.protected import PASSWORD, USER, Member
+from tests.lib.python import etcd, golang
+from tests.lib.python.cluster import PATIENCE
 
 SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "seaweedfs")
 PROGRAM = os.path.join(os.path.dirname(etcd.BUILT), "seaweedfs")

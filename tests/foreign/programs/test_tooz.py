@@ -10,8 +10,8 @@ import sys
 import tempfile
 import unittest
 
-import etcd
-from cluster import BINARY, PATIENCE
+from tests.lib.python import etcd
+from tests.lib.python.cluster import BINARY, PATIENCE
 
 # The tests also import the drivers for other servers.
 PACKAGES = ("tooz==9.2.0", "etcd3gw==2.8.0", "testtools", "fixtures", "sysv_ipc", "pymemcache", "redis")

@@ -13,8 +13,8 @@ import subprocess
 import threading
 import time
 
-from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, KeepAlive, wait_for
-from secret import SecretCluster
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, KeepAlive, wait_for
+from tests.lib.python.secret import SecretCluster
 
 
 def has_secret(cluster):

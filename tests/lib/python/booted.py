@@ -11,8 +11,8 @@ import subprocess
 import tempfile
 import uuid
 
-import machines
-from cluster import ROOT, wait_for
+from tests.lib.python import machines
+from tests.lib.python.cluster import ROOT, wait_for
 
 MISSING = machines.missing(("systemd-nspawn", "unshare", "nsenter", "setpriv", "findmnt", "ip"))
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/bin"

@@ -8,16 +8,11 @@ and fail if a piece is not a whole response. They also work against etcd itself.
 import base64
 import collections
 import json
-import os
 import socket
 import struct
-import sys
 
-from cluster import PATIENCE, http
-
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../faults/greedy"))
-
-import wire  # noqa: E402
+from tests.faults.greedy import wire
+from tests.lib.python.cluster import PATIENCE, http
 
 # A server needs this flag for the scenes below.
 FLAGS = ["--max-txn-ops=10000"]

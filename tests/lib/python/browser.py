@@ -14,9 +14,9 @@ import subprocess
 import tempfile
 import time
 
-from cluster import PATIENCE, wait_for
+from tests.lib.python.cluster import PATIENCE, wait_for
 
-PROGRAM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
+PROGRAM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), "chromium")
 FLAGS = [
     "--headless=new",
     "--no-sandbox",

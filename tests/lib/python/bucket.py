@@ -12,8 +12,8 @@ import threading
 import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from cluster import free_port
-from s3_rules import KEY, SECRET, Refusal, Request, require
+from tests.lib.python.cluster import free_port
+from tests.lib.python.s3_rules import KEY, SECRET, Refusal, Request, require
 
 
 def settings(endpoint):

@@ -10,7 +10,7 @@ import pathlib
 import ssl
 import subprocess
 
-from cluster import Closed, Process, free_port, http
+from tests.lib.python.cluster import Closed, Process, free_port, http
 
 CA = "basicConstraints=critical,CA:TRUE\n"
 BOTH = "extendedKeyUsage=serverAuth,clientAuth\n"

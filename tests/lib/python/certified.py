@@ -7,9 +7,9 @@ import shutil
 import ssl
 import subprocess
 
-import clock
-from cluster import NO_SYSTEM_CAS, ROOT, tls_context, wait_for
-from seated import SeatedCluster
+from tests.lib.python import clock
+from tests.lib.python.cluster import NO_SYSTEM_CAS, ROOT, tls_context, wait_for
+from tests.lib.python.seated import SeatedCluster
 
 DAY_S = 86400
 NO_CHECK_TIME = 0x200000  # X509_V_FLAG_NO_CHECK_TIME, which Python has no name for

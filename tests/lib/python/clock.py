@@ -11,8 +11,8 @@ import os
 import threading
 import time
 
-import cluster
-from cluster import ELECTION_S, Cluster
+from tests.lib.python import cluster
+from tests.lib.python.cluster import ELECTION_S, Cluster
 
 NODES_MAX = 64
 AHEAD_MS, BACK_MS, IS_MOVING, DONE_MS = range(4)  # fields of struct shared in clock.c

@@ -27,7 +27,7 @@ import time
 import unittest
 
 ROOT = os.path.abspath(os.path.join(__file__, "../../../.."))
-BINARY = os.path.abspath(os.environ.pop("RAFTEXAMPLE_BINARY", os.path.join(ROOT, "build", "raftexample")))
+BINARY = os.path.abspath(os.environ.get("TEST_BINARY") or os.path.join(ROOT, "build", "raftexample"))
 
 # Factor for all time limits, for slow machines and instrumented builds.
 PATIENCE = float(os.environ.get("PATIENCE", "1"))
@@ -41,6 +41,13 @@ for _number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
 
 # All random choices of a test derive from this number.
 SEED = int(os.environ.get("SEED") or "1")
+
+
+def time_for(seconds):
+    """Return the time for a search that usually gets `seconds`. EFFORT=10 makes all searches ten
+    times as long."""
+    return seconds * int(os.environ.get("EFFORT") or "1")
+
 
 # The default flags. Ticks are five times as frequent as usual, so that background work is
 # done soon. The election timeout is 10 s. A node reports a hung disk after half of it,
@@ -58,7 +65,7 @@ NO_SYSTEM_CAS = {"SSL_CERT_FILE": os.devnull}
 
 def compiled(name, sources, *options):
     """Return the path of the file `name` next to the server. It is compiled first if one
-    of `sources` is newer. Call this from the function prepare() of a file of tests, which
+    of `sources` is newer. Call this from the function prepare() of a module, which
     runs before any node starts."""
     path = os.path.join(os.path.dirname(BINARY), "tests", "prepared", name)
     if not os.path.exists(path) or os.path.getmtime(path) < max(map(os.path.getmtime, sources)):
@@ -199,6 +206,15 @@ def forget_ports():
 FIRST_PORT, END_PORT = map(int, os.environ.get("TEST_PORTS", "13000-31000").split("-"))
 
 
+def take_share_of_ports(place, n_places):
+    """Divide our ports among `n_places` processes, and keep only the share with this number."""
+    global FIRST_PORT, END_PORT
+    n_ports = (END_PORT - FIRST_PORT) // n_places
+    FIRST_PORT += place * n_ports
+    END_PORT = FIRST_PORT + n_ports
+    os.environ["TEST_PORTS"] = f"{FIRST_PORT}-{END_PORT}"
+
+
 def free_port():
     """Return a port that no process listens on, and that was not returned before."""
     first = random.SystemRandom().randrange(FIRST_PORT, END_PORT)
@@ -316,7 +332,7 @@ class Conn:
             while self._more():
                 pass
             return True
-        except TimeoutError, socket.timeout:
+        except TimeoutError:
             return False
 
 
@@ -347,7 +363,7 @@ def http(port, method, target, body=None, headers=None, timeout=30, tls=None):
 
 # --- logs of failed tests --------------------------------------------------------
 
-# The runner sets this to test_FILE.test_NAME, or to test_FILE for fixtures.
+# Under pytest, this is test_FILE.test_NAME.
 current_test = "%s-%d" % (os.path.basename(os.path.dirname(os.path.abspath(sys.argv[0]))), os.getpid())
 
 # The log of each process by its path, with the last test in which it existed. The files
@@ -502,7 +518,7 @@ class Process:
 
 class Node(Process):
     peer_host = "127.0.0.1"
-    peer_context: "ssl.SSLContext | None" = None  # for page(), if the cluster's is not a member's
+    peer_context: ssl.SSLContext | None = None  # for page(), if the cluster's is not a member's
 
     def __init__(self, cluster, node_id, peer_port, client_port):
         super().__init__(os.path.join(cluster.dir, "node%d.log" % node_id))

@@ -10,8 +10,8 @@ import os
 import shutil
 import subprocess
 
-import golang
-from cluster import BINARY, PATIENCE, Process, free_port, http
+from tests.lib.python import golang
+from tests.lib.python.cluster import BINARY, PATIENCE, Process, free_port, http
 
 BUILT = os.path.join(os.path.dirname(os.path.abspath(BINARY)), "tests", "etcd")
 PACKAGES = (

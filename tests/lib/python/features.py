@@ -8,7 +8,7 @@ import json
 import os
 import subprocess
 
-from cluster import BINARY, wait_for
+from tests.lib.python.cluster import BINARY, wait_for
 
 
 def add_user(node):

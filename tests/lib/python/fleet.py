@@ -13,8 +13,8 @@ import subprocess
 import time
 import unittest
 
-from cluster import BINARY, NO_SYSTEM_CAS, Process, wait_for
-from secret import SecretCluster, SecretSeat
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, Process, wait_for
+from tests.lib.python.secret import SecretCluster, SecretSeat
 
 N_SERVICES = int(os.environ.get("FLEET", "5000"))
 SECONDS = int(os.environ.get("FLEET_SECONDS", "120"))

@@ -16,10 +16,12 @@ import threading
 import time
 import unittest
 
-import browser
-from clock import TimedCluster
-from cluster import free_port, wait_for
-from secret import SecretCluster
+import pytest
+
+from tests.lib.python import browser
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import free_port, wait_for
+from tests.lib.python.secret import SecretCluster
 
 ADMIN, PASSWORD = "admin", "the password"
 WITH_SECRET = "_with_secret"
@@ -90,7 +92,7 @@ class Proxy(http.server.BaseHTTPRequestHandler):
         pass
 
 
-@unittest.skipIf(browser.PROGRAM is None, "what a browser shows: there is no Chromium")
+@pytest.mark.needs(browser.PROGRAM)
 class Page(unittest.TestCase):
     n_nodes = 1
     is_logged_in = True  # the first tab begins with the login of ADMIN, if there is a secret

@@ -11,12 +11,12 @@ import os
 import shutil
 import subprocess
 
-from cluster import BINARY, Process, wait_for, with_hosts
+from tests.lib.python.cluster import BINARY, Process, wait_for, with_hosts
 
 CLONE_NEWNET = 0x40000000
 
 
-def missing(programs=("unshare", "nsenter", "ip", "nft", "curl")):
+def missing(programs=("unshare", "nsenter", "ip", "curl")):
     """Return the reason why machines cannot be created here, or None."""
     if not hasattr(os, "geteuid") or os.geteuid() != 0:
         return "only root makes network namespaces"

@@ -13,7 +13,7 @@ import subprocess
 import tempfile
 import urllib.request
 
-from cluster import PATIENCE, free_port, wait_for
+from tests.lib.python.cluster import PATIENCE, free_port, wait_for
 
 WEBKIT = glob.glob("/usr/lib/*/webkit2gtk-4.1/MiniBrowser")
 

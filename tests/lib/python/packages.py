@@ -8,8 +8,8 @@ import os
 import subprocess
 import tempfile
 
-import machines
-from cluster import BINARY, ROOT
+from tests.lib.python import machines
+from tests.lib.python.cluster import BINARY, ROOT
 
 SOURCES = ("debian", "deploy", "scripts/certificates")
 
@@ -43,6 +43,4 @@ def pack(commit, program, version, file):
 
 # The beginning of a command such as `make install`. It takes the programs as they are, and leaves out the
 # libraries, so nothing is compiled.
-MAKE = "make -s -C {0} BUILD={1} -o {2} -o {2}-dump ONLY='bin doc service' ".format(
-    ROOT, os.path.dirname(BINARY), BINARY
-)
+MAKE = f"make -s -C {ROOT} BUILD={os.path.dirname(BINARY)} -o {BINARY} -o {BINARY}-dump ONLY='bin doc service' "

@@ -1,17 +1,26 @@
 """Run clusters in which some members use the last release.
 
-`make check-last-release` builds the program of that release from the history of the repository. It
-passes the path in the variable OLD_BINARY, and the release's commit in OLD_COMMIT.
+`make last-release` builds the program of that release from the history of the repository.
 """
 
 import os
+import pathlib
+import re
+import subprocess
 import unittest
 
-from clock import TimedCluster
-from cluster import BINARY, wait_for
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, ROOT, wait_for
 
-OLD = os.environ.get("OLD_BINARY")
-OLD_COMMIT = os.environ.get("OLD_COMMIT")
+OLD_COMMIT = re.search(r"^LAST_COMMIT +:= (\w+)", pathlib.Path(ROOT, "tests/tests.mk").read_text(), re.M)[1]
+HAS_HISTORY = subprocess.run(["git", "cat-file", "-e", OLD_COMMIT], cwd=ROOT, capture_output=True).returncode == 0
+NO_HISTORY = "the program of the last release can only be built in a clone with history"
+OLD = os.path.join(ROOT, "build", "last-release", "raftexample") if HAS_HISTORY else None
+
+
+def prepare():
+    if OLD:
+        subprocess.run(["make", "-s", f"-j{os.process_cpu_count()}", "last-release"], cwd=ROOT, check=True)
 
 
 def cluster_of(program, flags=None):
@@ -22,7 +31,7 @@ def cluster_of(program, flags=None):
     return c
 
 
-@unittest.skipUnless(OLD, "no program of the last release: make check-last-release builds it in a clone with history")
+@unittest.skipUnless(OLD, NO_HISTORY)
 class Releases(unittest.TestCase):
     def upgrade(self, c, *nodes, **flags):
         """Restart these nodes with the present program, one after the other."""

@@ -17,8 +17,7 @@ import string
 import subprocess
 from urllib.parse import quote
 
-from cluster import SEED, Conn, request_bytes
-
+from tests.lib.python.cluster import SEED, Conn, request_bytes
 
 READ, WRITE = "read", "write"
 
@@ -674,7 +673,8 @@ class RandomUsers(Random):
             self.root(
                 "auth/role/grant", name=user.name, perm={"permType": "".join(granted[new]).upper(), **range_of(*new)}
             )
-        for self.port in self.conns:  # wait until each member has the change
+        for port in self.conns:  # wait until each member has the change
+            self.port = port
             self.root("kv/range", key=b64(b"/none"))
         for right in (READ, WRITE):
             user.ranges[right] = [keys for keys, rights in granted.items() if right in rights]

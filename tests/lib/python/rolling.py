@@ -4,7 +4,7 @@ in a rolling upgrade."""
 import os
 import subprocess
 
-from cluster import PATIENCE, wait_for
+from tests.lib.python.cluster import PATIENCE, wait_for
 
 ROUNDS = int(os.environ.get("ROUNDS", "1"))
 

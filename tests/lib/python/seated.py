@@ -7,9 +7,9 @@ import json
 import os
 import shutil
 
-import cluster
-from clock import TimedCluster
-from cluster import Node, free_port
+from tests.lib.python import cluster
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import Node, free_port
 
 
 class Seat(Node):

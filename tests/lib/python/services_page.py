@@ -7,9 +7,9 @@ import re
 import subprocess
 import unittest
 
-import printed
-from cluster import BINARY, NO_SYSTEM_CAS, Process
-from secret import SecretCluster
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, Process
+from tests.lib.python.secret import SecretCluster
+from tests.process import printed
 
 PARTS = printed.parts("docs/services.md")
 

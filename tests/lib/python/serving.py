@@ -4,7 +4,7 @@ with many clients."""
 import threading
 import unittest
 
-from cluster import KeepAlive, wait_for
+from tests.lib.python.cluster import KeepAlive, wait_for
 
 MiB = 1024 * 1024
 FD_LIMIT = 64  # minimum number of descriptors for a node

@@ -3,7 +3,7 @@
 This follows leaderless.c, conflict.c and in_place.c of src/seats.
 """
 
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 from compare import lacks_writes, may_yield, on_one_line, own_writes
 from files import STANDBY, Report, Url
@@ -16,7 +16,7 @@ class Way(NamedTuple):
     kept: Url  # the node whose data is to stay
 
 
-def find_best(reports: list[Report]) -> Optional[Report]:
+def find_best(reports: list[Report]) -> Report | None:
     """Return the newest log. Among equal ones, all nodes pick the same."""
     if not reports:
         return None

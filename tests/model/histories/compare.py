@@ -4,7 +4,6 @@ This follows src/seats/compare.c.
 """
 
 from functools import lru_cache
-from typing import Optional
 
 from files import Files, Kind, Mark, Parent, Report
 
@@ -76,7 +75,7 @@ def mark_of(files: Files) -> Mark:
     return Mark(files.epochs[-1].id, files.epochs[-1].n_writes)
 
 
-def writes_beyond(files: Files, mark: Mark) -> Optional[int]:
+def writes_beyond(files: Files, mark: Mark) -> int | None:
     """Return how many writes the files have after the mark, or None if they have another history."""
     ids = [epoch.id for epoch in files.epochs]
     if mark.epoch not in ids:

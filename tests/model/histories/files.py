@@ -5,7 +5,7 @@ lets a search keep them in sets. We model only committed entries, and only count
 """
 
 from enum import IntEnum
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
 Url = str
 
@@ -42,7 +42,7 @@ class Epoch(NamedTuple):
     n_entries: int = 1
     n_writes: int = 0
     marks: frozenset[Mark] = frozenset()
-    parent: Optional[Parent] = None
+    parent: Parent | None = None
 
 
 class Member(NamedTuple):
@@ -80,15 +80,15 @@ class Files(NamedTuple):
         voters = self.voters
         return 2 * len(voters & member_ids) > len(voters)
 
-    def with_epoch(self, epoch: Epoch) -> "Files":
+    def with_epoch(self, epoch: Epoch) -> Files:
         return self._replace(epochs=self.epochs + (epoch,))
 
-    def with_entry(self, is_write: bool = False) -> "Files":
+    def with_entry(self, is_write: bool = False) -> Files:
         last = self.epochs[-1]
         last = last._replace(n_entries=last.n_entries + 1, n_writes=last.n_writes + is_write)
         return self._replace(epochs=self.epochs[:-1] + (last,))
 
-    def with_roster(self, roster: set[Member]) -> "Files":
+    def with_roster(self, roster: set[Member]) -> Files:
         return self.with_entry()._replace(roster=frozenset(roster))
 
 

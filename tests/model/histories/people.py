@@ -5,7 +5,6 @@ machines, so that "wipe ab" empties two disks.
 """
 
 import copy
-from typing import Optional
 
 from advice import accepts_recovery, loss_of_recovery
 from compare import mark_of
@@ -17,10 +16,10 @@ from world import PRODUCTION, Fault, Node, World
 class Site(World):
     def __init__(self, rules: Rules) -> None:
         super().__init__(rules)
-        self.images: dict[Url, tuple[Optional[Files], frozenset[Report]]] = {}
-        self.saved: Optional[Files] = None  # the last backup
+        self.images: dict[Url, tuple[Files | None, frozenset[Report]]] = {}
+        self.saved: Files | None = None  # the last backup
 
-    def copy(self) -> "Site":
+    def copy(self) -> Site:
         twin = copy.copy(self)
         twin.nodes, twin.images = dict(self.nodes), dict(self.images)
         return twin

@@ -27,7 +27,7 @@ class Player:
         self.random = Random(seed)
         self.trace: list[str] = []
 
-    def fork(self) -> "Player":
+    def fork(self) -> Player:
         twin = Player(self.site.copy(), self.random.getrandbits(32))
         twin.trace = list(self.trace)
         return twin

@@ -1,10 +1,11 @@
 """The rules that the wrong variants replace (variants.py). The defaults are those of the product."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Callable
 
 from compare import lacks_writes, lists_overlap
 from files import Report
+
 from verdict import TABLE, Row, Side, facts_of
 
 

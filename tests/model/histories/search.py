@@ -1,9 +1,9 @@
 """The searches for a broken promise. Each raises Finding at the first fault."""
 
 from collections import deque
+from collections.abc import Iterator
 from contextlib import contextmanager
 from random import Random
-from typing import Iterator
 
 import judge
 from files import STANDBY

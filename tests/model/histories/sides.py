@@ -1,10 +1,11 @@
 """How one node groups the reports that it has by their histories. This follows src/seats/sides.c."""
 
-from typing import Iterable, Optional
+from collections.abc import Iterable
 
 from compare import is_empty, may_yield, names, on_one_line
 from files import Files, Report, Url
 from rules import Rules
+
 from verdict import Side
 
 
@@ -29,7 +30,7 @@ class View:
         rules: Rules,
         url: Url,
         listed: str,
-        files: Optional[Files],
+        files: Files | None,
         leads: bool,
         answers: frozenset[Report],
         kept: frozenset[Report],
@@ -39,7 +40,7 @@ class View:
         self.listed = listed
         # As in the product, we come first, then the listed nodes, then all others.
         self.answers = sorted(answers, key=lambda r: (r.url not in listed, listed.find(r.url), r.url))
-        self.own: Optional[Report] = None
+        self.own: Report | None = None
         if files is not None:
             own = Report(url, listed, files, leads)
             self.own = own._replace(n_present=count_present(own, [own, *answers]))
@@ -83,7 +84,7 @@ class View:
     def obstacles_of(self, report: Report) -> list[Report]:
         return [rival for rival in self.rivals_of(report) if not self.wins(report, rival)]
 
-    def find_winner(self) -> Optional[Report]:
+    def find_winner(self) -> Report | None:
         """Return the newest report of a history that has no obstacle, if there is one."""
         winner = None
         for report in self.shown:
@@ -94,7 +95,7 @@ class View:
                 winner = report
         return winner
 
-    def choose_line(self) -> Optional[Report]:
+    def choose_line(self) -> Report | None:
         """Return the history that the node should follow (src/seats/census.c). That is its own,
         unless it has none, or may give it up for a winner."""
         if self.own is not None and not self.obstacles_of(self.own):
@@ -109,7 +110,7 @@ class View:
     def answers_on(self, line: Report) -> list[Report]:
         return [r for r in self.answers if on_one_line(line, r) and not self.is_stranger(r)]
 
-    def leader_of(self, line: Report) -> Optional[Report]:
+    def leader_of(self, line: Report) -> Report | None:
         leaders = [r for r in self.answers_on(line) if r.leads]
         return max(leaders, key=n_entries) if leaders else None
 

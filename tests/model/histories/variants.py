@@ -1,13 +1,13 @@
 """Wrong rules. The checks must find a fault in each, or they would prove nothing about that rule."""
 
 from dataclasses import replace
-from typing import Optional
 
 from rules import Rules
+
 from verdict import TABLE, Facts, Row
 
 
-def with_row(number: int, row: Optional[Row]) -> Rules:
+def with_row(number: int, row: Row | None) -> Rules:
     """Return the rules with one row replaced, or removed if `row` is None."""
     rows = {**TABLE, number: row}
     return Rules(rows=tuple(r for r in rows.values() if r is not None))

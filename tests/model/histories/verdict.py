@@ -1,7 +1,8 @@
 """The table that decides which of two parted histories serves. This follows src/seats/verdict.c."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Callable, NamedTuple
+from typing import NamedTuple
 
 from compare import has_seen, kinds_since_parting, own_writes, was_chosen
 from files import Kind, Member, Report, Url

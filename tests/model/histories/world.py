@@ -5,8 +5,9 @@ a node that was out of touch can lag. Asking another node is a step of its own, 
 knows may be stale when it acts on it.
 """
 
+from collections.abc import Callable, Iterator
 from functools import lru_cache
-from typing import Callable, Iterator, NamedTuple, Optional
+from typing import NamedTuple
 
 from compare import is_empty, kinds_since_parting, lacks_entries, may_yield, on_one_line
 from files import STANDBY, Epoch, Files, Kind, Member, Report, Url
@@ -26,7 +27,7 @@ class Node(NamedTuple):
     listed: str = ""
     runs: bool = False
     # On disk: the files, and the reports of the histories against which they have lost.
-    files: Optional[Files] = None
+    files: Files | None = None
     kept: frozenset[Report] = frozenset()
     # In memory: whom we have asked since our start, and who has answered with files or without.
     asked: frozenset[Url] = frozenset()
@@ -114,11 +115,11 @@ class World:
             if url in peer.admitted:
                 self.put(peer._replace(admitted=peer.admitted - {url}))
 
-    def mount(self, url: Url, files: Optional[Files], kept: frozenset[Report] = frozenset()) -> None:
+    def mount(self, url: Url, files: Files | None, kept: frozenset[Report] = frozenset()) -> None:
         self.put(self.nodes[url]._replace(files=files, kept=kept))
         self.restart(url)
 
-    def begin_cluster(self, url: Url, epoch: Epoch, source: Optional[Files]) -> None:
+    def begin_cluster(self, url: Url, epoch: Epoch, source: Files | None) -> None:
         """Give the node a new cluster, in which it is the only member."""
         files = (source or NO_DATA).with_epoch(epoch)
         roster = frozenset([Member(epoch.id, url, True)])
@@ -271,7 +272,7 @@ class World:
 
     # --- nodes that do not take part in Raft ---
 
-    def find_leader_to_join(self, node: Node) -> Optional[Report]:
+    def find_leader_to_join(self, node: Node) -> Report | None:
         view = self.view_of(node)
         line = view.choose_line()
         if line is None or view.obstacles_of(line):

@@ -9,11 +9,13 @@ import os
 import re
 import unittest
 
-import clock
-from cluster import Cluster, http as ask, wait_for
-from keys_page import Page, Proxy, on_both_clusters
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.cluster import http as ask
+from tests.lib.python.keys_page import Page, Proxy, on_both_clusters
+
+pytestmark = pytest.mark.slow
 
 BROWSER = {"Accept": "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"}
 

@@ -8,16 +8,17 @@ import json
 import re
 import unittest
 
-import browser
-import clock
-from clock import TimedCluster
-from cluster import BINARY, Cluster, free_port, http, wait_for
-from keys_page import Page
-from tabs import Tab, safe_on_page
-from test_commands import client_url, command
-from test_lost_disks import data_of, start, wait_ready
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python import browser
+from tests.lib.python.clock import TimedCluster
+from tests.lib.python.cluster import BINARY, Cluster, free_port, http, wait_for
+from tests.lib.python.keys_page import Page
+from tests.lib.python.tabs import Tab, safe_on_page
+from tests.process.test_commands import client_url, command
+from tests.process.test_lost_disks import data_of, start, wait_ready
+
+pytestmark = pytest.mark.slow
 
 
 def hash_of(html, tag):
@@ -73,7 +74,7 @@ class Fields(unittest.TestCase):
         self.assertEqual((r.status, r.headers.get("access-control-allow-origin")), (403, None))
 
 
-@unittest.skipIf(browser.PROGRAM is None, "what a browser shows: there is no Chromium")
+@pytest.mark.needs(browser.PROGRAM)
 class Shown(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -201,7 +202,7 @@ class Shown(unittest.TestCase):
         self.wait_text("#verdict", "All 3 members are up")
 
 
-@unittest.skipIf(browser.PROGRAM is None, "what a browser shows: there is no Chromium")
+@pytest.mark.needs(browser.PROGRAM)
 class Metrics(unittest.TestCase):
     def test_members_with_tls(self):
         """The page at the port of --listen-metrics shows all members, although the browser
@@ -344,7 +345,3 @@ class Labels(Page):
         self.open()
         self.wait_text("#members", "(leader) up, safe to restart")
         self.check()
-
-
-if __name__ == "__main__":
-    unittest.main()

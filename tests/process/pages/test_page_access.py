@@ -5,12 +5,13 @@ import base64
 import json
 import unittest
 
-import clock
-from cluster import Cluster, wait_for
-from keys_page import Page, Proxy
-from other_browsers import Firefox, WebKit
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.keys_page import Page, Proxy
+from tests.lib.python.other_browsers import Firefox, WebKit
+
+pytestmark = pytest.mark.slow
 
 
 def encoded(text):

@@ -14,11 +14,10 @@ import re
 import time
 import unittest
 
-import clock
-from cluster import ROOT, wait_for
-from keys_page import PASSWORD, Page, on_both_clusters
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python.cluster import ROOT, wait_for
+from tests.lib.python.keys_page import PASSWORD, Page, on_both_clusters
 
 # Lets a test disturb the page's writes. They wait while window.isHeld is true, and
 # window.fate says what happens to the next one.
@@ -286,6 +285,7 @@ class Pressing(Page):
         return Button("#message button", NEW, "Created 2 keys.", True)
 
 
+@pytest.mark.slow
 class EveryButton(Pressing):
     """Each test presses all buttons in one manner."""
 
@@ -406,6 +406,7 @@ class EveryButton(Pressing):
         self.check_every_button(self.check_foreign_write_between)
 
 
+@pytest.mark.slow
 class WhatIsWritten(Pressing):
     def setUp(self):
         super().setUp()
@@ -565,6 +566,7 @@ class WhatIsWritten(Pressing):
             )
 
 
+@pytest.mark.slow
 class LimitedRights(Pressing):
     is_logged_in = False
 

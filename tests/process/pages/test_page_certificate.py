@@ -2,17 +2,20 @@
 
 import re
 import tempfile
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import browser
-import printed
-from cluster import wait_for
-from guides import Guide, blocks, follows, needs
+import pytest
+
+from tests.lib.python import browser
+from tests.lib.python.cluster import wait_for
+from tests.process import printed
+from tests.process.guides import Guide, blocks, follows
+
+pytestmark = pytest.mark.slow
 
 
-@needs("certutil")
-@unittest.skipUnless(browser.PROGRAM, "there is no Chromium")
+@pytest.mark.needs("certutil")
+@pytest.mark.needs(browser.PROGRAM)
 class WithSecret(Guide):
     def start_browser(self, home):
         """Start a browser on the reader's computer."""

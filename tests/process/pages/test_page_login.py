@@ -3,17 +3,14 @@
 import hashlib
 import json
 import os
-import shutil
 import subprocess
 import tempfile
-import unittest
 
-import browser
-import clock
-from cluster import http, wait_for
-from keys_page import PASSWORD, Page, on_both_clusters
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python import browser
+from tests.lib.python.cluster import http, wait_for
+from tests.lib.python.keys_page import PASSWORD, Page, on_both_clusters
 
 KEY, VALUE = "/anna/salary", "top-4711"
 
@@ -95,6 +92,7 @@ class Logins(LoggedOut):
         self.assert_nothing_of_anna()
 
     @on_both_clusters
+    @pytest.mark.slow
     def test_login_lasts_across_tabs_and_reloads(self):
         self.open_as_anna()
         self.assertNotIn(PASSWORD, self.browser.run("JSON.stringify([{...sessionStorage}, {...localStorage}])"))
@@ -116,6 +114,7 @@ class Logins(LoggedOut):
         self.assert_nothing_of_anna()
 
     @on_both_clusters
+    @pytest.mark.slow
     def test_login_at_the_tab_cluster(self):
         self.add_people()
         self.open("?cluster")
@@ -130,6 +129,7 @@ class Logins(LoggedOut):
         self.wait_rows("/ben/note")
 
     @on_both_clusters
+    @pytest.mark.slow
     def test_windows_share_the_login(self):
         self.open_as_anna()
         first = self.browser.session
@@ -161,6 +161,7 @@ class Logins(LoggedOut):
         self.assert_nothing_of_anna()
 
     @on_both_clusters
+    @pytest.mark.slow
     def test_ended_login_keeps_the_edit(self):
         self.open_as_anna()
         self.fill("#value", "draft-4711")
@@ -188,6 +189,7 @@ class Logins(LoggedOut):
         self.assert_nothing_of_anna()
 
     @on_both_clusters
+    @pytest.mark.slow
     def test_expired_login(self):
         self.open_as_anna()
         self.browser.leave("location = '/livez'")
@@ -199,6 +201,7 @@ class Logins(LoggedOut):
         self.wait_value(VALUE)
 
     @on_both_clusters
+    @pytest.mark.slow
     def test_refusal_names_the_key(self):
         self.open_as_anna()
         self.browser.run("location.hash = 'key=/ben/note'")
@@ -212,6 +215,7 @@ class Logins(LoggedOut):
         self.assertFalse(self.is_shown("#login"))
 
     @on_both_clusters
+    @pytest.mark.slow
     def test_user_without_rights_can_log_out(self):
         self.add_user("carl")
         self.add_people()
@@ -221,6 +225,7 @@ class Logins(LoggedOut):
         self.log_out()
         self.wait_form("This cluster requires a login")
 
+    @pytest.mark.slow
     def test_open_cluster_offers_no_login(self):
         for place in ("", "?cluster"):
             self.browser.leave("location = %r" % self.url(place))
@@ -249,6 +254,7 @@ class Visitors(LoggedOut):
         self.addCleanup(self.browser.call, "Page.close")
 
     @on_both_clusters
+    @pytest.mark.slow
     def test_visitor_reads_and_logs_in(self):
         self.open("#key=" + KEY)
         self.wait_rows("/motd", "/public/")
@@ -263,6 +269,7 @@ class Visitors(LoggedOut):
         self.assertNotIn("salary", self.browser.run("location.href + document.body.innerText"))
 
     @on_both_clusters
+    @pytest.mark.slow
     def test_edit_of_a_visitor_survives_the_login(self):
         self.open("#key=/motd")
         self.wait_value("sunny")
@@ -277,6 +284,7 @@ class Visitors(LoggedOut):
         self.assertEqual(self.node.get("/motd").body, b"rainy")
 
     @on_both_clusters
+    @pytest.mark.slow
     def test_removed_token(self):
         """The node would go on serving the public keys, but the page must not claim to be logged in."""
         self.open()
@@ -321,7 +329,8 @@ class Certificates(LoggedOut):
         self.browser = self.enterContext(browser.Browser(flags=browser.ONE_PROCESS, profile=home))
         self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
 
-    @unittest.skipUnless(shutil.which("pk12util"), "there is no pk12util")
+    @pytest.mark.needs("pk12util")
+    @pytest.mark.slow
     def test_certificate_with_secret(self):
         self.node.put(KEY, VALUE)
         self.node.put("/ben/note", "hello")

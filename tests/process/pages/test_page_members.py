@@ -5,13 +5,14 @@ import hashlib
 import json
 import os
 
-import clock
-from cluster import Cluster, free_port, wait_for
-from keys_page import Page
-from test_commands import client_url, command
-from test_lost_disks import lose_majority, start, wipe
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python.cluster import Cluster, free_port, wait_for
+from tests.lib.python.keys_page import Page
+from tests.process.test_commands import client_url, command
+from tests.process.test_lost_disks import lose_majority, start, wipe
+
+pytestmark = pytest.mark.slow
 
 
 class Display(Page):

@@ -5,11 +5,12 @@ import json
 import subprocess
 import time
 
-import clock
-from cluster import wait_for
-from keys_page import Page
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python.cluster import wait_for
+from tests.lib.python.keys_page import Page
+
+pytestmark = pytest.mark.slow
 
 
 class Time(Page):

@@ -6,11 +6,12 @@ import os
 import re
 import time
 
-import clock
-from cluster import ROOT, wait_for
-from keys_page import Page, on_both_clusters
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python.cluster import ROOT, wait_for
+from tests.lib.python.keys_page import Page, on_both_clusters
+
+pytestmark = pytest.mark.slow
 
 ZONES = {"UTC": "UTC", "JST-9": "Asia/Tokyo", "CET-1CEST,M3.5.0,M10.5.0/3": "Europe/Berlin"}
 

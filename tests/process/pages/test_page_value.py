@@ -8,12 +8,9 @@ import re
 import time
 import unittest
 
-import clock
-from cluster import ROOT, Cluster, wait_for
-from keys_page import Page
-from test_commands import client_url, command
-
-prepare = clock.prepare
+from tests.lib.python.cluster import ROOT, Cluster, wait_for
+from tests.lib.python.keys_page import Page
+from tests.process.test_commands import client_url, command
 
 CASES = os.path.join(ROOT, "tests", "lib", "samples", "blame")
 SOURCES = os.path.join(ROOT, "src", "modules", "pages")

@@ -4,15 +4,15 @@ import contextlib
 import itertools
 import os
 import re
-import unittest
 
-import clock
-from accidents import ThinLink, client_url, fill, lose_disk, name_of, set_alarm, start_empty, status_at
-from cluster import free_port, wait_for
-from keys_page import Page, on_both_clusters
-from tabs import Tab, differences, safe_on_page
+import pytest
 
-prepare = clock.prepare
+from tests.lib.python.accidents import ThinLink, client_url, fill, lose_disk, name_of, set_alarm, start_empty, status_at
+from tests.lib.python.cluster import free_port, wait_for
+from tests.lib.python.keys_page import Page, on_both_clusters
+from tests.lib.python.tabs import Tab, differences, safe_on_page
+
+pytestmark = pytest.mark.slow
 
 ALL_UP = "All 3 members are up"
 
@@ -118,7 +118,7 @@ class LostDisks(Accidents):
         self.restart_all(snapshot_count=10)
         for i in range(24):
             self.assertEqual(self.a.put("/large/%d" % i, os.urandom(1 << 19)).status, 204)
-        for i in range(30):
+        for _ in range(30):
             self.a.put("/small", "so that the large values are in a snapshot")
         tabs = self.open_tabs(self.a)
         self.wait_all_up(tabs)
@@ -208,7 +208,3 @@ class Alarms(Accidents):
             self.assertNotRegex(str(shown), "(?i)writes that add data are refused|store is full")
         self.wait_same_as_status(tabs, self.a)
         self.assertEqual(self.a.put("/small", "v").status, 204)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,7 +6,7 @@ import os
 import subprocess
 import unittest
 
-from cluster import BINARY, PATIENCE, Cluster, KeepAlive, wait_for
+from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, KeepAlive, wait_for
 
 # Ticks are rare, because an emulator needs much processor time for each.
 EMULATED = {"tick_ms": 100, "election_ticks": 100}

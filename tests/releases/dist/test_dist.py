@@ -14,8 +14,8 @@ import tarfile
 import tempfile
 import unittest
 
-from cluster import ROOT, Process
-from machines import Namespace
+from tests.lib.python.cluster import ROOT, Process
+from tests.lib.python.machines import Namespace
 
 DIST = pathlib.Path(os.environ["DIST"])
 OWN = pathlib.Path(os.environ["DIST_TESTS"])  # the second build, and the unpacked programs

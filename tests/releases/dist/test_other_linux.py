@@ -9,8 +9,8 @@ import sys
 import tempfile
 import unittest
 
-from cluster import BINARY, Process
-from machines import Namespace
+from tests.lib.python.cluster import BINARY, Process
+from tests.lib.python.machines import Namespace
 
 SYSROOT = pathlib.Path(os.environ["OTHER_GLIBC"])
 LOADED = 77

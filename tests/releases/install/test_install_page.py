@@ -10,9 +10,9 @@ import re
 import tempfile
 import unittest
 
-import printed
-from cluster import ROOT
-from guides import blocks, follows
+from tests.lib.python.cluster import ROOT
+from tests.process import printed
+from tests.process.guides import blocks, follows
 
 VERSION = re.search(r"^VERSION := (.*)", printed.page("Makefile"), re.M)[1]
 

@@ -3,15 +3,11 @@
 import subprocess
 import tempfile
 
-import machines
-from cluster import ROOT
-from released import OLD, OLD_COMMIT
+from tests.lib.python import machines
+from tests.lib.python.cluster import ROOT
+from tests.lib.python.released import NO_HISTORY, OLD, OLD_COMMIT
 
-MISSING = (
-    machines.missing(("unshare", "ip", "curl", "etcdctl", "jq", "openssl"))
-    if OLD
-    else "no program of the last release: make check-last-manual builds it in a clone with history"
-)
+MISSING = machines.missing(("unshare", "ip", "curl", "etcdctl", "jq", "openssl")) if OLD else NO_HISTORY
 
 
 def unpack(case):

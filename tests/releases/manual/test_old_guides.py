@@ -11,8 +11,8 @@ import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import old_manual
-from cluster import BINARY
+from tests.lib.python.cluster import BINARY
+from tests.releases.manual import old_manual
 
 FILES = [
     "process/test_guides",
@@ -70,7 +70,3 @@ class Guides(unittest.TestCase):
                         )
                     else:
                         self.assertTrue(done.stdout.endswith(" passed, 0 failed\n"), done.stdout)
-
-
-if __name__ == "__main__":
-    unittest.main()

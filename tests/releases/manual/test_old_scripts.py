@@ -18,10 +18,10 @@ import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import old_manual
-import printed
-from cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, ROOT
-from released import OLD
+from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, ROOT
+from tests.lib.python.released import OLD
+from tests.process import printed
+from tests.releases.manual import old_manual
 
 MACHINE = ["unshare", "--net", "--pid", "--mount-proc", "--fork", "--kill-child"]
 
@@ -366,7 +366,3 @@ class Nodes(Case):
             "jq -c '[.code, (.message | type), has(\"error\")]' body",
             setup,
         )
-
-
-if __name__ == "__main__":
-    unittest.main()

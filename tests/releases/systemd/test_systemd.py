@@ -13,12 +13,12 @@ import shutil
 import subprocess
 import unittest
 
-import booted
-import printed
-from cluster import ROOT, wait_for
-from computers import BootedComputer
-from guides import Guide, blocks, follows
-from released import OLD_COMMIT
+from tests.lib.python import booted
+from tests.lib.python.cluster import ROOT, wait_for
+from tests.lib.python.released import OLD_COMMIT
+from tests.process import printed
+from tests.process.computers import BootedComputer
+from tests.process.guides import Guide, blocks, follows
 
 BACKUPS = "/var/lib/raftexample-backups"
 TIMER = "raftexample-backup.timer"

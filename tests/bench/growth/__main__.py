@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""run PROGRAM [WORD...]: check that cost grows no faster than the work.
+"""python3 -m tests.bench.growth [WORD...]: check that cost grows no faster than the work.
 
 Each row (table.py) runs on new nodes at a size and at ten times that size, and we compare the
 processor time of the nodes. A row fails if the larger run costs more than twenty times as much.
@@ -9,23 +8,14 @@ square. Without words, the check fails as well if a kind of request is in no row
 A word selects the rows whose name contains it. NAME:SETTING selects one setting (stage.py).
 """
 
-import os
 import resource
 import sys
 
-if len(sys.argv) < 2:
-    sys.exit(__doc__)
-os.environ["RAFTEXAMPLE_BINARY"] = sys.argv[1]
-TESTS = os.path.abspath(os.path.join(__file__, "../../.."))
-sys.path += [os.path.join(TESTS, folder) for folder in ("bench", "lib/python", "faults/greedy")]
-
-import cluster
-import rows_access
-import rows_etcd
-import rows_http
-from kinds import all_kinds
-from stage import SETTINGS, Stage
-from table import ROWS
+from tests.bench.growth import rows_access, rows_etcd, rows_http
+from tests.bench.growth.stage import SETTINGS, Stage
+from tests.bench.growth.table import ROWS
+from tests.bench.kinds import all_kinds
+from tests.lib.python import cluster
 
 FILES_OF_ROWS = (rows_access, rows_etcd, rows_http)  # importing them has filled ROWS
 
@@ -68,8 +58,13 @@ def judge(row, kinds):
             return False
         if LEAST <= large / small <= MOST:
             break
-    verdict = ("FAILED: grows too fast" if large / small > MOST else
-               "FAILED: fixed costs hide the work" if large / small < LEAST else "")
+    verdict = (
+        "FAILED: grows too fast"
+        if large / small > MOST
+        else "FAILED: fixed costs hide the work"
+        if large / small < LEAST
+        else ""
+    )
     print(f"{1000 * small:8.1f} {1000 * large:8.1f} {large / small:6.1f}", verdict, flush=True)
     return not verdict
 
@@ -80,7 +75,7 @@ def is_selected(row, word):
 
 
 def main():
-    words = sys.argv[2:]
+    words = sys.argv[1:]
     for word in words:
         if not any(is_selected(row, word) for row in ROWS):
             sys.exit(f"there is no row {word}")
@@ -88,8 +83,7 @@ def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     print(f"{'row':38} {'setting':8} {'n':>5} {'ms at n':>8} {'at 10 n':>8} {'factor':>6}")
     kinds = set()
-    passed = [judge(row, kinds) for row in ROWS
-              if not words or any(is_selected(row, word) for word in words)]
+    passed = [judge(row, kinds) for row in ROWS if not words or any(is_selected(row, word) for word in words)]
     for kind in [] if words else sorted(all_kinds() - kinds - set(WITHOUT_ROW)):
         print(f"FAILED: no row has measured {kind}")
         passed.append(False)

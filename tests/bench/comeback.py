@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measure how long a member of a large cluster is away after a restart, and after a wipe.
 
-    tests/bench/comeback PROGRAM... [--keys 500000] [--bytes 3000] [--rounds 3] [--idle 60]
+    python3 -m tests.bench.comeback PROGRAM... [--keys 500000] [--bytes 3000] [--rounds 3] [--idle 60]
         [--down 5] [--dir DIR]
 
 A PROGRAM is the path of a server, or the word etcd. The programs take turns. In each round, three
@@ -25,15 +24,11 @@ import shutil
 import statistics
 import struct
 import subprocess
-import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "network"))
-sys.dont_write_bytecode = True
-
-import lab  # noqa: E402
-from contenders import Etcd, Ours, ask, http_request  # noqa: E402
+from tests.bench.contenders import Etcd, Ours, ask, http_request
+from tests.bench.network import lab
 
 WRITES_PER_S = 200
 LIMIT_S = 600
@@ -49,9 +44,11 @@ def wait_closely(condition, what):
 
 def call(c, leader, verb, **fields):
     """Call a method of etcd's API for members, until it succeeds."""
+
     def accepted():
         r = ask(c.ports[leader], "POST", "/v3/cluster/member/" + verb, json.dumps(fields).encode())
         return r is not None and r.status == 200 and json.loads(r.body)
+
     return wait_closely(accepted, "member " + verb)
 
 
@@ -63,8 +60,20 @@ class Seated(Ours):
 
     def start_node(self, i):
         members = ",".join("n%d=%s" % (k, self.peer_url(k)) for k in range(self.n_nodes))
-        return self.spawn([self.binary, "--members", members, "--name", "n%d" % i,
-                           "--port", str(self.ports[i]), "--data-dir", "n%d" % i], "node%d.log" % i)
+        return self.spawn(
+            [
+                self.binary,
+                "--members",
+                members,
+                "--name",
+                "n%d" % i,
+                "--port",
+                str(self.ports[i]),
+                "--data-dir",
+                "n%d" % i,
+            ],
+            "node%d.log" % i,
+        )
 
     def try_status(self, i):
         status = super().try_status(i)
@@ -116,8 +125,10 @@ def begin_load(c, leader, batches, *options):
         for batch in batches:
             f.write(struct.pack("<I", len(batch)) + batch)
         os.fsync(f.fileno())
-    return subprocess.Popen([os.path.join(lab.TOOLS, "load"), "--http", "--port", str(c.ports[leader]),
-                             *map(str, options), path], stdout=subprocess.PIPE)
+    return subprocess.Popen(
+        [os.path.join(lab.TOOLS, "load"), "--http", "--port", str(c.ports[leader]), *map(str, options), path],
+        stdout=subprocess.PIPE,
+    )
 
 
 def end_load(load):
@@ -128,10 +139,23 @@ def end_load(load):
 
 def fill(c, a):
     """The keys arrive in no particular order, as they do from applications."""
+
     def batch(first):
         return c.put(("k/%08x" % (i * 2654435761 % 2**32), os.urandom(a.bytes)) for i in range(first, first + c.batch))
-    end_load(begin_load(c, c.leader(), map(batch, range(0, a.keys, c.batch)),
-                        "--conns", 8, "--depth", c.depth, "--count", a.keys // c.batch * c.depth))
+
+    end_load(
+        begin_load(
+            c,
+            c.leader(),
+            map(batch, range(0, a.keys, c.batch)),
+            "--conns",
+            8,
+            "--depth",
+            c.depth,
+            "--count",
+            a.keys // c.batch * c.depth,
+        )
+    )
     os.remove(os.path.join(c.directory, "batches"))
 
 
@@ -162,8 +186,19 @@ def wipe(c, leader, i, down_s):
     c.processes[i].kill()
     shutil.rmtree(os.path.join(c.directory, "n%d" % i))
     time.sleep(down_s)
-    writer = begin_load(c, leader, [c.put([("steady", b"x" * 100)])],
-                        "--conns", 32, "--depth", 1, "--rate", WRITES_PER_S, "--secs", LIMIT_S)
+    writer = begin_load(
+        c,
+        leader,
+        [c.put([("steady", b"x" * 100)])],
+        "--conns",
+        32,
+        "--depth",
+        1,
+        "--rate",
+        WRITES_PER_S,
+        "--secs",
+        LIMIT_S,
+    )
     began = time.monotonic()
     try:
         c.replace(leader, i)

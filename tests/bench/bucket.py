@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Restore the last state of a day from a bucket that forbids deletion, and takes 30 ms for each request.
 
-    tests/bench/bucket BUILD-DIRECTORY
+    python3 -m tests.bench.bucket BUILD-DIRECTORY
 
 The day has 10 changes a second in 28,800 files. Fails if the restore takes more than two minutes.
 """
@@ -13,10 +12,7 @@ import sys
 import tempfile
 import time
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib/python"))
-
-from bucket import Bucket  # noqa: E402
+from tests.lib.python.bucket import Bucket
 
 KEYS, PER_SECOND, DAY_S = 1000, 10, 86400
 REQUEST_S, LIMIT_S = 0.03, 120
@@ -26,12 +22,28 @@ IN_MEMORY = "/dev/shm" if os.path.isdir("/dev/shm") else None  # a disk needs mi
 def main(build):
     with tempfile.TemporaryDirectory(dir=IN_MEMORY) as work, Bucket() as bucket:
         archive = pathlib.Path(work, "archive")
-        subprocess.run([build + "/bench/archive", archive, *map(str, (KEYS, PER_SECOND * DAY_S, PER_SECOND))], check=True)
+        subprocess.run(
+            [build + "/bench/archive", archive, *map(str, (KEYS, PER_SECOND * DAY_S, PER_SECOND))], check=True
+        )
         bucket.objects = {"day/" + file.name: file.read_bytes() for file in archive.iterdir()}
         bucket.before = lambda request: time.sleep(REQUEST_S)
         began = time.monotonic()
-        subprocess.run([build + "/raftexample", "restore", "s3://b/day", "--id", "1", "--cluster", "http://127.0.0.1:12379",
-                        "--data-dir", work + "/member"], env={**os.environ, **bucket.env}, timeout=LIMIT_S, check=True)
+        subprocess.run(
+            [
+                build + "/raftexample",
+                "restore",
+                "s3://b/day",
+                "--id",
+                "1",
+                "--cluster",
+                "http://127.0.0.1:12379",
+                "--data-dir",
+                work + "/member",
+            ],
+            env={**os.environ, **bucket.env},
+            timeout=LIMIT_S,
+            check=True,
+        )
         print("%d files, %d requests: %.0f s" % (len(bucket.objects), len(bucket.requests), time.monotonic() - began))
 
 

@@ -4,7 +4,7 @@ DELETE, the log, snapshots, and crashes. make check-core runs further tests."""
 import subprocess
 import unittest
 
-from cluster import BINARY, Cluster, wait_for
+from tests.lib.python.cluster import BINARY, Cluster, wait_for
 
 
 def run(*args, **env):
@@ -48,8 +48,6 @@ class Core(unittest.TestCase):
     def test_a_module_that_is_missing_is_named(self):
         """A flag of a missing module must be refused, because it may protect the
         node."""
-        if "--cert " in run("help", "flags").stdout:
-            self.skipTest("this build has all modules")
         for args in (["--cert", "f"], ["--tokens=f"], ["backup", "http://127.0.0.1:1", "f"], ["etcd"]):
             p = run(*args)
             self.assertEqual(p.returncode, 2, args)
@@ -59,7 +57,3 @@ class Core(unittest.TestCase):
         self.assertIn("https://", p.stderr)
         p = run("--join=http://127.0.0.1:1")
         self.assertNotEqual(p.returncode, 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measure how long a member takes to catch up over a thin link.
 
-    tests/bench/network/thin PROGRAM [--mb 200] [--mbit 10] [--rtt 80] [--loss 0.01]
+    python3 -m tests.bench.network.thin PROGRAM [--mb 200] [--mbit 10] [--rtt 80] [--loss 0.01]
         [--rate 50] [--reads 0] [--missed MB] [--cut-at S] [--cut-for 60] [--secs 2000]
 
 A follower is off while MB of generated configuration are written. With --missed, it has
@@ -14,12 +13,9 @@ import argparse
 import sys
 import time
 
-sys.dont_write_bytecode = True
+from tests.bench.network import lab
 
-import lab  # noqa: E402
-
-DEFAULTS = dict(mb=200, mbit=10, rtt=80, loss=0.01, rate=50, reads=0, missed=0, cut_at=0,
-                cut_for=60, secs=2000)
+DEFAULTS = dict(mb=200, mbit=10, rtt=80, loss=0.01, rate=50, reads=0, missed=0, cut_at=0, cut_for=60, secs=2000)
 REPORT_SECS = 20
 
 
@@ -60,9 +56,10 @@ def catch_up(c, a, late):
         if t > shown + REPORT_SECS:
             shown = t
             print("%4.0f s: %6.1f MB sent, %d entries behind" % (t, sent, behind))
-    print("%s after %.0f s, with %.1f MB sent and %d new terms" % (
-        "caught up" if has_caught_up else "NOT caught up", t, sent,
-        int(c.status(c.leader())["raftTerm"]) - term))
+    print(
+        "%s after %.0f s, with %.1f MB sent and %d new terms"
+        % ("caught up" if has_caught_up else "NOT caught up", t, sent, int(c.status(c.leader())["raftTerm"]) - term)
+    )
     return has_caught_up
 
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Measure every command, and every kind of request through each interface.
 
 Each row (table.py) runs on three nodes with a secret, in one or more stores (stores.py). etcd takes
@@ -19,17 +18,14 @@ import tempfile
 import time
 import traceback
 
-sys.dont_write_bytecode = True
-TESTS = os.path.abspath(os.path.join(__file__, "../../.."))
-sys.path[:1] = [os.path.join(TESTS, folder) for folder in ("bench", "lib/python", "faults/greedy")]
-
-import cluster
-import report
-from contenders import ROOT, EarlierSecret, Secret
 from everything import moving, summary, table
 from everything.stage import EtcdWithTools, Stage
 from everything.stores import make_store
-from kinds import all_kinds
+
+from tests.bench import report
+from tests.bench.contenders import ROOT, EarlierSecret, Secret
+from tests.bench.kinds import all_kinds
+from tests.lib.python import cluster
 
 # Rows that seem to have doubled are measured again this many times.
 CONFIRMATIONS = 2
@@ -51,15 +47,20 @@ def options():
     p.add_argument("--binary", default=os.path.join(ROOT, "build", "raftexample"))
     p.add_argument("--earlier", default="", help="another build of this program")
     p.add_argument("--without-etcd", action="store_true")
-    p.add_argument("--only", default="", metavar="REGEX|headline",
-                   help='select rows by "NAME, STORE", as in "^export.*large"')
+    p.add_argument(
+        "--only", default="", metavar="REGEX|headline", help='select rows by "NAME, STORE", as in "^export.*large"'
+    )
     p.add_argument("--list", action="store_true", help="only print the selected rows")
     p.add_argument("--scale", type=float, default=1, help="factor for the numbers of keys and requests")
     p.add_argument("--rounds", type=int, default=1)
-    p.add_argument("--tools", default=os.path.join(ROOT, "build", "bench"),
-                   help="directory with `timed`, in which etcd is built")
-    p.add_argument("--dir", default=os.path.join(ROOT, "build", "bench"),
-                   help="directory for everything.txt, and for the data during the run")
+    p.add_argument(
+        "--tools", default=os.path.join(ROOT, "build", "bench"), help="directory with `timed`, in which etcd is built"
+    )
+    p.add_argument(
+        "--dir",
+        default=os.path.join(ROOT, "build", "bench"),
+        help="directory for everything.txt, and for the data during the run",
+    )
     o = p.parse_args()
     if o.rounds < 1 or o.scale < 0.01:
         p.error("at least 1 round, and a scale of 0.01")

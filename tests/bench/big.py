@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Run the load of the largest Kubernetes clusters on three members on loopback.
 
-    tests/bench/big PROGRAM [--objects 1000000] [--nodes 130000] [--secs 600] [--kill-at S]
+    python3 -m tests.bench.big PROGRAM [--objects 1000000] [--nodes 130000] [--secs 600] [--kill-at S]
         [--lean] [--dir DIR]
 
 PROGRAM is the path of a server, or the word etcd. The client (tests/foreign/etcd/nodes)
@@ -18,17 +17,13 @@ import os
 import re
 import statistics
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 import urllib.request
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "network"))
-sys.dont_write_bytecode = True
-
-import lab  # noqa: E402
-from cluster import free_port  # noqa: E402
+from tests.bench.network import lab
+from tests.lib.python.cluster import free_port
 
 DOWN_SECS = 20
 PERIOD = re.compile(r" *(\d+) s: (\d+)/s, p50 (-?\d+) ms, p99 (-?\d+) ms")
@@ -45,13 +40,29 @@ class Cluster:
         word = [] if os.path.basename(self.program) == "etcd" else ["etcd"]
         with open("%s/%d.log" % (self.directory, i), "a") as log:
             return subprocess.Popen(
-                [self.program, *word, "--name", "n%d" % i,
-                 "--data-dir", "%s/%d" % (self.directory, i),
-                 "--listen-client-urls", self.urls[i], "--advertise-client-urls", self.urls[i],
-                 "--listen-peer-urls", self.peers[i],
-                 "--initial-advertise-peer-urls", self.peers[i],
-                 "--initial-cluster", ",".join("n%d=%s" % pair for pair in enumerate(self.peers)),
-                 "--quota-backend-bytes", str(8 << 30)], stdout=log, stderr=log)
+                [
+                    self.program,
+                    *word,
+                    "--name",
+                    "n%d" % i,
+                    "--data-dir",
+                    "%s/%d" % (self.directory, i),
+                    "--listen-client-urls",
+                    self.urls[i],
+                    "--advertise-client-urls",
+                    self.urls[i],
+                    "--listen-peer-urls",
+                    self.peers[i],
+                    "--initial-advertise-peer-urls",
+                    self.peers[i],
+                    "--initial-cluster",
+                    ",".join("n%d=%s" % pair for pair in enumerate(self.peers)),
+                    "--quota-backend-bytes",
+                    str(8 << 30),
+                ],
+                stdout=log,
+                stderr=log,
+            )
 
     def page(self, i, path):
         try:
@@ -87,9 +98,22 @@ class Cluster:
 
 def run_load(c, a, client):
     """Return the end, the rate, the p50 and the p99 of each period of 10 s."""
-    load = subprocess.Popen([client, "-endpoints", ",".join(c.urls), "-objects", str(a.objects),
-                             "-nodes", str(a.nodes), "-seconds", str(a.secs), "-lean=%s" % a.lean],
-                            stdout=subprocess.PIPE, text=True)
+    load = subprocess.Popen(
+        [
+            client,
+            "-endpoints",
+            ",".join(c.urls),
+            "-objects",
+            str(a.objects),
+            "-nodes",
+            str(a.nodes),
+            "-seconds",
+            str(a.secs),
+            "-lean=%s" % a.lean,
+        ],
+        stdout=subprocess.PIPE,
+        text=True,
+    )
     killer = threading.Timer(a.kill_at, c.restart_leader, [a.secs - a.kill_at - DOWN_SECS])
     periods = []
     try:
@@ -110,14 +134,18 @@ def run_load(c, a, client):
 def summarise(periods, a):
     calm = [p99 for end, _, _, p99 in periods if not a.kill_at or end <= a.kill_at]
     median = max(statistics.median(calm), 1)
-    print("p99 of %d periods: median %d ms, worst %d ms, which is %.1f times the median"
-          % (len(calm), median, max(calm), max(calm) / median))
+    print(
+        "p99 of %d periods: median %d ms, worst %d ms, which is %.1f times the median"
+        % (len(calm), median, max(calm), max(calm) / median)
+    )
     if a.kill_at:
-        late = [end for end, rate, _, p99 in periods
-                if end > a.kill_at and (p99 > 1000 or rate < 0.95 * a.nodes / 10)]
+        late = [end for end, rate, _, p99 in periods if end > a.kill_at and (p99 > 1000 or rate < 0.95 * a.nodes / 10)]
         last = max(late, default=0) - a.kill_at - DOWN_SECS
-        print("the backlog stays until the end" if a.secs in late else
-              "no backlog is left %d s after the start of the killed leader" % max(last, 0))
+        print(
+            "the backlog stays until the end"
+            if a.secs in late
+            else "no backlog is left %d s after the start of the killed leader" % max(last, 0)
+        )
 
 
 def main():

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measure what clients notice of grey failures, and check that nothing is lost.
 
-    tests/bench/network/grey PROGRAM [FAULT...] [--secs 20] [--after 12] [--rtt 2] [--sync 2]
+    python3 -m tests.bench.network.grey PROGRAM [FAULT...] [--secs 20] [--after 12] [--rtt 2] [--sync 2]
         [--flags "FLAGS"] [--log]
 
 Four clients, one for each member and one for all, each send 20 writes and 20 reads per
@@ -19,9 +18,7 @@ import sys
 import threading
 import time
 
-sys.dont_write_bytecode = True
-
-import lab  # noqa: E402
+from tests.bench.network import lab
 
 LIMIT_SECS = 3
 
@@ -85,13 +82,13 @@ def repeat(begin, on_secs, end, off_secs):
 
 
 def flap(c, x, peers, down_secs, up_secs):
-    return repeat(lambda: c.links_of(x, peers, loss=1), down_secs,
-                  lambda: c.links_of(x, peers, loss=0), up_secs)
+    return repeat(lambda: c.links_of(x, peers, loss=1), down_secs, lambda: c.links_of(x, peers, loss=0), up_secs)
 
 
 def throttle(c, x):
-    return repeat(lambda: c.procs[x].send_signal(signal.SIGSTOP), 0.25,
-                  lambda: c.procs[x].send_signal(signal.SIGCONT), 0.03)
+    return repeat(
+        lambda: c.procs[x].send_signal(signal.SIGSTOP), 0.25, lambda: c.procs[x].send_signal(signal.SIGCONT), 0.03
+    )
 
 
 def slow_disk(c, x):
@@ -127,8 +124,7 @@ FAULTS = {
     "cut-L-F": lambda c, L, F, G: during(c, L, [F], loss=1),
     "flap-L": lambda c, L, F, G: flap(c, L, [F, G], 0.7, 1.3),
     "flap-F": lambda c, L, F, G: flap(c, F, [L, G], 2, 2),
-    "blip-all": lambda c, L, F, G: repeat(lambda: c.all_links(loss=1), 3.5,
-                                          lambda: c.all_links(loss=0), 99),
+    "blip-all": lambda c, L, F, G: repeat(lambda: c.all_links(loss=1), 3.5, lambda: c.all_links(loss=0), 99),
     "mtu-L": lambda c, L, F, G: during(c, L, [F, G], mtu=1400),
     "mtu-L-alone": lambda c, L, F, G: during(c, L, [F, G], mtu=1400),  # only L has clients
     "mtu-F": lambda c, L, F, G: during(c, F, [L, G], mtu=1400),
@@ -167,7 +163,11 @@ def describe(records):
     ms = sorted((r["End"] - r["Begin"]) * 1000 for r in records if not r["Err"]) or [0]
     failed = sum(1 for r in records if r["Err"])
     return "%d of %d failed, p50 %.0f ms, p99 %.0f ms" % (
-        failed, len(records), statistics.median(ms), ms[len(ms) * 99 // 100])
+        failed,
+        len(records),
+        statistics.median(ms),
+        ms[len(ms) * 99 // 100],
+    )
 
 
 def run(name):
@@ -175,8 +175,7 @@ def run(name):
     with lab.Cluster(a.program, a.rtt, a.sync, a.flags.split(), names="address" in name) as c:
         roles = c.roles()
         asked = roles[:1] if "alone" in name else roles
-        load = c.spawn("history", asked, limit="%ds" % LIMIT_SECS,
-                       size=2000 if "mtu" in name else 100)
+        load = c.spawn("history", asked, limit="%ds" % LIMIT_SECS, size=2000 if "mtu" in name else 100)
         time.sleep(3)
         term = int(c.status(roles[0])["raftTerm"])
         logged = [len(c.log(i)) for i in lab.MEMBERS]
@@ -189,23 +188,29 @@ def run(name):
         h = lab.result(load)
         leader = c.leader()
 
-        ends = sorted(r["End"] for r in h["records"]
-                      if r["Put"] and not r["Err"] and r["End"] > began - 1)
+        ends = sorted(r["End"] for r in h["records"] if r["Put"] and not r["Err"] and r["End"] > began - 1)
         pause = max(y - x for x, y in zip([began - 1] + ends, ends + [healed + a.after]))
         wrong = {k: h[k] for k in ("stale", "lost", "twice", "unread") if h[k]}
-        print("%s: at most %.2f s without a write, %d new terms, %s leads; history %s" % (
-            name, pause, int(c.status(leader)["raftTerm"]) - term, "LFG"[roles.index(leader)],
-            "WRONG: %s" % wrong if wrong else "right"))
+        print(
+            "%s: at most %.2f s without a write, %d new terms, %s leads; history %s"
+            % (
+                name,
+                pause,
+                int(c.status(leader)["raftTerm"]) - term,
+                "LFG"[roles.index(leader)],
+                "WRONG: %s" % wrong if wrong else "right",
+            )
+        )
         for k, i in enumerate(roles):
-            mine = [r for r in h["records"]
-                    if r["Client"] == k and began < r["Begin"] < healed - LIMIT_SECS]
+            mine = [r for r in h["records"] if r["Client"] == k and began < r["Begin"] < healed - LIMIT_SECS]
             if i in asked:
-                print("  %s: puts: %s; gets: %s" % (
-                    "LFG"[k], describe([r for r in mine if r["Put"]]),
-                    describe([r for r in mine if not r["Put"]])))
+                print(
+                    "  %s: puts: %s; gets: %s"
+                    % ("LFG"[k], describe([r for r in mine if r["Put"]]), describe([r for r in mine if not r["Put"]]))
+                )
             print("  %s: health: %s" % ("LFG"[k], dict(health[i])))
             if a.log:
-                print(c.log(i)[logged[i]:])
+                print(c.log(i)[logged[i] :])
         return not wrong
 
 

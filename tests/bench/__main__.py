@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Compare this program with other servers, which run alternately on this machine.
 
-    tests/bench/run [--binary build/raftexample] [--earlier BINARY] [--tools build/bench]
+    python3 -m tests.bench [--binary build/raftexample] [--earlier BINARY] [--tools build/bench]
                     [--judge build/tests/linear] [--dir build/bench] [--rounds 5]
                     [--secs 5] [--keys 1000000] [--kills 5]
                     [--only REGEX|headline|etcd|peers|tls|login|manual|earlier]
@@ -40,16 +39,10 @@ import sys
 import time
 import traceback
 
-sys.dont_write_bytecode = True
-
-import failover
-import figures
-import footprint
-import report
-import rows
-from clients import Clients, Failed
-from contenders import ROOT, golang, which
-from peers import ALL
+from tests.bench import failover, figures, footprint, report, rows
+from tests.bench.clients import Clients, Failed
+from tests.bench.contenders import ROOT, golang, which
+from tests.bench.peers import ALL
 
 # Before the benchmark, the load of the processors is measured for this many seconds. If
 # their busy share is larger than BUSY, the report contains a warning.
@@ -109,7 +102,8 @@ class Bench:
                 continue
             why = contender.missing(self.o)
             needs_wrk = contender.protocol == "http" and any(
-                row.op not in rows.GO for row in self.plan.rows(contender.name))
+                row.op not in rows.GO for row in self.plan.rows(contender.name)
+            )
             if not why and needs_wrk and not which("wrk"):
                 why = "there is no wrk to measure it with (package wrk)"
             if why:
@@ -131,8 +125,7 @@ class Bench:
             if "keys" in planned:
                 secs += 90
             # A failover of etcd takes longer.
-            secs += (2 if c.name == "ours" else 8) * self.o.kills * sum(
-                f.startswith("failover") for f in planned)
+            secs += (2 if c.name == "ours" else 8) * self.o.kills * sum(f.startswith("failover") for f in planned)
         return secs * self.o.rounds / 60
 
     def fail(self, what, error):
@@ -150,10 +143,23 @@ class Bench:
             self.fail("%s %s" % (what, contender), e)
             return
         self.results.add(what, contender, m)
-        shown = [k for k in ("rate", "p50_ms", "p99_ms", "cpu_us", "p50_us", "rss_mb",
-                             "restart_s", "join_s", "next_ms", "waited_ms") if k in m]
-        say("  %-22s %-14s %s" % (what, contender, " ".join(
-            "%s=%s" % (k, report.figure_text(m[k])) for k in shown)))
+        shown = [
+            k
+            for k in (
+                "rate",
+                "p50_ms",
+                "p99_ms",
+                "cpu_us",
+                "p50_us",
+                "rss_mb",
+                "restart_s",
+                "join_s",
+                "next_ms",
+                "waited_ms",
+            )
+            if k in m
+        ]
+        say("  %-22s %-14s %s" % (what, contender, " ".join("%s=%s" % (k, report.figure_text(m[k])) for k in shown)))
 
     def measure_rows(self, contender):
         planned = self.plan.rows(contender.name)
@@ -164,8 +170,7 @@ class Bench:
             with contender(self.data) as c:
                 self.clients.fill(c, sorted(read))
                 for row in planned:
-                    self.attempt(rows.name(row), c.name, lambda: self.clients.measure(
-                        c, row, self.o.secs))
+                    self.attempt(rows.name(row), c.name, lambda: self.clients.measure(c, row, self.o.secs))
         except Exception as e:
             self.fail(contender.name, e)
 
@@ -193,8 +198,7 @@ class Bench:
 
 def output(*args):
     try:
-        return subprocess.run(args, cwd=ROOT, stdout=subprocess.PIPE,
-                              stderr=subprocess.DEVNULL).stdout.decode().strip()
+        return subprocess.run(args, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL).stdout.decode().strip()
     except OSError:
         return ""
 
@@ -216,23 +220,26 @@ def busy_share():
 
 
 def machine():
-    cpu = [line.partition(":")[2].strip() for line in open("/proc/cpuinfo")
-           if line.startswith("model name")]
-    return {"cpu": cpu[0] if cpu else platform.machine(), "cores": os.cpu_count(),
-            "kernel": platform.release(),
-            "commit": output("git", "describe", "--always", "--dirty"),
-            "date": datetime.datetime.now(datetime.timezone.utc).isoformat()[:19],
-            "busy_before": busy_share()}
+    cpu = [line.partition(":")[2].strip() for line in open("/proc/cpuinfo") if line.startswith("model name")]
+    return {
+        "cpu": cpu[0] if cpu else platform.machine(),
+        "cores": os.cpu_count(),
+        "kernel": platform.release(),
+        "commit": output("git", "describe", "--always", "--dirty"),
+        "date": datetime.datetime.now(datetime.UTC).isoformat()[:19],
+        "busy_before": busy_share(),
+    }
 
 
 def write(bench, where, took):
     """Print the report, and write it to DIR with the figures of all rounds."""
     o, results = bench.o, bench.results
-    lines = ["commit %(commit)s, %(cores)d cores (%(cpu)s), Linux %(kernel)s, "
-             "%(date)s UTC" % where,
-             "%d rounds of %d s, medians; took %d min; processors busy "
-             "before: %d %%" % (o.rounds, o.secs, took / 60,
-                                100 * where["busy_before"]), ""]
+    lines = [
+        "commit %(commit)s, %(cores)d cores (%(cpu)s), Linux %(kernel)s, %(date)s UTC" % where,
+        "%d rounds of %d s, medians; took %d min; processors busy "
+        "before: %d %%" % (o.rounds, o.secs, took / 60, 100 * where["busy_before"]),
+        "",
+    ]
     lines += ["%-14s %s" % (c.name, c.title) for c in bench.contenders]
     lines += bench.left_out + [""]
     if where["busy_before"] > BUSY:
@@ -246,10 +253,20 @@ def write(bench, where, took):
     with open(os.path.join(o.dir, "bench.txt"), "w") as f:
         f.write("\n".join(lines) + "\n")
     with open(os.path.join(o.dir, "bench.json"), "w") as f:
-        json.dump({"machine": where, "rounds": o.rounds, "seconds": o.secs,
-                   "keys": o.keys, "only": o.only, "results": results.as_json(),
-                   "left_out": bench.left_out,
-                   "failures": bench.failures}, f, indent=1)
+        json.dump(
+            {
+                "machine": where,
+                "rounds": o.rounds,
+                "seconds": o.secs,
+                "keys": o.keys,
+                "only": o.only,
+                "results": results.as_json(),
+                "left_out": bench.left_out,
+                "failures": bench.failures,
+            },
+            f,
+            indent=1,
+        )
         f.write("\n")
     print("\n".join(lines))
     print("written: bench.txt and bench.json in %s" % o.dir)
@@ -274,8 +291,7 @@ def main():
         bench.choose()
         if bench.count() == 0 and not bench.left_out:
             sys.exit("bench: there is nothing to measure")
-        say("%d measurements in each of %d rounds: at least %d min" % (
-            bench.count(), o.rounds, bench.minutes() + 1))
+        say("%d measurements in each of %d rounds: at least %d min" % (bench.count(), o.rounds, bench.minutes() + 1))
         bench.run()
     except KeyboardInterrupt:
         bench.failures.append("interrupted")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Greedy clients must not take a member down, or keep a modest client from its answers.
 
 Three members have 128 or 256 MiB of memory and a small disk (limits.py). A seed draws whether they
@@ -28,24 +27,23 @@ from collections.abc import Callable
 from contextlib import ExitStack, closing
 from dataclasses import dataclass
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib/python"))
-
-import calls  # noqa: E402
-import cluster  # noqa: E402
-import limits  # noqa: E402
-from ballast import Ballast  # noqa: E402
-from behaviours import BEHAVIOURS, Greedy  # noqa: E402
-from calls import FOLDER, KB, MB  # noqa: E402
-from clients import Loop, Steps, trusting_context  # noqa: E402
-from floods import flood, kinds_of  # noqa: E402
-from generated import KINDS  # noqa: E402
-from limits import Member, MiB  # noqa: E402
-from modest import ANSWER_S, Grpc, Http, Modest, Wrong, expect, status_of  # noqa: E402
+from tests.faults.greedy import calls, limits
+from tests.faults.greedy.ballast import Ballast
+from tests.faults.greedy.behaviours import BEHAVIOURS, Greedy
+from tests.faults.greedy.calls import FOLDER, KB, MB
+from tests.faults.greedy.clients import Loop, Steps, trusting_context
+from tests.faults.greedy.floods import flood, kinds_of
+from tests.faults.greedy.generated import KINDS
+from tests.faults.greedy.limits import Member, MiB
+from tests.faults.greedy.modest import ANSWER_S, Grpc, Http, Modest, Wrong, expect, status_of
+from tests.lib.python import cluster
 
 N_BEHAVIOURS, N_WAVES = 5, 2
 SEEDS_PER_CLUSTER = 5  # with --generated
-SHORT = [["watchers", "leaked-watches", "stalled-uploads", "deletion", "undos"],
-         ["readers", "leaked-streams", "transactions", "full-store"]]
+SHORT = [
+    ["watchers", "leaked-watches", "stalled-uploads", "deletion", "undos"],
+    ["readers", "leaked-streams", "transactions", "full-store"],
+]
 
 # A greedy client that gets one of these answers has sent nonsense, and tests nothing. The resets
 # are PROTOCOL_ERROR, FLOW_CONTROL_ERROR, FRAME_SIZE_ERROR and COMPRESSION_ERROR.
@@ -74,8 +72,9 @@ def setting_of(number: int, o: argparse.Namespace) -> Setting:
     if o.short:
         return Setting(128, False, True, 30 * KB)
     draw = random.Random(f"setting {number}").choice
-    setting = Setting(draw([128, 128, 256]), draw([False, False, True]), draw([False, True]),
-                      draw([0, 4 * KB, 30 * KB, 200 * KB]))
+    setting = Setting(
+        draw([128, 128, 256]), draw([False, False, True]), draw([False, True]), draw([0, 4 * KB, 30 * KB, 200 * KB])
+    )
     if o.generated:  # there are too few clusters to leave these to chance
         setting.memory_mib = [128, 128, 256][number % 3]
         # A node shares values of 16 KiB or more, and copies smaller ones.
@@ -90,10 +89,14 @@ class Trial:
         self.seed, self.options = seed, o
         self.random = random.Random(seed)
         self.setting = setting = setting_of(cluster_number(seed, o), o)
-        self.cluster = stack.enter_context(cluster.Cluster(
-            3, start=False, certs="certs" if setting.has_tls else None,
-            flags={"host": "127.0.0.1",
-                   "request_timeout": f"{round(ANSWER_S * cluster.PATIENCE / 2)}s"}))
+        self.cluster = stack.enter_context(
+            cluster.Cluster(
+                3,
+                start=False,
+                certs="certs" if setting.has_tls else None,
+                flags={"host": "127.0.0.1", "request_timeout": f"{round(ANSWER_S * cluster.PATIENCE / 2)}s"},
+            )
+        )
         if setting.has_archive:
             self.cluster.flags["archive"] = os.path.join(self.cluster.dir, "archive")
         self.members: list[Member] = []
@@ -143,17 +146,28 @@ class Trial:
     def run_wave(self, names: list[str], ports: list[int]) -> None:
         for name in names:
             number = len(self.greedy)
-            self.greedy.append(Greedy(name, BEHAVIOURS.get(name, flood), f"{self.seed} {number}",
-                                      number, self.loop, ports, self.revision, self.ballast))
+            self.greedy.append(
+                Greedy(
+                    name,
+                    BEHAVIOURS.get(name, flood),
+                    f"{self.seed} {number}",
+                    number,
+                    self.loop,
+                    ports,
+                    self.revision,
+                    self.ballast,
+                )
+            )
         self.phase = "during " + " + ".join(names)
-        running = [g.steps for g in self.greedy[-len(names):]]
+        running = [g.steps for g in self.greedy[-len(names) :]]
 
         def step() -> bool:
             running[:] = [steps for steps in running if next(steps, "done") is None]
             return not running
+
         began = time.monotonic()
         self.run_until(step)
-        for g in self.greedy[-len(names):]:
+        for g in self.greedy[-len(names) :]:
             g.choices.append(f"({time.monotonic() - began:.1f} s)")
 
     def wait_for_rounds(self, n: int) -> None:
@@ -167,8 +181,11 @@ class Trial:
     def check_growth(self, node: cluster.Node) -> None:
         def grows_or_is_at_limit() -> bool:
             status = status_of(node)
-            return bool(node.put(f"/new/{node.id}", b"x" * KB).status == 204 or
-                        status["data_bytes"] + 2 * KB > status["data_limit"])
+            return bool(
+                node.put(f"/new/{node.id}", b"x" * KB).status == 204
+                or status["data_bytes"] + 2 * KB > status["data_limit"]
+            )
+
         cluster.wait_for(grows_or_is_at_limit, f"member {node.id} to accept a new key", ANSWER_S)
 
     def check_version(self) -> None:
@@ -196,8 +213,7 @@ class Trial:
         for node in nodes:
             value = self.random.randbytes(MB)
             # A member needs a moment to free the memory and the files of the deleted keys.
-            cluster.wait_for(lambda: node.put("/large", value).status == 204,
-                             "a large write to succeed", ANSWER_S)
+            cluster.wait_for(lambda: node.put("/large", value).status == 204, "a large write to succeed", ANSWER_S)
             for other in nodes:
                 with closing(Grpc(other)) as grpc:
                     expect(grpc.get("/large"), [value])
@@ -219,8 +235,10 @@ class Trial:
         by_role = sorted(self.members, key=lambda m: m.node is not leader)
         victim = self.random.choice(by_role)
         print(f"seed {seed}:", ", then ".join(" + ".join(names) for names in waves))
-        print(f"  {victim.describe()}; the leader is {leader.id}, most clients use "
-              f"{victim.node.id}\n  {self.setting}", flush=True)
+        print(
+            f"  {victim.describe()}; the leader is {leader.id}, most clients use {victim.node.id}\n  {self.setting}",
+            flush=True,
+        )
         self.fill_store()
         for node in self.cluster.nodes:
             lease = 10 * (seed % SEEDS_PER_CLUSTER) + node.id  # the last seed's lease still exists
@@ -254,16 +272,24 @@ class Trial:
     def report(self) -> None:
         for g in self.greedy:
             outcomes = ", ".join(f"{n} x {what}" for what, n in sorted(g.crowd.outcomes.items()))
-            print(f"  {g.name}: {' '.join(g.choices)}\n      sent {g.crowd.n_sent // MB} MB, "
-                  f"read {g.crowd.n_received // MB} MB; {outcomes or 'no status read'}")
+            print(
+                f"  {g.name}: {' '.join(g.choices)}\n      sent {g.crowd.n_sent // MB} MB, "
+                f"read {g.crowd.n_received // MB} MB; {outcomes or 'no status read'}"
+            )
         if self.modest:
             seconds, step = max(m.slowest for m in self.modest)
-            print(f"  modest client: {sum(m.n_rounds for m in self.modest)} rounds; "
-                  f"slowest step: {step}, {seconds:.1f} s")
-        print("  peak MiB: memory", *(m.peak_memory // MiB for m in self.members),
-              "/ sockets",
-              *(m.peak_sockets // MiB if m.is_version_2 else "?" for m in self.members),
-              "/ disk", *(m.peak_disk // MiB for m in self.members), flush=True)
+            print(
+                f"  modest client: {sum(m.n_rounds for m in self.modest)} rounds; slowest step: {step}, {seconds:.1f} s"
+            )
+        print(
+            "  peak MiB: memory",
+            *(m.peak_memory // MiB for m in self.members),
+            "/ sockets",
+            *(m.peak_sockets // MiB if m.is_version_2 else "?" for m in self.members),
+            "/ disk",
+            *(m.peak_disk // MiB for m in self.members),
+            flush=True,
+        )
 
 
 def waves_of(seed: int, o: argparse.Namespace) -> list[list[str]]:
@@ -300,30 +326,44 @@ def run_cluster(seeds: list[int], o: argparse.Namespace) -> dict[int, str]:
     except (Wrong, AssertionError, OSError, cluster.Closed) as e:
         if outcomes[seed] != "killed":
             outcomes[seed] = "failed"
-        print(f"  FAILED {trial.phase if trial else 'to begin'}:",
-              e if isinstance(e, (Wrong, AssertionError)) else repr(e),
-              f"({time.monotonic() - began:.0f} s); repeat:", sys.argv[0],
-              f"--seed {seeds[0]} --seeds {len(outcomes)}",
-              *(f"--only '{name}'" for name in o.only),
-              *(f"--{flag}" for flag in ("short", "generated", "v2") if getattr(o, flag)),
-              os.path.relpath(o.program), flush=True)
+        print(
+            f"  FAILED {trial.phase if trial else 'to begin'}:",
+            e if isinstance(e, (Wrong, AssertionError)) else repr(e),
+            f"({time.monotonic() - began:.0f} s); repeat:",
+            "python3 -m tests.faults.greedy",
+            f"--seed {seeds[0]} --seeds {len(outcomes)}",
+            *(f"--only '{name}'" for name in o.only),
+            *(f"--{flag}" for flag in ("short", "generated", "v2") if getattr(o, flag)),
+            os.path.relpath(o.program),
+            flush=True,
+        )
     return outcomes
 
 
 def main() -> int:
     names = "\n".join(f"  {name:20}{b.__doc__}" for name, b in BEHAVIOURS.items())
-    p = argparse.ArgumentParser(description=__doc__, epilog="behaviours:\n" + names,
-                                formatter_class=argparse.RawDescriptionHelpFormatter)
+    p = argparse.ArgumentParser(
+        description=__doc__, epilog="behaviours:\n" + names, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     p.add_argument("program", nargs="?", default=cluster.BINARY)
     p.add_argument("--seed", type=int, default=cluster.SEED, help="the first seed")
     p.add_argument("--seeds", type=int, default=1, help="the number of seeds")
     p.add_argument("--short", action="store_true", help="a fixed mix of the main behaviours")
     p.add_argument("--generated", action="store_true", help="generated requests, to a full store")
-    p.add_argument("--only", action="append", default=[], choices=[*BEHAVIOURS, *KINDS],
-                   metavar="NAME", help="run this behaviour in place of a mix, or with --generated "
-                   "this kind, such as PutRequest.lease or x-ttl; may be repeated")
-    p.add_argument("--v2", action="store_true", help="fail unless control groups of version 2 "
-                   "limit the members; tests/faults/with-cgroup-v2 provides them")
+    p.add_argument(
+        "--only",
+        action="append",
+        default=[],
+        choices=[*BEHAVIOURS, *KINDS],
+        metavar="NAME",
+        help="run this behaviour in place of a mix, or with --generated "
+        "this kind, such as PutRequest.lease or x-ttl; may be repeated",
+    )
+    p.add_argument(
+        "--v2",
+        action="store_true",
+        help="fail unless control groups of version 2 limit the members; tests/faults/with-cgroup-v2 provides them",
+    )
     p.add_argument("--no-group", dest="group", action="store_false", help="use ulimit -d")
     p.add_argument("--no-mount", dest="mount", action="store_false", help="use volume.c")
     o = p.parse_args()
@@ -334,15 +374,16 @@ def main() -> int:
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     outcomes: dict[int, str] = {}
-    for _, group in itertools.groupby(range(o.seed, o.seed + o.seeds),
-                                      lambda seed: cluster_number(seed, o)):
+    for _, group in itertools.groupby(range(o.seed, o.seed + o.seeds), lambda seed: cluster_number(seed, o)):
         seeds = list(group)
         while left := [seed for seed in seeds if seed not in outcomes]:
             outcomes |= run_cluster(left, o)
     failed = [seed for seed, outcome in outcomes.items() if outcome != "ok"]
-    print(f"greedy: {o.seeds - len(failed)} of {o.seeds} seeds hold, and the kernel has killed a "
-          f"member in {list(outcomes.values()).count('killed')}" +
-          "".join(f"; {seed} {outcomes[seed]}" for seed in failed))
+    print(
+        f"greedy: {o.seeds - len(failed)} of {o.seeds} seeds hold, and the kernel has killed a "
+        f"member in {list(outcomes.values()).count('killed')}"
+        + "".join(f"; {seed} {outcomes[seed]}" for seed in failed)
+    )
     return 1 if failed or not outcomes else 0
 
 

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Print the median latencies, in ms, for round trips and syncs of several durations.
 
-    tests/bench/network/table PROGRAM... [--rtt 1,10,80] [--sync 1,5,30] [--secs 1.5]
+    python3 -m tests.bench.network.table PROGRAM... [--rtt 1,10,80] [--sync 1,5,30] [--secs 1.5]
 
 PROGRAM is the path of a server, or the word etcd. A row takes 25 s. The client is on the
 machine of the member that it asks: L is the leader, F a follower. "limit" is one round trip
@@ -11,15 +10,25 @@ rates are those of 32 clients.
 
 import argparse
 import os
-import sys
 import time
 
-sys.dont_write_bytecode = True
+from tests.bench.network import lab
 
-import lab  # noqa: E402
-
-COLUMNS = ("put L", "put F", "busy put L", "get L", "get F", "busy get L", "busy get F",
-           "watch L", "watch F", "lock L", "lock F", "puts/s L", "puts/s F")
+COLUMNS = (
+    "put L",
+    "put F",
+    "busy put L",
+    "get L",
+    "get F",
+    "busy get L",
+    "busy get F",
+    "watch L",
+    "watch F",
+    "lock L",
+    "lock F",
+    "puts/s L",
+    "puts/s F",
+)
 
 
 def measure(c, secs):
@@ -36,8 +45,10 @@ def measure(c, secs):
         row["busy put L"] = lab.result(writes)
         row["puts/s " + where] = c.load("put", [i], n=32, secs=secs)
     is_calm = c.leader() == leader and not any(r["errors"] for r in row.values())
-    return (["%.0f" % row[k]["rate"] if "/s" in k else "%.1f" % row[k]["p50"] for k in COLUMNS],
-            "" if is_calm else " errors or a new leader")
+    return (
+        ["%.0f" % row[k]["rate"] if "/s" in k else "%.1f" % row[k]["p50"] for k in COLUMNS],
+        "" if is_calm else " errors or a new leader",
+    )
 
 
 def numbers(text):
@@ -59,8 +70,10 @@ def main():
             for program in a.programs:
                 with lab.Cluster(program, rtt, sync) as c:
                     cells, note = measure(c, a.secs)
-                print("| %g | %g | %g | %s | %s |%s" % (
-                    rtt, sync, rtt + sync, os.path.basename(program), " | ".join(cells), note))
+                print(
+                    "| %g | %g | %g | %s | %s |%s"
+                    % (rtt, sync, rtt + sync, os.path.basename(program), " | ".join(cells), note)
+                )
 
 
 main()

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measure how punctually a million leases end, through changes of the leader.
 
-    tests/bench/leases [--binary build/raftexample] [--leases 1000000] [--ttl 120]
+    python3 -m tests.bench.leases [--binary build/raftexample] [--leases 1000000] [--ttl 120]
 
 First a single node grants the leases, to show the memory for each. Then three nodes with the
 default timeouts get as many keys with a TTL. When the leader has logged their remaining times,
@@ -22,10 +21,7 @@ import subprocess
 import sys
 import time
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib/python"))
-
-from cluster import BINARY, Cluster, KeepAlive, request_bytes, wait_for  # noqa: E402
+from tests.lib.python.cluster import BINARY, Cluster, KeepAlive, request_bytes, wait_for
 
 FLAGS = {"tick_ms": 100, "election_ticks": 10}
 CONNECTIONS = 200
@@ -91,8 +87,9 @@ def longest_turn_s(c):
     """Return the limit of the highest bucket with turns, on any node since its start."""
     longest = 0.0
     for node in c.running():
-        buckets = re.findall(r'raftexample_turn_duration_seconds_bucket\{le="(.*)"\} (\d+)',
-                             node.page("/metrics").body.decode())
+        buckets = re.findall(
+            r'raftexample_turn_duration_seconds_bucket\{le="(.*)"\} (\d+)', node.page("/metrics").body.decode()
+        )
         longest = max(longest, next(float(le) for le, n in buckets if n == buckets[-1][1]))
     return longest
 
@@ -106,17 +103,20 @@ class Run:
         leader = c.wait_leader()
         self.term = leader.status()["term"]
         sent_at = send_all(leader, args.leases, lambda i: put % i, 204)
-        self.earliest = {"/session/%08d" % i: sent_at[i // DEPTH] + args.ttl
-                         for i in range(0, args.leases, max(1, args.leases // SAMPLES))}
-        self.lease_ids = {key: leader.call("kv/range", key=key.encode())["kvs"][0]["lease"]
-                          for key in self.earliest}
+        self.earliest = {
+            "/session/%08d" % i: sent_at[i // DEPTH] + args.ttl
+            for i in range(0, args.leases, max(1, args.leases // SAMPLES))
+        }
+        self.lease_ids = {key: leader.call("kv/range", key=key.encode())["kvs"][0]["lease"] for key in self.earliest}
         self.ends = self.ask_ends()
 
     def ask_ends(self):
         """Return when each key of the sample will end. The leader rounds down to seconds."""
         leader = self.c.wait_leader()
-        return {key: int(leader.call("lease/timetolive", ID=lease)["TTL"]) + time.monotonic()
-                for key, lease in self.lease_ids.items()}
+        return {
+            key: int(leader.call("lease/timetolive", ID=lease)["TTL"]) + time.monotonic()
+            for key, lease in self.lease_ids.items()
+        }
 
     def life_of_lock(self):
         with KeepAlive(self.c.wait_leader()) as k:
@@ -144,8 +144,11 @@ class Run:
         added = max(self.ends[key] - before[key] for key in before)
         if added > min(self.args.ttl / 2, 300) + pause + 1:
             problems.append("%s has extended a lease by %.0f s" % (name, added))
-        print("%s: no leader for %.1f s, then a lock lived %.2f s; leases extended by up to %.0f s; "
-              "turns up to %g s" % (name, pause, life, added, longest_turn_s(self.c)), flush=True)
+        print(
+            "%s: no leader for %.1f s, then a lock lived %.2f s; leases extended by up to %.0f s; "
+            "turns up to %g s" % (name, pause, life, added, longest_turn_s(self.c)),
+            flush=True,
+        )
 
     def hand_over(self):
         old = self.c.wait_leader()
@@ -157,8 +160,9 @@ class Run:
         """A backup makes the node take a snapshot, so that its log has no remaining times."""
         for node in self.c.running():
             path = os.path.join(self.c.dir, "backup-%d" % node.id)
-            subprocess.run([node.binary, "backup", "http://127.0.0.1:%d" % node.port, path],
-                           check=True, capture_output=True)
+            subprocess.run(
+                [node.binary, "backup", "http://127.0.0.1:%d" % node.port, path], check=True, capture_output=True
+            )
 
     def restart_all(self):
         for node in self.c.running():
@@ -188,9 +192,12 @@ class Run:
             problems.append("a key has expired early")
         if late > CROWD_LIMIT_S or max(lives) > LOCK_LIMIT_S:
             problems.append("keys or locks have expired late")
-        print("expiry: all keys ended within %.1f s, each at most %.1f s late; locks lived up to "
-              "%.2f s; turns up to %g s" % (max(gone_at.values()) - min(gone_at.values()), late,
-                                            max(lives), longest_turn_s(self.c)), flush=True)
+        print(
+            "expiry: all keys ended within %.1f s, each at most %.1f s late; locks lived up to "
+            "%.2f s; turns up to %g s"
+            % (max(gone_at.values()) - min(gone_at.values()), late, max(lives), longest_turn_s(self.c)),
+            flush=True,
+        )
 
 
 def main():
@@ -205,8 +212,7 @@ def main():
         c.wait_level(3)
         before = c.wait_leader().rss()
         run = Run(c, args)
-        print("memory for each key with a TTL: %d bytes"
-              % ((c.wait_leader().rss() - before) / args.leases), flush=True)
+        print("memory for each key with a TTL: %d bytes" % ((c.wait_leader().rss() - before) / args.leases), flush=True)
         time.sleep(min(args.ttl / 2, 300) + 1)
         run.change_leader("a handover", run.hand_over)
         killed = c.wait_leader()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """examples PREFIX [--kills N] [--linear PROGRAM]: kill example programs under load.
 
 The installed examples are compiled with the libetcdraft-member in PREFIX. While their
@@ -24,16 +23,12 @@ import shutil
 import signal
 import sqlite3
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 
-here = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(here, "../../lib/python")]
-
-from cluster import Process, free_port, wait_for  # noqa: E402
-from sqlite_example import Client, ask  # noqa: E402
+from tests.lib.python.cluster import Process, free_port, wait_for
+from tests.lib.python.sqlite_example import Client, ask
 
 PATIENCE = 60  # seconds
 CLIENTS = 4  # of each member
@@ -45,11 +40,12 @@ Answer = collections.namedtuple("Answer", "member kind name outcome rows")
 def build(prefix, name, program, packages, *options):
     """Compile an example as its first comment says."""
     flags = subprocess.check_output(
-        ["pkg-config", "--cflags", "--libs"] + packages.split(), text=True,
-        env=dict(os.environ, PKG_CONFIG_PATH=os.path.join(prefix, "lib", "pkgconfig")))
+        ["pkg-config", "--cflags", "--libs"] + packages.split(),
+        text=True,
+        env=dict(os.environ, PKG_CONFIG_PATH=os.path.join(prefix, "lib", "pkgconfig")),
+    )
     source = os.path.join(prefix, "share/doc/etcdraft/examples", name + ".c")
-    subprocess.run(["cc", "-O2", "-pthread", *options, "-o", program, source] + flags.split(),
-                   check=True)
+    subprocess.run(["cc", "-O2", "-pthread", *options, "-o", program, source] + flags.split(), check=True)
     return program
 
 
@@ -75,7 +71,8 @@ class Group(contextlib.AbstractContextManager):
     def start(self, i, *arguments):
         place = self.founders if i <= 3 and self.founders else self.addresses[i]
         self.processes[i] = Process(self.data(i) + ".log").spawn(
-            [self.programs[i], str(i), self.data(i), place, *arguments])
+            [self.programs[i], str(i), self.data(i), place, *arguments]
+        )
 
     def kill(self, *members):
         """Kill processes, none of which may have ended by itself."""
@@ -93,8 +90,7 @@ class Group(contextlib.AbstractContextManager):
 
     def wait(self, condition, what):
         """Call wait_for, and fail at once if a process ends."""
-        return wait_for(lambda: any(p.check() for p in self.processes.values()) or condition(),
-                        what, PATIENCE)
+        return wait_for(lambda: any(p.check() for p in self.processes.values()) or condition(), what, PATIENCE)
 
 
 def count(program, directory, kills):
@@ -148,10 +144,12 @@ class Database(Group):
 
     def must(self, i, line):
         """Return the rows of the answer, as soon as the member does what the line says."""
+
         def attempt():
             last, rows = ask(self.data(i), line)
             assert last == "ok" or last.startswith("not done"), "%s: %s" % (line, last)
             return last == "ok" and [rows]
+
         return self.wait(attempt, line)[0]
 
     # --- clients ---
@@ -244,8 +242,9 @@ class Database(Group):
         self.wait_commands(*self.processes)
 
     def upgrade(self, i, program):
-        assert "ok" != ask(self.data(random.randint(1, 3)), ".next early")[0], \
+        assert "ok" != ask(self.data(random.randint(1, 3)), ".next early")[0], (
             "the new command was accepted before all members could apply it"
+        )
         self.processes[i].proc.terminate()
         assert self.processes[i].proc.wait(PATIENCE) == 0, self.processes[i].log()
         self.programs[i] = program
@@ -322,9 +321,18 @@ class Database(Group):
             assert len(set(numbers)) == len(numbers), "a number was drawn twice"
             assert int(sequences.get(name, 0)) <= attempts[name], ".next was applied twice"
         outcomes = collections.Counter(a.outcome for a in self.answers)
-        print("replicated_sqlite, %s: %d kills; %s; %d rows, %d numbers; 0 twice, %d lost" % (
-            title, self.kills, ", ".join("%d %s" % (n, o) for o, n in outcomes.most_common()),
-            len(log), sum(int(sequences.get(name, 0)) for name in drawn), lost), flush=True)
+        print(
+            "replicated_sqlite, %s: %d kills; %s; %d rows, %d numbers; 0 twice, %d lost"
+            % (
+                title,
+                self.kills,
+                ", ".join("%d %s" % (n, o) for o, n in outcomes.most_common()),
+                len(log),
+                sum(int(sequences.get(name, 0)) for name in drawn),
+                lost,
+            ),
+            flush=True,
+        )
         return states[0]
 
     def check_history(self, linear):
@@ -404,8 +412,16 @@ def main():
     prefix = os.path.abspath(o.prefix)
     work = tempfile.mkdtemp()
     print("working in", work, flush=True)
-    programs = [build(prefix, "replicated_sqlite", "%s/version-%d" % (work, version),
-                      "etcdraft-member sqlite3", "-DVERSION=%d" % version) for version in (1, 2)]
+    programs = [
+        build(
+            prefix,
+            "replicated_sqlite",
+            "%s/version-%d" % (work, version),
+            "etcdraft-member sqlite3",
+            "-DVERSION=%d" % version,
+        )
+        for version in (1, 2)
+    ]
     with Database(programs[0], work + "/sqlite") as group:
         live(group, programs, o.kills)
         if o.linear:

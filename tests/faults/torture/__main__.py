@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """torture [--secs N] [--kills N] [--cuts N] [--disks N] [--seed N]: inject faults into real processes.
 
 Each option is a kind of run, in which clients use a cluster of three nodes:
@@ -23,23 +22,25 @@ import sys
 import time
 import traceback
 
-here = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [here, os.path.join(here, "../../lib/python")]
-
-import cluster  # noqa: E402
-import disks  # noqa: E402
-from cluster import wait_for  # noqa: E402
-from faults import Nemesis  # noqa: E402
-from coordination import Coordination  # noqa: E402
-from load import Links, Load  # noqa: E402
-from nodes import TortureCluster  # noqa: E402
+from tests.faults.torture import disks
+from tests.faults.torture.coordination import Coordination
+from tests.faults.torture.faults import Nemesis
+from tests.faults.torture.load import Links, Load
+from tests.faults.torture.nodes import TortureCluster
+from tests.lib.python import cluster
+from tests.lib.python.cluster import wait_for
 
 LINEAR = os.environ.get("LINEAR", os.path.join(cluster.ROOT, "build", "tests", "linear"))
 
 # Elections, snapshots and compactions happen frequently. Requests end before their
 # clients give up.
-FLAGS = {"election_ticks": 10, "request_timeout": "3s", "snapshot_count": 1000,
-         "snapshot_catchup_entries": 200, "history": "2m"}
+FLAGS = {
+    "election_ticks": 10,
+    "request_timeout": "3s",
+    "snapshot_count": 1000,
+    "snapshot_catchup_entries": 200,
+    "history": "2m",
+}
 
 WARM_UP_ANSWERS = 500
 RSS_SETTLE_SECONDS = 6  # a node returns memory to the system every 5 s
@@ -96,8 +97,7 @@ class Run:
         self.load.start(self.seconds)
         self.coordination.start()
         wait_for(lambda: self.record.n_answered() >= WARM_UP_ANSWERS, "answers to the clients")
-        say("before the first fault: %d operations answered a second" %
-            (WARM_UP_ANSWERS / (time.monotonic() - began)))
+        say("before the first fault: %d operations answered a second" % (WARM_UP_ANSWERS / (time.monotonic() - began)))
 
     def rss(self):
         """Return the memory of the largest node in bytes, under load. The median of
@@ -116,25 +116,24 @@ class Run:
         self.cluster.wait_leader()
         for node in self.cluster.members():
             self.cluster.wait_answering(node)
-        say("all nodes answer again %.1f s after the last fault" %
-            (time.monotonic() - began))
+        say("all nodes answer again %.1f s after the last fault" % (time.monotonic() - began))
         self.load.stop()
         say(self.coordination.stop())
         began = time.monotonic()
         self.cluster.wait_caught_up(self.cluster.members())
-        say("all nodes are equal %.1f s after the last write" %
-            (time.monotonic() - began))
+        say("all nodes are equal %.1f s after the last write" % (time.monotonic() - began))
         reader = self.load.clients[0]
         for node in self.cluster.members():
             for key in sorted(self.load.keys):
                 reader.get(node, key)
-        say("%d keys read on each of %d nodes" % (
-            len(self.load.keys), len(self.cluster.members())))
+        say("%d keys read on each of %d nodes" % (len(self.load.keys), len(self.cluster.members())))
 
     def judge(self, must_see_stale=False):
         r = self.record
-        say("%d operations answered, %d refused (503), %d unknown (504, closed)" % (
-            r.n_answered(), r.n_with(503), r.n_with(504, 0)))
+        say(
+            "%d operations answered, %d refused (503), %d unknown (504, closed)"
+            % (r.n_answered(), r.n_with(503), r.n_with(504, 0))
+        )
         path = os.path.join(self.cluster.dir, "history.txt")
         local_path = os.path.join(self.cluster.dir, "history-local.txt")
         r.write_files(path, local_path)
@@ -149,16 +148,15 @@ class Run:
             raise Finding("%d responses that the API does not permit: %s" % (len(odd), odd[:5]))
         local = self.load.clients[-1]
         verdict = judge(local_path)[0]
-        say("%d local reads never went back; taken for linearizable: %s" % (
-            local.n, verdict))
+        say("%d local reads never went back; taken for linearizable: %s" % (local.n, verdict))
         if must_see_stale and verdict != "not":
             raise Finding("the checker does not detect stale reads: their history was %s" % verdict)
 
 
 def torture(seconds, seed):
-    with Run(TortureCluster(3, FLAGS), seed,
-             seconds * (1 + (RSS_SETTLE_SECONDS + RSS_LOOKS * RSS_LOOK_SECONDS) / 60)
-             ) as run:
+    with Run(
+        TortureCluster(3, FLAGS), seed, seconds * (1 + (RSS_SETTLE_SECONDS + RSS_LOOKS * RSS_LOOK_SECONDS) / 60)
+    ) as run:
         nemesis = Nemesis(run.cluster, seed)
         rss = []
         equal = []
@@ -170,13 +168,10 @@ def torture(seconds, seed):
                 equal.append(time.monotonic() - began)
                 rss.append(run.rss() / 1e6)
         finally:
-            say("faults: " + ", ".join(
-                "%s %d" % item for item in sorted(nemesis.counts.items())))
+            say("faults: " + ", ".join("%s %d" % item for item in sorted(nemesis.counts.items())))
         run.heal_and_read()
-        say("faults ended after each minute: all nodes equal within %.1f s at worst" %
-            max(equal))
-        say("resident memory of the largest node, minute by minute: %s MB" %
-            " ".join("%.1f" % mb for mb in rss))
+        say("faults ended after each minute: all nodes equal within %.1f s at worst" % max(equal))
+        say("resident memory of the largest node, minute by minute: %s MB" % " ".join("%.1f" % mb for mb in rss))
         run.judge(must_see_stale=seconds >= 30)
         if nemesis.findings:
             raise Finding("\n".join(nemesis.findings[:5]))
@@ -202,8 +197,12 @@ class FirstWrite:
 
     def __str__(self):
         t = sorted(self.times)
-        return "median %.2f s, 99 of 100 within %.2f s, worst %.2f s (%d times)" % (
-            t[len(t) // 2], t[len(t) * 99 // 100], t[-1], len(t)) if t else "never"
+        return (
+            "median %.2f s, 99 of 100 within %.2f s, worst %.2f s (%d times)"
+            % (t[len(t) // 2], t[len(t) * 99 // 100], t[-1], len(t))
+            if t
+            else "never"
+        )
 
 
 def progress(run, writes):
@@ -213,9 +212,9 @@ def progress(run, writes):
     def written():
         for node in run.cluster.members():
             if node.proc.poll() is not None and not node.busy:
-                raise Finding("node %d ended with %d:\n%s" % (
-                    node.id, node.proc.returncode, node.log()[-2000:]))
+                raise Finding("node %d ended with %d:\n%s" % (node.id, node.proc.returncode, node.log()[-2000:]))
         return run.record.n_with(204) >= goal
+
     wait_for(written, "%d more writes" % writes, 120)
 
 
@@ -225,8 +224,7 @@ def cycles(run, n, rng, strike):
     for i in range(n):
         leader = run.cluster.wait_leader()
         how = rng.randrange(4)
-        victims = (list(run.cluster.nodes) if how == 0 else [leader] if how < 3
-                   else [rng.choice(run.cluster.nodes)])
+        victims = list(run.cluster.nodes) if how == 0 else [leader] if how < 3 else [rng.choice(run.cluster.nodes)]
         strike(victims)
         if victims == [leader]:
             first.begin()
@@ -239,9 +237,11 @@ def cycles(run, n, rng, strike):
 
 def kills(n, seed, flags):
     with Run(TortureCluster(3, dict(FLAGS, **flags)), seed) as run:
+
         def kill(victims):
             for node in victims:
                 node.kill()
+
         cycles(run, n, random.Random(seed), kill)
         say("%d cycles of kill -9" % n)
         run.heal_and_read()
@@ -257,9 +257,12 @@ def cuts(kind, n, seed):
             # Slow syncs make it more likely that a cut happens before one.
             for node in run.cluster.nodes:
                 node.control["sync_delay_us"] = rng.choice((0, 10000, 30000))
+
         cycles(run, n, rng, cut)
-        say("%d power cuts on %s, %d times the log's end was torn" % (
-            n, kind, run.cluster.n_said("not written completely")))
+        say(
+            "%d power cuts on %s, %d times the log's end was torn"
+            % (n, kind, run.cluster.n_said("not written completely"))
+        )
         run.heal_and_read()
         run.judge()
 
@@ -269,8 +272,7 @@ def has_ended(node, why):
     if node.is_running():
         return False
     if node.proc.returncode != 1 or why not in node.log():
-        raise Finding("node %d ended with %d:\n%s" % (
-            node.id, node.proc.returncode, node.log()[-2000:]))
+        raise Finding("node %d ended with %d:\n%s" % (node.id, node.proc.returncode, node.log()[-2000:]))
     return True
 
 
@@ -291,8 +293,9 @@ def fulls(n, seed):
             stopped += has_ended(node, why)
             run.cluster.cut_power([node])
             node.start()
-            wait_for(lambda: not node.is_running() or node.said("serves clients"),
-                     "node %d to start or to end" % node.id)
+            wait_for(
+                lambda: not node.is_running() or node.said("serves clients"), "node %d to start or to end" % node.id
+            )
             ended = has_ended(node, why)
             unstarted += ended
             disk.empty()
@@ -300,8 +303,7 @@ def fulls(n, seed):
                 node.start()
             run.cluster.wait_answering(node)
             node.busy = False
-        say("%d full disks: %d times the node stopped, %d times it did not start" % (
-            n, stopped, unstarted))
+        say("%d full disks: %d times the node stopped, %d times it did not start" % (n, stopped, unstarted))
         run.heal_and_read()
         run.judge()
 
@@ -314,8 +316,7 @@ def breaks(n, seed):
             node = rng.choice(run.cluster.nodes)
             node.busy = True
             run.cluster.break_disk(node)
-            wait_for(lambda: has_ended(node, "Input/output error"),
-                     "node %d to end" % node.id)
+            wait_for(lambda: has_ended(node, "Input/output error"), "node %d to end" % node.id)
             progress(run, 50)
             run.cluster.mend_disk(node)
             node.start()
@@ -358,8 +359,12 @@ def main():
     p.add_argument("--cuts", type=int, default=20)
     p.add_argument("--disks", type=int, default=3)
     p.add_argument("--seed", type=int, default=None)
-    p.add_argument("--tick-ms", type=int, default=cluster.STEADY["tick_ms"],
-                   help="of the kill cycles; the figure wants the daemon's default, 100")
+    p.add_argument(
+        "--tick-ms",
+        type=int,
+        default=cluster.STEADY["tick_ms"],
+        help="of the kill cycles; the figure wants the daemon's default, 100",
+    )
     a = p.parse_args()
     seed = a.seed if a.seed is not None else random.randrange(1 << 30)
     disks.own_mounts()
@@ -367,8 +372,13 @@ def main():
     if a.secs:
         totals.stage("%d s of faults, SEED=%d" % (a.secs, seed), torture, a.secs, seed)
     if a.kills:
-        totals.stage("%d kill cycles, tick %d ms, SEED=%d" % (a.kills, a.tick_ms, seed),
-                     kills, a.kills, seed, {"tick_ms": a.tick_ms})
+        totals.stage(
+            "%d kill cycles, tick %d ms, SEED=%d" % (a.kills, a.tick_ms, seed),
+            kills,
+            a.kills,
+            seed,
+            {"tick_ms": a.tick_ms},
+        )
     for kind in ("ext4", "xfs") if a.cuts else ():
         name = "%d power cuts on %s, SEED=%d" % (a.cuts, kind, seed)
         why = disks.why_not(kind)

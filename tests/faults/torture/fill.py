@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """fill [--secs N] [--mb N,N,...]: fill nodes that have little memory up to their limit.
 
 Four writers fill a cluster until writes are refused, and continue for some seconds. --mb
@@ -14,17 +13,13 @@ the deletions. All nodes must have the same data.
 import argparse
 import base64
 import json
-import os
 import random
 import sys
 import threading
 import time
 from collections import Counter
 
-here = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(here, "../../lib/python")]
-
-from cluster import Closed, Cluster, Conn, Node, request_bytes, wait_for  # noqa: E402
+from tests.lib.python.cluster import Closed, Cluster, Conn, Node, request_bytes, wait_for
 
 SIZES = [100, 1400000, 900, 5000, 30, 300000, 20000, 2500, 400, 70000]
 WRITERS = 4
@@ -55,8 +50,9 @@ class Writer(threading.Thread):
             if run.is_full and self.rnd.random() < 0.5:
                 key = self.rnd.choice(self.stored or [key])
             self.sent.append(key)
-            yield request_bytes("PUT", "/%d/%d/%d" % (run.round, self.number, key),
-                                self.rnd.randbytes(1) * size, close=False)
+            yield request_bytes(
+                "PUT", "/%d/%d/%d" % (run.round, self.number, key), self.rnd.randbytes(1) * size, close=False
+            )
 
     def run(self):
         node = self.run_of.nodes[self.number % len(self.run_of.nodes)]
@@ -75,7 +71,7 @@ class Writer(threading.Thread):
                     self.answers[status] += 1
                     if status == 204 and not self.run_of.is_full:
                         self.stored.append(key)
-            except (OSError, Closed):
+            except OSError, Closed:
                 self.answers["lost"] += 1
                 conn = None
                 time.sleep(0.2)
@@ -97,9 +93,11 @@ class Fill:
     def delete(self, prefix):
         def text(b):
             return base64.b64encode(b).decode()
+
         end = prefix[:-1] + bytes([prefix[-1] + 1])
-        r = self.cluster.wait_leader().http("POST", "/v3/kv/deleterange", json.dumps(
-            {"key": text(prefix), "range_end": text(end)}))
+        r = self.cluster.wait_leader().http(
+            "POST", "/v3/kv/deleterange", json.dumps({"key": text(prefix), "range_end": text(end)})
+        )
         assert r.status == 200, r
 
     def delete_most(self):
@@ -127,8 +125,7 @@ class Fill:
         return len(pages) == len(self.nodes) and all(p and p.status == 200 for p in pages)
 
     def data(self):
-        return [(s["data_bytes"], s["data_limit"], s["keys"])
-                for s in (n.status() for n in self.nodes)]
+        return [(s["data_bytes"], s["data_limit"], s["keys"]) for s in (n.status() for n in self.nodes)]
 
     def agree(self):
         wait_for(lambda: len(set(self.data())) == 1, "nodes with the same data")
@@ -151,9 +148,11 @@ class Fill:
                     self.fall_behind()
             if full_at is not None and time.monotonic() - full_at > FULL_SECS:
                 self.pause.set()
-                print("values of %d bytes: %s; data %s, resident MB %s" % (
-                    SIZES[self.round % len(SIZES)], dict(now), self.data()[0],
-                    [n.rss() >> 20 for n in self.nodes]), flush=True)
+                print(
+                    "values of %d bytes: %s; data %s, resident MB %s"
+                    % (SIZES[self.round % len(SIZES)], dict(now), self.data()[0], [n.rss() >> 20 for n in self.nodes]),
+                    flush=True,
+                )
                 self.delete_most()
                 refused, full_at, self.is_full = self.answers()[507], None, False
                 self.round += 1
@@ -164,6 +163,7 @@ class Fill:
 def limited(node, mb):
     def command(**flags):
         return ["prlimit", "--as=%d" % (mb << 20)] + Node.command(node, **flags)
+
     node.command = command
 
 
@@ -192,8 +192,7 @@ def main():
             node.start(wait=False)
         wait_for(fill.are_well, "a restart")
         fill.agree()
-        print("%d times full, and accepted writes again; responses: %s" % (
-            n, dict(fill.answers())))
+        print("%d times full, and accepted writes again; responses: %s" % (n, dict(fill.answers())))
         return 0 if n > 0 else 1
 
 

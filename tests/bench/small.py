@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measure what a small cluster costs: bytes written per day, wake-ups, memory.
 
-    tests/bench/small [--binary build/raftexample] [--tools build/bench] [--secs 120]
+    python3 -m tests.bench.small [--binary build/raftexample] [--tools build/bench] [--secs 120]
                          [--dir DIRECTORY --disk loop0] [--peers]
 
 Three nodes run on this machine, first idle, then with the load of a small Kubernetes
@@ -27,12 +26,10 @@ import sys
 import tempfile
 import time
 
-sys.dont_write_bytecode = True
-
-import peers
-from clients import Clients, memory
-from contenders import ROOT, Etcd3, Ours, golang
-from cluster import Conn, request_bytes
+from tests.bench import peers
+from tests.bench.clients import Clients, memory
+from tests.bench.contenders import ROOT, Etcd3, Ours, golang
+from tests.lib.python.cluster import Conn, request_bytes
 
 WRITES = 10
 BYTES = 1000
@@ -55,24 +52,23 @@ def wake_ups(pid):
     total = 0
     for path in glob.glob("/proc/%d/task/*/status" % pid):
         with open(path) as f:
-            total += sum(int(line.split()[1]) for line in f
-                         if line.startswith("voluntary_ctxt_switches"))
+            total += sum(int(line.split()[1]) for line in f if line.startswith("voluntary_ctxt_switches"))
     return total
 
 
 def put(key):
     value = base64.b64encode(os.urandom(BYTES)).decode()
     name = base64.b64encode(b"/registry/%d" % key).decode()
-    return request_bytes("POST", "/v3/kv/put", json.dumps({"key": name, "value": value}).encode(),
-                         close=False)
+    return request_bytes("POST", "/v3/kv/put", json.dumps({"key": name, "value": value}).encode(), close=False)
 
 
 def load(c, secs):
     """Send writes at regular intervals to each node in turn, with at most one in flight
     per node. Peers receive them at the leader."""
     if not c.protocol:
-        c.clients.etcd("put", c.port("put"), store=c.store, seconds=secs, rate=WRITES,
-                       bytes=BYTES, keys=KEYS, prefix="registry-")
+        c.clients.etcd(
+            "put", c.port("put"), store=c.store, seconds=secs, rate=WRITES, bytes=BYTES, keys=KEYS, prefix="registry-"
+        )
         return
     ports = c.ports
     conns = [Conn(port, timeout=30) for port in ports]
@@ -111,8 +107,7 @@ def measure(contender, directory, o):
         load(c, secs)
         os.sync()
         after = on_disk(o.disk) if o.disk else sum(map(written, pids))
-        return [(after - before) / secs * DAY / 1e9, idle,
-                max(memory(pid, "VmRSS") for pid in pids) / 1e6]
+        return [(after - before) / secs * DAY / 1e9, idle, max(memory(pid, "VmRSS") for pid in pids) / 1e6]
 
 
 def main():
@@ -139,8 +134,7 @@ def main():
             continue
         with tempfile.TemporaryDirectory(prefix="small-", dir=o.dir) as directory:
             figures = measure(contender, directory, o)
-        print("%-34s %9.1f GB %12.0f %7.0f MB" % (
-            contender.title.partition(",")[0], *figures), flush=True)
+        print("%-34s %9.1f GB %12.0f %7.0f MB" % (contender.title.partition(",")[0], *figures), flush=True)
 
 
 main()

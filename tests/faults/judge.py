@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Check that a cluster heals itself under a supervisor that only restarts processes.
 
 Each of up to five machines has a loopback address and a folder, and always runs
@@ -16,6 +15,7 @@ but not the timing. After a fault, the folders and logs are kept.
 
 The exit status is 0 if all seeds pass, 1 after a fault, and 2 if the judge could not run.
 """
+
 import argparse
 import http.client
 import json
@@ -32,9 +32,7 @@ import threading
 import time
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib" / "python"))
-from cluster import BINARY, free_port
+from tests.lib.python.cluster import BINARY, free_port
 
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
 parser.add_argument("binary", nargs="?", default=BINARY, metavar="BINARY")
@@ -80,14 +78,14 @@ class Machine:
         self.started = 0
         self.flips = 0  # the third damage of one disk may wait for a person
 
-    def call(self, port, method, path, body=None, headers={}, timeout=3):
+    def call(self, port, method, path, body=None, headers=None, timeout=3):
         """Return the status and the body. The status is 0 without an answer."""
         c = http.client.HTTPConnection(self.ip, port, timeout=timeout)
         try:
-            c.request(method, path, body, headers)
+            c.request(method, path, body, headers or {})
             answer = c.getresponse()
             return answer.status, answer.read()
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return 0, b""
         finally:
             c.close()
@@ -125,8 +123,24 @@ class Judge:
         members = ",".join(f"{x.name}={x.url}" for x in m.list)
         with open(m.log, "ab") as log:
             m.process = subprocess.Popen(
-                [self.binary, "--members", members, "--port", str(CLIENT), "--data-dir", "data", "--tick-ms", str(TICK_MS)],
-                cwd=m.home, env=environment(m), stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+                [
+                    self.binary,
+                    "--members",
+                    members,
+                    "--port",
+                    str(CLIENT),
+                    "--data-dir",
+                    "data",
+                    "--tick-ms",
+                    str(TICK_MS),
+                ],
+                cwd=m.home,
+                env=environment(m),
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )
         m.started = time.monotonic()
 
     def start(self, *machines, listing=None):
@@ -186,7 +200,9 @@ class Judge:
             if cluster and cluster not in self.clusters:
                 self.clusters.append(cluster)
                 if self.clusters_allowed == 0:
-                    raise Fault(f"{m.name} has founded a cluster, although a listed machine is silent and may have data")
+                    raise Fault(
+                        f"{m.name} has founded a cluster, although a listed machine is silent and may have data"
+                    )
                 if len(self.clusters) > self.clusters_allowed:
                     raise Fault(f"second cluster: {m.name} is in {cluster[:8]}, beside {self.clusters[-2][:8]}")
 
@@ -198,6 +214,7 @@ class Judge:
                 except Exception as e:
                     self.fault = self.fault or e
                 time.sleep(pause)
+
         threading.Thread(target=loop, daemon=True).start()
 
     def sleep(self, seconds):
@@ -226,7 +243,9 @@ class Judge:
         found = {o.get("key"): o.get("value") for o in map(json.loads, body.splitlines() if code == 200 else [])}
         lost = [k for k in expected if found.get(k) != expected[k]]
         if lost:
-            raise Fault(f"lost write: {m.name} lacks {len(lost)} of {len(expected)} confirmed writes, such as {lost[0]}")
+            raise Fault(
+                f"lost write: {m.name} lacks {len(lost)} of {len(expected)} confirmed writes, such as {lost[0]}"
+            )
         return True
 
     def unready(self, *machines):
@@ -240,8 +259,12 @@ class Judge:
             return f"the members are not the voters {names(voters)}: {m.name} has {[(x['id'], x['url'], x['role']) for x in members]}"
 
     def settle(self):
-        self.wait(lambda: self.unready(*self.listed) or next(
-            filter(None, (self.wrong_members(m, self.listed) for m in self.listed)), None))
+        self.wait(
+            lambda: (
+                self.unready(*self.listed)
+                or next(filter(None, (self.wrong_members(m, self.listed) for m in self.listed)), None)
+            )
+        )
         for m in self.listed:
             self.wait(lambda: not self.write(m) and f"{m.name} accepts no write")
         for m in self.listed:
@@ -249,8 +272,11 @@ class Judge:
             s = m.status()
             if (s.get("cluster"), s.get("id")) in self.spent:
                 raise Fault(f"{m.name} runs under the old id {s['id']}, whose directory it has lost")
-            logs = [p for p in m.data.rglob("raftexample-*") if re.fullmatch(r"raftexample-\d+", p.name)
-                    and "before-recover" not in p.parts]
+            logs = [
+                p
+                for p in m.data.rglob("raftexample-*")
+                if re.fullmatch(r"raftexample-\d+", p.name) and "before-recover" not in p.parts
+            ]
             if len(logs) > 2:
                 raise Fault(f"{m.name} keeps {len(logs)} generations of its data")
 
@@ -303,7 +329,7 @@ class Judge:
         """Stop as many others as possible, and write. Returns those that lack the writes, and the other holders."""
         others = [m for m in self.listed if m is not victim]
         self.random.shuffle(others)
-        behind, holders = others[:len(others) // 2], others[len(others) // 2:]
+        behind, holders = others[: len(others) // 2], others[len(others) // 2 :]
         self.stop(*behind)
         for _ in range(3):
             self.wait(lambda: not self.write(victim) and f"{victim.name} accepts no write, although a majority runs")
@@ -320,7 +346,7 @@ class Judge:
 
     def change_list(self, size):
         old, self.listed = self.listed, self.all[:size]
-        new, gone = self.listed[len(old):], old[size:]
+        new, gone = self.listed[len(old) :], old[size:]
         say(f"  from {len(old)} to {size} members")
         self.start(*new, listing=self.listed)
         self.wait(lambda: self.unready(*new))  # otherwise a StatefulSet never updates the others
@@ -473,7 +499,7 @@ class Judge:
             for m in survivors:
                 self.wait(lambda: not self.has_all_writes(m) and f"{m.name} serves no read")
             self.stop(*survivors)
-            for m in victims + self.all[len(self.listed):]:  # leftovers would be of another cluster from now on
+            for m in victims + self.all[len(self.listed) :]:  # leftovers would be of another cluster from now on
                 self.take_away(m)
         self.start(*victims)
         self.expect_waiting(victims, LONG_WAIT, "while the members with the data are down")
@@ -481,14 +507,32 @@ class Judge:
         self.expect_waiting(self.listed, SHORT_WAIT, "after a majority has lost its disks")
         self.clusters_allowed += 1
         for m in survivors:  # a survivor may refuse, because another one has the longer log
-            done = subprocess.run([self.binary, "recover", "data", "--in-place"], cwd=m.home, env=environment(m),
-                                  capture_output=True, text=True, timeout=PATIENCE)
+            done = subprocess.run(
+                [self.binary, "recover", "data", "--in-place"],
+                cwd=m.home,
+                env=environment(m),
+                capture_output=True,
+                text=True,
+                timeout=PATIENCE,
+            )
             if done.returncode == 0:
                 return
         raise Fault(f"recover --in-place fails on every survivor: {done.stderr.strip()[-200:]}")
 
-    ACCIDENTS = [wipe, wipe_a_holder, flip, hide, old_image, kill_one, kill_all, roll_empty, grow, shrink,
-                 removed_returns, wipe_majority]
+    ACCIDENTS = [
+        wipe,
+        wipe_a_holder,
+        flip,
+        hide,
+        old_image,
+        kill_one,
+        kill_all,
+        roll_empty,
+        grow,
+        shrink,
+        removed_returns,
+        wipe_majority,
+    ]
 
     def run(self, kinds, seconds):
         self.repeat(self.supervise, 0.05)
@@ -508,11 +552,16 @@ class Judge:
             done.append(accident)
         self.sleep(0)
         missed = ", ".join(a.__name__ for a in self.ACCIDENTS if a not in done)
-        return f"{len(done)} accidents, {len(self.confirmed)} confirmed writes, none lost" + (missed and f"; not tried: {missed}")
+        return f"{len(done)} accidents, {len(self.confirmed)} confirmed writes, none lost" + (
+            missed and f"; not tried: {missed}"
+        )
 
 
 def environment(m):
-    return {**{k: v for k, v in os.environ.items() if not k.startswith(("RAFTEXAMPLE_", "ETCD_"))}, "RAFTEXAMPLE_NAME": m.name}
+    return {
+        **{k: v for k, v in os.environ.items() if not k.startswith(("RAFTEXAMPLE_", "ETCD_"))},
+        "RAFTEXAMPLE_NAME": m.name,
+    }
 
 
 def signal_group(process, number):
@@ -564,13 +613,13 @@ def run_seeds(seeds):
         while waiting or running:
             while waiting and len(running) < ARGS.jobs:
                 output = tempfile.TemporaryFile("w+")
-                command = [sys.executable, *sys.argv, "--seeds", "1", "--seed", str(waiting.pop(0))]
+                command = [sys.executable, *sys.orig_argv[1:], "--seeds", "1", "--seed", str(waiting.pop(0))]
                 running[subprocess.Popen(command, stdout=output, stderr=output, start_new_session=True)] = output
             time.sleep(0.2)
             for p in [p for p in running if p.poll() is not None]:
                 with running.pop(p) as output:
                     output.seek(0)
-                    print(*output.readlines()[-1 if p.returncode == 0 else 0:], sep="", end="", flush=True)
+                    print(*output.readlines()[-1 if p.returncode == 0 else 0 :], sep="", end="", flush=True)
                 statuses.append(p.returncode)
     finally:
         for p in running:

@@ -1,0 +1,1 @@
+"""All tests. README.md says what belongs where."""
