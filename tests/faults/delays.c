@@ -1,6 +1,6 @@
-/* Delays that a busy machine causes rarely, but here in every test. make
- * check-delays loads this library before libc, to find tests that depend on an
- * order of events that nothing guarantees.
+/* Delays that a busy machine causes rarely, but here in every test. The stage
+ * "sanitized" of CI loads this library before libc, to find tests that depend
+ * on an order of events that nothing guarantees.
  *
  * In a process named raftexample, each thread is held up at random moments, so
  * that log lines, snapshots and messages are late. Some processes start late,
