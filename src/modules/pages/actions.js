@@ -57,7 +57,7 @@ async function carryOut(offered) {
 async function agreedPlan(offered) {
     try {
         const plan = offered.prepare === undefined ? offered : await offered.prepare();
-        return plan?.question === undefined || await isConfirmed(plan.question) ? plan : null;
+        return plan?.question === undefined || (await isConfirmed(plan.question)) ? plan : null;
     } catch (error) {
         showMessage(`${error.message}. Nothing was written.`, 'bad');
         return null;
@@ -70,14 +70,29 @@ const aboutKey = (key, text) => (key === undefined || key === chosen?.key ? text
 
 function showFailure({key, conflict}, error) {
     if (error instanceof Outdated && error.isDone) {
-        showMessage(aboutKey(key, `${key === undefined ? 'The keys are' : 'The key is'} already as you wanted.`), 'good');
+        showMessage(
+            aboutKey(key, `${key === undefined ? 'The keys are' : 'The key is'} already as you wanted.`),
+            'good',
+        );
     } else if (error instanceof Outdated) {
         showMessage(aboutKey(key, `${conflict}. Nothing was written.`), 'warn');
     } else if (error.nWritten > 0) {
-        showMessage(`${error.message}. The undo has stopped after it wrote at least ${plural(error.nWritten, 'key')}: look at the latest changes.`, 'bad');
+        showMessage(
+            `${error.message}. The undo has stopped after it wrote at least ${plural(error.nWritten, 'key')}: look at the latest changes.`,
+            'bad',
+        );
     } else {
-        showMessage(aboutKey(key, `${error.message}. ${error.wroteNothing ? 'Nothing was written.'
-            : 'It may have been written: look at the value before you try again.'}`), 'bad');
+        showMessage(
+            aboutKey(
+                key,
+                `${error.message}. ${
+                    error.wroteNothing
+                        ? 'Nothing was written.'
+                        : 'It may have been written: look at the value before you try again.'
+                }`,
+            ),
+            'bad',
+        );
     }
 }
 
@@ -90,8 +105,12 @@ async function isConfirmed({title, text, preview = [], label, refused = 'Nothing
     const [yes, no] = [make('button', 'main', label), make('button', '', 'Cancel')];
 
     yes.dataset.action = 'confirm';
-    dialog.replaceChildren(Object.assign(make('h2', '', title), {id: 'question-title'}), Object.assign(make('p', '', text), {id: 'asked'}),
-                           ...preview, make('p', 'line', yes, no));
+    dialog.replaceChildren(
+        Object.assign(make('h2', '', title), {id: 'question-title'}),
+        Object.assign(make('p', '', text), {id: 'asked'}),
+        ...preview,
+        make('p', 'line', yes, no),
+    );
     dialog.showModal();
     showMessage('');
     yes.focus();
@@ -131,8 +150,14 @@ function notePress({timeStamp: at, clientX: x = 0, clientY: y = 0, repeat = fals
     const isOnAction = target instanceof Element && target.closest('[data-action]') !== null;
 
     press = {
-        how, at, x, y, isOnAction,
-        isRepeat: how === press.how && (repeat || (at - press.at < REPEAT_MS && Math.hypot(x - press.x, y - press.y) < REPEAT_PIXELS)),
+        how,
+        at,
+        x,
+        y,
+        isOnAction,
+        isRepeat:
+            how === press.how &&
+            (repeat || (at - press.at < REPEAT_MS && Math.hypot(x - press.x, y - press.y) < REPEAT_PIXELS)),
         isGuarded: isOnAction || press.isOnAction || isDropped(),
     };
 }
@@ -144,21 +169,33 @@ function dropIfRepeated(event) {
     }
 }
 
-addEventListener('pointerdown', (event) => {
-    notePress(event, 'pointer');
-    dropIfRepeated(event);
-}, true);
-addEventListener('click', (event) => {
-    /* `detail` counts the clicks by the user's own setting, which may be slower than REPEAT_MS. It is 0
-     * if the click does not come from a pointer. */
-    if (event.detail > 0) {
-        press.isRepeat ||= event.detail > 1;
+addEventListener(
+    'pointerdown',
+    (event) => {
+        notePress(event, 'pointer');
         dropIfRepeated(event);
-    }
-}, true);
-addEventListener('keydown', (event) => {
-    notePress(event, event.key);
-    if (event.key === 'Enter' || event.key === ' ') {
-        dropIfRepeated(event);
-    }
-}, true);
+    },
+    true,
+);
+addEventListener(
+    'click',
+    (event) => {
+        /* `detail` counts the clicks by the user's own setting, which may be slower than REPEAT_MS. It is 0
+         * if the click does not come from a pointer. */
+        if (event.detail > 0) {
+            press.isRepeat ||= event.detail > 1;
+            dropIfRepeated(event);
+        }
+    },
+    true,
+);
+addEventListener(
+    'keydown',
+    (event) => {
+        notePress(event, event.key);
+        if (event.key === 'Enter' || event.key === ' ') {
+            dropIfRepeated(event);
+        }
+    },
+    true,
+);

@@ -12,13 +12,26 @@ const LINES_SHOWN = 5000;
  * {revision, second, by, version, size, deleted, expired}. `asOf` is the revision at which we can read
  * the newest version's value. */
 async function readVersions(key, revision) {
-    const {lines: all, asOf} = await allLines(await list(key, {
-        'X-Versions': String(VERSIONS), 'X-Consistency': 'local', ...revision > 0 ? {'X-Revision': String(revision)} : {},
-    }));
+    const {lines: all, asOf} = await allLines(
+        await list(key, {
+            'X-Versions': String(VERSIONS),
+            'X-Consistency': 'local',
+            ...(revision > 0 ? {'X-Revision': String(revision)} : {}),
+        }),
+    );
 
     return {
-        key, hasMore: all.length === VERSIONS, reading: null, asOf, pairs: new Map(), writers: new Map(),
-        all: all.map((line) => ({...line, by: shown(bytesIn(line, 'by') ?? ''), second: Date.parse(line.time) / 1000 || 0})),
+        key,
+        hasMore: all.length === VERSIONS,
+        reading: null,
+        asOf,
+        pairs: new Map(),
+        writers: new Map(),
+        all: all.map((line) => ({
+            ...line,
+            by: shown(bytesIn(line, 'by') ?? ''),
+            second: Date.parse(line.time) / 1000 || 0,
+        })),
     };
 }
 
@@ -28,7 +41,9 @@ async function versionsOf(key) {
     const versions = await readVersions(key, latest);
     const last = past?.last ?? null;
 
-    return last !== null && versions.all.length === VERSIONS && versions.all.at(-1).revision > past.revision ? readVersions(key, last) : versions;
+    return last !== null && versions.all.length === VERSIONS && versions.all.at(-1).revision > past.revision
+        ? readVersions(key, last)
+        : versions;
 }
 
 /* Reads the next batch of older versions, if the node still has any, and appends them. */
@@ -42,7 +57,8 @@ async function readOlder(versions) {
     });
     const {all, hasMore} = await versions.reading;
 
-    if (versions.reading !== null) { /* unless a concurrent call has already added them */
+    if (versions.reading !== null) {
+        /* unless a concurrent call has already added them */
         versions.reading = null;
         versions.all.push(...all);
         versions.hasMore = hasMore;
@@ -67,7 +83,8 @@ const linesOfPair = async (pair) => (pair === undefined ? '' : (await readable(p
 async function textsToCompare(before, after) {
     const texts = await Promise.all([before, after].map(linesOfPair));
 
-    return texts[0] !== texts[1] || before === undefined || after === undefined || before.value === after.value ? texts
+    return texts[0] !== texts[1] || before === undefined || after === undefined || before.value === after.value
+        ? texts
         : [before, after].map(({value}) => textOf(value) ?? hexOf(value, 16));
 }
 
@@ -99,7 +116,9 @@ async function findWriters(versions, i) {
         }
     }
     const rest = all[last].version === 1 ? all[last] : {before: all[last].second};
-    blame.writers.forEach((writer, k) => { blame.writers[k] = writer ?? rest; });
+    blame.writers.forEach((writer, k) => {
+        blame.writers[k] = writer ?? rest;
+    });
     chosen?.drawLines?.();
 }
 
@@ -115,8 +134,16 @@ function clockText(second, others = []) {
 
 function versionButton(versions, i, isShown) {
     const {by, second, revision, deleted, expired} = versions.all[i];
-    const time = clockText(second, versions.all.map((other) => other.second)) || `revision ${count(revision)}`;
-    const button = makeButton('', () => selectVersion(i), [time, by, expired ? 'expired' : deleted ? 'deleted' : ''].join(' ').trim());
+    const time =
+        clockText(
+            second,
+            versions.all.map((other) => other.second),
+        ) || `revision ${count(revision)}`;
+    const button = makeButton(
+        '',
+        () => selectVersion(i),
+        [time, by, expired ? 'expired' : deleted ? 'deleted' : ''].join(' ').trim(),
+    );
 
     button.setAttribute('aria-pressed', isShown);
     button.title = `Revision ${count(revision)}`;
@@ -131,9 +158,15 @@ function drawVersions({versions, newest, oldest}) {
     const last = Math.min(n, first + VERSIONS_SHOWN);
     const isOpen = last < n || versions.hasMore;
     const hadFocus = $('versions').contains(document.activeElement);
-    const items = versions.all.slice(first, last).map((_, k) => versionButton(versions, first + k, first + k >= newest && first + k < oldest));
+    const items = versions.all
+        .slice(first, last)
+        .map((_, k) => versionButton(versions, first + k, first + k >= newest && first + k < oldest));
 
-    $('versions').replaceChildren(...isOpen ? [make('li', 'muted', '⋯')] : [], ...items.reverse(), ...first > 0 ? [make('li', 'muted', '⋯')] : []);
+    $('versions').replaceChildren(
+        ...(isOpen ? [make('li', 'muted', '⋯')] : []),
+        ...items.reverse(),
+        ...(first > 0 ? [make('li', 'muted', '⋯')] : []),
+    );
     if (hadFocus) {
         $('versions').querySelector('[aria-pressed=true]')?.focus();
     }
@@ -156,8 +189,15 @@ addEventListener('keydown', (event) => {
     const step = {ArrowLeft: 1, ArrowRight: -1}[event.key];
     const {versions, newest} = chosen?.compared ?? {};
 
-    if (step === undefined || versions === undefined || event.altKey || event.ctrlKey || event.metaKey ||
-        event.target.closest('input, textarea, select, [role=tree]') || versions.all[newest + step] === undefined) {
+    if (
+        step === undefined ||
+        versions === undefined ||
+        event.altKey ||
+        event.ctrlKey ||
+        event.metaKey ||
+        event.target.closest('input, textarea, select, [role=tree]') ||
+        versions.all[newest + step] === undefined
+    ) {
         return;
     }
     event.preventDefault();
@@ -172,7 +212,7 @@ function writerElement(writer = null) {
     }
     if (writer.before === undefined) {
         const time = clockText(writer.second) || `revision ${count(writer.revision)}`;
-        return make('span', 'who', ...writer.by === '' ? [time] : [make('b', '', writer.by), ` ${time}`]);
+        return make('span', 'who', ...(writer.by === '' ? [time] : [make('b', '', writer.by), ` ${time}`]));
     }
     /* The lines may have been written at exactly that time, so we round up to the next minute. */
     return make('span', 'who', writer.before === 0 ? 'earlier' : `before ${clockText(writer.before + 60)}`);
@@ -184,20 +224,28 @@ function lineElement(line, writers) {
         return make('div', 'gap', make('span', 'who'), make('span', 'number', '⋯'));
     }
     const [sign, number, text] = line;
-    return make('div', sign === '-' ? 'minus' : sign === '+' ? 'plus' : '', writerElement(sign === '-' ? undefined : writers[number - 1]),
-        make('span', 'number', String(number)), make('span', 'sign', sign), make('span', 'text', text || ' '));
+    return make(
+        'div',
+        sign === '-' ? 'minus' : sign === '+' ? 'plus' : '',
+        writerElement(sign === '-' ? undefined : writers[number - 1]),
+        make('span', 'number', String(number)),
+        make('span', 'sign', sign),
+        make('span', 'text', text || ' '),
+    );
 }
 
 function drawLines(element, lines, writers) {
-    element.replaceChildren(make('div', 'table', ...lines.slice(0, LINES_SHOWN).map((line) => lineElement(line, writers))),
-        ...lines.length > LINES_SHOWN ? [make('p', 'muted', `${count(lines.length - LINES_SHOWN)} more lines`)] : []);
+    element.replaceChildren(
+        make('div', 'table', ...lines.slice(0, LINES_SHOWN).map((line) => lineElement(line, writers))),
+        ...(lines.length > LINES_SHOWN ? [make('p', 'muted', `${count(lines.length - LINES_SHOWN)} more lines`)] : []),
+    );
 }
 
 /* Builds an element with the lines that differ between two pairs. */
 async function differenceElement(before, after) {
     const element = make('div', 'lines');
 
-    drawLines(element, hunksOf(visibleDiff(...await Promise.all([before, after].map(linesOfPair)))), []);
+    drawLines(element, hunksOf(visibleDiff(...(await Promise.all([before, after].map(linesOfPair))))), []);
     return element;
 }
 
@@ -208,15 +256,25 @@ async function differenceElement(before, after) {
  * oldest) made that change. */
 async function findCompared() {
     const {key, selected, pair, today} = chosen;
-    const versions = await (chosen.versions ??= versionsOf(key).catch((error) => (
-        {all: [], writers: new Map(), hasMore: false, fault: error.status === 404 ? 'This node has no versions of this key' : error.message})));
+    const versions = await (chosen.versions ??= versionsOf(key).catch((error) => ({
+        all: [],
+        writers: new Map(),
+        hasMore: false,
+        fault: error.status === 404 ? 'This node has no versions of this key' : error.message,
+    })));
     const indexAt = (revision) => {
         const i = versions.all.findIndex((version) => version.revision <= revision);
         return i < 0 ? versions.all.length : i;
     };
 
     if (selected === null) {
-        return {versions, newest: indexAt(past.last ?? Infinity), oldest: indexAt(past.revision), before: pair, after: today};
+        return {
+            versions,
+            newest: indexAt(past.last ?? Infinity),
+            oldest: indexAt(past.revision),
+            before: pair,
+            after: today,
+        };
     }
     while (indexAt(selected) === versions.all.length && versions.hasMore) {
         await readOlder(versions);
@@ -241,10 +299,19 @@ function outcomeText({versions, newest, before, after}, texts, isToNow) {
         return versions.fault;
     }
     if (before?.value === after?.value) {
-        return !isToNow ? 'Not changed' : after === undefined ? 'There was no such key then, and there is none now' : 'The same value now';
+        return !isToNow
+            ? 'Not changed'
+            : after === undefined
+              ? 'There was no such key then, and there is none now'
+              : 'The same value now';
     }
-    return after === undefined ? `Deleted${since}` : before !== undefined ? changedLines(...texts)
-        : isOldest({versions, newest}) ? 'The oldest value that this node has' : `New${since}`;
+    return after === undefined
+        ? `Deleted${since}`
+        : before !== undefined
+          ? changedLines(...texts)
+          : isOldest({versions, newest})
+            ? 'The oldest value that this node has'
+            : `New${since}`;
 }
 
 const hasLease = (...pairs) => pairs.some((pair) => (pair?.lease ?? '0') !== '0');
@@ -254,19 +321,26 @@ function comparedText(compared, texts) {
     const {versions, newest, oldest, before, after} = compared;
     const isToNow = chosen.selected === null && past.last === null;
     const isSame = before?.value === after?.value;
-    const authors = new Set(versions.all.slice(newest, oldest).reverse().map(({by}) => by).filter((by) => by !== ''));
+    const authors = new Set(
+        versions.all
+            .slice(newest, oldest)
+            .reverse()
+            .map(({by}) => by)
+            .filter((by) => by !== ''),
+    );
     const others = oldest === versions.all.length && versions.hasMore ? ' and perhaps others' : '';
 
     return [
         outcomeText(compared, texts, isToNow),
-        ...isSame || authors.size === 0 || chosen.selected !== null ? [] : [`by ${[...authors].join(', ')}${others}`],
-        ...!isSame && hasLease(before, after) ? ['it expires, so only its client can restore it'] : [],
+        ...(isSame || authors.size === 0 || chosen.selected !== null ? [] : [`by ${[...authors].join(', ')}${others}`]),
+        ...(!isSame && hasLease(before, after) ? ['it expires, so only its client can restore it'] : []),
     ].join(' · ');
 }
 
 /* Returns whether this is the oldest version that the node still has, so that its previous value is
  * unknown. */
-const isOldest = ({versions, newest}) => chosen.selected !== null && newest + 1 >= versions.all.length && versions.all[newest]?.version > 1;
+const isOldest = ({versions, newest}) =>
+    chosen.selected !== null && newest + 1 >= versions.all.length && versions.all[newest]?.version > 1;
 
 /* Shows how the selected version changed the key. If no version is selected, we show how the key
  * changed during the time range on display. */
@@ -300,18 +374,26 @@ async function showDifference() {
     $('difference').hidden = hunks.length === 0;
     $('editor').hidden = true;
     $('blame').hidden = wholePair === undefined;
-    setText($('blame').firstElementChild, `The whole value${isMoment ? ` at ${timeText(moment.second)}` : ''}, with who wrote each line`);
+    setText(
+        $('blame').firstElementChild,
+        `The whole value${isMoment ? ` at ${timeText(moment.second)}` : ''}, with who wrote each line`,
+    );
     $('facts').hidden = !isSame;
     offerRestoring(chosen.key, chosen.compared);
     chosen.drawLines = draw;
     draw();
-    for (const [i, pair] of [[newest, after], [whole, wholePair]]) {
+    for (const [i, pair] of [
+        [newest, after],
+        [whole, wholePair],
+    ]) {
         if (pair !== undefined && versions.all[i] !== undefined && !versions.writers.has(i)) {
             await findWriters(versions, i).catch(() => versions.writers.delete(i));
         }
     }
 }
-$('blame').addEventListener('toggle', () => { chosen?.drawLines?.(); });
+$('blame').addEventListener('toggle', () => {
+    chosen?.drawLines?.();
+});
 
 /* --- restoring an old value --- */
 
@@ -320,12 +402,14 @@ $('blame').addEventListener('toggle', () => { chosen?.drawLines?.(); });
 function restoringPlan(key, present, old) {
     const write = replacement(key, present, old?.value);
 
-    return write.then === write.today ? null : keyPlan(write, async ({last}) => {
-        if (past !== null && chosen?.key === key) {
-            await backToNow(); /* return to the present, where the result is visible */
-        }
-        showWritten(write, present, last, old === undefined ? 'Deleted.' : 'Restored only this key.');
-    });
+    return write.then === write.today
+        ? null
+        : keyPlan(write, async ({last}) => {
+              if (past !== null && chosen?.key === key) {
+                  await backToNow(); /* return to the present, where the result is visible */
+              }
+              showWritten(write, present, last, old === undefined ? 'Deleted.' : 'Restored only this key.');
+          });
 }
 
 /* Returns a plan that restores an older version. The present value is not on the screen, so we show in
@@ -333,10 +417,19 @@ function restoringPlan(key, present, old) {
 function versionPlan(key, present, old) {
     const plan = restoringPlan(key, present, old);
 
-    return plan && {prepare: async () => ({...plan, question: {
-        title: 'Restore this version?', label: capital(effectText(plan.writes)), preview: [await differenceElement(present, old)],
-        text: `${shown(key)} will be exactly as it was in this version. This is how that differs from the present:`,
-    }})};
+    return (
+        plan && {
+            prepare: async () => ({
+                ...plan,
+                question: {
+                    title: 'Restore this version?',
+                    label: capital(effectText(plan.writes)),
+                    preview: [await differenceElement(present, old)],
+                    text: `${shown(key)} will be exactly as it was in this version. This is how that differs from the present:`,
+                },
+            }),
+        }
+    );
 }
 
 /* Draws the buttons for a change from `before` to `after`. `present` is the key's current pair. Each

@@ -14,8 +14,13 @@ function showRows(list, template, members, fill) {
 
 /* Formats a duration in the same way as `raftexample status`. */
 function ageText(seconds) {
-    return seconds < 120 ? plural(Math.max(0, Math.floor(seconds)), 'second') : seconds < 7200 ? `${Math.floor(seconds / 60)} minutes`
-        : seconds < 48 * 3600 ? `${(seconds / 3600).toFixed(1)} hours` : `${(seconds / 86400).toFixed(1)} days`;
+    return seconds < 120
+        ? plural(Math.max(0, Math.floor(seconds)), 'second')
+        : seconds < 7200
+          ? `${Math.floor(seconds / 60)} minutes`
+          : seconds < 48 * 3600
+            ? `${(seconds / 3600).toFixed(1)} hours`
+            : `${(seconds / 86400).toFixed(1)} days`;
 }
 
 /* --- the store, and its protection --- */
@@ -28,7 +33,7 @@ function showStore(store) {
     setText($('share'), text);
     $('store').dataset.severity = severity;
     $('meter').hidden = limit === 0;
-    $('filled').style.width = `${limit > 0 ? Math.min(100, 100 * bytes / limit) : 0}%`;
+    $('filled').style.width = `${limit > 0 ? Math.min(100, (100 * bytes) / limit) : 0}%`;
 }
 
 function showProtection(protection) {
@@ -46,15 +51,22 @@ let unannounced = [];
 
 function eventItem({age_seconds: age, kind, text}) {
     const date = new Date(Date.now() - 1000 * age);
-    const label = age < 12 * 3600 ? date.toLocaleTimeString('en-GB')
-        : date.toLocaleString('en-GB', {day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit'});
+    const label =
+        age < 12 * 3600
+            ? date.toLocaleTimeString('en-GB')
+            : date.toLocaleString('en-GB', {day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit'});
     const icon = EVENT_ICONS[kind] ?? 'change';
 
     if (1000 * age < ANNOUNCE_MS) {
         unannounced.push(text);
     }
-    return make('li', '', Object.assign(make('time', 'muted', label), {dateTime: date.toISOString()}),
-        svg('svg', {class: `icon ${icon}`, 'aria-hidden': true}, svg('use', {href: `#${icon}`})), capital(text));
+    return make(
+        'li',
+        '',
+        Object.assign(make('time', 'muted', label), {dateTime: date.toISOString()}),
+        svg('svg', {class: `icon ${icon}`, 'aria-hidden': true}, svg('use', {href: `#${icon}`})),
+        capital(text),
+    );
 }
 
 /* Announces new events to screen readers. We collect them for a few seconds, and announce only the last
@@ -74,10 +86,12 @@ function showEvents(events, self, {uptime_seconds: uptime}, now) {
         setText($('witness'), 'This port does not show the events. Open the page at the client port.');
         return;
     }
-    eventItems = new Map(events.map((event) => {
-        const key = `${event.time} ${event.text}`;
-        return [key, eventItems.get(key) ?? eventItem(event)];
-    }));
+    eventItems = new Map(
+        events.map((event) => {
+            const key = `${event.time} ${event.text}`;
+            return [key, eventItems.get(key) ?? eventItem(event)];
+        }),
+    );
     placeChildren($('events'), [...eventItems.values()].reverse());
     setText($('witness'), `As seen by ${nameOf(self)}, which has been running for ${ageText(uptime)}.`);
     announce(now);

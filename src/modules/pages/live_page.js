@@ -12,8 +12,11 @@ let hasMinutes = false; /* we have given the node's statistics of the last hours
  * other members. */
 async function readAtPeerPort() {
     const paths = ['/status?verdict', hasMinutes ? '/status' : '/status?minutes'];
-    const [{verdict}, own] = await Promise.all(paths.map(async (path) => (
-        parseStatus(await (await fetchPlain(path, {signal: AbortSignal.timeout(ANSWER_MS)})).text()))));
+    const [{verdict}, own] = await Promise.all(
+        paths.map(async (path) =>
+            parseStatus(await (await fetchPlain(path, {signal: AbortSignal.timeout(ANSWER_MS)})).text()),
+        ),
+    );
 
     return {verdict, statuses: new Map([[String(own.id), own]]), minutes: own.minutes, events: own.events};
 }
@@ -64,8 +67,11 @@ function markHeadline(headline, icon) {
 
 /* The icon and the word for each role. */
 const ROLES = {
-    leader: ['leader', 'Leader'], voter: ['follower', 'Voter'],
-    learner: ['learner', 'Copy'], copy: ['learner', 'Copy'], leaving: ['learner', 'Leaving'],
+    leader: ['leader', 'Leader'],
+    voter: ['follower', 'Voter'],
+    learner: ['learner', 'Copy'],
+    copy: ['learner', 'Copy'],
+    leaving: ['learner', 'Leaving'],
 };
 
 function showMember(row, member) {
@@ -91,7 +97,7 @@ function showMember(row, member) {
 
 let isPaused = false;
 let wake = () => {}; /* resumes polling when a paused or hidden page becomes active */
-let shownAt = null;  /* when the page last showed the state of the cluster */
+let shownAt = null; /* when the page last showed the state of the cluster */
 
 function show({verdict, statuses, minutes, events}) {
     const now = performance.now();
@@ -159,7 +165,9 @@ for (;;) {
     const begun = performance.now();
 
     while (!isActive()) {
-        await new Promise((done) => { wake = done; });
+        await new Promise((done) => {
+            wake = done;
+        });
     }
     await update().catch((error) => console.error(error));
     await sleep(Math.max(100, PERIOD_MS - (performance.now() - begun)));

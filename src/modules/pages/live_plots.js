@@ -3,16 +3,16 @@
  * second. This file is part of the script in live_page.html. */
 
 const MINUTE_MS = 60000;
-const WINDOW_MIN_MS = 2 * MINUTE_MS;   /* shortest period that the plots show */
+const WINDOW_MIN_MS = 2 * MINUTE_MS; /* shortest period that the plots show */
 const WINDOW_MAX_MS = 120 * MINUTE_MS; /* longest period that the plots show */
-const GAP_MS = 4000;                   /* we draw a gap if samples are further apart than this */
+const GAP_MS = 4000; /* we draw a gap if samples are further apart than this */
 
 /* --- samples --- */
 
 const NO_FIGURES = {requests: null, median: null, slow: null, sync: null};
 
 const samples = []; /* each has `at` and the fields of NO_FIGURES; oldest first */
-let marks = [];     /* times at which the leader changed */
+let marks = []; /* times at which the leader changed */
 
 /* Patterns that match the lines of two histograms in /metrics. We leave out streaming calls of etcd's
  * API, because their duration depends on the client. */
@@ -25,10 +25,14 @@ let lastMetrics = null; /* the previous reading: its time `at`, and each histogr
 /* Turns the node's per-minute statistics into samples. The node does not tell us when its last minute
  * ended, so we place that sample one minute ago, which is right on average. */
 function takeMinutes(minutes, now) {
-    samples.push(...minutes.map(([n, medianUs, slowUs], i) => ({
-        ...NO_FIGURES, at: now - (minutes.length - i) * MINUTE_MS, requests: n / 60,
-        ...n > 0 ? {median: medianUs / 1000, slow: slowUs / 1000} : {},
-    })));
+    samples.push(
+        ...minutes.map(([n, medianUs, slowUs], i) => ({
+            ...NO_FIGURES,
+            at: now - (minutes.length - i) * MINUTE_MS,
+            requests: n / 60,
+            ...(n > 0 ? {median: medianUs / 1000, slow: slowUs / 1000} : {}),
+        })),
+    );
 }
 
 /* Parses a histogram into a map from each bucket's upper bound, in seconds, to its cumulative count. We
@@ -71,13 +75,14 @@ function quantile(counts, q) {
  * too far apart, or if the node has restarted and reset its counters. */
 function figuresBetween(before, after) {
     const [requests, syncs] = ['requests', 'syncs'].map(
-        (key) => new Map([...after[key]].map(([limit, n]) => [limit, n - (before[key].get(limit) ?? 0)])));
+        (key) => new Map([...after[key]].map(([limit, n]) => [limit, n - (before[key].get(limit) ?? 0)])),
+    );
 
     if (after.at - before.at > GAP_MS || [...requests.values(), ...syncs.values()].some((n) => n < 0)) {
         return null;
     }
     return {
-        requests: (requests.get(Infinity) ?? 0) * 1000 / (after.at - before.at),
+        requests: ((requests.get(Infinity) ?? 0) * 1000) / (after.at - before.at),
         median: quantile(requests, 0.5),
         slow: quantile(requests, 0.99),
         sync: quantile(syncs, 0.99),
@@ -85,10 +90,14 @@ function figuresBetween(before, after) {
 }
 
 function takeMetrics(text, now) {
-    const metrics = {at: now, requests: parseHistogram(text, HISTOGRAMS.requests), syncs: parseHistogram(text, HISTOGRAMS.syncs)};
+    const metrics = {
+        at: now,
+        requests: parseHistogram(text, HISTOGRAMS.requests),
+        syncs: parseHistogram(text, HISTOGRAMS.syncs),
+    };
 
     if (lastMetrics !== null) {
-        samples.push({at: now, ...figuresBetween(lastMetrics, metrics) ?? NO_FIGURES});
+        samples.push({at: now, ...(figuresBetween(lastMetrics, metrics) ?? NO_FIGURES)});
     }
     lastMetrics = metrics;
     while (samples.length > 0 && now - samples[0].at > WINDOW_MAX_MS) {
@@ -121,13 +130,15 @@ function powerScale(most) {
 /* Returns the SVG path for one series. After each gap we start with a dot, because a lone sample
  * between two gaps would otherwise be invisible. */
 function pathOf(key, x, y) {
-    return samples.map((sample, i) => {
-        if (sample[key] === null) {
-            return '';
-        }
-        const point = `${x(sample.at).toFixed(1)},${y(sample[key]).toFixed(1)}`;
-        return i === 0 || samples[i - 1][key] === null ? `M${point}h0` : `L${point}`;
-    }).join('');
+    return samples
+        .map((sample, i) => {
+            if (sample[key] === null) {
+                return '';
+            }
+            const point = `${x(sample.at).toFixed(1)},${y(sample[key]).toFixed(1)}`;
+            return i === 0 || samples[i - 1][key] === null ? `M${point}h0` : `L${point}`;
+        })
+        .join('');
 }
 
 /* Returns the period that the plots show, in whole minutes. */
@@ -152,8 +163,11 @@ function plot(element, lines, scaleOf, now) {
         ...grid.slice(1).map((value) => svg('text', {x: 0, y: y(value) - 4}, value.toLocaleString('en'))),
         svg('text', {x: 0, y: height + 14}, `${ageText(period / 1000)} ago`),
         svg('text', {x: width, y: height + 14, 'text-anchor': 'end'}, 'now'),
-        ...marks.filter((at) => now - at < period).map((at) => svg('line', {class: 'mark', x1: x(at), x2: x(at), y1: 0, y2: height})),
-        ...drawn.map(([key, style]) => svg('path', {class: style, d: pathOf(key, x, y)})));
+        ...marks
+            .filter((at) => now - at < period)
+            .map((at) => svg('line', {class: 'mark', x1: x(at), x2: x(at), y1: 0, y2: height})),
+        ...drawn.map(([key, style]) => svg('path', {class: style, d: pathOf(key, x, y)})),
+    );
     return most;
 }
 
@@ -166,7 +180,10 @@ function showRate(now) {
 
     setText($('rate'), text);
     $('marks-key').hidden = $('rate-plot').querySelector('.mark') === null;
-    $('rate-plot').setAttribute('aria-label', `${text} requests per second; at most ${count(most)} in the last ${ageText(windowMs(now) / 1000)}`);
+    $('rate-plot').setAttribute(
+        'aria-label',
+        `${text} requests per second; at most ${count(most)} in the last ${ageText(windowMs(now) / 1000)}`,
+    );
 }
 
 function showLatency(now) {
@@ -178,11 +195,22 @@ function showLatency(now) {
     if (!hasAny) {
         return;
     }
-    const most = plot($('latency-plot'), [['sync', 'third'], ['slow', 'second'], ['median', 'first']], powerScale, now);
+    const most = plot(
+        $('latency-plot'),
+        [
+            ['sync', 'third'],
+            ['slow', 'second'],
+            ['median', 'first'],
+        ],
+        powerScale,
+        now,
+    );
     setText($('latency'), figureText(median));
-    $('latency-plot').setAttribute('aria-label',
+    $('latency-plot').setAttribute(
+        'aria-label',
         `Latency in milliseconds: median ${figureText(median)}, 99th percentile ${figureText(slow)}; ` +
-        `at most ${figureText(most)} in the last ${ageText(windowMs(now) / 1000)}`);
+            `at most ${figureText(most)} in the last ${ageText(windowMs(now) / 1000)}`,
+    );
 }
 
 let plottedAt = null;

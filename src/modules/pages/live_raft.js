@@ -35,7 +35,9 @@ function commitRate(own, now) {
     const last = lastCommit;
 
     lastCommit = own?.commit === undefined ? null : {index: own.commit, at: now};
-    return last === null || lastCommit === null ? null : Math.max(0, own.commit - last.index) * 1000 / (now - last.at);
+    return last === null || lastCommit === null
+        ? null
+        : (Math.max(0, own.commit - last.index) * 1000) / (now - last.at);
 }
 
 function showReplica(row, replica, scale) {
@@ -44,7 +46,10 @@ function showReplica(row, replica, scale) {
     row.classList.toggle('gone', state === 'down');
     setText(row.querySelector('h3'), nameOf(replica));
     setText(row.querySelector('.term'), status === null ? 'term unknown' : `${status.role}, term ${status.term}`);
-    setText(row.querySelector('.behind'), lag === null || role === 'leader' ? '' : lag > 0 ? `${count(lag)} behind` : 'up to date');
+    setText(
+        row.querySelector('.behind'),
+        lag === null || role === 'leader' ? '' : lag > 0 ? `${count(lag)} behind` : 'up to date',
+    );
     row.querySelector('.log').hidden = log === null;
     if (log !== null) {
         showLog(row, replica, scale);

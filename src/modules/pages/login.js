@@ -24,7 +24,9 @@ function readItem(storage) {
 
 function writeItem(storage, value) {
     try {
-        value === null ? window[storage].removeItem(LOGIN_ITEM) : window[storage].setItem(LOGIN_ITEM, JSON.stringify(value));
+        value === null
+            ? window[storage].removeItem(LOGIN_ITEM)
+            : window[storage].setItem(LOGIN_ITEM, JSON.stringify(value));
     } catch {
         /* takeLogin notices that the login is not kept. */
     }
@@ -127,19 +129,58 @@ document.adoptedStyleSheets = [loginStyle];
 
 const makeWith = (name, properties, ...content) => Object.assign(make(name, '', ...content), properties);
 
-document.querySelector('.top').append(makeWith('div', {id: 'account', className: 'small', hidden: true},
-    makeWith('span', {id: 'identity', className: 'muted'}),
-    makeWith('button', {id: 'log-in'}, 'Log in'),
-    makeWith('button', {id: 'log-out'}, 'Log out')));
-document.querySelector('main').before(makeWith('form', {id: 'login', hidden: true},
-    makeWith('h2', {id: 'login-title'}),
-    makeWith('p', {id: 'login-reason'}),
-    makeWith('div', {id: 'login-fields'},
-        make('label', 'small', 'User', makeWith('input', {id: 'user', autocomplete: 'username', autocapitalize: 'none'})),
-        make('label', 'small', 'Password or token', makeWith('input', {id: 'password', type: 'password', autocomplete: 'current-password', required: true})),
-        make('p', 'small muted', 'A token needs no user. You stay logged in until you log out, or close all windows of this page.')),
-    makeWith('p', {id: 'refused', className: 'bad', role: 'alert'}),
-    make('p', '', makeWith('button', {id: 'submit'}, 'Log in'), makeWith('button', {id: 'dismiss', type: 'button'}))));
+document
+    .querySelector('.top')
+    .append(
+        makeWith(
+            'div',
+            {id: 'account', className: 'small', hidden: true},
+            makeWith('span', {id: 'identity', className: 'muted'}),
+            makeWith('button', {id: 'log-in'}, 'Log in'),
+            makeWith('button', {id: 'log-out'}, 'Log out'),
+        ),
+    );
+document.querySelector('main').before(
+    makeWith(
+        'form',
+        {id: 'login', hidden: true},
+        makeWith('h2', {id: 'login-title'}),
+        makeWith('p', {id: 'login-reason'}),
+        makeWith(
+            'div',
+            {id: 'login-fields'},
+            make(
+                'label',
+                'small',
+                'User',
+                makeWith('input', {id: 'user', autocomplete: 'username', autocapitalize: 'none'}),
+            ),
+            make(
+                'label',
+                'small',
+                'Password or token',
+                makeWith('input', {
+                    id: 'password',
+                    type: 'password',
+                    autocomplete: 'current-password',
+                    required: true,
+                }),
+            ),
+            make(
+                'p',
+                'small muted',
+                'A token needs no user. You stay logged in until you log out, or close all windows of this page.',
+            ),
+        ),
+        makeWith('p', {id: 'refused', className: 'bad', role: 'alert'}),
+        make(
+            'p',
+            '',
+            makeWith('button', {id: 'submit'}, 'Log in'),
+            makeWith('button', {id: 'dismiss', type: 'button'}),
+        ),
+    ),
+);
 
 function identityWords({kind, name, can_log_in: canLogIn}) {
     if (kind === 'none') {
@@ -148,7 +189,12 @@ function identityWords({kind, name, can_log_in: canLogIn}) {
     if (name === '') {
         return [`Logged in with a ${kind}`];
     }
-    return [{user: 'Logged in as ', token: 'Logged in with the token ', certificate: 'Logged in with the certificate '}[kind], make('b', '', name)];
+    return [
+        {user: 'Logged in as ', token: 'Logged in with the token ', certificate: 'Logged in with the certificate '}[
+            kind
+        ],
+        make('b', '', name),
+    ];
 }
 
 function drawAccount() {
@@ -166,18 +212,36 @@ const hasEdits = () => !dispatchEvent(new Event('beforeunload', {cancelable: tru
 /* Returns the title of the form, its explanation, and the label of the button that dismisses it. */
 function formWords() {
     if (hasLoginEnded()) {
-        return ['Your login has ended', hasEdits() ? 'Log in again to get your unsaved edits back. If somebody else logs in, they are discarded.'
-            : 'It has expired, or an administrator has changed it.', 'Log out'];
+        return [
+            'Your login has ended',
+            hasEdits()
+                ? 'Log in again to get your unsaved edits back. If somebody else logs in, they are discarded.'
+                : 'It has expired, or an administrator has changed it.',
+            'Log out',
+        ];
     }
     if (formReason === 'needed') {
-        return ['This cluster requires a login', identity?.kind === 'certificate' ? 'The certificate of this browser does not give you access.' : '', ''];
+        return [
+            'This cluster requires a login',
+            identity?.kind === 'certificate' ? 'The certificate of this browser does not give you access.' : '',
+            '',
+        ];
     }
     if (identity.kind === 'none') {
         return ['Log in', '', 'Cancel'];
     }
-    const [what, how] = identity.kind === 'certificate' ? ['certificate', 'remove the certificate in its settings, and restart it'] : ['password', 'quit it'];
-    return ['Only the browser can log you out', `It sends your ${what} by itself, and a page cannot stop that. To log out, ${how}.` +
-            (identity.can_log_in ? ` You can also log in as somebody else here. When they log out, your ${what} counts again.` : ''), 'Close'];
+    const [what, how] =
+        identity.kind === 'certificate'
+            ? ['certificate', 'remove the certificate in its settings, and restart it']
+            : ['password', 'quit it'];
+    return [
+        'Only the browser can log you out',
+        `It sends your ${what} by itself, and a page cannot stop that. To log out, ${how}.` +
+            (identity.can_log_in
+                ? ` You can also log in as somebody else here. When they log out, your ${what} counts again.`
+                : ''),
+        'Close',
+    ];
 }
 
 function showForm(reason) {
@@ -210,7 +274,11 @@ function loadAnew() {
     location.reload();
 }
 /* This listener comes first, so no question about unsaved edits can keep the old page alive. */
-addEventListener('beforeunload', (event) => { if (isLeaving) { event.stopImmediatePropagation(); } });
+addEventListener('beforeunload', (event) => {
+    if (isLeaving) {
+        event.stopImmediatePropagation();
+    }
+});
 
 /* Switches this window to the login `next`, or logs it out if that is null. The page can stay if it
  * belongs to the same person. A visitor's page has no secrets, so it also stays if a reload would lose
@@ -259,20 +327,22 @@ addEventListener('pageshow', ({persisted}) => {
 
 /* --- asking the node who we are --- */
 
-const PROXY_IN_THE_WAY = 'A proxy seems to be in the way. It uses the header Authorization for its own login, so yours cannot reach the cluster. ' +
+const PROXY_IN_THE_WAY =
+    'A proxy seems to be in the way. It uses the header Authorization for its own login, so yours cannot reach the cluster. ' +
     'Open the node without the proxy, or log in at the proxy with a user and password of the cluster.';
 const HINT_MS = 3000;
 const CHECK_MS = 10000;
 
 async function readIdentity(token) {
     const answer = await fetchPlain('/', {
-        headers: {Accept: 'application/vnd.raftexample.identity+json', ...loginFields(token)}, signal: AbortSignal.timeout(CHECK_MS),
+        headers: {Accept: 'application/vnd.raftexample.identity+json', ...loginFields(token)},
+        signal: AbortSignal.timeout(CHECK_MS),
     });
 
     if (!answer.ok && answer.status !== 401) {
         throw new Error('This node cannot check logins yet. Try again.');
     }
-    return {...await answer.json(), isAccepted: answer.ok};
+    return {...(await answer.json()), isAccepted: answer.ok};
 }
 
 const isOfHeader = ({kind}) => kind === 'user' || kind === 'token';
@@ -349,7 +419,9 @@ async function identityOfNew(token) {
 
 async function logIn(user, password) {
     const answer = await fetchPlain('/v3/auth/authenticate', {
-        method: 'POST', body: JSON.stringify({name: user, password}), signal: AbortSignal.timeout(60000),
+        method: 'POST',
+        body: JSON.stringify({name: user, password}),
+        signal: AbortSignal.timeout(60000),
     });
     const {token, message = `the answer is ${answer.status}`} = await answer.json().catch(() => ({}));
 
@@ -359,14 +431,21 @@ async function logIn(user, password) {
     const {kind, name} = await identityOfNew(token);
     const id = crypto.getRandomValues(new Uint32Array(2)).join('-');
 
-    shareLogin({id, token, user, person: token === login?.token ? login.person : `${kind} ${kind === 'user' ? user : name || id}`});
+    shareLogin({
+        id,
+        token,
+        user,
+        person: token === login?.token ? login.person : `${kind} ${kind === 'user' ? user : name || id}`,
+    });
 }
 
 /* The cluster ends the token, in case somebody has copied it. We do not wait for that, because the page
  * must go at once, even if the node is down. `keepalive` lets the request outlast the page. */
 function logOut() {
     if (identity?.kind === 'user' && !hasLoginEnded()) {
-        fetchPlain('/v3/auth/logout', {method: 'POST', body: '{}', headers: loginFields(), keepalive: true}).catch(() => {});
+        fetchPlain('/v3/auth/logout', {method: 'POST', body: '{}', headers: loginFields(), keepalive: true}).catch(
+            () => {},
+        );
     }
     history.replaceState(null, '', withoutPlace());
     shareLogin(null);
@@ -377,7 +456,10 @@ $('login').addEventListener('submit', async (event) => {
     setText($('refused'), '');
     $('submit').disabled = true;
     await logIn($('user').value, $('password').value).catch((error) => {
-        setText($('refused'), error instanceof TypeError || error.name === 'TimeoutError' ? 'This node does not answer.' : error.message);
+        setText(
+            $('refused'),
+            error instanceof TypeError || error.name === 'TimeoutError' ? 'This node does not answer.' : error.message,
+        );
     });
     $('submit').disabled = false;
 });
@@ -395,4 +477,6 @@ $('log-out').addEventListener('click', ({target, detail: nClicks}) => {
         logOut();
     }
 });
-$('log-out').addEventListener('blur', ({target}) => { target.textContent = 'Log out'; });
+$('log-out').addEventListener('blur', ({target}) => {
+    target.textContent = 'Log out';
+});

@@ -10,7 +10,7 @@
  * is part of the script in keys_page.html. */
 
 const DAY = 86400;
-const UNITS = {h: 3600, m: 60, s: 1, ms: 1e-3, us: 1e-6, 'µs': 1e-6, ns: 1e-9};
+const UNITS = {h: 3600, m: 60, s: 1, ms: 1e-3, us: 1e-6, µs: 1e-6, ns: 1e-9};
 
 /* Converts a time from UTC to the local clock. */
 const clockAt = (second) => second - 60 * new Date(1000 * second).getTimezoneOffset();
@@ -28,7 +28,8 @@ function parseAge(text, now) {
     const [, days = 0, rest] = /^(?:(\d{1,6})d)?((?:[\d.]+(?:h|ms|m|s|us|µs|ns))*|0)(?: ago)?$/.exec(text) ?? [];
     const parts = [...(rest ?? '').matchAll(/([\d.]+)(\D+)/g)];
 
-    return rest === undefined || /^( ago)?$/.test(text) ? NaN
+    return rest === undefined || /^( ago)?$/.test(text)
+        ? NaN
         : now - days * DAY - Math.floor(parts.reduce((sum, [, n, unit]) => sum + n * UNITS[unit], 0));
 }
 
@@ -49,8 +50,11 @@ function parseTime(text, now) {
     if (date !== undefined) {
         const day = new Date(`${date}T00:00:00Z`);
         const clock = day.getTime() / 1000 + ofDay;
-        return Number.isNaN(clock) || !day.toISOString().startsWith(date) ? NaN
-            : zone === undefined ? whenShown(clock, now) : clock - east;
+        return Number.isNaN(clock) || !day.toISOString().startsWith(date)
+            ? NaN
+            : zone === undefined
+              ? whenShown(clock, now)
+              : clock - east;
     }
     if (zone !== undefined) {
         const second = beginOfDay(now + east) + ofDay - east;

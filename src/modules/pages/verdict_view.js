@@ -13,9 +13,10 @@ const colorOf = ({severity, safe_to_restart: isSafe}) => (severity === 'good' &&
 
 /* Ports that browsers refuse to open [Fetch 2.9]. */
 const BLOCKED = new Set([
-    1, 7, 9, 11, 13, 15, 17, 19, 20, 21, 22, 23, 25, 37, 42, 43, 53, 69, 77, 79, 87, 95, 101, 102, 103, 104, 109, 110, 111, 113, 115, 117,
-    119, 123, 135, 137, 139, 143, 161, 179, 389, 427, 465, 512, 513, 514, 515, 526, 530, 531, 532, 540, 548, 554, 556, 563, 587, 601, 636, 989,
-    990, 993, 995, 1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061, 6000, 6566, 6665, 6666, 6667, 6668, 6669, 6679, 6697, 10080,
+    1, 7, 9, 11, 13, 15, 17, 19, 20, 21, 22, 23, 25, 37, 42, 43, 53, 69, 77, 79, 87, 95, 101, 102, 103, 104, 109, 110,
+    111, 113, 115, 117, 119, 123, 135, 137, 139, 143, 161, 179, 389, 427, 465, 512, 513, 514, 515, 526, 530, 531, 532,
+    540, 548, 554, 556, 563, 587, 601, 636, 989, 990, 993, 995, 1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061,
+    6000, 6566, 6665, 6666, 6667, 6668, 6669, 6679, 6697, 10080,
 ]);
 
 /* Returns whether this browser could plausibly reach the URL. For example, a "localhost" URL is useless
@@ -24,8 +25,12 @@ function isReachable(url) {
     const isLocal = (host) => /^(localhost|127\..*|\[::1\])$/.test(host);
     const host = urlOf(url)?.hostname;
 
-    return host !== undefined && (!isLocal(host) || isLocal(location.hostname)) && !/^(0\.0\.0\.0|\[::\])$/.test(host) &&
-        !BLOCKED.has(Number(urlOf(url).port));
+    return (
+        host !== undefined &&
+        (!isLocal(host) || isLocal(location.hostname)) &&
+        !/^(0\.0\.0\.0|\[::\])$/.test(host) &&
+        !BLOCKED.has(Number(urlOf(url).port))
+    );
 }
 
 /* The last client URL that we have seen for each peer URL. A verdict lacks it for a member that is
@@ -41,7 +46,9 @@ function pageOf({peer_url: peerUrl, is_self: isSelf}) {
 
 /* Returns the parts of a sentence with links to the other members' pages. */
 function linksTo(members) {
-    const links = members.filter(pageOf).map((member) => Object.assign(make('a', '', nameOf(member)), {href: pageOf(member)}));
+    const links = members
+        .filter(pageOf)
+        .map((member) => Object.assign(make('a', '', nameOf(member)), {href: pageOf(member)}));
     const before = (i) => (i === 0 ? 'Open the page of ' : i === links.length - 1 ? ' or ' : ', ');
 
     return links.length === 0 ? [] : [...links.flatMap((link, i) => [before(i), link]), '. '];
@@ -59,9 +66,28 @@ function rememberMembers({members}) {
 /* Returns what we show in place of a verdict after `error`. Anything may have happened since the last
  * one, so we keep only the names and addresses of the members. */
 function unknownVerdict(error) {
-    const members = lastMembers.map(({id, name, peer_url, is_self}) => (
-        {id, name, peer_url, is_self, role: null, state: 'unknown', severity: 'unknown', text: 'unknown', progress: null, lag: null}));
-    const rest = {severity: 'unknown', detail: '', progress: null, members, advice: [], warnings: [], store: null, protection: null};
+    const members = lastMembers.map(({id, name, peer_url, is_self}) => ({
+        id,
+        name,
+        peer_url,
+        is_self,
+        role: null,
+        state: 'unknown',
+        severity: 'unknown',
+        text: 'unknown',
+        progress: null,
+        lag: null,
+    }));
+    const rest = {
+        severity: 'unknown',
+        detail: '',
+        progress: null,
+        members,
+        advice: [],
+        warnings: [],
+        store: null,
+        protection: null,
+    };
 
     if (error instanceof NeedsLogin) {
         return {...rest, headline: error.message, members: []};
@@ -69,8 +95,16 @@ function unknownVerdict(error) {
     if (error instanceof LoggedOut) {
         return {...rest, severity: 'warn', headline: error.message, detail: 'Reload this page to log in.'};
     }
-    return {...rest, severity: 'bad', headline: 'This node does not answer', detail: [
-        ...linksTo(members), navigator.onLine ? '' : 'This browser is offline. ', 'The state of the cluster is unknown.']};
+    return {
+        ...rest,
+        severity: 'bad',
+        headline: 'This node does not answer',
+        detail: [
+            ...linksTo(members),
+            navigator.onLine ? '' : 'This browser is offline. ',
+            'The state of the cluster is unknown.',
+        ],
+    };
 }
 
 /* --- the elements that both pages have --- */
@@ -89,8 +123,9 @@ function showProgress(progress) {
     }
 }
 
-const adviceItem = ({text, command}) => make('li', '', text, ...command ? [' ', make('code', '', command)] : []);
-const warningItem = ({text, remedy}) => make('li', '', `${capital(text)}.`, ...remedy ? [' ', make('span', 'remedy', `What to do: ${remedy}.`)] : []);
+const adviceItem = ({text, command}) => make('li', '', text, ...(command ? [' ', make('code', '', command)] : []));
+const warningItem = ({text, remedy}) =>
+    make('li', '', `${capital(text)}.`, ...(remedy ? [' ', make('span', 'remedy', `What to do: ${remedy}.`)] : []));
 
 function showList(list, items) {
     setChildren(list, items);

@@ -22,17 +22,24 @@ class Outdated extends Error {
 /* Describes a write that replaces the pair `present` with `value`. An existing key keeps its lease, and
  * a new one gets `lease`. */
 const replacement = (key, present, value, lease = '0') => ({
-    key, then: value, today: present?.value, revision: present?.revision,
+    key,
+    then: value,
+    today: present?.value,
+    revision: present?.revision,
     lease: present === undefined ? {lease} : {ignore_lease: present.lease !== '0'},
 });
 
 const isAbsent = (key) => ({key: btoa(key), target: 'CREATE', create_revision: '0'});
 
 const transactionOf = (writes) => ({
-    compare: writes.map(({key, today, revision}) => (
-        today === undefined ? isAbsent(key) : {key: btoa(key), target: 'MOD', mod_revision: String(revision)})),
-    success: writes.map(({key, then, lease}) => (
-        then === undefined ? {request_delete_range: {key: btoa(key)}} : {request_put: {key: btoa(key), value: btoa(then), ...lease}})),
+    compare: writes.map(({key, today, revision}) =>
+        today === undefined ? isAbsent(key) : {key: btoa(key), target: 'MOD', mod_revision: String(revision)},
+    ),
+    success: writes.map(({key, then, lease}) =>
+        then === undefined
+            ? {request_delete_range: {key: btoa(key)}}
+            : {request_put: {key: btoa(key), value: btoa(then), ...lease}},
+    ),
 });
 
 const TRANSACTION_BYTES = 2 ** 23; /* we do not even ask whether a larger transaction is allowed */
@@ -45,12 +52,15 @@ async function fitsTransaction(writes) {
     if (bytes > TRANSACTION_BYTES || writes.some(({expires}) => expires)) {
         return false;
     }
-    return call('kv/large-txn/check', transactionOf(writes)).then(() => true, (error) => {
-        if (error.status !== 400 && error.status !== 413) {
-            throw error;
-        }
-        return false;
-    });
+    return call('kv/large-txn/check', transactionOf(writes)).then(
+        () => true,
+        (error) => {
+            if (error.status !== 400 && error.status !== 413) {
+                throw error;
+            }
+            return false;
+        },
+    );
 }
 
 const outcomeAt = ({revision}) => ({since: Number(revision) - 1, last: Number(revision)});
@@ -65,7 +75,9 @@ async function writeKeys(writes) {
     }
     /* If a connection breaks, the browser may repeat the request without telling us. The condition then
      * fails because of our own write, and we must not report that nothing was written. */
-    const compare = writes.map(({key, then}) => (then === undefined ? isAbsent(key) : {key: btoa(key), target: 'VALUE', value: btoa(then)}));
+    const compare = writes.map(({key, then}) =>
+        then === undefined ? isAbsent(key) : {key: btoa(key), target: 'VALUE', value: btoa(then)},
+    );
     throw new Outdated((await call(path, {compare})).succeeded === true);
 }
 
@@ -91,9 +103,10 @@ function selection({folder, key}, {since, last = null, author = null}) {
     const start = key !== undefined ? 'X-Undo-Key-To' : last === null && author === null ? 'X-Undo-To' : 'X-Since';
 
     return {
-        ...below(folder ?? key), [start]: String(since),
-        ...last === null ? {} : {'X-Until': String(last)},
-        ...author === null ? {} : {'X-Undo-By': author === '' ? '-' : JSON.stringify({by_base64: btoa(author)})},
+        ...below(folder ?? key),
+        [start]: String(since),
+        ...(last === null ? {} : {'X-Until': String(last)}),
+        ...(author === null ? {} : {'X-Undo-By': author === '' ? '-' : JSON.stringify({by_base64: btoa(author)})}),
     };
 }
 
@@ -129,7 +142,12 @@ async function undoInParts({previews, selected}) {
     if (written.length === 0) {
         throw new Outdated(nKept === 0);
     }
-    return {since: written[0].asOf - 1, last: written.at(-1).asOf + written.at(-1).nParts - 1, writes: written.flatMap(writesOf), nKept};
+    return {
+        since: written[0].asOf - 1,
+        last: written.at(-1).asOf + written.at(-1).nParts - 1,
+        writes: written.flatMap(writesOf),
+        nKept,
+    };
 }
 
 /* --- sending a plan --- */
