@@ -11,9 +11,19 @@ type Opaque = *mut c_void; // a member or a stream
 // These mirror the structs in <etcdraft/member.h>. We leave out the last fields if we do
 // not need them.
 #[repr(C)]
-struct Command { data: *const i8, len: usize, index: u64, answer: Opaque }
+struct Command {
+    data: *const i8,
+    len: usize,
+    index: u64,
+    answer: Opaque,
+}
 #[repr(C)]
-struct Outcome { error: c_int, why: *const c_char, data: *const i64, len: usize }
+struct Outcome {
+    error: c_int,
+    why: *const c_char,
+    data: *const i64,
+    len: usize,
+}
 #[repr(C)]
 struct Options {
     id: u64,
@@ -35,8 +45,13 @@ unsafe extern "C" {
     fn etcdraft_member_close(m: Opaque);
     fn etcdraft_member_put(to: Opaque, data: *const c_void, len: usize) -> c_int;
     fn etcdraft_member_get(from: Opaque, data: *mut c_void, len: usize) -> c_int;
-    fn etcdraft_member_write(m: Opaque, data: *const u8, len: usize,
-                             done: unsafe extern "C" fn(Opaque, &Outcome), ctx: Opaque);
+    fn etcdraft_member_write(
+        m: Opaque,
+        data: *const u8,
+        len: usize,
+        done: unsafe extern "C" fn(Opaque, &Outcome),
+        ctx: Opaque,
+    );
 }
 
 // These callbacks must not panic. To report an error, call etcdraft_member_fail.
@@ -73,14 +88,23 @@ fn main() {
         let mut zeros = vec![0u64; etcdraft_member_options_size().div_ceil(8)];
         let o = zeros.as_mut_ptr().cast::<Options>();
         o.write(Options {
-            id, dir: dir.as_ptr(), members: members.as_ptr(), address: std::ptr::null(),
-            ctx: &mut count, apply, save, load,
+            id,
+            dir: dir.as_ptr(),
+            members: members.as_ptr(),
+            address: std::ptr::null(),
+            ctx: &mut count,
+            apply,
+            save,
+            load,
         });
         let m = etcdraft_member_open(o);
         while etcdraft_member_run(m, 1000) == 0 {
             etcdraft_member_write(m, [1].as_ptr(), 1, done, std::ptr::null_mut());
         }
-        eprintln!("{}", CStr::from_ptr(etcdraft_member_why(m)).to_string_lossy());
+        eprintln!(
+            "{}",
+            CStr::from_ptr(etcdraft_member_why(m)).to_string_lossy()
+        );
         etcdraft_member_close(m);
     }
     std::process::exit(1);
