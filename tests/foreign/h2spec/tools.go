@@ -1,5 +1,0 @@
-//go:build tools
-
-package tools
-
-import _ "github.com/summerwind/h2spec/cmd/h2spec"
