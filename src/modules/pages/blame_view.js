@@ -168,7 +168,7 @@ function drawVersions({versions, newest, oldest}) {
         ...(first > 0 ? [make('li', 'muted', '⋯')] : []),
     );
     if (hadFocus) {
-        $('versions').querySelector('[aria-pressed=true]')?.focus();
+        focusOn($('versions').querySelector('[aria-pressed=true]'));
     }
     $('versions').hidden = n === 0;
     $('arrows').hidden = n < 2;
@@ -195,7 +195,7 @@ addEventListener('keydown', (event) => {
         event.altKey ||
         event.ctrlKey ||
         event.metaKey ||
-        event.target.closest('input, textarea, select, [role=tree]') ||
+        isWithin(event.target, 'input, textarea, select, [role=tree]') ||
         versions.all[newest + step] === undefined
     ) {
         return;
@@ -256,12 +256,14 @@ async function differenceElement(before, after) {
  * oldest) made that change. */
 async function findCompared() {
     const {key, selected, pair, today} = chosen;
-    const versions = await (chosen.versions ??= versionsOf(key).catch((error) => ({
+
+    chosen.versions ??= versionsOf(key).catch((error) => ({
         all: [],
         writers: new Map(),
         hasMore: false,
         fault: error.status === 404 ? 'This node has no versions of this key' : error.message,
-    })));
+    }));
+    const versions = await chosen.versions;
     const indexAt = (revision) => {
         const i = versions.all.findIndex((version) => version.revision <= revision);
         return i < 0 ? versions.all.length : i;

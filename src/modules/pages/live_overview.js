@@ -6,7 +6,7 @@ const ANNOUNCE_MS = 5000; /* minimum time between announcements to screen reader
 /* Gives `list` a copy of `template` for each member, and calls `fill` with the row and the member. We
  * reuse the rows, so that the focus and a selection survive an update. */
 function showRows(list, template, members, fill) {
-    const rows = members.map((member, i) => list.children[i] ?? template.content.firstElementChild.cloneNode(true));
+    const rows = members.map((_, i) => list.children[i] ?? template.content.firstElementChild.cloneNode(true));
 
     members.forEach((member, i) => fill(rows[i], member));
     placeChildren(list, rows);

@@ -40,7 +40,7 @@ async function askNode() {
         rememberMembers(cluster.verdict);
         return cluster;
     } catch (error) {
-        return {verdict: unknownVerdict(error), statuses: new Map()};
+        return {verdict: unknownVerdict(error), statuses: new Map(), minutes: undefined, events: undefined};
     }
 }
 
@@ -59,7 +59,7 @@ function showTop(own, members) {
 /* Shows the headline in the title, too, and chooses its icon. */
 function markHeadline(headline, icon) {
     $('verdict-icon').setAttribute('href', `#${icon}`);
-    $('verdict-icon').parentNode.setAttribute('class', `icon ${icon}`);
+    $('verdict-icon').parentElement.setAttribute('class', `icon ${icon}`);
     document.title = `${headline} – ${$('name').textContent} – raftexample`;
 }
 
@@ -166,7 +166,7 @@ for (;;) {
 
     while (!isActive()) {
         await new Promise((done) => {
-            wake = done;
+            wake = () => done(null);
         });
     }
     await update().catch((error) => console.error(error));

@@ -13,8 +13,10 @@
 
 const LOGIN_ITEM = `login at ${root}`;
 
-/* Both functions use `storage`, which is 'sessionStorage' or 'localStorage'. Browsers may forbid them. */
-function readItem(storage) {
+/** @typedef {'sessionStorage' | 'localStorage'} StorageName */
+
+/* Both functions take the name of a storage, because browsers that forbid it fail as soon as we look it up. */
+function readItem(/** @type {StorageName} */ storage) {
     try {
         return JSON.parse(window[storage].getItem(LOGIN_ITEM));
     } catch {
@@ -22,7 +24,7 @@ function readItem(storage) {
     }
 }
 
-function writeItem(storage, value) {
+function writeItem(/** @type {StorageName} */ storage, value) {
     try {
         value === null
             ? window[storage].removeItem(LOGIN_ITEM)
@@ -258,7 +260,7 @@ function showForm(reason) {
         Object.assign($('dismiss'), {textContent: label, hidden: label === ''});
         $('login-fields').hidden = $('submit').hidden = reason === 'offered' && !identity.can_log_in;
         $('user').value = login?.user ?? '';
-        document.querySelector('dialog[open]')?.close(); /* it would block the form */
+        document.querySelector('dialog')?.close(); /* an open one would block the form */
         $($('user').value === '' ? 'user' : 'password').focus();
     }
 }
@@ -468,15 +470,15 @@ $('dismiss').addEventListener('click', () => (hasLoginEnded() ? logOut() : showF
 
 const DISCARD = 'Discard edits and log out';
 
-$('log-out').addEventListener('click', ({target, detail: nClicks}) => {
+$('log-out').addEventListener('click', ({detail: nClicks}) => {
     if (login === null) {
         showForm('offered');
-    } else if (hasEdits() && (target.textContent !== DISCARD || nClicks > 1)) {
-        target.textContent = DISCARD;
+    } else if (hasEdits() && ($('log-out').textContent !== DISCARD || nClicks > 1)) {
+        $('log-out').textContent = DISCARD;
     } else {
         logOut();
     }
 });
-$('log-out').addEventListener('blur', ({target}) => {
-    target.textContent = 'Log out';
+$('log-out').addEventListener('blur', () => {
+    $('log-out').textContent = 'Log out';
 });

@@ -30,16 +30,17 @@ function parseAge(text, now) {
 
     return rest === undefined || /^( ago)?$/.test(text)
         ? NaN
-        : now - days * DAY - Math.floor(parts.reduce((sum, [, n, unit]) => sum + n * UNITS[unit], 0));
+        : now - Number(days) * DAY - Math.floor(parts.reduce((sum, [, n, unit]) => sum + Number(n) * UNITS[unit], 0));
 }
 
 /* Returns NaN if the text is not a time. */
 function parseTime(text, now) {
     const [, date, time = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[Tt ](.+))?$/.exec(text) ?? [text, undefined, text];
-    const [found, hours, minutes, seconds = 0, zone, sign, zoneHours = 0, zoneMinutes = 0] =
+    const [found, hh, mm, ss, zone, sign, zoneHh, zoneMm] =
         /^(\d\d?):(\d\d)(?::(\d\d)(?:[.,]\d+)?)?(?: ?([Zz]|([+-])(\d\d):?(\d\d)?))?$/.exec(time) ?? [];
-    const ofDay = 3600 * hours + 60 * minutes + Number(seconds);
-    const east = (sign === '-' ? -60 : 60) * (60 * zoneHours + Number(zoneMinutes));
+    const [hours, minutes, seconds, zoneHours, zoneMinutes] = [hh, mm, ss, zoneHh, zoneMm].map((n) => Number(n ?? 0));
+    const ofDay = 3600 * hours + 60 * minutes + seconds;
+    const east = (sign === '-' ? -60 : 60) * (60 * zoneHours + zoneMinutes);
 
     if (found === undefined) {
         return date === undefined ? parseAge(text, now) : NaN;
