@@ -15,14 +15,17 @@ import tempfile
 
 import pytest
 
-from tests.lib.python import cluster
+from tests.lib.python import logs
+from tests.lib.python.logs import keep_logs
+from tests.lib.python.ports import forget_ports, take_share_of_ports
+from tests.lib.python.settings import BINARY, PATIENCE, SEED, time_for
 
 # A test that takes longer hangs. The folders beside tests/process have long runs.
-LIMIT_S = 600 * cluster.PATIENCE
-LONG_LIMIT_S = cluster.time_for(1800) * cluster.PATIENCE
+LIMIT_S = 600 * PATIENCE
+LONG_LIMIT_S = time_for(1800) * PATIENCE
 
 # A program with sanitizers writes its reports here; see tests/process/sanitizer_options.c.
-REPORTS = pathlib.Path(cluster.BINARY).with_name("reports")
+REPORTS = pathlib.Path(BINARY).with_name("reports")
 
 
 def place_of(config):
@@ -58,21 +61,21 @@ def keep_data_in_memory():
 
 
 def pytest_configure(config):
-    if not os.access(cluster.BINARY, os.X_OK):
-        raise pytest.UsageError(f"there is no program {cluster.BINARY}: run make first")
+    if not os.access(BINARY, os.X_OK):
+        raise pytest.UsageError(f"there is no program {BINARY}: run make first")
     # Some tests run make, which must not inherit the jobs of a calling one.
     os.environ.pop("MAKEFLAGS", None)
     keep_data_in_memory()
     place, n_places = place_of(config)
     # The successor of a worker that has crashed has a higher number.
-    cluster.take_share_of_ports(place % n_places, n_places)
+    take_share_of_ports(place % n_places, n_places)
     if is_main_process(config) and REPORTS.is_dir():
         for report in REPORTS.iterdir():
             report.unlink()
 
 
 def pytest_report_header():
-    return f"SEED={cluster.SEED} TEST_BINARY={os.path.relpath(cluster.BINARY)}"
+    return f"SEED={SEED} TEST_BINARY={os.path.relpath(BINARY)}"
 
 
 def pytest_collection_modifyitems(items):
@@ -104,12 +107,12 @@ def pytest_collection_finish(session):
 @pytest.fixture(autouse=True, scope="module")
 def fresh_ports():
     """The nodes of the file before have ended for good."""
-    cluster.forget_ports()
+    forget_ports()
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
-    cluster.current_test = f"{item.path.stem}.{item.name}"
+    logs.current_test = f"{item.path.stem}.{item.name}"
 
 
 @pytest.hookimpl(wrapper=True)
@@ -117,7 +120,7 @@ def pytest_runtest_makereport():
     report = yield
     if report.failed:
         with contextlib.redirect_stdout(io.StringIO()) as text:
-            cluster.keep_logs()
+            keep_logs()
         report.sections.append(("logs", text.getvalue()))
     return report
 
@@ -132,7 +135,7 @@ def pytest_sessionfinish(session):
 
 
 def command_for(test):
-    settings = {"SEED": str(cluster.SEED), "TEST_BINARY": os.path.relpath(cluster.BINARY)}
+    settings = {"SEED": str(SEED), "TEST_BINARY": os.path.relpath(BINARY)}
     words = [f"{name}={shlex.quote(value)}" for name, value in settings.items() if name in os.environ]
     return " ".join([*words, "scripts/test", shlex.quote(test)])
 

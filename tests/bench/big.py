@@ -23,7 +23,7 @@ import time
 import urllib.request
 
 from tests.bench.network import lab
-from tests.lib.python.cluster import free_port
+from tests.lib.python.ports import free_port
 
 DOWN_SECS = 20
 PERIOD = re.compile(r" *(\d+) s: (\d+)/s, p50 (-?\d+) ms, p99 (-?\d+) ms")

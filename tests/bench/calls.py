@@ -8,7 +8,8 @@ import socket
 import struct
 
 from tests.faults.greedy import wire
-from tests.lib.python.cluster import PATIENCE, Conn, request_bytes
+from tests.lib.python.raw_http import Conn, request_bytes
+from tests.lib.python.settings import PATIENCE
 
 AT_ONCE = 100  # requests that a client sends before it reads their answers
 TIMEOUT_S = 120

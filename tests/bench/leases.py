@@ -21,7 +21,10 @@ import subprocess
 import sys
 import time
 
-from tests.lib.python.cluster import BINARY, Cluster, KeepAlive, request_bytes, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import KeepAlive, request_bytes
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 FLAGS = {"tick_ms": 100, "election_ticks": 10}
 CONNECTIONS = 200

@@ -29,7 +29,7 @@ import time
 from tests.bench import peers
 from tests.bench.clients import Clients, memory
 from tests.bench.contenders import ROOT, Etcd3, Ours, golang
-from tests.lib.python.cluster import Conn, request_bytes
+from tests.lib.python.raw_http import Conn, request_bytes
 
 WRITES = 10
 BYTES = 1000

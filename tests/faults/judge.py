@@ -32,7 +32,8 @@ import threading
 import time
 from pathlib import Path
 
-from tests.lib.python.cluster import BINARY, free_port
+from tests.lib.python.ports import free_port
+from tests.lib.python.settings import BINARY
 
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
 parser.add_argument("binary", nargs="?", default=BINARY, metavar="BINARY")

@@ -12,7 +12,10 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import BINARY, PATIENCE, ROOT, STEADY, Process, free_port, other_ports
+from tests.lib.python.cluster import STEADY
+from tests.lib.python.ports import free_port, other_ports
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY, PATIENCE, ROOT
 
 
 class CloneTest(unittest.TestCase):

@@ -15,7 +15,9 @@ import shutil
 import socket
 
 from tests.lib.python import booted
-from tests.lib.python.cluster import BINARY, ROOT, Process, wait_for
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY, ROOT
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
 
 UNITS = {

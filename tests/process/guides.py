@@ -14,7 +14,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tests.lib.python import machines
 from tests.lib.python.bucket import KEY, SECRET, Bucket, settings
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, ROOT, wait_for
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, ROOT
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
 from tests.process.computers import Computer
 

@@ -8,7 +8,7 @@ import glob
 import os
 import re
 
-from tests.lib.python.cluster import ROOT
+from tests.lib.python.settings import ROOT
 from tests.process import printed
 
 SCHEDULE = r"^(?:@[a-z]+|[\d*][\d*/,-]*(?: +[\w*/,-]+){4})(?= .*raftexample)"

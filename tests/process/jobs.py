@@ -11,7 +11,8 @@ import shutil
 import subprocess
 
 from tests.lib.python import machines
-from tests.lib.python.cluster import BINARY, wait_for
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 from tests.process import job_lines, printed
 from tests.process.computers import BootedComputer
 from tests.process.guides import Guide, blocks

@@ -15,7 +15,7 @@ import signal
 import subprocess
 import textwrap
 
-from tests.lib.python.cluster import PATIENCE, ROOT
+from tests.lib.python.settings import PATIENCE, ROOT
 
 BLOCK = re.compile(r"^( *)```(\w+)\n(.*?)^\1```", re.S | re.M)
 TYPED = ("sh", "bash", "console")

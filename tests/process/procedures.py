@@ -8,8 +8,10 @@ import os
 import re
 import unittest
 
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, Writer, wait_for
 from tests.lib.python.seated import SeatedCluster
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS
+from tests.lib.python.waiting import wait_for
+from tests.lib.python.writer import Writer
 from tests.process import printed
 
 PAGE = "docs/members.md"

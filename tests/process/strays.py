@@ -9,9 +9,13 @@ import shutil
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, ELECTION_S, Closed, free_port, wait_for
+from tests.lib.python.cluster import ELECTION_S
+from tests.lib.python.commands import outcome
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import Closed
 from tests.lib.python.seated import SeatedCluster
-from tests.process.test_lost_disks import run
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 WAITS = "the files stay in place"
 
@@ -118,7 +122,7 @@ class Strays(unittest.TestCase):
     def command(self, *args):
         """A node answers recover only after a survey, which may need a timeout."""
         with self.c.hurried() if args[0] == "recover" else contextlib.nullcontext():
-            return run(*args)
+            return outcome(*args)
 
     def must(self, *args):
         status, said = self.command(*args)
@@ -131,7 +135,7 @@ class Strays(unittest.TestCase):
         return said
 
     def lead(self, node):
-        wait_for(lambda: run("move-leader", url_of(node), node.name)[0] == 0, node.name + " to lead")
+        wait_for(lambda: outcome("move-leader", url_of(node), node.name)[0] == 0, node.name + " to lead")
 
     def back_up(self, node):
         self.must("backup", url_of(node), self.c.dir + "/backup")

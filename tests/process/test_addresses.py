@@ -2,15 +2,16 @@
 wrong, and names that resolve to several addresses or to none."""
 
 import os
-import shutil
 import signal
 import socket
 import subprocess
-import tempfile
 import unittest
 
-from tests.lib.python.cluster import Cluster, Node, free_port, wait_for, with_hosts
-from tests.process.test_dump import member_changes
+from tests.lib.python.cluster import Cluster, Node
+from tests.lib.python.data_files import member_changes
+from tests.lib.python.namespaces import can_have_hosts, with_hosts
+from tests.lib.python.ports import free_port
+from tests.lib.python.waiting import wait_for
 
 
 def move(c, nodes=None):
@@ -273,15 +274,6 @@ while True:
     for pair in ((a, b), (b, a)):
         threading.Thread(target=pump, args=pair, daemon=True).start()
 """
-
-
-def can_have_hosts():
-    """Return whether a process can get its own /etc/hosts."""
-    with tempfile.NamedTemporaryFile() as hosts:
-        command = [*with_hosts(hosts.name), "cmp", hosts.name, "/etc/hosts"]
-        can = subprocess.run(command, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL, check=False).returncode == 0
-        shutil.rmtree(hosts.name + ".layer", ignore_errors=True)
-    return can
 
 
 class HostsNode(Node):

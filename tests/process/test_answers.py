@@ -7,8 +7,10 @@ import subprocess
 import unittest
 from datetime import datetime, timedelta, timezone
 
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, wait_for
-from tests.process.test_commands import client_url, command
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 MISTYPED = {"TZ": "Asia/Tokio"}
 

@@ -2,7 +2,6 @@
 second. Clients record when each write began and ended. MOMENTS is the number of seconds
 that are compared."""
 
-import datetime
 import glob
 import json
 import os
@@ -14,9 +13,12 @@ import threading
 import time
 import unittest
 
+from tests.lib.python.archives import bases_in, replace_data, text_of, wait_archived, wait_begun
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, PATIENCE, SEED, Cluster, wait_for
-from tests.process.test_commands import client_url, command, start_command
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command, start_command
+from tests.lib.python.settings import BINARY, PATIENCE, SEED
+from tests.lib.python.waiting import wait_for
 
 KEYS = 4
 MOMENTS = int(os.environ.get("MOMENTS", "5"))
@@ -62,59 +64,14 @@ class Client(threading.Thread):
         return values
 
 
-def text_of(second):
-    return datetime.datetime.fromtimestamp(second, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-
-
 def revision_of(answer):
     return int(answer.headers["etag"].strip('"'))
-
-
-def bases_in(archive):
-    return glob.glob(os.path.join(archive, "*", "*", "base-*.gz"))
 
 
 def folder_of(archive, member):
     """Return the folder of a member that has been started once."""
     (folder,) = glob.glob(os.path.join(archive, "*", "%d-*" % member))
     return folder
-
-
-def wait_begun(c, archive):
-    """Wait for a base, and for changes from each member. A member that begins late uses
-    the base of another one, and writes none."""
-
-    def has_changes(node):
-        return glob.glob(os.path.join(archive, "*", "%d-*" % node.id, "changes-*.gz"))
-
-    c.hurry_until(lambda: bases_in(archive) and all(map(has_changes, c.nodes)), "the first files")
-
-
-def wait_archived(node):
-    """Write a key, and wait until the archive has it. Returns its revision."""
-    revision = revision_of(node.put("/end", ""))
-    node.cluster.hurry_until(
-        lambda: all(n.status()["archive"]["revision"] >= revision for n in node.cluster.nodes), "the archive"
-    )
-    return revision
-
-
-def replace_data(c, archive, *args):
-    """Restore the stopped member of `c`, and return what the command prints."""
-    shutil.rmtree(c.data)
-    os.mkdir(c.data)
-    return command(
-        "restore",
-        archive,
-        *args,
-        "--id",
-        1,
-        "--cluster",
-        c[1].url,
-        "--data-dir",
-        c.data,
-        env={**c.clock_env(), "TZ": "JST-9"},
-    )
 
 
 class Archive(unittest.TestCase):

@@ -9,12 +9,16 @@ import shlex
 import subprocess
 import unittest
 
+from tests.lib.python.archives import bases_in, replace_data, wait_archived, wait_begun
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, PATIENCE, Process, free_port, wait_for
-from tests.process.test_archive import bases_in, replace_data, wait_archived, wait_begun
-from tests.process.test_commands import ALONE, client_url, command, files_of
-from tests.process.test_lost_disks import start, wait_ready
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.data_files import ALONE, files_of
+from tests.lib.python.lost_disks import start, wait_ready
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 
 def output(*args, data=None, **env):

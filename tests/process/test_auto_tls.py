@@ -5,7 +5,10 @@ import ssl
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import Cluster, http, strict_context, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import http
+from tests.lib.python.tls import strict_context
+from tests.lib.python.waiting import wait_for
 
 
 def auto_cluster(n, **flags):

@@ -12,13 +12,15 @@ import unittest
 
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, ROOT, Process, http
-from tests.process.test_key_commands import url_of
-from tests.process.test_scripts import DOWN, run
+from tests.lib.python.commands import client_url, run
+from tests.lib.python.ports import DOWN
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import http
+from tests.lib.python.settings import BINARY, ROOT
 
 
 def exported(*args, **env):
-    lines = map(json.loads, run("export", *args, **env).stdout.splitlines())
+    lines = map(json.loads, run("export", *args, status=0, env=env).stdout.splitlines())
     return {line["key"]: line["value"] for line in lines}
 
 
@@ -27,26 +29,30 @@ class BackupFiles(unittest.TestCase):
 
     def setUp(self):
         self.c = self.enterContext(TimedCluster(1, back_s=3 * 3600))
-        self.url = url_of(self.c[1])
+        self.url = client_url(self.c[1])
         for key, value in self.OLD.items():
-            run("put", self.url, key, value, *(["--ttl", "1h"] if key == "/c/lock" else []))
+            run("put", self.url, key, value, *(["--ttl", "1h"] if key == "/c/lock" else []), status=0)
         self.backup, self.snapshot = self.c.dir + "/backup", self.c.dir + "/snapshot"
-        run("backup", self.url, self.backup)
+        run("backup", self.url, self.backup, status=0)
 
     def assert_is_readable(self, source, *flags, **env):
         self.assertRegex(
-            run("archive", source, "--verify", *flags, **env).stdout,
+            run("archive", source, "--verify", *flags, status=0, env=env).stdout,
             r"(?s)revision 6, 5 keys.* 3\.0 hours ago.*checksum verified",
         )
         self.assertEqual(exported(source, *flags, **env), self.OLD)
-        self.assertIn("nothing to undo", run("undo", self.url, "/", "--from", source, "--yes", *flags, **env).stdout)
+        self.assertIn(
+            "nothing to undo", run("undo", self.url, "/", "--from", source, "--yes", *flags, status=0, env=env).stdout
+        )
 
     def test_restore_prints_the_age(self):
         member = ("--members", self.c[1].url, "--data-dir")
-        self.assertIn("3.0 hours ago", run("restore", self.backup, *member, self.c.dir + "/new").stdout)
+        self.assertIn("3.0 hours ago", run("restore", self.backup, *member, self.c.dir + "/new", status=0).stdout)
         old = ROOT + "/tests/releases/0.2.backup"
-        self.assertIn("age of this state is unknown", run("restore", old, *member, self.c.dir + "/old").stdout)
-        self.assertNotIn("time", json.loads(run("archive", old, "--json").stdout))
+        self.assertIn(
+            "age of this state is unknown", run("restore", old, *member, self.c.dir + "/old", status=0).stdout
+        )
+        self.assertNotIn("time", json.loads(run("archive", old, "--json", status=0).stdout))
 
     def test_snapshot_of_etcdctl(self):
         subprocess.run(
@@ -87,7 +93,7 @@ class BackupFiles(unittest.TestCase):
         self.assertFalse(os.path.exists(self.snapshot))
 
     def test_frames_carry_the_backup_without_an_encoding(self):
-        run("put", self.url, "/large", "x" * 100000)
+        run("put", self.url, "/large", "x" * 100000, status=0)
         answer = http(
             self.c[1].port, "POST", "/v3/maintenance/snapshot", b"{}", {"Accept": "application/vnd.raftexample.frames"}
         )
@@ -124,18 +130,18 @@ class BackupFiles(unittest.TestCase):
 
     def test_undo(self):
         for key in ("/c/changed", "/c/created", "/other"):
-            run("put", self.url, key, "2")
+            run("put", self.url, key, "2", status=0)
         for key in ("/c/lock", "/c/new lock"):
-            run("put", self.url, key, "2", "--ttl", "1h")
-        run("del", self.url, "/c/deleted")
+            run("put", self.url, key, "2", "--ttl", "1h", status=0)
+        run("del", self.url, "/c/deleted", status=0)
         now = exported(self.url)
         undo = ("undo", self.url, "/c/", "--from", self.backup)
-        self.assertIn("1 key would be changed, 1 created and 1 deleted", run(*undo, "--dry-run").stdout)
+        self.assertIn("1 key would be changed, 1 created and 1 deleted", run(*undo, "--dry-run", status=0).stdout)
         self.assertEqual(exported(self.url), now)
-        said = run(*undo, "--yes").stdout
+        said = run(*undo, "--yes", status=0).stdout
         self.assertIn("3 keys are as they were in the backup", said)
         self.assertEqual(exported(self.url), {**self.OLD, "/other": "2", "/c/lock": "2", "/c/new lock": "2"})
-        run("undo", self.url, "/c/", "--yes", *re.search(r"with (--to) (\d+)", said).groups())
+        run("undo", self.url, "/c/", "--yes", *re.search(r"with (--to) (\d+)", said).groups(), status=0)
         self.assertEqual(exported(self.url), now)
 
     def test_view(self):
@@ -152,7 +158,7 @@ class BackupFiles(unittest.TestCase):
         restore = ("restore", self.backup, "--etcd-snapshot", self.snapshot)
         self.assertIn("creates no member", run(*restore, "--id", "1", status=2).stderr)
         before = set(os.listdir(self.c.dir))
-        self.assertIn("3.0 hours ago", run(*restore).stdout)
+        self.assertIn("3.0 hours ago", run(*restore, status=0).stdout)
         self.assertEqual(set(os.listdir(self.c.dir)) - before, {"snapshot"})
         self.assert_is_readable(self.snapshot)
         pathlib.Path(self.snapshot).write_text("mine")

@@ -14,9 +14,13 @@ import unittest
 
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, free_port, wait_for
-from tests.process.test_commands import ALONE, client_url, command, finish, make_members, start_command
-from tests.process.test_disk import WithShim
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command, finish, start_command
+from tests.lib.python.data_files import ALONE, make_members
+from tests.lib.python.faulty_disk import WithShim
+from tests.lib.python.ports import free_port
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 DAY = 24 * 3600
 

@@ -6,7 +6,7 @@ import unittest
 
 from tests.lib.python import boundaries, etcd
 from tests.lib.python.boundaries import Chunks, Frames, Lines, Messages, Shape
-from tests.lib.python.cluster import BINARY
+from tests.lib.python.settings import BINARY
 
 ONE = Shape(1, False)
 

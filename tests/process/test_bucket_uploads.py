@@ -5,8 +5,10 @@ import subprocess
 import unittest
 
 from tests.lib.python.bucket import Bucket
-from tests.lib.python.cluster import BINARY, Cluster, wait_for
+from tests.lib.python.cluster import Cluster
 from tests.lib.python.s3_rules import CUSTOMER_KEY, KMS_DISABLED, Refusal
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 LAST_REQUESTS = ("PutObject", "CompleteMultipartUpload")
 

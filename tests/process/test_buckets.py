@@ -11,8 +11,12 @@ import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from tests.lib.python.bucket import SECRET, Bucket
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, Cluster, free_port, make_certificates, wait_for
-from tests.process.test_commands import client_url, finish, start_command
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, finish, start_command
+from tests.lib.python.ports import free_port
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS
+from tests.lib.python.tls import make_certificates
+from tests.lib.python.waiting import wait_for
 
 NO_TMP = {"TMPDIR": "/nonexistent"}
 

@@ -9,7 +9,9 @@ import re
 import resource
 import unittest
 
-from tests.lib.python.cluster import Cluster, KeepAlive, preloaded_library, preloading
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.compiling import preloaded_library, preloading
+from tests.lib.python.raw_http import KeepAlive
 from tests.process import printed
 
 UNITS = {"MiB": 1 << 20, "GiB": 1 << 30}

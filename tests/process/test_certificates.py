@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import ROOT
+from tests.lib.python.settings import ROOT
 
 SCRIPT = os.path.join(ROOT, "scripts", "certificates")
 

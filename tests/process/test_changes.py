@@ -14,26 +14,14 @@ import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
-from tests.process.test_commands import client_url
-from tests.process.test_history import FakeMember, answer
-
-
-def run(*args, **kw):
-    """Run a command, and return its exit status and both of its outputs."""
-    return subprocess.run(
-        [BINARY, *map(str, args)],
-        capture_output=True,
-        text=True,
-        check=False,
-        timeout=60 * PATIENCE,
-        **{"input": "", **kw},
-    )
-
-
-def keys_in(result):
-    assert result.returncode == 0, result
-    return [json.loads(line)["key"] for line in result.stdout.splitlines()]
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, keys_in, run
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.proxy import FakeMember
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.terminal import answer
+from tests.lib.python.waiting import wait_for
 
 
 class AbortingNode(BaseHTTPRequestHandler):
@@ -165,7 +153,7 @@ class Prefixes(WithArchive):
             "--to",
             "/copy/",
             env=self.env,
-            input=self.command("export", self.url, "/my%20keys/").stdout,
+            stdin=self.command("export", self.url, "/my%20keys/").stdout,
         )
         self.assertEqual(keys_in(self.command("export", self.url, "/copy/")), ["/copy/a"])
 

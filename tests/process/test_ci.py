@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import ROOT
+from tests.lib.python.settings import ROOT
 
 FILE = """import os, pathlib, unittest, pytest
 class A(unittest.TestCase):
@@ -29,9 +29,10 @@ class Pytest(unittest.TestCase):
 
     def pytest(self, words):
         copy = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for file in "pyproject.toml", "tests/__init__.py", "tests/conftest.py", "tests/lib/python/cluster.py":
+        for file in "pyproject.toml", "tests/__init__.py", "tests/conftest.py":
             (copy / file).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(os.path.join(ROOT, file), copy / file)
+        shutil.copytree(os.path.join(ROOT, "tests/lib/python"), copy / "tests/lib/python")
         (copy / "tests/test_it.py").write_text(FILE)
         (copy / "reports").mkdir()
         (copy / "program").touch(0o755)

@@ -10,20 +10,10 @@ import unittest
 
 import pytest
 
-from tests.lib.python.cluster import BINARY, Cluster, Node, free_port
-
-
-def run(*args, env=None, cwd=None):
-    clean = {k: v for k, v in os.environ.items() if not k.startswith("RAFTEXAMPLE_")}
-    return subprocess.run(
-        [BINARY] + list(args),
-        capture_output=True,
-        text=True,
-        timeout=60,
-        env=dict(clean, **(env or {})),
-        cwd=cwd,
-        stdin=subprocess.DEVNULL,
-    )
+from tests.lib.python.cluster import Cluster, Node
+from tests.lib.python.commands import run
+from tests.lib.python.ports import free_port
+from tests.lib.python.settings import BINARY
 
 
 class Usage(unittest.TestCase):

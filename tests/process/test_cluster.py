@@ -13,7 +13,9 @@ import time
 
 import pytest
 
-from tests.lib.python.cluster import BINARY, free_port, http, is_free
+from tests.lib.python.ports import free_port, is_free
+from tests.lib.python.raw_http import http
+from tests.lib.python.settings import BINARY
 from tests.process.clone import CloneTest
 
 

@@ -9,21 +9,16 @@ import signal
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, ROOT, Cluster, free_port, is_free, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.command_help import help_of, names
+from tests.lib.python.commands import client_url, command, finish, start_command
+from tests.lib.python.ports import free_port, is_free
 from tests.lib.python.secret import SecretCluster
-from tests.process.test_commands import client_url, command, finish, start_command
+from tests.lib.python.settings import BINARY, ROOT
+from tests.lib.python.waiting import wait_for
 
 DOWN = "localhost:1"
 FLAG = re.compile(r"^  (--[a-z-]+)", re.M)
-
-
-def names():
-    sections = re.findall(r"^Commands.*:\n((?:  .*\n)+)", command("help", "commands"), re.M)
-    return re.findall(r"^  (\S+(?: \S+)?)  +\w", "".join(sections), re.M)
-
-
-def help_of(name):
-    return command(*name.split(), "--help")
 
 
 def own_flags(name):

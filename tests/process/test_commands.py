@@ -15,60 +15,15 @@ import unittest
 import urllib.request
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import (
-    BINARY,
-    PATIENCE,
-    Cluster,
-    KeepAlive,
-    Writer,
-    free_port,
-    make_certificates,
-    wait_for,
-)
-
-ALONE = ("--id", "1", "--cluster", "1=http://127.0.0.1:9021")
-
-
-def client_url(node):
-    return "http://127.0.0.1:%d" % node.port
-
-
-def start_command(*args, env=None):
-    return subprocess.Popen(
-        [BINARY, *map(str, args)],
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-        env=dict(os.environ, **(env or {})),
-    )
-
-
-def finish(proc, status=0, end=60):
-    """Wait for a command, check its status, and return its output."""
-    try:
-        out, err = proc.communicate(timeout=end * PATIENCE)
-    except subprocess.TimeoutExpired:
-        proc.kill()
-        out, err = proc.communicate()
-        raise AssertionError("it does not end: %s%s" % (out, err)) from None
-    if proc.returncode != status:
-        raise AssertionError("status %s: %s%s" % (proc.returncode, out, err))
-    return out if status == 0 else err
-
-
-def command(*args, status=0, env=None):
-    return finish(start_command(*args, env=env), status)
-
-
-def files_of(folder):
-    """Return the path of each file with the hash of its content."""
-    found = {}
-    for path, _, names in os.walk(folder):
-        for name in names:
-            with open(os.path.join(path, name), "rb") as f:
-                found[os.path.join(path, name)] = hashlib.sha256(f.read()).digest()
-    return found
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command, finish, start_command
+from tests.lib.python.data_files import ALONE, files_of, make_members
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import KeepAlive
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.tls import make_certificates
+from tests.lib.python.waiting import wait_for
+from tests.lib.python.writer import Writer
 
 
 def members(node):
@@ -96,12 +51,6 @@ def check_all(node, pairs):
 
 def revision(node, key):
     return int(node.get(key).headers["etag"].strip('"'))
-
-
-def make_members(name, source, cluster):
-    """Create the data directories of a cluster that has not started."""
-    for node in cluster.nodes:
-        command(*name, source, "--id", node.id, "--cluster", ",".join(node.urls), "--data-dir", cluster.data)
 
 
 class Backups(unittest.TestCase):

@@ -17,8 +17,12 @@ from pathlib import Path
 import pytest
 
 from tests.faults.greedy.limits import MiB, make_group
-from tests.lib.python.cluster import BINARY, Cluster, KeepAlive, Process, request_bytes, wait_for
-from tests.process.test_volume import SmallCluster, can_mount
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import KeepAlive, request_bytes
+from tests.lib.python.settings import BINARY
+from tests.lib.python.small_volume import SmallCluster, can_mount
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ import unittest
 
 import pytest
 
-from tests.lib.python.cluster import ROOT
+from tests.lib.python.settings import ROOT
 
 pytestmark = pytest.mark.slow
 

@@ -8,8 +8,9 @@ import unittest
 
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import free_port, http
-from tests.process.test_commands import client_url, command
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import http
 
 ADMIN = {"Authorization": "Bearer secret-of-the-administrator"}
 PAGES = (

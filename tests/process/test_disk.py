@@ -10,16 +10,13 @@ import shutil
 import stat
 import unittest
 
-from tests.faults.torture.nodes import Control
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import Closed, Cluster, KeepAlive, preloaded_library, preloading, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import command
+from tests.lib.python.faulty_disk import WithShim
+from tests.lib.python.raw_http import Closed, KeepAlive
 from tests.lib.python.seated import SeatedCluster
-from tests.process.test_commands import command
-
-
-def prepare():
-    """Build the clock, and the library that injects faults, whose path is returned."""
-    return preloaded_library("tests/faults/torture/shim.c")
+from tests.lib.python.waiting import wait_for
 
 
 def segments(node):
@@ -187,15 +184,6 @@ class Deleted(unittest.TestCase):
             wait_for(lambda: new.put("/k", "2").status == 204, "a write")
             self.assertEqual(old.put("/k", "3").status, 503)
             old.stop()
-
-
-class WithShim(unittest.TestCase):
-    """Nodes with the library of tests/faults/torture, which replaces system calls to inject
-    faults."""
-
-    def env(self, c, name="control"):
-        self.disk = Control(os.path.join(c.dir, name))
-        return preloading(prepare(), {"TORTURE_CONTROL": self.disk.path})
 
 
 class BadSectors(WithShim):

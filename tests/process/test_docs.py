@@ -8,7 +8,9 @@ import os
 import re
 import unittest
 
-from tests.lib.python.cluster import BINARY, ROOT, Cluster, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.settings import BINARY, ROOT
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
 
 PAGES = sorted(glob.glob(os.path.join(ROOT, "docs", "**", "*.md"), recursive=True))

@@ -7,23 +7,9 @@ import os
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, Cluster, KeepAlive
-
-DUMP = os.path.join(os.path.dirname(BINARY), "raftexample-dump")
-
-
-def dump(*args, **kw):
-    return subprocess.run([DUMP] + list(args), stdin=subprocess.DEVNULL, capture_output=True, timeout=60, **kw)
-
-
-def member_changes(node):
-    """Return the membership changes in the log that contain a URL, as those by POST do.
-    Changes in which members store notes about themselves have none, and may appear at
-    any time."""
-    lines = dump("--json", node.wal_dir).stdout.splitlines()
-    entries = [e for e in map(json.loads, lines) if e["kind"] == "entry"]
-    assert entries
-    return [e for e in entries if e.get("context")]
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.data_files import DUMP, dump
+from tests.lib.python.raw_http import KeepAlive
 
 
 def everything(directory):

@@ -7,8 +7,10 @@ import json
 import random
 import unittest
 
-from tests.lib.python.cluster import Closed, Cluster, KeepAlive, request_bytes, wait_for
-from tests.process.test_dump import member_changes
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.data_files import member_changes
+from tests.lib.python.raw_http import Closed, KeepAlive, request_bytes
+from tests.lib.python.waiting import wait_for
 
 
 def random_request(rng, keys, key, value):

@@ -4,7 +4,7 @@ import tempfile
 import unittest
 
 from tests.lib.python import certificate_kinds as kinds
-from tests.lib.python.cluster import BINARY
+from tests.lib.python.settings import BINARY
 
 
 class Certificates(unittest.TestCase):

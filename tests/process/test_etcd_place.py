@@ -12,18 +12,12 @@ import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-from tests.lib.python.cluster import (
-    BINARY,
-    PATIENCE,
-    ROOT,
-    Closed,
-    Process,
-    free_port,
-    http,
-    make_certificates,
-    tls_context,
-    wait_for,
-)
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import Closed, http
+from tests.lib.python.settings import BINARY, PATIENCE, ROOT
+from tests.lib.python.tls import make_certificates, tls_context
+from tests.lib.python.waiting import wait_for
 
 # The timers of cluster.STEADY, in ms.
 STEADY_ETCD = {"ETCD_HEARTBEAT_INTERVAL": "20", "ETCD_ELECTION_TIMEOUT": "10000"}

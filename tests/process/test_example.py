@@ -18,7 +18,11 @@ import unittest
 
 import pytest
 
-from tests.lib.python.cluster import BINARY, ROOT, SEED, Process, compiled, free_port, time_for, wait_for
+from tests.lib.python.compiling import compiled
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY, ROOT, SEED, time_for
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -6,8 +6,11 @@ import resource
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import BINARY, Process, free_port, wait_for
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY
 from tests.lib.python.sqlite_example import ask
+from tests.lib.python.waiting import wait_for
 
 # examples/counter.c, which is built next to the server.
 PROGRAM = os.path.join(os.path.dirname(BINARY), "tests", "counter")

@@ -9,19 +9,13 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import (
-    BINARY,
-    NO_SYSTEM_CAS,
-    PATIENCE,
-    Cluster,
-    free_port,
-    http,
-    make_certificates,
-    tls_context,
-    wait_for,
-    with_hosts,
-)
-from tests.process.test_addresses import can_have_hosts
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.namespaces import can_have_hosts, with_hosts
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import http
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.tls import make_certificates, tls_context
+from tests.lib.python.waiting import wait_for
 
 FOREIGN = "192.0.2.1"  # addresses of TEST-NET-1 are never assigned
 CLUSTER_PAGE = {"Accept": "application/vnd.raftexample.cluster+json"}

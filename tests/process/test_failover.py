@@ -6,8 +6,11 @@ import signal
 import threading
 import unittest
 
-from tests.lib.python.cluster import Cluster, free_port, request_bytes, wait_for
-from tests.process.test_commands import command
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import command
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import request_bytes
+from tests.lib.python.waiting import wait_for
 
 SLOW = {"election_ticks": 10000}
 

@@ -10,11 +10,15 @@ import ssl
 import subprocess
 import unittest
 
+from tests.lib.python.archives import bases_in
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import ROOT, Cluster, http, tls_context, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import command
+from tests.lib.python.raw_http import http
+from tests.lib.python.settings import ROOT
+from tests.lib.python.tls import tls_context
 from tests.lib.python.token_key import content_of, enable_users, has_key_of, log_in
-from tests.process.test_archive import bases_in
-from tests.process.test_commands import command
+from tests.lib.python.waiting import wait_for
 
 ADMIN = {"Authorization": "Bearer admin"}
 SHOP = {"Authorization": "Bearer shop"}

@@ -7,7 +7,11 @@ import os
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import Closed, Cluster, free_port, http, make_certificates, tls_context, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import Closed, http
+from tests.lib.python.tls import make_certificates, tls_context
+from tests.lib.python.waiting import wait_for
 
 
 def puts(n):

@@ -12,11 +12,12 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Cluster, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, run
+from tests.lib.python.keys import b64, delete_all, stored
 from tests.lib.python.secret import SecretCluster
-from tests.process.test_changes import run
-from tests.process.test_commands import client_url
-from tests.process.test_import import b64, delete_all, stored
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 LIST = ".raftexample-files"
 
@@ -187,7 +188,7 @@ class FailedExport(WithFolder):
         """Not even a good export before and after it makes up for a failed one."""
         good = '{"key":"/c/0","value":"1"}\n'
         for text in (output.decode(), good + output.decode() + good):
-            r = run("import", self.url, "-", "--prune", "/c/", "--yes", input=text)
+            r = run("import", self.url, "-", "--prune", "/c/", "--yes", stdin=text)
             self.assertEqual(r.returncode, 1)
             self.assertIn(reason, r.stderr)
 

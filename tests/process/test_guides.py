@@ -10,7 +10,8 @@ import re
 import runpy
 import unittest
 
-from tests.lib.python.cluster import BINARY, ROOT, wait_for
+from tests.lib.python.settings import BINARY, ROOT
+from tests.lib.python.waiting import wait_for
 from tests.process import job_lines, printed
 from tests.process.guides import Guide, blocks, follows
 

@@ -9,12 +9,13 @@ import re
 import subprocess
 import unittest
 
+from tests.lib.python.archives import bases_in, replace_data, wait_archived, wait_begun
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, free_port
-from tests.process.test_archive import bases_in, replace_data, wait_archived, wait_begun
-from tests.process.test_commands import command, start_command
-from tests.process.test_lost_disks import start, wait_ready
+from tests.lib.python.commands import command, start_command
+from tests.lib.python.lost_disks import start, wait_ready
+from tests.lib.python.ports import free_port
+from tests.lib.python.settings import BINARY
 
 
 class HandledArchive(unittest.TestCase):

@@ -9,10 +9,14 @@ import tempfile
 import unittest
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, Cluster, Process, free_port, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
 from tests.lib.python.secret import Secret
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
-from tests.process.test_commands import client_url, command
 
 
 class Health(unittest.TestCase):

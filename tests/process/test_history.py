@@ -3,19 +3,23 @@
 import hashlib
 import json
 import os
-import pty
 import subprocess
 import threading
 import time
 import unittest
 import unittest.mock
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import HTTPServer
 
 from tests.lib.python import clock
-from tests.lib.python.cluster import BINARY, Cluster, Writer, free_port, wait_for
-from tests.process.test_commands import client_url, command
-
-NDJSON = {"Accept": "application/x-ndjson"}
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.keys import NDJSON, revision_of
+from tests.lib.python.ports import free_port
+from tests.lib.python.proxy import FakeMember
+from tests.lib.python.settings import BINARY
+from tests.lib.python.terminal import answer
+from tests.lib.python.waiting import wait_for
+from tests.lib.python.writer import Writer
 
 
 def keys_of(node, prefix="/"):
@@ -25,35 +29,10 @@ def keys_of(node, prefix="/"):
     return {pair["key"]: pair["value"] for pair in map(json.loads, r.body.splitlines())}
 
 
-def revision_of(node):
-    return node.http("GET", "/none", headers=NDJSON).headers["x-revision"]
-
-
 def write_lines(path, pairs):
     with open(path, "w", encoding="utf-8") as f:
         for key, value in pairs.items():
             f.write(json.dumps({"key": key, "value": value}) + "\n")
-
-
-def answer(text, meanwhile, *args):
-    """Run a command in a terminal, give an answer, and return the output."""
-    mine, theirs = pty.openpty()
-    try:
-        p = subprocess.Popen([BINARY, *args], stdin=theirs, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        out = b""
-        while not out.endswith(b"[y/N] "):
-            piece = os.read(p.stdout.fileno(), 4096)
-            if not piece:
-                break
-            out += piece
-        if meanwhile:
-            meanwhile()
-        os.write(mine, text.encode())
-        out += p.communicate(timeout=30)[0]
-        return out.decode()
-    finally:
-        os.close(mine)
-        os.close(theirs)
 
 
 class Undo(unittest.TestCase):
@@ -131,20 +110,6 @@ class Undo(unittest.TestCase):
                     self.assertIn("restore 1 key as it was at revision %s? [y/N]" % revision, out)
                     self.assertIn(text, out)
                     self.assertEqual(c[1].get("/a/1").body, after)
-
-
-class FakeMember(BaseHTTPRequestHandler):
-    """The base of servers that imitate a member."""
-
-    def log_message(self, *_):
-        pass
-
-    def answer(self, status, text):
-        self.send_response(status)
-        self.send_header("Content-Type", "application/x-ndjson" if status == 200 else "text/plain")
-        self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text.encode())
 
 
 class OtherClock(FakeMember):

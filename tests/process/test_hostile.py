@@ -7,8 +7,11 @@ import struct
 
 from tests.lib.python import clock
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import SEED, Cluster, Conn, KeepAlive, request_bytes, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import Conn, KeepAlive, request_bytes
 from tests.lib.python.serving import MiB, Serving
+from tests.lib.python.settings import SEED
+from tests.lib.python.waiting import wait_for
 
 
 class Hostile(Serving):

@@ -7,7 +7,8 @@ import os
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.waiting import wait_for
 
 TIMES = 10
 LARGE = 2000000

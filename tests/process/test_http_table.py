@@ -6,7 +6,8 @@ import unittest
 
 import pytest
 
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.settings import BINARY, PATIENCE
 
 pytestmark = pytest.mark.slow
 

@@ -7,9 +7,12 @@ import json
 import os
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import Cluster, request_bytes, wait_for
-from tests.process.test_disk import WithShim
-from tests.process.test_watches import Stream, of_etcd, text64
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.faulty_disk import WithShim
+from tests.lib.python.keys import encoded
+from tests.lib.python.raw_http import request_bytes
+from tests.lib.python.waiting import wait_for
+from tests.lib.python.watches import Stream, of_etcd
 
 
 class HungDisk(WithShim):
@@ -91,7 +94,7 @@ class HungDisk(WithShim):
         with TimedCluster(3, start=False) as c:
             self.start(c)
             leader, node = c.wait_leader(), c.followers()[0]
-            lock = json.dumps({"name": text64("/l")})
+            lock = json.dumps({"name": encoded("/l")})
             with Stream(leader, "POST", "/v3/lock/lock", lock) as holder:
                 self.assertEqual(holder.begin(), 200)
             with (
@@ -102,7 +105,7 @@ class HungDisk(WithShim):
                 self.assertEqual((events.begin(), watch.begin()), (200, 200))
                 events.until(b"synced")
                 watch.until(b"created")
-                tickets = json.dumps({"key": text64("/l/"), "range_end": text64("/l0")})
+                tickets = json.dumps({"key": encoded("/l/"), "range_end": encoded("/l0")})
                 wait_for(lambda: b'"count":"2"' in node.http("POST", "/v3/kv/range", tickets).body, "two tickets")
                 self.hang(node)
                 with c.hurried():

@@ -6,8 +6,11 @@ import unittest
 import pytest
 
 from tests.lib.python import clock
-from tests.lib.python.cluster import Cluster, Conn, free_port, http, request_bytes, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import Conn, http, request_bytes
 from tests.lib.python.serving import FD_LIMIT, limit_descriptors
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

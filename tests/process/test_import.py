@@ -1,62 +1,23 @@
 """raftexample import: the exports of other programs, the limits of members, and newer
 values."""
 
-import base64
 import hashlib
 import json
 import os
 import re
 import subprocess
-import unittest
 
 import pytest
 
 from tests.lib.python import etcd
-from tests.lib.python.cluster import ROOT, Cluster
-from tests.process.test_changes import run
-from tests.process.test_commands import client_url
-from tests.process.test_history import answer
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, run
+from tests.lib.python.importing import WithNode, as_lines
+from tests.lib.python.keys import b64, delete_all, stored
+from tests.lib.python.settings import ROOT
+from tests.lib.python.terminal import answer
 
 CONSUL = os.path.join(ROOT, "tests", "lib", "samples", "exports", "consul-1.7.3.json")
-
-
-def b64(data):
-    return base64.b64encode(data).decode()
-
-
-def stored(node):
-    """Return all keys with their values, as bytes."""
-    r = node.http("POST", "/v3/kv/range", b'{"key":"AA==","range_end":"AA=="}')
-    return {
-        base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", "")) for kv in json.loads(r.body).get("kvs", [])
-    }
-
-
-def delete_all(node):
-    assert node.http("POST", "/v3/kv/deleterange", b'{"key":"AA==","range_end":"AA=="}').status == 200
-
-
-def as_lines(objects):
-    return "".join(json.dumps(o) + "\n" for o in objects)
-
-
-class WithNode(unittest.TestCase):
-    def start(self, **flags):
-        c = Cluster(1, flags={name.replace("_", "-"): v for name, v in flags.items()})
-        self.addCleanup(c.__exit__, None, None, None)
-        self.node, self.url, self.dir = c[1], client_url(c[1]), c.dir
-        self.path = os.path.join(c.dir, "pairs")
-
-    def save(self, text):
-        with open(self.path, "w", encoding="utf-8") as f:
-            f.write(text)
-
-    def load(self, text, *flags, status=0):
-        """Import a text from a file."""
-        self.save(text)
-        r = run("import", self.url, self.path, *flags)
-        self.assertEqual(r.returncode, status, r.stderr)
-        return r
 
 
 class Formats(WithNode):
@@ -65,7 +26,7 @@ class Formats(WithNode):
 
     def check(self, text, expected, *warnings):
         """Import a text from a file and from a pipe."""
-        for load in (self.load, lambda t: run("import", self.url, "-", input=t)):
+        for load in (self.load, lambda t: run("import", self.url, "-", stdin=t)):
             delete_all(self.node)
             r = load(text)
             self.assertEqual(r.stdout, "%d keys are set\n" % len(expected), r.stderr)
@@ -292,7 +253,7 @@ class Scripts(WithNode):
             c.wait_ready()
             args = ("import", client_url(c[1]), "-", "--token", "writer")
             exported = '{"key":"/a","value":"1","revision":2}'
-            self.assertIn("--yes to overwrite keys that may be newer", run(*args, input=exported).stderr)
-            for r in (run(*args, "--yes", input=exported), run(*args, input='{"key":"/a","value":"2"}')):
+            self.assertIn("--yes to overwrite keys that may be newer", run(*args, stdin=exported).stderr)
+            for r in (run(*args, "--yes", stdin=exported), run(*args, stdin='{"key":"/a","value":"2"}')):
                 self.assertEqual(r.stdout, "1 keys are set\n", r.stderr)
                 self.assertIn("overwritten without a comparison", r.stderr)

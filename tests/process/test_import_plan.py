@@ -5,78 +5,18 @@ before a part is written, or between the write and its response."""
 
 import base64
 import hashlib
-import http.server
 import json
 import os
 import signal
-import subprocess
-import threading
 
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster
-from tests.process.test_changes import run
-from tests.process.test_history import revision_of
-from tests.process.test_import import as_lines, b64
-from tests.process.test_import_prune import TTL, WithFolder, lines_of, undo, undo_commands
-
-WRITE = "/v3/kv/large-txn"
-
-
-class Relay(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        s = self.server
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        is_write = self.path == WRITE
-        s.n_writes += is_write
-        if is_write:
-            s.before(s.n_writes)
-        fields = {name: v for name, v in self.headers.items() if name.startswith(("X-", "Accept"))}
-        path = "/v3/none" if s.is_old and self.path.startswith(WRITE) else self.path
-        if not s.node.is_running():
-            return
-        r = s.node.http(self.command, path, body or None, fields)
-        if is_write and s.after(s.n_writes) == "lose":
-            return
-        self.send_response(r.status)
-        for name, value in r.headers.items():
-            if name.startswith("x-") or name == "content-type":
-                self.send_header(name, value)
-        self.send_header("Content-Length", len(r.body))
-        self.end_headers()
-        self.wfile.write(r.body)
-
-    do_GET = do_POST
-
-    def log_message(self, *_):
-        pass
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import run
+from tests.lib.python.importing import TTL, WRITE, WithFolder, WithRelay, as_lines, lines_of, undo, undo_commands
+from tests.lib.python.keys import b64
 
 
 def version(value, n=3):
     return {"/app/%03d" % i: value for i in range(n)}
-
-
-class WithRelay(WithFolder):
-    def deploy(self, pairs, before=lambda n: None, after=lambda n: None, status=0, is_old=False):
-        """Import `pairs` into /app/, and return the command's stderr. We call `before` and `after`
-        with the number of each write. If `after` returns "lose", the command gets no response."""
-        relay = http.server.HTTPServer(("127.0.0.1", 0), Relay)
-        vars(relay).update(node=self.node, before=before, after=after, is_old=is_old, n_writes=0)
-        threading.Thread(target=relay.serve_forever, args=(0.01,), daemon=True).start()
-        self.addCleanup(relay.server_close)
-        self.addCleanup(relay.shutdown)
-        self.save(lines_of(pairs))
-        with subprocess.Popen(
-            [BINARY, "import", "http://127.0.0.1:%d" % relay.server_port, self.path, "--prune", "/app/", "--yes"],
-            stdout=subprocess.DEVNULL,
-            stderr=subprocess.PIPE,
-            text=True,
-            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
-        ) as self.process:
-            said = self.process.communicate(timeout=60 * PATIENCE)[1]
-        self.assertEqual(self.process.returncode, status, said)
-        return said
-
-    def revision(self):
-        return int(revision_of(self.node))
 
 
 class OneTransaction(WithRelay):
@@ -250,7 +190,7 @@ class Checks(WithFolder):
         url = "http://127.0.0.1:%d" % c[1].port
         for flag in ("--dry-run", "--yes"):
             r = run(
-                "import", url, "-", flag, "--token", "deploy", input=lines_of({**version("x" * 500, 30), "/z": "1"})
+                "import", url, "-", flag, "--token", "deploy", stdin=lines_of({**version("x" * 500, 30), "/z": "1"})
             )
             self.assertEqual(r.returncode, 1, r.stderr)
             self.assertIn("permission denied", r.stderr)

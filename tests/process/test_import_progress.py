@@ -11,8 +11,8 @@ import subprocess
 import threading
 import time
 
-from tests.lib.python.cluster import BINARY, PATIENCE
-from tests.process.test_import_prune import WithFolder, lines_of
+from tests.lib.python.importing import WithFolder, lines_of
+from tests.lib.python.settings import BINARY, PATIENCE
 
 ERASE = "\033[K"
 PAIRS = {"/app/a": "1", "/app/b": "2"}

@@ -5,58 +5,13 @@ node before and after the command."""
 import hashlib
 import json
 import os
-import subprocess
 import unittest
 
-from tests.lib.python.cluster import PATIENCE, Cluster
-from tests.process.test_changes import run
-from tests.process.test_history import answer, revision_of
-from tests.process.test_import import WithNode, as_lines, b64, stored
-
-TTL = {"X-TTL": "1h"}
-
-
-def lines_of(pairs):
-    return as_lines({"key": key, "value": value} for key, value in pairs.items())
-
-
-def undo_commands(text):
-    """Return the commands that an import has printed for its undo."""
-    return [line for line in text.splitlines() if " undo " in line and " --to " in line]
-
-
-def undo(text, **variables):
-    """Paste these commands into a shell."""
-    commands = undo_commands(text)
-    assert commands, text
-    r = subprocess.run(
-        ["bash", "-ec", "\n".join(commands)],
-        env=dict(os.environ, **variables),
-        capture_output=True,
-        text=True,
-        timeout=60 * PATIENCE,
-        check=False,
-    )
-    assert r.returncode == 0, r
-
-
-class WithFolder(WithNode):
-    def setUp(self):
-        self.start()
-
-    def fill(self, pairs):
-        self.load(lines_of(pairs))
-
-    def pairs(self):
-        return {key.decode(): value.decode() for key, value in stored(self.node).items()}
-
-    def prune(self, pairs, prefix, *flags, status=0):
-        return self.load(lines_of(pairs), "--prune", prefix, *flags, status=status)
-
-    def check_refused(self, text, reason, *flags):
-        before = revision_of(self.node)
-        self.assertIn(reason, self.load(text, *flags, status=1).stderr)
-        self.assertEqual(revision_of(self.node), before)
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import run
+from tests.lib.python.importing import TTL, WithFolder, as_lines, lines_of, undo, undo_commands
+from tests.lib.python.keys import b64, revision_of
+from tests.lib.python.terminal import answer
 
 
 class Unchanged(WithFolder):
@@ -239,12 +194,12 @@ class Rights(unittest.TestCase):
             connection = ("https://127.0.0.1:%d" % c[1].port, "--cacert", os.path.join(c.certs, "ca.pem"))
 
             def typed(*args, token="deploy", text="", status=0):
-                r = run(*args, input=text, env=dict(os.environ, RAFTEXAMPLE_TOKEN=token))
+                r = run(*args, stdin=text, env=dict(os.environ, RAFTEXAMPLE_TOKEN=token))
                 self.assertEqual(r.returncode, status, r.stderr)
                 return r
 
             # A visitor who may only write is asked for a token when the import tries to read.
-            r = run("import", *connection, "-", input=lines_of({"/inbox/a": "1"}))
+            r = run("import", *connection, "-", stdin=lines_of({"/inbox/a": "1"}))
             self.assertEqual(r.stdout, "1 keys are set\n", r.stderr)
 
             typed("import", *connection, "-", text=lines_of({"/app/a": "1", "/app/b": "1"}))

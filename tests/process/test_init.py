@@ -12,9 +12,11 @@ import unittest
 
 from tests.lib.python import machines
 from tests.lib.python.clock import FEW_TICKS, TimedCluster
-from tests.lib.python.cluster import BINARY, ELECTION_S, NO_SYSTEM_CAS, PATIENCE, Cluster, wait_for
+from tests.lib.python.cluster import ELECTION_S, Cluster
 from tests.lib.python.seated import SeatedCluster
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 ALL_EMPTY = (
     "all members are empty: mount their volumes, or run raftexample init for a new cluster "

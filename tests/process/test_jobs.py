@@ -12,10 +12,12 @@ import sys
 import unittest
 from pathlib import Path
 
-from tests.lib.python.cluster import BINARY, PATIENCE, free_port, wait_for
-from tests.process.test_command_table import help_of, names
-from tests.process.test_key_commands import run
-from tests.process.test_lock import POLITE, STUBBORN, Locks
+from tests.lib.python.command_help import help_of, names
+from tests.lib.python.commands import command
+from tests.lib.python.ports import free_port
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.timed_commands import POLITE, STUBBORN, Locks
+from tests.lib.python.waiting import wait_for
 
 CONTAINER = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
@@ -288,7 +290,7 @@ class ProcessOne(Locks):
                 self.assert_ends(box, pid, number)
 
     def test_view(self):
-        run("backup", self.url, self.path("backup"))
+        command("backup", self.url, self.path("backup"))
         for number in self.SIGNALS:
             with self.subTest(signal=number.name):
                 box, pid = self.contain("view backup --port %d" % free_port())

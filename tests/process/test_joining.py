@@ -11,7 +11,10 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import ELECTION_S, Closed, Cluster, KeepAlive, free_port, wait_for
+from tests.lib.python.cluster import ELECTION_S, Cluster
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import Closed, KeepAlive
+from tests.lib.python.waiting import wait_for
 
 ETCDCTL = shutil.which("etcdctl")
 KEY = '{"key": "L2s="}'  # /k

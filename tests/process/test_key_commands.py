@@ -2,68 +2,24 @@
 see."""
 
 import base64
-import contextlib
 import hashlib
 import json
 import os
-import pty
-import select
 import shutil
 import socket
 import subprocess
-import threading
 import unittest
 from urllib.parse import quote
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, Process, free_port, wait_for
-
-
-def url_of(*nodes):
-    return ",".join("%s://127.0.0.1:%d" % ("https" if n.cluster.tls else "http", n.port) for n in nodes)
-
-
-def run(*args, status=0, stdin=b"", env=None):
-    """Return the output of a command as bytes, or its error text if `status` is not 0."""
-    r = subprocess.run(
-        [BINARY, *(a if isinstance(a, bytes) else str(a) for a in args)],
-        input=stdin,
-        capture_output=True,
-        timeout=60 * PATIENCE,
-        check=False,
-        env={**os.environ, **(env or {})},
-    )
-    assert r.returncode == status, (args, r)
-    return r.stdout if status == 0 else r.stderr.decode()
-
-
-def at_terminal(*args, answer=None, env=None):
-    """Return the exit status and the output of a command on a terminal. `answer` is called
-    when the command asks, and returns the text to type."""
-    mine, theirs = pty.openpty()
-    variables = {k: v for k, v in os.environ.items() if k != "NO_COLOR"}
-    with subprocess.Popen(
-        [BINARY, *args], stdin=theirs, stdout=theirs, stderr=theirs, env={**variables, "TERM": "xterm", **(env or {})}
-    ) as proc:
-        os.close(theirs)
-        said = b""
-        try:
-            while select.select([mine], [], [], 60 * PATIENCE)[0]:
-                said += os.read(mine, 65536)
-                if said.endswith(b"[y/N] "):
-                    os.write(mine, answer())
-            proc.kill()
-        except OSError:
-            pass  # the command has closed the terminal
-        os.close(mine)
-    return proc.returncode, said.replace(b"\r\n", b"\n")
-
-
-def stored(node):
-    return {
-        base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", ""))
-        for kv in node.call("kv/range", key=b"\0", range_end=b"\0").get("kvs", [])
-    }
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command, raw_command
+from tests.lib.python.keys import stored
+from tests.lib.python.processes import Process
+from tests.lib.python.relay import tamper
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.terminal import at_terminal
+from tests.lib.python.waiting import wait_for
 
 
 def start_watch(test, c, *args, env=None):
@@ -73,55 +29,12 @@ def start_watch(test, c, *args, env=None):
     return watch
 
 
-class Proxy:
-    """Passes requests on to a node. `edit` gets a request and the response so far. If it
-    returns bytes, they are the whole response, and the connection is closed."""
-
-    def __init__(self, test, node, edit):
-        self.node, self.edit = node, edit
-        self.server = socket.create_server(("127.0.0.1", free_port()))
-        self.url = "http://127.0.0.1:%d" % self.server.getsockname()[1]
-        test.addCleanup(self.server.close)
-        test.addCleanup(self.server.shutdown, socket.SHUT_RDWR)
-        threading.Thread(target=self.serve, daemon=True).start()
-
-    def serve(self):
-        try:
-            while True:
-                threading.Thread(target=self.connect, args=self.server.accept()[:1], daemon=True).start()
-        except OSError:
-            pass  # the test has ended
-
-    def connect(self, client):
-        with contextlib.suppress(OSError), client, self.node.conn() as conn:
-            self.relay(client, conn.sock)
-
-    def relay(self, client, node):
-        request, response = b"", b""
-        while True:
-            ready = select.select([client, node], [], [])[0][0]
-            data = ready.recv(65536)
-            if not data:
-                return
-            if ready is client:
-                if response:  # the next request on this connection
-                    request, response = b"", b""
-                request += data
-                node.sendall(data)
-            elif (cut := self.edit(request, response + data)) is not None:
-                client.sendall(cut[len(response) :])
-                return
-            else:
-                response += data
-                client.sendall(data)
-
-
 class OneMember(unittest.TestCase):
     def setUp(self):
         self.c = Cluster(1, {"max_value_size": "8MiB"})
         self.addCleanup(self.c.__exit__, None, None, None)
         self.node = self.c[1]
-        self.url = url_of(self.node)
+        self.url = client_url(self.node)
 
     def test_typed_names_are_those_of_etcdctl_and_curl(self):
         names = [
@@ -146,17 +59,17 @@ class OneMember(unittest.TestCase):
         ]
         for name in names:
             with self.subTest(name[:20]):
-                run("get", self.url, name, status=1)
-                run("put", self.url, name, "one")
+                command("get", self.url, name, status=1)
+                command("put", self.url, name, "one")
                 self.assertEqual(stored(self.node), {name.encode(): b"one"})
-                self.assertEqual(run("get", self.url, name), b"one")
-                self.assertEqual(run("ls", self.url, name), name.encode() + b"\n")
+                self.assertEqual(raw_command("get", self.url, name), b"one")
+                self.assertEqual(raw_command("ls", self.url, name), name.encode() + b"\n")
                 if name[0] == "/" and name not in ("/q?r s", "/health", "/times"):  # no URL has these keys
                     path = quote(name, safe="/?=" if name == "/50%" or "#" in name else "/?=%")
                     self.assertEqual(self.node.get(path).body, b"one")
-                run("del", self.url, name)
+                command("del", self.url, name)
                 self.assertEqual(stored(self.node), {})
-                self.assertIn("there is no key", run("del", self.url, name, status=1))
+                self.assertIn("there is no key", command("del", self.url, name, status=1))
 
     def test_keys_that_curl_has_created(self):
         for path, name in (
@@ -168,19 +81,19 @@ class OneMember(unittest.TestCase):
         ):
             with self.subTest(path):
                 self.node.put(path, "curl")
-                self.assertEqual(run("get", self.url, name), b"curl")
-                run("put", self.url, name, "no", "--if-missing", status=1)
-                run("put", self.url, name, "two")
+                self.assertEqual(raw_command("get", self.url, name), b"curl")
+                command("put", self.url, name, "no", "--if-missing", status=1)
+                command("put", self.url, name, "two")
                 self.assertEqual(list(stored(self.node).values()), [b"two"])
                 self.assertEqual(self.node.get(path).body, b"two")
-                run("del", self.url, name)
+                command("del", self.url, name)
                 self.assertEqual(stored(self.node), {})
 
     def test_missing_slash_gets_a_hint(self):
         self.node.put("/a/b", "1")
-        self.assertIn("use /a/b", run("get", self.url, "a/b", status=1))
-        self.assertIn("use /a/", run("del", self.url, "a/", "--prefix", "--yes", status=1))
-        self.assertIn("add --prefix", run("del", self.url, "/a/", status=1))
+        self.assertIn("use /a/b", command("get", self.url, "a/b", status=1))
+        self.assertIn("use /a/", command("del", self.url, "a/", "--prefix", "--yes", status=1))
+        self.assertIn("add --prefix", command("del", self.url, "/a/", status=1))
 
     def test_get_accepts_what_ls_prints(self):
         keys = [
@@ -203,22 +116,22 @@ class OneMember(unittest.TestCase):
         ]
         for i, key in enumerate(keys):
             self.node.call("kv/put", key=key, value=b"%d" % i)
-        lines = run("ls", self.url).splitlines()
+        lines = raw_command("ls", self.url).splitlines()
         self.assertEqual(
-            [run("get", line, env={"RAFTEXAMPLE_URL": self.url}) for line in lines],
+            [raw_command("get", line, env={"RAFTEXAMPLE_URL": self.url}) for line in lines],
             [b"%d" % keys.index(key) for key in sorted(keys)],
         )
-        self.assertEqual(len([json.loads(l) for l in run("ls", self.url, "--json").splitlines()]), len(keys))
+        self.assertEqual(len([json.loads(l) for l in raw_command("ls", self.url, "--json").splitlines()]), len(keys))
 
     def test_values_are_bytes(self):
         for key in ("/plain", "not plain"):
             for value in (b"\0", b"line\n", bytes(range(256)) * 20000):
-                run("put", self.url, key, stdin=value)
-                self.assertEqual(run("get", self.url, key), value)
-            run("put", self.url, key, "-", stdin=b"\xff")
-            self.assertEqual(json.loads(run("get", self.url, key, "--json"))["value_base64"], "/w==")
-            run("put", self.url, key, stdin=b"x" * (9 << 20), status=1)
-            self.assertEqual(run("get", self.url, key), b"\xff")
+                raw_command("put", self.url, key, stdin=value)
+                self.assertEqual(raw_command("get", self.url, key), value)
+            raw_command("put", self.url, key, "-", stdin=b"\xff")
+            self.assertEqual(json.loads(raw_command("get", self.url, key, "--json"))["value_base64"], "/w==")
+            raw_command("put", self.url, key, stdin=b"x" * (9 << 20), status=1)
+            self.assertEqual(raw_command("get", self.url, key), b"\xff")
 
     def test_terminal_gets_no_control_characters(self):
         odd = "\x1b[2J\x9b\x7f\r"
@@ -246,18 +159,18 @@ class OneMember(unittest.TestCase):
 
     def test_conditions_and_ttl(self):
         for key in ("/plain", "/not plain"):
-            run("put", self.url, key, "0", "--if-revision", 1, status=1)
-            said = run("put", self.url, key, "1", "--if-missing", "--ttl", "1h")
-            self.assertIn("exists already", run("put", self.url, key, "2", "--if-missing", status=1))
-            revision = json.loads(run("get", self.url, key, "--json"))["revision"]
+            command("put", self.url, key, "0", "--if-revision", 1, status=1)
+            said = raw_command("put", self.url, key, "1", "--if-missing", "--ttl", "1h")
+            self.assertIn("exists already", command("put", self.url, key, "2", "--if-missing", status=1))
+            revision = json.loads(raw_command("get", self.url, key, "--json"))["revision"]
             self.assertIn(b"at revision %d\n" % revision, said)
             listed = self.node.get(quote(key), headers={"Accept": "application/x-ndjson"})
             self.assertEqual(json.loads(listed.body)["ttl"], 3600)
-            run("put", self.url, key, "3", "--if-revision", revision)
+            command("put", self.url, key, "3", "--if-revision", revision)
             for args in (("put", self.url, key, "4"), ("del", self.url, key)):
-                self.assertIn("does not have revision", run(*args, "--if-revision", revision, status=1))
-            self.assertEqual(run("get", self.url, key), b"3")
-            run("del", self.url, key, "--if-revision", revision + 1)
+                self.assertIn("does not have revision", command(*args, "--if-revision", revision, status=1))
+            self.assertEqual(raw_command("get", self.url, key), b"3")
+            command("del", self.url, key, "--if-revision", revision + 1)
         self.assertEqual(stored(self.node), {})
 
     def test_deletion_of_a_prefix(self):
@@ -265,8 +178,8 @@ class OneMember(unittest.TestCase):
         for key in doomed + ["/ö 5".encode(), b"other"]:
             self.node.call("kv/put", key=key, value=b"v")
         args = ("del", self.url, "--prefix", "/ö 5%")
-        self.assertEqual(len(run("ls", self.url, args[-1]).splitlines()), 3)
-        self.assertIn("add --yes to delete 3 keys", run(*args, stdin=b"y\n", status=1))
+        self.assertEqual(len(raw_command("ls", self.url, args[-1]).splitlines()), 3)
+        self.assertIn("add --yes to delete 3 keys", raw_command(*args, stdin=b"y\n", status=1))
         status, said = at_terminal(*args, answer=lambda: b"n\n")
         self.assertEqual(status, 1)
         self.assertIn(b"delete 3 keys that begin with", said)
@@ -278,7 +191,7 @@ class OneMember(unittest.TestCase):
         self.assertIn(b"none were deleted", at_terminal(*args, answer=yes_after_a_write)[1])
         self.assertEqual(len(stored(self.node)), 6)
         self.assertIn(b"4 keys are deleted", at_terminal(*args, answer=lambda: b"y\n")[1])
-        self.assertIn(b"1 key is deleted", run("del", self.url, "/", "--prefix", "--yes"))
+        self.assertIn(b"1 key is deleted", raw_command("del", self.url, "/", "--prefix", "--yes"))
         self.assertEqual(list(stored(self.node)), [b"other"])
 
     def test_usage_errors(self):
@@ -296,7 +209,7 @@ class OneMember(unittest.TestCase):
             ["del", "", "--prefix", "--yes"],
             ["del", "/", "--prefix", "--yes", "--if-revision", "2"],
         ):
-            run(name, self.url, *args, status=2)
+            command(name, self.url, *args, status=2)
         self.assertEqual(at_terminal("put", self.url, "/a")[0], 2)
         self.assertEqual(stored(self.node), {b"/a": b"1"})
 
@@ -311,15 +224,15 @@ class OneMember(unittest.TestCase):
             ["watch", "/status"],
             ["status"],
         ):
-            self.assertIn("not the peer URL", run(name, self.node.url, *args, status=1))
+            self.assertIn("not the peer URL", command(name, self.node.url, *args, status=1))
 
     def test_write_without_a_response_is_not_repeated(self):
-        proxy = Proxy(
+        proxy = tamper(
             self, self.node, lambda request, _: b"" if request.startswith((b"PUT", b"POST /v3/kv/txn")) else None
         )
         for key in ("/plain", "/not plain"):
-            self.assertIn("may have happened", run("put", proxy.url + "," + self.url, key, "v", status=1))
-            self.assertEqual(json.loads(run("get", self.url, key, "--json"))["version"], 1)
+            self.assertIn("may have happened", command("put", proxy.url + "," + self.url, key, "v", status=1))
+            self.assertEqual(json.loads(raw_command("get", self.url, key, "--json"))["version"], 1)
 
     def run_while_the_first_stops(self, command, *args):
         """Return the exit status and the output of a command whose first URL passes one health check,
@@ -349,13 +262,13 @@ class OneMember(unittest.TestCase):
         """The watch then continues at the URL that the member announces."""
         for key in ("/a/1", "/a/2", "/a/3"):
             self.node.put(key, "v")
-        proxy = Proxy(
+        proxy = tamper(
             self,
             self.node,
             lambda _, response: response.partition(b'"/a/2"')[0] if b"event: delete" in response else None,
         )
         watch = start_watch(self, self.c, proxy.url, "/a/")
-        run("del", self.url, "/a/", "--prefix", "--yes")
+        command("del", self.url, "/a/", "--prefix", "--yes")
         self.node.put("/a/end", "v")
         watch.wait_said("/a/end")
         self.assertTrue(watch.said("continuing after revision"))
@@ -390,7 +303,7 @@ class OneMember(unittest.TestCase):
             self.node.put("/a", "old")
             for value in ("foreign", "foreign", "foreign"):
                 other[1].put("/a", value)
-            proxy = Proxy(self, self.node, replace)
+            proxy = tamper(self, self.node, replace)
             watch = start_watch(self, self.c, proxy.url, "/a")
             self.node.put("/a", "ours")
             watch.wait_said("ours")
@@ -418,20 +331,20 @@ class Clusters(unittest.TestCase):
         """It also notices that the new member's cluster is replaced."""
         with TimedCluster(1) as c:
             old, new = c[1], c.add_node(2)
-            watch = start_watch(self, c, url_of(old), "/", env=c.clock_env())
+            watch = start_watch(self, c, client_url(old), "/", env=c.clock_env())
 
             def write(node, key):
-                run("put", url_of(node), key, "v")
+                command("put", client_url(node), key, "v")
                 watch.wait_said(key)
 
-            run("member", "add", url_of(old), 2, new.url)
+            command("member", "add", client_url(old), 2, new.url)
             new.start()
-            run("member", "promote", url_of(old), 2)
-            wait_for(lambda: url_of(new).encode() in run("member", "list", url_of(old)), "its URL")
+            command("member", "promote", client_url(old), 2)
+            wait_for(lambda: client_url(new).encode() in raw_command("member", "list", client_url(old)), "its URL")
             c.pass_time(5)  # the watch asks for the members after its next event
             write(old, "/first")
             write(old, "/second")
-            run("member", "remove", url_of(new), 1)
+            command("member", "remove", client_url(new), 1)
             old.wait_exit()
             write(new, "/third")
 
@@ -451,31 +364,31 @@ class Clusters(unittest.TestCase):
             env = {"RAFTEXAMPLE_TOKEN": "secret", "RAFTEXAMPLE_CACERT": c.certs + "/ca.pem"}
             leader = c.wait_leader()
             first, second = c.others(leader)
-            watch = start_watch(self, c, url_of(first), "/k/", "--json", env=env)
+            watch = start_watch(self, c, client_url(first), "/k/", "--json", env=env)
             keys = []
 
             def write(urls):
                 for _ in range(3):
                     keys.append("/k/%d" % len(keys))
-                    run("put", urls, keys[-1], "v", env=env)
+                    command("put", urls, keys[-1], "v", env=env)
 
-            write(url_of(leader))
+            write(client_url(leader))
             first.kill()
-            urls = url_of(first, second, leader)
+            urls = client_url(first, second, leader)
             write(urls)
             watch.wait_said(keys[-1])
             self.assertEqual([json.loads(line)["key"] for line in watch.said('"event":"put"')], keys)
-            self.assertEqual(run("ls", urls, "/k/", env=env).decode().split(), keys)
-            self.assertEqual(run("get", urls, "/k/0", env=env), b"v")
-            run("del", urls, "/k/0", env=env)
-            self.assertIn(b"5 keys", run("del", urls, "/k/", "--prefix", "--yes", env=env))
+            self.assertEqual(raw_command("ls", urls, "/k/", env=env).decode().split(), keys)
+            self.assertEqual(raw_command("get", urls, "/k/0", env=env), b"v")
+            command("del", urls, "/k/0", env=env)
+            self.assertIn(b"5 keys", raw_command("del", urls, "/k/", "--prefix", "--yes", env=env))
             self.assertIn(
-                "does not accept the token", run("watch", urls, env={**env, "RAFTEXAMPLE_TOKEN": "x"}, status=1)
+                "does not accept the token", command("watch", urls, env={**env, "RAFTEXAMPLE_TOKEN": "x"}, status=1)
             )
 
     def test_user_with_the_right_for_one_folder(self):
         with Cluster(1) as c:
-            node, url = c[1], url_of(c[1])
+            node, url = c[1], client_url(c[1])
             for user in ("root", "anna"):
                 node.call("auth/user/add", name=user, password="secret")
                 node.call("auth/role/add", name=user)
@@ -493,13 +406,13 @@ class Clusters(unittest.TestCase):
             node.call("auth/enable")
             env = {"RAFTEXAMPLE_USER": "anna:secret"}
             watch = start_watch(self, c, url, "/ä b/", env=env)
-            run("put", url, "/ä b/1", "v", "--ttl", "1h", env=env)
-            run("put", url, "/ä b/2", "v", env=env)
-            self.assertEqual(run("get", url, "/ä b/1", env=env), b"v")
-            self.assertIn("there is no key", run("get", url, "/ä b/3", env=env, status=1))
-            self.assertEqual(run("ls", url, "/ä b/", env=env).decode(), "/ä b/1\n/ä b/2\n")
-            run("del", url, "/ä b/1", env=env)
-            run("del", url, "/ä b/", "--prefix", "--yes", env=env)
+            command("put", url, "/ä b/1", "v", "--ttl", "1h", env=env)
+            command("put", url, "/ä b/2", "v", env=env)
+            self.assertEqual(raw_command("get", url, "/ä b/1", env=env), b"v")
+            self.assertIn("there is no key", command("get", url, "/ä b/3", env=env, status=1))
+            self.assertEqual(raw_command("ls", url, "/ä b/", env=env).decode(), "/ä b/1\n/ä b/2\n")
+            command("del", url, "/ä b/1", env=env)
+            command("del", url, "/ä b/", "--prefix", "--yes", env=env)
             wait_for(lambda: len(watch.said("/ä b/")) == 4, "all changes")
             for name, *args in (["get"], ["put", "x"], ["del"], ["ls"], ["watch"]):
-                self.assertIn("permission denied", run(name, url, "/secret", *args, env=env, status=1))
+                self.assertIn("permission denied", command(name, url, "/secret", *args, env=env, status=1))

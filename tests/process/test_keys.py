@@ -15,8 +15,12 @@ import unittest
 import pytest
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import PATIENCE, SEED, Closed, Cluster, KeepAlive, free_port, is_free, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port, is_free
+from tests.lib.python.raw_http import Closed, KeepAlive
 from tests.lib.python.serving import Serving
+from tests.lib.python.settings import PATIENCE, SEED
+from tests.lib.python.waiting import wait_for
 
 NDJSON = {"Accept": "application/x-ndjson"}
 EVENTS = {"Accept": "text/event-stream"}

@@ -7,7 +7,10 @@ import os
 import random
 import unittest
 
-from tests.lib.python.cluster import SEED, Cluster, Writer, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.settings import SEED
+from tests.lib.python.waiting import wait_for
+from tests.lib.python.writer import Writer
 
 CYCLES = int(os.environ.get("KILL9_CYCLES", "5"))
 

@@ -6,7 +6,8 @@ import re
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, Cluster
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.settings import BINARY
 
 
 class Kubernetes(unittest.TestCase):

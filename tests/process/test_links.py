@@ -10,7 +10,11 @@ import unittest
 import pytest
 
 from tests.lib.python.clock import FEW_TICKS, TimedCluster
-from tests.lib.python.cluster import ELECTION_S, Conn, free_port, preloaded_library, preloading, request_bytes, wait_for
+from tests.lib.python.cluster import ELECTION_S
+from tests.lib.python.compiling import preloaded_library, preloading
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import Conn, request_bytes
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

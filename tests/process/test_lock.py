@@ -4,7 +4,6 @@ Jobs report through files in the cluster's directory. Each process of a job hold
 the file `alive`, so we can tell whether any of them is left. The tests with faults of
 nodes take longer, and are in tests/faults."""
 
-import fcntl
 import hashlib
 import json
 import os
@@ -16,106 +15,24 @@ import socket
 import subprocess
 import unittest
 
-from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, Process, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command, raw_command
+from tests.lib.python.keys import stored
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.timed_commands import POLITE, STUBBORN, Locks
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
-from tests.process.test_key_commands import run, stored, url_of
-
-# A start script whose descendants are hard to end: one ignores SIGTERM, one has a process
-# group of its own, and one has left both its session and its parent.
-STUBBORN = """exec 9>alive; flock -s 9; echo $$ >pid
-sh -c 'trap "" TERM; touch deaf; sleep 100' &
-timeout 100 sh -c 'trap "touch asked; exit" TERM; touch apart; sleep 100 & wait' &
-(setsid sh -c 'trap "" TERM; touch away; sleep 100' &)
-until [ -e deaf ] && [ -e apart ] && [ -e away ]; do sleep 0.01; done
-touch started
-"""
-
-# Runs until the file `done` exists.
-POLITE = "touch started; until [ -e done ]; do sleep 0.01; done"
-
-
-class Locks(unittest.TestCase):
-    """The commands have a clock that tests can move. The node keeps the real time, so no
-    lease expires, and the next holder can only begin because a lock was freed."""
-
-    def setUp(self):
-        self.c = self.enterContext(Cluster(1))
-        self.clock = self.enterContext(TimedCluster(0, start=False))
-        self.node, self.url = self.c[1], url_of(self.c[1])
-        self.n_started = 0
-
-    def path(self, name):
-        return os.path.join(self.c.dir, name)
-
-    def touch(self, name):
-        open(self.path(name), "w", encoding="utf-8").close()
-
-    def read(self, name):
-        with open(self.path(name), encoding="utf-8") as f:
-            return f.read()
-
-    def wait_file(self, name):
-        wait_for(lambda: os.path.exists(self.path(name)), "the file " + name)
-
-    def spawn(self, *args):
-        self.n_started += 1
-        process = Process(self.path("command%d.log" % self.n_started))
-        # The new session has no terminal, wherever this test runs.
-        process.spawn(["setsid", *args], self.c.dir, self.clock.clock_env())
-        self.addCleanup(process.kill)
-        return process
-
-    def lock(self, script, key="/l", flags=()):
-        """With ten times the default TTL, a slow machine does not run into a deadline."""
-        return self.spawn(BINARY, "lock", self.url, key, "--ttl", "150s", *flags, "--", "sh", "-c", script)
-
-    def hold(self, script=POLITE, **more):
-        holder = self.lock(script, **more)
-        self.wait_file("started")
-        return holder
-
-    def skips(self):
-        """Assert that somebody else has the lock, and that we hear nothing of it."""
-        self.assertEqual(run("lock", self.url, "/l", "--timeout", "0", "--", "true", status=124), "")
-
-    def lease_of(self, key):
-        return self.node.call("kv/range", key=key)["kvs"][0]["lease"]
-
-    def is_job_alive(self):
-        with open(self.path("alive"), encoding="utf-8") as f:
-            try:
-                fcntl.flock(f, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                return True
-        return False
-
-    def pass_time(self, seconds):
-        self.clock.pass_time(seconds, 1000 * seconds)
-
-    def pass_time_until(self, condition, what):
-        wait_for(lambda: condition() or self.pass_time(50), what)
-
-    def wait_script_ended(self):
-        wait_for(lambda: not os.path.exists("/proc/" + self.read("pid").strip()), "the script's end")
-
-    def guard_of(self, holder):
-        pid = holder.proc.pid
-        for _ in ("the sweeper", "the guard"):
-            with open("/proc/%d/task/%d/children" % (pid, pid), encoding="utf-8") as f:
-                pid = int(f.read())
-        return pid
 
 
 class Keys(Locks):
     def test_status_and_fence(self):
-        fences = [int(run("lock", self.url, "/l", "--", "printenv", "RAFTEXAMPLE_FENCE")) for _ in range(3)]
+        fences = [int(raw_command("lock", self.url, "/l", "--", "printenv", "RAFTEXAMPLE_FENCE")) for _ in range(3)]
         self.assertEqual(fences, sorted(set(fences)))
-        run("lock", self.url, "/l", "--", "sh", "-c", "exit 7", status=7)
-        run("lock", self.url, "/l", "--", "sh", "-c", "kill -9 $$", status=137)
-        self.assertIn("cannot run /none", run("lock", self.url, "/l", "--", "/none", status=127))
-        run("lock", self.url, "/l", "--", "/etc", status=126)
+        command("lock", self.url, "/l", "--", "sh", "-c", "exit 7", status=7)
+        command("lock", self.url, "/l", "--", "sh", "-c", "kill -9 $$", status=137)
+        self.assertIn("cannot run /none", command("lock", self.url, "/l", "--", "/none", status=127))
+        command("lock", self.url, "/l", "--", "/etc", status=126)
         self.assertEqual(stored(self.node), {})
 
     def test_mistakes(self):
@@ -127,15 +44,17 @@ class Keys(Locks):
             (["", "--", "true"], "is empty"),
             (["/l", "--timeout", "soon", "--", "true"], "a duration"),
         ):
-            self.assertIn(text, run("lock", self.url, *args, status=2))
-        self.assertEqual(run("lock", self.url, "/l", "--", "echo", "--ttl", "--", "-h"), b"--ttl -- -h\n")
+            self.assertIn(text, command("lock", self.url, *args, status=2))
+        self.assertEqual(raw_command("lock", self.url, "/l", "--", "echo", "--ttl", "--", "-h"), b"--ttl -- -h\n")
 
     def test_waiters_see_the_holder_and_come_in_order(self):
         holder = self.hold()
         name = "%s, process %d" % (socket.gethostname(), holder.proc.pid)
         self.assertEqual(self.node.get("/l").body.decode(), name)
         self.skips()
-        self.assertIn("held by " + name, run("lock", self.url, "/l", "--timeout", "50ms", "--", "false", status=124))
+        self.assertIn(
+            "held by " + name, command("lock", self.url, "/l", "--timeout", "50ms", "--", "false", status=124)
+        )
         waiters = []
         for i in range(5):
             waiters.append(self.lock("echo %d >>order" % i))
@@ -195,19 +114,19 @@ class Keys(Locks):
     def test_other_keys_below_the_name_are_no_obstacle(self):
         self.node.put("/l/abc", "data")
         self.hold(key="/l/1")
-        run("lock", self.url, "/l", "--timeout", "0", "--", "true")
+        command("lock", self.url, "/l", "--timeout", "0", "--", "true")
 
     def test_key_with_data_is_no_lock(self):
         self.node.put("/l", "hunter2")
         for flags in ((), ("--timeout", "0")):
-            said = run("lock", self.url, "/l", *flags, "--", "true", status=1)
+            said = command("lock", self.url, "/l", *flags, "--", "true", status=1)
             self.assertIn("/l holds data", said)
             self.assertNotIn("hunter2", said)
         self.assertEqual(stored(self.node), {b"/l": b"hunter2"})
 
     def test_freed_lock_has_not_expired(self):
-        run("lock", self.url, "/l", "--", "true")
-        self.assertRegex(run("changes", self.url, "/l", "--since", "1").decode(), "deleted")
+        command("lock", self.url, "/l", "--", "true")
+        self.assertRegex(raw_command("changes", self.url, "/l", "--since", "1").decode(), "deleted")
         for headers in ({"X-Since": "1"}, {"X-Versions": "5"}):
             r = self.node.get("/l", headers={"Accept": "application/x-ndjson", **headers})
             self.assertEqual({line.get("expired") for line in map(json.loads, r.body.splitlines())}, {None})
@@ -218,7 +137,7 @@ class Keys(Locks):
         waiter = self.lock("true")
         waiter.wait_said("waiting for")
         (ticket,) = set(stored(self.node)) - before
-        run("del", self.url, ticket)
+        command("del", self.url, ticket)
         wait_for(lambda: set(stored(self.node)) - before, "a new ticket")
         self.touch("done")
         self.assertEqual(waiter.wait_exit(), 0)
@@ -240,17 +159,17 @@ class Losses(Locks):
     def restore(self, backup):
         self.node.kill()
         shutil.rmtree(self.c.data)
-        run("restore", backup, "--id", 1, "--cluster", self.node.url, "--data-dir", self.c.data)
+        command("restore", backup, "--id", 1, "--cluster", self.node.url, "--data-dir", self.c.data)
         self.node.start()
         self.c.wait_ready()
 
     def test_holder_kills_its_job_when_its_lock_is_gone(self):
         for damage in (
-            lambda keys: run("del", self.url, keys[0]),
-            lambda keys: run("del", self.url, keys[1]),
-            lambda keys: run("del", self.url, "/l", "--prefix", "--yes"),
+            lambda keys: raw_command("del", self.url, keys[0]),
+            lambda keys: raw_command("del", self.url, keys[1]),
+            lambda keys: raw_command("del", self.url, "/l", "--prefix", "--yes"),
             lambda keys: self.node.call("lease/revoke", ID=self.lease_of(keys[0])),
-            lambda keys: run("put", self.url, keys[0], "mine"),
+            lambda keys: raw_command("put", self.url, keys[0], "mine"),
         ):
             holder = self.hold(self.DEAF)
             damage(sorted(stored(self.node)))
@@ -261,8 +180,8 @@ class Losses(Locks):
         self.hold()
         self.node.put("/b", "1")
         keys = set(stored(self.node)) - {b"/b"}
-        run("undo", self.url, "/", "--to", "2", "--yes")
-        run("import", self.url, "-", "--prune", "/", "--yes", stdin=b'{"key":"/a","value":"2"}\n')
+        command("undo", self.url, "/", "--to", "2", "--yes")
+        raw_command("import", self.url, "-", "--prune", "/", "--yes", stdin=b'{"key":"/a","value":"2"}\n')
         self.assertEqual(set(stored(self.node)), keys)
 
     def test_next_holder_waits_for_one_that_does_not_know_of_the_deletion(self):
@@ -271,7 +190,9 @@ class Losses(Locks):
         waiter.wait_said("waiting for")
         holder.pause()
         (command,) = printed.blocks(printed.parts("docs/locks.md")["Break a stuck lock"], "bash")
-        run(*command.replace("/billing/locks/invoices", "/l").split()[1:], "--yes", env={"RAFTEXAMPLE_URL": self.url})
+        command(
+            *command.replace("/billing/locks/invoices", "/l").split()[1:], "--yes", env={"RAFTEXAMPLE_URL": self.url}
+        )
         waiter.wait_said("process %d, whose lock was deleted" % holder.proc.pid)
 
         # A client that has never seen the holder must wait too.
@@ -285,14 +206,14 @@ class Losses(Locks):
 
     def test_revocation_ends_the_wait_for_a_dead_holder(self):
         self.hold().kill()
-        run("del", self.url, "/l", "--prefix", "--yes")
+        command("del", self.url, "/l", "--prefix", "--yes")
         waiter = self.lock("true")
         (said,) = waiter.wait_said("whose lock was deleted")
         self.node.call("lease/revoke", ID=str(int(said.split()[-2], 16)))
         self.assertEqual(waiter.wait_exit(), 0)
 
     def test_restore_of_a_backup_without_the_lock(self):
-        run("backup", self.url, self.path("backup"))
+        command("backup", self.url, self.path("backup"))
         holder = self.hold("echo $RAFTEXAMPLE_FENCE >old;" + self.DEAF)
         holder.pause()
         self.restore(self.path("backup"))
@@ -332,8 +253,8 @@ class AtLeast(Locks):
         self.assertEqual(self.node.put("/l", "curl", headers={"If-None-Match": "*"}).status, 412)
         lease = self.node.call("lease/timetolive", ID=self.lease_of(b"/l"))
         self.assertEqual(lease["grantedTTL"], "3600")
-        run("del", self.url, "/l", "--prefix", "--yes")
-        run("lock", self.url, "/l", "--timeout", "0", "--", "true")
+        command("del", self.url, "/l", "--prefix", "--yes")
+        command("lock", self.url, "/l", "--timeout", "0", "--", "true")
 
     def test_lock_outlasts_a_dead_holder(self):
         holder = self.hold(flags=self.LONG)
@@ -378,11 +299,11 @@ class FullStore(unittest.TestCase):
                 n = 0
                 while c[1].put("/f/%d/%d" % (size, n), "x" * size).status == 204:
                     n += 1
-            url = url_of(c[1])
-            run("lock", url, "/locks/other", "--at-least", "1h", "--", "true")
+            url = client_url(c[1])
+            command("lock", url, "/locks/other", "--at-least", "1h", "--", "true")
             self.assertIn(b"--at-least", c[1].get("/locks/other").body)
             self.assertEqual(c[1].put("/ttl", "x", headers={"X-TTL": "1h"}).status, 507)
-            run("lock", url, "/locks/cleanup", "--", BINARY, "del", url, "/f/", "--prefix", "--yes")
+            command("lock", url, "/locks/cleanup", "--", BINARY, "del", url, "/f/", "--prefix", "--yes")
             self.assertEqual(c[1].put("/new", "x").status, 204)
 
 
@@ -528,11 +449,11 @@ class Access(unittest.TestCase):
             env = {
                 "RAFTEXAMPLE_TOKEN": "secret",
                 "RAFTEXAMPLE_CACERT": c.certs + "/ca.pem",
-                "RAFTEXAMPLE_URL": url_of(c[1]),
+                "RAFTEXAMPLE_URL": client_url(c[1]),
             }
             self.assertIn(
                 "is taken",
-                run(
+                command(
                     "lock",
                     "/locks/a",
                     "--",
@@ -547,8 +468,8 @@ class Access(unittest.TestCase):
                     status=124,
                 ),
             )
-            self.assertEqual(run("ls", "/locks/", env=env), b"")
-            self.assertIn("permission denied", run("lock", "/other", "--", "true", env=env, status=1))
+            self.assertEqual(raw_command("ls", "/locks/", env=env), b"")
+            self.assertIn("permission denied", command("lock", "/other", "--", "true", env=env, status=1))
 
 
 class Manual(unittest.TestCase):

@@ -11,7 +11,10 @@ import tempfile
 import unittest
 
 from tests.lib.python import machines
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, Process, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 
 class LogOutput(unittest.TestCase):

@@ -1,7 +1,6 @@
 """Clusters with --members that have lost most or all of their disks: recover --in-place,
 a restore, and --if-empty with an archive."""
 
-import functools
 import os
 import shlex
 import shutil
@@ -10,86 +9,18 @@ import subprocess
 import unittest
 
 from tests.lib.python.bucket import Bucket
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, preloaded_library, preloading, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import outcome
+from tests.lib.python.compiling import preloaded_library, preloading
+from tests.lib.python.lost_disks import check, command_of, data_of, lose_majority, put, recover, start, wait_ready, wipe
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 STOP_AT_RENAME = "tests/lib/python/stop_at_rename.c"
 
 
 def prepare():
     preloaded_library(STOP_AT_RENAME)
-
-
-def data_of(node):
-    return os.path.join(node.cluster.dir, "data%d" % node.id)
-
-
-def command_of(node, **flags):
-    members = ",".join("n%d=%s" % (n.id, n.url) for n in node.cluster.nodes)
-    args = [
-        BINARY,
-        "--members",
-        members,
-        "--name",
-        "n%d" % node.id,
-        "--port",
-        str(node.port),
-        "--data-dir",
-        data_of(node),
-        "--tick-ms",
-        "20",
-    ]
-    for name, value in flags.items():
-        args += ["--" + name.replace("_", "-"), value]
-    return args
-
-
-def start(nodes, **flags):
-    for node in nodes:
-        node.command = functools.partial(command_of, node)
-        node.start(**flags)
-
-
-def wait_ready(nodes):
-    for node in nodes:
-        # The port is closed for a moment when a node starts over.
-        node.wait(lambda: (page := node.page("/readyz")) and page.status == 200, "readiness")
-
-
-def wipe(nodes):
-    for node in nodes:
-        node.kill()
-    for node in nodes:
-        shutil.rmtree(data_of(node))
-
-
-def lose_majority(c):
-    """Found the cluster, and leave n2 and n3 running with empty disks."""
-    start(c.nodes)
-    wait_ready(c.nodes)
-    wipe(c.nodes[1:])
-    start(c.nodes[1:])
-    for node in c.nodes:
-        node.wait_said("--in-place")
-
-
-def run(*args, env=None):
-    done = subprocess.run(
-        [BINARY, *args], capture_output=True, text=True, timeout=60 * PATIENCE, env={**os.environ, **(env or {})}
-    )
-    return done.returncode, done.stdout + done.stderr
-
-
-def recover(node, *flags):
-    return run("recover", data_of(node), "--in-place", *flags)
-
-
-def put(node, key):
-    wait_for(lambda: node.put(key, "kept").status == 204, "a write")
-
-
-def check(nodes, key):
-    for node in nodes:
-        wait_for(lambda: node.get(key).body == b"kept", "the value")
 
 
 class LostDisks(unittest.TestCase):
@@ -117,13 +48,13 @@ class LostDisks(unittest.TestCase):
             wait_ready(c.nodes[:2])
             url = "127.0.0.1:%d" % c[1].port
             wait_for(
-                lambda: run("status", url)[1].startswith("1 listed node is not a member yet"),
+                lambda: outcome("status", url)[1].startswith("1 listed node is not a member yet"),
                 "status to miss the third",
             )
-            self.assertEqual(run("status", url)[0], 1)
+            self.assertEqual(outcome("status", url)[0], 1)
             start([c[3]])
             c[3].wait_said("before-recover")
-            self.assertIn("All 3 members are up", run("status", url, "--wait")[1])
+            self.assertIn("All 3 members are up", outcome("status", url, "--wait")[1])
             check(c.nodes, "/k")
             self.assertEqual(len(os.listdir(os.path.join(data_of(c[3]), "before-recover"))), 2)
 
@@ -135,7 +66,7 @@ class LostDisks(unittest.TestCase):
             put(c[1], "/early")
             c[1].stop()
             put(c[2], "/late")
-            wait_for(lambda: "/late" in run("changes", archive)[1], "the archive")
+            wait_for(lambda: "/late" in outcome("changes", archive)[1], "the archive")
             wipe(c.nodes[1:])
             start(c.nodes, archive=archive)
             c[1].wait_said("--in-place")
@@ -149,7 +80,7 @@ class LostDisks(unittest.TestCase):
             os.rename(data_of(c[1]), os.path.join(c.dir, "Anna's data"))
             c[1].spawn(["Anna's data" if word == data_of(c[1]) else word for word in command_of(c[1])], cwd=c.dir)
             (advice,) = {node.wait_said("s data' --in-place")[0].partition("run on n1: ")[2] for node in c.nodes}
-            status, said = run(*shlex.split(advice)[1:])
+            status, said = outcome(*shlex.split(advice)[1:])
             self.assertEqual(status, 0, said)
             wait_ready(c.nodes)
 
@@ -160,7 +91,7 @@ class LostDisks(unittest.TestCase):
             start(c.nodes)
             wait_ready(c.nodes)
             put(c[1], "/k")
-            self.assertEqual(run("backup", "127.0.0.1:%d" % c[1].port, backup)[0], 0)
+            self.assertEqual(outcome("backup", "127.0.0.1:%d" % c[1].port, backup)[0], 0)
             wipe(c.nodes)
             start(c.nodes, if_empty="wait")
             c[1].wait_said("raftexample init")
@@ -173,14 +104,14 @@ class LostDisks(unittest.TestCase):
             self.addCleanup(restore.kill)
             self.assertTrue(os.WIFSTOPPED(os.waitpid(restore.pid, os.WUNTRACED)[1]))
             c[1].wait_said("waiting for the restore")
-            self.assertIn("another restore", run(*args)[1])
+            self.assertIn("another restore", outcome(*args)[1])
             restore.send_signal(signal.SIGCONT)
             self.assertEqual(restore.wait(), 0)
             wait_ready(c.nodes)
             check(c.nodes, "/k")
 
             # The other node has joined with a new id. It could not start again beside member 1.
-            status, said = run("restore", backup, "--id", "1", "--cluster", c[2].url, "--data-dir", data_of(c[2]))
+            status, said = outcome("restore", backup, "--id", "1", "--cluster", c[2].url, "--data-dir", data_of(c[2]))
             self.assertEqual(status, 1, said)
             self.assertIn("needs only one restore", said)
             self.assertNotIn("raftexample-1", os.listdir(data_of(c[2])))
@@ -197,7 +128,7 @@ class LostDisks(unittest.TestCase):
             def put_and_archive(key, nodes):
                 put(nodes[0], key)
                 for node in nodes:
-                    wait_for(lambda: key in run("export", data_of(node) + ".archive")[1], "the archive")
+                    wait_for(lambda: key in outcome("export", data_of(node) + ".archive")[1], "the archive")
 
             start_all()
             put_and_archive("/early", c.nodes)
@@ -214,15 +145,15 @@ class LostDisks(unittest.TestCase):
             start(c.nodes, archive=archive)
             wait_ready(c.nodes)
             put(c[1], "/old")
-            wait_for(lambda: "/old" in run("export", archive)[1], "the archive")
+            wait_for(lambda: "/old" in outcome("export", archive)[1], "the archive")
             wipe(c.nodes)
-            status, said = run("restore", archive, "--id", "1", "--cluster", c[1].url, "--data-dir", data_of(c[1]))
+            status, said = outcome("restore", archive, "--id", "1", "--cluster", c[1].url, "--data-dir", data_of(c[1]))
             self.assertEqual(status, 0, said)
             start([c[1]])
             start([c[2]], archive=archive)
             wait_ready(c.nodes)
             put(c[1], "/new")
-            wait_for(lambda: "/new" in run("export", archive)[1], "the last state, without a question")
+            wait_for(lambda: "/new" in outcome("export", archive)[1], "the last state, without a question")
 
     def test_archive_is_restored_only_on_request(self):
         """The archive is in a bucket. While that refuses, the nodes found no cluster."""
@@ -231,7 +162,7 @@ class LostDisks(unittest.TestCase):
             flags = {"env": bucket.env, "archive": archive}
 
             def command(*args):
-                return run(*args, env=bucket.env)
+                return outcome(*args, env=bucket.env)
 
             start(c.nodes, **flags)
             wait_ready(c.nodes)

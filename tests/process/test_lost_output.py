@@ -8,8 +8,10 @@ import subprocess
 import threading
 import unittest
 
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, wait_for
-from tests.process.test_commands import client_url, command
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 
 def break_connections(listener):

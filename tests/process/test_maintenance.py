@@ -9,8 +9,14 @@ import unittest
 
 import pytest
 
-from tests.lib.python.cluster import SEED, Closed, Cluster, Writer, free_port, wait_for
-from tests.process.test_commands import command, finish, make_members, start_command
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import command, finish, start_command
+from tests.lib.python.data_files import make_members
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import Closed
+from tests.lib.python.settings import SEED
+from tests.lib.python.waiting import wait_for
+from tests.lib.python.writer import Writer
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,9 @@ import json
 import unittest
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import ELECTION_S, Cluster, wait_for
-from tests.process.test_commands import client_url, command
+from tests.lib.python.cluster import ELECTION_S, Cluster
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.waiting import wait_for
 
 
 def remove_as_etcd(node, member):

@@ -6,8 +6,8 @@ import re
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, ROOT
-from tests.process.test_command_table import names
+from tests.lib.python.command_help import names
+from tests.lib.python.settings import BINARY, ROOT
 
 PROGRAMS = (BINARY, os.path.join(os.path.dirname(BINARY), "raftexample-dump"))
 

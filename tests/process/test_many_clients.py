@@ -11,8 +11,11 @@ import struct
 import pytest
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import PATIENCE, Cluster, Conn, KeepAlive, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import Conn, KeepAlive
 from tests.lib.python.serving import FD_LIMIT, MiB, Serving, Writer, limit_descriptors
+from tests.lib.python.settings import PATIENCE
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

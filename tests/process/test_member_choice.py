@@ -4,12 +4,16 @@ import re
 import socket
 import unittest
 
-from tests.lib.python.cluster import Cluster, free_port, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, raw_command
+from tests.lib.python.keys import stored
+from tests.lib.python.ports import free_port
+from tests.lib.python.relay import Relay, tamper
 from tests.lib.python.seated import SeatedCluster
 from tests.lib.python.secret import SecretCluster
-from tests.process.test_key_commands import Proxy, run, stored, url_of
-from tests.process.test_roaming import Commands, Relay
-from tests.process.test_volume import MB, SmallCluster, can_mount
+from tests.lib.python.small_volume import MB, SmallCluster, can_mount
+from tests.lib.python.timed_commands import Commands
+from tests.lib.python.waiting import wait_for
 
 
 def refusal(status, fields=""):
@@ -27,8 +31,11 @@ class OtherCluster(Commands):
         super().setUp()
         self.c = self.enterContext(Cluster(3))
         self.gone, *self.left = self.c.followers() + [self.c.wait_leader()]
-        self.urls = url_of(self.gone, *self.left)
-        wait_for(lambda: all(run("member", "list", url_of(n)).count(b"http://") == 6 for n in self.left), "the URLs")
+        self.urls = client_url(self.gone, *self.left)
+        wait_for(
+            lambda: all(raw_command("member", "list", client_url(n)).count(b"http://") == 6 for n in self.left),
+            "the URLs",
+        )
 
     def start_other(self, **flags):
         self.gone.kill()
@@ -42,21 +49,21 @@ class OtherCluster(Commands):
         self.write("keys.json", '{"key":"/imported","value":"v"}\n')
         put = self.spawn("put", self.urls, "/put", "v")
         self.assertEqual(put.wait_exit(), 0)
-        self.assertTrue(put.said("skipping " + url_of(other)))
-        run("import", self.urls, self.path("keys.json"))
-        run("backup", self.urls, self.path("backup"))
-        self.assertIn(b"/put", run("export", self.path("backup")))
+        self.assertTrue(put.said("skipping " + client_url(other)))
+        raw_command("import", self.urls, self.path("keys.json"))
+        raw_command("backup", self.urls, self.path("backup"))
+        self.assertIn(b"/put", raw_command("export", self.path("backup")))
         status = self.spawn("status", self.urls)
         status.wait_exit()
-        self.assertTrue(status.said(url_of(self.left[0])), status.log())
+        self.assertTrue(status.said(client_url(self.left[0])), status.log())
         for _ in range(12):  # each begins at a random URL
-            run("lock", self.urls, "/l", "--", "true")
+            raw_command("lock", self.urls, "/l", "--", "true")
         self.assertEqual(set(stored(self.left[0])), {b"/put", b"/imported"})
         self.assertEqual(other.call("kv/range", key=b"/")["header"]["revision"], "1")
 
     def test_unrelated_clusters_are_refused(self):
         other = self.enterContext(Cluster(1))[1]
-        for urls in url_of(other, *self.left), url_of(*self.left, other):
+        for urls in client_url(other, *self.left), client_url(*self.left, other):
             for name, *rest in (
                 ("put", "/k", "v"),
                 ("get", "/k"),
@@ -64,24 +71,24 @@ class OtherCluster(Commands):
                 ("watch", "/k"),
                 ("health",),
             ):
-                said = run(name, urls, *rest, status=1)
+                said = raw_command(name, urls, *rest, status=1)
                 self.assertIn("belong to different clusters", said)
-                self.assertIn(url_of(other), said)
+                self.assertIn(client_url(other), said)
         self.assertEqual((stored(other), stored(self.left[0])), ({}, {}))
 
     def test_refused_write_does_not_go_to_another_cluster(self):
         other = self.start_other()
-        full = Proxy(self, self.left[0], lambda request, _: refusal(507) if is_write(request) else None)
-        self.assertIn("507", run("put", full.url + "," + url_of(other), "/k", "v", status=1))
+        full = tamper(self, self.left[0], lambda request, _: refusal(507) if is_write(request) else None)
+        self.assertIn("507", raw_command("put", full.url + "," + client_url(other), "/k", "v", status=1))
         self.assertEqual(stored(other), {})
 
     def test_failed_backup_is_not_taken_from_another_cluster(self):
         """The first member lists the second URL, so only its failure makes the command look there."""
         other = self.start_other()
         self.left[0].put("/production", "v")
-        failing = Proxy(self, self.left[0], lambda request, _: refusal(500) if b"/snapshot" in request else None)
-        run("backup", ",".join((failing.url, url_of(other), url_of(self.left[1]))), self.path("backup"))
-        self.assertIn(b"/production", run("export", self.path("backup")))
+        failing = tamper(self, self.left[0], lambda request, _: refusal(500) if b"/snapshot" in request else None)
+        raw_command("backup", ",".join((failing.url, client_url(other), client_url(self.left[1]))), self.path("backup"))
+        self.assertIn(b"/production", raw_command("export", self.path("backup")))
 
     def test_trial_does_not_replace_a_cluster_that_is_down(self):
         self.expect_no_replacement(cluster_name="trial")
@@ -118,18 +125,18 @@ class OtherCluster(Commands):
         """The survivor has only one of the URLs, but it can prove where its data comes from."""
         c = self.enterContext(SeatedCluster(3))
         survivor, *lost = c.nodes
-        service = self.spawn("register", url_of(*c.nodes), "/s", "here")
+        service = self.spawn("register", client_url(*c.nodes), "/s", "here")
         service.wait_said("is registered")
         for node in lost:
             node.kill()
         c.wait_reason(survivor, "no majority")
         with c.hurried():
-            run("recover", survivor.data, "--in-place", "--force")
+            raw_command("recover", survivor.data, "--in-place", "--force")
         self.pass_time_until(lambda: service.said("is registered again"))
 
     def test_service_notices_another_cluster_on_a_new_connection(self):
         """The service knows only the URL that changes hands, and sees no request fail."""
-        service = self.spawn("register", url_of(self.gone), "/s", "here", "--ttl", "1000s")
+        service = self.spawn("register", client_url(self.gone), "/s", "here", "--ttl", "1000s")
         service.wait_said("is registered")
         service.pause()
         other = self.start_other()
@@ -153,22 +160,24 @@ class OtherCluster(Commands):
 class OneCluster(Commands):
     def test_listed_urls_cost_no_connection(self):
         self.c = self.enterContext(SecretCluster(3, start=False))
-        relays = [Relay(self, node.port) for node in self.c.nodes]
+        relays = [self.enterContext(Relay(node.port)) for node in self.c.nodes]
         urls = ["https://127.0.0.1:%d" % relay.port for relay in relays]
         for node, url in zip(self.c.nodes, urls):
             node.start(client_url=url, wait=False)
         self.c.wait_ready()
         login = ("--secret", self.c.secret.path)
         wait_for(
-            lambda: all(url.encode() in run("member", "list", self.c.nodes[0].client_url, *login) for url in urls),
+            lambda: all(
+                url.encode() in raw_command("member", "list", self.c.nodes[0].client_url, *login) for url in urls
+            ),
             "the URLs",
         )
 
         def has_used_one():
             """A command that is held up for a moment tries another member."""
-            before = sum(len(relay.clients) for relay in relays)
-            run("put", ",".join(urls), "/k", "v", *login)
-            return sum(len(relay.clients) for relay in relays) == before + 1
+            before = sum(len(relay.links) for relay in relays)
+            raw_command("put", ",".join(urls), "/k", "v", *login)
+            return sum(len(relay.links) for relay in relays) == before + 1
 
         wait_for(has_used_one, "a run with a single connection")
 
@@ -184,10 +193,10 @@ class OneCluster(Commands):
         node = self.c[1]
         for answer in refusal(401), refusal(429), refusal(507), refusal(503, "Retry-After: 1\r\n"):
             # The proxy refuses the lease, which the write needs.
-            first = Proxy(
+            first = tamper(
                 self, node, lambda request, _, answer=answer: answer if b"/v3/lease/grant" in request else None
             )
-            run("put", first.url + "," + url_of(node), "no path", answer, "--ttl", "1h")
+            raw_command("put", first.url + "," + client_url(node), "no path", answer, "--ttl", "1h")
             self.assertEqual(stored(node)[b"no path"], answer)
 
     def test_write_that_may_have_happened_is_not_repeated(self):
@@ -195,15 +204,17 @@ class OneCluster(Commands):
         self.c = self.enterContext(Cluster(1))
         node = self.c[1]
         for status in 500, 503, 504:
-            first = Proxy(self, node, lambda request, _, status=status: refusal(status) if is_write(request) else None)
-            self.assertIn(str(status), run("put", first.url + "," + url_of(node), "/%d" % status, "v", status=1))
+            first = tamper(self, node, lambda request, _, status=status: refusal(status) if is_write(request) else None)
+            self.assertIn(
+                str(status), raw_command("put", first.url + "," + client_url(node), "/%d" % status, "v", status=1)
+            )
             self.assertEqual(node.call("kv/range", key=b"/%d" % status)["kvs"][0]["version"], "1")
 
     def test_read_that_is_cut_off_goes_to_the_next(self):
         self.c = self.enterContext(Cluster(1))
         self.c[1].put("/k", "v")
-        first = Proxy(self, self.c[1], lambda request, _: b"" if b"/v3/kv/range" in request else None)
-        self.assertEqual(run("get", first.url + "," + url_of(self.c[1]), "/k"), b"v")
+        first = tamper(self, self.c[1], lambda request, _: b"" if b"/v3/kv/range" in request else None)
+        self.assertEqual(raw_command("get", first.url + "," + client_url(self.c[1]), "/k"), b"v")
 
     def test_write_that_never_connected(self):
         """One port refuses connections, one has a full backlog, and one never shakes hands."""
@@ -234,16 +245,16 @@ class OneCluster(Commands):
             node.start(wait=False)
         full.start(data_dir=volume.data)
         self.c.wait_ready()
-        run("move-leader", url_of(full), 2)
+        raw_command("move-leader", client_url(full), 2)
         volume.fill()
         wait_for(lambda: full.put("/k", bytes(MB // 2)).status == 507, "a refusal")
-        urls = url_of(full, *others)
+        urls = client_url(full, *others)
         revision = others[0].put("/k", "old").headers["etag"].strip('"')
-        run("put", urls, "/k", "new")
+        raw_command("put", urls, "/k", "new")
         self.write("keys.json", '{"key":"/imported","value":"v"}\n')
-        run("import", urls, self.path("keys.json"))
-        run("undo", urls, "/k", "--exact", "--to", revision, "--yes")
-        run("lock", url_of(full), "/l", "--", "true")
+        raw_command("import", urls, self.path("keys.json"))
+        raw_command("undo", urls, "/k", "--exact", "--to", revision, "--yes")
+        raw_command("lock", client_url(full), "/l", "--", "true")
         self.assertEqual(stored(others[0]), {b"/k": b"old", b"/imported": b"v"})
         self.assertEqual(full.put("/k", "v").status, 507)
         full.kill()

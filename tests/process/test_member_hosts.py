@@ -6,8 +6,11 @@ import unittest
 
 from tests.lib.python import clock
 from tests.lib.python.certified import give_host
-from tests.lib.python.cluster import BINARY, Closed, Process, http, wait_for
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import Closed, http
 from tests.lib.python.seated import SeatedCluster
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 REFUSED = "it names no member's host"
 

@@ -5,9 +5,10 @@ import re
 import unittest
 from contextlib import ExitStack
 
-from tests.lib.python.cluster import Cluster, request_bytes
-from tests.process.test_commands import client_url, command
-from tests.process.test_dump import dump
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.data_files import dump
+from tests.lib.python.raw_http import request_bytes
 
 IDS = (0xCAD, 0xDAB, 0xFAB)
 IN_HEX = re.compile(r"\b(%s)\b" % "|".join("%x" % i for i in IDS))

@@ -7,8 +7,9 @@ import shutil
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import Cluster, wait_for
-from tests.process.test_commands import client_url, command
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.waiting import wait_for
 
 ETCDCTL = shutil.which("etcdctl")
 

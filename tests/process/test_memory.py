@@ -12,7 +12,8 @@ from contextlib import closing, contextmanager
 import pytest
 
 from tests.faults.greedy.limits import Member, MiB, data_limit
-from tests.lib.python.cluster import Cluster, preloaded_library, preloading
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.compiling import preloaded_library, preloading
 
 
 def prepare():

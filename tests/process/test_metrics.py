@@ -10,8 +10,12 @@ import unittest
 import pytest
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import PATIENCE, ROOT, Cluster, free_port, http, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import http
 from tests.lib.python.seated import SeatedCluster
+from tests.lib.python.settings import PATIENCE, ROOT
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -7,8 +7,9 @@ import re
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import free_port, make_certificates
-from tests.process.test_cli import run
+from tests.lib.python.commands import run
+from tests.lib.python.ports import free_port
+from tests.lib.python.tls import make_certificates
 
 SECRET = "open-sesame"
 PEM = "-----BEGIN PRIVATE KEY-----\n%s\n-----END PRIVATE KEY-----\n" % SECRET

@@ -11,8 +11,9 @@ import unittest
 
 from tests.lib.python import clock
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import Cluster, wait_for
-from tests.process.test_commands import client_url, command
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.waiting import wait_for
 
 
 class Mistakes(unittest.TestCase):

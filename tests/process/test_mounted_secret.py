@@ -5,8 +5,9 @@ import os
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster
-from tests.process.test_commands import client_url
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url
+from tests.lib.python.settings import BINARY, PATIENCE
 
 MOUNT = """mount -t tmpfs secret "$0" && mkdir "$0/..data" && ln -s ..data/env "$0/env" &&
     echo RAFTEXAMPLE_TOKEN= > "$0/env" && chmod 644 "$0/env" &&

@@ -7,8 +7,8 @@ import unittest
 
 import pytest
 
-from tests.lib.python.cluster import wait_for
 from tests.lib.python.machines import Machines, missing
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

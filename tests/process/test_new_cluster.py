@@ -8,7 +8,9 @@ import unittest
 
 from tests.lib.python import clock
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import Cluster, request_bytes, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import request_bytes
+from tests.lib.python.waiting import wait_for
 
 KEY = {"key": "YQ=="}
 # Name, request, and expected part of the response.

@@ -4,7 +4,8 @@ the other's URL in its log."""
 
 import unittest
 
-from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.waiting import wait_for
 
 
 class NewerMember(unittest.TestCase):

@@ -4,8 +4,7 @@ import json
 import unittest
 
 from tests.lib.python.cluster import Cluster
-from tests.process.test_changes import run
-from tests.process.test_key_commands import url_of
+from tests.lib.python.commands import client_url, run
 
 
 class NoGuessing(unittest.TestCase):
@@ -15,7 +14,7 @@ class NoGuessing(unittest.TestCase):
         cls.addClassCleanup(c.__exit__, None, None, None)
         c.wait_ready()
         cls.node = c[1]
-        cls.url = url_of(c[1])
+        cls.url = client_url(c[1])
 
     def command(self, name, *args, status=0, **more):
         r = run(name, self.url, *args, **more)
@@ -25,7 +24,7 @@ class NoGuessing(unittest.TestCase):
     def test_empty_input(self):
         self.command("put", "/a", "precious")
         for words in (), ("-",), ("--ttl", "1h"):
-            self.assertIn("the input is empty", self.command("put", "/a", *words, input="", status=1).stderr)
+            self.assertIn("the input is empty", self.command("put", "/a", *words, stdin="", status=1).stderr)
         self.assertEqual(self.node.get("/a").body, b"precious")
         self.command("put", "/a", "")
         self.assertEqual(self.node.get("/a").body, b"")

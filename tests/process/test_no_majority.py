@@ -5,7 +5,8 @@ import threading
 import unittest
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import Closed, wait_for
+from tests.lib.python.raw_http import Closed
+from tests.lib.python.waiting import wait_for
 
 
 class NoMajority(unittest.TestCase):

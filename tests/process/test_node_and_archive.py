@@ -12,9 +12,12 @@ import random
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, SEED, Cluster, wait_for
-from tests.process.test_commands import client_url, command
-from tests.process.test_view import View, encoded
+from tests.lib.python.archives import View
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.keys import encoded
+from tests.lib.python.settings import BINARY, SEED
+from tests.lib.python.waiting import wait_for
 
 AUTHORS = ("deploy", "ben", "-")  # the token "-" has no name
 KEYS = ["/a/%d" % i for i in range(12)] + ["/b/with blank", "/b/straße", "noslash"]

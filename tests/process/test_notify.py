@@ -10,7 +10,8 @@ import unittest
 
 import pytest
 
-from tests.lib.python.cluster import BINARY, PATIENCE, ROOT, Cluster
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.settings import BINARY, PATIENCE, ROOT
 
 
 def next_state(s):

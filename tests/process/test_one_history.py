@@ -7,8 +7,11 @@ import shlex
 import shutil
 import unittest
 
-from tests.lib.python.cluster import Closed, Cluster, wait_for
-from tests.process.test_lost_disks import check, data_of, put, run, start, wait_ready, wipe
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import outcome
+from tests.lib.python.lost_disks import check, data_of, put, start, wait_ready, wipe
+from tests.lib.python.raw_http import Closed
+from tests.lib.python.waiting import wait_for
 
 
 def status_of_put(node):
@@ -30,10 +33,10 @@ class OneHistory(unittest.TestCase):
         start(c.nodes)
         wait_ready(c.nodes)
         put(c[1], "/early")
-        self.assertEqual(run("backup", "127.0.0.1:%d" % c[1].port, self.backup)[0], 0)
+        self.assertEqual(outcome("backup", "127.0.0.1:%d" % c[1].port, self.backup)[0], 0)
 
     def restore(self, node, url):
-        status, said = run("restore", self.backup, "--id", "1", "--cluster", url, "--data-dir", data_of(node))
+        status, said = outcome("restore", self.backup, "--id", "1", "--cluster", url, "--data-dir", data_of(node))
         self.assertEqual(status, 0, said)
 
     def wait_for_choice(self, node, kept):
@@ -46,7 +49,7 @@ class OneHistory(unittest.TestCase):
         return shlex.split(node.wait(find, "the command")[1])
 
     def choose(self, command):
-        status, said = run(*command)
+        status, said = outcome(*command)
         self.assertEqual(status, 0, said)
         self.assertIn("last write of this survivor: revision", said)
         wait_ready(self.c.nodes)

@@ -14,8 +14,9 @@ import pytest
 import requests
 
 from tests.lib.python import browser, golang
-from tests.lib.python.cluster import BINARY, Cluster
-from tests.process.test_commands import client_url, command
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.settings import BINARY
 
 KEY = "/stra\u00dfe/haus nr: 1"
 FOLDER = "/stra\u00dfe/"

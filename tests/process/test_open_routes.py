@@ -13,9 +13,14 @@ import ssl
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import ROOT, Closed, Cluster, Conn, free_port, http, request_bytes, tls_context, wait_for
+from tests.lib.python import http2_frames as h2
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import Closed, Conn, http, request_bytes
 from tests.lib.python.secret import SecretCluster
-from tests.process import test_hostile_http2 as h2
+from tests.lib.python.settings import ROOT
+from tests.lib.python.tls import tls_context
+from tests.lib.python.waiting import wait_for
 
 METHODS = ("GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS")
 KEY, VALUE = "/payroll/ann", "salary-4711"

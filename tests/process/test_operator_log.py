@@ -4,9 +4,10 @@ plain words, and members have the names that `status` shows."""
 import re
 import unittest
 
-from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
 from tests.lib.python.seated import SeatedCluster
-from tests.process.test_commands import client_url, command
+from tests.lib.python.waiting import wait_for
 
 # With --members, a line must not refer to a member by its id.
 NUMBERED = r"\b(member|members|peer|node|leader is|leadership to|in place of) \d+(?![\d.]*\.\d)"

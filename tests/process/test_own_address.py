@@ -8,7 +8,8 @@ import tempfile
 import unittest
 
 from tests.lib.python import machines
-from tests.lib.python.cluster import BINARY, with_hosts
+from tests.lib.python.namespaces import with_hosts
+from tests.lib.python.settings import BINARY
 
 MISSING = machines.missing(("unshare", "nsenter", "ip", "ss", "curl", "hostname"))
 PEERS, CLIENTS = 2380, 2379

@@ -4,7 +4,8 @@ does not start an election against a healthy leader."""
 import unittest
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import ELECTION_S, wait_for
+from tests.lib.python.cluster import ELECTION_S
+from tests.lib.python.waiting import wait_for
 
 # The pause is longer than any election timeout, which is at most twice the minimum.
 GAP_S = 2.5 * ELECTION_S

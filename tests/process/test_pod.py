@@ -7,8 +7,11 @@ import socket
 import unittest
 
 from tests.lib.python.bucket import Bucket
-from tests.lib.python.cluster import ROOT, Cluster, free_port, preloaded_library, preloading
-from tests.process.test_lost_disks import start
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.compiling import preloaded_library, preloading
+from tests.lib.python.lost_disks import start
+from tests.lib.python.ports import free_port
+from tests.lib.python.settings import ROOT
 
 NO_IPV6 = "tests/lib/python/no_ipv6.c"
 

@@ -11,7 +11,9 @@ import tempfile
 import unittest
 
 from tests.lib.python import machines
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, ROOT, Process, wait_for
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, ROOT
+from tests.lib.python.waiting import wait_for
 
 VARIABLES = pathlib.Path(ROOT, "deploy/chart/variables.txt").read_text()
 OF_COMMANDS = {"URL", "LOGIN", "TOKEN", "USER", "PASSWORD", "CACERT", "CLIENT_CERT", "CLIENT_KEY"}

@@ -6,8 +6,10 @@ import stat
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, free_port, wait_for
+from tests.lib.python.ports import free_port
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 SECRET = "hunter2"
 PRIVATE = [

@@ -1,7 +1,9 @@
 """The procedures of docs/members.md in a new cluster, and the details of `member replace NAME
 PEER-URL`. tests/faults/procedures has the procedures under worse conditions."""
 
-from tests.lib.python.cluster import BINARY, Process, wait_for
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 from tests.process import procedures
 
 REPLACE = "raftexample member replace db3 https://10.0.0.4:12379"

@@ -9,11 +9,12 @@ import subprocess
 import unittest
 
 from tests.lib.python import machines
+from tests.lib.python.archives import new_key
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import wait_for
-from tests.process.test_commands import client_url, command
-from tests.process.test_lost_disks import start, wait_ready
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.lost_disks import start, wait_ready
+from tests.lib.python.waiting import wait_for
 
 DAY_S = 86400
 NO_NETWORK = machines.missing(("unshare", "nsenter", "ip"))
@@ -39,12 +40,6 @@ def last_backup(node):
 
 def has_old_backup(node):
     return any("days old" in warning for warning in status_of(node)["warnings"])
-
-
-def new_key(path):
-    pathlib.Path(path).unlink(missing_ok=True)
-    subprocess.run(["age-keygen", "-o", path], check=True, capture_output=True)
-    return path
 
 
 class Case(unittest.TestCase):

@@ -12,7 +12,9 @@ import signal
 
 import pytest
 
-from tests.lib.python.cluster import Closed, free_port, http, is_free, wait_for
+from tests.lib.python.ports import free_port, is_free
+from tests.lib.python.raw_http import Closed, http
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
 from tests.process.clone import CloneTest
 

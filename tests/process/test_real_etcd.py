@@ -11,8 +11,12 @@ import unittest
 import pytest
 
 from tests.lib.python import etcd
-from tests.lib.python.cluster import BINARY, PATIENCE, Process, free_port, http, wait_for
-from tests.process.test_command_table import help_of, names
+from tests.lib.python.command_help import help_of, names
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import http
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 PEER = "http://127.0.0.1:9"
 

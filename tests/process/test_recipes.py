@@ -17,8 +17,11 @@ import unittest
 
 import pytest
 
-from tests.lib.python.cluster import PATIENCE, ROOT, Cluster, Conn, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import Conn
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.settings import PATIENCE, ROOT
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
 
 pytestmark = pytest.mark.slow

@@ -7,10 +7,12 @@ import os
 import shutil
 import signal
 
-from tests.lib.python.cluster import BINARY, wait_for
+from tests.lib.python.commands import raw_command
+from tests.lib.python.keys import stored
 from tests.lib.python.secret import SecretCluster
-from tests.process.test_key_commands import run, stored
-from tests.process.test_lock import STUBBORN, Locks
+from tests.lib.python.settings import BINARY
+from tests.lib.python.timed_commands import STUBBORN, Locks
+from tests.lib.python.waiting import wait_for
 
 CHECK = "cat healthy"
 TTL_S = 150
@@ -110,9 +112,9 @@ class Checks(Registrations):
         wait_for(lambda: not self.is_job_alive(), "the end of the check")
 
     def test_mistakes(self):
-        self.assertIn("crul: not found", run("register", self.url, "/s/1", "a", "--check", "crul", status=1))
-        self.assertIn("VALUE is missing", run("register", self.url, "/s/1", status=2))
-        self.assertIn("/KEY is empty", run("register", self.url, "", "a", status=2))
+        self.assertIn("crul: not found", raw_command("register", self.url, "/s/1", "a", "--check", "crul", status=1))
+        self.assertIn("VALUE is missing", raw_command("register", self.url, "/s/1", status=2))
+        self.assertIn("/KEY is empty", raw_command("register", self.url, "", "a", status=2))
         self.assertEqual(stored(self.node), {})
 
     def test_machine_wakes_up_with_a_failed_service(self):
@@ -170,7 +172,9 @@ class Keys(Registrations):
 
     def test_data_is_refused_even_while_the_check_fails(self):
         self.node.put("/s/1", "a:80")
-        self.assertIn("/s/1 holds data", run("register", self.url, "/s/1", "a:80", "--check", "false", status=1))
+        self.assertIn(
+            "/s/1 holds data", raw_command("register", self.url, "/s/1", "a:80", "--check", "false", status=1)
+        )
         self.assert_value(b"a:80")
 
     def test_data_that_comes_later_is_left_alone(self):
@@ -186,7 +190,7 @@ class Keys(Registrations):
 
     def test_keys_are_spelled_as_for_put(self):
         self.node.call("kv/put", key=b"/stra%C3%9Fe", value=b"data")
-        self.assertIn("holds data", run("register", self.url, "/straße", "a", status=1))
+        self.assertIn("holds data", raw_command("register", self.url, "/straße", "a", status=1))
         self.registered(key="/s/a b")
         self.registered(key=r"$'s\x0a'")
         self.assertEqual(set(stored(self.node)), {b"/stra%C3%9Fe", b"/s/a b", b"s\n"})
@@ -260,14 +264,14 @@ class Outages(Registrations):
     def test_restore(self):
         """The backup has one of the keys. The restored cluster has a new id."""
         commands = [self.registered()]
-        run("backup", self.url, self.path("backup"))
+        raw_command("backup", self.url, self.path("backup"))
         commands.append(self.registered(key="/s/2"))
         self.node.stop()
         for command in commands:
             self.pass_time_until(lambda command=command: command.said("cannot be renewed"), "a complaint")
         shutil.rmtree(self.c.data)
         os.mkdir(self.c.data)
-        run("restore", self.path("backup"), "--id", "1", "--cluster", self.node.url, "--data-dir", self.c.data)
+        raw_command("restore", self.path("backup"), "--id", "1", "--cluster", self.node.url, "--data-dir", self.c.data)
         self.node.start()
         for command in commands:
             self.pass_time_until(lambda command=command: command.said("the cluster had been restored"), "the key")

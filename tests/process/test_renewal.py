@@ -5,7 +5,7 @@ import unittest
 
 from tests.lib.python import clock
 from tests.lib.python.certified import DAY_S, CertifiedCluster
-from tests.lib.python.cluster import Writer
+from tests.lib.python.writer import Writer
 
 
 class Renewal(unittest.TestCase):

@@ -8,9 +8,9 @@ import unittest
 
 from tests.lib.python import machines
 from tests.lib.python.bucket import Bucket
-from tests.lib.python.cluster import BINARY, PATIENCE, ROOT, Cluster
-from tests.process.test_key_commands import url_of
-from tests.process.test_scripts import run
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, run
+from tests.lib.python.settings import BINARY, PATIENCE, ROOT
 
 NO_MOUNTS = "needs root" if os.geteuid() != 0 else machines.missing(("unshare", "mount"))
 
@@ -18,11 +18,11 @@ NO_MOUNTS = "needs root" if os.geteuid() != 0 else machines.missing(("unshare", 
 class Settings(unittest.TestCase):
     def setUp(self):
         self.c = self.enterContext(Cluster(1))
-        self.url = url_of(self.c[1])
+        self.url = client_url(self.c[1])
         self.backup = self.c.dir + "/backup"
         self.data = self.c.dir + "/new data"
-        run("put", self.url, "/a", "kept")
-        run("backup", self.url, self.backup)
+        run("put", self.url, "/a", "kept", status=0)
+        run("backup", self.url, self.backup, status=0)
 
     def settings(self, text):
         """Write the package's file with more lines, and with the package's mode."""
@@ -41,12 +41,12 @@ class Settings(unittest.TestCase):
         path = self.settings("RAFTEXAMPLE_DATA_DIR='%s'\nRAFTEXAMPLE_ARCHIVE=/mnt/archive\n" % self.data)
         self.assertIn(
             "raftexample archive /mnt/archive --env-file " + path,
-            run("restore", self.backup, "--env-file", path).stdout,
+            run("restore", self.backup, "--env-file", path, status=0).stdout,
         )
 
     def test_credentials_members_and_directories(self):
         bucket = self.enterContext(Bucket())
-        run("backup", self.url, "s3://b/f", **bucket.env)
+        run("backup", self.url, "s3://b/f", status=0, env=bucket.env)
         path = self.settings(
             "".join('%s="%s"\r\n' % pair for pair in bucket.env.items() if pair[1])
             + "RAFTEXAMPLE_MEMBERS=a=https://127.0.0.1:1,\\\n  b=https://127.0.0.1:2\n"
@@ -58,9 +58,12 @@ class Settings(unittest.TestCase):
             "s3://b/f",
             "--env-file",
             path,
-            AWS_ENDPOINT_URL_S3="http://127.0.0.1:1",
-            AWS_SECRET_ACCESS_KEY="of the shell",
-            RAFTEXAMPLE_DATA_DIR=self.c.dir + "/other",
+            status=0,
+            env={
+                "AWS_ENDPOINT_URL_S3": "http://127.0.0.1:1",
+                "AWS_SECRET_ACCESS_KEY": "of the shell",
+                "RAFTEXAMPLE_DATA_DIR": self.c.dir + "/other",
+            },
         )
         self.assertRegex(said.stderr, r"\A.*line \d+ is ignored, as it is by systemd.*\n\Z")
         self.assert_member("https://127.0.0.1:2", self.data)
@@ -69,7 +72,7 @@ class Settings(unittest.TestCase):
     def test_machine_finds_itself(self):
         members = ("--members", "http://192.0.2.1:1,http://127.0.0.1:2", "--data-dir", self.data)
         self.assertIn("no member is c", run("restore", self.backup, *members, "--name", "c", status=2).stderr)
-        self.assertIn("Do not run this command on the others", run("restore", self.backup, *members).stdout)
+        self.assertIn("Do not run this command on the others", run("restore", self.backup, *members, status=0).stdout)
         self.assert_member("http://127.0.0.1:2", self.data)
 
     def test_settings_list_only_the_lost_machines(self):
@@ -77,12 +80,12 @@ class Settings(unittest.TestCase):
         said = run("restore", self.backup, "--env-file", self.settings(settings % "198.51.100.1"), status=2).stderr
         self.assertIn("has an address of this machine: put the new addresses into --members. If", said)
         self.assertNotIn("198.51.100.1", said)
-        run("restore", self.backup, "--env-file", self.settings(settings % "127.0.0.1"))
+        run("restore", self.backup, "--env-file", self.settings(settings % "127.0.0.1"), status=0)
         self.assert_member("http://127.0.0.1:1", self.data)
 
     def test_fixed_ids(self):
         path = self.settings("RAFTEXAMPLE_ID=2\nRAFTEXAMPLE_CLUSTER=http://a:1,http://b:1\n")
-        said = run("restore", self.backup, "--env-file", path, "--data-dir", self.data)
+        said = run("restore", self.backup, "--env-file", path, "--data-dir", self.data, status=0)
         self.assertIn("uses /var/lib/raftexample, not " + self.data, said.stderr)
         self.assertIn("for the other members", said.stdout)
         self.assert_member("http://a:1", self.data, "raftexample-2-snap")

@@ -9,10 +9,11 @@ import subprocess
 import unittest
 
 from tests.lib.python import clock
+from tests.lib.python.archives import bases_in, replace_data, wait_archived, wait_begun
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, ELECTION_S, PATIENCE, Cluster
-from tests.process.test_archive import bases_in, replace_data, wait_archived, wait_begun
-from tests.process.test_commands import client_url, command
+from tests.lib.python.cluster import ELECTION_S, Cluster
+from tests.lib.python.commands import client_url, command
+from tests.lib.python.settings import BINARY, PATIENCE
 
 
 def set_alarm(node, kind, action="ACTIVATE"):

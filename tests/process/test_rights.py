@@ -10,8 +10,9 @@ import os
 import random
 import unittest
 
-from tests.lib.python.cluster import SEED, Cluster
+from tests.lib.python.cluster import Cluster
 from tests.lib.python.rights import READ, Client, Random, RandomUsers, end_of, random_range, random_rights
+from tests.lib.python.settings import SEED
 
 REQUESTS = int(os.environ.get("RIGHTS_REQUESTS", "2000"))
 

@@ -2,7 +2,6 @@
 lost connections and name servers, and when their login is replaced. Short commands keep their
 connection too."""
 
-import contextlib
 import hashlib
 import os
 import pty
@@ -10,114 +9,30 @@ import select
 import shutil
 import socket
 import subprocess
-import threading
 import time
-import unittest
 
-from tests.lib.python import cluster
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, Cluster, Process, free_port, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, raw_command
+from tests.lib.python.compiling import preloaded_library, preloading
+from tests.lib.python.ports import free_port
+from tests.lib.python.relay import Relay, tamper
 from tests.lib.python.secret import SecretCluster
-from tests.process.test_key_commands import Proxy, run, url_of
-from tests.process.test_lock import POLITE
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.timed_commands import POLITE, Commands
+from tests.lib.python.waiting import wait_for
 
 DAY_S = 24 * 3600
 
 
 def prepare():
-    return cluster.preloaded_library("tests/lib/python/names.c")
-
-
-class Relay:
-    """Passes TCP connections on to a port, and counts them and their requests."""
-
-    def __init__(self, test, to, host="127.0.0.1", port=None):
-        self.to, self.port = to, port or free_port()
-        self.server = socket.create_server((host, self.port))
-        self.clients = []
-        self.n_deaf = 0  # the first connections, whose bytes vanish
-        self.n_requests = 0
-        test.addCleanup(self.close)
-        threading.Thread(target=self.serve, daemon=True).start()
-
-    def serve(self):
-        with contextlib.suppress(OSError):
-            while True:
-                self.clients.append(self.server.accept()[0])
-                threading.Thread(target=self.relay, args=[len(self.clients) - 1], daemon=True).start()
-
-    def relay(self, number):
-        client = self.clients[number]
-        with contextlib.suppress(OSError), client, socket.create_connection(("127.0.0.1", self.to)) as node:
-            while data := (ready := select.select([client, node], [], [])[0][0]).recv(65536):
-                if number >= self.n_deaf:
-                    self.n_requests += ready is client
-                    (node if ready is client else client).sendall(data)
-
-    def hang_up(self):
-        for client in self.clients:
-            with contextlib.suppress(OSError):
-                client.shutdown(socket.SHUT_RDWR)
-
-    def close(self):
-        with contextlib.suppress(OSError), self.server:
-            self.server.shutdown(socket.SHUT_RDWR)
-        self.hang_up()
-
-
-class Commands(unittest.TestCase):
-    """The commands have a clock that tests can move. Each test sets self.c to its cluster."""
-
-    def setUp(self):
-        self.clock = self.enterContext(TimedCluster(0, start=False))
-        self.env = {**NO_SYSTEM_CAS, **self.clock.clock_env()}
-        self.n_started = 0
-
-    def path(self, name):
-        return os.path.join(self.c.dir, name)
-
-    def write(self, name, text):
-        with open(os.open(self.path("new"), os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as f:
-            f.write(text)
-        os.rename(self.path("new"), self.path(name))
-
-    def spawn(self, *args):
-        self.n_started += 1
-        process = Process(self.path("command%d.log" % self.n_started))
-        process.spawn(["setsid", BINARY, *args], self.c.dir, self.env)
-        self.addCleanup(process.kill)
-        return process
-
-    def watch(self, *args):
-        watch = self.spawn("watch", *args)
-        watch.wait_said("watching for changes")
-        return watch
-
-    def hold(self, *args):
-        """Start a job whose lock is renewed every 200 s."""
-        holder = self.spawn("lock", *args, "/l", "--ttl", "1000s", "--", "sh", "-c", POLITE)
-        holder.wait(lambda: os.path.exists(self.path("started")), "the job")
-        return holder
-
-    def assert_job_ends_well(self, holder):
-        self.write("done", "")
-        self.assertEqual(holder.wait_exit(), 0, holder.log())
-
-    def pass_time(self, seconds):
-        self.clock.pass_time(seconds, round(1000 * seconds))
-
-    def pass_time_until(self, condition, step_s=1):
-        wait_for(lambda: condition() or self.pass_time(step_s), "the effect of the time")
-
-    def wait_end(self, process, step_s=1):
-        self.pass_time_until(lambda: not process.is_running(), step_s)
-        return process.wait_exit()
+    return preloaded_library("tests/lib/python/names.c")
 
 
 class Start(Commands):
     def test_commands_wait_for_the_cluster(self):
         self.c = self.enterContext(Cluster(1, start=False))
-        urls = "127.0.0.1:%d,%s" % (free_port(), url_of(self.c[1]))
+        urls = "127.0.0.1:%d,%s" % (free_port(), client_url(self.c[1]))
         commands = [
             self.spawn("lock", urls, "/l", "--", "sh", "-c", "echo locked; " + POLITE),
             self.spawn("watch", urls, "/k"),
@@ -141,7 +56,7 @@ class Start(Commands):
         self.c = self.enterContext(Cluster(1, start=False))
         mute = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         for url, why in (
-            (url_of(self.c[1]), "refused"),
+            (client_url(self.c[1]), "refused"),
             ("127.0.0.1:%d" % mute.getsockname()[1], "not answered in time"),
         ):
             for timeout in ("0", "30s"):
@@ -159,7 +74,7 @@ class Start(Commands):
             ([https, "--cacert", "/none"], "/none"),
         ):
             for name, *rest in (("lock", "--", "true"), ("changes", "--follow")):
-                said = run(name, *args, "/l", *rest, status=1)
+                said = raw_command(name, *args, "/l", *rest, status=1)
                 self.assertIn(text, said)
                 self.assertNotIn("waiting", said)
 
@@ -172,20 +87,20 @@ class Connections(Commands):
 
     def test_follower_keeps_its_tls_connection(self):
         self.c = self.enterContext(Cluster(1, certs="certs"))
-        relay = Relay(self, self.c[1].port)
+        relay = self.enterContext(Relay(self.c[1].port))
         follow = self.spawn(
             "changes", "https://127.0.0.1:%d" % relay.port, "--follow", "--cacert", self.c.certs + "/ca.pem"
         )
         follow.wait_said("no changes")
-        before = len(relay.clients), relay.n_requests
+        before = len(relay.links), relay.n_requests
         self.pass_time_until(lambda: relay.n_requests > before[1] + 4, 0.25)
-        self.assertEqual(len(relay.clients), before[0])
+        self.assertEqual(len(relay.links), before[0])
 
     def test_steady_state_needs_no_new_connection(self):
         """A service, a holder and a waiting client each have one connection for their requests, and one for
         their watch. The node keeps the real time, so their watches stay silent."""
         self.c = self.enterContext(SecretCluster(1, start=False))
-        relay = Relay(self, self.c[1].port)
+        relay = self.enterContext(Relay(self.c[1].port))
         url = self.c.flags["client_url"] = "https://127.0.0.1:%d" % relay.port
         self.c.start()
         login = ("--secret", self.c.secret.path)
@@ -195,41 +110,41 @@ class Connections(Commands):
 
         def is_steady():
             """The first renewal needs a connection, and so does a command that is held up for a moment."""
-            before = len(relay.clients)
+            before = len(relay.links)
             for _ in range(2):
                 n_requests = relay.n_requests
                 self.pass_time(201)
                 # Each has renewed its lease, read its keys, and listed the members.
                 wait_for(lambda n=n_requests: relay.n_requests >= n + 9 or self.pass_time(0.1), "the renewals")
-            return len(relay.clients) == before
+            return len(relay.links) == before
 
         wait_for(is_steady, "renewals without a new connection")
         self.assert_job_ends_well(holder)
 
     def test_short_command_keeps_its_connection(self):
         self.c = self.enterContext(Cluster(1))
-        relay = Relay(self, self.c[1].port)
+        relay = self.enterContext(Relay(self.c[1].port))
         for version in range(20):
             self.c[1].put("/a", b"first\n%d\n" % version)
         blame = self.spawn("blame", "http://127.0.0.1:%d" % relay.port, "/a")
         self.assertEqual(blame.wait_exit(), 0, blame.log())
         self.assertGreater(relay.n_requests, 20)
-        self.assertEqual(len(relay.clients), 1)
+        self.assertEqual(len(relay.links), 1)
 
     def assert_needs_one_connection(self, relay, *args):
         """A command that is held up for a moment opens a second connection, so we try again."""
 
         def has_used_one():
-            before = len(relay.clients)
+            before = len(relay.links)
             command = self.spawn(*args)
             self.assertEqual(command.wait_exit(), 0, command.log())
-            return len(relay.clients) == before + 1
+            return len(relay.links) == before + 1
 
         wait_for(has_used_one, "a run with a single connection")
 
     def test_user_add_does_not_come_back_to_its_first_member(self):
         self.c = self.enterContext(SecretCluster(1))
-        relay = Relay(self, self.c.listed[0].port)
+        relay = self.enterContext(Relay(self.c.listed[0].port))
         self.assert_needs_one_connection(
             relay,
             "user",
@@ -245,7 +160,7 @@ class Connections(Commands):
     def test_short_command_does_not_write_on_an_idle_connection(self):
         """A firewall forgets the connection while the user reads the question."""
         self.c = self.enterContext(Cluster(1))
-        relay = Relay(self, self.c[1].port)
+        relay = self.enterContext(Relay(self.c[1].port))
         self.c[1].put("/app/a", b"1")
         mine, theirs = pty.openpty()
         self.addCleanup(os.close, mine)
@@ -262,24 +177,24 @@ class Connections(Commands):
         self.addCleanup(undo.kill)
         said = b""
         while b"restore 1 key" not in said:
-            self.assertTrue(select.select([mine], [], [], 60 * cluster.PATIENCE)[0], said)
+            self.assertTrue(select.select([mine], [], [], 60 * PATIENCE)[0], said)
             said += os.read(mine, 4096)
-        relay.n_deaf = len(relay.clients)
+        relay.silence()
         self.pass_time(60)
         os.write(mine, b"y\n")
-        self.assertEqual(undo.wait(60 * cluster.PATIENCE), 0)
+        self.assertEqual(undo.wait(60 * PATIENCE), 0)
         self.assertEqual(self.c[1].get("/app/a").status, 404)
 
     def test_holder_outlives_closed_and_dead_connections(self):
         """The member announces the relay, so there is no other way to it."""
         self.c = self.enterContext(Cluster(1, start=False))
-        relay = Relay(self, self.c[1].port)
+        relay = self.enterContext(Relay(self.c[1].port))
         url = "http://127.0.0.1:%d" % relay.port
         self.c[1].start(client_url=url)
         holder = self.hold(url)
         relay.hang_up()
         self.renew(relay)
-        relay.n_deaf = len(relay.clients)
+        relay.silence()
         self.renew(relay)
         self.assert_job_ends_well(holder)
         self.assertEqual(self.c[1].get("/l").status, 404)
@@ -289,14 +204,14 @@ class Spreading(Commands):
     def test_commands_spread_again_after_a_rolling_restart(self):
         """Three relays stand for the members. Each service has two connections."""
         self.c = self.enterContext(Cluster(1, start=False))
-        relays = [Relay(self, self.c[1].port) for _ in range(3)]
+        relays = [self.enterContext(Relay(self.c[1].port)) for _ in range(3)]
         urls = ["http://127.0.0.1:%d" % relay.port for relay in relays]
         self.c[1].start(client_url=urls[0])
         self.c.wait_ready()
         commands = []
 
         def spread():
-            return [sum(client.fileno() >= 0 for client in relay.clients) for relay in relays]
+            return [sum(link.is_open for link in relay.links) for relay in relays]
 
         def is_settled():
             return sum(spread()) == 2 * len(commands)
@@ -321,7 +236,7 @@ class Spreading(Commands):
         for i, relay in enumerate(relays):
             relay.close()
             pass_time_until(lambda i=i: spread()[i] == 0 and is_settled())
-            relays[i] = Relay(self, self.c[1].port, port=relay.port)
+            relays[i] = self.enterContext(Relay(self.c[1].port, port=relay.port))
         pass_time_until(lambda: spread() == before)
 
 
@@ -331,7 +246,7 @@ class Rollback(Commands):
     def setUp(self):
         super().setUp()
         self.c = self.enterContext(Cluster(1))
-        self.node, self.url = self.c[1], url_of(self.c[1])
+        self.node, self.url = self.c[1], client_url(self.c[1])
         self.node.put("/w/a", "v1")
         self.restart(lambda: shutil.copytree(self.c.data, self.path("image")))
 
@@ -390,7 +305,9 @@ class Rollback(Commands):
             self.node.put("/w/b", "other")
             return response.partition(b'{"key":"/w/b"')[0]
 
-        self.assertIn("rolled back", run("export", Proxy(self, self.node, roll_back_once).url, "/w/", status=1))
+        self.assertIn(
+            "rolled back", raw_command("export", tamper(self, self.node, roll_back_once).url, "/w/", status=1)
+        )
 
     def test_commands_that_print_changes_fail(self):
         commands = [self.watch(self.url, "/w/"), self.spawn("changes", self.url, "/w/", "--follow")]
@@ -412,13 +329,13 @@ class Names(Commands):
 
     def start(self, n):
         self.c = self.enterContext(Cluster(n, start=False))
-        self.env = cluster.preloading(prepare(), {**self.env, "TEST_NAMES": self.c.dir})
+        self.env = preloading(prepare(), {**self.env, "TEST_NAMES": self.c.dir})
         self.write("answered", "")
         for node in self.c.nodes:
             self.write("db%d.test" % node.id, "127.0.0.1")
             node.start(client_url=self.url(node), wait=False)
         self.c.wait_ready()
-        wait_for(lambda: run("member", "list", url_of(self.c[1])).count(b".test:") == n, "the URLs")
+        wait_for(lambda: raw_command("member", "list", client_url(self.c[1])).count(b".test:") == n, "the URLs")
 
     def url(self, node):
         return "http://db%d.test:%d" % (node.id, node.port)
@@ -445,14 +362,14 @@ class Names(Commands):
     def test_name_that_fails_and_then_moves(self):
         self.start(1)
         node = self.c[1]
-        old = Relay(self, node.port, "127.0.0.2")
+        old = self.enterContext(Relay(node.port, "127.0.0.2"))
         self.write("db1.test", "127.0.0.2")
         watch = self.watch("http://db1.test:%d" % old.port, "/k")
         os.remove(self.path("db1.test"))
         old.hang_up()
         node.put("/k1", "v")
         watch.wait_said("/k1")
-        Relay(self, node.port, "127.0.0.3", old.port)
+        self.enterContext(Relay(node.port, "127.0.0.3", old.port))
         old.close()
         self.write("db1.test", "127.0.0.3")
         node.put("/k2", "v")
@@ -474,7 +391,7 @@ class Logins(Commands):
         self.c = self.enterContext(Cluster(1, start=False))
         self.accept("old")
         self.c[1].start(tokens=self.path("tokens"))
-        self.write("env", "RAFTEXAMPLE_URL=%s\nRAFTEXAMPLE_TOKEN=old\n" % url_of(self.c[1]))
+        self.write("env", "RAFTEXAMPLE_URL=%s\nRAFTEXAMPLE_TOKEN=old\n" % client_url(self.c[1]))
 
     def put(self, key, token):
         wait_for(
@@ -501,7 +418,7 @@ class Logins(Commands):
 
     def test_refused_token_is_named_although_other_members_are_down(self):
         self.start_with_token()
-        urls = "%s,127.0.0.1:%d" % (url_of(self.c[1]), free_port())
+        urls = "%s,127.0.0.1:%d" % (client_url(self.c[1]), free_port())
         watch, holder = self.watch(urls, "--env-file", "env", "/k"), self.hold(urls, "--token", "old")
         self.accept("new")
         self.put("/key", "new")
@@ -515,15 +432,15 @@ class Logins(Commands):
         node = self.c[1]
         self.require_password(node)
         self.write("env", "RAFTEXAMPLE_USER=root:old\n")
-        watch = self.watch(url_of(node), "--env-file", "env", "/k")
-        holder = self.hold(url_of(node), "--env-file", "env")
+        watch = self.watch(client_url(node), "--env-file", "env", "/k")
+        holder = self.hold(client_url(node), "--env-file", "env")
         self.write("env", "RAFTEXAMPLE_USER=root:new\n")
         token = node.call("auth/authenticate", name="root", password="old")["token"]
         node.call("auth/user/changepw", {"Authorization": token}, name="root", password="new")
         node.stop()
         node.start()
         self.c.wait_ready()
-        run("put", url_of(node), "/key", "v", env={"RAFTEXAMPLE_USER": "root:new"})
+        raw_command("put", client_url(node), "/key", "v", env={"RAFTEXAMPLE_USER": "root:new"})
         watch.wait_said("/key")
         self.assert_job_ends_well(holder)
         self.assertFalse(holder.said("could not be freed"))
@@ -533,7 +450,7 @@ class Logins(Commands):
         node = self.c[1]
         self.require_password(node)
         self.env.update(self.c.clock_env(), RAFTEXAMPLE_USER="root:old")
-        holder = self.hold(url_of(node))
+        holder = self.hold(client_url(node))
         self.pass_time(400)
         node.wait_said("has expired")
         login = {"Authorization": node.call("auth/authenticate", name="root", password="old")["token"]}
@@ -544,7 +461,7 @@ class Logins(Commands):
     def test_login_file_is_read_again_with_its_urls(self):
         self.c = self.enterContext(SecretCluster(1, start=False))
         node = self.c[1]
-        old, new = Relay(self, node.port), Relay(self, node.port)
+        old, new = self.enterContext(Relay(node.port)), self.enterContext(Relay(node.port))
         self.c.flags["client_url"] = "https://127.0.0.1:%d" % old.port
         self.c.start()
 

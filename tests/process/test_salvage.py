@@ -9,23 +9,18 @@ import shutil
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import Cluster, KeepAlive, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import command
+from tests.lib.python.data_files import damage, files_of
+from tests.lib.python.raw_http import KeepAlive
 from tests.lib.python.seated import SeatedCluster
-from tests.process.test_commands import command, files_of
+from tests.lib.python.waiting import wait_for
 
 
 def write_keys(node, n):
     with KeepAlive(node) as k:
         for i in range(n):
             assert k.put("/k%03d" % i, "value %d" % i).status == 204
-
-
-def damage(data_dir, key):
-    """Flip a bit in the log entry that writes `key`."""
-    (path,) = glob.glob(os.path.join(data_dir, "raftexample-*", "*.wal"))
-    with open(path, "r+b") as f:
-        f.seek(f.read().index(key.encode()))
-        f.write(b".")
 
 
 def lose_end(data_dir, key):

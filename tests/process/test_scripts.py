@@ -8,25 +8,15 @@ import unittest
 
 from tests.lib.python import machines
 from tests.lib.python.bucket import Bucket
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Cluster, Process, make_certificates
-from tests.process.test_key_commands import stored, url_of
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, run
+from tests.lib.python.keys import stored
+from tests.lib.python.ports import DOWN
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.tls import make_certificates
 
-DOWN = "127.0.0.1:1"
 MISSING = machines.missing(("unshare", "nsenter", "ip"))
-
-
-def run(*args, status=0, **env):
-    r = subprocess.run(
-        [BINARY, *args],
-        input="",
-        capture_output=True,
-        text=True,
-        check=False,
-        timeout=60 * PATIENCE,
-        env={**os.environ, **env},
-    )
-    assert r.returncode == status, r
-    return r
 
 
 class Scripts(unittest.TestCase):
@@ -34,8 +24,8 @@ class Scripts(unittest.TestCase):
         self.c = Cluster(1)
         self.addCleanup(self.c.__exit__, None, None, None)
         self.node = self.c[1]
-        self.url = url_of(self.node)
-        run("put", self.url, "/a", "1")
+        self.url = client_url(self.node)
+        run("put", self.url, "/a", "1", status=0)
 
     def env_file(self, **variables):
         path = os.path.join(self.c.dir, "my env")
@@ -51,20 +41,27 @@ class Scripts(unittest.TestCase):
 
     def test_env_file_selects_the_cluster(self):
         for url, status in ((DOWN, 1), ("", 2)):
-            run("del", "/a", "--env-file", self.env_file(RAFTEXAMPLE_URL=url), status=status, RAFTEXAMPLE_URL=self.url)
+            run(
+                "del",
+                "/a",
+                "--env-file",
+                self.env_file(RAFTEXAMPLE_URL=url),
+                status=status,
+                env={"RAFTEXAMPLE_URL": self.url},
+            )
         self.assertEqual(stored(self.node), {b"/a": b"1"})
         path = self.env_file(RAFTEXAMPLE_URL=self.url)
-        self.assertIn(self.url, run("health", "--env-file", path).stdout)
+        self.assertIn(self.url, run("health", "--env-file", path, status=0).stdout)
         self.assertEqual(
-            run("del", "/a", "--env-file", path, RAFTEXAMPLE_URL=DOWN).stderr,
+            run("del", "/a", "--env-file", path, status=0, env={"RAFTEXAMPLE_URL": DOWN}).stderr,
             "cluster: %s (from %s)\n" % (self.url, path),
         )
 
     def test_env_file_sets_the_zone(self):
         changes = ("changes", self.url, "--since", "1")
-        from_file = run(*changes, "--env-file", self.env_file(TZ="JST-9"), TZ="UTC0").stdout
-        self.assertEqual(from_file, run(*changes, TZ="JST-9").stdout)
-        self.assertNotEqual(from_file, run(*changes, TZ="UTC0").stdout)
+        from_file = run(*changes, "--env-file", self.env_file(TZ="JST-9"), status=0, env={"TZ": "UTC0"}).stdout
+        self.assertEqual(from_file, run(*changes, status=0, env={"TZ": "JST-9"}).stdout)
+        self.assertNotEqual(from_file, run(*changes, status=0, env={"TZ": "UTC0"}).stdout)
 
     def test_env_file_opens_a_bucket(self):
         certs = os.path.join(self.c.dir, "certs")
@@ -73,8 +70,8 @@ class Scripts(unittest.TestCase):
         self.addCleanup(bucket.__exit__)
         path = self.env_file(**bucket.env)
         other = {**NO_SYSTEM_CAS, **bucket.env, "AWS_SECRET_ACCESS_KEY": "wrong", "RAFTEXAMPLE_URL": self.url}
-        run("backup", "s3://b/f", status=1, **other)
-        run("backup", "s3://b/f", "--env-file", path, **other)
+        run("backup", "s3://b/f", status=1, env=other)
+        run("backup", "s3://b/f", "--env-file", path, status=0, env=other)
         run(
             "restore",
             "s3://b/f",
@@ -86,14 +83,15 @@ class Scripts(unittest.TestCase):
             self.node.url,
             "--data-dir",
             os.path.join(self.c.dir, "new"),
-            **other,
+            status=0,
+            env=other,
         )
 
     def test_commands_that_destroy_name_their_cluster(self):
         for line in ("del /a", "undo /a --to 1 --yes", "member remove 2"):
             self.assertIn(
                 "cluster: http://%s (from RAFTEXAMPLE_URL)\n" % DOWN,
-                run(*line.split(), status=1, RAFTEXAMPLE_URL=DOWN).stderr,
+                run(*line.split(), status=1, env={"RAFTEXAMPLE_URL": DOWN}).stderr,
             )
 
     def test_exit_code(self):
@@ -112,36 +110,36 @@ class Scripts(unittest.TestCase):
                 run(name, self.url, *args, "--exit-code", status=3)
                 run(name, DOWN, *args, "--exit-code", status=1)
         for name in ("get", "ls", "del"):
-            run(name, self.url, "/a", "--exit-code")
+            run(name, self.url, "/a", "--exit-code", status=0)
         run("ls", self.url, "--exit-code", status=3)
 
     def test_printed_command_undoes_only_the_loss(self):
         for key in ("/b/", "/it's ä", "-c", "/d\n", "/50%", "/e#f", "/q?r s", "/g%20h"):
             for name, *flags in (["put"], ["del", "--prefix", "--yes"]):
                 with self.subTest(name, key=key):
-                    run("put", self.url, "--", key, "good")
-                    loss = run(name, self.url, *flags, "--", key, *([""] if name == "put" else []))
+                    run("put", self.url, "--", key, "good", status=0)
+                    loss = run(name, self.url, *flags, "--", key, *([""] if name == "put" else []), status=0)
                     self.assertEqual("--exact" in loss.stderr, name == "put")
-                    run("put", self.url, "--", key + "later", name)
+                    run("put", self.url, "--", key + "later", name, status=0)
                     self.follow_advice(loss)
-                    self.assertEqual(run("get", self.url, "--", key).stdout, "good")
-                    self.assertEqual(run("get", self.url, "--", key + "later").stdout, name)
+                    self.assertEqual(run("get", self.url, "--", key, status=0).stdout, "good")
+                    self.assertEqual(run("get", self.url, "--", key + "later", status=0).stdout, name)
 
     def test_printed_command_has_the_stored_spelling(self):
-        run("put", self.url, "/my key", "good")
-        self.follow_advice(run("put", self.url, "/my%20key", ""))
+        run("put", self.url, "/my key", "good", status=0)
+        self.follow_advice(run("put", self.url, "/my%20key", "", status=0))
         self.assertEqual(stored(self.node)[b"/my key"], b"good")
 
     def test_printed_command_keeps_the_connection(self):
-        loss = run("put", self.url + "/a", "", "--env-file", self.env_file(TZ="UTC0"))
+        loss = run("put", self.url + "/a", "", "--env-file", self.env_file(TZ="UTC0"), status=0)
         self.assertIn("--env-file", loss.stderr)
         self.follow_advice(loss)
         self.assertEqual(stored(self.node), {b"/a": b"1"})
-        self.assertIn("--token TOKEN ", run("put", self.url, "/a", "", "--token", "secret").stderr)
+        self.assertIn("--token TOKEN ", run("put", self.url, "/a", "", "--token", "secret", status=0).stderr)
 
     def test_empty_value_that_destroys_nothing(self):
         for _ in range(2):
-            self.assertEqual(run("put", self.url, "/new", "").stderr, "")
+            self.assertEqual(run("put", self.url, "/new", "", status=0).stderr, "")
 
 
 @unittest.skipIf(MISSING, MISSING)

@@ -13,20 +13,14 @@ import tempfile
 import unittest
 import unittest.mock
 
-from tests.lib.python.cluster import (
-    BINARY,
-    NO_SYSTEM_CAS,
-    PATIENCE,
-    Closed,
-    Process,
-    free_port,
-    http,
-    make_certificates,
-    preloaded_library,
-    preloading,
-    wait_for,
-)
+from tests.lib.python.compiling import preloaded_library, preloading
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import Closed, http
 from tests.lib.python.seated import SeatedCluster
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.tls import make_certificates
+from tests.lib.python.waiting import wait_for
 
 SILENT_NAMES = "tests/lib/python/silent_names.c"
 ROOT_USER = {"Authorization": "Basic " + base64.b64encode(b"root:secret").decode()}

@@ -6,8 +6,10 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import BINARY, Cluster, Conn, request_bytes
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import Conn, request_bytes
 from tests.lib.python.secret import Secret, SecretCluster
+from tests.lib.python.settings import BINARY
 
 
 class OneSecret(unittest.TestCase):

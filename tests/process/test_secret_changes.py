@@ -8,8 +8,9 @@ import threading
 import unittest
 
 from tests.lib.python import clock
-from tests.lib.python.cluster import Closed, wait_for
+from tests.lib.python.raw_http import Closed
 from tests.lib.python.secret import Secret, SecretCluster, SecretSeat
+from tests.lib.python.waiting import wait_for
 
 DAY_MS = 24 * 60 * 60 * 1000
 

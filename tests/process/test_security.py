@@ -13,20 +13,13 @@ import threading
 import unittest
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import (
-    BINARY,
-    PATIENCE,
-    ROOT,
-    Cluster,
-    Conn,
-    http,
-    make_certificates,
-    request_bytes,
-    tls_context,
-    wait_for,
-)
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import Conn, http, request_bytes
 from tests.lib.python.serving import MiB, Serving
-from tests.process.test_watches import Stream
+from tests.lib.python.settings import BINARY, PATIENCE, ROOT
+from tests.lib.python.tls import make_certificates, tls_context
+from tests.lib.python.waiting import wait_for
+from tests.lib.python.watches import Stream
 
 EC = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
 

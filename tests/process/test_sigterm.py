@@ -9,8 +9,12 @@ import threading
 import time
 import unittest
 
-from tests.lib.python.cluster import PATIENCE, Closed, Cluster, KeepAlive, Writer, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import Closed, KeepAlive
 from tests.lib.python.rolling import ROUNDS, restart_all
+from tests.lib.python.settings import PATIENCE
+from tests.lib.python.waiting import wait_for
+from tests.lib.python.writer import Writer
 
 
 def write_with_curl(cluster, w, counts, end, errors):

@@ -14,7 +14,10 @@ import unittest
 import pytest
 
 from tests.lib.python import browser
-from tests.lib.python.cluster import Cluster, free_port, http, is_free, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port, is_free
+from tests.lib.python.raw_http import http
+from tests.lib.python.waiting import wait_for
 
 EVIL = "http://evil.example"
 # Headers that browsers send for a page of EVIL: to this machine, over https, and to

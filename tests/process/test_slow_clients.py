@@ -10,7 +10,8 @@ import unittest
 import pytest
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.faults.torture.nodes import Control
-from tests.lib.python.cluster import Cluster, Node, preloaded_library, preloading
+from tests.lib.python.cluster import Cluster, Node
+from tests.lib.python.compiling import preloaded_library, preloading
 
 LIMIT = 200 << 20  # of which the stacks of the threads take a third
 VALUE = b"v" * 1000000

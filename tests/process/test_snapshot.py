@@ -10,7 +10,9 @@ import shutil
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import Cluster, KeepAlive, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import KeepAlive
+from tests.lib.python.waiting import wait_for
 
 DISK_WRITES = int(os.environ.get("DISK_WRITES", "20000"))
 

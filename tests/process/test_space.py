@@ -5,7 +5,8 @@ import os
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.waiting import wait_for
 
 VALUE = b"x" * 20000
 

@@ -6,7 +6,10 @@ import os
 import time
 import unittest
 
-from tests.lib.python.cluster import Cluster, free_port, request_bytes, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import request_bytes
+from tests.lib.python.waiting import wait_for
 
 # The election timeout is 1,000 s, so a test that waited for one would fail.
 NO_TIMEOUTS = {"tick_ms": 100, "election_ticks": 10000, "request_timeout": "60s"}

@@ -3,21 +3,15 @@ it is."""
 
 import json
 import os
-import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, Process, wait_for
-from tests.process.test_key_commands import at_terminal, run, url_of
-from tests.process.test_lost_disks import lose_majority, start, wait_ready
-
-
-def status(*args):
-    """Return the exit status, the report, and its members by id."""
-    r = subprocess.run(
-        [BINARY, "status", "--json", *map(str, args)], capture_output=True, timeout=60 * PATIENCE, check=False
-    )
-    report = json.loads(r.stdout)
-    return r.returncode, report, {int(m["id"]): m for m in report["members"]}
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command, raw_command, status
+from tests.lib.python.lost_disks import lose_majority, start, wait_ready
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY
+from tests.lib.python.terminal import at_terminal
+from tests.lib.python.waiting import wait_for
 
 
 class Status(unittest.TestCase):
@@ -28,7 +22,7 @@ class Status(unittest.TestCase):
 
             def lines_without_lag():
                 """A new cluster still writes some entries of its own."""
-                found = run("status", url_of(follower), "--wait").decode().splitlines()
+                found = raw_command("status", client_url(follower), "--wait").decode().splitlines()
                 return all(line.split()[3] == "0" for line in found[3:6]) and found
 
             lines = wait_for(lines_without_lag, "a quiet cluster")
@@ -39,12 +33,12 @@ class Status(unittest.TestCase):
                     r"^%d +%s +up +0 +\S+ +yes +%s$" % (node.id, "leader" if node is leader else "voter", node.url),
                 )
             self.assertEqual(lines[6:], ["", "Protection: no archive, and no backup."])
-            self.assertIn(b"\x1b[32mup", at_terminal("status", url_of(leader))[1])
-            self.assertNotIn(b"\x1b", at_terminal("status", url_of(leader), env={"NO_COLOR": "1"})[1])
+            self.assertIn(b"\x1b[32mup", at_terminal("status", client_url(leader))[1])
+            self.assertNotIn(b"\x1b", at_terminal("status", client_url(leader), env={"NO_COLOR": "1"})[1])
 
             victim.kill()
             for asked in (follower, leader):
-                urls = url_of(victim, asked)
+                urls = client_url(victim, asked)
                 self.assertEqual(status(urls, "--may-restart", follower.id)[0], 1)
                 wait_for(
                     lambda u=urls: (
@@ -59,15 +53,15 @@ class Status(unittest.TestCase):
                     {leader.id: False, follower.id: False, victim.id: True},
                 )
                 self.assertIsNone(members[victim.id]["lag"])
-                self.assertRegex(run("member", "list", urls).decode(), r"(?m)^%d .* down$" % victim.id)
-            listed = map(json.loads, run("member", "list", urls, "--json").splitlines())
+                self.assertRegex(raw_command("member", "list", urls).decode(), r"(?m)^%d .* down$" % victim.id)
+            listed = map(json.loads, raw_command("member", "list", urls, "--json").splitlines())
             self.assertEqual([m["id"] for m in listed if m["state"] == "down"], [str(victim.id)])
-            run("status", urls, "--wait", "--timeout", "1ms", status=1)
-            self.assertIn("no member 9", run("status", urls, "--wait", "--may-restart", 9, status=1))
+            command("status", urls, "--wait", "--timeout", "1ms", status=1)
+            self.assertIn("no member 9", command("status", urls, "--wait", "--may-restart", 9, status=1))
 
             # An upgrade script waits, here at the member that is down.
             waiting = Process(os.path.join(c.dir, "status.log")).spawn(
-                [BINARY, "status", url_of(victim), "--wait", "--may-restart", str(follower.id)]
+                [BINARY, "status", client_url(victim), "--wait", "--may-restart", str(follower.id)]
             )
             self.addCleanup(waiting.kill)
             waiting.wait_said("waiting: ")
@@ -77,7 +71,7 @@ class Status(unittest.TestCase):
 
             victim.kill()
             leader.kill()
-            _, report, members = status(url_of(follower))
+            _, report, members = status(client_url(follower))
             self.assertIn("No majority", report["summary"])
             self.assertFalse(any(m["safe_to_restart"] for m in members.values()))
 
@@ -86,7 +80,7 @@ class Status(unittest.TestCase):
         with Cluster(3, start=False) as c:
 
             def look():
-                code, report, members = status(url_of(c[1]))
+                code, report, members = status(client_url(c[1]))
                 self.assertEqual(code, 1)
                 self.assertFalse(any(m["safe_to_restart"] for m in members.values()))
                 states = {m["peer_url"]: m["state"] for m in members.values()}
@@ -103,10 +97,10 @@ class Status(unittest.TestCase):
     def test_listed_nodes_go_by_their_names(self):
         """Their ids depend on the order of joining, so member 2 may be n3."""
         with Cluster(3, start=False) as c:
-            url = url_of(c[1])
+            url = client_url(c[1])
             start(c.nodes)
             wait_ready(c.nodes)
-            text = run("status", url, "--wait", "--may-restart", "n3").decode()
+            text = raw_command("status", url, "--wait", "--may-restart", "n3").decode()
             self.assertRegex(text, r"(?m)^NAME  ROLE")
             self.assertRegex(text, r"(?m)^n3 .* %s$" % c[3].url)
             self.assertIn("Member n3 may be restarted now.", text)
@@ -120,24 +114,24 @@ class Status(unittest.TestCase):
             leader = c.wait_leader()
             follower, victim = c.others(leader)
             for asked, hanging in ((follower, victim), (leader, victim), (follower, leader)):
-                run("status", url_of(asked), "--wait")
+                command("status", client_url(asked), "--wait")
                 hanging.pause()
-                code, _, members = status(url_of(asked), "--may-restart", follower.id)
+                code, _, members = status(client_url(asked), "--may-restart", follower.id)
                 hanging.resume()
                 self.assertEqual(code, 1)
                 self.assertNotEqual(members[hanging.id]["state"], "up")
 
     def test_warnings_and_a_restart_that_is_never_safe(self):
         with Cluster(2) as c:
-            url = url_of(c[1])
-            self.assertIn(b"\nwarning: two voters", run("status", url, "--wait"))
-            self.assertIn("fewer than three voters", run("status", url, "--wait", "--may-restart", 2, status=1))
+            url = client_url(c[1])
+            self.assertIn(b"\nwarning: two voters", raw_command("status", url, "--wait"))
+            self.assertIn("fewer than three voters", command("status", url, "--wait", "--may-restart", 2, status=1))
             self.assertIn(
-                "while member 2 restarts", run("status", url, "--wait", "--may-restart", "raftexample2", status=1)
+                "while member 2 restarts", command("status", url, "--wait", "--may-restart", "raftexample2", status=1)
             )
             c[1].call("maintenance/alarm", action="ACTIVATE", memberID=1, alarm="NOSPACE")
             code, report, _ = status(url)
             self.assertEqual(code, 1)
             self.assertIn("NOSPACE", " ".join(report["warnings"]))
             for args in (["--may-restart", "x"], ["--timeout", "1m"], ["--wait", "--timeout", "x"]):
-                run("status", url, *args, status=2)
+                command("status", url, *args, status=2)

@@ -1,10 +1,10 @@
 """A stray node never stops a healthy cluster, and no advice empties one. The slower cases are in
 tests/faults/procedures/test_more_strays.py."""
 
-from tests.lib.python.cluster import free_port
+from tests.lib.python.commands import outcome
+from tests.lib.python.ports import free_port
 from tests.process import strays
 from tests.process.strays import SNAPSHOTS, WAITS, command_in, url_of, ways_in
-from tests.process.test_lost_disks import run
 
 
 class StrayNodes(strays.Strays):
@@ -17,7 +17,7 @@ class StrayNodes(strays.Strays):
         self.leave_data_of_package(used)
         self.start([used], five)
         self.let_nodes_compare()
-        self.assertNotIn("--choose", run("status", url_of(old[0]))[1])
+        self.assertNotIn("--choose", outcome("status", url_of(old[0]))[1])
         self.start([empty], five)
         for node in (empty, used):
             self.c.hurry_until(lambda n=node: strays.keys_of(n) == keys, node.name + " to join")
@@ -64,7 +64,7 @@ class StrayNodes(strays.Strays):
         self.let_nodes_compare()
         self.assert_serving([a, b], keys)
         self.assert_serving(other, other_keys)
-        self.assertIn("db3 runs a node of another cluster", run("status", url_of(a))[1])
+        self.assertIn("db3 runs a node of another cluster", outcome("status", url_of(a))[1])
 
     def test_majority_is_set_back_while_the_third_is_off(self):
         """The third returns with more writes and more elections. It waits, and its history can

@@ -3,7 +3,8 @@
 import os
 import unittest
 
-from tests.lib.python.cluster import STEADY, Cluster, wait_for
+from tests.lib.python.cluster import STEADY, Cluster
+from tests.lib.python.waiting import wait_for
 
 
 class Tour(unittest.TestCase):

@@ -9,8 +9,9 @@ import shlex
 import shutil
 import tempfile
 
-from tests.lib.python.cluster import free_port, wait_for
+from tests.lib.python.ports import free_port
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.waiting import wait_for
 from tests.process import strays
 from tests.process.strays import keys_of, url_of
 

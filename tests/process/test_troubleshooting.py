@@ -6,9 +6,9 @@ import re
 
 import pytest
 
-from tests.lib.python.cluster import wait_for
+from tests.lib.python.data_files import damage
+from tests.lib.python.waiting import wait_for
 from tests.process.guides import Guide, blocks, follows
-from tests.process.test_salvage import damage
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,10 @@ import unittest
 
 from tests.lib.python import clock
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, Cluster, Node, free_port, wait_for
+from tests.lib.python.cluster import Cluster, Node
+from tests.lib.python.ports import free_port
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 
 def wait_level_2(cluster):

@@ -7,7 +7,8 @@ import shutil
 import unittest
 
 from tests.lib.python.cluster import Cluster
-from tests.process.test_lost_disks import check, data_of, put, recover, run, start, wait_ready
+from tests.lib.python.commands import outcome
+from tests.lib.python.lost_disks import check, data_of, put, recover, start, wait_ready
 
 
 def write_history(nodes, key, n_writes=1):
@@ -96,7 +97,8 @@ class TwoHistories(unittest.TestCase):
         with Cluster(3, start=False) as c:
             self.stop_minority(c)
             c[2].wait(
-                lambda: "the files stay in place" in run("status", "127.0.0.1:%d" % c[2].port)[1], "the reason of n1"
+                lambda: "the files stay in place" in outcome("status", "127.0.0.1:%d" % c[2].port)[1],
+                "the reason of n1",
             )
 
     def test_damaged_file_of_histories(self):

@@ -7,10 +7,10 @@ import os
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import PATIENCE, Cluster
-from tests.process.test_changes import keys_in, run
-from tests.process.test_history import answer
-from tests.process.test_key_commands import url_of
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, keys_in, run
+from tests.lib.python.settings import PATIENCE
+from tests.lib.python.terminal import answer
 
 REFUSAL = "may or may not include %s/teapot"
 
@@ -31,7 +31,7 @@ class OneKey(unittest.TestCase):
         c.nodes[0].start(tokens=tokens, archive=cls.archive)
         c.wait_ready()
         cls.node = c[1]
-        cls.url = url_of(c[1])
+        cls.url = client_url(c[1])
         cls.ca = c.certs + "/ca.pem"
         cls.env = dict(os.environ, RAFTEXAMPLE_TOKEN="shop", RAFTEXAMPLE_CACERT=cls.ca)
 
@@ -133,7 +133,7 @@ class OneKey(unittest.TestCase):
         old = self.put("/first", "1")
         for name in names:
             line = json.dumps({"key": self.folder + name, "value": "new"})
-            self.assertEqual(run("import", self.url, "-", input=line + "\n", env=self.env).returncode, 0)
+            self.assertEqual(run("import", self.url, "-", stdin=line + "\n", env=self.env).returncode, 0)
         for name in names:
             undo = self.command("undo", self.folder + name, "--exact", "--to", old, "--yes", "--json")
             self.assertEqual(keys_in(undo), [self.folder + name])

@@ -9,17 +9,13 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import (
-    BINARY,
-    Closed,
-    Cluster,
-    Process,
-    free_port,
-    http,
-    make_certificates,
-    tls_context,
-    wait_for,
-)
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import Closed, http
+from tests.lib.python.settings import BINARY
+from tests.lib.python.tls import make_certificates, tls_context
+from tests.lib.python.waiting import wait_for
 
 
 class Addresses(unittest.TestCase):

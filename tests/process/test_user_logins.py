@@ -9,17 +9,11 @@ import tempfile
 import threading
 import unittest
 
-from tests.lib.python.cluster import (
-    NO_SYSTEM_CAS,
-    PATIENCE,
-    Closed,
-    Conn,
-    http,
-    request_bytes,
-    strict_context,
-    wait_for,
-)
+from tests.lib.python.raw_http import Closed, Conn, http, request_bytes
 from tests.lib.python.secret import Secret, SecretCluster, openssl
+from tests.lib.python.settings import NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.tls import strict_context
+from tests.lib.python.waiting import wait_for
 
 WATCH = {"Accept": "text/event-stream"}
 

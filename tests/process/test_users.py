@@ -13,17 +13,12 @@ import unittest
 import jwt
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import (
-    BINARY,
-    ROOT,
-    Cluster,
-    free_port,
-    http,
-    is_free,
-    request_bytes,
-    tls_context,
-    wait_for,
-)
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port, is_free
+from tests.lib.python.raw_http import http, request_bytes
+from tests.lib.python.settings import BINARY, ROOT
+from tests.lib.python.tls import tls_context
+from tests.lib.python.waiting import wait_for
 
 
 def basic(user, password):

@@ -5,11 +5,13 @@ import json
 import os
 import unittest
 
-from tests.lib.python.cluster import Closed, Cluster, free_port, http, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, status
+from tests.lib.python.lost_disks import start, wait_ready, wipe
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import Closed, http
 from tests.lib.python.secret import SecretCluster
-from tests.process.test_key_commands import url_of
-from tests.process.test_lost_disks import start, wait_ready, wipe
-from tests.process.test_status_command import status
+from tests.lib.python.waiting import wait_for
 
 CLUSTER_PAGE = {"Accept": "application/vnd.raftexample.cluster+json"}
 ALL_UP = "All 3 members are up"
@@ -34,7 +36,7 @@ def agreed_verdict(node, headline):
         verdict = verdict_at(node)
         if verdict is None or verdict["headline"] != headline:
             return None
-        code, report, _ = status(url_of(node))
+        code, report, _ = status(client_url(node))
         at_peer_port = json.loads(node.page("/status?verdict").body)["verdict"]
         assert (code == 0) == (report["severity"] == "good"), report
         is_same = (
@@ -65,8 +67,8 @@ class Verdicts(unittest.TestCase):
             for node in (c[1], c[2]):
                 verdict = agreed_verdict(node, "Member 2 has corrupt data")
                 self.assertEqual((verdict["severity"], safe_ids(verdict)), ("bad", []))
-                self.assertNotIn(url_of(c[2]), verdict["advice"][0]["command"])
-            self.assertEqual(status(url_of(c[1]), "--wait", "--may-restart", 2)[0], 1)
+                self.assertNotIn(client_url(c[2]), verdict["advice"][0]["command"])
+            self.assertEqual(status(client_url(c[1]), "--wait", "--may-restart", 2)[0], 1)
             c[1].call("maintenance/alarm", action="DEACTIVATE", memberID=2, alarm="CORRUPT")
 
             limit = c[1].status()["data_limit"]
@@ -116,7 +118,7 @@ class Verdicts(unittest.TestCase):
             wait_for(lambda: "may have data" in str(verdict_at(c[1])), "its reason")
             self.assertEqual(verdict_at(c[1])["headline"], headline)
             self.assertEqual(json.loads(c[1].page("/status?verdict").body)["verdict"]["headline"], headline)
-            self.assertEqual(status(url_of(c[1]))[1]["summary"], headline + ".")
+            self.assertEqual(status(client_url(c[1]))[1]["summary"], headline + ".")
             for path in ("/", "/?cluster"):
                 r = c[1].get(path, headers={"Accept": "text/html"})
                 self.assertEqual(r.status, 503)

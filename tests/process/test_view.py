@@ -13,19 +13,18 @@ import unittest
 import pytest
 
 from tests.lib.python import browser
+from tests.lib.python.archives import View, bases_in, text_of, wait_archived
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, Process, free_port, http, wait_for
+from tests.lib.python.commands import command
+from tests.lib.python.keys import encoded
+from tests.lib.python.raw_http import http
 from tests.lib.python.seated import SeatedCluster
-from tests.process.test_archive import bases_in, text_of, wait_archived
-from tests.process.test_commands import command
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 NDJSON = {"Accept": "application/x-ndjson"}
 REFUSAL = "read-only view of an archive"
-
-
-def encoded(text):
-    return base64.b64encode(text.encode()).decode()
 
 
 def sum_of(directory):
@@ -38,46 +37,6 @@ def sum_of(directory):
             with open(os.path.join(path, name), "rb") as f:
                 h.update(b"%s %s" % (name.encode(), f.read()))
     return h.hexdigest()
-
-
-class View(Process):
-    """A running view. Its working directory must remain empty."""
-
-    def __init__(self, directory, archive, *args, **env):
-        super().__init__(os.path.join(directory, "view.log"))
-        self.port = free_port()
-        self.cwd = os.path.join(directory, "empty")
-        os.makedirs(self.cwd, exist_ok=True)
-        # These variables are for a member on the same machine.
-        self.spawn(
-            [BINARY, "view", archive, "--port", str(self.port), *map(str, args)],
-            cwd=self.cwd,
-            env={"TMPDIR": self.cwd, "RAFTEXAMPLE_ARCHIVE": archive, **env},
-        )
-
-    def __enter__(self):
-        self.line = self.wait(lambda: self.said("http://127.0.0.1:%d/ shows" % self.port), "the URL")[0]
-        self.link = self.wait_said("/#token=")[0].split()[-1]
-        self.token = self.link.partition("#token=")[2]
-        return self
-
-    def __exit__(self, kind, *_):
-        status = self.stop()
-        if kind is None:
-            assert status == 0, self.log()
-            assert os.listdir(self.cwd) == [], os.listdir(self.cwd)
-
-    def http(self, method, path, body=None, headers=None):
-        return http(self.port, method, path, body, {"Authorization": "Bearer " + self.token, **(headers or {})})
-
-    def value(self, key, **headers):
-        answer = self.http("GET", key, headers={k.replace("_", "-"): v for k, v in headers.items()})
-        return answer.body if answer.status == 200 else answer.status
-
-    def call(self, method, **message):
-        """Call etcd's API as JSON."""
-        answer = self.http("POST", "/v3/" + method, json.dumps(message).encode())
-        return answer.status, json.loads(answer.body)
 
 
 def wait_bases(archive, n):

@@ -5,7 +5,6 @@ OVERWRITE_MB=5000 is the long form of the first test.
 
 import base64
 import contextlib
-import errno
 import glob
 import json
 import os
@@ -15,59 +14,11 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lib.python.cluster import BINARY, Cluster, KeepAlive, request_bytes, wait_for
-from tests.process.test_key_commands import url_of
-from tests.process.test_status_command import status
-
-MB = 1000000
-UNSHARE = ["unshare", "--mount"] + ([] if os.geteuid() == 0 else ["--map-root-user"])
-
-
-def can_mount():
-    try:
-        return (
-            subprocess.run(
-                UNSHARE + ["mount", "-t", "tmpfs", "none", "/mnt"], capture_output=True, check=False
-            ).returncode
-            == 0
-        )
-    except OSError:
-        return False
-
-
-class SmallCluster(Cluster):
-    """One node, whose data directory is on a volume of `size` bytes. A process that waits
-    for the end of its input holds the volume, and the node reaches it through /proc."""
-
-    def __init__(self, size):
-        super().__init__(1, start=False)
-        self.holder = subprocess.Popen(
-            UNSHARE + ["sh", "-c", 'mount -t tmpfs -o size=$1 none "$0" && echo && exec cat', self.data, str(size)],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-        )
-        assert self.holder.stdout.readline(), "no volume"
-        self.data = "/proc/%d/root%s" % (self.holder.pid, self.data)
-        self.other = os.path.join(self.data, "other")
-
-    def __exit__(self, *why):
-        try:
-            super().__exit__(*why)
-        finally:
-            self.holder.communicate()
-
-    def used(self):
-        st = os.statvfs(self.data)
-        return (st.f_blocks - st.f_bfree) * st.f_frsize
-
-    def fill(self):
-        """Take all free space, as another program would."""
-        with open(self.other, "ab", buffering=0) as f:
-            try:
-                while True:
-                    f.write(bytes(MB))
-            except OSError as e:
-                assert e.errno == errno.ENOSPC, e
+from tests.lib.python.commands import client_url, status
+from tests.lib.python.raw_http import KeepAlive, request_bytes
+from tests.lib.python.settings import BINARY
+from tests.lib.python.small_volume import MB, SmallCluster, can_mount
+from tests.lib.python.waiting import wait_for
 
 
 def metric(node, name):
@@ -137,7 +88,7 @@ class Volume(unittest.TestCase):
     def assert_blames_the_disk(self, node, code):
         (warning,) = node.status()["warning_details"]
         self.assertEqual((warning["code"], warning["remedy"]), (code, "enlarge the disk, or delete keys"))
-        report = status(url_of(node))[1]
+        report = status(client_url(node))[1]
         self.assertEqual(report["warnings"], ["member 1: %(cause)s: %(remedy)s" % warning])
 
     def test_data_grows_until_the_disk_limits_it(self):

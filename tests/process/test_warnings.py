@@ -9,8 +9,9 @@ import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from tests.lib.python import clock
-from tests.lib.python.cluster import Cluster, wait_for
-from tests.process.test_key_commands import run, url_of
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command, raw_command
+from tests.lib.python.waiting import wait_for
 
 
 def details_of(node):
@@ -54,14 +55,14 @@ class Warnings(unittest.TestCase):
             )
             c[1].start(wait=False)
             c[2].start(wait=False, cert=cert, key=key)
-            report = run("status", url_of(c[1]), "--wait").decode()
+            report = raw_command("status", client_url(c[1]), "--wait").decode()
             self.assertIn("\nwarning: member 2: the certificate in %s expires on 20" % cert, report)
             self.assertEqual(report.count("expires on"), 1)
 
     def test_store_fills_up(self):
         with Cluster(3, flags={"max_data": 4 << 20}) as c:
-            url = url_of(c[1])
-            self.assertNotIn(b"warning", run("status", url, "--wait"))
+            url = client_url(c[1])
+            self.assertNotIn(b"warning", raw_command("status", url, "--wait"))
             value = b"x" * (c[1].status()["data_limit"] // 20)
             for i in range(17):
                 c[1].put("/%d" % i, value)
@@ -71,7 +72,7 @@ class Warnings(unittest.TestCase):
             self.assertEqual(near["remedy"], "raise --max-data, or delete keys")
             self.assertEqual(c[1].status()["warnings"], [line_of(near)])
             self.assertEqual(
-                json.loads(run("status", url, "--json"))["warnings"], ["members 1, 2, 3: " + line_of(near)]
+                json.loads(raw_command("status", url, "--json"))["warnings"], ["members 1, 2, 3: " + line_of(near)]
             )
             c[1].wait_said(line_of(near))
             self.assertIn(("warning", near["cause"]), events_of(c[1]))
@@ -162,7 +163,7 @@ class OtherNodes(unittest.TestCase):
     def test_status_waits_for_a_node_without_members(self):
         """A new node has none until it has applied the entries that add them."""
         url = self.serve([])
-        self.assertIn("waiting: %s is starting" % url, run("status", url, "--wait", "--timeout", "2s", status=1))
+        self.assertIn("waiting: %s is starting" % url, command("status", url, "--wait", "--timeout", "2s", status=1))
 
     def serve_release(self, version):
         own = {
@@ -189,10 +190,10 @@ class OtherNodes(unittest.TestCase):
             ("status", "--wait"),
         ):
             with self.subTest(name):
-                self.assertIn(url + " runs a release before 0.8", run(name, url, *words, status=1))
+                self.assertIn(url + " runs a release before 0.8", command(name, url, *words, status=1))
 
     def test_later_releases_are_asked_for_their_keys(self):
         """The fake node then fails, because it sends its page instead of a list."""
         for version in ("0.8.0", "0.10.0", "1.0.0", "unknown"):
             with self.subTest(version):
-                self.assertIn("is not from a member", run("ls", self.serve_release(version), status=1))
+                self.assertIn("is not from a member", command("ls", self.serve_release(version), status=1))

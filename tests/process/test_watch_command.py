@@ -4,9 +4,10 @@ import os
 import shutil
 import signal
 
-from tests.lib.python.cluster import BINARY, wait_for
-from tests.process.test_key_commands import run
-from tests.process.test_lock import STUBBORN, Locks
+from tests.lib.python.commands import command
+from tests.lib.python.settings import BINARY
+from tests.lib.python.timed_commands import STUBBORN, Locks
+from tests.lib.python.waiting import wait_for
 
 RECORD = '%s get "$0" /w/a >>seen; echo >>seen' % BINARY
 
@@ -79,13 +80,13 @@ class Watch(Locks):
         self.wait_seen("start", "next")
 
     def test_restore_causes_a_run(self):
-        run("backup", self.url, self.path("backup.db"))
+        command("backup", self.url, self.path("backup.db"))
         self.node.put("/w/a", "lost")
         self.watch(RECORD)
         self.wait_seen("lost")
         self.node.kill()
         shutil.rmtree(self.c.data)
-        run("restore", self.path("backup.db"), "--id", 1, "--cluster", self.node.url, "--data-dir", self.c.data)
+        command("restore", self.path("backup.db"), "--id", 1, "--cluster", self.node.url, "--data-dir", self.c.data)
         self.node.start()
         self.wait_seen("lost", "start")
         self.node.put("/w/a", "next")
@@ -116,17 +117,17 @@ class Watch(Locks):
         self.wait_file("survived")
 
     def test_mistakes(self):
-        self.assertIn("cannot run /none", run("watch", self.url, "/w/", "--", "/none", status=127))
-        self.assertIn("cannot run /none", run("watch", self.url + "/w/", "--", "/none", status=127))
+        self.assertIn("cannot run /none", command("watch", self.url, "/w/", "--", "/none", status=127))
+        self.assertIn("cannot run /none", command("watch", self.url + "/w/", "--", "/none", status=127))
         self.assertIn(
-            "cannot run /none", run("watch", "/w/", "--", "/none", status=127, env={"RAFTEXAMPLE_URL": self.url})
+            "cannot run /none", command("watch", "/w/", "--", "/none", status=127, env={"RAFTEXAMPLE_URL": self.url})
         )
-        self.assertIn("--json", run("watch", self.url, "/w/", "--json", "--", "true", status=2))
+        self.assertIn("--json", command("watch", self.url, "/w/", "--json", "--", "true", status=2))
 
     def test_dashes_still_protect_a_prefix(self):
         watch = self.spawn(BINARY, "watch", self.url, "--", "-w")
         watch.wait_said("watching for changes")
         self.assertTrue(watch.said("the word after -- is the prefix"))
-        run("put", self.url, "--", "-w1", "v")
+        command("put", self.url, "--", "-w1", "v")
         watch.wait_said("-w1")
         self.assertFalse(os.path.exists(self.path("-w")))

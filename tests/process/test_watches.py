@@ -1,16 +1,13 @@
 """Watches of both APIs survive pauses and restarts of their node, although other
 clients write and compact meanwhile."""
 
-import base64
-import http.client
 import json
 import unittest
 
-from tests.lib.python.cluster import PATIENCE, Cluster, wait_for
-
-
-def text64(text):
-    return base64.b64encode(text.encode()).decode()
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.keys import encoded
+from tests.lib.python.waiting import wait_for
+from tests.lib.python.watches import Stream, of_etcd
 
 
 class WebSocket:
@@ -33,43 +30,6 @@ class WebSocket:
             more = self.conn.sock.recv(65536)
             assert more, got
             got += more
-
-
-class Stream:
-    """An open watch: the connection and its response."""
-
-    def __init__(self, node, method, target, body=None, headers=None):
-        self.conn = http.client.HTTPConnection("127.0.0.1", node.port, timeout=60 * PATIENCE)
-        self.conn.request(method, target, body, headers or {})
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.conn.close()
-
-    def begin(self):
-        self.answer = self.conn.getresponse()
-        return self.answer.status
-
-    def until(self, wanted):
-        """Return the lines up to the first one that contains `wanted`."""
-        lines = []
-        while not lines or wanted not in lines[-1]:
-            lines.append(self.answer.readline())
-            if not lines[-1]:
-                raise OSError("the watch has ended after %r" % lines[-5:])
-        return lines
-
-
-def of_etcd(node, **headers):
-    return Stream(
-        node,
-        "POST",
-        "/v3/watch",
-        json.dumps({"create_request": {"key": text64("/w/"), "range_end": text64("/w0"), "prev_kv": True}}),
-        headers,
-    )
 
 
 class Watches(unittest.TestCase):
@@ -96,20 +56,21 @@ class Watches(unittest.TestCase):
                 while len(events) < n + 1:
                     events += json.loads(etcd.until(b"\n")[0])["result"]["events"]
                 self.assertEqual(
-                    [e["kv"]["value"] for e in events], [text64("%d" % i) for i in range(n)] + [text64("last")]
+                    [e["kv"]["value"] for e in events], [encoded("%d" % i) for i in range(n)] + [encoded("last")]
                 )
                 self.assertEqual(
-                    [e["prev_kv"]["value"] for e in events], [text64("first")] + [e["kv"]["value"] for e in events[:-1]]
+                    [e["prev_kv"]["value"] for e in events],
+                    [encoded("first")] + [e["kv"]["value"] for e in events[:-1]],
                 )
 
     def test_websocket(self):
         with Cluster(1) as c, c[1].conn() as conn:
             w = WebSocket(conn, "/v3/watch")
             w.until(b"\r\n\r\n")
-            w.send(1, json.dumps({"create_request": {"key": text64("/w/k")}}).encode())
+            w.send(1, json.dumps({"create_request": {"key": encoded("/w/k")}}).encode())
             w.until(b'"created":true}}')
             c[1].put("/w/k", "event")
-            w.until(text64("event").encode())
+            w.until(encoded("event").encode())
             w.send(8)
             w.until(b"\x88\x00")
 
@@ -128,7 +89,7 @@ class Watches(unittest.TestCase):
                 created = json.loads(w.until(b"created")[-1])["result"]
                 self.assertGreaterEqual(int(created["header"]["revision"]), int(revision))
                 c.wait_leader().put("/w/k", "again")
-                w.until(text64("again").encode())
+                w.until(encoded("again").encode())
 
     def test_a_quiet_watch_goes_on_after_a_restart_from_a_snapshot(self):
         """While the node restarts from a snapshot, the changes by other clients have
@@ -139,7 +100,7 @@ class Watches(unittest.TestCase):
 
             def is_compacted():
                 for i in range(30):
-                    key = {"key": text64("/busy/%d" % i)}
+                    key = {"key": encoded("/busy/%d" % i)}
                     node.call("kv/put", **key)
                     node.call("kv/deleterange", **key)
                 return (
@@ -159,8 +120,8 @@ class Watches(unittest.TestCase):
                 json.dumps(
                     {
                         "create_request": {
-                            "key": text64("/w/"),
-                            "range_end": text64("/w0"),
+                            "key": encoded("/w/"),
+                            "range_end": encoded("/w0"),
                             "start_revision": str(int(revision) + 1),
                         }
                     }
@@ -169,4 +130,4 @@ class Watches(unittest.TestCase):
                 self.assertEqual(w.begin(), 200)
                 w.until(b"created")
                 node.put("/w/new", "event")
-                w.until(text64("event").encode())
+                w.until(encoded("event").encode())

@@ -9,9 +9,14 @@ import socket
 import struct
 import unittest
 
-from tests.lib.python.cluster import PATIENCE, Cluster, Conn, free_port, http, request_bytes, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, raw_command
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import Conn, http, request_bytes
 from tests.lib.python.serving import FD_LIMIT, limit_descriptors
-from tests.process.test_key_commands import at_terminal, run, url_of
+from tests.lib.python.settings import PATIENCE
+from tests.lib.python.terminal import at_terminal
+from tests.lib.python.waiting import wait_for
 
 ADMIN, READER, WEB = "admin-" + "a" * 20, "reader-" + "r" * 20, "web-" + "w" * 20
 WATCH = request_bytes("GET", "/w", headers={"Accept": "text/event-stream"})
@@ -116,7 +121,7 @@ class Names(unittest.TestCase):
             c[1].start(max_data="1MiB", listen_metrics="127.0.0.1:%d" % pages)
             c[2].start(max_data="1MiB")
             c.wait_ready()
-            url = url_of(c[1])
+            url = client_url(c[1])
             c[1].call("lease/grant", TTL=600)
             with c[2].conn() as a, c[2].conn() as b:
                 for conn in (a, b):
@@ -137,12 +142,12 @@ class Names(unittest.TestCase):
                     (status["prefixes"][0], status["prefixes_estimated"], status["leases"]), (events, False, 1)
                 )
                 self.assertRegex(
-                    run("status", url).decode(),
+                    raw_command("status", url).decode(),
                     r"(?s)leases 1,.*\n 97 % +704\.8 KiB +8 +/registry/events/\n.*"
                     r"Member 2: watches 2, connections 2 of \d+.\n"
                     r"  client 127.0.0.1: connections 2,",
                 )
-                report = json.loads(run("status", url, "--json"))
+                report = json.loads(raw_command("status", url, "--json"))
                 self.assertEqual(report["prefixes"][0], events)
                 self.assertEqual(report["use"][1]["clients"][0]["connections"], 2)
                 metrics = c[2].page("/metrics").body
@@ -153,11 +158,11 @@ class Names(unittest.TestCase):
                 self.assertNotIn(b"registry", http(pages, "GET", path).body)
 
             self.assertEqual(
-                run("ls", url, "/registry/", "--folders").split()[3:],
+                raw_command("ls", url, "/registry/", "--folders").split()[3:],
                 b"703.3 KiB 8 /registry/events/ 19.5 KiB 1 /registry/pods/".split(),
             )
             self.assertEqual(
-                json.loads(run("ls", url, "--folders", "--json")),
+                json.loads(raw_command("ls", url, "--folders", "--json")),
                 {"folder": "/registry/", "keys": 9, "bytes": size + 20016},
             )
             self.assertRegex(
@@ -174,8 +179,8 @@ class Names(unittest.TestCase):
             self.assertEqual(node.http("POST", "/v3/kv/put", etcd_put, bearer(ADMIN)).status, 200)
 
             def seen(**env):
-                text = run("status", url_of(node), env=env)
-                report = json.loads(run("status", url_of(node), "--json", env=env))
+                text = raw_command("status", client_url(node), env=env)
+                report = json.loads(raw_command("status", client_url(node), "--json", env=env))
                 self.assertEqual(report["keys"], 1)
                 self.assertEqual(rb"$'/secret\x1b\xff/'" in text, report["prefixes"] is not None)
                 return report["prefixes"] is not None, report["use"][0]["clients"] is not None

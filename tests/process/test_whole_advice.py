@@ -7,11 +7,12 @@ import os
 import socket
 import subprocess
 
-from tests.lib.python.cluster import BINARY, PATIENCE, wait_for
+from tests.lib.python.commands import outcome
 from tests.lib.python.seated import SeatedCluster
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.waiting import wait_for
 from tests.process import strays
 from tests.process.strays import WAITS, command_in, url_of, ways_in
-from tests.process.test_lost_disks import run
 
 
 class WholeAdvice(strays.Strays):
@@ -78,7 +79,7 @@ class WholeAdvice(strays.Strays):
             self.assertIn(message, self.refused(command, url_of(old), *words))
         self.assertIn(message, self.refused("member", "list", url_of(old)))
         self.assertIn(message, self.refused("recover", old.data, "--in-place"))
-        self.assertIn(message, run("status", url_of(old), "--wait", "--timeout", "1ms")[1])
+        self.assertIn(message, outcome("status", url_of(old), "--wait", "--timeout", "1ms")[1])
 
         # Now nobody has a node that could answer for the cluster.
         b.kill()
@@ -86,7 +87,7 @@ class WholeAdvice(strays.Strays):
         self.start([a])
         self.let_nodes_compare()
         self.assertIn("All 2 nodes that answer are waiting", self.assert_in_status(a, [a, old]))
-        self.assertEqual(run("status", url_of(a))[0], 1)
+        self.assertEqual(outcome("status", url_of(a))[0], 1)
         grpc = subprocess.run(
             [
                 "curl",

@@ -11,8 +11,8 @@ import shutil
 import subprocess
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, PATIENCE, SEED
 from tests.lib.python.released import OLD, Releases
+from tests.lib.python.settings import BINARY, PATIENCE, SEED
 
 ROUNDS = int(os.environ.get("ROUNDS", "1"))  # copies of the archive that lose files
 

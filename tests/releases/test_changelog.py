@@ -4,7 +4,7 @@ import pathlib
 import re
 import unittest
 
-from tests.lib.python.cluster import ROOT
+from tests.lib.python.settings import ROOT
 from tests.process import printed
 
 

@@ -2,7 +2,7 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lib.python.cluster import KeepAlive
+from tests.lib.python.raw_http import KeepAlive
 from tests.lib.python.released import OLD, Releases, cluster_of
 
 TTL = 7200

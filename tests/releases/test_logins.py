@@ -5,9 +5,10 @@ import os
 import re
 import subprocess
 
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, wait_for
 from tests.lib.python.released import OLD, Releases
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 
 class Logins(Releases):

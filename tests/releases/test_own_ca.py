@@ -2,8 +2,8 @@
 
 from tests.lib.python import clock
 from tests.lib.python.certified import give_host
-from tests.lib.python.cluster import wait_for
 from tests.lib.python.released import OLD, Releases
+from tests.lib.python.waiting import wait_for
 
 
 class OwnCa(Releases):

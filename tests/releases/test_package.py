@@ -10,8 +10,9 @@ import tempfile
 import unittest
 
 from tests.lib.python import booted, machines, packages
-from tests.lib.python.cluster import BINARY, wait_for
 from tests.lib.python.released import OLD, OLD_COMMIT, Releases
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
 
 LAST, PRESENT = "0.9", "0.10"  # the versions of our packages of both releases

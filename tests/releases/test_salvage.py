@@ -6,8 +6,9 @@ import re
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, Cluster
-from tests.releases.test_data import SAMPLES, unpack
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.samples import SAMPLES, unpack
+from tests.lib.python.settings import BINARY
 
 
 def recover(log_dir, new_dir, *flags):

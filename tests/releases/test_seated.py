@@ -6,9 +6,11 @@ import itertools
 import os
 import subprocess
 
-from tests.lib.python.cluster import BINARY, PATIENCE, Writer, free_port
+from tests.lib.python.ports import free_port
 from tests.lib.python.released import OLD, Releases
 from tests.lib.python.seated import SeatedCluster
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.writer import Writer
 
 FLAGS = {"snapshot_count": 200, "auto_move_leader=false": True}
 

@@ -1,7 +1,9 @@
 """Large snapshots pass between this release and the last one."""
 
-from tests.lib.python.cluster import BINARY, KeepAlive, wait_for
+from tests.lib.python.raw_http import KeepAlive
 from tests.lib.python.released import OLD, Releases, cluster_of
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 
 class Snapshots(Releases):

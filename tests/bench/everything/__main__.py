@@ -25,7 +25,7 @@ from everything.stores import make_store
 from tests.bench import report
 from tests.bench.contenders import ROOT, EarlierSecret, Secret
 from tests.bench.kinds import all_kinds
-from tests.lib.python import cluster
+from tests.lib.python.ports import forget_ports
 
 # Rows that seem to have doubled are measured again this many times.
 CONFIRMATIONS = 2
@@ -116,7 +116,7 @@ class Bench:
     def run(self, rows, contenders):
         for name, rows_of_store in table.by_store(rows):
             self.run_in_store(rows_of_store, make_store(name, self.o.scale), contenders)
-        cluster.forget_ports()
+        forget_ports()
 
     def confirm(self, rows):
         """Measure the rows again that seem to have doubled. Each now runs alone on new nodes, so

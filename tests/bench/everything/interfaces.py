@@ -13,7 +13,7 @@ from http.client import HTTPSConnection
 from tests.bench.calls import TIMEOUT_S, batches
 from tests.bench.kinds import gateway_paths
 from tests.faults.greedy import wire
-from tests.lib.python.cluster import Conn, request_bytes
+from tests.lib.python.raw_http import Conn, request_bytes
 
 AT_ONCE = 32
 

@@ -10,7 +10,7 @@ import threading
 import time
 from typing import NamedTuple
 
-from tests.lib.python.cluster import make_certificates, tls_context
+from tests.lib.python.tls import make_certificates, tls_context
 
 PIECE = 1 << 18
 N_PIECES = 256

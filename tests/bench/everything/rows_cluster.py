@@ -6,7 +6,7 @@ from everything.row import row
 from everything.stage import READY, until
 
 from tests.bench.contenders import knows
-from tests.lib.python.cluster import free_port
+from tests.lib.python.ports import free_port
 
 REPEATS = 10
 

@@ -8,7 +8,7 @@ from everything.row import row
 from everything.rows_keys import delete_half
 from everything.stores import KEYS, WORK
 
-from tests.lib.python.cluster import free_port
+from tests.lib.python.ports import free_port
 
 FILES = 5000  # in a folder that is imported or exported, at a scale of 1
 

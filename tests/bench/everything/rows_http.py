@@ -12,7 +12,7 @@ from everything.rows_keys import KEY, delete_half
 from everything.stores import KEYS, WORK
 
 from tests.faults.greedy import wire
-from tests.lib.python.cluster import http
+from tests.lib.python.raw_http import http
 
 LIST = {"Accept": "application/x-ndjson"}
 WATCH = {"Accept": "text/event-stream"}

@@ -15,7 +15,8 @@ from tests.bench.growth import rows_access, rows_etcd, rows_http
 from tests.bench.growth.stage import SETTINGS, Stage
 from tests.bench.growth.table import ROWS
 from tests.bench.kinds import all_kinds
-from tests.lib.python import cluster
+from tests.lib.python.ports import forget_ports
+from tests.lib.python.raw_http import Closed
 
 FILES_OF_ROWS = (rows_access, rows_etcd, rows_http)  # importing them has filled ROWS
 
@@ -36,7 +37,7 @@ WITHOUT_ROW = {
 
 
 def cost_of(row, size, kinds):
-    cluster.forget_ports()
+    forget_ports()
     with Stage(SETTINGS[row.setting]) as stage:
         stage.start()
         row.function(stage, size)
@@ -53,7 +54,7 @@ def judge(row, kinds):
         try:
             small = min(small, cost_of(row, row.size, kinds))
             large = min(large, cost_of(row, 10 * row.size, kinds))
-        except (AssertionError, KeyError, OSError, cluster.Closed) as e:
+        except (AssertionError, KeyError, OSError, Closed) as e:
             print(f"FAILED: {e!r}")
             return False
         if LEAST <= large / small <= MOST:

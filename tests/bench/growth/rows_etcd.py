@@ -17,7 +17,8 @@ from tests.bench.growth.table import (
     row,
     write_versions,
 )
-from tests.lib.python.cluster import free_port, wait_for
+from tests.lib.python.ports import free_port
+from tests.lib.python.waiting import wait_for
 
 PERMISSION_DENIED = "7"
 

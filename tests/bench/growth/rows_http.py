@@ -4,7 +4,8 @@ import json
 
 from tests.bench.calls import Http
 from tests.bench.growth.table import APP, REPEATS, count_keys, fill, grant, key, put, put_all, row, write_versions
-from tests.lib.python.cluster import free_port, wait_for
+from tests.lib.python.ports import free_port
+from tests.lib.python.waiting import wait_for
 
 LIST = {"Accept": "application/x-ndjson"}
 WATCH = {"Accept": "text/event-stream"}

@@ -7,8 +7,9 @@ from typing import NamedTuple
 
 from tests.bench.calls import Grpc, Http
 from tests.bench.clients import processor_s
-from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.cluster import Cluster
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.waiting import wait_for
 
 
 class Setting(NamedTuple):

@@ -7,7 +7,9 @@ import re
 import time
 import unittest
 
-from tests.lib.python.cluster import Cluster, KeepAlive, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import KeepAlive
+from tests.lib.python.waiting import wait_for
 
 IDLE_S = 2
 USUAL_TICKS = {"tick_ms": 100, "election_ticks": 50}

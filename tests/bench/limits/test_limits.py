@@ -9,8 +9,10 @@ nothing. Run them on an idle machine, with a build without sanitizers:
 import statistics
 import time
 
-from tests.lib.python.cluster import Cluster, Conn, KeepAlive, request_bytes, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import Conn, KeepAlive, request_bytes
 from tests.lib.python.serving import MiB
+from tests.lib.python.waiting import wait_for
 from tests.process import test_hostile, test_hostile_http2, test_keys, test_many_clients, test_security, test_sigterm
 
 SLOW_ROUNDS = (3, 30)  # minimum, maximum

@@ -11,8 +11,11 @@ import re
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, Cluster, KeepAlive, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import KeepAlive
 from tests.lib.python.serving import MiB
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 FIXED = 64 * MiB
 # A node keeps this much of the log in memory even if no member needs it.

@@ -24,7 +24,7 @@ import urllib.error
 import urllib.request
 
 from tests.lib.python import golang
-from tests.lib.python.cluster import ROOT
+from tests.lib.python.settings import ROOT
 
 TOOLS = os.path.abspath(os.environ.get("LAB_TOOLS", os.path.join(ROOT, "build", "bench")))
 NET = "10.77.0."

@@ -14,17 +14,12 @@ import subprocess
 import threading
 
 from tests.faults.torture.nodes import Control, TortureCluster
-from tests.lib.python.cluster import (
-    BINARY,
-    NO_SYSTEM_CAS,
-    PATIENCE,
-    Closed,
-    Process,
-    free_port,
-    preloaded_library,
-    preloading,
-    wait_for,
-)
+from tests.lib.python.compiling import preloaded_library, preloading
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import Closed
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 # The clients may use only the keys below PREFIX. The test itself may do everything.
 PREFIX = "/app/"

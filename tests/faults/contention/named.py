@@ -13,7 +13,7 @@ import threading
 
 from tests.faults.contention.guarded import GuardedCluster, client_urls
 from tests.faults.slow.network import FIRST_SERVER, SECOND_SERVER, Network
-from tests.lib.python.cluster import NO_SYSTEM_CAS, ROOT
+from tests.lib.python.settings import NO_SYSTEM_CAS, ROOT
 
 NAME = "db.test"
 SERVERS = (FIRST_SERVER, SECOND_SERVER)

@@ -23,7 +23,8 @@ import unittest
 from tests.faults.contention import record
 from tests.faults.contention.guarded import PREFIX, Client, GuardedCluster, shim
 from tests.faults.contention.named import SERVERS, NamedCluster, NameServers
-from tests.lib.python.cluster import PATIENCE, SEED, wait_for
+from tests.lib.python.settings import PATIENCE, SEED
+from tests.lib.python.waiting import wait_for
 
 prepare = shim
 

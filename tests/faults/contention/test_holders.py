@@ -7,7 +7,7 @@ import unittest
 
 from tests.faults.contention.guarded import PREFIX, USUAL_TIMERS, Client, GuardedCluster, shim
 from tests.lib.python import rolling
-from tests.lib.python.cluster import wait_for
+from tests.lib.python.waiting import wait_for
 
 prepare = shim
 

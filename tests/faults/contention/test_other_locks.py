@@ -15,7 +15,8 @@ import subprocess
 import time
 import unittest
 
-from tests.lib.python.cluster import BINARY, PATIENCE, SEED, Cluster
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.settings import BINARY, PATIENCE, SEED
 
 KEY = "/locks/report"
 TURNS = 40  # of each of the six contenders

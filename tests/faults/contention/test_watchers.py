@@ -8,7 +8,8 @@ import unittest
 
 from tests.faults.contention.guarded import AS_ADMIN, PREFIX, USUAL_TIMERS, Client, GuardedCluster, shim
 from tests.lib.python import rolling
-from tests.lib.python.cluster import SEED, wait_for
+from tests.lib.python.settings import SEED
+from tests.lib.python.waiting import wait_for
 
 prepare = shim
 

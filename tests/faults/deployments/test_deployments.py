@@ -17,11 +17,11 @@ import threading
 import time
 import unittest
 
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, wait_for
+from tests.lib.python.importing import WithRelay, undo, undo_commands
+from tests.lib.python.keys import b64
 from tests.lib.python.secret import SecretCluster
-from tests.process.test_import import b64
-from tests.process.test_import_plan import WithRelay
-from tests.process.test_import_prune import undo, undo_commands
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 DEPLOYMENTS = int(os.environ.get("DEPLOYMENTS", 200))
 SEED = int(os.environ.get("SEED", 1))

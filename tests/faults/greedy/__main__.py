@@ -36,7 +36,11 @@ from tests.faults.greedy.floods import flood, kinds_of
 from tests.faults.greedy.generated import KINDS
 from tests.faults.greedy.limits import Member, MiB
 from tests.faults.greedy.modest import ANSWER_S, Grpc, Http, Modest, Wrong, expect, status_of
-from tests.lib.python import cluster
+from tests.lib.python import cluster, logs, settings
+from tests.lib.python.ports import forget_ports
+from tests.lib.python.raw_http import Closed
+from tests.lib.python.settings import BINARY, PATIENCE, SEED
+from tests.lib.python.waiting import wait_for
 
 N_BEHAVIOURS, N_WAVES = 5, 2
 SEEDS_PER_CLUSTER = 5  # with --generated
@@ -94,7 +98,7 @@ class Trial:
                 3,
                 start=False,
                 certs="certs" if setting.has_tls else None,
-                flags={"host": "127.0.0.1", "request_timeout": f"{round(ANSWER_S * cluster.PATIENCE / 2)}s"},
+                flags={"host": "127.0.0.1", "request_timeout": f"{round(ANSWER_S * PATIENCE / 2)}s"},
             )
         )
         if setting.has_archive:
@@ -124,7 +128,7 @@ class Trial:
                 raise Wrong("; ".join(filter(None, faults)))
 
     def run_until(self, is_done: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + WAVE_S * cluster.PATIENCE
+        deadline = time.monotonic() + WAVE_S * PATIENCE
         while not is_done():
             self.loop.turn()
             self.check()
@@ -186,7 +190,7 @@ class Trial:
                 or status["data_bytes"] + 2 * KB > status["data_limit"]
             )
 
-        cluster.wait_for(grows_or_is_at_limit, f"member {node.id} to accept a new key", ANSWER_S)
+        wait_for(grows_or_is_at_limit, f"member {node.id} to accept a new key", ANSWER_S)
 
     def check_version(self) -> None:
         if self.options.v2 and not all(member.is_under_version_2() for member in self.members):
@@ -213,7 +217,7 @@ class Trial:
         for node in nodes:
             value = self.random.randbytes(MB)
             # A member needs a moment to free the memory and the files of the deleted keys.
-            cluster.wait_for(lambda: node.put("/large", value).status == 204, "a large write to succeed", ANSWER_S)
+            wait_for(lambda: node.put("/large", value).status == 204, "a large write to succeed", ANSWER_S)
             for other in nodes:
                 with closing(Grpc(other)) as grpc:
                     expect(grpc.get("/large"), [value])
@@ -304,9 +308,9 @@ def waves_of(seed: int, o: argparse.Namespace) -> list[list[str]]:
 def run_cluster(seeds: list[int], o: argparse.Namespace) -> dict[int, str]:
     """Run seeds on one cluster, until one fails. Returns the outcome of each seed that has run:
     "ok", "failed", or "killed" if the kernel has killed a member."""
-    cluster.current_test = f"greedy-{seeds[0]}"
-    cluster.SEED = seed = seeds[0]
-    cluster.forget_ports()
+    logs.current_test = f"greedy-{seeds[0]}"
+    settings.SEED = seed = seeds[0]
+    forget_ports()
     outcomes, trial, began = {seed: "failed"}, None, time.monotonic()
     try:
         with ExitStack() as stack:
@@ -323,7 +327,7 @@ def run_cluster(seeds: list[int], o: argparse.Namespace) -> dict[int, str]:
                     trial.report()
                 print(f"  {outcomes[seed]} ({time.monotonic() - began:.0f} s)", flush=True)
                 began = time.monotonic()
-    except (Wrong, AssertionError, OSError, cluster.Closed) as e:
+    except (Wrong, AssertionError, OSError, Closed) as e:
         if outcomes[seed] != "killed":
             outcomes[seed] = "failed"
         print(
@@ -345,8 +349,8 @@ def main() -> int:
     p = argparse.ArgumentParser(
         description=__doc__, epilog="behaviours:\n" + names, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    p.add_argument("program", nargs="?", default=cluster.BINARY)
-    p.add_argument("--seed", type=int, default=cluster.SEED, help="the first seed")
+    p.add_argument("program", nargs="?", default=BINARY)
+    p.add_argument("--seed", type=int, default=SEED, help="the first seed")
     p.add_argument("--seeds", type=int, default=1, help="the number of seeds")
     p.add_argument("--short", action="store_true", help="a fixed mix of the main behaviours")
     p.add_argument("--generated", action="store_true", help="generated requests, to a full store")

@@ -10,7 +10,8 @@ from tests.faults.greedy import calls
 from tests.faults.greedy.calls import FOLDER, KB, MB, Call
 from tests.faults.greedy.clients import Crowd, Loop, Steps
 from tests.faults.greedy.modest import ANSWER_S, Grpc, Wrong, expect, status_of
-from tests.lib.python.cluster import PATIENCE, Node
+from tests.lib.python.cluster import Node
+from tests.lib.python.settings import PATIENCE
 
 FULL = 0.98
 KEY_BYTES = 192 + 24  # what a key of the ballast counts beside its value

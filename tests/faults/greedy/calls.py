@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from tests.faults.greedy import wire
 from tests.faults.greedy.definitions import METHODS
 from tests.faults.greedy.wire import Message
-from tests.lib.python.cluster import request_bytes
+from tests.lib.python.raw_http import request_bytes
 
 # "http2" is the HTTP API over HTTP/2. "gateway" is etcd's API in JSON.
 PLAIN = ["http", "http2"]

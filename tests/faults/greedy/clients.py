@@ -16,7 +16,7 @@ from dataclasses import dataclass
 
 from tests.faults.greedy import wire
 from tests.faults.greedy.calls import Call
-from tests.lib.python.cluster import PATIENCE
+from tests.lib.python.settings import PATIENCE
 
 # How a client reads. A "windowless" client of HTTP/2 reads its socket, but never enlarges the
 # windows of its streams, like a gRPC library whose caller has stopped reading.

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.lib.python.cluster import ROOT
+from tests.lib.python.settings import ROOT
 
 
 def sources(*patterns: str) -> str:

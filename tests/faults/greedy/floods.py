@@ -13,7 +13,8 @@ from tests.faults.greedy.calls import KB, MB, Call
 from tests.faults.greedy.clients import Client, Crowd, Steps
 from tests.faults.greedy.generated import KINDS, LEADER_KEY, Draft, Store, preparation
 from tests.faults.greedy.modest import Grpc
-from tests.lib.python.cluster import PATIENCE, Node
+from tests.lib.python.cluster import Node
+from tests.lib.python.settings import PATIENCE
 
 KINDS_PER_SEED = 9
 N_CLIENTS = 110

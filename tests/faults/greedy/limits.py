@@ -12,7 +12,8 @@ import re
 import subprocess
 from pathlib import Path
 
-from tests.lib.python.cluster import Node, preloaded_library, preloading
+from tests.lib.python.cluster import Node
+from tests.lib.python.compiling import preloaded_library, preloading
 
 MiB = 1 << 20
 DISKS = {128 * MiB: 256 * MiB, 256 * MiB: 640 * MiB}  # size of the volume for each size of memory

@@ -15,7 +15,8 @@ from typing import Any
 
 from tests.faults.greedy import calls, wire
 from tests.faults.greedy.calls import Call
-from tests.lib.python.cluster import Closed, Node
+from tests.lib.python.cluster import Node
+from tests.lib.python.raw_http import Closed
 
 # Longest wait for an answer. It is shorter than the 30 s after which a node ends a stalled
 # client, so an answer that has to wait for this counts as missing.

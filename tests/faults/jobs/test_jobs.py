@@ -7,7 +7,7 @@ import unittest
 import pytest
 
 from tests.lib.python import booted
-from tests.lib.python.cluster import wait_for
+from tests.lib.python.waiting import wait_for
 from tests.process import jobs
 from tests.process.guides import follows
 

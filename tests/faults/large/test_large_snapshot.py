@@ -3,7 +3,9 @@
 import os
 import unittest
 
-from tests.lib.python.cluster import Cluster, KeepAlive, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import KeepAlive
+from tests.lib.python.waiting import wait_for
 
 
 class LargeSnapshot(unittest.TestCase):

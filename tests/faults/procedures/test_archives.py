@@ -4,8 +4,8 @@ import json
 import pathlib
 import re
 
-from tests.lib.python.cluster import wait_for
 from tests.lib.python.secret import Secret
+from tests.lib.python.waiting import wait_for
 from tests.process.guides import Guide, blocks, follows
 
 PAGE = "backup.md"

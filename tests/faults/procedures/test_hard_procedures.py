@@ -5,7 +5,8 @@ import shlex
 
 from tests.faults.torture.nodes import Control
 from tests.lib.python import clock
-from tests.lib.python.cluster import BINARY, preloaded_library, preloading
+from tests.lib.python.compiling import preloaded_library, preloading
+from tests.lib.python.settings import BINARY
 from tests.process import printed, procedures
 
 SYNC_DELAY_US = 30000

@@ -3,7 +3,7 @@
 
 import json
 
-from tests.lib.python.cluster import wait_for
+from tests.lib.python.waiting import wait_for
 from tests.process.guides import Guide, blocks, follows
 
 PAGE = "members.md"

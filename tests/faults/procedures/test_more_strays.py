@@ -1,8 +1,8 @@
 """The cases of tests/process/test_strays.py that are too slow for the gate."""
 
+from tests.lib.python.commands import outcome
 from tests.process import strays
 from tests.process.strays import WAITS
-from tests.process.test_lost_disks import run
 
 
 class MoreStrays(strays.Strays):
@@ -71,7 +71,7 @@ class MoreStrays(strays.Strays):
         self.let_nodes_compare()
         self.wait_keys([a, b], keys)
         self.assertRegex(self.refused("recover", third.data, "--in-place"), "10 writes on db[12], db[12]")
-        self.assertIn(WAITS, run("status", strays.url_of(a))[1])
+        self.assertIn(WAITS, outcome("status", strays.url_of(a))[1])
 
         third.wipe()
         self.start([third])

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.lib.python.cluster import Process
+from tests.lib.python.processes import Process
 from tests.process.guides import Guide, blocks, follows
 
 

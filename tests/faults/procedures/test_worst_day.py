@@ -12,10 +12,10 @@ import shutil
 import time
 import unittest
 
+from tests.lib.python.archives import new_key
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.process.test_commands import client_url, command
-from tests.process.test_protection import new_key
+from tests.lib.python.commands import client_url, command
 
 
 class Accidents:

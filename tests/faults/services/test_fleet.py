@@ -1,7 +1,7 @@
 """Thousands of healthy services change nothing, not even in a rolling restart (fleet.py)."""
 
 from tests.lib.python import fleet, rolling
-from tests.lib.python.cluster import wait_for
+from tests.lib.python.waiting import wait_for
 
 
 class Fleet(fleet.Fleet):

@@ -9,8 +9,10 @@ import time
 import unittest
 
 from tests.lib.python import rolling
-from tests.lib.python.cluster import free_port, http, is_free, wait_for
+from tests.lib.python.ports import free_port, is_free
+from tests.lib.python.raw_http import http
 from tests.lib.python.services_page import ServicesPage, blocks
+from tests.lib.python.waiting import wait_for
 
 N_SERVICES = int(os.environ.get("SERVICES", "100"))
 TTL_S = 15

@@ -6,9 +6,12 @@ import subprocess
 
 from tests.faults.slow.network import DEAD, FAR, HERE, NO_ROUTE
 from tests.lib.python.bucket import Bucket, settings
-from tests.lib.python.cluster import NO_SYSTEM_CAS, ROOT, Cluster, strict_context, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import command, start_command
 from tests.lib.python.seated import Seat
-from tests.process.test_commands import command, start_command
+from tests.lib.python.settings import NO_SYSTEM_CAS, ROOT
+from tests.lib.python.tls import strict_context
+from tests.lib.python.waiting import wait_for
 
 HOSTS = ["db1.test", "db2.test", "db3.test"]
 NAMES = {name: [NO_ROUTE, DEAD, *FAR] for name in [*HOSTS, "bucket.test", "sts.test"]}

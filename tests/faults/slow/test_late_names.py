@@ -6,8 +6,9 @@ import unittest
 
 from tests.faults.slow.life import DEFAULT_TIMING, LONG_S, write
 from tests.faults.slow.network import DEAD, Network
-from tests.lib.python.cluster import Cluster, wait_for
-from tests.process.test_commands import command
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import command
+from tests.lib.python.waiting import wait_for
 
 
 class LateNames(unittest.TestCase):

@@ -22,7 +22,9 @@ import unittest
 import pytest
 
 from tests.lib.python import booted
-from tests.lib.python.cluster import BINARY, Process, wait_for
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 from tests.process import job_lines
 from tests.process.job_lines import (
     CRON_LINE,

@@ -5,8 +5,9 @@ import contextlib
 import time
 import unittest
 
-from tests.lib.python.cluster import Cluster, wait_for
-from tests.process.test_commands import command
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import command
+from tests.lib.python.waiting import wait_for
 
 
 class Throttled(unittest.TestCase):

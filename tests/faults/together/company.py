@@ -14,7 +14,8 @@ import ssl
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.lib.python import packages
-from tests.lib.python.cluster import BINARY, SEED, wait_for
+from tests.lib.python.settings import BINARY, SEED
+from tests.lib.python.waiting import wait_for
 from tests.process.computers import BootedComputer
 from tests.process.guides import blocks
 from tests.process.jobs import Jobs

@@ -26,7 +26,8 @@ import pytest
 
 from tests.faults.together.company import Company
 from tests.lib.python import booted
-from tests.lib.python.cluster import BINARY, SEED, wait_for
+from tests.lib.python.settings import BINARY, SEED
+from tests.lib.python.waiting import wait_for
 from tests.process import jobs, printed
 from tests.process.guides import blocks, follows
 

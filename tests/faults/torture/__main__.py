@@ -28,9 +28,10 @@ from tests.faults.torture.faults import Nemesis
 from tests.faults.torture.load import Links, Load
 from tests.faults.torture.nodes import TortureCluster
 from tests.lib.python import cluster
-from tests.lib.python.cluster import wait_for
+from tests.lib.python.settings import ROOT
+from tests.lib.python.waiting import wait_for
 
-LINEAR = os.environ.get("LINEAR", os.path.join(cluster.ROOT, "build", "tests", "linear"))
+LINEAR = os.environ.get("LINEAR", os.path.join(ROOT, "build", "tests", "linear"))
 
 # Elections, snapshots and compactions happen frequently. Requests end before their
 # clients give up.

@@ -14,7 +14,8 @@ import re
 import threading
 import time
 
-from tests.lib.python.cluster import Closed, Conn, request_bytes, wait_for
+from tests.lib.python.raw_http import Closed, Conn, request_bytes
+from tests.lib.python.waiting import wait_for
 
 COUNTERS = 2
 CLIENTS = 4

@@ -27,8 +27,10 @@ import tempfile
 import threading
 import time
 
-from tests.lib.python.cluster import Process, free_port, wait_for
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
 from tests.lib.python.sqlite_example import Client, ask
+from tests.lib.python.waiting import wait_for
 
 PATIENCE = 60  # seconds
 CLIENTS = 4  # of each member

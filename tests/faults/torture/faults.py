@@ -10,7 +10,8 @@ import random
 import signal
 import time
 
-from tests.lib.python.cluster import Closed, http, wait_for
+from tests.lib.python.raw_http import Closed, http
+from tests.lib.python.waiting import wait_for
 
 MEMBERS_MAX = 5
 NODES_MAX = 200  # ids are not reused

@@ -19,7 +19,9 @@ import threading
 import time
 from collections import Counter
 
-from tests.lib.python.cluster import Closed, Cluster, Conn, Node, request_bytes, wait_for
+from tests.lib.python.cluster import Cluster, Node
+from tests.lib.python.raw_http import Closed, Conn, request_bytes
+from tests.lib.python.waiting import wait_for
 
 SIZES = [100, 1400000, 900, 5000, 30, 300000, 20000, 2500, 400, 70000]
 WRITERS = 4

@@ -10,7 +10,7 @@ import random
 import threading
 import time
 
-from tests.lib.python.cluster import Closed, Conn, request_bytes
+from tests.lib.python.raw_http import Closed, Conn, request_bytes
 
 KEY_SECONDS = 2.0
 KEYS_AT_ONCE = 4

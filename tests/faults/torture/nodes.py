@@ -12,7 +12,10 @@ import subprocess
 import sys
 import threading
 
-from tests.lib.python.cluster import ROOT, Closed, Cluster, Node, free_port, http
+from tests.lib.python.cluster import Cluster, Node
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import Closed, http
+from tests.lib.python.settings import ROOT
 
 SHIM = os.environ.get("TORTURE_SHIM", os.path.join(ROOT, "build", "tests", "shim.so"))
 HERE = os.path.dirname(os.path.abspath(__file__))

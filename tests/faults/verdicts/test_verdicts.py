@@ -21,21 +21,15 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.lib.python import browser, machines
-from tests.lib.python.accidents import (
-    client_url,
-    fill,
-    has_secret,
-    lose_disk,
-    name_of,
-    set_alarm,
-    start_empty,
-    status_at,
-)
+from tests.lib.python.accidents import fill, has_secret, lose_disk, name_of, set_alarm, start_empty, status_at
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import SEED, Closed, KeepAlive, wait_for
+from tests.lib.python.commands import client_url
 from tests.lib.python.keys_page import ADMIN, PASSWORD, QUICK_LOGINS
+from tests.lib.python.raw_http import Closed, KeepAlive
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.settings import SEED
 from tests.lib.python.tabs import Tab, differences, members_in, safe_in_status, safe_on_page
+from tests.lib.python.waiting import wait_for
 
 ROUNDS = int(os.environ.get("ROUNDS", "2"))
 FLAGS = {"tick_ms": 100, "election_ticks": 10, "max_data": "1MiB", **QUICK_LOGINS}

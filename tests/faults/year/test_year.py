@@ -16,7 +16,9 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.lib.python.certified import DAY_S, CertifiedCluster
-from tests.lib.python.cluster import BINARY, PATIENCE, ROOT, Cluster, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.settings import BINARY, PATIENCE, ROOT
+from tests.lib.python.waiting import wait_for
 
 RULES = os.path.join(ROOT, "docs", "monitoring", "alerts.yml")
 LOGIN = "root:secret"

@@ -9,11 +9,15 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.foreign.backups import test_backups
-from tests.foreign.backups.test_backups import all_keys, ctl, ctl_json, leases, new_lease, put, with_lease
+from tests.foreign.backups import both_kinds
+from tests.foreign.backups.both_kinds import all_keys, ctl, ctl_json, leases, new_lease, put, with_lease
 from tests.lib.python import golang
-from tests.lib.python.cluster import BINARY, Process, free_port, http, wait_for
 from tests.lib.python.etcd import BUILT, Release, is_built, releases, run
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import http
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 
 @functools.cache
@@ -37,7 +41,7 @@ def prepare():
     return [*releases(), Release("3.5", server, "etcdctl", "etcdctl")]
 
 
-each_release = functools.partial(test_backups.each_release, available=prepare)
+each_release = functools.partial(both_kinds.each_release, available=prepare)
 
 
 def call(member, method, **body):

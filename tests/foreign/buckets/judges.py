@@ -18,7 +18,13 @@ import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from tests.lib.python.bucket import KEY, SECRET, settings
-from tests.lib.python.cluster import BINARY, Closed, Cluster, KeepAlive, Process, free_port, make_certificates, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import Closed, KeepAlive
+from tests.lib.python.settings import BINARY
+from tests.lib.python.tls import make_certificates
+from tests.lib.python.waiting import wait_for
 
 INSTALLED = os.path.join(os.path.dirname(BINARY), "tests", "buckets")
 os.environ["PATH"] += ":" + INSTALLED + "/bin"

@@ -11,9 +11,10 @@ import sys
 import tempfile
 import unittest
 
-from tests.foreign.buckets import test_sdk
+from tests.foreign.buckets.recording import CURRENT, Recording
 from tests.lib.python.bucket import KEY, SECRET
-from tests.lib.python.cluster import BINARY, free_port
+from tests.lib.python.ports import free_port
+from tests.lib.python.settings import BINARY
 
 SDK = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sdk_profile.py")
 KEYS = "aws_access_key_id = %s\naws_secret_access_key = %s\n" % (KEY, SECRET)
@@ -87,7 +88,7 @@ OVERLOOKED = [case("[x]\nendpoint_url = ONE\n"), case("[profile x]\ns3 =\n  endp
 
 class Profiles(unittest.TestCase):
     def setUp(self):
-        self.buckets = {name: self.enterContext(test_sdk.Recording()) for name in ("ONE", "TWO")}
+        self.buckets = {name: self.enterContext(Recording()) for name in ("ONE", "TWO")}
         self.dir = self.enterContext(tempfile.TemporaryDirectory())
 
     def fill(self, text):
@@ -130,7 +131,7 @@ class Profiles(unittest.TestCase):
             input="\n".join(map(json.dumps, environments)),
             text=True,
             capture_output=True,
-            env={"PYTHONPATH": test_sdk.CURRENT},
+            env={"PYTHONPATH": CURRENT},
         )
         self.assertEqual(r.returncode, 0, r.stderr)
         for c, env, theirs in zip(cases, environments, r.stdout.splitlines(), strict=True):

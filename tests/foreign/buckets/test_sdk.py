@@ -20,12 +20,13 @@ import threading
 import unittest
 import urllib.parse
 
-from tests.foreign.buckets.judges import INSTALLED
-from tests.lib.python.bucket import KEY, SECRET, Bucket
-from tests.lib.python.cluster import BINARY, Cluster, wait_for
+from tests.foreign.buckets.recording import CURRENT, Recording
+from tests.lib.python.bucket import KEY, SECRET
+from tests.lib.python.cluster import Cluster
 from tests.lib.python.s3_rules import Refusal
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
-CURRENT = INSTALLED + "-botocore"
 SDK = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sdk.py")
 FOLDER = "a b/ä&+=(1)*%41;,@!'/"
 NAME = FOLDER + "f~$"
@@ -43,11 +44,6 @@ NO_NEW_CHECKSUMS = {
 # amz-sdk fields only go into Amazon's statistics. Expect saves sending a body that will be
 # refused, but costs a round trip for each body that is not.
 OPTIONAL_FIELDS = ("user-agent", "amz-sdk-invocation-id", "amz-sdk-request", "expect")
-
-
-def prepare():
-    if not os.path.isdir(CURRENT):
-        subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--target", CURRENT, "botocore"], check=True)
 
 
 def normalize(method, url, fields, body):
@@ -69,13 +65,6 @@ def normalize(method, url, fields, body):
 
 def body_parameters(content):
     return {"Body": content.hex(), "ContentMD5": base64.b64encode(hashlib.md5(content).digest()).decode()}
-
-
-class Recording(Bucket):
-    def __init__(self):
-        super().__init__()
-        self.recorded = []
-        self.loses_response = self.recorded.append  # which returns None, so nothing is lost
 
 
 class SameRequests:

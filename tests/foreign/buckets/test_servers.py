@@ -12,8 +12,11 @@ import unittest
 from tests.foreign.buckets import judges
 from tests.foreign.buckets.judges import Recorder, restored_spans, wait_archived
 from tests.lib.python.bucket import SECRET
-from tests.lib.python.cluster import BINARY, SEED, Cluster, Process, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.processes import Process
 from tests.lib.python.seated import SeatedCluster
+from tests.lib.python.settings import BINARY, SEED
+from tests.lib.python.waiting import wait_for
 
 SECS = int(os.environ.get("SECS") or 30)
 N_MOMENTS = 10

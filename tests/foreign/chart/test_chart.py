@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import PATIENCE, ROOT
+from tests.lib.python.settings import PATIENCE, ROOT
 
 NAME = "raftexample"
 CHART, MANIFEST = (os.path.join(ROOT, "deploy", name) for name in ("chart", "raftexample.yaml"))

@@ -7,7 +7,8 @@ import shutil
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, Cluster
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.settings import BINARY
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 H2SPEC = os.path.join(os.path.dirname(os.path.abspath(BINARY)), "h2spec")

@@ -19,7 +19,12 @@ import shutil
 import subprocess
 import tempfile
 
-from tests.lib.python.cluster import BINARY, Closed, Cluster, KeepAlive, Node, Writer, free_port, wait_for
+from tests.lib.python.cluster import Cluster, Node
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import Closed, KeepAlive
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
+from tests.lib.python.writer import Writer
 
 GO_PROGRAMS = os.environ["GO_PROGRAMS"]
 DUMP = os.path.join(os.path.dirname(BINARY), "raftexample-dump")

@@ -6,7 +6,7 @@ import unittest
 
 from tests.lib.python import boundaries, etcd
 from tests.lib.python.boundaries import Chunks, Frames, Messages
-from tests.lib.python.cluster import BINARY
+from tests.lib.python.settings import BINARY
 
 prepare = etcd.is_built
 

@@ -16,8 +16,12 @@ import time
 import unittest
 
 from tests.lib.python import etcd, golang
-from tests.lib.python.cluster import ROOT, Cluster, Process, free_port, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.settings import ROOT
+from tests.lib.python.waiting import wait_for
 
 EXAMPLES = os.path.join(ROOT, "examples", "clients")
 GO_PROGRAM = os.path.join(etcd.BUILT, "client-example")

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from tests.foreign.interop.interop import KeepAlive, MixedCluster, check_directory, dump, wait_for
-from tests.lib.python.cluster import ROOT
+from tests.lib.python.settings import ROOT
 
 SAMPLES = os.path.join(ROOT, "tests", "lib", "samples", "data")
 

@@ -14,7 +14,8 @@ import urllib.request
 
 from tests.foreign.interop.interop import MixedCluster
 from tests.lib.python import etcd
-from tests.lib.python.cluster import BINARY, wait_for
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 prepare = etcd.is_built
 

@@ -8,7 +8,8 @@ import tempfile
 import unittest
 
 from tests.lib.python import etcd
-from tests.lib.python.cluster import BINARY, ROOT, make_certificates
+from tests.lib.python.settings import BINARY, ROOT
+from tests.lib.python.tls import make_certificates
 
 prepare = etcd.is_built
 

@@ -10,8 +10,11 @@ import unittest
 from http.client import HTTPConnection
 
 from tests.lib.python import etcd
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, free_port, http
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import http
 from tests.lib.python.seated import SeatedCluster
+from tests.lib.python.settings import BINARY, PATIENCE
 
 prepare = etcd.is_built
 

@@ -7,7 +7,8 @@ import socket
 import unittest
 
 from tests.foreign.interop.interop import MixedCluster
-from tests.lib.python.cluster import Conn, request_bytes, wait_for
+from tests.lib.python.raw_http import Conn, request_bytes
+from tests.lib.python.waiting import wait_for
 
 GOOD = {"X-Server-Version": "3.4.23", "X-Min-Cluster-Version": "3.0.0", "X-Etcd-Cluster-ID": "1000"}
 

@@ -6,7 +6,8 @@ import subprocess
 import unittest
 
 from tests.foreign.interop.interop import GO_PROGRAMS, Closed, MixedCluster, wait_for
-from tests.lib.python.cluster import BINARY, Conn
+from tests.lib.python.raw_http import Conn
+from tests.lib.python.settings import BINARY
 
 GOOD = {
     "X-Server-From": "3",

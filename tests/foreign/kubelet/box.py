@@ -12,8 +12,10 @@ import shutil
 import subprocess
 import tempfile
 
-from tests.lib.python.cluster import BINARY, PATIENCE, ROOT, Process, wait_for
 from tests.lib.python.machines import Namespace
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY, PATIENCE, ROOT
+from tests.lib.python.waiting import wait_for
 from tests.process.printed import Terminal
 
 HERE = pathlib.Path(__file__).parent

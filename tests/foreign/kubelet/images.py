@@ -5,7 +5,7 @@ import os
 import re
 import tarfile
 
-from tests.lib.python.cluster import is_free
+from tests.lib.python.ports import is_free
 
 PODMAN = """\
 [engine]

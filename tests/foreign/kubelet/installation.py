@@ -4,8 +4,8 @@ import json
 import urllib.request
 
 from tests.foreign.kubelet.writer import Writer
-from tests.lib.python.cluster import wait_for
 from tests.lib.python.secret import Secret
+from tests.lib.python.waiting import wait_for
 
 NAME = "raftexample"
 CLIENT_PORT, METRICS_PORT = 12380, 12381

@@ -5,7 +5,7 @@ import signal
 import threading
 
 from tests.foreign.kubelet.box import ADDRESS
-from tests.lib.python.cluster import Process
+from tests.lib.python.processes import Process
 
 BUCKET_HOST = "s3.example"
 

@@ -13,7 +13,8 @@ from tests.foreign.kubelet import images
 from tests.foreign.kubelet.box import ADDRESS, ADDRESS_6
 from tests.foreign.kubelet.names import Names
 from tests.foreign.kubernetes.api_server import TOKEN, ApiServer
-from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.waiting import wait_for
 
 N_VOLUMES = 40
 PAUSE_IMAGE = "registry.example/pause:1"

@@ -13,7 +13,7 @@ from tests.foreign.kubelet import images
 from tests.foreign.kubelet.box import Box
 from tests.foreign.kubelet.manual import Manual
 from tests.foreign.kubelet.writer import Writer
-from tests.lib.python.cluster import wait_for
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
 
 SECTION = printed.section("docs/install.md", "Containers")

@@ -12,8 +12,9 @@ from tests.foreign.kubelet.names import BUCKET_HOST
 from tests.foreign.kubelet.node import Node
 from tests.foreign.kubelet.writer import MARK
 from tests.lib.python import bucket
-from tests.lib.python.cluster import ROOT, wait_for
 from tests.lib.python.released import OLD, OLD_COMMIT
+from tests.lib.python.settings import ROOT
+from tests.lib.python.waiting import wait_for
 
 IMAGE = "registry.example/raftexample:1"
 OLD_IMAGE = "registry.example/raftexample:old"

@@ -21,7 +21,8 @@ from tests.foreign.kubelet.names import BUCKET_HOST
 from tests.foreign.kubelet.node import Node
 from tests.foreign.kubelet.writer import MARK, Writer
 from tests.lib.python import bucket
-from tests.lib.python.cluster import strict_context, tls_context, wait_for
+from tests.lib.python.tls import strict_context, tls_context
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
 
 PAGE = printed.page("docs/kubernetes.md")

@@ -8,7 +8,8 @@ import os
 import socket
 import threading
 
-from tests.lib.python.cluster import PATIENCE, wait_for
+from tests.lib.python.settings import PATIENCE
+from tests.lib.python.waiting import wait_for
 
 # Each key and each value contains this text, so that a test can search files for them.
 MARK = "written-in-clear"

@@ -4,7 +4,10 @@ import os
 import re
 import subprocess
 
-from tests.lib.python.cluster import Process, free_port, http, strict_context
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import http
+from tests.lib.python.tls import strict_context
 
 TOKEN = "secret"
 

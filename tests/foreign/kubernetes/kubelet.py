@@ -23,8 +23,10 @@ import time
 import traceback
 
 from tests.foreign.kubernetes.api_server import TOKEN
-from tests.lib.python.cluster import BINARY, ROOT, Process, strict_context
 from tests.lib.python.machines import Namespace
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY, ROOT
+from tests.lib.python.tls import strict_context
 
 NAMESPACE = "shop"
 GATEWAY = "10.77.0.254"  # the bridge of machines.py

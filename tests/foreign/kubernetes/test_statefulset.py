@@ -18,8 +18,11 @@ import unittest
 from tests.foreign.kubernetes.api_server import TOKEN, ApiServer
 from tests.foreign.kubernetes.kubelet import NAMESPACE, Kubelet
 from tests.lib.python import machines
-from tests.lib.python.cluster import PATIENCE, ROOT, Process, tls_context, wait_for
+from tests.lib.python.processes import Process
 from tests.lib.python.secret import Secret, SecretCluster
+from tests.lib.python.settings import PATIENCE, ROOT
+from tests.lib.python.tls import tls_context
+from tests.lib.python.waiting import wait_for
 
 NAME = "raftexample"
 DOMAIN = "%s-members.%s.svc" % (NAME, NAMESPACE)

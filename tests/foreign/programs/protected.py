@@ -6,7 +6,9 @@ import os
 import subprocess
 
 from tests.lib.python import etcd
-from tests.lib.python.cluster import BINARY, ROOT, http, make_certificates, tls_context
+from tests.lib.python.raw_http import http
+from tests.lib.python.settings import BINARY, ROOT
+from tests.lib.python.tls import make_certificates, tls_context
 
 USER, PASSWORD = "program", "secret"
 

@@ -17,7 +17,12 @@ import tempfile
 import unittest
 
 from tests.lib.python import etcd
-from tests.lib.python.cluster import PATIENCE, Closed, Cluster, Process, free_port, http, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import Closed, http
+from tests.lib.python.settings import PATIENCE
+from tests.lib.python.waiting import wait_for
 
 PACKAGES = ("patroni[etcd3]==4.1.5", "psycopg2-binary")
 PLACE = os.path.join(os.path.dirname(etcd.BUILT), "patroni")

@@ -9,7 +9,9 @@ import tempfile
 import unittest
 
 from tests.foreign.programs.protected import PASSWORD, USER, Member
-from tests.lib.python.cluster import PATIENCE, Process, free_port
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import PATIENCE
 
 PROGRAMS = "/usr/lib/rabbitmq/bin/"
 

@@ -9,7 +9,7 @@ import unittest
 
 from tests.foreign.programs.protected import PASSWORD, USER, Member
 from tests.lib.python import etcd, golang
-from tests.lib.python.cluster import PATIENCE
+from tests.lib.python.settings import PATIENCE
 
 SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "seaweedfs")
 PROGRAM = os.path.join(os.path.dirname(etcd.BUILT), "seaweedfs")

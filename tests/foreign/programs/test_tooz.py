@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 from tests.lib.python import etcd
-from tests.lib.python.cluster import BINARY, PATIENCE
+from tests.lib.python.settings import BINARY, PATIENCE
 
 # The tests also import the drivers for other servers.
 PACKAGES = ("tooz==9.2.0", "etcd3gw==2.8.0", "testtools", "fixtures", "sysv_ipc", "pymemcache", "redis")

@@ -13,8 +13,11 @@ import subprocess
 import threading
 import time
 
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, KeepAlive, wait_for
+from tests.lib.python.commands import client_url
+from tests.lib.python.raw_http import KeepAlive
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 
 def has_secret(cluster):
@@ -24,10 +27,6 @@ def has_secret(cluster):
 def name_of(node):
     """Return the name by which `status` and the page call the node's member."""
     return node.name if has_secret(node.cluster) else str(node.id)
-
-
-def client_url(node):
-    return "%s://127.0.0.1:%d" % ("https" if node.cluster.tls else "http", node.port)
 
 
 def start_command(node, *words):

@@ -12,7 +12,8 @@ import tempfile
 import uuid
 
 from tests.lib.python import machines
-from tests.lib.python.cluster import ROOT, wait_for
+from tests.lib.python.settings import ROOT
+from tests.lib.python.waiting import wait_for
 
 MISSING = machines.missing(("systemd-nspawn", "unshare", "nsenter", "setpriv", "findmnt", "ip"))
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/bin"

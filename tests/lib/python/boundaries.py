@@ -12,7 +12,8 @@ import socket
 import struct
 
 from tests.faults.greedy import wire
-from tests.lib.python.cluster import PATIENCE, http
+from tests.lib.python.raw_http import http
+from tests.lib.python.settings import PATIENCE
 
 # A server needs this flag for the scenes below.
 FLAGS = ["--max-txn-ops=10000"]

@@ -14,7 +14,8 @@ import subprocess
 import tempfile
 import time
 
-from tests.lib.python.cluster import PATIENCE, wait_for
+from tests.lib.python.settings import PATIENCE
+from tests.lib.python.waiting import wait_for
 
 PROGRAM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), "chromium")
 FLAGS = [

@@ -12,7 +12,7 @@ import threading
 import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from tests.lib.python.cluster import free_port
+from tests.lib.python.ports import free_port
 from tests.lib.python.s3_rules import KEY, SECRET, Refusal, Request, require
 
 

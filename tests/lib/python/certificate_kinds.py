@@ -10,7 +10,9 @@ import pathlib
 import ssl
 import subprocess
 
-from tests.lib.python.cluster import Closed, Process, free_port, http
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import Closed, http
 
 CA = "basicConstraints=critical,CA:TRUE\n"
 BOTH = "extendedKeyUsage=serverAuth,clientAuth\n"

@@ -8,8 +8,10 @@ import ssl
 import subprocess
 
 from tests.lib.python import clock
-from tests.lib.python.cluster import NO_SYSTEM_CAS, ROOT, tls_context, wait_for
 from tests.lib.python.seated import SeatedCluster
+from tests.lib.python.settings import NO_SYSTEM_CAS, ROOT
+from tests.lib.python.tls import tls_context
+from tests.lib.python.waiting import wait_for
 
 DAY_S = 86400
 NO_CHECK_TIME = 0x200000  # X509_V_FLAG_NO_CHECK_TIME, which Python has no name for

@@ -11,8 +11,10 @@ import os
 import threading
 import time
 
-from tests.lib.python import cluster
 from tests.lib.python.cluster import ELECTION_S, Cluster
+from tests.lib.python.compiling import preloaded_library, preloading
+from tests.lib.python.settings import PATIENCE
+from tests.lib.python.waiting import wait_for
 
 NODES_MAX = 64
 AHEAD_MS, BACK_MS, IS_MOVING, DONE_MS = range(4)  # fields of struct shared in clock.c
@@ -25,7 +27,7 @@ FEW_TICKS = {"tick_ms": 500, "election_ticks": 2 * ELECTION_S}
 
 def prepare():
     """Build the library, and return its path."""
-    return cluster.preloaded_library("tests/lib/python/clock.c")
+    return preloaded_library("tests/lib/python/clock.c")
 
 
 class TimedCluster(Cluster):
@@ -45,12 +47,10 @@ class TimedCluster(Cluster):
                 f.truncate(8 * (DONE_MS + NODES_MAX))
                 self.shared = memoryview(mmap.mmap(f.fileno(), 0)).cast("q")
             self.shared[BACK_MS] = 1000 * self.back_s
-        return cluster.preloading(prepare(), {"TEST_CLOCK": path})
+        return preloading(prepare(), {"TEST_CLOCK": path})
 
     def env_of(self, node, env):
-        return cluster.preloading(
-            prepare(), {**self.clock_env(), **env, "TEST_CLOCK_NODE": str(self.nodes.index(node))}
-        )
+        return preloading(prepare(), {**self.clock_env(), **env, "TEST_CLOCK_NODE": str(self.nodes.index(node))})
 
     def now(self):
         """Return the wall clock of the nodes, like time.time()."""
@@ -73,7 +73,7 @@ class TimedCluster(Cluster):
         """Let time pass. Steps that are longer than a tick are quicker. They count as one
         tick, so that only limits of the clock expire, such as those for clients."""
         step_ms = step_ms or self.flags["tick_ms"]
-        deadline = time.monotonic() + 120 * cluster.PATIENCE
+        deadline = time.monotonic() + 120 * PATIENCE
 
         def is_over():
             assert time.monotonic() < deadline, "a node does not run its event loop"
@@ -117,4 +117,4 @@ class TimedCluster(Cluster):
     def hurry_until(self, condition, what):
         """Call wait_for for a condition that becomes true after a timeout."""
         with self.hurried():
-            return cluster.wait_for(condition, what)
+            return wait_for(condition, what)

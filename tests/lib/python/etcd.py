@@ -11,7 +11,10 @@ import shutil
 import subprocess
 
 from tests.lib.python import golang
-from tests.lib.python.cluster import BINARY, PATIENCE, Process, free_port, http
+from tests.lib.python.ports import free_port
+from tests.lib.python.processes import Process
+from tests.lib.python.raw_http import http
+from tests.lib.python.settings import BINARY, PATIENCE
 
 BUILT = os.path.join(os.path.dirname(os.path.abspath(BINARY)), "tests", "etcd")
 PACKAGES = (

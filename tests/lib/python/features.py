@@ -8,7 +8,8 @@ import json
 import os
 import subprocess
 
-from tests.lib.python.cluster import BINARY, wait_for
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 
 def add_user(node):

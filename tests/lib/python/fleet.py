@@ -13,8 +13,10 @@ import subprocess
 import time
 import unittest
 
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, Process, wait_for
+from tests.lib.python.processes import Process
 from tests.lib.python.secret import SecretCluster, SecretSeat
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS
+from tests.lib.python.waiting import wait_for
 
 N_SERVICES = int(os.environ.get("FLEET", "5000"))
 SECONDS = int(os.environ.get("FLEET_SECONDS", "120"))

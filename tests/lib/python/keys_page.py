@@ -20,8 +20,9 @@ import pytest
 
 from tests.lib.python import browser
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import free_port, wait_for
+from tests.lib.python.ports import free_port
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.waiting import wait_for
 
 ADMIN, PASSWORD = "admin", "the password"
 WITH_SECRET = "_with_secret"

@@ -11,7 +11,10 @@ import os
 import shutil
 import subprocess
 
-from tests.lib.python.cluster import BINARY, Process, wait_for, with_hosts
+from tests.lib.python.namespaces import with_hosts
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 CLONE_NEWNET = 0x40000000
 

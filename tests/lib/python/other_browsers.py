@@ -13,7 +13,9 @@ import subprocess
 import tempfile
 import urllib.request
 
-from tests.lib.python.cluster import PATIENCE, free_port, wait_for
+from tests.lib.python.ports import free_port
+from tests.lib.python.settings import PATIENCE
+from tests.lib.python.waiting import wait_for
 
 WEBKIT = glob.glob("/usr/lib/*/webkit2gtk-4.1/MiniBrowser")
 

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 
 from tests.lib.python import machines
-from tests.lib.python.cluster import BINARY, ROOT
+from tests.lib.python.settings import BINARY, ROOT
 
 SOURCES = ("debian", "deploy", "scripts/certificates")
 

@@ -10,7 +10,8 @@ import subprocess
 import unittest
 
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, ROOT, wait_for
+from tests.lib.python.settings import BINARY, ROOT
+from tests.lib.python.waiting import wait_for
 
 OLD_COMMIT = re.search(r"^LAST_COMMIT +:= (\w+)", pathlib.Path(ROOT, "tests/tests.mk").read_text(), re.M)[1]
 HAS_HISTORY = subprocess.run(["git", "cat-file", "-e", OLD_COMMIT], cwd=ROOT, capture_output=True).returncode == 0

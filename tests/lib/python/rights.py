@@ -17,7 +17,8 @@ import string
 import subprocess
 from urllib.parse import quote
 
-from tests.lib.python.cluster import SEED, Conn, request_bytes
+from tests.lib.python.raw_http import Conn, request_bytes
+from tests.lib.python.settings import SEED
 
 READ, WRITE = "read", "write"
 

@@ -4,7 +4,8 @@ in a rolling upgrade."""
 import os
 import subprocess
 
-from tests.lib.python.cluster import PATIENCE, wait_for
+from tests.lib.python.settings import PATIENCE
+from tests.lib.python.waiting import wait_for
 
 ROUNDS = int(os.environ.get("ROUNDS", "1"))
 

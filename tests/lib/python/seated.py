@@ -9,7 +9,8 @@ import shutil
 
 from tests.lib.python import cluster
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import Node, free_port
+from tests.lib.python.cluster import Node
+from tests.lib.python.ports import free_port
 
 
 class Seat(Node):

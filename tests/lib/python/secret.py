@@ -9,8 +9,10 @@ import os
 import secrets
 import subprocess
 
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, Closed, http, strict_context
+from tests.lib.python.raw_http import Closed, http
 from tests.lib.python.seated import Seat, SeatedCluster
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.tls import strict_context
 
 # An ECPrivateKey on the curve P-256 (RFC 5915) has these bytes around its 32 own ones.
 BEFORE_KEY, AFTER_KEY = bytes.fromhex("30310201010420"), bytes.fromhex("a00a06082a8648ce3d030107")

@@ -7,8 +7,9 @@ import re
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, Process
+from tests.lib.python.processes import Process
 from tests.lib.python.secret import SecretCluster
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS
 from tests.process import printed
 
 PARTS = printed.parts("docs/services.md")

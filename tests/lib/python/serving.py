@@ -4,7 +4,8 @@ with many clients."""
 import threading
 import unittest
 
-from tests.lib.python.cluster import KeepAlive, wait_for
+from tests.lib.python.raw_http import KeepAlive
+from tests.lib.python.waiting import wait_for
 
 MiB = 1024 * 1024
 FD_LIMIT = 64  # minimum number of descriptors for a node

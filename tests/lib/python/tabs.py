@@ -2,8 +2,8 @@
 
 import contextlib
 
-from tests.lib.python.cluster import wait_for
 from tests.lib.python.keys_page import begin_logged_in
+from tests.lib.python.waiting import wait_for
 
 # Returns what either page shows of the verdict.
 READ = """(() => {

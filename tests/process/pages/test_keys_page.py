@@ -11,9 +11,10 @@ import unittest
 
 import pytest
 
-from tests.lib.python.cluster import Cluster, wait_for
-from tests.lib.python.cluster import http as ask
+from tests.lib.python.cluster import Cluster
 from tests.lib.python.keys_page import Page, Proxy, on_both_clusters
+from tests.lib.python.raw_http import http as ask
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -12,11 +12,15 @@ import pytest
 
 from tests.lib.python import browser
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.cluster import BINARY, Cluster, free_port, http, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
 from tests.lib.python.keys_page import Page
+from tests.lib.python.lost_disks import data_of, start, wait_ready
+from tests.lib.python.ports import free_port
+from tests.lib.python.raw_http import http
+from tests.lib.python.settings import BINARY
 from tests.lib.python.tabs import Tab, safe_on_page
-from tests.process.test_commands import client_url, command
-from tests.process.test_lost_disks import data_of, start, wait_ready
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -7,9 +7,10 @@ import unittest
 
 import pytest
 
-from tests.lib.python.cluster import Cluster, wait_for
+from tests.lib.python.cluster import Cluster
 from tests.lib.python.keys_page import Page, Proxy
 from tests.lib.python.other_browsers import Firefox, WebKit
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -16,8 +16,9 @@ import unittest
 
 import pytest
 
-from tests.lib.python.cluster import ROOT, wait_for
 from tests.lib.python.keys_page import PASSWORD, Page, on_both_clusters
+from tests.lib.python.settings import ROOT
+from tests.lib.python.waiting import wait_for
 
 # Lets a test disturb the page's writes. They wait while window.isHeld is true, and
 # window.fate says what happens to the next one.

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.lib.python import browser
-from tests.lib.python.cluster import wait_for
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
 from tests.process.guides import Guide, blocks, follows
 

@@ -9,8 +9,9 @@ import tempfile
 import pytest
 
 from tests.lib.python import browser
-from tests.lib.python.cluster import http, wait_for
 from tests.lib.python.keys_page import PASSWORD, Page, on_both_clusters
+from tests.lib.python.raw_http import http
+from tests.lib.python.waiting import wait_for
 
 KEY, VALUE = "/anna/salary", "top-4711"
 

@@ -7,10 +7,12 @@ import os
 
 import pytest
 
-from tests.lib.python.cluster import Cluster, free_port, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
 from tests.lib.python.keys_page import Page
-from tests.process.test_commands import client_url, command
-from tests.process.test_lost_disks import lose_majority, start, wipe
+from tests.lib.python.lost_disks import lose_majority, start, wipe
+from tests.lib.python.ports import free_port
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

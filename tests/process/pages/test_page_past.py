@@ -7,8 +7,8 @@ import time
 
 import pytest
 
-from tests.lib.python.cluster import wait_for
 from tests.lib.python.keys_page import Page
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -8,8 +8,9 @@ import time
 
 import pytest
 
-from tests.lib.python.cluster import ROOT, wait_for
 from tests.lib.python.keys_page import Page, on_both_clusters
+from tests.lib.python.settings import ROOT
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

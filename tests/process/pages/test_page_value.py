@@ -8,9 +8,11 @@ import re
 import time
 import unittest
 
-from tests.lib.python.cluster import ROOT, Cluster, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
 from tests.lib.python.keys_page import Page
-from tests.process.test_commands import client_url, command
+from tests.lib.python.settings import ROOT
+from tests.lib.python.waiting import wait_for
 
 CASES = os.path.join(ROOT, "tests", "lib", "samples", "blame")
 SOURCES = os.path.join(ROOT, "src", "modules", "pages")

@@ -7,10 +7,12 @@ import re
 
 import pytest
 
-from tests.lib.python.accidents import ThinLink, client_url, fill, lose_disk, name_of, set_alarm, start_empty, status_at
-from tests.lib.python.cluster import free_port, wait_for
+from tests.lib.python.accidents import ThinLink, fill, lose_disk, name_of, set_alarm, start_empty, status_at
+from tests.lib.python.commands import client_url
 from tests.lib.python.keys_page import Page, on_both_clusters
+from tests.lib.python.ports import free_port
 from tests.lib.python.tabs import Tab, differences, safe_on_page
+from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 

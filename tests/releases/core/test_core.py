@@ -4,7 +4,9 @@ DELETE, the log, snapshots, and crashes. make check-core runs further tests."""
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, Cluster, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
 
 def run(*args, **env):

@@ -6,7 +6,10 @@ import os
 import subprocess
 import unittest
 
-from tests.lib.python.cluster import BINARY, PATIENCE, Cluster, KeepAlive, wait_for
+from tests.lib.python.cluster import Cluster
+from tests.lib.python.raw_http import KeepAlive
+from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.waiting import wait_for
 
 # Ticks are rare, because an emulator needs much processor time for each.
 EMULATED = {"tick_ms": 100, "election_ticks": 100}

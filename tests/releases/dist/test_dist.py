@@ -14,8 +14,9 @@ import tarfile
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import ROOT, Process
 from tests.lib.python.machines import Namespace
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import ROOT
 
 DIST = pathlib.Path(os.environ["DIST"])
 OWN = pathlib.Path(os.environ["DIST_TESTS"])  # the second build, and the unpacked programs
@@ -25,15 +26,29 @@ PACKAGES = ("raftexample", "libetcdraft0", "libetcdraft-member0", "libetcdraft-d
 URL = "http://127.0.0.1:9121"
 
 # A text that shows that a program contains a library, whatever the linker has reported.
-TRACES = {"glibc": b"GLIBC_TUNABLES", "libuv1": b"UV_THREADPOOL_SIZE", "libxcrypt": b"$gy$",
-          "libyaml": b"did not find expected key", "llhttp": b"HPE_INVALID_METHOD",
-          "nghttp2": b"Header compression/decompression error", "openssl": b"OPENSSL_CONF",
-          "protobuf-c": b"protobuf-c.c", "zlib": b"incorrect header check"}
+TRACES = {
+    "glibc": b"GLIBC_TUNABLES",
+    "libuv1": b"UV_THREADPOOL_SIZE",
+    "libxcrypt": b"$gy$",
+    "libyaml": b"did not find expected key",
+    "llhttp": b"HPE_INVALID_METHOD",
+    "nghttp2": b"Header compression/decompression error",
+    "openssl": b"OPENSSL_CONF",
+    "protobuf-c": b"protobuf-c.c",
+    "zlib": b"incorrect header check",
+}
 
 
 def run(*words, status=0, **options):
-    r = subprocess.run([str(word) for word in words], stdin=subprocess.DEVNULL, text=True,
-                       stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=1800, **options)
+    r = subprocess.run(
+        [str(word) for word in words],
+        stdin=subprocess.DEVNULL,
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        timeout=1800,
+        **options,
+    )
     assert r.returncode == status, "%s: status %d\n%s" % (words, r.returncode, r.stdout[-5000:])
     return r.stdout
 
@@ -44,8 +59,7 @@ def committed(path):
 
 VERSION = re.search(r"^VERSION := (.*)", committed("Makefile"), re.M)[1]
 NAME = "raftexample-" + VERSION
-VERSION_LINE = "raftexample %s (%s)\n" % (
-    VERSION, run("git", "rev-parse", "--short=12", "HEAD", cwd=ROOT).strip())
+VERSION_LINE = "raftexample %s (%s)\n" % (VERSION, run("git", "rev-parse", "--short=12", "HEAD", cwd=ROOT).strip())
 
 
 def sums(folder):
@@ -68,8 +82,11 @@ def listed_parts(file):
     """Return the packages that a file contains according to the SPDX document, by name."""
     document = json.loads((DIST / (NAME + ".spdx.json")).read_text())
     packages = {p["SPDXID"]: p for p in document["packages"]}
-    parts = [packages[r["relatedSpdxElement"]] for r in document["relationships"]
-             if r["relationshipType"] == "CONTAINS" and packages[r["spdxElementId"]]["name"] == file.name]
+    parts = [
+        packages[r["relatedSpdxElement"]]
+        for r in document["relationships"]
+        if r["relationshipType"] == "CONTAINS" and packages[r["spdxElementId"]]["name"] == file.name
+    ]
     return {part["name"]: part for part in parts}
 
 
@@ -91,8 +108,7 @@ class Case(unittest.TestCase):
             return network.run("curl", "-fsS", "--noproxy", "*", "-m", "20", *options, URL + path, check=False)
 
         for is_first in (True, False):
-            node.spawn(network.command("timeout", "--foreground", "-k", "10", "300", *map(str, command)),
-                       cwd=self.dir)
+            node.spawn(network.command("timeout", "--foreground", "-k", "10", "300", *map(str, command)), cwd=self.dir)
             node.wait(lambda: curl("/health"), "the node to be healthy")
             if is_first:
                 self.assertIsNotNone(curl("/my-key", "-X", "PUT", "-d", "hello"))
@@ -116,8 +132,9 @@ class Folder(Case):
     def test_files(self):
         endings = [".tar.gz", "-chart.tgz", ".spdx.json"]
         endings += [form % arch for arch in PROCESSORS for form in ("-linux-%s.tar.gz", "-image-%s.tar")]
-        self.assertEqual(set(sums(DIST)),
-                         {"SHA256SUMS", *(NAME + e for e in endings), *(deb(p).name for p in PACKAGES)})
+        self.assertEqual(
+            set(sums(DIST)), {"SHA256SUMS", *(NAME + e for e in endings), *(deb(p).name for p in PACKAGES)}
+        )
 
     def test_two_builds_have_the_same_bytes(self):
         self.assertEqual(sums(DIST), sums(OWN / "again"))
@@ -128,10 +145,11 @@ class Folder(Case):
 
     def test_list_describes_each_file(self):
         document = json.loads((DIST / (NAME + ".spdx.json")).read_text())
-        described = {p["name"]: p["checksums"][0]["checksumValue"]
-                     for p in document["packages"] if "checksums" in p}
-        self.assertEqual(described, {name: sum for name, sum in sums(DIST).items()
-                                     if name not in ("SHA256SUMS", NAME + ".spdx.json")})
+        described = {p["name"]: p["checksums"][0]["checksumValue"] for p in document["packages"] if "checksums" in p}
+        self.assertEqual(
+            described,
+            {name: sum for name, sum in sums(DIST).items() if name not in ("SHA256SUMS", NAME + ".spdx.json")},
+        )
 
 
 class Source(Case):
@@ -140,8 +158,15 @@ class Source(Case):
         (self.dir / "git").symlink_to("/bin/false")
         env = {"PATH": "%s:%s" % (self.dir, os.environ["PATH"])}
         # make dist has already built this archive with optimisation, which takes longer.
-        run("make", "-j%d" % os.cpu_count(), "CFLAGS=", "install", "PREFIX=%s/usr" % self.dir,
-            cwd=self.dir / NAME, env=env)
+        run(
+            "make",
+            "-j%d" % os.cpu_count(),
+            "CFLAGS=",
+            "install",
+            "PREFIX=%s/usr" % self.dir,
+            cwd=self.dir / NAME,
+            env=env,
+        )
         self.assertEqual(run(self.dir / "usr/bin/raftexample", "--version"), VERSION_LINE)
         self.check_node(self.dir / "usr/bin/raftexample")
         self.assertIn("not a git repository", run("make", "dist", cwd=self.dir / NAME, status=2))
@@ -153,8 +178,7 @@ class Static(Case):
         programs = OWN / arch / "bin"
         for name in ("raftexample", "raftexample-dump"):
             self.assertNotRegex(run("readelf", "-dl", programs / name), "NEEDED|INTERP")
-            self.assertEqual(run(*emulator, programs / name, "--version"),
-                             VERSION_LINE.replace("raftexample", name))
+            self.assertEqual(run(*emulator, programs / name, "--version"), VERSION_LINE.replace("raftexample", name))
         self.check_node(*emulator, programs / "raftexample")
 
     def test_amd64(self):
@@ -178,8 +202,10 @@ class Static(Case):
             file = DIST / ("%s-linux-%s.tar.gz" % (NAME, arch))
             program = (OWN / arch / "bin/raftexample").read_bytes()
             parts = listed_parts(file)
-            self.assertEqual({name for name in parts if not name.startswith("gcc-")},
-                             {name for name, trace in TRACES.items() if trace in program})
+            self.assertEqual(
+                {name for name in parts if not name.startswith("gcc-")},
+                {name for name, trace in TRACES.items() if trace in program},
+            )
             self.assertTrue(b"\0%s\0" % parts["openssl"]["versionInfo"].encode() in program)
             self.assertEqual(parts["llhttp"]["licenseDeclared"], "MIT")
             self.check_licenses(file, OWN / arch / "share/doc/raftexample/licenses")
@@ -200,8 +226,10 @@ class Image(Case):
         for arch in PROCESSORS:
             config = self.config("oci-archive:%s" % image(arch))
             self.assertEqual((config["os"], config["architecture"]), ("linux", arch))
-            self.assertEqual(config["config"]["Env"][:-1], [
-                "RAFTEXAMPLE_DATA_DIR=/data", "RAFTEXAMPLE_HOST=0.0.0.0", "RAFTEXAMPLE_URL=127.0.0.1:9121"])
+            self.assertEqual(
+                config["config"]["Env"][:-1],
+                ["RAFTEXAMPLE_DATA_DIR=/data", "RAFTEXAMPLE_HOST=0.0.0.0", "RAFTEXAMPLE_URL=127.0.0.1:9121"],
+            )
             self.assertEqual(config["config"]["ExposedPorts"], {"9021/tcp": {}, "9121/tcp": {}})
             self.assertEqual(config["config"]["Volumes"], {"/data": {}})
             self.assertEqual(config["config"]["Healthcheck"]["StartPeriod"], 600 * 10**9)
@@ -215,8 +243,11 @@ class Image(Case):
     def test_contents(self):
         for arch in PROCESSORS:
             root, _ = self.unpack(arch)
-            files = {name: data for name, data in contents(root).items()
-                     if not name.startswith(("licenses/", "usr/share/zoneinfo/"))}
+            files = {
+                name: data
+                for name, data in contents(root).items()
+                if not name.startswith(("licenses/", "usr/share/zoneinfo/"))
+            }
             self.assertGreater(files.pop("etc/ssl/certs/ca-certificates.crt").count(b"BEGIN CERT"), 100)
             self.assertEqual(set(files), {"raftexample", "raftexample-dump"})
             for name, data in files.items():
@@ -228,15 +259,18 @@ class Image(Case):
         root, process = self.unpack(NATIVE)
         for name in ("raftexample", "raftexample-dump"):
             for typed in (name, "/" + name):
-                self.assertEqual(run("env", "-i", *process["env"], shutil.which("chroot"), root, typed, "--version"),
-                                 VERSION_LINE.replace("raftexample", name))
+                self.assertEqual(
+                    run("env", "-i", *process["env"], shutil.which("chroot"), root, typed, "--version"),
+                    VERSION_LINE.replace("raftexample", name),
+                )
 
     def test_time_zones(self):
         for arch in PROCESSORS:
             zones = self.unpack(arch)[0] / "usr/share/zoneinfo"
             for zone, offset in (("Asia/Tokyo", "+0900"), ("US/Eastern", "-0500"), ("Asia/Calcutta", "+0530")):
-                self.assertEqual(run("env", "TZDIR=%s" % zones, "TZ=" + zone, "date", "-d", "2020-01-01", "+%z"),
-                                 offset + "\n")
+                self.assertEqual(
+                    run("env", "TZDIR=%s" % zones, "TZ=" + zone, "date", "-d", "2020-01-01", "+%z"), offset + "\n"
+                )
             self.assertFalse(os.path.lexists(zones / "localtime"))
             self.assertIn("tzdata", listed_parts(image(arch)))
 
@@ -246,10 +280,26 @@ class Image(Case):
         for name in ("proc", "dev"):
             (root / name).mkdir()
         # Like a runtime, add /proc and /dev, and let the node write only to its volume.
-        mounts = ("mount --bind {0} {0} && mount --bind {0}/data {0}/data && mount -t proc proc {0}/proc && "
-                  "mount --rbind /dev {0}/dev && mount -o remount,bind,ro {0}").format(shlex.quote(str(root)))
-        inside = ["unshare", "--mount", "sh", "-c", mounts + ' && exec "$@"', "sh", "env", "-i", *process["env"],
-                  "RAFTEXAMPLE_INSECURE=true", shutil.which("chroot"), "--userspec=65534:65534", "--groups=", str(root)]
+        mounts = (
+            "mount --bind {0} {0} && mount --bind {0}/data {0}/data && mount -t proc proc {0}/proc && "
+            "mount --rbind /dev {0}/dev && mount -o remount,bind,ro {0}"
+        ).format(shlex.quote(str(root)))
+        inside = [
+            "unshare",
+            "--mount",
+            "sh",
+            "-c",
+            mounts + ' && exec "$@"',
+            "sh",
+            "env",
+            "-i",
+            *process["env"],
+            "RAFTEXAMPLE_INSECURE=true",
+            shutil.which("chroot"),
+            "--userspec=65534:65534",
+            "--groups=",
+            str(root),
+        ]
         health = self.config("oci-archive:%s" % image(NATIVE))["config"]["Healthcheck"]["Test"][1:]
         self.check_node(*inside, *process["args"], while_running=lambda network: network.run(*inside, *health))
         self.assertEqual({f.stat().st_uid for f in (root / "data").rglob("*")}, {65534})
@@ -260,9 +310,18 @@ class Image(Case):
         shutil.copy(os.path.join(ROOT, "scripts/dist/image.py"), script)
         for line in ("STOPSIGNAL SIGINT", 'ENV A="b c"', "EXPOSE 53/udp", "COPY --from=build /etc/passwd /"):
             (self.dir / "Dockerfile").write_text("\nFROM scratch\n%s\n" % line)
-            self.assertIn("does not implement this: " + line,
-                          run(script, self.dir, NATIVE, VERSION, self.dir / "image.tar", status=1,
-                              env=dict(os.environ, SOURCE_DATE_EPOCH="0")))
+            self.assertIn(
+                "does not implement this: " + line,
+                run(
+                    script,
+                    self.dir,
+                    NATIVE,
+                    VERSION,
+                    self.dir / "image.tar",
+                    status=1,
+                    env=dict(os.environ, SOURCE_DATE_EPOCH="0"),
+                ),
+            )
 
 
 class Chart(Case):
@@ -271,14 +330,17 @@ class Chart(Case):
         env = {"PATH": os.environ["PATH"], "HOME": str(self.dir)}
         run("helm", "lint", "--strict", chart, env=env)
         self.assertIn("\nversion: %s\n" % VERSION, run("helm", "show", "chart", chart, env=env))
-        self.assertEqual(run("helm", "template", "raftexample", chart, "--set", "secret=raftexample", env=env),
-                         committed("deploy/raftexample.yaml"))
+        self.assertEqual(
+            run("helm", "template", "raftexample", chart, "--set", "secret=raftexample", env=env),
+            committed("deploy/raftexample.yaml"),
+        )
 
 
 class Debian(Case):
     def test_lintian(self):
-        self.assertEqual(run("lintian", "--allow-root", "--fail-on", "error,warning", "--no-cfg",
-                             *map(deb, PACKAGES)), "")
+        self.assertEqual(
+            run("lintian", "--allow-root", "--fail-on", "error,warning", "--no-cfg", *map(deb, PACKAGES)), ""
+        )
 
     def test_program(self):
         run("dpkg-deb", "--extract", deb("raftexample"), self.dir)
@@ -288,8 +350,11 @@ class Debian(Case):
     def test_manual_is_that_of_make_install(self):
         run("dpkg-deb", "--extract", deb("raftexample"), self.dir)
         with tarfile.open(DIST / (NAME + ".tar.gz")) as source:
-            pages = {name.split("/", 1)[1] for name in source.getnames()
-                     if re.fullmatch(r"[^/]+/(docs/)?[^/]+\.(md|png|svg)", name)}
+            pages = {
+                name.split("/", 1)[1]
+                for name in source.getnames()
+                if re.fullmatch(r"[^/]+/(docs/)?[^/]+\.(md|png|svg)", name)
+            }
         self.assertGreater(len(pages), 10)
         pages |= {"docs/recipes.sh", "docs/monitoring/alerts.yml", "NOTICE"}
         for top in (self.dir / "usr", OWN / NATIVE):
@@ -306,8 +371,15 @@ class Debian(Case):
 
 class Command(Case):
     def make(self, *variables, status=0, path=os.environ["PATH"]):
-        return run(shutil.which("make"), "dist", "BUILD=%s" % self.dir, *variables, cwd=ROOT, status=status,
-                   env={"PATH": path, "HOME": os.environ["HOME"]})
+        return run(
+            shutil.which("make"),
+            "dist",
+            "BUILD=%s" % self.dir,
+            *variables,
+            cwd=ROOT,
+            status=status,
+            env={"PATH": path, "HOME": os.environ["HOME"]},
+        )
 
     def test_only_some_parts(self):
         self.make("ONLY=source")
@@ -329,5 +401,6 @@ class Command(Case):
         for program in pathlib.Path("/usr/bin").iterdir():
             if program.name not in missing:
                 (self.dir / program.name).symlink_to(program)
-        self.assertIn("missing: %s. Run scripts/tools dist" % " ".join(missing),
-                      self.make(status=2, path=str(self.dir)))
+        self.assertIn(
+            "missing: %s. Run scripts/tools dist" % " ".join(missing), self.make(status=2, path=str(self.dir))
+        )

@@ -9,8 +9,9 @@ import sys
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import BINARY, Process
 from tests.lib.python.machines import Namespace
+from tests.lib.python.processes import Process
+from tests.lib.python.settings import BINARY
 
 SYSROOT = pathlib.Path(os.environ["OTHER_GLIBC"])
 LOADED = 77
@@ -79,8 +80,12 @@ class OtherLinux(unittest.TestCase):
         libraries = self.root / "lib64"
         shutil.copytree(SYSROOT / "lib64", libraries, symlinks=True, ignore=shutil.ignore_patterns("*.a"))
         (self.root / "lib").symlink_to("lib64")
-        subprocess.run(["cc", "-x", "c", "-shared", "-fPIC", "-o", libraries / "module.so", "-"],
-                       input=MODULE, text=True, check=True)
+        subprocess.run(
+            ["cc", "-x", "c", "-shared", "-fPIC", "-o", libraries / "module.so", "-"],
+            input=MODULE,
+            text=True,
+            check=True,
+        )
         for name in ("myhostname", "mdns4_minimal", "resolve", "sss"):
             (libraries / ("libnss_%s.so.2" % name)).symlink_to("module.so")
         for program in (BINARY, BINARY + "-dump", SYSROOT / "usr/bin/getent"):
@@ -93,8 +98,7 @@ class OtherLinux(unittest.TestCase):
         self.variables = []
 
     def set_services(self, for_hosts):
-        (self.root / "etc/nsswitch.conf").write_text(
-            "hosts: %s\npasswd: sss\ngroup: sss\nservices: sss\n" % for_hosts)
+        (self.root / "etc/nsswitch.conf").write_text("hosts: %s\npasswd: sss\ngroup: sss\nservices: sss\n" % for_hosts)
 
     def inside(self, *words):
         return ["env", "-i", *self.variables, shutil.which("chroot"), str(self.root), *words]
@@ -109,8 +113,9 @@ class OtherLinux(unittest.TestCase):
         return process
 
     def start_node(self, *flags):
-        return self.start("node", *self.inside("/raftexample", "--data-dir", "/data", "--port", "9121",
-                                               "--if-empty", "found", *flags))
+        return self.start(
+            "node", *self.inside("/raftexample", "--data-dir", "/data", "--port", "9121", "--if-empty", "found", *flags)
+        )
 
     def await_health(self, node, scheme):
         """Wait until the node is healthy, and return curl's description of the request."""

@@ -10,7 +10,7 @@ import re
 import tempfile
 import unittest
 
-from tests.lib.python.cluster import ROOT
+from tests.lib.python.settings import ROOT
 from tests.process import printed
 from tests.process.guides import blocks, follows
 

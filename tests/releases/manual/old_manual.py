@@ -4,8 +4,8 @@ import subprocess
 import tempfile
 
 from tests.lib.python import machines
-from tests.lib.python.cluster import ROOT
 from tests.lib.python.released import NO_HISTORY, OLD, OLD_COMMIT
+from tests.lib.python.settings import ROOT
 
 MISSING = machines.missing(("unshare", "ip", "curl", "etcdctl", "jq", "openssl")) if OLD else NO_HISTORY
 

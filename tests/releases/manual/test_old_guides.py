@@ -11,7 +11,7 @@ import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lib.python.cluster import BINARY
+from tests.lib.python.settings import BINARY
 from tests.releases.manual import old_manual
 
 FILES = [

@@ -18,8 +18,8 @@ import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lib.python.cluster import BINARY, NO_SYSTEM_CAS, PATIENCE, ROOT
 from tests.lib.python.released import OLD
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE, ROOT
 from tests.process import printed
 from tests.releases.manual import old_manual
 

@@ -14,8 +14,9 @@ import subprocess
 import unittest
 
 from tests.lib.python import booted
-from tests.lib.python.cluster import ROOT, wait_for
 from tests.lib.python.released import OLD_COMMIT
+from tests.lib.python.settings import ROOT
+from tests.lib.python.waiting import wait_for
 from tests.process import printed
 from tests.process.computers import BootedComputer
 from tests.process.guides import Guide, blocks, follows
