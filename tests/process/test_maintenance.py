@@ -35,7 +35,7 @@ class Reader(threading.Thread):
     def run(self):
         while not self.halt.is_set():
             acked = list(self.writer.acked.items())[-200:]
-            nodes = self.writer.cluster.running()
+            nodes = self.writer.nodes()
             if not acked or not nodes:
                 time.sleep(0.01)
                 continue
