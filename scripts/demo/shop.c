@@ -153,7 +153,7 @@ static void stock_up(struct shop *s, int second)
     size_t i = s->n_products;
     char name[32];
 
-    if (i < KINDS * SIZES && (second - OPENED) % 15 == 0) {
+    if (i < (size_t)KINDS * SIZES && (second - OPENED) % 15 == 0) {
         s->stock[i] = 40 + (int)rng_below(&s->rng, 60);
         put_number(s, "price-import", "/prices/", product(i, name), price(i),
                    2);

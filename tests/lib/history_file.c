@@ -401,6 +401,6 @@ int history_file_load(struct history_file *h, const char *path,
         errmsg_prefix(em, rc, "%s:%zu", path, h->line);
     }
     free(line); /* allocated by getline */
-    fclose(f);
+    (void)fclose(f);
     return rc;
 }

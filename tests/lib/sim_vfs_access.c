@@ -223,9 +223,9 @@ static void dump_node(const struct sim_inode *n, const char *path, FILE *out)
     struct vfs_names names;
 
     if (n->kind == VFS_FILE) {
-        fprintf(out,
-                "%s: %" PRIu64 " bytes, %zu in use, %zu sectors unsynced\n",
-                path, n->cur.size, n->cur.filled, n->n_dirty);
+        (void)fprintf(
+            out, "%s: %" PRIu64 " bytes, %zu in use, %zu sectors unsynced\n",
+            path, n->cur.size, n->cur.filled, n->n_dirty);
         return;
     }
     names_of(n, &names);

@@ -11,6 +11,9 @@
 static void *blocks[STEPS_MAX];
 static size_t n_blocks;
 
+/* POSIX does not promise that a handler may call mmap and munmap, but on Linux
+ * they are plain system calls.
+ * NOLINTBEGIN(bugprone-signal-handler,cert-msc54-cpp,cert-sig30-c) */
 static void leak(int number)
 {
     void *block = mmap(NULL, STEP_BYTES, PROT_READ | PROT_WRITE,
@@ -30,6 +33,7 @@ static void free_all(int number)
         (void)munmap(blocks[--n_blocks], STEP_BYTES);
     }
 }
+/* NOLINTEND(bugprone-signal-handler,cert-msc54-cpp,cert-sig30-c) */
 
 __attribute__((constructor)) static void install(void)
 {

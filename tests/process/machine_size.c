@@ -31,7 +31,7 @@ static FILE *status_with(const char *resident_bytes)
 
     if (f != NULL) {
         (void)fprintf(f, "RssAnon: %lld kB\n", atoll(resident_bytes) / 1024);
-        rewind(f);
+        (void)fseek(f, 0, SEEK_SET);
     }
     return f;
 }

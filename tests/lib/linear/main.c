@@ -27,11 +27,12 @@ static void explain(const char *path, const struct history_file *h,
     size_t begins = h->ops[r->op].call_line;
     size_t ends = h->ops[r->op].return_line;
 
-    fprintf(stderr, "%s: key %.*s: %s the operation of lines %zu to %zu\n",
-            path, (int)r->key.len, (const char *)r->key.data,
-            r->verdict == LINEAR_VIOLATION ? "no order explains"
-                                           : "undecided, got as far as",
-            begins, ends);
+    (void)fprintf(stderr,
+                  "%s: key %.*s: %s the operation of lines %zu to %zu\n", path,
+                  (int)r->key.len, (const char *)r->key.data,
+                  r->verdict == LINEAR_VIOLATION ? "no order explains"
+                                                 : "undecided, got as far as",
+                  begins, ends);
 }
 
 /* Check one file. Returns the exit status. */
@@ -44,14 +45,14 @@ static int judge_file(const char *path, uint64_t steps_max)
 
     history_file_init(&h);
     if (history_file_load(&h, path, &em) < 0) {
-        fprintf(stderr, "%s\n", em.text);
+        (void)fprintf(stderr, "%s\n", em.text);
     } else {
         linear_judge(h.linear, steps_max, &r);
         printf("%s %s\n", path, verdict_names[r.verdict]);
-        fprintf(stderr,
-                "%s: %zu operations, %zu keys, %" PRIu64 " steps, %" PRIu64
-                " for the worst key\n",
-                path, r.n_ops, r.n_keys, r.steps, r.steps_worst);
+        (void)fprintf(stderr,
+                      "%s: %zu operations, %zu keys, %" PRIu64
+                      " steps, %" PRIu64 " for the worst key\n",
+                      path, r.n_ops, r.n_keys, r.steps, r.steps_worst);
         if (r.verdict != LINEAR_OK) {
             explain(path, &h, &r);
         }
@@ -63,7 +64,7 @@ static int judge_file(const char *path, uint64_t steps_max)
 
 static int usage(void)
 {
-    fprintf(stderr, "usage: linear [-s STEPS] FILE...\n");
+    (void)fprintf(stderr, "usage: linear [-s STEPS] FILE...\n");
     return 2;
 }
 

@@ -48,7 +48,7 @@ int main(void)
     }
     int rc = etcdraft_message_decode((struct etcdraft_bytes){wire, len}, &back);
     if (rc < 0) {
-        fprintf(stderr, "decode: %s\n", etcdraft_err_str(rc));
+        (void)fprintf(stderr, "decode: %s\n", etcdraft_err_str(rc));
         return 1;
     }
     strcpy(text, etcdraft_message_type_name(back.type));

@@ -50,6 +50,8 @@ static void on_abort(int signal_number)
         (void)alarm(ALONE_MAX);
         a->restart(a->ctx, &outcome->counts);
         outcome->restarted = true;
+        /* The signal comes from our own call of abort, so it has interrupted no
+         * output. NOLINTNEXTLINE(bugprone-signal-handler,cert-*) */
         (void)fflush(stdout);
         _exit(0);
     }

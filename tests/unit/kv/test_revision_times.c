@@ -249,7 +249,10 @@ static char corrected_answer(const struct corrections *c,
         is_certain = r.latest < (int64_t)second;
         last = k + 2;
     }
-    return !is_certain ? '?' : last + 1 == second - 98 ? '.' : 'X';
+    if (!is_certain) {
+        return '?';
+    }
+    return last + 1 == second - 98 ? '.' : 'X';
 }
 
 /* A write has its author even if no time is known yet. */

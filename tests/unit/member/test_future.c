@@ -114,7 +114,7 @@ static int64_t add_one(struct etcdraft_member *m)
     if (r->error == 0) {
         count = *(const int64_t *)r->data;
     } else {
-        fprintf(stderr, "%s\n", r->why);
+        (void)fprintf(stderr, "%s\n", r->why);
     }
     free(r);
     return count;

@@ -34,7 +34,7 @@ static int fake_fsync(int)
 #endif
 #define fcntl fake_fcntl
 #define fsync fake_fsync
-#include "src/os/platform_posix.c"
+#include "src/os/platform_posix.c" /* NOLINT(bugprone-suspicious-include) */
 
 TEST(test_fsync_only_replaces_an_unsupported_sync)
 {

@@ -32,7 +32,7 @@ static inline struct seat_report *blank_report(void)
 
 static inline uint64_t id_on(char machine)
 {
-    return (uint64_t)(machine - 'a' + 1);
+    return (uint64_t)machine - 'a' + 1;
 }
 
 static inline void fill_list(struct seat_list *l, const char *machines)

@@ -43,7 +43,7 @@ static uint64_t bytes_written(void)
     while (fgets(line, sizeof(line), f) != NULL &&
            sscanf(line, "write_bytes: %" SCNu64, &n) != 1) {
     }
-    fclose(f);
+    (void)fclose(f);
     return n;
 }
 
