@@ -201,10 +201,8 @@ struct cli_command {
 /* These macros build the entries of cli_command.flags. `f` names the field of
  * struct command_line that receives the value. */
 #define COMMAND_FLAG(name, value, f, help, want, set)                          \
-    {                                                                          \
-        name, value, 0, help, want, set, offsetof(struct command_line, f), 1,  \
-            UINT64_MAX                                                         \
-    }
+    {name, value,     0, help, want, set, offsetof(struct command_line, f),    \
+     1,    UINT64_MAX}
 #define SWITCH(name, f, help)                                                  \
     COMMAND_FLAG(name, NULL, f, help, "true or false", flag_set_bool)
 #define WORD(name, value, f, help)                                             \

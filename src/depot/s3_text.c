@@ -162,7 +162,7 @@ char *s3_xml_text(struct bytes xml, const char *tag)
 
         buf_append(&out, plain.data, plain.len);
         for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-            c = text_is(entity, names[i]) ? (uint64_t) "&<>\"'"[i] : c;
+            c = text_is(entity, names[i]) ? (uint64_t)"&<>\"'"[i] : c;
         }
         if (!(s3_skip_past(&entity, "#x") && text_get_hex(entity, &c)) &&
             s3_skip_past(&entity, "#")) {

@@ -54,9 +54,7 @@ enum seat_file {
     SEAT_FILES,
 };
 #define SEAT_FILE_NAMES                                                        \
-    {                                                                          \
-        "seat.lock", "seat.command", "seat.recover", DATA_DIR_RESTORE_LOCK     \
-    }
+    {"seat.lock", "seat.command", "seat.recover", DATA_DIR_RESTORE_LOCK}
 
 struct seat_dir {
     struct seat_dir_config cfg;

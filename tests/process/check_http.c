@@ -186,24 +186,14 @@ static bool receive(int fd, const struct http_case *hc, struct buf *got,
 #define LIST  GET "Accept: application/x-ndjson\r\n"
 #define WATCH GET "Accept: text/event-stream\r\n"
 
-#define IN(text)                                                               \
-    {                                                                          \
-        (const uint8_t *)(text), sizeof(text) - 1                              \
-    }
+#define IN(text) {(const uint8_t *)(text), sizeof(text) - 1}
 /* A second request follows on the same connection. */
 #define OPEN(name, text, code)                                                 \
-    {                                                                          \
-        name, IN(text E GET E), code " 200", true, true, false, false          \
-    }
+    {name, IN(text E GET E), code " 200", true, true, false, false}
 #define PUTS(name, fields, code)                                               \
-    {                                                                          \
-        name, IN(PUT fields E "v" GET E), code " 200", true, true, false,      \
-            false                                                              \
-    }
+    {name, IN(PUT fields E "v" GET E), code " 200", true, true, false, false}
 #define BAD(name, text, code)                                                  \
-    {                                                                          \
-        name, IN(text E), code, false, true, false, false                      \
-    }
+    {name, IN(text E), code, false, true, false, false}
 
 /* The key /k exists, whatever the earlier cases have done. */
 static const struct http_case api[] = {

@@ -486,7 +486,7 @@ static void draw(struct trial *t)
 
 void trial_run(struct sim *s)
 {
-    static void (*const faults[])(struct trial * t) = {
+    static void (*const faults[])(struct trial *t) = {
         slow_down, lose_large_packets, catch_up, catch_up, write_large_value};
     struct trial t = {.s = s, .fault = "no fault"};
 

@@ -55,9 +55,8 @@ static void compare(struct user_file *f, const struct pem_summary *new,
 
     pem_summarize(buf_bytes(&text), &old);
     f->replaces =
-        is_read && user_file_has_ca(&old, s) &&
-        old.has_key == new->has_key &&bytes_equal(buf_bytes(&old.holder),
-                                                  buf_bytes(&new->holder)) &&
+        is_read && user_file_has_ca(&old, s) && old.has_key == new->has_key &&
+        bytes_equal(buf_bytes(&old.holder), buf_bytes(&new->holder)) &&
         (new->has_key || !has_other_ca(&old, new));
     f->is_current =
         f->replaces && strcmp(f->path, USER_FILE_CA) == 0 &&

@@ -202,12 +202,9 @@ static void ask(const void *request, uint32_t n)
 
 /* --- kinds --- */
 
-#define MESSAGE(s)                                                             \
-    {                                                                          \
-        (const uint8_t *)(s), sizeof(s) - 1                                    \
-    }
-#define PUT   "\x0a\3key\x12\x64" VALUE
-#define RANGE "\x0a\3key"
+#define MESSAGE(s) {(const uint8_t *)(s), sizeof(s) - 1}
+#define PUT        "\x0a\3key\x12\x64" VALUE
+#define RANGE      "\x0a\3key"
 
 /* Kubernetes renews the lease of a node like this, and its watchers ask for the
  * previous value. This comparison of the revision always succeeds. */

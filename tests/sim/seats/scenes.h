@@ -42,7 +42,7 @@ extern const size_t n_scenes;
 
 /* Run until `condition` holds after an event, but at most for `ms`. */
 #define RUN_UNTIL(w, condition, ms)                                            \
-    for (uint64_t end_ = (w)->now + (ms)*MS;                                   \
+    for (uint64_t end_ = (w)->now + (ms) * MS;                                 \
          !(condition) && step((w), end_);) {                                   \
     }
 

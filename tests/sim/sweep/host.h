@@ -34,10 +34,7 @@ int host_open(struct host *m, struct sim_vfs *v, struct persist **st,
               struct raftnode_recovered *found, struct errmsg *em);
 
 /* Segment sizes with which the workload fills many segments, some, or none. */
-#define MACHINE_SEGMENTS                                                       \
-    {                                                                          \
-        2048, 8192, 65536                                                      \
-    }
+#define MACHINE_SEGMENTS {2048, 8192, 65536}
 
 /* Run the workload up to the first error. Returns that error. */
 int host_work(struct host *m);

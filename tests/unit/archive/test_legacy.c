@@ -50,14 +50,8 @@ struct entry {
     uint64_t created;
 };
 
-#define AT(revision, second)                                                   \
-    {                                                                          \
-        revision, second, NULL, NULL, 0, 0                                     \
-    }
-#define PUT(...)                                                               \
-    {                                                                          \
-        __VA_ARGS__                                                            \
-    }
+#define AT(revision, second) {revision, second, NULL, NULL, 0, 0}
+#define PUT(...)             {__VA_ARGS__}
 
 static void put_text(const char *dir, const char *name, struct bytes text)
 {

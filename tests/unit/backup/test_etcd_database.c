@@ -35,7 +35,7 @@ static void put(struct kvstore *s, const char *key, const char *value,
 }
 
 /* Delete the keys from `key` up to `end`, exclusive, in one revision. */
-static void delete (struct kvstore *s, const char *key, const char *end)
+static void delete(struct kvstore *s, const char *key, const char *end)
 {
     struct txn_op op = {.kind = TXN_OP_DELETE,
                         .delete = {.key = text(key), .range_end = text(end)}};
@@ -113,7 +113,7 @@ TEST(test_entries)
     put(s, "a", "1", 0);
     put(s, "b", "2", 123);
     put(s, "a", "", 0);
-    delete (s, "a", "c");
+    delete(s, "a", "c");
     put(s, "a", "4", 0);
     struct memory_file *f = save(s);
     expect_entries(f, "key",
@@ -184,7 +184,7 @@ TEST(test_store_comes_back)
 
             (void)snprintf(key, sizeof(key), "key %03u", i * 7919 % 500);
             if (i % 5 == 0) {
-                delete (s, key, "key 250");
+                delete(s, key, "key 250");
             } else {
                 put(s, key, i % 3 == 0 ? "" : "value",
                     i % 11 == 0   ? 5

@@ -5,10 +5,7 @@
 
 #include "tests/lib/test.h"
 
-#define STREAM(text)                                                           \
-    {                                                                          \
-        (const uint8_t *)(text), sizeof(text) - 1                              \
-    }
+#define STREAM(text) {(const uint8_t *)(text), sizeof(text) - 1}
 
 static int take_message(void *out, struct bytes message, struct errmsg *em)
 {

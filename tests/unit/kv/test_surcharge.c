@@ -170,7 +170,7 @@ TEST(test_deletions_do_not_copy_long_keys)
 {
     static const size_t lens[] = {LONG_KEY_MIN - 1, LONG_KEY_MIN, 1000,
                                   KEY_MAX};
-    void (*const ways[])(struct kvstore * s) = {delete_all, revoke_all};
+    void (*const ways[])(struct kvstore *s) = {delete_all, revoke_all};
 
     for (size_t i = 0; i < ARRAY_LEN(lens) * ARRAY_LEN(ways); i++) {
         struct kvstore *s = filled_store(lens[i / ARRAY_LEN(ways)], 0);
