@@ -35,6 +35,9 @@ PROGRAMS = "make protoc-c curl bash openssl patch ps python3".split()
 # These two stand-ins fail for the headers and libraries in the file "lacks".
 COMPILER = '#!/bin/sh\n! grep -qFf "${0%/*}/lacks"\n'
 PKG_CONFIG = '#!/bin/sh\n! echo "$@" | grep -qFf "${0%/*}/lacks"\n'
+# A compiler without #embed, and one that has it but is older than GCC 16 and clang 22.
+OLD_COMPILER = "#!/bin/sh\n! grep -q __STDC_EMBED_FOUND__\n"
+UNTESTED_COMPILER = "#!/bin/sh\n! grep -q __clang_major__\n"
 # A compiler that has crypt.h only in Homebrew's folder for libxcrypt.
 COMPILER_OF_MACOS = """#!/bin/sh
 ! grep -q crypt.h || echo "$@" | grep -q -- '-I/brew/opt/libxcrypt/include.*-L/brew/opt/libxcrypt/lib'
@@ -139,13 +142,46 @@ class Deps(unittest.TestCase):
         self.assertRegex(self.asked(), r"install .*=600 libllhttp-dev\n")
 
     def test_old_compiler_gets_a_new_one_beside_it(self):
-        self.stand_in("cc", "#!/bin/sh\n! grep -q __STDC_EMBED_FOUND__\n")
+        self.stand_in("cc", OLD_COMPILER)
         self.stand_in("apt-cache", '#!/bin/sh\necho "Package: $2"\n')
         self.stand_in("apt-get", MANAGER)
         self.assertIn("which installs clang-22 libc6-dev.", self.run_as(0, "scripts/deps --check").stdout)
         self.stand_in("clang-22", COMPILER)
         p = self.run_as(0, "scripts/deps")
         self.assertEqual((p.returncode, p.stdout, self.asked()), (0, "", ""))
+
+    def test_newest_compiler_is_chosen(self):
+        self.stand_in("cc", OLD_COMPILER)
+        self.assertEqual(self.run_as(0, "scripts/deps --compiler").returncode, 1)
+        for name, text in (
+            ("clang", UNTESTED_COMPILER),
+            ("clang-19", UNTESTED_COMPILER),
+            ("clang-20", UNTESTED_COMPILER),
+            ("clang-22", COMPILER),
+            ("cc", COMPILER),
+        ):
+            self.stand_in(name, text)
+            self.assertEqual(self.run_as(0, "scripts/deps --compiler").stdout, name + "\n")
+        self.assertEqual(self.run_as(0, "scripts/deps --compiler", CC="clang-19").stdout, "clang-19\n")
+
+    def test_system_without_clang_22_gets_its_newest_compiler(self):
+        """Ubuntu 24.04 is such a system."""
+        self.stand_in("cc", OLD_COMPILER)
+        self.stand_in("new", UNTESTED_COMPILER)
+        self.stand_in("apt-cache", '#!/bin/sh\ncase $2 in gcc | clang-1? | clang-20) echo "Package: $2" ;; esac\n')
+        self.stand_in("apt-get", RECORDER + '[ "$1" != install ] || mv "${0%/*}/new" "${0%/*}/clang-20"\n')
+        p = self.run_as(0, "scripts/deps")
+        self.assertEqual(p.returncode, 0, p)
+        self.assertRegex(self.asked(), r"install .*=600 clang-20 libc6-dev\n")
+
+    def test_system_without_a_new_compiler_is_told_where_to_get_one(self):
+        self.stand_in("cc", OLD_COMPILER)
+        self.stand_in("apt-cache", '#!/bin/sh\ncase $2 in gcc | clang-18) echo "Package: $2" ;; esac\n')
+        self.stand_in("apt-get", MANAGER)
+        p = self.run_as(0, "scripts/deps")
+        self.assertEqual(p.returncode, 1, p)
+        self.assertRegex(p.stderr, "still missing: compiler.* apt.llvm.org")
+        self.assertNotRegex(self.asked(), "gcc|clang")
 
     def test_what_to_run_as_root_installs_what_is_missing(self):
         self.stand_in("apt-get", MANAGER)
@@ -201,7 +237,9 @@ class Deps(unittest.TestCase):
             ({"MODULES": ""}, "libuv: run scripts/deps, which installs libuv-dev"),
             (
                 {"MODULES": "", "CC": "none"},
-                "compiler: run scripts/deps, which installs gcc musl-dev. The compiler must know C23, as GCC 16 and clang 22 do",
+                "compiler: run scripts/deps, which installs gcc musl-dev. The compiler must know C23, as GCC 16 and "
+                "clang 22 do. If this system offers none, get one from apt.llvm.org or conda-forge: "
+                'see "Compilers" in docs/install.md',
             ),
         ):
             p = self.run_as(0, "scripts/deps --check", **env)
