@@ -1,5 +1,6 @@
 """What holds for every command. The tests loop over `help commands`, so they also
-cover a command that is added later."""
+cover a command that is added later. scripts/lint/flags checks the size of the help, and the
+pages that must agree with it."""
 
 import json
 import os
@@ -14,7 +15,7 @@ from tests.lib.python.command_help import help_of, names
 from tests.lib.python.commands import client_url, command, finish, start_command
 from tests.lib.python.ports import free_port, is_free
 from tests.lib.python.secret import SecretCluster
-from tests.lib.python.settings import BINARY, ROOT
+from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 DOWN = "localhost:1"
@@ -23,11 +24,6 @@ FLAG = re.compile(r"^  (--[a-z-]+)", re.M)
 
 def own_flags(name):
     return set(FLAG.findall(help_of(name).partition("\nURL is the client URL")[0]))
-
-
-def read(path):
-    with open(os.path.join(ROOT, path), encoding="utf-8") as f:
-        return f.read()
 
 
 class Help(unittest.TestCase):
@@ -39,38 +35,14 @@ class Help(unittest.TestCase):
                 self.assertRegex(text, r"^example: raftexample %s .*\nusage: +raftexample %s " % (name, name))
                 self.assertEqual(command("help", *name.split()), text)
                 if name != "etcd":
-                    self.assertEqual([line for line in text.splitlines()[1:] if len(line) > 80], [])
                     self.assertEqual(command(*name.split(), "--at", "1", "x", "-h"), text)
-        for topic in ("commands", "flags"):
-            self.assertEqual([line for line in command("help", topic).splitlines() if len(line) > 80], [])
 
-    def test_overview_fits_on_one_screen(self):
+    def test_overview_names_all_commands(self):
         text = command("--help")
-        self.assertLess(len(text.splitlines()), 24)  # the prompt needs a line, too
-        self.assertLessEqual(max(map(len, text.splitlines())), 80)
         listed = "".join(re.findall(r"^Commands.*:\n((?:  .*\n)+)", text, re.M))
         self.assertEqual(re.split(r"[,\s]\s+", listed.strip()), names())
         for words in ("--members http", "--cluster http", "help commands", "help flags"):
             self.assertIn(words, text)
-
-    def test_man_page(self):
-        """The entry of each command names all its own flags, and there is no other entry."""
-        page = read("docs/man/raftexample.1").partition(".Sh COMMANDS")[2].partition("\n.El")[0]
-        entries = {}
-        for entry in page.split("\n.It Cm ")[1:]:
-            name = re.match(r"(member|user) Ar \w+|[a-z-]+", entry)[0].replace(" Ar", "")
-            entries[name] = entries.get(name, "") + entry
-        self.assertEqual(sorted(entries), sorted(names()))
-        for name in set(names()) - {"etcd"}:
-            with self.subTest(name):
-                described = {"-" + flag for flag in re.findall(r"\bFl (-[a-z-]+)", entries[name])}
-                self.assertEqual(own_flags(name) - described, set())
-
-    def test_reference(self):
-        made = subprocess.run(
-            [os.path.join(ROOT, "scripts", "reference"), BINARY], capture_output=True, text=True, check=True
-        ).stdout
-        self.assertEqual(read("docs/commands.md"), made, "run make reference")
 
     def test_usage_errors(self):
         """A mistake ends with status 2 and a few lines, before any member is called."""

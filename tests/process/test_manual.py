@@ -1,5 +1,5 @@
-"""The manual pages and the completion contain exactly the flags of the help. The Debian
-package has the version of the program."""
+"""The completion offers exactly the flags of the help. The Debian package has the version of
+the program."""
 
 import os
 import re
@@ -23,13 +23,6 @@ def flags_of(program):
     return set(re.findall(r"--[a-z][a-z-]*", output(program, *words)))
 
 
-def described(page):
-    """Return the flags in the items of a manual page."""
-    with open(os.path.join(ROOT, "docs/man", page + ".1"), encoding="utf-8") as f:
-        items = re.findall(r"^\.It (Fl .*)", f.read(), re.M)
-    return {"-" + flag for flag in re.findall(r"Fl ([a-z-]+)", " ".join(items))}
-
-
 def complete(program, *words):
     """Return what bash offers for the last of `words`."""
     script = """. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
@@ -45,7 +38,6 @@ class Manual(unittest.TestCase):
             with self.subTest(name):
                 flags = flags_of(program)
                 self.assertIn("--version", flags)
-                self.assertEqual(described(name), flags)
                 self.assertEqual(complete(program, "-"), flags)
 
     def test_commands(self):

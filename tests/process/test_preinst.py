@@ -5,7 +5,6 @@ tests/releases/test_package.py has the cases that need systemd or a running node
 
 import os
 import pathlib
-import re
 import subprocess
 import tempfile
 import unittest
@@ -63,15 +62,6 @@ REFUSED = (
     "TOKNES=",
     "port=12380",
 )
-
-
-class Variables(unittest.TestCase):
-    def test_list_has_the_flags_and_the_variables_of_commands(self):
-        text = subprocess.check_output([BINARY, "help", "flags"], text=True)
-        flags = {flag.upper().replace("-", "_") for flag in re.findall(r"^ +--([a-z-]+)", text, re.M)}
-        self.assertEqual(
-            VARIABLES.split(), sorted(flags - {"HELP", "VERSION"} | OF_COMMANDS), "update deploy/chart/variables.txt"
-        )
 
 
 @unittest.skipIf(MISSING, MISSING)
