@@ -1,4 +1,4 @@
-# The gate for each change, the nightly run, and on request the run for a release.
+# The gate for each change, and all stages each night or on request.
 # docs/dev/contributing.md describes them.
 name: CI
 
@@ -11,11 +11,10 @@ on:
     - cron: "17 2 * * *"
   workflow_dispatch:
     inputs:
-      run:
-        description: The argument of .ci/run
-        type: choice
-        options: [all, nightly, release]
-        default: all
+      effort:
+        description: The factor for the time of each search
+        type: number
+        default: 1
 
 permissions:
   contents: read
@@ -25,7 +24,8 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 env:
-  RUN: ${{ github.event_name == 'schedule' && 'nightly' || inputs.run }}
+  RUN: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
+  EFFORT: ${{ inputs.effort || 1 }}
 
 jobs:
   test:
