@@ -83,10 +83,13 @@ class Strays(unittest.TestCase):
 
     # --- clients ---
 
-    def put(self, node, key, **more):
+    def put(self, node, key, headers=None):
+        """Create a key, with exactly one write. An attempt that has run out of time may still take
+        effect, and tests compare the number of writes."""
+
         def is_confirmed():
-            r = answer_of(node, "PUT", key, body="x", **more)
-            return r is not None and r.status == 204
+            r = answer_of(node, "PUT", key, body="x", headers={"If-None-Match": "*", **(headers or {})})
+            return r is not None and r.status in (204, 412)
 
         if not (node.is_ready() and is_confirmed()):
             self.c.hurry_until(is_confirmed, node.name + " to confirm a write")

@@ -31,7 +31,7 @@ TOOLS = (
     "tail",
     "tr",
 )
-PROGRAMS = "make protoc-c curl bash age etcdctl git ip openssl patch ps python3".split()
+PROGRAMS = "make protoc-c curl bash age etcdctl git ip jq openssl patch ps python3".split()
 # These two stand-ins fail for the headers and libraries in the file "lacks".
 COMPILER = '#!/bin/sh\n! grep -qFf "${0%/*}/lacks"\n'
 PKG_CONFIG = '#!/bin/sh\n! echo "$@" | grep -qFf "${0%/*}/lacks"\n'

@@ -49,7 +49,7 @@ class Formats(WithNode):
         for form in (text, as_lines(json.loads(text))):
             self.check(form, expected, "1 keys have flags of Consul")
 
-    @pytest.mark.needs("etcd", "jq")
+    @pytest.mark.needs("etcd")
     def test_etcdctl(self):
         with etcd.Server(etcd.Release("3.4", "etcd", "etcdctl", "etcdctl"), self.dir) as server:
 

@@ -96,12 +96,12 @@ class Tutorial(CloneTest):
         self.assertEqual(terminal.type("jobs -r"), "")
 
 
+@pytest.mark.needs("goreman")
 class SingleNode(Newcomer):
     """A single node and node 1 of the Procfile use the same directories."""
 
     def setUp(self):
         super().setUp()
-        self.need("goreman")
         self.ports.update({9021: free_port(), 9121: free_port()})
         self.single = "./raftexample --cluster http://127.0.0.1:%d --port %d" % (self.ports[9021], self.ports[9121])
 

@@ -612,7 +612,9 @@ class Users(unittest.TestCase):
                     .put(
                         "/app/a",
                         "1",
-                        headers={"Authorization": "Bearer " + jwt.encode(dict(claims, **more), key, method)},
+                        headers={
+                            "Authorization": "Bearer " + jwt.encode(dict(claims, **more), jwt.Key.load(key, method))
+                        },
                     )
                     .status
                     for more, key in (
@@ -632,7 +634,7 @@ class Users(unittest.TestCase):
                         capture_output=True,
                         text=True,
                     ).stdout
-                claims = jwt.decode(token, public, [method])
+                claims = jwt.decode(token, jwt.Key.load(public, method), [method])
                 self.assertEqual((claims["username"], claims["revision"]), ("ann", revision))
             # A node that has only the public key accepts tokens, but creates none.
             with open(os.path.join(c.data, "public"), "w", encoding="ascii") as f:
