@@ -45,7 +45,7 @@ class Procedure(unittest.TestCase):
         node.start()
 
     def hurried(self):
-        """Return a context in which time passes quickly, but leaves the commands a CPU."""
+        """Return a context in which time passes quickly, but leaves the writer a CPU."""
         return self.c.hurried(pause_s=0.005)
 
     def machine(self, number):

@@ -109,7 +109,7 @@ class Disclosure(unittest.TestCase):
         self.write("1234")
         revision = self.archive()["point"]["revision"]
         self.write("5678")
-        with self.c.hurried(0.01):
+        with self.c.hurried():
             command(
                 "undo",
                 client_url(self.node),

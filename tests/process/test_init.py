@@ -57,7 +57,7 @@ def write_tokens(c, **rights):
 
 class Case(unittest.TestCase):
     def assert_init(self, node, expected, *flags):
-        with node.cluster.hurried(pause_s=0.01):
+        with node.cluster.hurried():
             done = run("init", at(node), *flags)
         self.assertEqual((done.returncode, done.stdout), (0, expected), done.stderr)
 
@@ -169,7 +169,7 @@ class WithFixedIds(Case):
     def test_late_founder_needs_force_but_no_init(self):
         with TimedCluster(3, {**FEW_TICKS, **WAIT}, start=False) as c:
             start(c.nodes[:2])
-            with c.hurried(pause_s=0.01):
+            with c.hurried():
                 self.assert_init_fails(c[1], "init --force")
             self.assert_init(c[1], CREATED, "--force")
             c[3].start()

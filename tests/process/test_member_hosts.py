@@ -6,7 +6,7 @@ import unittest
 
 from tests.lib.python import clock
 from tests.lib.python.certified import give_host
-from tests.lib.python.processes import Process
+from tests.lib.python.commands import client_url, command
 from tests.lib.python.raw_http import Closed, http
 from tests.lib.python.seated import SeatedCluster
 from tests.lib.python.settings import BINARY
@@ -33,15 +33,7 @@ class Members(unittest.TestCase):
         return node
 
     def command(self, *words):
-        first = self.c.running()[0]
-        process = Process(self.c.dir + "/command.log")
-        process.spawn(
-            [BINARY, *words, "--cacert", self.c.flags["peer_ca"]],
-            env={"RAFTEXAMPLE_URL": "https://127.0.0.1:%d" % first.port},
-        )
-        self.addCleanup(process.kill)
-        self.c.hurry_until(lambda: not process.is_running(), "the end of the command")
-        self.assertEqual(process.proc.returncode, 0, process.log())
+        command(*words, "--cacert", self.c.flags["peer_ca"], env={"RAFTEXAMPLE_URL": client_url(self.c.running()[0])})
 
     def test_replace(self):
         c = self.c

@@ -3,17 +3,22 @@
 We move the clock one tick at a time, and wait until all nodes have processed each step. If a
 node gets no CPU time, it holds up the clock, so the others do not take it for dead. Real time
 keeps passing as well. The part that runs inside the nodes is in clock.c.
+
+Commands cannot hold up the clock. If it raced, a node's time limits would expire between two
+requests of a command, but only on an idle machine. So hurried() slows down while a command runs.
 """
 
 import contextlib
+import glob
 import mmap
 import os
+import pathlib
 import threading
 import time
 
 from tests.lib.python.cluster import ELECTION_S, Cluster
 from tests.lib.python.compiling import preloaded_library, preloading
-from tests.lib.python.settings import PATIENCE
+from tests.lib.python.settings import BINARY, PATIENCE
 from tests.lib.python.waiting import wait_for
 
 NODES_MAX = 64
@@ -24,10 +29,44 @@ AHEAD_MS, BACK_MS, IS_MOVING, DONE_MS = range(4)  # fields of struct shared in c
 TICKS = {"tick_ms": 100, "election_ticks": 10 * ELECTION_S}
 FEW_TICKS = {"tick_ms": 500, "election_ticks": 2 * ELECTION_S}
 
+# While a command runs, the clock goes at most this many times as fast as real time.
+SPEED_WITH_COMMAND = 10
+
 
 def prepare():
     """Build the library, and return its path."""
     return preloaded_library("tests/lib/python/clock.c")
+
+
+def children_of(task):
+    """Return the processes that a thread has started. `task` is its directory in /proc."""
+    try:
+        return [int(pid) for pid in pathlib.Path(task, "children").read_text().split()]
+    except OSError:
+        return []  # it has ended
+
+
+def is_command(pid):
+    """Return whether a process is etcdctl, or our program with a command, rather than with flags."""
+    try:
+        program, first, *_ = os.fsdecode(pathlib.Path(f"/proc/{pid}/cmdline").read_bytes()).split("\0")
+    except OSError, ValueError:
+        return False  # it has ended
+    name = os.path.basename(program)
+    return name == "etcdctl" or (name in ("raftexample", os.path.basename(BINARY)) and first[:1].isalpha())
+
+
+def is_command_running(nodes):
+    """Look for a command among our descendants, apart from `nodes`. Tests start commands in many ways,
+    also through shells, and here none of them can forget to say so."""
+    servers = {node.proc.pid for node in nodes if node.proc is not None}
+    pids = [pid for task in glob.glob("/proc/self/task/*") for pid in children_of(task) if pid not in servers]
+    while pids:
+        pid = pids.pop()
+        if is_command(pid):
+            return True
+        pids += children_of(f"/proc/{pid}/task/{pid}")
+    return False
 
 
 class TimedCluster(Cluster):
@@ -92,13 +131,17 @@ class TimedCluster(Cluster):
     @contextlib.contextmanager
     def hurried(self, pause_s=0, unless=lambda: False):
         """Let time pass as quickly as the nodes can follow, during a with statement.
-        `pause_s` is real time between two ticks. No tick is added while `unless` holds."""
+        `pause_s` is real time between two ticks, which is longer while a command runs. No tick is added
+        while `unless` holds."""
         end = threading.Event()
+        tick_ms = self.flags["tick_ms"]
+        # The clock also gains the real time of the pause.
+        long_pause_s = max(pause_s, tick_ms / 1000 / (SPEED_WITH_COMMAND - 1))
 
         def move():
-            while not end.wait(pause_s):
+            while not end.wait(long_pause_s if is_command_running(self.nodes) else pause_s):
                 if not unless():
-                    self._step(self.flags["tick_ms"], end.is_set)
+                    self._step(tick_ms, end.is_set)
 
         mover = threading.Thread(target=move)
         self.shared[IS_MOVING] = True
