@@ -1,15 +1,12 @@
 """Commands do not guess what was meant, and explain what they could not do."""
 
 import json
-import os
 import socket
-import subprocess
 import unittest
 from datetime import datetime, timedelta, timezone
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, command
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.commands import client_url, command, run
 from tests.lib.python.waiting import wait_for
 
 MISTYPED = {"TZ": "Asia/Tokio"}
@@ -69,14 +66,16 @@ class Answers(unittest.TestCase):
         between = datetime.fromtimestamp(second + 1, timezone(timedelta(hours=-5)))
         for typed in between.strftime("%F %T"), between.strftime("%T"):
 
-            def run(*words):
+            def with_time(*words, typed=typed):
                 return command(*words, typed, env={"TZ": "EST5"})
 
-            self.assertEqual(json.loads(run("export", self.url, "/k", "--at"))["value"], "v")
-            self.assertNotIn("later", run("blame", self.url, "/k", "--at"))
-            self.assertEqual(json.loads(run("changes", self.url, "--json", "--since"))["value"], "later")
-            self.assertEqual(json.loads(run("changes", self.url, "--json", "--since", "1", "--until"))["value"], "v")
-            self.assertEqual(json.loads(run("undo", self.url, "/k", "--dry-run", "--json", "--to"))["value"], "v")
+            self.assertEqual(json.loads(with_time("export", self.url, "/k", "--at"))["value"], "v")
+            self.assertNotIn("later", with_time("blame", self.url, "/k", "--at"))
+            self.assertEqual(json.loads(with_time("changes", self.url, "--json", "--since"))["value"], "later")
+            self.assertEqual(
+                json.loads(with_time("changes", self.url, "--json", "--since", "1", "--until"))["value"], "v"
+            )
+            self.assertEqual(json.loads(with_time("undo", self.url, "/k", "--dry-run", "--json", "--to"))["value"], "v")
 
     def test_a_time_that_occurred_twice_is_refused(self):
         said = command(
@@ -93,14 +92,7 @@ class Answers(unittest.TestCase):
         self.assertIn("--to 2020-10-25T02:30:00+01:00  (the second time)", said)
 
     def test_undo_prints_the_date_and_the_zone(self):
-        said = subprocess.run(
-            [BINARY, "undo", self.url, "/k", "--to", "22:34", "--yes"],
-            env={**os.environ, "TZ": "JST-9"},
-            capture_output=True,
-            text=True,
-            check=False,
-            timeout=60 * PATIENCE,
-        )
+        said = run("undo", self.url, "/k", "--to", "22:34", "--yes", env={"TZ": "JST-9"})
         self.assertRegex(said.stderr, r"--to 22:34 means \d{4}-\d\d-\d\dT22:34:00\+09:00\n")
 
     def test_a_member_that_hangs_gets_only_health_checks(self):

@@ -16,8 +16,8 @@ import unittest
 from tests.lib.python.archives import bases_in, replace_data, text_of, wait_archived, wait_begun
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, command, start_command
-from tests.lib.python.settings import BINARY, PATIENCE, SEED
+from tests.lib.python.commands import client_url, command, run, start_command
+from tests.lib.python.settings import PATIENCE, SEED
 from tests.lib.python.waiting import wait_for
 
 KEYS = 4
@@ -277,11 +277,8 @@ class Archive(unittest.TestCase):
         with TimedCluster(1, start=False) as c:
             archive = c.flags["archive"] = os.path.join(c.dir, "archive")
             c.start()
-            subprocess.run(
-                [BINARY, "import", client_url(c[1]), "-"],
-                check=True,
-                capture_output=True,
-                input=b"".join(b'{"key":"/%d/","value":""}\n' % i for i in range(10000)),
+            command(
+                "import", client_url(c[1]), "-", stdin="".join('{"key":"/%d/","value":""}\n' % i for i in range(10000))
             )
             wait_archived(c[1])
             self.assertEqual(c[1].stop(), 0)
@@ -323,13 +320,7 @@ class Archive(unittest.TestCase):
         c[1].put("/a", b"young")
         self.assertIn("bad -> young", command("changes", client_url(c[1])))
         for since, zone in (("2h", "+09:00"), ("2020-01-01 10:00-03:30", "-03:30")):
-            r = subprocess.run(
-                [BINARY, "changes", client_url(c[1]), "--since", since],
-                check=True,
-                capture_output=True,
-                text=True,
-                env={**os.environ, "TZ": "JST-9"},
-            )
+            r = run("changes", client_url(c[1]), "--since", since, status=0, env={"TZ": "JST-9"})
             self.assertIn("bad -> young", r.stdout)
             self.assertIn(zone + " or revision", r.stderr)
 
@@ -399,7 +390,7 @@ class Archive(unittest.TestCase):
             byte = f.read(1)[0]
             f.seek(60)
             f.write(bytes([byte ^ 1]))
-        said = subprocess.run([BINARY, "archive", archive, "--verify"], capture_output=True, text=True, check=False)
+        said = run("archive", archive, "--verify")
         self.assertEqual(said.returncode, 1)
         self.assertRegex(said.stdout, r"\d (bytes|KiB|MiB)\n  problem: ")
         self.assertIn("problem: " + base, said.stdout)

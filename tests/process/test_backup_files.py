@@ -12,7 +12,7 @@ import unittest
 
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.commands import client_url, run
+from tests.lib.python.commands import client_url, run, start_command
 from tests.lib.python.ports import DOWN
 from tests.lib.python.processes import Process
 from tests.lib.python.raw_http import http
@@ -111,12 +111,15 @@ class BackupFiles(unittest.TestCase):
         """We feed the command until it has worked long enough to show its progress."""
         mine, theirs = pty.openpty()
         self.addCleanup(os.close, mine)
-        with subprocess.Popen(
-            [BINARY, "export", "-"],
+        with start_command(
+            "export",
+            "-",
+            env={"TERM": "xterm"},
+            text=False,
             stdin=subprocess.PIPE,
             stderr=theirs,
             bufsize=0,
-            env={**os.environ, "TERM": "xterm"},
+            stdout=None,
         ) as command:
             os.close(theirs)
             while not select.select([mine], [], [], 0.1)[0]:

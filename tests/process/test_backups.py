@@ -15,11 +15,11 @@ import unittest
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, command, finish, start_command
+from tests.lib.python.commands import client_url, command, finish, run, start_command
 from tests.lib.python.data_files import ALONE, make_members
 from tests.lib.python.faulty_disk import WithShim
 from tests.lib.python.ports import free_port
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.settings import PATIENCE
 from tests.lib.python.waiting import wait_for
 
 DAY = 24 * 3600
@@ -56,12 +56,8 @@ class Backups(WithShim):
     def restored(self, *args, **how):
         """Restore a backup into a new cluster, and return the value of its counter."""
         with Cluster(1, start=False) as new:
-            r = subprocess.run(
-                [BINARY, "restore", *args, "--id", "1", "--cluster", "1=" + new[1].url, "--data-dir", new.data],
-                capture_output=True,
-                check=False,
-                timeout=60 * PATIENCE,
-                **how,
+            r = run(
+                "restore", *args, "--id", "1", "--cluster", "1=" + new[1].url, "--data-dir", new.data, text=False, **how
             )
             self.assertEqual(r.returncode, 0, r.stderr)
             self.assertEqual(os.listdir(new.data).count("raftexample-1"), 1)
@@ -156,25 +152,13 @@ class Backups(WithShim):
         backup is complete and named."""
         old = os.path.join(self.dir, self.back_up())
         self.write()
-        r = subprocess.run(
-            [
-                "unshare",
-                "--mount",
-                "sh",
-                "-c",
-                'mount --bind "$0" "$0" && exec "$@"',
-                old,
-                BINARY,
-                "backup",
-                self.url,
-                self.dir,
-                "--keep",
-                "1",
-            ],
-            capture_output=True,
-            text=True,
-            timeout=60 * PATIENCE,
-            check=False,
+        r = run(
+            "backup",
+            self.url,
+            self.dir,
+            "--keep",
+            "1",
+            before=["unshare", "--mount", "sh", "-c", 'mount --bind "$0" "$0" && exec "$@"', old],
         )
         self.assertEqual(r.returncode, 1, r.stderr)
         self.assertIn("delete " + old, r.stderr)
@@ -245,13 +229,7 @@ class Backups(WithShim):
             self.assertTrue(name.endswith("-%s.backup" % revision), name)
             c[2].kill()
             c[3].kill()
-            r = subprocess.run(
-                [BINARY, "backup", urls[0], os.path.join(self.dir, "old")],
-                capture_output=True,
-                check=True,
-                text=True,
-                timeout=60 * PATIENCE,
-            )
+            r = run("backup", urls[0], os.path.join(self.dir, "old"), status=0)
             self.assertIn("the last writes may be missing", r.stderr)
 
     def test_member_without_files(self):
@@ -263,14 +241,8 @@ class Backups(WithShim):
         path = saved(command("backup", self.url, self.dir, "--keep", 1))
         self.assertEqual(self.kept(), {*before, os.path.basename(path)})
         self.assertEqual(self.restored(path), self.n_written)
-        r = subprocess.run(
-            [BINARY, "backup", self.url, "-"],
-            capture_output=True,
-            check=True,
-            timeout=60 * PATIENCE,
-            env=dict(os.environ, TMPDIR=self.dir + "/nothing"),
-        )
-        self.assertEqual(self.restored("-", input=r.stdout), self.n_written)
+        r = run("backup", self.url, "-", status=0, env={"TMPDIR": self.dir + "/nothing"}, text=False)
+        self.assertEqual(self.restored("-", stdin=r.stdout), self.n_written)
 
     # --- pipes ---
 
@@ -280,15 +252,9 @@ class Backups(WithShim):
         self.write()
         urls = "http://127.0.0.1:%d,%s" % (free_port(), self.url)
         for tmp in (self.dir, os.path.join(self.dir, "nothing")):
-            r = subprocess.run(
-                [BINARY, "backup", urls, "-"],
-                capture_output=True,
-                check=True,
-                timeout=60 * PATIENCE,
-                env=dict(os.environ, TMPDIR=tmp),
-            )
+            r = run("backup", urls, "-", status=0, env={"TMPDIR": tmp}, text=False)
             self.assertEqual(self.kept(), set())
-            self.assertEqual(self.restored("-", input=r.stdout), self.n_written)
+            self.assertEqual(self.restored("-", stdin=r.stdout), self.n_written)
             fifo = os.path.join(self.c.dir, "fifo")
             os.mkfifo(fifo)
             with subprocess.Popen(["sh", "-c", 'cat >"$0"', fifo], stdin=subprocess.PIPE) as cat:

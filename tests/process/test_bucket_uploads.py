@@ -1,13 +1,13 @@
 """Upload backups and an archive to a bucket that loses responses, or cannot use its keys."""
 
 import os
-import subprocess
 import unittest
 
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import run
+from tests.lib.python.data_files import as_only_member
 from tests.lib.python.s3_rules import CUSTOMER_KEY, KMS_DISABLED, Refusal
-from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 LAST_REQUESTS = ("PutObject", "CompleteMultipartUpload")
@@ -27,11 +27,7 @@ class Uploads(unittest.TestCase):
         self.bucket = self.enterContext(Bucket())
 
     def command(self, *args, status=0, **env):
-        r = subprocess.run(
-            [BINARY, *args], capture_output=True, text=True, timeout=120, env={**os.environ, **self.bucket.env, **env}
-        )
-        self.assertEqual(r.returncode, status, r.stderr)
-        return r.stdout + r.stderr
+        return run(*args, status=status, env={**self.bucket.env, **env}, end=120).output
 
     def backup(self, cluster, **more):
         return self.command("backup", "127.0.0.1:%d" % cluster[1].port, "s3://b/f", **more)
@@ -96,9 +92,7 @@ class Uploads(unittest.TestCase):
                 self.bucket.locked["f"] = lock
                 self.assertIn(
                     cause,
-                    self.command(
-                        "restore", "s3://b/f", "--id", "1", "--cluster", new[1].url, "--data-dir", new.data, status=1
-                    ),
+                    self.command("restore", "s3://b/f", *as_only_member(new), status=1),
                 )
                 self.assertIn("already exists", self.backup(self.small, status=1))
 

@@ -5,16 +5,15 @@ import hashlib
 import json
 import os
 import signal
-import subprocess
 import threading
 import unittest
-from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from tests.lib.python.bucket import SECRET, Bucket
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, finish, start_command
+from tests.lib.python.commands import client_url, finish, run, start_command
+from tests.lib.python.data_files import as_only_member
 from tests.lib.python.ports import free_port
-from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS
+from tests.lib.python.proxy import FakeServer
 from tests.lib.python.tls import make_certificates
 from tests.lib.python.waiting import wait_for
 
@@ -24,29 +23,6 @@ NO_TMP = {"TMPDIR": "/nonexistent"}
 def state_in(backup):
     """Cut off the first block, which has the time of the backup, and the checksum that covers it."""
     return backup[512:-32]
-
-
-class BrokenMember(BaseHTTPRequestHandler):
-    """A member of the cluster of server.node that seems healthy, and sends server.lines as its backup."""
-
-    def log_message(self, *_):
-        pass
-
-    def respond(self, text):
-        self.send_response(200)
-        self.send_header("Content-Length", len(text))
-        self.end_headers()
-        self.wfile.write(text.encode())
-
-    def do_GET(self):
-        self.respond('{"health":"true"}')
-
-    def do_POST(self):
-        self.rfile.read(int(self.headers["Content-Length"]))
-        if self.path == "/v3/cluster/member/list":
-            self.respond(json.dumps(self.server.node.call("cluster/member/list")))
-        else:
-            self.respond("".join(json.dumps(line) + "\n" for line in self.server.lines))
 
 
 def blob(data, remaining):
@@ -67,16 +43,9 @@ class Buckets(unittest.TestCase):
         self.addCleanup(self.bucket.__exit__)
 
     def command(self, *args, status=0, **env):
-        r = subprocess.run(
-            [BINARY, *args],
-            capture_output=True,
-            text=True,
-            timeout=120,
-            env={**os.environ, **NO_SYSTEM_CAS, **self.bucket.env, **env},
-        )
-        self.assertEqual(r.returncode, status, r.stderr)
-        self.assertNotIn(SECRET, r.stdout + r.stderr)
-        return r.stdout + r.stderr
+        output = run(*args, status=status, env={**self.bucket.env, **env}, end=120).output
+        self.assertNotIn(SECRET, output)
+        return output
 
     def backup(self, *args, **more):
         return self.command("backup", "127.0.0.1:%d" % self.cluster[1].port, *args, **more)
@@ -87,7 +56,7 @@ class Buckets(unittest.TestCase):
         self.assertEqual(list(self.bucket.objects), ["x y/ä+"])
         self.assertIn("already exists", self.backup("s3://b/x y/ä+", status=1))
         with Cluster(1, start=False) as new:
-            restore = ["restore", "s3://b/x y/ä+", "--id", "1", "--cluster", new[1].url, "--data-dir", new.data]
+            restore = ["restore", "s3://b/x y/ä+", *as_only_member(new)]
             whole = self.bucket.objects["x y/ä+"]
             self.bucket.objects["x y/ä+"] = whole[:-1] + bytes([whole[-1] ^ 1])
             self.assertIn("checksum", self.command(*restore, status=1))
@@ -124,11 +93,17 @@ class Buckets(unittest.TestCase):
         self.assertEqual(*[(cluster, revision) for _, cluster, _, revision in names])
 
     def broken_member(self, *lines):
-        server = self.enterContext(HTTPServer(("127.0.0.1", 0), BrokenMember))
-        server.lines, server.node = lines, self.cluster[1]
-        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
-        self.addCleanup(server.shutdown)
-        return "http://127.0.0.1:%d" % server.server_port
+        """Return the URL of a member that seems healthy, and sends `lines` as its backup."""
+
+        def respond(request):
+            if request.command == "GET":
+                request.reply(200, '{"health":"true"}')
+            elif request.path == "/v3/cluster/member/list":
+                request.reply(200, json.dumps(self.cluster[1].call("cluster/member/list")))
+            else:
+                request.reply(200, "".join(json.dumps(line) + "\n" for line in lines))
+
+        return self.enterContext(FakeServer(respond)).url
 
     def test_streamed_backup_is_stored_only_if_it_is_whole(self):
         for end in [], [blob(bytes(32), 0)]:

@@ -7,53 +7,36 @@ import gzip
 import hashlib
 import json
 import os
-import pty
 import shutil
 import subprocess
 import threading
 import unittest
-from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, keys_in, run
+from tests.lib.python.commands import client_url, keys_in, run, start_command
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
-from tests.lib.python.proxy import FakeMember
+from tests.lib.python.proxy import FakeServer, answer_as_member
 from tests.lib.python.settings import BINARY, PATIENCE
-from tests.lib.python.terminal import answer
+from tests.lib.python.terminal import answer, shown_on
 from tests.lib.python.waiting import wait_for
 
-
-class AbortingNode(BaseHTTPRequestHandler):
-    """Aborts a list in its second line, and answers a request for the rest with `server.status`."""
-
-    protocol_version = "HTTP/1.1"
-
-    def do_GET(self):
-        is_rest = self.headers["X-After"] == '{"key_base64":"L2svYQ=="}' and self.headers["X-Revision"] == "7"
-        body = b'{"key":"/k/b"}\n' if is_rest else b'{"key":"/k/a"}\n{"ke'
-        self.send_response(self.server.status if is_rest else 200)
-        self.send_header("Content-Type", "application/x-ndjson")
-        self.send_header("X-Revision", "7")
-        self.send_header("Transfer-Encoding", "chunked")
-        self.send_header("Connection", "close")
-        self.end_headers()
-        self.wfile.write(b"%x\r\n%s\r\n" % (len(body), body))
-        if is_rest:
-            self.wfile.write(b"0\r\n\r\n")
-
-    def log_message(self, *_):
-        pass
+LINES = ("Content-Type", "application/x-ndjson")
 
 
 class AbortedExport(unittest.TestCase):
     def export(self, status):
-        server = HTTPServer(("127.0.0.1", 0), AbortingNode)
-        server.status = status
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.server_close)
-        self.addCleanup(server.shutdown)
-        return run("export", "http://127.0.0.1:%d" % server.server_port, "/k/")
+        """The node aborts a list in its second line, and answers a request for the rest with `status`."""
+
+        def respond(request):
+            is_rest = request.headers["X-After"] == '{"key_base64":"L2svYQ=="}' and request.headers["X-Revision"] == "7"
+            body = b'{"key":"/k/b"}\n' if is_rest else b'{"key":"/k/a"}\n{"ke'
+            fields = [LINES, ("X-Revision", 7), ("Transfer-Encoding", "chunked"), ("Connection", "close")]
+            request.begin(status if is_rest else 200, fields)
+            request.wfile.write(b"%x\r\n%s\r\n" % (len(body), body) + (b"0\r\n\r\n" if is_rest else b""))
+
+        with FakeServer(respond, keeps_alive=True) as node:
+            return run("export", node.url, "/k/")
 
     def test_continues_at_the_same_revision(self):
         self.assertEqual(keys_in(self.export(200)), ["/k/a", "/k/b"])
@@ -362,22 +345,7 @@ class Periods(WithArchive):
 
 class Output(WithArchive):
     def in_terminal(self, *args, **env):
-        mine, theirs = pty.openpty()
-        self.addCleanup(os.close, mine)
-        self.addCleanup(os.close, theirs)
-        subprocess.run(
-            [BINARY, *map(str, args)],
-            stdout=theirs,
-            stderr=subprocess.DEVNULL,
-            check=True,
-            env={**self.env, "TERM": "xterm", "NO_COLOR": "", **env},
-            timeout=60 * PATIENCE,
-        )
-        os.write(theirs, b"END")
-        out = b""
-        while not out.endswith(b"END"):
-            out += os.read(mine, 65536)
-        return out.decode()
+        return shown_on("stdout", *args, env={**self.env, "NO_COLOR": "", **env})
 
     def test_colour(self):
         old = self.put("/a", "x\ny\n")
@@ -407,37 +375,26 @@ class Output(WithArchive):
         )
 
 
-class Script(FakeMember):
-    """A member that sends prepared responses: a revision, the revisions of its changes, and
-    whether the response breaks off."""
-
-    prepared = []
-
-    def do_GET(self):
-        if "cluster+json" in self.headers.get("Accept", ""):
-            self.answer(404, "there is no page with the release\n")
-            return
-        if not self.prepared:
-            self.answer(410, "the history does not go back to this moment\n")
-            return
-        revision, changes, breaks_off = self.prepared.pop(0)
-        body = "".join('{"revision":%d,"key":"/%s","value":""}\n' % change for change in changes)
-        self.send_response(200)
-        self.send_header("Content-Type", "application/x-ndjson")
-        self.send_header("X-Revision", str(revision))
-        self.send_header("Content-Length", str(len(body) + breaks_off))
-        self.end_headers()
-        self.wfile.write(body.encode())
-
-
 class Follow(unittest.TestCase):
     def with_script(self, responses, *flags):
-        Script.prepared = responses
-        server = HTTPServer(("127.0.0.1", free_port()), Script)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.server_close)
-        self.addCleanup(server.shutdown)
-        r = run("changes", "http://127.0.0.1:%d" % server.server_port, "--since", 1, "--json", *flags)
+        """The member sends prepared responses: a revision, the revisions of its changes, and
+        whether the response breaks off."""
+
+        def respond(request):
+            if request.command != "GET":
+                request.reply(501)
+            elif "cluster+json" in request.headers.get("Accept", ""):
+                answer_as_member(request, 404, "there is no page with the release\n")
+            elif not responses:
+                answer_as_member(request, 410, "the history does not go back to this moment\n")
+            else:
+                revision, changes, breaks_off = responses.pop(0)
+                body = "".join('{"revision":%d,"key":"/%s","value":""}\n' % change for change in changes)
+                request.begin(200, [LINES, ("X-Revision", revision), ("Content-Length", len(body) + breaks_off)])
+                request.wfile.write(body.encode())
+
+        with FakeServer(respond) as member:
+            r = run("changes", member.url, "--since", 1, "--json", *flags)
         return r, "".join(json.loads(line)["key"] for line in r.stdout.splitlines())
 
     def test_response_breaks_off(self):
@@ -491,9 +448,13 @@ class Follow(unittest.TestCase):
         with Cluster(3) as c:
             first, second = c.followers()
             second.put("/k/0", b"")
-            with subprocess.Popen(
-                [BINARY, "changes", client_url(first) + "," + client_url(second), "/k/", "--follow", "--json"],
-                stdout=subprocess.PIPE,
+            with start_command(
+                "changes",
+                client_url(first) + "," + client_url(second),
+                "/k/",
+                "--follow",
+                "--json",
+                text=False,
                 stderr=subprocess.DEVNULL,
             ) as p:
                 limit = threading.Timer(60 * PATIENCE, p.kill)

@@ -149,10 +149,7 @@ class Usage(unittest.TestCase):
                 c[1].command = lambda **f: ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] + real(**f)
                 os.chmod(c.dir, 0o755)
                 if (
-                    subprocess.run(
-                        ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", BINARY, "--version"],
-                        capture_output=True,
-                    ).returncode
+                    run("--version", before=["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]).returncode
                     != 0
                 ):
                     self.skipTest("user nobody cannot run the program")

@@ -13,9 +13,9 @@ import time
 
 import pytest
 
+from tests.lib.python.commands import run
 from tests.lib.python.ports import free_port, is_free
 from tests.lib.python.raw_http import http
-from tests.lib.python.settings import BINARY
 from tests.process.clone import CloneTest
 
 
@@ -216,13 +216,7 @@ class ClusterScript(CloneTest):
         self.need_demo()
         self.start_nodes("--demo")
         url = "http://127.0.0.1:%d" % self.client_ports[1]
-        p = subprocess.run(
-            [BINARY, "changes", url, "/config/", "--since", "50m"],
-            text=True,
-            capture_output=True,
-            timeout=60,
-            check=True,
-        )
+        p = run("changes", url, "/config/", "--since", "50m", status=0)
         self.assertRegex(p.stdout, r' carla +/config/gateway/routes.json\n(.*\n)* +\+ +"timeout": "10s"\n')
         self.assertRegex(p.stdout, r' ben +/config/gateway/routes.json\n(.*\n)* +\+ +"weight": 5,\n')
 

@@ -3,14 +3,12 @@ move-leader, and joining by URL."""
 
 import base64
 import hashlib
-import http.server
 import json
 import os
 import shutil
 import ssl
 import subprocess
 import tempfile
-import threading
 import unittest
 import urllib.request
 
@@ -19,6 +17,7 @@ from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, command, finish, start_command
 from tests.lib.python.data_files import ALONE, files_of, make_members
 from tests.lib.python.ports import free_port
+from tests.lib.python.proxy import FakeServer
 from tests.lib.python.raw_http import KeepAlive
 from tests.lib.python.settings import BINARY, PATIENCE
 from tests.lib.python.tls import make_certificates
@@ -152,24 +151,14 @@ class Backups(unittest.TestCase):
             for i, blob in enumerate(blobs)
         ]
 
-        class Member(http.server.BaseHTTPRequestHandler):
-            def do_POST(self):
-                body = "".join(lines).encode()
-                self.send_response(200)
-                self.send_header("Content-Length", str(len(body)))
-                self.end_headers()
-                self.wfile.write(body)
+        def respond(request):
+            if request.command == "POST":
+                request.reply(200, "".join(lines))
+            else:
+                request.reply(501)
 
-            def log_message(self, *args):
-                pass
-
-        with tempfile.TemporaryDirectory() as folder, http.server.HTTPServer(("127.0.0.1", 0), Member) as server:
-            threading.Thread(target=server.serve_forever, daemon=True).start()
-            try:
-                url = "http://127.0.0.1:%d" % server.server_port
-                said = command("backup", url, os.path.join(folder, "backup"), status=1)
-            finally:
-                server.shutdown()
+        with tempfile.TemporaryDirectory() as folder, FakeServer(respond) as member:
+            said = command("backup", member.url, os.path.join(folder, "backup"), status=1)
             self.assertEqual(os.listdir(folder), [])
         return said
 

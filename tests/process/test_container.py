@@ -18,6 +18,7 @@ import pytest
 
 from tests.faults.greedy.limits import MiB, make_group
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import run
 from tests.lib.python.processes import Process
 from tests.lib.python.raw_http import KeepAlive, request_bytes
 from tests.lib.python.settings import BINARY
@@ -203,7 +204,7 @@ class Container(unittest.TestCase):
         node = self.start(self.new_node(), archive=archive)
         url = "127.0.0.1:%d" % node.port
         write_keys(node, 24 * MiB)
-        export = subprocess.check_output([BINARY, "export", url], text=True)
+        export = run("export", url, status=0).stdout
         self.assertEqual(self.run_inside(BINARY, "backup", url, backup).returncode, 0)
         node.proc.terminate()  # completes the archive
         node.wait_exit()

@@ -8,12 +8,12 @@ import re
 import shutil
 import subprocess
 import tempfile
-import threading
 import unittest
-from http.server import BaseHTTPRequestHandler, HTTPServer
 
+from tests.lib.python.commands import run
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
+from tests.lib.python.proxy import FakeServer
 from tests.lib.python.raw_http import Closed, http
 from tests.lib.python.settings import BINARY, PATIENCE, ROOT
 from tests.lib.python.tls import make_certificates, tls_context
@@ -252,14 +252,7 @@ class EtcdPlace(unittest.TestCase):
         wait_for(lambda: last.said("ready to serve") and http(last.port, "GET", "/a").body == b"1", "the data")
 
         def command(*words):
-            return subprocess.run(
-                [BINARY, *words],
-                capture_output=True,
-                text=True,
-                check=False,
-                env={"RAFTEXAMPLE_URL": url(first.port)},
-                timeout=60 * PATIENCE,
-            )
+            return run(*words, env={"RAFTEXAMPLE_URL": url(first.port)})
 
         def table():
             rows = [line.split() for line in command("member", "list").stdout.splitlines()]
@@ -360,19 +353,15 @@ class EtcdPlace(unittest.TestCase):
         """A member without data is refused while another one responds like etcd.
         tests/foreign/backups does the same with the data of a real etcd."""
 
-        class Etcd(BaseHTTPRequestHandler):
-            def do_GET(self):
-                body = b'{"etcdserver":"3.5.21","etcdcluster":"3.5.0"}'
-                self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+        def respond(request):
+            request.reply(200 if request.command == "GET" else 501, '{"etcdserver":"3.5.21","etcdcluster":"3.5.0"}')
 
         members = own, _, other = [Member(self, n) for n in "abc"]
-        with HTTPServer(("127.0.0.1", other.peer_port), Etcd) as server:
-            threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        with FakeServer(respond, other.peer_port):
             for state in ("new", "existing"):
                 said = self.run_etcd(*own.flags(members, "--initial-cluster-state", state), status=1)
                 self.assertIn("the member at %s still runs etcd" % other.peer_url, said)
                 self.assertFalse(os.path.exists(os.path.join(self.dir, "a.etcd")))
-            server.shutdown()
 
     def test_machine_with_a_new_address(self):
         """A member with a new address continues regardless of --initial-cluster. Its

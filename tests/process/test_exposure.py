@@ -5,15 +5,14 @@ import hashlib
 import json
 import os
 import pathlib
-import subprocess
 import tempfile
 import unittest
 
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import run
 from tests.lib.python.namespaces import can_have_hosts, with_hosts
 from tests.lib.python.ports import free_port
 from tests.lib.python.raw_http import http
-from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
 from tests.lib.python.tls import make_certificates, tls_context
 from tests.lib.python.waiting import wait_for
 
@@ -31,14 +30,7 @@ class Refusals(unittest.TestCase):
     def refused(self, *args, env=None, before=()):
         """Return the error of a node that must exit with status 2, and leave its directory empty."""
         with tempfile.TemporaryDirectory() as d:
-            done = subprocess.run(
-                [*before, BINARY, *args],
-                cwd=d,
-                capture_output=True,
-                text=True,
-                env={**os.environ, **NO_SYSTEM_CAS, **(env or {})},
-                timeout=30 * PATIENCE,
-            )
+            done = run(*args, before=before, env=env, cwd=d, end=30)
             self.assertEqual((done.returncode, os.listdir(d)), (2, []), done.stderr)
             return done.stderr
 
@@ -128,12 +120,12 @@ class Logins(unittest.TestCase):
         self.assertEqual(http(self.local, "POST", "/v3/" + path, json.dumps(fields)).status, 200)
 
     def status_command(self, user):
-        return subprocess.run(
-            [BINARY, "status", "https://127.0.0.1:%d" % self.c[1].port, "--cacert", self.c.flags["peer_ca"]],
-            env={**os.environ, "RAFTEXAMPLE_USER": user},
-            capture_output=True,
-            text=True,
-            timeout=60 * PATIENCE,
+        return run(
+            "status",
+            "https://127.0.0.1:%d" % self.c[1].port,
+            "--cacert",
+            self.c.flags["peer_ca"],
+            env={"RAFTEXAMPLE_USER": user},
         )
 
     def test_port_opens_for_users_once_they_are_enabled(self):

@@ -15,7 +15,7 @@ from tests.lib.python.waiting import wait_for
 SLOW = {"election_ticks": 10000}
 
 
-class Writer(threading.Thread):
+class Creator(threading.Thread):
     """Creates one key after the other. Each write would get 412 if it was executed
     twice."""
 
@@ -71,7 +71,7 @@ class Failover(unittest.TestCase):
         watches continue."""
         with Cluster(3, start=False) as c:
             begin(c)
-            writers = [Writer(c[2 + i % 2], "w%d" % i) for i in range(8)]
+            writers = [Creator(c[2 + i % 2], "w%d" % i) for i in range(8)]
 
             def go_on():
                 marks = [w.done + 5 for w in writers]

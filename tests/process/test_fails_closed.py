@@ -1,6 +1,5 @@
 """A mistake in the access rules, or a copy of the data, must not open a cluster."""
 
-import base64
 import glob
 import hashlib
 import json
@@ -14,6 +13,8 @@ from tests.lib.python.archives import bases_in
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import command
+from tests.lib.python.grpc_call import grpc
+from tests.lib.python.keys import encoded
 from tests.lib.python.raw_http import http
 from tests.lib.python.settings import ROOT
 from tests.lib.python.tls import tls_context
@@ -39,39 +40,8 @@ def write(path, *lines):
     return path
 
 
-def b64(text):
-    return base64.b64encode(text.encode()).decode()
-
-
 def warnings_of(node):
     return {w["code"] for w in node.status()["warning_details"]}
-
-
-def grpc(node, method, message, *headers, size=None):
-    """Call a method, and return the headers and trailers of the response. With `size`, announce
-    a message of that many bytes, of which `message` is only the beginning."""
-    return subprocess.run(
-        [
-            "curl",
-            "-s",
-            "-m",
-            "60",
-            "--http2-prior-knowledge",
-            "-D",
-            "-",
-            "-o",
-            os.devnull,
-            "-H",
-            "Content-Type: application/grpc",
-            *("-H" + h for h in headers),
-            "--data-binary",
-            "@-",
-            "http://127.0.0.1:%d/%s" % (node.port, method),
-        ],
-        input=b"\0" + (size or len(message)).to_bytes(4, "big") + message,
-        stdout=subprocess.PIPE,
-        check=False,
-    ).stdout.decode()
 
 
 def restart(node, **flags):
@@ -96,7 +66,7 @@ class RulesOfMembers(unittest.TestCase):
             self.wait_status(c[2], 200, ADMIN)
             wait_for(lambda: LACKS_TOKENS in c[3].get("/a").body, "the last member to refuse")
             self.assertEqual(c[3].put("/a", "2").status, 503)
-            r = c[3].http("POST", "/v3/kv/range", json.dumps({"key": b64("/a"), "serializable": True}))
+            r = c[3].http("POST", "/v3/kv/range", json.dumps({"key": encoded("/a"), "serializable": True}))
             self.assertEqual(r.status, 503)
             self.assertIn("--tokens", json.loads(r.body)["refusal"])
             self.assertIn("access_rules_missing", warnings_of(c[3]))
@@ -206,8 +176,8 @@ class Refusals(unittest.TestCase):
             self.assertEqual(self.node.put(key, "2", headers=SHOP).status, status, key)
         for headers in ({"Accept": "application/x-ndjson"}, {"Accept": "text/event-stream"}):
             self.assertEqual(self.node.get("/shop", headers=SHOP | headers).status, 403)
-        self.assertEqual(self.call("kv/range", key=b64("/shop"), range_end=b64("/shop0")).status, 403)
-        self.assertEqual(self.call("kv/range", key=b64("/shop/"), range_end=b64("/shop0")).status, 200)
+        self.assertEqual(self.call("kv/range", key=encoded("/shop"), range_end=encoded("/shop0")).status, 403)
+        self.assertEqual(self.call("kv/range", key=encoded("/shop/"), range_end=encoded("/shop0")).status, 200)
         names = self.node.get("/", headers=SHOP | {"Accept": "application/x-ndjson", "X-Delimiter": "/"})
         self.assertEqual(names.body, b'{"key":"/shop"}\n{"folder":"/shop/"}\n')
         self.assertIn(
@@ -229,12 +199,12 @@ class Refusals(unittest.TestCase):
         self.assertIn(said, command("put", self.url, "/billing/vat", "19", "--token", "shop", status=1))
         answer = json.loads(
             self.call(
-                "kv/txn", success=[{"request_put": {"key": b64(key)}} for key in ("/shop/a", "/billing/vat")]
+                "kv/txn", success=[{"request_put": {"key": encoded(key)}} for key in ("/shop/a", "/billing/vat")]
             ).body
         )
         self.assertEqual(answer["message"], "etcdserver: permission denied")
         self.assertIn(said, answer["refusal"])
-        head = grpc(self.node, "etcdserverpb.KV/Put", b"\x0a\x0c/billing/vat", "Authorization: shop")
+        head = grpc(self.node.port, "etcdserverpb.KV/Put", b"\x0a\x0c/billing/vat", "Authorization: shop")
         self.assertIn("grpc-message: etcdserver: permission denied\r\n", head)
         self.assertIn(said, head)
         self.assertIn(
@@ -268,19 +238,19 @@ class Refusals(unittest.TestCase):
             "grpc.health.v1.Health/Check",
         ):
             self.assertIn(
-                "user name is empty", grpc(self.node, method, tiny_fields[:100], size=len(tiny_fields)), method
+                "user name is empty", grpc(self.node.port, method, tiny_fields[:100], size=len(tiny_fields)), method
             )
         for method in ("Lease/LeaseGrant", "Lease/LeaseKeepAlive", "Watch/Watch", "Maintenance/Alarm"):
             self.assertIn(
                 "cannot be decoded",
-                grpc(self.node, "etcdserverpb." + method, tiny_fields, "Authorization: admin"),
+                grpc(self.node.port, "etcdserverpb." + method, tiny_fields, "Authorization: admin"),
                 method,
             )
         urls = json.dumps({"peerURLs": [""] * 600000}, separators=(",", ":"))
         for headers, text in (({}, b"user name is empty"), (ADMIN, b"cannot be decoded")):
             self.assertIn(text, self.node.http("POST", "/v3/cluster/member/add", urls, headers).body)
         self.assertLess(peak_mib() - before, 40)
-        self.assertIn("user name is empty", grpc(self.node, "etcdserverpb.KV/Put", b"\xff"))
+        self.assertIn("user name is empty", grpc(self.node.port, "etcdserverpb.KV/Put", b"\xff"))
         self.node.call(
             "kv/txn",
             SHOP,

@@ -13,10 +13,10 @@ import tempfile
 import unittest
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, run
+from tests.lib.python.commands import client_url, run, start_command
 from tests.lib.python.keys import b64, delete_all, stored
 from tests.lib.python.secret import SecretCluster
-from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.settings import BINARY, PATIENCE
 from tests.lib.python.waiting import wait_for
 
 LIST = ".raftexample-files"
@@ -176,7 +176,7 @@ class Export(WithFolder):
             files = {"%d/%d" % (i % 7, i + int(version)): version for i in range(50)}
             self.set_keys(files)
             exports = [
-                subprocess.Popen([BINARY, "export", self.url, "/c/", "--into", self.dir], stdout=subprocess.DEVNULL)
+                start_command("export", self.url, "/c/", "--into", self.dir, stdout=subprocess.DEVNULL, stderr=None)
                 for _ in range(4)
             ]
             self.assertEqual([e.wait(60 * PATIENCE) for e in exports], [0] * 4)
@@ -200,10 +200,12 @@ class FailedExport(WithFolder):
         for number in (signal.SIGINT, signal.SIGTERM):
             with (
                 socket.create_server(("127.0.0.1", 0)) as silent,
-                subprocess.Popen(
-                    [BINARY, "export", "http://127.0.0.1:%d" % silent.getsockname()[1]],
-                    stdout=subprocess.PIPE,
+                start_command(
+                    "export",
+                    "http://127.0.0.1:%d" % silent.getsockname()[1],
+                    text=False,
                     preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+                    stderr=None,
                 ) as export,
                 silent.accept()[0],
             ):
@@ -214,7 +216,7 @@ class FailedExport(WithFolder):
     def test_signal_half_way(self):
         self.set_keys({str(i): b"x" * 4000 for i in range(50)})
         for number in (signal.SIGTERM, signal.SIGKILL):
-            with subprocess.Popen([BINARY, "export", self.url], stdout=subprocess.PIPE) as export:
+            with start_command("export", self.url, text=False, stderr=None) as export:
                 first = export.stdout.readline()
                 export.send_signal(number)
                 self.assertEqual(export.wait(60 * PATIENCE), -number)
@@ -224,12 +226,8 @@ class FailedExport(WithFolder):
         self.set_keys({str(i): b"x" * 100 for i in range(3)})
         size = run("export", self.url).stdout.index("\n") + 1
         with tempfile.TemporaryFile() as f:
-            subprocess.run(
-                [BINARY, "export", self.url],
-                stdout=f,
-                stderr=subprocess.DEVNULL,
-                check=False,
-                preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (size, size)),
+            run(
+                "export", self.url, stdout=f, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (size, size))
             )
             f.seek(0)
             self.check_refused(f.read())
@@ -322,10 +320,18 @@ class RoundTrip(unittest.TestCase):
             self.assertEqual(node.run("export", "/config/", "--into", copy, env=stranger).returncode, 1)
             self.assertEqual(read_files(copy), files)
 
-            with subprocess.Popen(
-                [BINARY, "watch", "/config/", "--", BINARY, "export", "/config/", "--into", copy],
-                env={**os.environ, **NO_SYSTEM_CAS, **reader},
+            with start_command(
+                "watch",
+                "/config/",
+                "--",
+                BINARY,
+                "export",
+                "/config/",
+                "--into",
+                copy,
+                env=reader,
                 stdout=subprocess.DEVNULL,
+                stderr=None,
             ) as watch:
                 try:
                     for _ in range(2):

@@ -12,10 +12,9 @@ import unittest
 from tests.lib.python.archives import bases_in, replace_data, wait_archived, wait_begun
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.commands import command, start_command
+from tests.lib.python.commands import command, run, start_command
 from tests.lib.python.lost_disks import start, wait_ready
 from tests.lib.python.ports import free_port
-from tests.lib.python.settings import BINARY
 
 
 class HandledArchive(unittest.TestCase):
@@ -98,9 +97,7 @@ class HandledArchive(unittest.TestCase):
         with Bucket() as bucket:
             for path in pathlib.Path(self.archive).glob("*/*/*"):
                 bucket.objects[str(path.relative_to(self.archive))] = path.read_bytes()
-            r = subprocess.run(
-                [BINARY, "export", "s3://b"], env=bucket.env, capture_output=True, text=True, check=False
-            )
+            r = run("export", "s3://b", env=bucket.env)
         self.assertEqual((r.returncode, r.stdout), (1, '{"error":"this export has failed\n'))
         self.assertEqual(re.findall(r"--at (\d+)", r.stderr), [str(self.first)])
 

@@ -10,7 +10,7 @@ import unittest
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, command
+from tests.lib.python.commands import client_url, command, run
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
 from tests.lib.python.secret import Secret
@@ -56,14 +56,7 @@ class Health(unittest.TestCase):
                 with self.subTest(flags):
                     node.start(wait=False, **flags)
                     args = node.command(**flags)[1:]
-                    said = wait_for(
-                        lambda a=args: (
-                            subprocess.run(
-                                [BINARY, "health", *a], capture_output=True, text=True, timeout=60, check=False
-                            ).stdout
-                        ),
-                        "a healthy member",
-                    )
+                    said = wait_for(lambda a=args: run("health", *a).stdout, "a healthy member")
                     self.assertIn(says, said)
                     self.assertEqual(node.stop(), 0)
 
@@ -74,10 +67,7 @@ class Health(unittest.TestCase):
             flags = {"client_ca": c.flags["peer_ca"], "client_names": "alice"}
             c[1].start(wait=False, **flags)
             args = c[1].command(**flags)[1:]
-            wait_for(
-                lambda: subprocess.run([BINARY, "health", "--alive", *args], timeout=60, check=False).returncode == 0,
-                "a member that is alive",
-            )
+            wait_for(lambda: run("health", "--alive", *args).returncode == 0, "a member that is alive")
             self.assertIn("--listen-metrics", command("health", *args, status=1))
 
     def test_member_that_requires_a_certificate_is_alive(self):

@@ -3,20 +3,15 @@
 import hashlib
 import json
 import os
-import subprocess
-import threading
 import time
 import unittest
 import unittest.mock
-from http.server import HTTPServer
 
 from tests.lib.python import clock
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, command
+from tests.lib.python.commands import client_url, command, run
 from tests.lib.python.keys import NDJSON, revision_of
-from tests.lib.python.ports import free_port
-from tests.lib.python.proxy import FakeMember
-from tests.lib.python.settings import BINARY
+from tests.lib.python.proxy import FakeServer, answer_as_member
 from tests.lib.python.terminal import answer
 from tests.lib.python.waiting import wait_for
 from tests.lib.python.writer import Writer
@@ -112,68 +107,56 @@ class Undo(unittest.TestCase):
                     self.assertEqual(c[1].get("/a/1").body, after)
 
 
-class OtherClock(FakeMember):
-    """A member whose clock shows a time in 2001. Stores the fields of requests."""
-
-    times = {"now": 1000000000}
-    failures = []  # statuses for the next requests of the time; None closes the connection
-    seen = []
-
-    def do_GET(self):
-        if self.path == "/times" and self.failures:
-            status = self.failures.pop()
-            if status:
-                self.answer(status, "try later\n")
-        elif self.path == "/times":
-            self.answer(200, json.dumps(dict(self.times, revision=1, oldest=0, rows=[[1, 2]])))
-        elif "cluster+json" in self.headers.get("Accept", ""):
-            self.answer(404, "there is no page with the release\n")
-        elif self.headers["X-Revision"] == "10m":
-            self.answer(409, "a clock was wrong\n")
-        elif self.path == "/debug/vars":  # a command that has failed checks whether this is etcd
-            self.answer(200, '{"raft.status":{}}')
-        else:
-            self.do_POST()
-
-    def do_POST(self):
-        self.seen.append(self.headers)
-        self.answer(200, "")
-
-
 class Clock(unittest.TestCase):
-    def setUp(self):
-        self.server = HTTPServer(("127.0.0.1", free_port()), OtherClock)
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
-        self.url = "http://127.0.0.1:%d" % self.server.server_port
+    """The member's clock shows a time in 2001."""
 
-    def tearDown(self):
-        self.server.shutdown()
-        self.server.server_close()
+    def setUp(self):
+        self.times = {"now": 1000000000}
+        self.failures = []  # statuses for the next requests of the time; None closes the connection
+        self.seen = []  # the fields of the other requests
+        self.url = self.enterContext(FakeServer(self.respond)).url
+
+    def respond(self, request):
+        if request.path == "/times" and self.failures:
+            if status := self.failures.pop():
+                answer_as_member(request, status, "try later\n")
+        elif request.path == "/times":
+            answer_as_member(request, 200, json.dumps(dict(self.times, revision=1, oldest=0, rows=[[1, 2]])))
+        elif "cluster+json" in request.headers.get("Accept", ""):
+            answer_as_member(request, 404, "there is no page with the release\n")
+        elif request.command == "GET" and request.headers["X-Revision"] == "10m":
+            answer_as_member(request, 409, "a clock was wrong\n")
+        elif request.path == "/debug/vars":  # a command that has failed checks whether this is etcd
+            answer_as_member(request, 200, '{"raft.status":{}}')
+        else:
+            self.seen.append(request.headers)
+            answer_as_member(request, 200, "")
 
     def test_clock_of_the_cluster(self):
         """Ages are subtracted from the time of the cluster, not of this machine."""
         command("changes", self.url, "--since", "10m")
-        self.assertEqual(OtherClock.seen[-1]["X-Since"], "2001-09-09T01:36:40Z")
+        self.assertEqual(self.seen[-1]["X-Since"], "2001-09-09T01:36:40Z")
         command("undo", self.url, "/", "--to", "1h", "--yes")
-        self.assertEqual(OtherClock.seen[-1]["X-Undo-To"], "2001-09-09T00:46:40Z")
+        self.assertEqual(self.seen[-1]["X-Undo-To"], "2001-09-09T00:46:40Z")
         command("export", self.url, "--at", "2026-12-21T14:02Z")
-        self.assertEqual(OtherClock.seen[-1]["X-Revision"], "2026-12-21T14:02:00Z")
+        self.assertEqual(self.seen[-1]["X-Revision"], "2026-12-21T14:02:00Z")
 
     def test_failed_request_does_not_select_the_clock_of_this_machine(self):
-        n = len(OtherClock.seen)
+        n = len(self.seen)
         for status in (None, 408, 429, 502, 503):
-            with self.subTest(status), unittest.mock.patch.object(OtherClock, "failures", [status]):
+            with self.subTest(status):
+                self.failures = [status]
                 self.assertIn(self.url, command("undo", self.url, "/", "--to", "1h", "--yes", status=1))
-        self.assertEqual(len(OtherClock.seen), n)
+        self.assertEqual(len(self.seen), n)
 
     def test_uncertain_time(self):
-        with unittest.mock.patch.dict(OtherClock.times, latest=1000000005):
+        with unittest.mock.patch.dict(self.times, latest=1000000005):
             command("changes", self.url, "--since", "10m")
-            self.assertEqual(OtherClock.seen[-1]["X-Since"], "2001-09-09T01:36:40Z")
-            n = len(OtherClock.seen)
+            self.assertEqual(self.seen[-1]["X-Since"], "2001-09-09T01:36:40Z")
+            n = len(self.seen)
             for args in (("undo", self.url, "/", "--to", "10m", "--yes"), ("export", self.url, "--at", "10m")):
                 self.assertIn("the clocks of the members differ", command(*args, status=1))
-            self.assertEqual(len(OtherClock.seen), n)
+            self.assertEqual(len(self.seen), n)
 
 
 class Step(unittest.TestCase):
@@ -298,10 +281,7 @@ class Authors(unittest.TestCase):
     def test_undo_from_archive(self):
         """The node has forgotten the moment, and the archive has it."""
         self.put("ben", "/first", "1")
-        wait_for(
-            lambda: subprocess.run([BINARY, "export", self.archive], check=False, capture_output=True).returncode == 0,
-            "a base",
-        )
+        wait_for(lambda: run("export", self.archive).returncode == 0, "a base")
         for key in ("/a/1", "/a/2", "/a/3", "/a/4"):
             self.put("ben", key, "good")
         revision = json.loads(self.run_as_ben("export", self.url, "/a/4"))["revision"]
@@ -385,14 +365,8 @@ class Transfer(unittest.TestCase):
                 c[1].put(key, value)
             c[1].put("/a/timed", b"t", headers={"X-TTL": "500s"})
             lines = command("export", url, "/a/")
-            p = subprocess.run(
-                [BINARY, "import", url, "-", "--from", "/a/", "--to", "/b/"],
-                input=lines.encode(),
-                capture_output=True,
-                check=True,
-                timeout=60,
-            )
-            self.assertEqual(p.stdout, b"5 keys are set\n")
+            p = run("import", url, "-", "--from", "/a/", "--to", "/b/", status=0, stdin=lines)
+            self.assertEqual(p.stdout, "5 keys are set\n")
             for key, value in values.items():
                 self.assertEqual(c[1].get(key.replace("/a/", "/b/")).body, value)
             timed = json.loads(c[1].http("GET", "/b/timed", headers=NDJSON).body)

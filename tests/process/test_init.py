@@ -6,16 +6,16 @@ import hashlib
 import json
 import os
 import shutil
-import subprocess
 import tempfile
 import unittest
 
 from tests.lib.python import machines
 from tests.lib.python.clock import FEW_TICKS, TimedCluster
 from tests.lib.python.cluster import ELECTION_S, Cluster
+from tests.lib.python.commands import run
 from tests.lib.python.seated import SeatedCluster
 from tests.lib.python.secret import SecretCluster
-from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 ALL_EMPTY = (
@@ -26,16 +26,6 @@ CREATED = "created a new cluster\n"
 EXISTS = "the cluster already exists, so nothing was changed\n"
 WAIT = {"if_empty": "wait"}
 REQUEST = {"Content-Type": "application/vnd.raftexample.init"}
-
-
-def run(*words, env=None):
-    return subprocess.run(
-        [BINARY, *words],
-        capture_output=True,
-        text=True,
-        timeout=120 * PATIENCE,
-        env={**os.environ, **NO_SYSTEM_CAS, **(env or {})},
-    )
 
 
 def at(node):

@@ -13,7 +13,7 @@ import unittest
 from pathlib import Path
 
 from tests.lib.python.command_help import help_of, names
-from tests.lib.python.commands import command
+from tests.lib.python.commands import command, start_command
 from tests.lib.python.ports import free_port
 from tests.lib.python.settings import BINARY, PATIENCE
 from tests.lib.python.timed_commands import POLITE, STUBBORN, Locks
@@ -141,24 +141,10 @@ class Killing(Locks):
     def test_lock_needs_no_shell(self):
         hide_shell = 'mount --bind /dev/null "$(realpath /bin/sh)" && exec "$@"'
         self.assertEqual(
-            subprocess.check_output(
-                [
-                    "unshare",
-                    "--mount",
-                    "sh",
-                    "-c",
-                    hide_shell,
-                    "sh",
-                    BINARY,
-                    "lock",
-                    self.url,
-                    "/l",
-                    "--",
-                    "echo",
-                    "ran",
-                ]
+            command(
+                "lock", self.url, "/l", "--", "echo", "ran", before=["unshare", "--mount", "sh", "-c", hide_shell, "sh"]
             ),
-            b"ran\n",
+            "ran\n",
         )
 
 
@@ -192,8 +178,15 @@ class CtrlC(Locks):
     def start(self, *job):
         self.terminal, theirs = pty.openpty()
         self.addCleanup(os.close, self.terminal)
-        holder = subprocess.Popen(
-            ["setsid", "--ctty", BINARY, "lock", self.url, "/l", "--ttl", "150s", "--", *job],
+        holder = start_command(
+            "lock",
+            self.url,
+            "/l",
+            "--ttl",
+            "150s",
+            "--",
+            *job,
+            before=["setsid", "--ctty"],
             cwd=self.c.dir,
             stdin=theirs,
             stdout=theirs,

@@ -2,17 +2,15 @@
 Before that, every request must get a refusal with the reason, and never an empty list
 or an old revision."""
 
-import http.server
 import json
 import shutil
 import subprocess
-import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import ELECTION_S, Cluster
-from tests.lib.python.ports import free_port
+from tests.lib.python.proxy import FakeServer
 from tests.lib.python.raw_http import Closed, KeepAlive
 from tests.lib.python.waiting import wait_for
 
@@ -183,24 +181,18 @@ class Joining(unittest.TestCase):
             first, node = c.wait_leader(), c.add_node(2)
             lists = []
 
-            class Just(http.server.BaseHTTPRequestHandler):
-                def do_POST(self):
-                    body = self.rfile.read(int(self.headers["Content-Length"]))
-                    r = first.http("POST", self.path, body)
-                    is_first = self.path == "/v3/cluster/member/list" and not lists
-                    lists.append(self.path)
-                    self.send_response(r.status)
-                    self.end_headers()
-                    self.wfile.write(b"{}" if is_first else r.body)
+            def respond(request):
+                if request.command != "POST":
+                    request.reply(501)
+                    return
+                r = first.http("POST", request.path, request.body)
+                is_first = request.path == "/v3/cluster/member/list" and not lists
+                lists.append(request.path)
+                request.reply(r.status, "{}" if is_first else r.body)
 
-                def log_message(self, *_):
-                    pass
-
-            with http.server.HTTPServer(("127.0.0.1", free_port()), Just) as just:
-                threading.Thread(target=just.serve_forever, daemon=True).start()
+            with FakeServer(respond) as just:
                 node.urls, node.join = ["2=" + node.url], False
-                node.start(join="http://127.0.0.1:%d" % just.server_port)
-                just.shutdown()
+                node.start(join=just.url)
 
             def members():
                 r = node.http("POST", "/v3/cluster/member/list", "{}")

@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, command, raw_command
+from tests.lib.python.commands import client_url, command, raw_command, start_command
 from tests.lib.python.keys import stored
 from tests.lib.python.processes import Process
 from tests.lib.python.relay import tamper
@@ -240,9 +240,7 @@ class OneMember(unittest.TestCase):
         with socket.create_server(("127.0.0.1", 0)) as listener:
             listener.settimeout(60 * PATIENCE)
             urls = "127.0.0.1:%d,%s" % (listener.getsockname()[1], self.url)
-            process = subprocess.Popen(
-                [BINARY, command, urls, *args], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
-            )
+            process = start_command(command, urls, *args, text=False, stderr=subprocess.DEVNULL)
             check, _ = listener.accept()
         with process, check:
             self.assertIn(b"GET /health", check.recv(4096))

@@ -3,11 +3,10 @@ server are in tests/foreign/kubernetes, the static pod of kubeadm is in test_etc
 
 import json
 import re
-import subprocess
 import unittest
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.settings import BINARY
+from tests.lib.python.commands import command
 
 
 class Kubernetes(unittest.TestCase):
@@ -22,8 +21,8 @@ class Kubernetes(unittest.TestCase):
         release = version["etcdserver"]
         self.assertEqual(status["version"], release)
         self.assertIn('etcd_server_version{server_version="%s"} 1\n' % release, metrics)
-        said = subprocess.run([BINARY, "etcd", "--version"], check=True, capture_output=True)
-        self.assertIn("etcd Version: %s\n" % release, said.stdout.decode())
+        said = command("etcd", "--version")
+        self.assertIn("etcd Version: %s\n" % release, said)
         self.assertEqual(version["etcdcluster"], re.sub(r"\d+$", "0", release))
         # The first release with RangeStream, which API servers use.
         self.assertGreaterEqual([int(n) for n in release.split(".")], [3, 7, 0])

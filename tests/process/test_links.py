@@ -1,9 +1,7 @@
 """The links between members: heartbeats, thin links, snapshots, and a silent name server."""
 
-import http.server
 import re
 import select
-import socket
 import threading
 import unittest
 
@@ -13,7 +11,9 @@ from tests.lib.python.clock import FEW_TICKS, TimedCluster
 from tests.lib.python.cluster import ELECTION_S
 from tests.lib.python.compiling import preloaded_library, preloading
 from tests.lib.python.ports import free_port
+from tests.lib.python.proxy import FakeServer
 from tests.lib.python.raw_http import Conn, request_bytes
+from tests.lib.python.relay import Relay
 from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
@@ -27,71 +27,51 @@ def prepare():
     return preloaded_library("tests/lib/python/silent_names.c")
 
 
-class Relay:
-    """Forwards connections to a port. If `allowance` is not None, only that many more
-    bytes of a stream of messages pass from the port to its reader."""
+class Rationing(Relay):
+    """If `allowance` is not None, only that many more bytes of a stream of messages pass to its reader."""
 
-    def __init__(self, port):
-        self.port, self.allowance = port, None
+    PIECE_BYTES = 4096
+
+    def __init__(self, to):
+        super().__init__(to)
+        self.allowance = None
         self.changed = threading.Condition()
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.url = "http://127.0.0.1:%d" % self.listener.getsockname()[1]
-        threading.Thread(target=self.accept, daemon=True).start()
+        self.streams = set()
 
     def allow(self, allowance):
         with self.changed:
             self.allowance = allowance
             self.changed.notify_all()
 
-    def accept(self):
-        while True:
-            try:
-                near = self.listener.accept()[0]
-            except OSError:
-                return
-            threading.Thread(target=self.connect, args=(near,), daemon=True).start()
+    def to_server(self, link, data):
+        if b"/stream/message/" in data[:100]:
+            self.streams.add(link)
+        super().to_server(link, data)
 
-    def connect(self, near):
-        with near, socket.socket() as far:
-            if far.connect_ex(("127.0.0.1", self.port)) == 0:
-                is_thin = b"/stream/message/" in near.recv(100, socket.MSG_PEEK)
-                threading.Thread(target=self.pump, args=(near, far, False), daemon=True).start()
-                self.pump(far, near, is_thin)
-
-    def pump(self, source, sink, is_thin):
-        try:
-            while data := source.recv(4096):
-                with self.changed:
-                    self.changed.wait_for(lambda: not is_thin or self.allowance != 0)
-                    if is_thin and self.allowance is not None:
-                        self.allowance = max(self.allowance - len(data), 0)
-                sink.sendall(data)
-            sink.shutdown(socket.SHUT_WR)
-        except OSError:
-            pass
+    def to_client(self, link, data):
+        if link in self.streams:
+            with self.changed:
+                self.changed.wait_for(lambda: self.allowance != 0)
+                if self.allowance is not None:
+                    self.allowance = max(self.allowance - len(data), 0)
+        super().to_client(link, data)
 
 
-class FullDisk(http.server.ThreadingHTTPServer):
+class FullDisk(FakeServer):
     """A peer port that lets each transfer begin, but refuses all data. It counts the snapshots."""
 
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_POST(self):
-            body = self.rfile.read(int(self.headers["Content-Length"]))
-            if self.path.startswith("/raft/transfer/") and not body:
-                self.send_response(200)
-                self.send_header("Content-Length", 4)
-                self.end_headers()
-                self.wfile.write(b"0 0\n")
-                return
-            self.server.refused += len(body) > 2000000
-            self.send_error(500)
-
-        def log_message(self, *_):
-            pass
-
     def __init__(self):
-        super().__init__(("127.0.0.1", 0), self.Handler)
+        super().__init__(self.refuse)
         self.refused = 0
+
+    def refuse(self, request):
+        if request.command != "POST":
+            request.reply(501)
+        elif request.path.startswith("/raft/transfer/") and not request.body:
+            request.reply(200, "0 0\n")
+        else:
+            self.refused += len(request.body) > 2000000
+            request.reply(500)
 
 
 class Links(unittest.TestCase):
@@ -122,9 +102,8 @@ class Links(unittest.TestCase):
         """The leader needs its only follower, whose responses wait for three election
         timeouts behind a forwarded write."""
         with TimedCluster(2, {**FEW_TICKS, "request_timeout": "600s"}, start=False) as c:
-            relays = {node: Relay(node.peer_port) for node in c.nodes}
+            relays = {node: self.enterContext(Rationing(node.peer_port)) for node in c.nodes}
             for node in c.nodes:
-                self.addCleanup(relays[node].listener.close)
                 node.urls = [relay.url for relay in relays.values()]
                 node.start(listen_peers="127.0.0.1:%d" % node.peer_port)
             leader = c.hurry_until(c.leader, "a leader")
@@ -156,13 +135,9 @@ class Links(unittest.TestCase):
 
     def test_refused_snapshots_become_rare(self):
         with TimedCluster(1, SNAPSHOTS) as c, FullDisk() as full:
-            threading.Thread(target=full.serve_forever, daemon=True).start()
-            try:
-                began = c.now()
-                self.join_at(c, "http://127.0.0.1:%d" % full.server_address[1])
-                wait_for(lambda: full.refused >= 20 or c.pass_time(3), "20 snapshots")
-            finally:
-                full.shutdown()
+            began = c.now()
+            self.join_at(c, full.url)
+            wait_for(lambda: full.refused >= 20 or c.pass_time(3), "20 snapshots")
             # From the eighth refusal on, each pause lasts 8 s.
             self.assertGreaterEqual(c.now() - began, 12 * 8)
 
@@ -170,11 +145,10 @@ class Links(unittest.TestCase):
         """A firewall blocks the leader's connections to a new member for a long time.
         The snapshot arrives soon after the firewall opens."""
         with TimedCluster(1, SNAPSHOTS) as c:
-            relay = Relay(free_port())
-            self.addCleanup(relay.listener.close)
+            relay = self.enterContext(Relay(free_port()))
             new = self.join_at(c, relay.url)
             c.pass_time(500)
-            relay.port = new.peer_port
+            relay.to = new.peer_port
             c.pass_time(3)
             wait_for(lambda: new.applied() == c[1].applied(), "the snapshot")
             logged = re.findall(r"sending the snapshot at index (\d+)", c[1].log())

@@ -10,10 +10,10 @@ import unittest
 
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import outcome
+from tests.lib.python.commands import outcome, start_command
 from tests.lib.python.compiling import preloaded_library, preloading
+from tests.lib.python.data_files import as_only_member
 from tests.lib.python.lost_disks import check, command_of, data_of, lose_majority, put, recover, start, wait_ready, wipe
-from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 STOP_AT_RENAME = "tests/lib/python/stop_at_rename.c"
@@ -96,10 +96,8 @@ class LostDisks(unittest.TestCase):
             start(c.nodes, if_empty="wait")
             c[1].wait_said("raftexample init")
             args = ("restore", backup, "--id", "1", "--cluster", c[1].url, "--data-dir", data_of(c[1]))
-            restore = subprocess.Popen(
-                [BINARY, *args],
-                stdout=subprocess.DEVNULL,
-                env=preloading(preloaded_library(STOP_AT_RENAME), os.environ),
+            restore = start_command(
+                *args, env=preloading(preloaded_library(STOP_AT_RENAME), {}), stdout=subprocess.DEVNULL, stderr=None
             )
             self.addCleanup(restore.kill)
             self.assertTrue(os.WIFSTOPPED(os.waitpid(restore.pid, os.WUNTRACED)[1]))
@@ -175,7 +173,7 @@ class LostDisks(unittest.TestCase):
             wipe(c.nodes)
             self.assertIn('"kept"', command("export", archive, "/k")[1])
             self.assertIn("raftexample restore s3://b/prod/", command("archive", archive, "--verify")[1])
-            restore = ("restore", archive, "--id", "1", "--cluster", c[1].url, "--data-dir", c.data)
+            restore = ("restore", archive, *as_only_member(c))
             self.assertIn("has 1 keys", command(*restore)[1])
 
             bucket.refusal = (404, "NoSuchBucket")

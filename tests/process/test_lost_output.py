@@ -4,13 +4,11 @@ import contextlib
 import os
 import socket
 import struct
-import subprocess
 import threading
 import unittest
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, command
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.commands import client_url, command, run
 from tests.lib.python.waiting import wait_for
 
 
@@ -45,14 +43,7 @@ class LostOutput(unittest.TestCase):
                 "archive ./archive --json",
                 "rights URL",
             ):
-                yield subprocess.run(
-                    [BINARY, *line.replace("URL", client_url(c[1])).split()],
-                    stdout=stdout,
-                    stderr=subprocess.PIPE,
-                    text=True,
-                    cwd=c.dir,
-                    timeout=60 * PATIENCE,
-                )
+                yield run(*line.replace("URL", client_url(c[1])).split(), stdout=stdout, cwd=c.dir)
 
     def test_full_disk_is_an_error(self):
         with open("/dev/full", "wb") as full:

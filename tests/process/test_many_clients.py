@@ -13,9 +13,10 @@ import pytest
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.raw_http import Conn, KeepAlive
-from tests.lib.python.serving import FD_LIMIT, MiB, Serving, Writer, limit_descriptors
+from tests.lib.python.serving import FD_LIMIT, MiB, Serving, limit_descriptors
 from tests.lib.python.settings import PATIENCE
 from tests.lib.python.waiting import wait_for
+from tests.lib.python.writer import Writer
 
 pytestmark = pytest.mark.slow
 
@@ -44,10 +45,15 @@ def n_unconnected_fds(node):
 
 
 class ManyClients(Serving):
+    def writer(self, c):
+        """Return a writer for node 2, because the tests put their load on node 1."""
+        return Writer(c, "w", 100, nodes=lambda: [c[2]], pause_s=0.01)
+
     def check_writer(self, w):
-        self.assertLessEqual(set(w.others), {503, 504})
-        if w.others:
-            print("    %d writes were refused or are unknown" % len(w.others))
+        """Writes may fail during an election."""
+        self.assertLessEqual({outcome for (outcome,) in w.failures}, {503, 504})
+        if w.failures:
+            print("    %d writes were refused or are unknown" % len(w.failures))
 
     def come_and_go(self, port, n):
         for i in range(n):
@@ -62,18 +68,18 @@ class ManyClients(Serving):
         for port in PORTS:
             with self.subTest(port), Cluster(3) as c:
                 node = c[1]
-                with Writer(c[2]) as w:
+                with self.writer(c) as w:
                     w.wait_more()
                     # After the first half, memory that the node keeps for reuse is
                     # allocated. The log still grows with each write.
                     self.come_and_go(getattr(node, port), CONNECTS // 2)
                     wait_for(lambda: node.n_fds() < 64, "the first to be freed")
-                    fds, written = n_unconnected_fds(node), w.n
+                    fds, written = n_unconnected_fds(node), len(w.acked)
                     self.note_memory(node)
                     self.come_and_go(getattr(node, port), CONNECTS // 2)
                     wait_for(lambda: n_unconnected_fds(node) <= fds + 2, "all to be freed")
                     # A node keeps free memory for 5 s.
-                    self.limit_memory(node, MiB + (w.n - written) * 1024, within_s=20)
+                    self.limit_memory(node, MiB + (len(w.acked) - written) * 1024, within_s=20)
                     w.wait_more()
                 self.check_writer(w)
                 self.check_serves(c)
@@ -106,7 +112,7 @@ class ManyClients(Serving):
                     for i in range(100):
                         self.assertEqual(k.put("/healthy", b"%d" % i).status, 204)
                     self.limit_memory(node, 16 * MiB)
-                    with Writer(c[2]) as w:
+                    with self.writer(c) as w:
                         w.wait_more()
                     self.check_writer(w)
                 self.assertEqual(node.get("/slow").status, 404)
@@ -122,7 +128,7 @@ class ManyClients(Serving):
                 limit_descriptors(node, FD_LIMIT)
                 node.start()
                 c.wait_caught_up()
-                with Writer(c[2]) as w:
+                with self.writer(c) as w:
                     w.wait_more()
                     conns = [Conn(getattr(node, port), 30) for _ in range(500)]
                     try:

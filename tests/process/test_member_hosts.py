@@ -1,7 +1,6 @@
 """With an own CA, the peer port is only for the hosts of members. Each node here has an address
 and a certificate of its own, and we change the members as the manual says."""
 
-import subprocess
 import unittest
 
 from tests.lib.python import clock
@@ -9,7 +8,6 @@ from tests.lib.python.certified import give_host
 from tests.lib.python.commands import client_url, command
 from tests.lib.python.raw_http import Closed, http
 from tests.lib.python.seated import SeatedCluster
-from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 REFUSED = "it names no member's host"
@@ -89,12 +87,7 @@ class FixedIds(unittest.TestCase):
             new.join = False  # we give the flag a URL
             new.start(join=url, **own)
             wait_for(lambda: [m["role"] for m in leader.status()["members"]] == ["voter"] * 4, "its vote")
-            subprocess.run(
-                [BINARY, "move-leader", url, "4", "--cacert", c.flags["peer_ca"]],
-                check=True,
-                capture_output=True,
-                timeout=60,
-            )
+            command("move-leader", url, "4", "--cacert", c.flags["peer_ca"])
             self.assertEqual(new.put("/a", "1").status, 204)
             absent.start(**flags[absent])
             wait_for(lambda: absent.get("/a").body == b"1", "the absent member to catch up")

@@ -1,18 +1,17 @@
 """Mistakes of new users: the log contains the mistake and the next step. If nothing was
 written yet, nothing is lost."""
 
-import http.server
 import json
 import os
 import shutil
 import subprocess
-import threading
 import unittest
 
 from tests.lib.python import clock
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, command
+from tests.lib.python.proxy import FakeServer
 from tests.lib.python.waiting import wait_for
 
 
@@ -327,27 +326,12 @@ class Mistakes(unittest.TestCase):
             new[3].wait_said("has the data of member 2, but this is member 3")
 
 
-class Agreeing(http.server.BaseHTTPRequestHandler):
-    """Answers every request with 200, like the default site of a proxy."""
-
-    def do_GET(self):
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        self.send_response_only(200)
-        self.send_header("Content-Length", len(self.server.body))
-        self.end_headers()
-        self.wfile.write(self.server.body)
-
-    do_HEAD = do_PUT = do_POST = do_DELETE = do_GET
-
-
 class AnotherProgram(unittest.TestCase):
     def test_no_command_succeeds_at_its_port(self):
-        """`health` goes by the status alone, because a key can replace its page."""
-        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Agreeing)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.server_close)
-        self.addCleanup(server.shutdown)
-        env = {"RAFTEXAMPLE_URL": "127.0.0.1:%d" % server.server_port}
+        """`health` goes by the status alone, because a key can replace its page. The other program
+        answers every request with 200, like the default site of a proxy."""
+        server = self.enterContext(FakeServer(lambda request: request.reply(200, server.body)))
+        env = {"RAFTEXAMPLE_URL": "127.0.0.1:%d" % server.port}
         for server.body in (b"", b"<html>Please sign in</html>\n", b"{}\n"):
             for line in (
                 "put /a 1",

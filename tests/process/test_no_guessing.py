@@ -17,9 +17,7 @@ class NoGuessing(unittest.TestCase):
         cls.url = client_url(c[1])
 
     def command(self, name, *args, status=0, **more):
-        r = run(name, self.url, *args, **more)
-        self.assertEqual(r.returncode, status, r)
-        return r
+        return run(name, self.url, *args, status=status, **more)
 
     def test_empty_input(self):
         self.command("put", "/a", "precious")

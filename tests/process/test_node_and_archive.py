@@ -9,14 +9,13 @@ import itertools
 import json
 import os
 import random
-import subprocess
 import unittest
 
 from tests.lib.python.archives import View
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, command
+from tests.lib.python.commands import client_url, command, run
 from tests.lib.python.keys import encoded
-from tests.lib.python.settings import BINARY, SEED
+from tests.lib.python.settings import SEED
 from tests.lib.python.waiting import wait_for
 
 AUTHORS = ("deploy", "ben", "-")  # the token "-" has no name
@@ -86,7 +85,7 @@ class History(unittest.TestCase):
     def lines(self, *args, token="ben"):
         """Return the status of a command, and its lines of JSON without TTLs, because
         only the archive keeps those of leases that have ended."""
-        p = subprocess.run([BINARY, *map(str, args), "--token", token], check=False, capture_output=True, timeout=60)
+        p = run(*args, "--token", token, text=False)
         return p.returncode, [dict(json.loads(line), ttl=None) for line in p.stdout.splitlines()]
 
     def test_random_history(self):

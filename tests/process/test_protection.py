@@ -13,6 +13,7 @@ from tests.lib.python.archives import new_key
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.commands import client_url, command
+from tests.lib.python.data_files import as_only_member
 from tests.lib.python.lost_disks import start, wait_ready
 from tests.lib.python.waiting import wait_for
 
@@ -126,7 +127,7 @@ class Backups(Case):
         c.pass_time(3 * DAY_S, 1000 * DAY_S)
         c[1].kill()
         shutil.rmtree(c.data)
-        command("restore", c.dir + "/first", "--id", 1, "--cluster", c[1].url, "--data-dir", c.data)
+        command("restore", c.dir + "/first", *as_only_member(c))
         c[1].start()
         self.assertLess(metric(c[1], "raftexample_newest_copy_age_seconds"), 1800)
 

@@ -4,7 +4,6 @@ is etcd and what to use there. tests/foreign/interop repeats this with the newes
 import base64
 import json
 import os
-import subprocess
 import tempfile
 import unittest
 
@@ -12,10 +11,12 @@ import pytest
 
 from tests.lib.python import etcd
 from tests.lib.python.command_help import help_of, names
+from tests.lib.python.commands import run, start_command
+from tests.lib.python.keys import encoded
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
 from tests.lib.python.raw_http import http
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 PEER = "http://127.0.0.1:9"
@@ -55,10 +56,6 @@ WORKING = {
 }
 
 
-def b64(text):
-    return base64.b64encode(text.encode()).decode()
-
-
 class Table(unittest.TestCase):
     def test_every_command_with_a_url_has_a_row(self):
         with_url = [name for name in names() if "\nURL is the client URL" in help_of(name)]
@@ -83,18 +80,7 @@ class OnEtcd(unittest.TestCase):
 
     def typed(self, name, *args, status=0, stdin="", env=None):
         """Run a command with the URL of etcd, and return its stdout and stderr."""
-        done = subprocess.run(
-            [os.path.abspath(BINARY), *name.split(), self.url, *args],
-            cwd=self.dir,
-            input=stdin,
-            capture_output=True,
-            text=True,
-            timeout=30 * PATIENCE,
-            env=dict(os.environ, **(env or {})),
-            check=False,
-        )
-        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
-        return done.stdout + done.stderr
+        return run(*name.split(), self.url, *args, status=status, env=env, cwd=self.dir, stdin=stdin, end=30).output
 
     def call(self, path, **request):
         r = http(self.server.port, "POST", "/v3/" + path, json.dumps(request))
@@ -109,7 +95,7 @@ class OnEtcd(unittest.TestCase):
         self.typed("put", "/a", "old")
         self.typed("backup", "state.db")
         self.typed("put", "/a", "new")
-        subprocess.run([BINARY, "secret", "secret"], cwd=self.dir, check=True, capture_output=True)
+        run("secret", "secret", status=0, cwd=self.dir)
         for name, lines in REFUSED.items():
             for line in lines:
                 with self.subTest(name, line=line):
@@ -149,9 +135,7 @@ class OnEtcd(unittest.TestCase):
         self.assertEqual(self.pairs(), {})
 
     def test_register(self):
-        with subprocess.Popen(
-            [BINARY, "register", self.url, "/s/1", "a"], stderr=subprocess.PIPE, text=True
-        ) as command:
+        with start_command("register", self.url, "/s/1", "a", stdout=None) as command:
             try:
                 self.assertIn("is registered", command.stderr.readline())
                 self.assertEqual(self.pairs(), {"/s/1": "a"})
@@ -174,7 +158,7 @@ class OnEtcd(unittest.TestCase):
         self.typed("put", "/a", "x", "--if-missing", "--exit-code", status=3)
         self.typed("put", "/a", "x", "--if-revision", str(revision + 1), "--exit-code", status=3)
         self.typed("put", "/a", "x", "--if-revision", str(revision), "--ttl", "1h")
-        lease = self.call("kv/range", key=b64("/a"))["kvs"][0]["lease"]
+        lease = self.call("kv/range", key=encoded("/a"))["kvs"][0]["lease"]
         self.assertEqual(self.call("lease/timetolive", ID=lease)["grantedTTL"], "3600")
         self.typed("del", "/a", "--if-revision", str(revision), "--exit-code", status=3)
         self.typed("del", "/a")

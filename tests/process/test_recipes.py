@@ -4,21 +4,20 @@ with other ports."""
 
 import base64
 import hashlib
+import itertools
 import json
 import os
-import re
 import shutil
 import signal
 import socket
 import subprocess
 import tempfile
-import threading
 import unittest
 
 import pytest
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.raw_http import Conn
+from tests.lib.python.relay import Relay
 from tests.lib.python.secret import SecretCluster
 from tests.lib.python.settings import PATIENCE, ROOT
 from tests.lib.python.waiting import wait_for
@@ -46,61 +45,27 @@ QUICK_SLEEP = 'sleep() { command sleep "0.$1"; }'
 STRICT = "set -eu; if (set -o pipefail) 2>/dev/null; then set -o pipefail; fi"
 
 
-class Forgetful(threading.Thread):
-    """Forwards connections to a node. Every fifth one with a write is closed when the
-    response has arrived, so the write has happened, but the client does not know it."""
+class Forgetful(Relay):
+    """Every fifth connection with a write is closed when the response arrives. So the write has
+    happened, but the client does not know it."""
 
     def __init__(self, node):
-        super().__init__(daemon=True)
-        self.node = node
-        self.n_writes = 0
+        super().__init__(node.port)
+        self.write_numbers = itertools.count(1)
+        self.doomed = set()
         self.n_lost = 0
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self.listener.getsockname()[1]
-        self.start()
 
-    def run(self):
-        while True:
-            try:
-                sock, _ = self.listener.accept()
-            except OSError:
-                return
-            threading.Thread(target=self.serve, args=(sock,), daemon=True).start()
+    def to_server(self, link, data):
+        if data.startswith(b"PUT ") and next(self.write_numbers) % 5 == 0:
+            self.doomed.add(link)
+        super().to_server(link, data)
 
-    def serve(self, client):
-        with client:
-            try:
-                with Conn(self.node.port) as node:
-                    self.forward(client, node.sock)
-            except OSError:
-                pass
-
-    def forward(self, client, node):
-        request = b""
-        while b"\r\n\r\n" not in request:
-            got = client.recv(65536)
-            if not got:
-                return
-            request += got
-        head, _, body = request.partition(b"\r\n\r\n")
-        length = re.search(rb"(?i)\r\ncontent-length: *(\d+)", head)
-        while length and len(body) < int(length[1]):
-            got = client.recv(65536)
-            request += got
-            body += got
-        node.sendall(request)
-        answer = node.recv(65536)
-        if head.startswith(b"PUT"):
-            self.n_writes += 1
-            if self.n_writes % 5 == 0:
-                self.n_lost += 1
-                return
-        while answer:
-            client.sendall(answer)
-            answer = node.recv(65536)
-
-    def close(self):
-        self.listener.close()
+    def to_client(self, link, data):
+        if link in self.doomed:
+            self.n_lost += 1
+            link.hang_up()
+        else:
+            super().to_client(link, data)
 
 
 class Scripts(unittest.TestCase):
@@ -177,9 +142,7 @@ class Recipes(Scripts):
 
     def forget_answers(self):
         """Put relays that lose responses between the clients and the nodes."""
-        relays = [Forgetful(n) for n in self.cluster.nodes]
-        for r in relays:
-            self.addCleanup(r.close)
+        relays = [self.enterContext(Forgetful(n)) for n in self.cluster.nodes]
         self.ports = [r.port for r in relays]
         return relays
 

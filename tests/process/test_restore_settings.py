@@ -3,14 +3,13 @@
 import os
 import pathlib
 import shutil
-import subprocess
 import unittest
 
 from tests.lib.python import machines
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, run
-from tests.lib.python.settings import BINARY, PATIENCE, ROOT
+from tests.lib.python.commands import client_url, command, run
+from tests.lib.python.settings import ROOT
 
 NO_MOUNTS = "needs root" if os.geteuid() != 0 else machines.missing(("unshare", "mount"))
 
@@ -107,25 +106,12 @@ class Settings(unittest.TestCase):
         os.mkdir(lib)
         pathlib.Path(users).write_text("root:x:0:0::/:\nraftexample:x:321:654::/:\n")
         script = 'mount --bind "$1" /var/lib && mount --bind "$2" /etc/passwd && %s && shift 2 && exec "$@"' % before
-        subprocess.run(
-            [
-                "unshare",
-                "--mount",
-                "sh",
-                "-c",
-                script,
-                "sh",
-                lib,
-                users,
-                BINARY,
-                "restore",
-                self.backup,
-                "--env-file",
-                self.settings(settings),
-            ],
-            check=True,
-            capture_output=True,
-            timeout=60 * PATIENCE,
+        command(
+            "restore",
+            self.backup,
+            "--env-file",
+            self.settings(settings),
+            before=["unshare", "--mount", "sh", "-c", script, "sh", lib, users],
         )
         owners = {(path.stat().st_uid, path.stat().st_gid) for path in pathlib.Path(lib).rglob("*")}
         self.assertEqual(owners, {(321, 654)})

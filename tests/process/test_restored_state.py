@@ -5,15 +5,14 @@ import glob
 import os
 import pathlib
 import shutil
-import subprocess
 import unittest
 
 from tests.lib.python import clock
 from tests.lib.python.archives import bases_in, replace_data, wait_archived, wait_begun
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import ELECTION_S, Cluster
-from tests.lib.python.commands import client_url, command
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.commands import client_url, command, run
+from tests.lib.python.data_files import as_only_member
 
 
 def set_alarm(node, kind, action="ACTIVATE"):
@@ -114,13 +113,7 @@ class Alarms(unittest.TestCase):
             for source in (("restore", c.dir + "/backup"), ("recover", c[2].wal_dir)):
                 with self.subTest(source[0]):
                     shutil.rmtree(new.data)
-                    done = subprocess.run(
-                        [BINARY, *source, "--id", "1", "--cluster", new[1].url, "--data-dir", new.data],
-                        capture_output=True,
-                        text=True,
-                        check=True,
-                        timeout=60 * PATIENCE,
-                    )
+                    done = run(*source, *as_only_member(new), status=0)
                     new[1].start()
                     answer = new[1].get("/k")
                     new[1].stop()

@@ -8,12 +8,11 @@ import pty
 import select
 import shutil
 import socket
-import subprocess
 import time
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, raw_command
+from tests.lib.python.commands import client_url, raw_command, start_command
 from tests.lib.python.compiling import preloaded_library, preloading
 from tests.lib.python.ports import free_port
 from tests.lib.python.relay import Relay, tamper
@@ -166,12 +165,16 @@ class Connections(Commands):
         self.addCleanup(os.close, mine)
         self.addCleanup(os.close, theirs)
         undo = self.enterContext(
-            subprocess.Popen(
-                [BINARY, "undo", "http://127.0.0.1:%d" % relay.port, "/app/", "--to", "1"],
+            start_command(
+                "undo",
+                "http://127.0.0.1:%d" % relay.port,
+                "/app/",
+                "--to",
+                "1",
+                env=self.env,
                 stdin=theirs,
                 stdout=theirs,
                 stderr=theirs,
-                env={**os.environ, **self.env},
             )
         )
         self.addCleanup(undo.kill)

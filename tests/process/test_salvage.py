@@ -11,7 +11,7 @@ import unittest
 
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import command
-from tests.lib.python.data_files import damage, files_of
+from tests.lib.python.data_files import as_only_member, damage, files_of
 from tests.lib.python.raw_http import KeepAlive
 from tests.lib.python.seated import SeatedCluster
 from tests.lib.python.waiting import wait_for
@@ -177,7 +177,7 @@ class Salvage(unittest.TestCase):
             c[1].kill()
             damage(c.data, "/k010")
 
-            offer = command("recover", c.data, "--id", 1, "--cluster", new[1].url, "--data-dir", new.data, status=1)
+            offer = command("recover", c.data, *as_only_member(new), status=1)
             self.assertIn("lost: nothing", offer)
             self.assertEqual(glob.glob(new.data + "/raftexample-*"), [])
             run_printed(offer)

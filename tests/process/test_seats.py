@@ -13,6 +13,7 @@ import tempfile
 import unittest
 import unittest.mock
 
+from tests.lib.python.commands import client_url, command, run
 from tests.lib.python.compiling import preloaded_library, preloading
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
@@ -64,14 +65,7 @@ class Flags(unittest.TestCase):
             (["--members=https://127.0.0.1:1"], {}, "https:// needs --secret, or --peer-cert"),
         ):
             with self.subTest(args), tempfile.TemporaryDirectory() as d:
-                done = subprocess.run(
-                    [BINARY, *args],
-                    cwd=d,
-                    env={**os.environ, **env},
-                    capture_output=True,
-                    text=True,
-                    timeout=30 * PATIENCE,
-                )
+                done = run(*args, cwd=d, env=env, end=30)
                 self.assertEqual((done.returncode, os.listdir(d)), (2, []), done.stderr)
                 self.assertIn(text, done.stderr)
 
@@ -238,11 +232,9 @@ class Healing(unittest.TestCase):
             self.assertEqual(node.stop(), 0)
 
     def test_copy_that_recovers_says_how_to_give_up_its_vote(self):
-        def run(*args):
+        def hurried_command(*args):
             with c.hurried():
-                return subprocess.run(
-                    [BINARY, *args], stdout=subprocess.PIPE, text=True, check=True, timeout=60 * PATIENCE
-                ).stdout
+                return command(*args)
 
         def learners():
             r = voter.http("POST", "/v3/cluster/member/list", "{}")
@@ -257,11 +249,11 @@ class Healing(unittest.TestCase):
             voter.wipe()
             voter.start()
             c.wait_reason(copy, "--in-place")
-            said = run("recover", copy.data, "--in-place")
+            said = hurried_command("recover", copy.data, "--in-place")
             self.assertIn("raftexample member demote %d" % copy.id, said)
             c.wait_ready()
             self.assertEqual(learners(), [])
-            run("member", "demote", "http://127.0.0.1:%d" % voter.port, str(copy.id))
+            hurried_command("member", "demote", client_url(voter), copy.id)
             c.hurry_until(lambda: voter.put("/b", "2").status == 204, "a write")
             self.assertEqual((learners(), copy.get("/a").body), ([[copy.url]], b"1"))
 
@@ -341,12 +333,7 @@ class Guests(unittest.TestCase):
         with SeatedCluster(1, {"bcrypt_cost": 4}) as c, unittest.mock.patch.dict(os.environ, root):
             enable_users(c.nodes[0])
             guest = self.start_refused(c)
-            subprocess.run(
-                [BINARY, "member", "add", "http://127.0.0.1:%d" % c.nodes[0].port, "9", guest.url],
-                check=True,
-                capture_output=True,
-                timeout=60 * PATIENCE,
-            )
+            command("member", "add", client_url(c.nodes[0]), "9", guest.url, env=root)
             c.wait_ready()
             self.assertEqual(len(guest.status()["members"]), 2)
 

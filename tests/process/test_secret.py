@@ -2,11 +2,11 @@
 
 import json
 import os
-import subprocess
 import tempfile
 import unittest
 
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import run
 from tests.lib.python.raw_http import Conn, request_bytes
 from tests.lib.python.secret import Secret, SecretCluster
 from tests.lib.python.settings import BINARY
@@ -107,12 +107,6 @@ class OneSecret(unittest.TestCase):
             self.assertEqual(node.put("/a", "1").status, 204)
 
 
-def run(*words, env=None, **more):
-    return subprocess.run(
-        [BINARY, *words], capture_output=True, text=True, timeout=60, env={**os.environ, **(env or {})}, **more
-    )
-
-
 class SecretFile(unittest.TestCase):
     def setUp(self):
         directory = tempfile.TemporaryDirectory()
@@ -141,6 +135,6 @@ class SecretFile(unittest.TestCase):
             (["--secret", "/dev/stdin"], "cannot come from a pipe"),
         ):
             with self.subTest(flags):
-                refused = run(*flags, cwd=self.dir, input="")
+                refused = run(*flags, cwd=self.dir, stdin="")
                 self.assertEqual(refused.returncode, 2)
                 self.assertIn(why, refused.stderr)

@@ -1,58 +1,27 @@
 """A cluster is closed, replaces its secret, and renews its certificates while a client writes."""
 
+import contextlib
 import json
 import os
 import socket
 import ssl
-import threading
 import unittest
 
 from tests.lib.python import clock
 from tests.lib.python.raw_http import Closed
 from tests.lib.python.secret import Secret, SecretCluster, SecretSeat
 from tests.lib.python.waiting import wait_for
+from tests.lib.python.writer import Writer
 
 DAY_MS = 24 * 60 * 60 * 1000
 
 
-class Client:
-    """Keeps writing during a with statement. It offers each write to `tries` nodes, and at the end we
-    check that one of them has always confirmed it."""
-
-    def __init__(self, cluster, tries=1):
-        self.cluster, self.tries = cluster, tries
-        self.n, self.failures = 0, []
-        self.halt = threading.Event()
-        self.thread = threading.Thread(target=self.run)
-
-    def __enter__(self):
-        self.thread.start()
-        return self
-
-    def __exit__(self, kind, *_):
-        self.halt.set()
-        self.thread.join()
-        assert kind is not None or not self.failures, self.failures[:3]
-
-    def write(self):
-        outcomes, nodes = [], self.cluster.listed
-        while len(outcomes) < self.tries and 204 not in outcomes:
-            try:
-                outcomes.append(nodes[(self.n + len(outcomes)) % len(nodes)].put("/n", str(self.n)).status)
-            except (OSError, Closed) as e:
-                outcomes.append(e)
-        return outcomes
-
-    def run(self):
-        while not self.halt.wait(0.02):
-            if 204 not in (outcomes := self.write()):
-                self.failures.append(outcomes)
-            self.n += 1
-
-    def wait_more(self):
-        """Wait until a write has gone to each node."""
-        before = self.n
-        wait_for(lambda: self.n > before + len(self.cluster.listed), "more writes")
+@contextlib.contextmanager
+def writing(c, tries=1):
+    """Keep writing during a with statement. Each write is offered to `tries` nodes, and one must confirm it."""
+    with Writer(c, "w", nodes=lambda: c.listed, tries=tries, pause_s=0.02) as writer:
+        yield writer
+    assert not writer.failures, writer.failures[:3]
 
 
 class PlainSeat(SecretSeat):
@@ -75,7 +44,7 @@ class Closing(unittest.TestCase):
             self.assertEqual(node.stop(), 0)
             node.start(**flags)
             node.wait(node.is_ready, node.name + " to be ready")
-            client.wait_more()
+            client.wait_more(len(c.listed) + 1)
             c.wait_caught_up()
 
     def test_three_steps_close_an_open_cluster(self):
@@ -83,7 +52,7 @@ class Closing(unittest.TestCase):
             contexts, c.tls, c.node_tls = (c.tls, c.node_tls), None, None
             del c.flags["secret"]
             c.start()
-            with Client(c, tries=3) as client:
+            with writing(c, tries=3) as client:
                 self.restart_each(c, client, secret=c.secret.path, insecure=True)
                 urls = {node.name: [node.client_url, "http://127.0.0.1:%d" % node.port] for node in c.listed}
                 wait_for(
@@ -93,7 +62,7 @@ class Closing(unittest.TestCase):
                     "the leader to record both client URLs of each member",
                 )
                 c.tls, c.node_tls = contexts
-                client.wait_more()
+                client.wait_more(len(c.listed) + 1)
                 self.restart_each(c, client, secret=c.secret.path)
 
             c.tls = c.node_tls = None
@@ -109,7 +78,7 @@ class Closing(unittest.TestCase):
             for node in c.listed:
                 node.start(auto_tls=True, peer_auto_tls=True)
             c.wait_ready()
-            with Client(c, tries=3) as client:
+            with writing(c, tries=3) as client:
                 self.restart_each(c, client, secret=c.secret.path, insecure=True, peer_auto_tls=True)
                 self.restart_each(c, client, secret=c.secret.path)
 
@@ -150,10 +119,10 @@ class Replacing(unittest.TestCase):
         os.rename(c.secret.path + ".new", c.secret.path)
         for node, n in zip(c.listed, before):
             node.wait(lambda: n_reloads(node) == n + 2, "both ports to reload")
-        client.wait_more()
+        client.wait_more(len(c.listed) + 1)
 
     def test_secret_is_replaced(self):
-        with SecretCluster(3) as c, Client(c) as client:
+        with SecretCluster(3) as c, writing(c) as client:
             old, new = c.secret, Secret(os.path.join(c.dir, "next"))
             first = c.listed[0]
             outdated = first.conn()
@@ -171,9 +140,9 @@ class Replacing(unittest.TestCase):
                 outdated.response()
             with open(new.path, "w") as f:
                 f.write(old.line)
-            refused = first.run("get", "/n", env={"RAFTEXAMPLE_URL": first.client_url, "RAFTEXAMPLE_SECRET": new.path})
+            refused = first.run("get", "/w/0", env={"RAFTEXAMPLE_URL": first.client_url, "RAFTEXAMPLE_SECRET": new.path})
             self.assertIn(b"it comes from another secret", refused.stderr)
-            self.assertEqual(first.run("get", "/n").returncode, 0)
+            self.assertEqual(first.run("get", "/w/0").returncode, 0)
 
     def test_certificates_follow_the_clock(self):
         with SecretCluster(3, {"hosts": "db.example,*"}) as c:
@@ -189,10 +158,10 @@ class Replacing(unittest.TestCase):
                 for node, n in zip(c.listed, before):
                     node.wait(lambda: len(node.said("renewed the certificate")) == n + 2, "both ports to renew")
 
-            with Client(c) as client:
+            with writing(c) as client:
                 for days in (31, 360, -360):
                     set_clock(days)
-                    client.wait_more()
+                    client.wait_more(len(c.listed) + 1)
                     end = ssl.cert_time_to_seconds(shown_by(first)["notAfter"])
                     self.assertAlmostEqual(end, c.now() + 400 * DAY_MS / 1000, delta=3600)
             self.assertNotIn("certificate", json.dumps(first.status()["warnings"]))

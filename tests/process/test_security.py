@@ -14,9 +14,11 @@ import unittest
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import run
+from tests.lib.python.keys import encoded
 from tests.lib.python.raw_http import Conn, http, request_bytes
 from tests.lib.python.serving import MiB, Serving
-from tests.lib.python.settings import BINARY, PATIENCE, ROOT
+from tests.lib.python.settings import PATIENCE, ROOT
 from tests.lib.python.tls import make_certificates, tls_context
 from tests.lib.python.waiting import wait_for
 from tests.lib.python.watches import Stream
@@ -291,16 +293,16 @@ class Tls(Serving):
         with TimedCluster(3, start=False, certs="certs") as c:
             script = os.path.join(ROOT, "scripts", "certificates")
 
-            def run(*args):
+            def certificates(*args):
                 subprocess.run([script, c.certs, *args], check=True, stdout=subprocess.DEVNULL)
 
             alice, bob = (self.client_context(c.certs, name) for name in ("alice", "bob"))
-            run("--client", "nobody")
-            run("--revoke", "nobody")
+            certificates("--client", "nobody")
+            certificates("--revoke", "nobody")
             crl = c.certs + "/crl.pem"
             own = {}
             for node in c.nodes:
-                run("127.0.0.%d" % node.id, "127.0.0.1")
+                certificates("127.0.0.%d" % node.id, "127.0.0.1")
                 files = c.certs + "/127.0.0.%d/node" % node.id
                 own[node] = {"peer_cert": files + ".pem", "peer_key": files + ".key", "peer_crl": crl}
                 node.start(client_ca=c.flags["peer_ca"], client_crl=crl, **own[node])
@@ -310,10 +312,10 @@ class Tls(Serving):
                 self.addCleanup(conn.close)
                 conn.send(request_bytes("GET", "/health", close=False))
                 self.assertEqual(conn.response().status, 200)
-            run("--revoke", "alice")
+            certificates("--revoke", "alice")
             self.assertTrue(conns[0].is_closed(), "alice")
             c[1].wait_said("certificate revoked: CN=alice")
-            run("--revoke", "127.0.0.3")
+            certificates("--revoke", "127.0.0.3")
             c[1].wait_said("certificate revoked: CN=raftexample node")
             for node in c.nodes[:2]:
                 c.hurry_until(lambda n=node: http(n.port, "PUT", "/a", "1", tls=bob).status == 204, "a write")
@@ -556,14 +558,7 @@ class Tokens(unittest.TestCase):
 
     def test_list_of_rights(self):
         def rights(token, status=0):
-            p = subprocess.run(
-                [BINARY, "rights", "http://127.0.0.1:%d" % self.node.port, "--token", token],
-                capture_output=True,
-                text=True,
-                timeout=60,
-            )
-            self.assertEqual(p.returncode, status, p)
-            return p.stdout + p.stderr
+            return run("rights", "http://127.0.0.1:%d" % self.node.port, "--token", token, status=status).output
 
         self.assertEqual(
             rights("admin"),
@@ -659,9 +654,6 @@ class Tokens(unittest.TestCase):
         def post(path, **fields):
             return self.node.call(path, {"Authorization": "Bearer deploy"}, **fields)
 
-        def b64(text):
-            return base64.b64encode(text.encode()).decode()
-
         def undo():
             r = self.node.http("POST", "/n/", None, {"Authorization": "Bearer deploy", "X-Undo-To": "1"})
             self.assertEqual(r.status, 200, r)
@@ -671,10 +663,10 @@ class Tokens(unittest.TestCase):
             (lambda: self.status("PUT", "/n/a", "web", "1"), None),
             (lambda: self.status("PUT", "/n/a", "deploy", "2"), "deploy"),
             (lambda: self.status("DELETE", "/n/a", "deploy"), "deploy"),
-            (lambda: post("kv/put", key=b64("/n/b"), value=b64("1")), "deploy"),
-            (lambda: post("kv/deleterange", key=b64("/n/b")), "deploy"),
-            (lambda: post("kv/txn", success=[{"request_put": {"key": b64("/n/b"), "value": ""}}]), "deploy"),
-            (lambda: post("lock/lock", name=b64("/n/lock"), lease=lease), "deploy"),
+            (lambda: post("kv/put", key=encoded("/n/b"), value=encoded("1")), "deploy"),
+            (lambda: post("kv/deleterange", key=encoded("/n/b")), "deploy"),
+            (lambda: post("kv/txn", success=[{"request_put": {"key": encoded("/n/b"), "value": ""}}]), "deploy"),
+            (lambda: post("lock/lock", name=encoded("/n/lock"), lease=lease), "deploy"),
             (lambda: post("lease/revoke", ID=lease), "deploy"),
             (undo, "deploy"),
         ):

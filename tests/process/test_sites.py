@@ -2,20 +2,19 @@
 not one of the node's own. They are sent to every port as plain requests, and by pages
 in Chromium."""
 
-import base64
 import hashlib
-import http.server as web
 import json
 import os
 import subprocess
-import threading
 import unittest
 
 import pytest
 
 from tests.lib.python import browser
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.keys import encoded
 from tests.lib.python.ports import free_port, is_free
+from tests.lib.python.proxy import FakeServer
 from tests.lib.python.raw_http import http
 from tests.lib.python.waiting import wait_for
 
@@ -30,10 +29,6 @@ FOREIGN = (
     {"Origin": "null"},
 )
 MOZILLA = {"User-Agent": "Mozilla/5.0 (X11; Linux x86_64)"}
-
-
-def b64(text):
-    return base64.b64encode(text.encode()).decode()
 
 
 def members(node):
@@ -52,7 +47,7 @@ class Requests(unittest.TestCase):
         self.node.start(**flags)
 
     def test_nothing_is_changed(self):
-        key = json.dumps({"key": b64("/a"), "value": b64("theirs")})
+        key = json.dumps({"key": encoded("/a"), "value": encoded("theirs")})
         for page in FOREIGN:
             for method, path, body in (
                 ("PUT", "/a", "theirs"),
@@ -220,17 +215,8 @@ class Requests(unittest.TestCase):
         self.assertEqual(r.status, 200)
 
 
-class Pages(web.BaseHTTPRequestHandler):
-    """A web site with an empty page."""
-
-    def do_GET(self):
-        self.send_response(200)
-        self.send_header("Content-Type", "text/html")
-        self.end_headers()
-        self.wfile.write(b"<title>a page</title><body>")
-
-    def log_message(self, *_):
-        pass
+def empty_page(request):
+    request.reply(200, "<title>a page</title><body>", [("Content-Type", "text/html")])
 
 
 # Each script returns what the page received from the node at NODE, or null after an
@@ -305,10 +291,7 @@ class InABrowser(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(1))
         self.node = self.cluster.nodes[0]
-        self.site = web.ThreadingHTTPServer(("127.0.0.1", 0), Pages)
-        threading.Thread(target=self.site.serve_forever, daemon=True).start()
-        self.addCleanup(self.site.server_close)
-        self.addCleanup(self.site.shutdown)
+        self.site = self.enterContext(FakeServer(empty_page))
         self.browser.new_tab()
         self.addCleanup(self.browser.call, "Page.close")
 
@@ -324,7 +307,7 @@ class InABrowser(unittest.TestCase):
         self.node.put("/script", "window.stolen = 'a value'")
         self.node.put("/image", '<svg xmlns="http://www.w3.org/2000/svg" width="7"/>')
         for host in ("evil.example", "localhost", "127.0.0.1"):
-            self.open("http://%s:%d/" % (host, self.site.server_port))
+            self.open("http://%s:%d/" % (host, self.site.port))
             for name, script in ATTEMPTS.items():
                 with self.subTest(name, host=host):
                     self.assertIsNone(self.run_for(script))
@@ -341,12 +324,12 @@ class InABrowser(unittest.TestCase):
         tokens = os.path.join(self.cluster.dir, "tokens")
         with open(tokens, "w") as f:
             f.write(hashlib.sha256(b"secret").hexdigest() + " read,write\n")
-        origin = "http://evil.example:%d" % self.site.server_port
+        origin = "http://evil.example:%d" % self.site.port
         for listed in (origin, "*"):
             self.node.stop()
             self.node.start(origins=listed, tokens=tokens)
             self.open(origin + "/")
-            self.assertEqual(self.run_for(WORK), [204, "b", b64("b"), "event: put", 204])
+            self.assertEqual(self.run_for(WORK), [204, "b", encoded("b"), "event: put", 204])
         self.node.stop()
         self.node.start(origins=origin)
         # The node first makes sure that no other member has kept the tokens.

@@ -2,24 +2,21 @@
 while clients write large values. It stays alive, and catches up."""
 
 import os
-import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from tests.faults.torture.nodes import Control
+from tests.lib.python import faulty_disk
 from tests.lib.python.cluster import Cluster, Node
-from tests.lib.python.compiling import preloaded_library, preloading
+from tests.lib.python.commands import command
+from tests.lib.python.compiling import preloading
 
 LIMIT = 200 << 20  # of which the stacks of the threads take a third
 VALUE = b"v" * 1000000
 WRITERS = 4
 WRITES = 160
-
-
-def prepare():
-    return preloaded_library("tests/faults/torture/shim.c")
 
 
 @pytest.mark.unsanitized
@@ -32,12 +29,10 @@ class SmallMember(unittest.TestCase):
             c[2].start(wait=False)
             control = Control(os.path.join(c.dir, "control"))
             small.command = lambda **flags: limit + Node.command(small, **flags)
-            small.start(env=preloading(prepare(), {"TORTURE_CONTROL": control.path}))
+            small.start(env=preloading(faulty_disk.prepare(), {"TORTURE_CONTROL": control.path}))
             c.wait_ready()
             leader = c[1]
-            subprocess.run(
-                [leader.binary, "move-leader", "127.0.0.1:%d" % leader.port, "1"], capture_output=True, check=True
-            )
+            command("move-leader", "127.0.0.1:%d" % leader.port, "1", program=leader.binary)
             control["hangs"] = 1
             with ThreadPoolExecutor(WRITERS) as pool:
                 answers = set(pool.map(lambda i: leader.put("/k%d" % (i % WRITERS), VALUE).status, range(WRITES)))

@@ -5,14 +5,14 @@ started alone before its cluster."""
 import json
 import os
 import shutil
-import subprocess
 import unittest
 
 from tests.lib.python import clock
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster, Node
+from tests.lib.python.commands import run
+from tests.lib.python.data_files import as_only_member
 from tests.lib.python.ports import free_port
-from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 
@@ -206,11 +206,7 @@ class TwoClusters(unittest.TestCase):
                 fill(old[1], "/kept", 1)
                 for node in old.nodes:
                     node.kill()
-                subprocess.run(
-                    [BINARY, "recover", old[1].wal_dir, "--id", "1", "--cluster", c[1].url, "--data-dir", c.data],
-                    check=True,
-                    capture_output=True,
-                )
+                run("recover", old[1].wal_dir, *as_only_member(c), status=0)
                 c[1].start(wait=False)
                 if size == 1:
                     self.assertEqual(c[1].wait_exit(), 1)

@@ -40,9 +40,7 @@ class OneKey(unittest.TestCase):
         self.tea = self.folder + "/tea"
 
     def command(self, name, *args, status=0):
-        r = run(name, self.url, *args, env=self.env)
-        self.assertEqual(r.returncode, status, r)
-        return r
+        return run(name, self.url, *args, status=status, env=self.env)
 
     def put(self, name, value):
         """Write a key of the test's folder, and return the revision."""

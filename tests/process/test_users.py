@@ -14,19 +14,18 @@ import jwt
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, run
+from tests.lib.python.grpc_call import grpc
+from tests.lib.python.keys import encoded
 from tests.lib.python.ports import free_port, is_free
 from tests.lib.python.raw_http import http, request_bytes
-from tests.lib.python.settings import BINARY, ROOT
+from tests.lib.python.settings import ROOT
 from tests.lib.python.tls import tls_context
 from tests.lib.python.waiting import wait_for
 
 
 def basic(user, password):
     return {"Authorization": "Basic " + base64.b64encode(("%s:%s" % (user, password)).encode()).decode()}
-
-
-def b64(text):
-    return base64.b64encode(text.encode()).decode()
 
 
 class Users(unittest.TestCase):
@@ -46,7 +45,10 @@ class Users(unittest.TestCase):
             ("auth/role/add", {"name": "app"}),
             (
                 "auth/role/grant",
-                {"name": "app", "perm": {"permType": "READWRITE", "key": b64("/app/"), "range_end": b64("/app0")}},
+                {
+                    "name": "app",
+                    "perm": {"permType": "READWRITE", "key": encoded("/app/"), "range_end": encoded("/app0")},
+                },
             ),
             ("auth/user/grant", {"user": "root", "role": "root"}),
             ("auth/user/grant", {"user": "ann", "role": "app"}),
@@ -96,7 +98,7 @@ class Users(unittest.TestCase):
                     "auth/role/grant",
                     root,
                     name="app",
-                    perm={"permType": "READWRITE", "key": b64(folder), "range_end": b64(folder + "n")},
+                    perm={"permType": "READWRITE", "key": encoded(folder), "range_end": encoded(folder + "n")},
                 )
                 self.assertEqual(node.put(folder + "andr%C3%A9", "1", headers=ann).status, 204)
                 self.assertEqual(node.get(folder + "%C3", headers={**ann, **as_list}).status, 403)
@@ -114,7 +116,7 @@ class Users(unittest.TestCase):
 
     def test_password_that_is_not_cached(self):
         """Each protocol of etcd's API waits for the check of a password."""
-        watch = json.dumps({"create_request": {"key": b64("/app/a")}}).encode()
+        watch = json.dumps({"create_request": {"key": encoded("/app/a")}}).encode()
 
         def by_json(headers):
             return node.http("POST", "/v3/lease/grant", '{"TTL":60}', headers).status == 200
@@ -142,37 +144,15 @@ class Users(unittest.TestCase):
                     "Connection": "Upgrade",
                     "Upgrade": "websocket",
                     "Sec-WebSocket-Version": "13",
-                    "Sec-WebSocket-Key": b64("k" * 16),
+                    "Sec-WebSocket-Key": encoded("k" * 16),
                 },
             )
             return is_watching(head + bytes([0x81, 0x80 | len(watch)]) + bytes(4) + watch)
 
         def by_grpc(headers, value=b"\x01v"):
             put = b"\x0a\x06/app/a\x12" + value
-            return (
-                b"grpc-status: 0"
-                in subprocess.run(
-                    [
-                        "curl",
-                        "-s",
-                        "-m",
-                        "20",
-                        "--http2-prior-knowledge",
-                        "-D",
-                        "-",
-                        "-o",
-                        os.devnull,
-                        "-H",
-                        "Content-Type: application/grpc",
-                        "-H",
-                        "Authorization: " + headers["Authorization"],
-                        "--data-binary",
-                        "@-",
-                        "http://127.0.0.1:%d/etcdserverpb.KV/Put" % node.port,
-                    ],
-                    input=b"\0" + len(put).to_bytes(4, "big") + put,
-                    stdout=subprocess.PIPE,
-                ).stdout
+            return "grpc-status: 0" in grpc(
+                node.port, "etcdserverpb.KV/Put", put, "Authorization: " + headers["Authorization"]
             )
 
         def by_grpc_with_flow_control(headers):
@@ -216,10 +196,10 @@ class Users(unittest.TestCase):
         not write."""
         with Cluster(1) as c:
             wait_for(lambda: self.call(c[1], "lease/grant", ID=7, TTL=900)[0] == 200, "a lease")
-            key = b64("/app/x")
-            self.call(c[1], "kv/put", key=key, value=b64("1"), lease=7)
-            revision = self.call(c[1], "kv/put", key=b64("/y"), lease=7)[1]["header"]["revision"]
-            self.call(c[1], "kv/put", key=key, value=b64("2"))
+            key = encoded("/app/x")
+            self.call(c[1], "kv/put", key=key, value=encoded("1"), lease=7)
+            revision = self.call(c[1], "kv/put", key=encoded("/y"), lease=7)[1]["header"]["revision"]
+            self.call(c[1], "kv/put", key=key, value=encoded("2"))
             self.set_up(c)
             undo = {"X-Undo-To": revision}
             r = c[1].http("POST", "/app/x", None, dict(undo, **basic("ann", "word")))
@@ -232,21 +212,15 @@ class Users(unittest.TestCase):
             self.assertEqual(r.status, 200, r)
             self.assertEqual(self.call(c[1], *read, key=key)[1]["kvs"][0]["lease"], "7")
             # The user may restore the value of a key that has this lease already.
-            self.call(c[1], "kv/put", root, key=key, value=b64("3"), ignore_lease=True)
+            self.call(c[1], "kv/put", root, key=key, value=encoded("3"), ignore_lease=True)
             r = c[1].http("POST", "/app/x", None, dict(undo, **basic("ann", "word")))
             self.assertEqual(r.status, 200, r)
             kv = self.call(c[1], *read, key=key)[1]["kvs"][0]
-            self.assertEqual((kv["value"], kv["lease"]), (b64("1"), "7"))
+            self.assertEqual((kv["value"], kv["lease"]), (encoded("1"), "7"))
 
     def test_list_of_rights(self):
         def rights(node, token):
-            p = subprocess.run(
-                [BINARY, "rights", "http://127.0.0.1:%d" % node.port],
-                capture_output=True,
-                text=True,
-                timeout=60,
-                env={"RAFTEXAMPLE_TOKEN": token} if token else {},
-            )
+            p = run("rights", client_url(node), env={"RAFTEXAMPLE_TOKEN": token} if token else {})
             return p.stdout or p.stderr
 
         users = (
@@ -295,7 +269,7 @@ class Users(unittest.TestCase):
             self.set_up(c)
             root = self.token(c[1], "root", "secret")
             for path, fields in (
-                ("role/revoke", {"role": "app", "key": b64("/app/"), "range_end": b64("/app0")}),
+                ("role/revoke", {"role": "app", "key": encoded("/app/"), "range_end": encoded("/app0")}),
                 ("user/changepw", {"name": "ann", "password": "n3w"}),
                 ("user/revoke", {"name": "ann", "role": "app"}),
                 ("role/delete", {"role": "app"}),
@@ -319,7 +293,7 @@ class Users(unittest.TestCase):
             c[2].http("GET", "/a", None, basic("root", "gu3ss"))
             self.assertEqual(self.call(c[3], "auth/authenticate", name="root", password="gu3ss")[0], 400)
             self.assertEqual(self.call(c[3], "auth/authenticate", name="gu3ss", password="x")[0], 400)
-            self.assertEqual(self.call(c[3], "kv/range", "gu3ss", key=b64("a"))[0], 401)
+            self.assertEqual(self.call(c[3], "kv/range", "gu3ss", key=encoded("a"))[0], 401)
             for node in (c[2], c[3]):
                 node.wait_said('login of "root" failed: wrong password')
             c[3].wait_said("login failed: no such user")
@@ -335,7 +309,7 @@ class Users(unittest.TestCase):
             self.set_up(c)
             token, unused = self.token(c[1], "ann", "word"), self.token(c[1], "root", "secret")
             for _ in range(60):
-                self.assertEqual(self.call(c[1], "kv/range", token, key=b64("/app/a"))[0], 200)
+                self.assertEqual(self.call(c[1], "kv/range", token, key=encoded("/app/a"))[0], 200)
                 c.pass_time(2, 200)
 
             def get(node, token, **fields):
@@ -374,7 +348,7 @@ class Users(unittest.TestCase):
                     pass
             again = self.token(c[1], "ann", "word")
             self.assertEqual([get(token), get(again), get(root)], [401, 200, 200])
-            self.assertEqual(self.call(c[1], "kv/range", token, key=b64("/app/a"))[0], 401)
+            self.assertEqual(self.call(c[1], "kv/range", token, key=encoded("/app/a"))[0], 401)
             self.assertIn(b"can log out", c[1].http("POST", "/v3/auth/logout", "{}", basic("ann", "word")).body)
 
             snapshots = set(os.listdir(c[1].snap_dir))
@@ -442,7 +416,7 @@ class Users(unittest.TestCase):
             for path, fields in (
                 ("auth/user/add", {"name": "wes", "password": "word"}),
                 ("auth/role/add", {"name": "writer"}),
-                ("auth/role/grant", {"name": "writer", "perm": {"permType": "WRITE", "key": b64("/w")}}),
+                ("auth/role/grant", {"name": "writer", "perm": {"permType": "WRITE", "key": encoded("/w")}}),
                 ("auth/user/grant", {"user": "wes", "role": "writer"}),
             ):
                 status, answer = self.call(c[1], path, token, **fields)
@@ -486,9 +460,9 @@ class Users(unittest.TestCase):
                     with self.subTest(node=node.id, method=method, target=target, headers=headers):
                         body = "1" if method == "PUT" else None
                         self.assertEqual(node.http(method, target, body, headers).status, status)
-            status, answer = self.call(c[2], "kv/range", key=b64("/app/a"))
+            status, answer = self.call(c[2], "kv/range", key=encoded("/app/a"))
             self.assertEqual((status, answer["message"]), (400, "etcdserver: user name is empty"))
-            status, answer = self.call(c[2], "kv/range", self.token(c[1], "ann", "word"), key=b64("/app/a"))
+            status, answer = self.call(c[2], "kv/range", self.token(c[1], "ann", "word"), key=encoded("/app/a"))
             self.assertEqual((status, answer["count"]), (200, "1"))
             status, answer = self.call(c[2], "maintenance/snapshot", self.token(c[1], "ann", "word"))
             self.assertEqual(status, 403, answer)
@@ -540,7 +514,7 @@ class Users(unittest.TestCase):
                 status[name] = [http(node.port, "PUT", key, "1", tls=context).status for key in ("/app/a", "/b")]
                 status[name] += [http(node.port, "PUT", "/b", "1", tls=context, headers=basic("root", "secret")).status]
             self.assertEqual(status, {"ann": [204, 403, 204], "root": [204, 204, 204], "bob": [401, 401, 204]})
-            r = http(node.port, "POST", "/v3/kv/range", json.dumps({"key": b64("/b")}), tls=context)
+            r = http(node.port, "POST", "/v3/kv/range", json.dumps({"key": encoded("/b")}), tls=context)
             self.assertEqual(json.loads(r.body)["message"], "etcdserver: permission denied")
 
     def test_lost_password(self):

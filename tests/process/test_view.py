@@ -16,7 +16,8 @@ from tests.lib.python import browser
 from tests.lib.python.archives import View, bases_in, text_of, wait_archived
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.commands import command
+from tests.lib.python.commands import command, run
+from tests.lib.python.data_files import as_only_member
 from tests.lib.python.keys import encoded
 from tests.lib.python.raw_http import http
 from tests.lib.python.seated import SeatedCluster
@@ -71,7 +72,7 @@ class Small(unittest.TestCase):
         c[1].kill()
         shutil.rmtree(c.data)
         os.mkdir(c.data)
-        command("restore", cls.archive, "--at", kept, "--id", 1, "--cluster", c[1].url, "--data-dir", c.data)
+        command("restore", cls.archive, "--at", kept, *as_only_member(c))
         c[1].start()
         wait_bases(cls.archive, 2)
         c[1].put("/a", "4")
@@ -131,12 +132,7 @@ class Small(unittest.TestCase):
         what export refuses, and the changes that the restore has left out."""
 
         def exported(source, second):
-            r = subprocess.run(
-                [BINARY, "export", source, "--at", text_of(second), "--token", v.token],
-                capture_output=True,
-                text=True,
-                check=False,
-            )
+            r = run("export", source, "--at", text_of(second), "--token", v.token)
             return r.stdout if r.returncode == 0 else None
 
         with self.view() as v:
@@ -249,7 +245,7 @@ class Small(unittest.TestCase):
         """The view refuses what a restore refuses, and prints its own commands."""
 
         def refused(*args):
-            r = subprocess.run([BINARY, "view", *args], capture_output=True, text=True, check=False, timeout=30)
+            r = run("view", *args, end=30)
             self.assertNotEqual(r.returncode, 0)
             return r.stderr
 

@@ -9,14 +9,12 @@ import glob
 import json
 import os
 import socket
-import subprocess
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lib.python.commands import client_url, status
+from tests.lib.python.commands import client_url, run, status
 from tests.lib.python.raw_http import KeepAlive, request_bytes
-from tests.lib.python.settings import BINARY
 from tests.lib.python.small_volume import MB, SmallCluster, can_mount
 from tests.lib.python.waiting import wait_for
 
@@ -143,12 +141,7 @@ class Volume(unittest.TestCase):
             c.start()
             node = c[1]
             with full_and_busy(node):
-                backup = subprocess.run(
-                    [BINARY, "backup", "http://127.0.0.1:%d" % node.port, "-"],
-                    capture_output=True,
-                    timeout=60,
-                    check=False,
-                )
+                backup = run("backup", client_url(node), "-", text=False)
                 self.assertEqual(backup.returncode, 0, backup.stderr)
 
                 # A client that stops reading loses its backup, and the writes continue.

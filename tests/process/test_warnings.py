@@ -4,13 +4,12 @@ keeps its last events. tests/unit/base/test_warning.c compares the warnings with
 import json
 import os
 import subprocess
-import threading
 import unittest
-from http.server import BaseHTTPRequestHandler, HTTPServer
 
 from tests.lib.python import clock
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, command, raw_command
+from tests.lib.python.proxy import FakeServer
 from tests.lib.python.waiting import wait_for
 
 
@@ -138,27 +137,11 @@ class Events(unittest.TestCase):
             self.assertEqual(len(c[3].said("reaches no majority")), 1)
 
 
-class FakeNode(BaseHTTPRequestHandler):
-    """Responds to each GET with the page about the cluster that its server has."""
-
-    def do_GET(self):
-        body = json.dumps(self.server.page).encode()
-        self.send_response(200)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    def log_message(self, *_):
-        pass
-
-
 class OtherNodes(unittest.TestCase):
     def serve(self, members):
-        server = self.enterContext(HTTPServer(("127.0.0.1", 0), FakeNode))
-        server.page = {"id": "1", "members": members, "asking": False}
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.shutdown)
-        return "http://127.0.0.1:%d" % server.server_port
+        """Return the URL of a node that responds to each GET with a page about the cluster."""
+        page = json.dumps({"id": "1", "members": members, "asking": False})
+        return self.enterContext(FakeServer(lambda r: r.reply(200, page) if r.command == "GET" else r.reply(501))).url
 
     def test_status_waits_for_a_node_without_members(self):
         """A new node has none until it has applied the entries that add them."""

@@ -7,9 +7,9 @@ import os
 import socket
 import subprocess
 
-from tests.lib.python.commands import outcome
+from tests.lib.python.commands import outcome, run
 from tests.lib.python.seated import SeatedCluster
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.settings import PATIENCE
 from tests.lib.python.waiting import wait_for
 from tests.process import strays
 from tests.process.strays import WAITS, command_in, url_of, ways_in
@@ -47,9 +47,7 @@ class WholeAdvice(strays.Strays):
 
     def status(self, *args):
         """Return the standard output."""
-        return subprocess.run(
-            [BINARY, "status", *args], capture_output=True, text=True, check=False, timeout=60 * PATIENCE
-        ).stdout
+        return run("status", *args).stdout
 
     def assert_in_status(self, asked, waiting):
         text = self.status(url_of(asked))

@@ -11,6 +11,8 @@ import shutil
 import subprocess
 
 from tests.lib.python.clock import TimedCluster
+from tests.lib.python.commands import command
+from tests.lib.python.data_files import as_only_member
 from tests.lib.python.released import OLD, Releases
 from tests.lib.python.settings import BINARY, PATIENCE, SEED
 
@@ -46,11 +48,7 @@ class Archives(Releases):
         c.data = image
         self.serve(c)
         c.data += "-restored"
-        subprocess.run(
-            [OLD, "restore", archive, "--at", "4", "--id", "1", "--cluster", c[1].url, "--data-dir", c.data],
-            check=True,
-            capture_output=True,
-        )
+        command("restore", archive, "--at", "4", *as_only_member(c), program=OLD)
         self.serve(c)
         return archive
 

@@ -3,33 +3,27 @@
 import glob
 import os
 import re
-import subprocess
 import unittest
 
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import run
 from tests.lib.python.samples import SAMPLES, unpack
-from tests.lib.python.settings import BINARY
 
 
 def recover(log_dir, new_dir, *flags):
     """Return the number of keys and the index of the new state, and what `recover` prints."""
-    r = subprocess.run(
-        [
-            BINARY,
-            "recover",
-            log_dir,
-            *flags,
-            "--uncommitted",
-            "--id",
-            "1",
-            "--cluster",
-            "1=http://127.0.0.1:9021",
-            "--data-dir",
-            new_dir,
-        ],
-        stdout=subprocess.PIPE,
-        text=True,
-        check=True,
+    r = run(
+        "recover",
+        log_dir,
+        *flags,
+        "--uncommitted",
+        "--id",
+        "1",
+        "--cluster",
+        "1=http://127.0.0.1:9021",
+        "--data-dir",
+        new_dir,
+        status=0,
     )
     keys, index = re.search(r"has (\d+) keys .* as of entry (\d+)", r.stdout).groups()
     return int(keys), int(index), r.stdout

@@ -4,12 +4,12 @@ last release. No acknowledged write may be lost."""
 import contextlib
 import itertools
 import os
-import subprocess
 
+from tests.lib.python.commands import run
 from tests.lib.python.ports import free_port
 from tests.lib.python.released import OLD, Releases
 from tests.lib.python.seated import SeatedCluster
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.settings import BINARY
 from tests.lib.python.writer import Writer
 
 FLAGS = {"snapshot_count": 200, "auto_move_leader=false": True}
@@ -41,12 +41,7 @@ def wait_for_writes(c, writer):
 
 def make_leader(c, node):
     def leads():
-        subprocess.run(
-            [BINARY, "move-leader", "127.0.0.1:%d" % node.port, str(node.id)],
-            capture_output=True,
-            check=False,
-            timeout=30 * PATIENCE,
-        )
+        run("move-leader", "127.0.0.1:%d" % node.port, node.id, end=30)
         return c.leader() is node
 
     node.wait(leads, node.name + " to lead")
@@ -54,15 +49,7 @@ def make_leader(c, node):
 
 def recovers(node):
     """Return whether the node accepts the command of its own release."""
-    return (
-        subprocess.run(
-            [node.binary, "recover", node.data, "--in-place", "--force"],
-            capture_output=True,
-            check=False,
-            timeout=60 * PATIENCE,
-        ).returncode
-        == 0
-    )
+    return run("recover", node.data, "--in-place", "--force", program=node.binary).returncode == 0
 
 
 class Seated(Releases):

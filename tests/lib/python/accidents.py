@@ -4,19 +4,15 @@ The functions work on both kinds of cluster that the manual sets up: a SecretClu
 playground, which has fixed ids and no login, as in the Procfile.
 """
 
-import contextlib
 import json
 import os
 import shutil
-import socket
-import subprocess
-import threading
 import time
 
-from tests.lib.python.commands import client_url
+from tests.lib.python.commands import client_url, run, start_command
 from tests.lib.python.raw_http import KeepAlive
+from tests.lib.python.relay import Relay
 from tests.lib.python.secret import SecretCluster
-from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
 from tests.lib.python.waiting import wait_for
 
 
@@ -29,29 +25,19 @@ def name_of(node):
     return node.name if has_secret(node.cluster) else str(node.id)
 
 
-def start_command(node, *words):
-    """Start a command that calls this node."""
-    env = {**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_URL": client_url(node)}
-    if has_secret(node.cluster):
-        env["RAFTEXAMPLE_SECRET"] = node.cluster.secret.path
-    return subprocess.Popen(
-        [BINARY, *map(str, words)],
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-        env=env,
-    )
+def env_for(node):
+    """Return the variables with which a command calls this node."""
+    secret = node.cluster.secret.path if has_secret(node.cluster) else None
+    return {"RAFTEXAMPLE_URL": client_url(node), "RAFTEXAMPLE_SECRET": secret}
 
 
 def status_at(node):
     """Return the output of `status --json`, or None if it printed no report. We add its `exit_code`, and
     give each member the `name` of name_of."""
-    command = start_command(node, "status", "--json")
-    output, _ = command.communicate(timeout=60 * PATIENCE)
-    if not output:
+    result = run("status", "--json", env=env_for(node))
+    if not result.stdout:
         return None
-    status = {**json.loads(output), "exit_code": command.returncode}
+    status = {**json.loads(result.stdout), "exit_code": result.returncode}
     for member in [] if has_secret(node.cluster) else status["members"]:
         member["name"] = member["id"]
     return status
@@ -76,7 +62,7 @@ def start_empty(node, **flags):
         return
     old, new = node.id, max(other.id for other in c.nodes) + 1
     helper = c.others(node)[0]
-    with start_command(helper, "member", "replace", old, new, node.url) as replacing:
+    with start_command("member", "replace", old, new, node.url, env=env_for(helper)) as replacing:
         try:
             wait_for(lambda: new in [m["id"] for m in helper.status()["members"]], "the new member")
         finally:
@@ -106,40 +92,18 @@ def fill(node, share):
     raise AssertionError("the store does not fill up")
 
 
-class ThinLink:
+class ThinLink(Relay):
     """Listens at the peer port of a node that runs with --listen-peers at `hidden_port`. While
-    `is_thin` is set, each connection carries only BYTES_PER_S to the node. For a with statement."""
+    `is_thin` is set, each connection carries only BYTES_PER_S to the node."""
 
+    PIECE_BYTES = 16384
     BYTES_PER_S = 256 << 10
 
     def __init__(self, node, hidden_port):
-        self.hidden_port = hidden_port
+        super().__init__(hidden_port, port=node.peer_port)
         self.is_thin = True
-        self.listener = socket.create_server(("127.0.0.1", node.peer_port))
-        threading.Thread(target=self.accept, daemon=True).start()
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-
-    def accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=self.connect, args=self.listener.accept()[:1], daemon=True).start()
-
-    def connect(self, near):
-        with near, socket.socket() as far:
-            if far.connect_ex(("127.0.0.1", self.hidden_port)) == 0:
-                threading.Thread(target=self.pump, args=(near, far, True), daemon=True).start()
-                self.pump(far, near, False)
-
-    def pump(self, source, sink, is_to_node):
-        with contextlib.suppress(OSError):
-            while data := source.recv(16384):
-                sink.sendall(data)
-                if is_to_node and self.is_thin:
-                    time.sleep(len(data) / self.BYTES_PER_S)
-            sink.shutdown(socket.SHUT_WR)
+    def to_server(self, link, data):
+        super().to_server(link, data)
+        if self.is_thin:
+            time.sleep(len(data) / self.BYTES_PER_S)

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 
 from tests.lib.python.commands import command
+from tests.lib.python.data_files import as_only_member
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
 from tests.lib.python.raw_http import http
@@ -46,18 +47,7 @@ def replace_data(c, archive, *args):
     """Restore the stopped member of `c`, and return what the command prints."""
     shutil.rmtree(c.data)
     os.mkdir(c.data)
-    return command(
-        "restore",
-        archive,
-        *args,
-        "--id",
-        1,
-        "--cluster",
-        c[1].url,
-        "--data-dir",
-        c.data,
-        env={**c.clock_env(), "TZ": "JST-9"},
-    )
+    return command("restore", archive, *args, *as_only_member(c), env={**c.clock_env(), "TZ": "JST-9"})
 
 
 class View(Process):

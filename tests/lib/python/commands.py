@@ -40,7 +40,8 @@ class Result(subprocess.CompletedProcess):
         return self.stdout + self.stderr
 
 
-def _wait(process, status, end, data=None):
+def wait_result(process, status=None, end=60, data=None):
+    """Give `data` to a started command, wait for its end, and return its Result."""
     with process:
         try:
             out, err = process.communicate(data, timeout=end * PATIENCE)
@@ -57,13 +58,13 @@ def run(*words, status=None, stdin=subprocess.DEVNULL, end=60, **options):
     """Run a command, and return its Result. It must end within `end` seconds, and with `status` if
     that is given. `stdin` is its input, or a file to read it from."""
     if isinstance(stdin, str | bytes):
-        return _wait(start_command(*words, stdin=subprocess.PIPE, **options), status, end, stdin)
-    return _wait(start_command(*words, stdin=stdin, **options), status, end)
+        return wait_result(start_command(*words, stdin=subprocess.PIPE, **options), status, end, stdin)
+    return wait_result(start_command(*words, stdin=stdin, **options), status, end)
 
 
 def finish(process, status=0, end=60):
     """Wait for a started command, check its status, and return what command() would."""
-    result = _wait(process, status, end)
+    result = wait_result(process, status, end)
     return result.stdout if status == 0 else result.stderr
 
 
@@ -87,9 +88,7 @@ def outcome(*words, **options):
 
 def status(*args):
     """Return the exit status, the report, and its members by id."""
-    r = subprocess.run(
-        [BINARY, "status", "--json", *map(str, args)], capture_output=True, timeout=60 * PATIENCE, check=False
-    )
+    r = run("status", "--json", *args)
     report = json.loads(r.stdout)
     return r.returncode, report, {int(m["id"]): m for m in report["members"]}
 

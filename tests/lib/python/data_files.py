@@ -49,3 +49,8 @@ def damage(data_dir, key):
     with open(path, "r+b") as f:
         f.seek(f.read().index(key.encode()))
         f.write(b".")
+
+
+def as_only_member(cluster):
+    """Return the flags with which restore and recover create the data of a cluster of one."""
+    return "--id", "1", "--cluster", cluster[1].url, "--data-dir", cluster.data

@@ -9,13 +9,12 @@ import os
 import pathlib
 import socket
 import struct
-import subprocess
 import time
 import unittest
 
+from tests.lib.python.commands import start_command
 from tests.lib.python.processes import Process
 from tests.lib.python.secret import SecretCluster, SecretSeat
-from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS
 from tests.lib.python.waiting import wait_for
 
 N_SERVICES = int(os.environ.get("FLEET", "5000"))
@@ -82,21 +81,15 @@ class Fleet(unittest.TestCase):
         with self.log.open("ab") as log:
             for _ in range(n):
                 self.services.append(
-                    subprocess.Popen(
-                        [
-                            "chrt",
-                            "--idle",
-                            "0",
-                            BINARY,
-                            "register",
-                            "/services/%d" % len(self.services),
-                            "10.0.0.11:8080",
-                        ],
-                        stdin=subprocess.DEVNULL,
+                    start_command(
+                        "register",
+                        "/services/%d" % len(self.services),
+                        "10.0.0.11:8080",
+                        before=["chrt", "--idle", "0"],
+                        env={"RAFTEXAMPLE_LOGIN": "web.pem"},
                         stdout=log,
                         stderr=log,
                         cwd=self.c.dir,
-                        env={**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_LOGIN": "web.pem"},
                     )
                 )
 

@@ -1,17 +1,17 @@
 """The bases of the tests of the command import, and the undo that it prints."""
 
-import http.server
+import itertools
 import json
 import os
 import signal
 import subprocess
-import threading
 import unittest
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, run
+from tests.lib.python.commands import client_url, run, start_command, wait_result
 from tests.lib.python.keys import revision_of, stored
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.proxy import Proxy, passed_fields
+from tests.lib.python.settings import PATIENCE
 
 TTL = {"X-TTL": "1h"}
 WRITE = "/v3/kv/large-txn"
@@ -59,9 +59,7 @@ class WithNode(unittest.TestCase):
     def load(self, text, *flags, status=0):
         """Import a text from a file."""
         self.save(text)
-        r = run("import", self.url, self.path, *flags)
-        self.assertEqual(r.returncode, status, r.stderr)
-        return r
+        return run("import", self.url, self.path, *flags, status=status)
 
 
 class WithFolder(WithNode):
@@ -83,55 +81,36 @@ class WithFolder(WithNode):
         self.assertEqual(revision_of(self.node), before)
 
 
-class Relay(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        s = self.server
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        is_write = self.path == WRITE
-        s.n_writes += is_write
-        if is_write:
-            s.before(s.n_writes)
-        fields = {name: v for name, v in self.headers.items() if name.startswith(("X-", "Accept"))}
-        path = "/v3/none" if s.is_old and self.path.startswith(WRITE) else self.path
-        if not s.node.is_running():
-            return
-        r = s.node.http(self.command, path, body or None, fields)
-        if is_write and s.after(s.n_writes) == "lose":
-            return
-        self.send_response(r.status)
-        for name, value in r.headers.items():
-            if name.startswith("x-") or name == "content-type":
-                self.send_header(name, value)
-        self.send_header("Content-Length", len(r.body))
-        self.end_headers()
-        self.wfile.write(r.body)
-
-    do_GET = do_POST
-
-    def log_message(self, *_):
-        pass
-
-
 class WithRelay(WithFolder):
     def deploy(self, pairs, before=lambda n: None, after=lambda n: None, status=0, is_old=False):
         """Import `pairs` into /app/, and return the command's stderr. We call `before` and `after`
         with the number of each write. If `after` returns "lose", the command gets no response."""
-        relay = http.server.HTTPServer(("127.0.0.1", 0), Relay)
-        vars(relay).update(node=self.node, before=before, after=after, is_old=is_old, n_writes=0)
-        threading.Thread(target=relay.serve_forever, args=(0.01,), daemon=True).start()
-        self.addCleanup(relay.server_close)
-        self.addCleanup(relay.shutdown)
+        numbers = itertools.count(1)
+
+        def relay(request):
+            n = next(numbers) if request.path == WRITE else None
+            if n:
+                before(n)
+            if is_old and request.path.startswith(WRITE):
+                request.path = "/v3/none"
+            if self.node.is_running():
+                response = request.ask()
+                body = response.read()
+                if not n or after(n) != "lose":
+                    request.reply(response.status, body, passed_fields(response))
+
+        proxy = self.enterContext(Proxy(self.node.port, relay))
         self.save(lines_of(pairs))
-        with subprocess.Popen(
-            [BINARY, "import", "http://127.0.0.1:%d" % relay.server_port, self.path, "--prune", "/app/", "--yes"],
-            stdout=subprocess.DEVNULL,
-            stderr=subprocess.PIPE,
-            text=True,
+        self.process = start_command(
+            "import",
+            proxy.url,
+            self.path,
+            "--prune",
+            "/app/",
+            "--yes",
             preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
-        ) as self.process:
-            said = self.process.communicate(timeout=60 * PATIENCE)[1]
-        self.assertEqual(self.process.returncode, status, said)
-        return said
+        )
+        return wait_result(self.process, status).stderr
 
     def revision(self):
         return int(revision_of(self.node))

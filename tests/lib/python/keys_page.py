@@ -4,15 +4,11 @@ Page is the base class of these tests. A test runs on an open cluster at the loo
 name ends with _with_secret, it runs on a cluster with a secret instead, and the browser is logged in
 as the administrator ADMIN. The decorator on_both_clusters makes one test of each kind.
 
-Proxy lets a test put an HTTP proxy in front of the node.
 """
 
 import hashlib
-import http.client
-import http.server
 import json
 import os
-import threading
 import time
 import unittest
 
@@ -20,7 +16,7 @@ import pytest
 
 from tests.lib.python import browser
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.ports import free_port
+from tests.lib.python.proxy import Proxy
 from tests.lib.python.secret import SecretCluster
 from tests.lib.python.waiting import wait_for
 
@@ -51,46 +47,6 @@ def begin_logged_in(chromium, token):
         }"""
         % json.dumps({"token": token, "user": ADMIN, "person": "user " + ADMIN})
     )
-
-
-class Proxy(http.server.BaseHTTPRequestHandler):
-    """A proxy that forwards requests to self.server.node."""
-
-    def read_body(self):
-        return self.rfile.read(int(self.headers.get("Content-Length", 0)))
-
-    def forward(self, path, body, fields=()):
-        """Send the request to the node, and its response with additional fields."""
-        node = http.client.HTTPConnection("127.0.0.1", self.server.node.port, timeout=60)
-        node.request(
-            self.command,
-            path,
-            body,
-            {
-                name: value
-                for name, value in self.headers.items()
-                if name.lower() not in ("host", "origin", "connection")
-            },
-        )
-        answer = node.getresponse()
-        self.send_response(answer.status)
-        self.send_header("Content-Type", answer.getheader("Content-Type"))
-        self.send_header("X-Revision", answer.getheader("X-Revision", ""))
-        if answer.status == 401:
-            self.send_header("WWW-Authenticate", answer.getheader("WWW-Authenticate"))
-        self.send_header("Connection", "close")
-        for name, value in fields:
-            self.send_header(name, value)
-        self.end_headers()
-        try:
-            while part := answer.read1(65536):
-                self.wfile.write(part)
-        except OSError:
-            pass  # the browser has closed the connection
-        node.close()
-
-    def log_message(self, *_):
-        pass
 
 
 @pytest.mark.needs(browser.PROGRAM)
@@ -231,10 +187,12 @@ class Page(unittest.TestCase):
         self.node.stop()
         self.node.start(tokens=path)
 
-    def start_proxy(self, kind):
-        server = http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), kind)
-        server.daemon_threads, server.block_on_close, server.node = True, False, self.node
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.server_close)
-        self.addCleanup(server.shutdown)
-        return server
+    def start_proxy(self, respond):
+        """Put an HTTP proxy in front of the node. It hides which site the browser has asked for."""
+
+        def respond_as_site(request):
+            del request.headers["Host"]
+            del request.headers["Origin"]
+            respond(request)
+
+        return self.enterContext(Proxy(self.node.port, respond_as_site))

@@ -46,7 +46,8 @@ class Request(BaseHTTPRequestHandler):
     def reply(self, status, body=b"", fields=()):
         """Send a whole response."""
         body = body.encode() if isinstance(body, str) else body
-        self.begin(status, [*fields, ("Content-Length", len(body))])
+        others = [(name, value) for name, value in fields if name.lower() != "content-length"]
+        self.begin(status, [*others, ("Content-Length", len(body))])
         self.wfile.write(body)
 
     def ask(self):
@@ -99,15 +100,6 @@ class Proxy(FakeServer):
         self.to = to
 
 
-class FakeMember(BaseHTTPRequestHandler):
-    """The base of servers that imitate a member."""
-
-    def log_message(self, *_):
-        pass
-
-    def answer(self, status, text):
-        self.send_response(status)
-        self.send_header("Content-Type", "application/x-ndjson" if status == 200 else "text/plain")
-        self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text.encode())
+def answer_as_member(request, status, text):
+    """Reply with the type of content that a member would choose."""
+    request.reply(status, text, [("Content-Type", "application/x-ndjson" if status == 200 else "text/plain")])

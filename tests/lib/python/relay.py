@@ -21,6 +21,7 @@ class Link:
         self.is_silent = False
 
     def hang_up(self):
+        self.is_silent = True  # some bytes may have arrived already
         for end in self.client, self.server:
             with contextlib.suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)
@@ -127,7 +128,6 @@ class Tampering(Relay):
         else:
             link.client.sendall(whole[len(response) :])
             link.hang_up()
-            link.is_silent = True
 
 
 def tamper(test, node, edit):

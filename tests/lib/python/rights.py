@@ -10,13 +10,12 @@ do not mean the same as / and ?.
 
 import base64
 import json
-import os
 import random
 import re
 import string
-import subprocess
 from urllib.parse import quote
 
+from tests.lib.python.grpc_call import grpc
 from tests.lib.python.raw_http import Conn, request_bytes
 from tests.lib.python.settings import SEED
 
@@ -601,29 +600,11 @@ class Random:
         right, method = self.rng.choice([(READ, "Range"), (WRITE, "Put")])
         message = b"\x0a%c%s" % (len(key), key) + (b"\x12\x04grpc" if right == WRITE else b"")
         self.asked = "gRPC %s %r" % (method, key)
-        headers = {"Content-Type": "application/grpc", "TE": "trailers", **self.client.for_etcd()}
-        out = subprocess.run(
-            [
-                "curl",
-                "-s",
-                "-m",
-                "60",
-                "--http2-prior-knowledge",
-                "-D",
-                "-",
-                "-o",
-                os.devnull,
-                *(word for item in headers.items() for word in ("-H", "%s: %s" % item)),
-                "--data-binary",
-                "@-",
-                "http://127.0.0.1:%d/etcdserverpb.KV/%s" % (self.port, method),
-            ],
-            input=b"\0" + len(message).to_bytes(4, "big") + message,
-            stdout=subprocess.PIPE,
-        ).stdout
+        headers = {"TE": "trailers", **self.client.for_etcd()}
+        out = grpc(self.port, "etcdserverpb.KV/" + method, message, *("%s: %s" % item for item in headers.items()))
         may = self.client.may(right, key)
         want = ["0"] if may else ["7"] if self.client.is_known else ["3", "16"]
-        self.test.assertIn(re.search(r"(?i)grpc-status: (\d+)", out.decode())[1], want)
+        self.test.assertIn(re.search(r"(?i)grpc-status: (\d+)", out)[1], want)
         if may and right == WRITE:
             self.store.write({key: b"grpc"})
 

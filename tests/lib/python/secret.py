@@ -9,9 +9,10 @@ import os
 import secrets
 import subprocess
 
+from tests.lib.python.commands import run
 from tests.lib.python.raw_http import Closed, http
 from tests.lib.python.seated import Seat, SeatedCluster
-from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.settings import NO_SYSTEM_CAS
 from tests.lib.python.tls import strict_context
 
 # An ECPrivateKey on the curve P-256 (RFC 5915) has these bytes around its 32 own ones.
@@ -124,14 +125,7 @@ class SecretSeat(Seat):
         calls this node with the secret."""
         if env is None:
             env = {"RAFTEXAMPLE_URL": self.client_url, "RAFTEXAMPLE_SECRET": self.cluster.secret.path}
-        return subprocess.run(
-            [BINARY, *words],
-            input=stdin,
-            capture_output=True,
-            cwd=self.cluster.dir,
-            env={**os.environ, **NO_SYSTEM_CAS, **env},
-            timeout=60 * PATIENCE,
-        )
+        return run(*words, env=env, text=False, stdin=stdin, cwd=self.cluster.dir)
 
 
 class SecretCluster(SeatedCluster):

@@ -1,11 +1,7 @@
 """Check that a cluster keeps serving while a test attacks it with hostile clients, or loads it
 with many clients."""
 
-import threading
 import unittest
-
-from tests.lib.python.raw_http import KeepAlive
-from tests.lib.python.waiting import wait_for
 
 MiB = 1024 * 1024
 FD_LIMIT = 64  # minimum number of descriptors for a node
@@ -33,38 +29,3 @@ class Serving(unittest.TestCase):
     def limit_memory(self, node, allowed, within_s=0):
         """State by how many bytes the memory of a node may have grown. It has `within_s`
         seconds to free the rest."""
-
-
-class Writer:
-    """Writes through one node while the test puts load on another one. Writes may fail
-    during an election; `others` contains their status codes."""
-
-    def __init__(self, node):
-        self.node = node
-        self.n = 0
-        self.others = []
-        self.stop = threading.Event()
-        self.thread = threading.Thread(target=self.run)
-
-    def __enter__(self):
-        self.thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self.stop.set()
-        self.thread.join()
-
-    def run(self):
-        with KeepAlive(self.node) as k:
-            while not self.stop.is_set():
-                status = k.put("/w%d" % (self.n % 10), b"x" * 100).status
-                if status == 204:
-                    self.n += 1
-                else:
-                    self.others.append(status)
-                self.stop.wait(0.01)
-
-    def wait_more(self):
-        """Wait for ten more writes."""
-        before = self.n
-        wait_for(lambda: self.n >= before + 10, "more writes")

@@ -5,17 +5,16 @@ import pty
 import select
 import subprocess
 
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.commands import run, start_command
+from tests.lib.python.settings import PATIENCE
 
 
 def at_terminal(*args, answer=None, env=None):
     """Return the exit status and the output of a command on a terminal. `answer` is called
     when the command asks, and returns the text to type."""
     mine, theirs = pty.openpty()
-    variables = {k: v for k, v in os.environ.items() if k != "NO_COLOR"}
-    with subprocess.Popen(
-        [BINARY, *args], stdin=theirs, stdout=theirs, stderr=theirs, env={**variables, "TERM": "xterm", **(env or {})}
-    ) as proc:
+    env = {"NO_COLOR": None, "TERM": "xterm", **(env or {})}
+    with start_command(*args, env=env, stdin=theirs, stdout=theirs, stderr=theirs) as proc:
         os.close(theirs)
         said = b""
         try:
@@ -34,7 +33,7 @@ def answer(text, meanwhile, *args):
     """Run a command in a terminal, give an answer, and return the output."""
     mine, theirs = pty.openpty()
     try:
-        p = subprocess.Popen([BINARY, *args], stdin=theirs, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        p = start_command(*args, stdin=theirs, stderr=subprocess.STDOUT, text=False)
         out = b""
         while not out.endswith(b"[y/N] "):
             piece = os.read(p.stdout.fileno(), 4096)
@@ -46,6 +45,22 @@ def answer(text, meanwhile, *args):
         os.write(mine, text.encode())
         out += p.communicate(timeout=30)[0]
         return out.decode()
+    finally:
+        os.close(mine)
+        os.close(theirs)
+
+
+def shown_on(output, *args, env=None, **options):
+    """Run a command that must succeed. Only its `output`, "stdout" or "stderr", is a terminal.
+    Returns what it has written there."""
+    mine, theirs = pty.openpty()
+    try:
+        run(*args, status=0, env={"TERM": "xterm", **(env or {})}, **{output: theirs}, **options)
+        os.write(theirs, b"END")
+        shown = b""
+        while not shown.endswith(b"END"):
+            shown += os.read(mine, 65536)
+        return shown.decode()
     finally:
         os.close(mine)
         os.close(theirs)

@@ -12,7 +12,7 @@ import unittest
 import pytest
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.keys_page import Page, Proxy, on_both_clusters
+from tests.lib.python.keys_page import Page, on_both_clusters
 from tests.lib.python.raw_http import http as ask
 from tests.lib.python.waiting import wait_for
 
@@ -587,22 +587,17 @@ class Keys(Page):
         self.wait_text("#message", "Saved.")
 
 
-class PathProxy(Proxy):
-    """A proxy that forwards requests below /kv/."""
-
-    def do_GET(self):
-        if not self.path.startswith("/kv/"):
-            self.send_error(404)
-            return
-        self.forward(self.path[3:], self.read_body())
-
-    do_POST = do_GET
+def forward_below_kv(request):
+    if request.path.startswith("/kv/"):
+        request.path = request.path.removeprefix("/kv")
+        request.forward()
+    else:
+        request.reply(404)
 
 
 class BelowAPath(Page):
     def test_all_requests_stay_below_it(self):
-        server = self.start_proxy(PathProxy)
-        url = "http://127.0.0.1:%d/kv/" % server.server_port
+        url = self.start_proxy(forward_below_kv).url + "/kv/"
         self.node.put("/k", "one")
         self.browser.open(url)
         self.choose("/k")

@@ -1,22 +1,18 @@
 """The page of the keys for all users: other browsers, proxies, rights for some keys, and
 a node that has ended."""
 
-import base64
 import json
 import unittest
 
 import pytest
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.keys_page import Page, Proxy
+from tests.lib.python.keys import encoded
+from tests.lib.python.keys_page import Page
 from tests.lib.python.other_browsers import Firefox, WebKit
 from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
-
-
-def encoded(text):
-    return base64.b64encode(text.encode()).decode()
 
 
 def put_key(node, key, headers=None):
@@ -71,57 +67,22 @@ class OtherBrowsers(unittest.TestCase):
         self.check(Firefox)
 
 
-class LoginProxy(Proxy):
-    """A proxy that knows its users by a cookie, which they get with the page."""
-
-    protocol_version = "HTTP/1.1"
-
-    def do_GET(self):
-        is_page = "text/html" in self.headers.get("Accept", "")
-        body = self.read_body()
-        if not is_page and (self.headers.get("Cookie") != "session=1" or self.server.has_ended):
-            self.send_error(401)
-            return
-        self.forward(self.path, body, [("Set-Cookie", "session=1; SameSite=Lax")] if is_page else [])
-
-    do_POST = do_GET
-
-
-class PasswordProxy(Proxy):
-    """A proxy with a password of its own. The server has it as `login`, and `passes_on`
-    says whether the node gets the header Authorization, too."""
-
-    def do_GET(self):
-        body = self.read_body()
-        if self.headers.get("Authorization") != "Basic " + encoded(self.server.login):
-            self.send_response(401)
-            self.send_header("WWW-Authenticate", 'Basic realm="office"')
-            self.end_headers()
-            return
-        if not self.server.passes_on:
-            del self.headers["Authorization"]
-        self.forward(self.path, body)
-
-    do_POST = do_GET
-
-
-class DroppingProxy(Proxy):
-    """A proxy that keeps the header Authorization from the node."""
-
-    def do_GET(self):
-        del self.headers["Authorization"]
-        self.forward(self.path, self.read_body())
-
-    do_POST = do_GET
-
-
 class Access(Page):
     def open_behind_password(self, login, passes_on=True):
-        """Log in at a new proxy, as the dialog of the browser would, and open the page."""
-        server = self.start_proxy(PasswordProxy)
-        server.login, server.passes_on = login, passes_on
-        self.browser.leave("location = 'http://%s@127.0.0.1:%d/livez'" % (login, server.server_port))
-        self.browser.leave("location = 'http://127.0.0.1:%d/'" % server.server_port)
+        """Log in at a new proxy with a password of its own, as the dialog of the browser would, and open the
+        page. `passes_on` says whether the node gets the header Authorization, too."""
+
+        def respond(request):
+            if request.headers.get("Authorization") != "Basic " + encoded(login):
+                request.reply(401, fields=[("WWW-Authenticate", 'Basic realm="office"')])
+                return
+            if not passes_on:
+                del request.headers["Authorization"]
+            request.forward()
+
+        proxy = self.start_proxy(respond)
+        self.browser.leave("location = 'http://%s@127.0.0.1:%d/livez'" % (login, proxy.port))
+        self.browser.leave("location = '%s/'" % proxy.url)
 
     def test_proxy_with_a_password(self):
         self.node.put("/k", "v")
@@ -141,18 +102,31 @@ class Access(Page):
         self.wait_rows("/k")
 
     def test_proxy_that_drops_the_token(self):
+        def respond(request):
+            del request.headers["Authorization"]
+            request.forward()
+
         enable_users(self.node)
-        self.browser.open("http://127.0.0.1:%d/" % self.start_proxy(DroppingProxy).server_port)
+        self.browser.open(self.start_proxy(respond).url + "/")
         self.try_login("root", "secret")
         self.wait_text("#refused", "A proxy seems to be in the way")
 
     def test_proxy_with_cookies(self):
-        server = self.start_proxy(LoginProxy)
-        server.has_ended = False
+        """The proxy knows its users by a cookie, which they get with the page."""
+        sessions = {"session=1"}
+
+        def respond(request):
+            if "text/html" in request.headers.get("Accept", ""):
+                request.forward([("Set-Cookie", "session=1; SameSite=Lax")])
+            elif request.headers.get("Cookie") in sessions:
+                request.forward()
+            else:
+                request.reply(401, "<p>Please log in.", [("Content-Type", "text/html")])
+
         self.node.put("/k", "v")
-        self.browser.open("http://127.0.0.1:%d/" % server.server_port)
+        self.browser.open(self.start_proxy(respond).url + "/")
         self.wait_rows("/k")
-        server.has_ended = True
+        sessions.clear()
         self.wait_text("#state", "The proxy of this node requires a login. Reload this page")
 
     def test_rights_for_several_folders(self):

@@ -1,12 +1,12 @@
 """The page of the keys at an earlier second, with the changes since then."""
 
-import base64
 import json
 import subprocess
 import time
 
 import pytest
 
+from tests.lib.python.keys import encoded
 from tests.lib.python.keys_page import Page
 from tests.lib.python.waiting import wait_for
 
@@ -24,9 +24,6 @@ class Time(Page):
 
     def put_all(self, pairs, deleted="/none"):
         """Write all pairs in one transaction, and therefore in the same second."""
-
-        def encoded(text):
-            return base64.b64encode(text.encode()).decode()
 
         changes = [{"request_put": {"key": encoded(key), "value": encoded(value)}} for key, value in pairs.items()]
         changes.append({"request_delete_range": {"key": encoded(deleted)}})
