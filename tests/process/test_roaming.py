@@ -8,7 +8,6 @@ import pty
 import select
 import shutil
 import socket
-import time
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
@@ -223,9 +222,7 @@ class Spreading(Commands):
             """A jump of the clock during a request would time it out, and move the service."""
 
             def step():
-                n_requests = [relay.n_requests for relay in relays]
-                time.sleep(0.2)
-                if n_requests == [relay.n_requests for relay in relays]:
+                if all(relay.is_quiet() for relay in relays):
                     self.pass_time(15)
 
             wait_for(lambda: condition() or step(), "the effect of the time")

@@ -19,6 +19,7 @@ class Link:
         self.server = socket.socket()
         self.is_open = True
         self.is_silent = False
+        self.awaits_response = True  # the server has sent nothing since the client's last bytes
 
     def hang_up(self):
         self.is_silent = True  # some bytes may have arrived already
@@ -55,6 +56,10 @@ class Relay:
 
     def to_client(self, link, data):
         link.client.sendall(data)
+
+    def is_quiet(self):
+        """Return whether each open connection has got a response to its last request."""
+        return not any(link.is_open and link.awaits_response for link in self.links)
 
     def hang_up(self):
         """Close all connections. New ones are still accepted."""
@@ -94,6 +99,7 @@ class Relay:
             while data := source.recv(self.PIECE_BYTES):
                 if link.is_silent:
                     continue
+                link.awaits_response = source is link.client
                 if source is link.client:
                     self.n_requests += 1
                     self.to_server(link, data)
