@@ -33,7 +33,7 @@ def section(path, heading):
 def headed(path):
     """Return pairs of a heading and the text below it, up to the next heading of any level."""
     _, *found = re.split(r"^#+ (.*)\n", page(path), flags=re.M)
-    return list(zip(found[::2], found[1::2]))
+    return list(zip(found[::2], found[1::2], strict=True))
 
 
 def parts(path):

@@ -45,7 +45,7 @@ def wait_urls(c, at=None):
     """Wait until the given nodes have recorded the URLs of all members."""
     want = [n.url for n in c.nodes]
     for node in at or c.nodes:
-        wait_for(lambda: list(urls(node).values()) == want, "the URLs at node %d" % node.id)
+        wait_for(lambda node=node: list(urls(node).values()) == want, "the URLs at node %d" % node.id)
 
 
 def fill(c, n=120):

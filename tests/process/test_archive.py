@@ -82,7 +82,7 @@ class Archive(unittest.TestCase):
         for _ in range(10 * seconds):
             goal = sum(len(client.writes) for client in clients) + KEYS
             cluster.pass_time(0.1)
-            wait_for(lambda: sum(len(client.writes) for client in clients) >= goal, "writes")
+            wait_for(lambda goal=goal: sum(len(client.writes) for client in clients) >= goal, "writes")
         for client in clients:
             client.ends = True
             client.join()
@@ -263,7 +263,7 @@ class Archive(unittest.TestCase):
                 self.assertEqual(command(*words).count("new: late"), 2)
                 n = len(bases_in(archive))
                 c.start()
-                c.hurry_until(lambda: len(bases_in(archive)) > n, "a new base")
+                c.hurry_until(lambda n=n: len(bases_in(archive)) > n, "a new base")
                 if writes:
                     c[1].put("/new", b"")
                     wait_archived(c[1])
@@ -334,7 +334,7 @@ class Archive(unittest.TestCase):
                 c.start()
                 first = revision_of(c[1].put("/b", value))
 
-                def is_forgotten():
+                def is_forgotten(first=first):
                     c[1].put("/a", b"early")
                     return c[1].get("/a", headers={"X-Revision": str(first)}).status == 410
 
@@ -342,7 +342,7 @@ class Archive(unittest.TestCase):
                 self.assertEqual(c[1].stop(), 0)
                 n = len(bases_in(archive))
                 c[1].start(archive=archive)
-                c.hurry_until(lambda: len(bases_in(archive)) > n, "a base")
+                c.hurry_until(lambda n=n: len(bases_in(archive)) > n, "a base")
                 c[1].put("/a", b"late")
                 wait_archived(c[1])
                 args = ("undo", client_url(c[1]), "/", "--from", archive, "--yes")
@@ -406,12 +406,14 @@ class Archive(unittest.TestCase):
                 self.assertIn(value and value.encode(), client.values_at(second))
         for client in clients:
             lines = [
-                json.loads(l)
-                for l in command("changes", archive, client.key, "--since", text_of(begin - 1), "--json").splitlines()
+                json.loads(line)
+                for line in command(
+                    "changes", archive, client.key, "--since", text_of(begin - 1), "--json"
+                ).splitlines()
             ]
-            values = [l["value"].encode() if "value" in l else None for l in lines]
+            values = [line["value"].encode() if "value" in line else None for line in lines]
             self.assertEqual(values, [value for _, _, value in client.writes])
-            self.assertEqual([l.get("before") for l in lines[1:]], [l.get("value") for l in lines[:-1]])
+            self.assertEqual([line.get("before") for line in lines[1:]], [line.get("value") for line in lines[:-1]])
 
     def check_torn(self, archive, clients, begin, end):
         """A file of a member is cut at a random byte. Each second must be

@@ -34,7 +34,7 @@ def table(heading):
     text = printed.page("docs/limits.md").split("# %s\n" % heading)[1].split("\n#")[0]
     titles, _, *rows = (line.strip("|").split("|") for line in text.splitlines() if line.startswith("|"))
     assert rows, heading
-    return [{title.strip(): number(cell) for title, cell in zip(titles, row)} for row in rows]
+    return [{title.strip(): number(cell) for title, cell in zip(titles, row, strict=True)} for row in rows]
 
 
 @contextlib.contextmanager

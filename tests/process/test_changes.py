@@ -370,7 +370,7 @@ class Output(WithArchive):
         second = self.put("/a", 'x\n"z"\n', "ben")
         lines = map(json.loads, self.command("blame", self.url, "/a", "--json").stdout.splitlines())
         self.assertEqual(
-            [(l["line"], l["text"], l["by"], l["revision"], "time" in l) for l in lines],
+            [(line["line"], line["text"], line["by"], line["revision"], "time" in line) for line in lines],
             [(1, "x", "anna", first, True), (2, '"z"', "ben", second, True)],
         )
 

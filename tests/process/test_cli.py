@@ -109,7 +109,7 @@ class Usage(unittest.TestCase):
     def refused(self, node, *words, env=None):
         node.start(wait=False, env=env)
         self.assertEqual(node.wait_exit(), 1)
-        errors = [l for l in node.log().splitlines() if " error " in l]
+        errors = [line for line in node.log().splitlines() if " error " in line]
         self.assertEqual(len(errors), 1, node.log())
         for word in words:
             self.assertIn(word, errors[0])
@@ -172,7 +172,7 @@ class Usage(unittest.TestCase):
 
         segments = readelf("-l")
         self.assertIn("GNU_RELRO", segments)
-        stack = [l for l in segments.splitlines() if "GNU_STACK" in l]
+        stack = [line for line in segments.splitlines() if "GNU_STACK" in line]
         self.assertNotIn("E", stack[0].split()[-2])
         dynamic = readelf("-d")
         self.assertRegex(dynamic, r"BIND_NOW|FLAGS_1.*NOW")

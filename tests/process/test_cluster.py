@@ -40,7 +40,7 @@ class ClusterScript(CloneTest):
 
     def said(self):
         """Return the output of the script without the lines of the nodes."""
-        return "".join(l for l in self.script.log().splitlines(True) if " | " not in l)
+        return "".join(line for line in self.script.log().splitlines(True) if " | " not in line)
 
     def wait_for(self, condition, what):
         return self.script.wait(condition, what)
@@ -223,7 +223,7 @@ class ClusterScript(CloneTest):
         # The accident is by far the tallest bar on the time axis of the page.
         times = json.loads(http(self.client_ports[1], "GET", "/times", headers={"Accept": "application/json"}).body)
         minutes = collections.Counter()
-        for (second, _), (n, _) in zip(times["rows"], times["changes"]):
+        for (second, _), (n, _) in zip(times["rows"], times["changes"], strict=True):
             minutes[second // 60] += n
         (minute, most), (_, next_most) = minutes.most_common(2)
         self.assertGreater(most, 3 * next_most)

@@ -177,7 +177,7 @@ class Examples(unittest.TestCase):
     def test_examples(self):
         for name in names():
             with self.subTest(name):
-                getattr(self, "run_" + name.replace(" ", "_"), lambda: finish(self.start(name)))()
+                getattr(self, "run_" + name.replace(" ", "_"), lambda name=name: finish(self.start(name)))()
 
     def test_examples_with_the_url_in_the_variable(self):
         self.env = {"RAFTEXAMPLE_URL": "%s,%s" % (DOWN, client_url(self.c[1]))}

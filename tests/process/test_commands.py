@@ -44,7 +44,7 @@ def put_all(node, pairs):
 
 def check_all(node, pairs):
     with KeepAlive(node) as c:
-        for (key, value), r in zip(pairs.items(), c.get_many(pairs)):
+        for (key, value), r in zip(pairs.items(), c.get_many(pairs), strict=True):
             assert (r.status, r.body) == (200, value), (key, r)
 
 
@@ -294,7 +294,7 @@ class Members(unittest.TestCase):
                 self.assertIn("leads", command("move-leader", client_url(node), target.id))
             wait_for(lambda: c.leader() is target, "the new leader")
             self.assertEqual(list(members(c[1])), [1, 2, 3])
-            wait_for(lambda: [l.split()[1] for l in members(c[1]).values()].count("leader") == 1, "one leader")
+            wait_for(lambda: [line.split()[1] for line in members(c[1]).values()].count("leader") == 1, "one leader")
             self.assertIn(client_url(c[3]), members(c[1])[3])
             peer = "http://127.0.0.1:%d" % free_port()
             said = command("member", "add", url, 4, peer)

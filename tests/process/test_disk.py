@@ -58,7 +58,7 @@ class Damage(unittest.TestCase):
         before = digest(node.wal_dir) if os.path.isdir(node.wal_dir) else None
         node.start(wait=False)
         self.assertEqual(node.wait_exit(), 1)
-        lines = [l for l in node.log().splitlines() if all(w in l for w in words)]
+        lines = [line for line in node.log().splitlines() if all(w in line for w in words)]
         self.assertTrue(lines, "%r not in:\n%s" % (words, node.log()))
         after = digest(node.wal_dir) if os.path.isdir(node.wal_dir) else None
         self.assertEqual(before, after, "something was changed on disk")
@@ -93,7 +93,9 @@ class Damage(unittest.TestCase):
             node.start()
             self.check_all(node, 99)  # the damaged record contained the last key
             self.assertTrue(glob.glob(path + "*.broken"), os.listdir(node.wal_dir))
-            wait_for(lambda: [l for l in node.said(os.path.basename(path)) if "offset" in l], "the line about it")
+            wait_for(
+                lambda: [line for line in node.said(os.path.basename(path)) if "offset" in line], "the line about it"
+            )
             self.assertEqual(node.put("/after", "x").status, 204)
             node.kill()
             node.start()
@@ -256,7 +258,7 @@ class Faults(WithShim):
                 break
         self.assertNotIn(204, answers)
         self.assertEqual(node.wait_exit(), 1)
-        lines = [l for l in node.said("error") if node.wal_dir in l and word in l]
+        lines = [line for line in node.said("error") if node.wal_dir in line and word in line]
         self.assertTrue(lines, node.log())
 
     def check_case(self, call, error, word):

@@ -123,7 +123,9 @@ class Docs(unittest.TestCase):
                 if "text/event-stream" in command:
                     command += " -m 2 || [ $? = 28 ]"
                 if " status " in command:  # a follower may lack the last entry for a moment
-                    wait_for(lambda: printed.fits(terminal.run(command)[1], shown), command)
+                    wait_for(
+                        lambda command=command, shown=shown: printed.fits(terminal.run(command)[1], shown), command
+                    )
                 else:
                     terminal.type(command, shown)
 

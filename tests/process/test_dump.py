@@ -38,7 +38,7 @@ class Dump(unittest.TestCase):
     def lines(self, *args, status=0):
         r = dump("--json", *args)
         self.assertEqual(r.returncode, status, r.stderr)
-        return [json.loads(l) for l in r.stdout.decode().splitlines()]
+        return [json.loads(line) for line in r.stdout.decode().splitlines()]
 
     def test_directory_of_a_running_node_and_after_kill9(self):
         with Cluster(1, {"snapshot_count": 20}) as c:
@@ -48,16 +48,18 @@ class Dump(unittest.TestCase):
             c[1].wait_snapshots()
             for _ in range(2):
                 lines = self.lines(c.data)
-                puts = [l for l in lines if l["kind"] == "entry" and l["type"] == "put"]
-                self.assertEqual([l["key"] for l in puts], ["/k%d" % i for i in range(50)])
-                self.assertEqual([bytes.fromhex(l["value_hex"]) for l in puts], [b"v\xff%d" % i for i in range(50)])
-                snaps = [l for l in lines if l["kind"] == "snapshot"]
+                puts = [line for line in lines if line["kind"] == "entry" and line["type"] == "put"]
+                self.assertEqual([line["key"] for line in puts], ["/k%d" % i for i in range(50)])
+                self.assertEqual(
+                    [bytes.fromhex(line["value_hex"]) for line in puts], [b"v\xff%d" % i for i in range(50)]
+                )
+                snaps = [line for line in lines if line["kind"] == "snapshot"]
                 self.assertTrue(snaps)
                 self.assertEqual(snaps[-1]["members"], [{"id": 1, "url": c[1].url}])
                 self.assertEqual(lines[-1]["kind"], "start")
                 self.assertEqual(lines[-1]["index"], snaps[-1]["index"])
                 after = lines[lines.index(snaps[-1]) :]
-                pairs = {l["key"]: value(l) for l in after if l["kind"] in ("pair", "key")}
+                pairs = {line["key"]: value(line) for line in after if line["kind"] in ("pair", "key")}
                 self.assertGreaterEqual(len(pairs), 20)
                 self.assertEqual(len(pairs), snaps[-1]["keys"])
                 self.assertEqual(pairs, {"/k%d" % i: b"v\xff%d" % i for i in range(len(pairs))})
@@ -79,23 +81,23 @@ class Dump(unittest.TestCase):
                 self.assertEqual(node.put("/k", "%d" % i).status, 204)
             node.wait_snapshots()
             lines = self.lines(c.data)
-            txns = [l for l in lines if l["kind"] == "entry" and l["type"] == "txn"]
-            self.assertEqual([list(l["success"][0]) for l in txns], [["put"], ["put"], ["delete_range"]])
+            txns = [line for line in lines if line["kind"] == "entry" and line["type"] == "txn"]
+            self.assertEqual([list(line["success"][0]) for line in txns], [["put"], ["put"], ["delete_range"]])
             self.assertEqual(txns[0]["success"][0]["put"]["ttl"], 1000)
             # The condition covers all spellings of the key: /b%FF, /b%ff, and the byte
             # itself.
             self.assertEqual([c["result"] for c in txns[1]["compare"]], ["EQUAL"] * 3)
-            snaps = [l for l in lines if l["kind"] == "snapshot"]
-            self.assertEqual({l["state"] for l in snaps}, {"ok"})
+            snaps = [line for line in lines if line["kind"] == "snapshot"]
+            self.assertEqual({line["state"] for line in snaps}, {"ok"})
             after = lines[lines.index(snaps[-1]) :]
-            leases = [l for l in after if l["kind"] == "lease"]
-            self.assertEqual([l["ttl"] for l in leases], [1000])
-            keys = {l["key"]: l for l in after if l["kind"] == "key"}
+            leases = [line for line in after if line["kind"] == "lease"]
+            self.assertEqual([line["ttl"] for line in leases], [1000])
+            keys = {line["key"]: line for line in after if line["kind"] == "key"}
             self.assertEqual(sorted(keys), ["/k", "/lock"])
             self.assertEqual(keys["/lock"]["lease"], leases[0]["lease"])
             self.assertEqual(keys["/k"]["revision"], keys["/k"]["created"] + keys["/k"]["version"] - 1)
-            changes = [l for l in after if l["kind"] == "change"]
-            self.assertEqual([l["change"] for l in changes[:4]], ["put", "put", "delete", "put"])
+            changes = [line for line in after if line["kind"] == "change"]
+            self.assertEqual([line["change"] for line in changes[:4]], ["put", "put", "delete", "put"])
 
     def test_damage_has_a_line_and_status_1(self):
         with Cluster(1) as c:
@@ -103,7 +105,9 @@ class Dump(unittest.TestCase):
                 self.assertEqual(c[1].put("/k%d" % i, "v").status, 204)
             c[1].kill()
             entries = [
-                l for l in self.lines(c.data) if l["kind"] == "record" and l.get("entry", {}).get("key") == "/k2"
+                line
+                for line in self.lines(c.data)
+                if line["kind"] == "record" and line.get("entry", {}).get("key") == "/k2"
             ]
             path = os.path.join(c[1].wal_dir, "0" * 16 + "-" + "0" * 16 + ".wal")
             with open(path, "r+b") as f:
@@ -113,7 +117,7 @@ class Dump(unittest.TestCase):
                 f.write(bytes([byte ^ 1]))
             before = everything(c.data)
             lines = self.lines(c.data, status=1)
-            ends = [l for l in lines if l["kind"] == "end"]
+            ends = [line for line in lines if line["kind"] == "end"]
             self.assertEqual([(e["state"], e["offset"]) for e in ends], [("damaged", entries[0]["offset"])])
             r = dump(c.data)
             self.assertEqual(r.returncode, 1)

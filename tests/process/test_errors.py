@@ -63,7 +63,7 @@ class Api(unittest.TestCase):
         r = self.node.put("/async", "value", headers={"Prefer": "respond-async"})
         self.assertEqual(r.status, 202)
         for node in self.c.nodes:
-            wait_for(lambda: node.get("/async").body == b"value", "the value")
+            wait_for(lambda node=node: node.get("/async").body == b"value", "the value")
 
     def test_pipelined_writes_keep_their_order(self):
         with self.node.conn() as c:
@@ -91,7 +91,7 @@ class Api(unittest.TestCase):
                     n = rng.randrange(1, 3000)
                     c.send(data[:n])
                     data = data[n:]
-                for request, (status, value) in zip(requests, expected):
+                for request, (status, value) in zip(requests, expected, strict=True):
                     r = c.response()
                     self.assertEqual((r.status, r.body if value else None), (status, value), request)
 
@@ -136,7 +136,7 @@ class Removal(unittest.TestCase):
             self.assertEqual(c[1].http("DELETE", "/3").status, 204)
             self.assertEqual(c[3].wait_exit(), 0)
             for node in c.running():
-                wait_for(lambda: node.http("DELETE", "/3").status == 404, "404")
+                wait_for(lambda node=node: node.http("DELETE", "/3").status == 404, "404")
                 r = node.http("POST", "/3", c[3].url)
                 self.assertEqual(r.status, 410, r)
 

@@ -75,7 +75,9 @@ class Failover(unittest.TestCase):
 
             def go_on():
                 marks = [w.done + 5 for w in writers]
-                wait_for(lambda: all(w.done >= mark for w, mark in zip(writers, marks)), "the writers to go on")
+                wait_for(
+                    lambda: all(w.done >= mark for w, mark in zip(writers, marks, strict=True)), "the writers to go on"
+                )
 
             with c[2].conn() as watch:
                 watch.send(request_bytes("GET", "/seen", None, {"Accept": "text/event-stream"}))

@@ -81,7 +81,7 @@ class RulesOfMembers(unittest.TestCase):
 
             # The spelling of the file does not matter, but its content does.
             own = write(c.dir + "/own", "# mine", line("shop", "read /b/"), line("shop", "read /a/ /a/x"), ADMIN_LINE)
-            for node, path in zip(c.nodes, (tokens, tokens, own)):
+            for node, path in zip(c.nodes, (tokens, tokens, own), strict=True):
                 node.start(tokens=path)
             c.wait_ready()
             c.pass_time(15)

@@ -105,7 +105,7 @@ class Sigterm(unittest.TestCase):
                     for _ in range(3)
                 ]
                 first = node.applied()
-                wait_for(lambda: node.applied() > first + 100, "writes")
+                wait_for(lambda first=first: node.applied() > first + 100, "writes")
                 self.assertEqual(node.stop(), 0)
                 for w in writers:
                     for line in w.communicate()[0].decode().splitlines():

@@ -42,7 +42,7 @@ class HungDisk(WithShim):
     def wait_s(self, node):
         """Return the duration of the current write from the metrics."""
         name = b"raftexample_disk_wait_seconds "
-        (line,) = [l for l in node.page("/metrics").body.splitlines() if l.startswith(name)]
+        (line,) = [line for line in node.page("/metrics").body.splitlines() if line.startswith(name)]
         return float(line[len(name) :])
 
     def returns(self, c, node):

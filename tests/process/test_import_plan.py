@@ -57,7 +57,9 @@ class OneTransaction(WithRelay):
                 said = self.deploy(
                     {"/app/000": "new", "/app/001": "old", "/app/new": "new"},
                     status=1,
-                    before=lambda n: self.node.http(method, "/app/" + key, b"" if method == "PUT" else None),
+                    before=lambda n, method=method, key=key: self.node.http(
+                        method, "/app/" + key, b"" if method == "PUT" else None
+                    ),
                 )
                 self.assertIn("nothing was changed: another client has changed", said)
                 self.assertEqual(self.revision(), before + 1)
@@ -131,14 +133,18 @@ class Parts(WithRelay):
         for key in ("/app/029", "/app/000", "/app/stranger"):
             with self.subTest(key):
                 self.prune(self.OLD, "/app/", "--yes")
-                said = self.deploy(self.NEW, status=1, before=lambda n: n == 2 and self.node.put(key, b"theirs"))
+                said = self.deploy(
+                    self.NEW, status=1, before=lambda n, key=key: n == 2 and self.node.put(key, b"theirs")
+                )
                 self.assertIn("another client has changed the keys", said)
                 undo(said)
                 self.assertEqual(self.pairs(), {**self.OLD, key: "theirs"})
 
     def test_signals(self):
         for number in (signal.SIGINT, signal.SIGTERM):
-            said = self.deploy(self.NEW, status=-number, after=lambda n: n == 2 and self.process.send_signal(number))
+            said = self.deploy(
+                self.NEW, status=-number, after=lambda n, number=number: n == 2 and self.process.send_signal(number)
+            )
             n_new = list(self.pairs().values()).count("n" * 500)
             self.assertIn("%d of 30 changes were written: interrupted" % n_new, said)
             undo(said)

@@ -60,7 +60,7 @@ class Case(unittest.TestCase):
         """Let much time pass. Then everybody must learn what the nodes are waiting for."""
         c.pass_time(5 * ELECTION_S)
         for node in c.nodes:
-            c.hurry_until(lambda: ALL_EMPTY.encode() in node.get("/k").body, "the reason")
+            c.hurry_until(lambda node=node: ALL_EMPTY.encode() in node.get("/k").body, "the reason")
             node.wait_said(ALL_EMPTY)
             for r in (
                 node.get("/k"),

@@ -47,7 +47,7 @@ class Joining(unittest.TestCase):
         with node.cluster.hurried(), ThreadPoolExecutor(len(REQUESTS)) as pool:
             node.wait(lambda: why in node.page("/health").body.decode(), why)
             responses = list(pool.map(lambda request: node.http(*request), REQUESTS))
-        for (method, target, _, fields), r in zip(REQUESTS, responses):
+        for (method, target, _, fields), r in zip(REQUESTS, responses, strict=True):
             with self.subTest(method, target=target, fields=fields):
                 self.assertEqual(r.status, 503)
                 if method != "HEAD":

@@ -121,7 +121,9 @@ class OneMember(unittest.TestCase):
             [raw_command("get", line, env={"RAFTEXAMPLE_URL": self.url}) for line in lines],
             [b"%d" % keys.index(key) for key in sorted(keys)],
         )
-        self.assertEqual(len([json.loads(l) for l in raw_command("ls", self.url, "--json").splitlines()]), len(keys))
+        self.assertEqual(
+            len([json.loads(line) for line in raw_command("ls", self.url, "--json").splitlines()]), len(keys)
+        )
 
     def test_values_are_bytes(self):
         for key in ("/plain", "not plain"):

@@ -366,7 +366,7 @@ class Keys:
                 )
             proxy = subprocess.Popen(["nginx", "-p", self.c.dir, "-c", config], stderr=subprocess.DEVNULL)
             try:
-                wait_for(lambda: not is_free(port), "nginx")
+                wait_for(lambda port=port: not is_free(port), "nginx")
                 self.check_one_connection(port, value)
             finally:
                 proxy.kill()  # without its master process, nginx can miss a SIGTERM
@@ -452,9 +452,9 @@ class Faults(Serving):
             try:
                 for node in c.nodes:
                     n = len(acked)
-                    wait_for(lambda: len(acked) > n + 50, "writes")
+                    wait_for(lambda n=n: len(acked) > n + 50, "writes")
                     node.kill()
-                    wait_for(lambda: len(acked) > n + 100, "writes without a node")
+                    wait_for(lambda n=n: len(acked) > n + 100, "writes without a node")
                     node.start()
             finally:
                 halt.set()

@@ -126,7 +126,7 @@ class LostDisks(unittest.TestCase):
             def put_and_archive(key, nodes):
                 put(nodes[0], key)
                 for node in nodes:
-                    wait_for(lambda: key in outcome("export", data_of(node) + ".archive")[1], "the archive")
+                    wait_for(lambda node=node: key in outcome("export", data_of(node) + ".archive")[1], "the archive")
 
             start_all()
             put_and_archive("/early", c.nodes)

@@ -73,11 +73,11 @@ class ManyClients(Serving):
                     # After the first half, memory that the node keeps for reuse is
                     # allocated. The log still grows with each write.
                     self.come_and_go(getattr(node, port), CONNECTS // 2)
-                    wait_for(lambda: node.n_fds() < 64, "the first to be freed")
+                    wait_for(lambda node=node: node.n_fds() < 64, "the first to be freed")
                     fds, written = n_unconnected_fds(node), len(w.acked)
                     self.note_memory(node)
                     self.come_and_go(getattr(node, port), CONNECTS // 2)
-                    wait_for(lambda: n_unconnected_fds(node) <= fds + 2, "all to be freed")
+                    wait_for(lambda node=node, fds=fds: n_unconnected_fds(node) <= fds + 2, "all to be freed")
                     # A node keeps free memory for 5 s.
                     self.limit_memory(node, MiB + (len(w.acked) - written) * 1024, within_s=20)
                     w.wait_more()
@@ -145,7 +145,7 @@ class ManyClients(Serving):
                 self.check_writer(w)
                 self.assertTrue(node.is_running(), node.log()[-2000:])
                 self.assertEqual(node.said(" error "), [])
-                wait_for(lambda: node.put("/late", "v").status == 204, "a slot")
+                wait_for(lambda node=node: node.put("/late", "v").status == 204, "a slot")
                 c.wait_caught_up()
                 self.check_serves(c)
 
@@ -177,9 +177,9 @@ class ManyClients(Serving):
                 self.limit_memory(node, 16 * MiB)
                 if at_a_time == 0:
                     c.pass_time(600, 1000)  # the limit is 300 s
-                    wait_for(lambda: node.port not in connections().values(), "it to be closed")
+                    wait_for(lambda node=node: node.port not in connections().values(), "it to be closed")
                 conn.close()
-                wait_for(lambda: n_unconnected_fds(node) <= fds, "it to be freed")
+                wait_for(lambda node=node, fds=fds: n_unconnected_fds(node) <= fds, "it to be freed")
                 self.check_serves(c)
 
     def test_idle_connection_is_closed(self):

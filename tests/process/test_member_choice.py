@@ -162,7 +162,7 @@ class OneCluster(Commands):
         self.c = self.enterContext(SecretCluster(3, start=False))
         relays = [self.enterContext(Relay(node.port)) for node in self.c.nodes]
         urls = ["https://127.0.0.1:%d" % relay.port for relay in relays]
-        for node, url in zip(self.c.nodes, urls):
+        for node, url in zip(self.c.nodes, urls, strict=True):
             node.start(client_url=url, wait=False)
         self.c.wait_ready()
         login = ("--secret", self.c.secret.path)

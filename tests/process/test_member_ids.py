@@ -15,7 +15,7 @@ IN_HEX = re.compile(r"\b(%s)\b" % "|".join("%x" % i for i in IDS))
 
 
 def start_with_ids(c, ids):
-    for node, node_id in zip(c.nodes, ids):
+    for node, node_id in zip(c.nodes, ids, strict=True):
         node.id = node_id
     for node in c.nodes:
         node.urls = ["%d=%s" % (m.id, m.url) for m in c.nodes]
@@ -48,7 +48,7 @@ class MemberIds(unittest.TestCase):
             conns = [stack.enter_context(node.conn()) for node in c.nodes]
             for turn in range(60):
                 keys = ["/free%d" % turn if i == turn % 3 else "/lock" for i in range(3)]
-                for conn, key in zip(conns, keys):
+                for conn, key in zip(conns, keys, strict=True):
                     conn.send(request_bytes("PUT", key, b"x", {"If-None-Match": "*"}, close=False))
                 self.assertEqual([conn.response().status == 412 for conn in conns], [key == "/lock" for key in keys])
             # Equal ids need unlucky timing, so also check their cause: each member counts in its own range.

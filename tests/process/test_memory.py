@@ -46,7 +46,7 @@ class Memory(unittest.TestCase):
             while metric(node, "pressure") < 2:
                 leaked += 4 * MiB
                 node.signal(signal.SIGRTMIN)
-                node.wait(lambda: metric(node, "resident_bytes") > leaked, "the leak to show")
+                node.wait(lambda leaked=leaked: metric(node, "resident_bytes") > leaked, "the leak to show")
             self.assertGreater(metric(node, "uncounted_bytes"), 100 * MiB)
             self.assertLess(metric(node, "resident_bytes"), 123 * MiB)
             refusal = node.put("/new", b"1")

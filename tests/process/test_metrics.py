@@ -114,9 +114,9 @@ class Metrics(unittest.TestCase):
 
             for down in c.others(lead):
                 link = "etcd_network_active_peers Local=%x Remote=%x" % (lead.id, down.id)
-                wait_for(lambda: figure(link) == 1, "the link")
+                wait_for(lambda link=link: figure(link) == 1, "the link")
                 down.kill()
-                wait_for(lambda: figure(link) == 0, "the end of the link")
+                wait_for(lambda link=link: figure(link) == 0, "the end of the link")
             with c.hurried():
                 wait_for(lambda: figure("etcd_server_has_leader") == 0, "the end of the leader")
                 self.assertEqual(lead.put("/k", "v").status, 503)

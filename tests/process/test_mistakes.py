@@ -156,7 +156,7 @@ class Mistakes(unittest.TestCase):
             images = {d: shutil.copytree(d, d + ".image") for d in (c[3].wal_dir, c[3].snap_dir)}
             c[3].start()
             for i in range(5):
-                c.hurry_until(lambda: c[3].put("/k%d" % i, "v").status == 204, "a write")
+                c.hurry_until(lambda i=i: c[3].put("/k%d" % i, "v").status == 204, "a write")
             c[3].stop()
             c[3].start()  # its first hello tells the others how long its log is
             c.hurry_until(lambda: c[3].get("/k4").status == 200, "a read")

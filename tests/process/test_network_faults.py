@@ -36,17 +36,17 @@ class NetworkFaults(unittest.TestCase):
                 ms.start("--election-ticks", "100")
                 leader = ms.wait_leader()
                 misled, other = [m for m in ms.all if m is not leader]
-                term = wait_for(lambda: ms.status(leader), "its status")["term"]
+                term = wait_for(lambda leader=leader: ms.status(leader), "its status")["term"]
                 leader.filter("ip saddr %s tcp dport 2380 %s" % (misled.address, refusal))
                 misled.filter("ip saddr %s tcp dport 2380 %s" % (leader.address, refusal))
-                wait_for(lambda: (ms.status(misled) or {}).get("leader") == 0, "the false alarm")
+                wait_for(lambda misled=misled: (ms.status(misled) or {}).get("leader") == 0, "the false alarm")
                 self.assertEqual(ms.put(other, "a", "1"), "204")
                 leader.filter(None)
                 misled.filter(None)
                 self.assertIs(ms.wait_leader(), leader)
-                self.assertEqual(wait_for(lambda: ms.status(leader), "its status")["term"], term)
+                self.assertEqual(wait_for(lambda leader=leader: ms.status(leader), "its status")["term"], term)
                 # The write may be lost on a connection that the firewall has broken.
-                wait_for(lambda: ms.put(misled, "a", "2") == "204", "a write")
+                wait_for(lambda misled=misled: ms.put(misled, "a", "2") == "204", "a write")
 
     def test_machine_that_vanishes(self):
         ms = self.make(3)

@@ -61,7 +61,7 @@ class NewCluster(unittest.TestCase):
 
     def check_no_stranger(self, c):
         for node in c.nodes:
-            self.assertEqual([l for l in node.log().splitlines() if "member replace" in l], [])
+            self.assertEqual([line for line in node.log().splitlines() if "member replace" in line], [])
 
     def test_majority(self):
         for n in (1, 2, 3, 5):

@@ -184,7 +184,10 @@ class OneKey(unittest.TestCase):
         """Each round creates one key in three spellings, at three nodes."""
         for i in range(20):
             key = FOLDER + "\u00fc%d:" % i
-            threads = [threading.Thread(target=ask, args=(node, key, "1")) for ask, node in zip(HTTP, self.c.nodes)]
+            threads = [
+                threading.Thread(target=ask, args=(node, key, "1"))
+                for ask, node in zip(HTTP, self.c.nodes, strict=True)
+            ]
             for t in threads:
                 t.start()
             for t in threads:
@@ -192,7 +195,7 @@ class OneKey(unittest.TestCase):
             self.assertEqual(keys_of(self.c[1], key), [key])
 
     def test_commands(self):
-        for name, ask in zip("abc", HTTP):
+        for name, ask in zip("abc", HTTP, strict=True):
             self.assertIsNotNone(ask(self.c[1], FOLDER + name, name))
         url = client_url(self.c[2]) + FOLDER
         out = command("export", url)

@@ -61,7 +61,7 @@ def wait_reachable(m, host, path="/livez"):
 class OwnAddress(unittest.TestCase):
     def test_own_names_are_loopback_addresses(self):
         with network_of(3) as net:
-            for m, own in zip(net.all, ("127.0.1.1", "127.0.0.1", "::1")):
+            for m, own in zip(net.all, ("127.0.1.1", "127.0.0.1", "::1"), strict=True):
                 lines = ["%s db%d" % (own if x is m else x.address, x.id) for x in net.all]
                 start(m, ["db1", "db2", "db3"], hosts="\n".join(lines))
             for m in net.all:
@@ -81,7 +81,7 @@ class OwnAddress(unittest.TestCase):
             with self.subTest((host, flags)), network_of(1) as net:
                 m = net[1]
                 start(m, [host], *flags, hosts=hosts)
-                m.wait(lambda: m.run("ss", "-Hltn", "sport = :%d" % CLIENTS), "the ports")
+                m.wait(lambda m=m: m.run("ss", "-Hltn", "sport = :%d" % CLIENTS), "the ports")
                 found = [p for p in (PEERS, CLIENTS) if responds(m.network, m.address, p)]
                 self.assertEqual(found, reachable)
 

@@ -239,7 +239,7 @@ class OnEtcd(unittest.TestCase):
         other = self.start_second_member()
         for word, leader in (("n2", other), (own, own), ("%x" % int(other), other)):
             self.assertIn("leads", self.typed("move-leader", word))
-            wait_for(lambda: self.call("maintenance/status").get("leader") == leader, "the leader")
+            wait_for(lambda leader=leader: self.call("maintenance/status").get("leader") == leader, "the leader")
 
     def test_logins(self):
         self.call("auth/user/add", name="root", password="word")

@@ -217,7 +217,7 @@ class Recipes(Scripts):
         self.run_script(create_and_add)
         processes = [self.start("\n".join([create_and_add] * 20)) for _ in range(3)]
         for i in range(3):
-            wait_for(lambda: int(self.value("/visits").split("\n")[0] or 0) > 10 * i, "the counter")
+            wait_for(lambda i=i: int(self.value("/visits").split("\n")[0] or 0) > 10 * i, "the counter")
             node = self.cluster.wait_leader()
             node.kill()
             node.start()

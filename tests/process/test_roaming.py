@@ -44,7 +44,7 @@ class Start(Commands):
         self.c.start()
         commands[1].wait_said("watching for changes")
         self.c[1].put("/key", "v")
-        for command, text in zip(commands, ("locked", "/key", "has run", "/key", "is registered")):
+        for command, text in zip(commands, ("locked", "/key", "has run", "/key", "is registered"), strict=True):
             command.wait_said(text)
             self.assertEqual(len(command.said("waiting for the cluster")), 1)
         self.assert_job_ends_well(commands[0])

@@ -118,7 +118,7 @@ class Rollback(strays.Strays):
             for node in nodes:
                 node.kill()
                 os.rename(node.data, node.data + ".moving")
-            for node, source in zip(nodes, order):
+            for node, source in zip(nodes, order, strict=True):
                 os.rename(source.data + ".moving", node.data)
             self.start(nodes)
 

@@ -124,7 +124,7 @@ class Salvage(unittest.TestCase):
                     node.stop()
                 else:
                     commit = node.status()["commit"]
-                    wait_for(lambda: witnessed_commit(node) == commit, "the witness")
+                    wait_for(lambda node=node, commit=commit: witnessed_commit(node) == commit, "the witness")
                     node.kill()
                 lose_end(c.data, "/k002")
                 node.start(wait=False)

@@ -97,7 +97,7 @@ class Flags(unittest.TestCase):
             with self.subTest(members):
                 port = free_port()
                 p = self.spawned(members % port, *args)
-                p.wait(lambda: p.said("waiting for"), "a reason")
+                p.wait(lambda p=p: p.said("waiting for"), "a reason")
                 self.assertIn(name + " has no data", p.log())
                 self.assertRegex(json.loads(http(p.port, "GET", "/status").body)["seat"], ":%d$" % port)
         self.assertIn("silent.test, which may have data: its name does not resolve", p.log())
@@ -108,7 +108,7 @@ class Flags(unittest.TestCase):
             (["--name=silent", "--insecure"], "listen on silent.test:1"),
         ):
             p = self.spawned("http://silent.test:1", *args)
-            p.wait(lambda: p.said("waiting: "), "a reason")
+            p.wait(lambda p=p: p.said("waiting: "), "a reason")
             self.assertIn(text, p.log())
 
 

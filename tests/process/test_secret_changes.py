@@ -117,8 +117,8 @@ class Replacing(unittest.TestCase):
         with open(os.open(c.secret.path + ".new", os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
             f.writelines(s.line for s in secrets)
         os.rename(c.secret.path + ".new", c.secret.path)
-        for node, n in zip(c.listed, before):
-            node.wait(lambda: n_reloads(node) == n + 2, "both ports to reload")
+        for node, n in zip(c.listed, before, strict=True):
+            node.wait(lambda node=node, n=n: n_reloads(node) == n + 2, "both ports to reload")
         client.wait_more(len(c.listed) + 1)
 
     def test_secret_is_replaced(self):
@@ -155,8 +155,10 @@ class Replacing(unittest.TestCase):
             def set_clock(days):
                 before = [len(node.said("renewed the certificate")) for node in c.listed]
                 c.shared[clock.BACK_MS] = -days * DAY_MS
-                for node, n in zip(c.listed, before):
-                    node.wait(lambda: len(node.said("renewed the certificate")) == n + 2, "both ports to renew")
+                for node, n in zip(c.listed, before, strict=True):
+                    node.wait(
+                        lambda node=node, n=n: len(node.said("renewed the certificate")) == n + 2, "both ports to renew"
+                    )
 
             with writing(c) as client:
                 for days in (31, 360, -360):

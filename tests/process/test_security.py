@@ -214,9 +214,9 @@ class Tls(Serving):
                     old = serial(leader.port, c.tls)
                     self.replace_slowly(c, leader, kind)
                     for node in c.nodes:
-                        wait_for(lambda n=node: serial(n.port, c.tls) != old, "the new certificate")
+                        wait_for(lambda n=node, old=old: serial(n.port, c.tls) != old, "the new certificate")
                     before = counts[:]
-                    wait_for(lambda b=before: all(n > m + 1 for n, m in zip(counts, b)), "clients")
+                    wait_for(lambda b=before: all(n > m + 1 for n, m in zip(counts, b, strict=True)), "clients")
             finally:
                 done.set()
                 for t in threads:
@@ -730,7 +730,7 @@ class Tokens(unittest.TestCase):
             with self.assertRaisesRegex(OSError, "the watch has ended"):
                 s.until(b"no such line")
         self.assertEqual(self.status("PUT", "/web/a", "admin", "1"), 204)
-        for s, key in zip(others, (b"/web/a", b"L3dlYi9h")):
+        for s, key in zip(others, (b"/web/a", b"L3dlYi9h"), strict=True):
             s.until(key)
 
     def test_lock_of_a_removed_token(self):

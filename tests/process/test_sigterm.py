@@ -79,12 +79,15 @@ class Sigterm(unittest.TestCase):
                 writers = [Writer(c, "w%d" % i, 1000) for i in range(4)]
                 for w in writers:
                     w.start()
-                wait_for(lambda: sum(len(w.acked) for w in writers) > 50, "writes")
+                wait_for(lambda writers=writers: sum(len(w.acked) for w in writers) > 50, "writes")
                 lead = c.wait_leader()
                 lead.signal(number)
                 self.assertEqual(lead.wait_exit(self.exit_s), 0)
                 done = sum(len(w.acked) for w in writers)
-                wait_for(lambda: sum(len(w.acked) for w in writers) > done + 50, "the others to go on")
+                wait_for(
+                    lambda writers=writers, done=done: sum(len(w.acked) for w in writers) > done + 50,
+                    "the others to go on",
+                )
                 lead.start()
                 # After a clean end, the log has no torn record.
                 self.assertFalse(lead.said("torn"), lead.log())

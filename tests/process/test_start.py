@@ -65,7 +65,7 @@ class EarlyRequests(unittest.TestCase):
             "the first node to wait for the others",
         )
         conns = [c[1].conn() for _ in requests]
-        for conn, request in zip(conns, requests):
+        for conn, request in zip(conns, requests, strict=True):
             self.addCleanup(conn.close)
             conn.send(request_bytes(*request))
         for node in c.nodes[1:]:

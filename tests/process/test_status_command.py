@@ -27,7 +27,7 @@ class Status(unittest.TestCase):
 
             lines = wait_for(lines_without_lag, "a quiet cluster")
             self.assertEqual(lines[0], "All 3 members are up. Writes continue if one fails.")
-            for node, line in zip(c.nodes, lines[3:]):
+            for node, line in zip(c.nodes, lines[3:6], strict=True):
                 self.assertRegex(
                     line,
                     r"^%d +%s +up +0 +\S+ +yes +%s$" % (node.id, "leader" if node is leader else "voter", node.url),

@@ -16,7 +16,7 @@ class Tour(unittest.TestCase):
             self.assertEqual(c[1].http("POST", "/4", four.url).status, 204)
             four.start()
             for i in range(20):
-                wait_for(lambda: four.get("/k%d" % i).body == b"v%d" % i, "node 4 to have the data")
+                wait_for(lambda i=i: four.get("/k%d" % i).body == b"v%d" % i, "node 4 to have the data")
             self.assertEqual(four.put("/from-four", "4").status, 204)
             self.assertEqual(c[2].get("/from-four").body, b"4")
             members = [m["id"] for m in four.status()["members"]]

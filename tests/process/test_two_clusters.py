@@ -29,7 +29,7 @@ def wait_level_2(cluster):
 
 def fill(node, key, n=20):
     for i in range(n):
-        wait_for(lambda: node.put("%s%d" % (key, i), key).status == 204, "a write")
+        wait_for(lambda i=i: node.put("%s%d" % (key, i), key).status == 204, "a write")
 
 
 class TwoClusters(unittest.TestCase):
@@ -40,7 +40,10 @@ class TwoClusters(unittest.TestCase):
             self.assertTrue(node.is_running(), node.log()[-2000:])
             self.assertEqual(node.get(own + "0").status, 200)
             self.assertEqual(node.get(other + "0").status, 404)
-            wait_for(lambda: [l for l in node.log().splitlines() if "URL" in l and "--cluster" in l], "a line about it")
+            wait_for(
+                lambda node=node: [line for line in node.log().splitlines() if "URL" in line and "--cluster" in line],
+                "a line about it",
+            )
 
     def test_machine_without_its_old_data(self):
         """The machine of node 1 was installed again and is a cluster of its own. The
@@ -112,7 +115,7 @@ class TwoClusters(unittest.TestCase):
             error = c[1].said(" error ")[0]
             self.assertIn("start this node with --cluster 1=%s (add" % c[1].url, error)
             for node in c.nodes[1:]:
-                c.hurry_until(lambda: node.said("waiting for member 1, which does not respond"), "the reason")
+                c.hurry_until(lambda node=node: node.said("waiting for member 1, which does not respond"), "the reason")
                 self.assertEqual(node.http("GET", "/health").status, 503)
             c[1].urls = ["1=" + c[1].url]
             c[1].start()

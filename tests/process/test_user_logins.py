@@ -183,7 +183,7 @@ class ClosedCluster(Case):
         self.assertIn(b" 200 ", stream.sock.recv(4096))
         self.command("user", "remove", "gone")
         self.wait_ended(stream)
-        for node, watch in zip(self.c.listed, watches):
+        for node, watch in zip(self.c.listed, watches, strict=True):
             self.assertEqual(self.status(gone, "GET", "/gone/a", None, {"X-Consistency": "local"}, node), 401)
             self.wait_ended(watch)
         self.assertNotIn("gone", self.command("rights"))

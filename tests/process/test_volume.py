@@ -21,7 +21,7 @@ from tests.lib.python.waiting import wait_for
 
 def metric(node, name):
     lines = node.page("/metrics").body.decode().splitlines()
-    return next(float(l.split()[1]) for l in lines if l.startswith(name + " "))
+    return next(float(line.split()[1]) for line in lines if line.startswith(name + " "))
 
 
 def begin_backup(node, is_database=True):

@@ -130,7 +130,9 @@ class Events(unittest.TestCase):
             c.hurry_until(c.leader, "a leader")
             for node in c[1], c[2]:
                 wait_for(
-                    lambda: outages(node)[-2:] == ["this node was down or unreachable", "the cluster had no majority"],
+                    lambda node=node: (
+                        outages(node)[-2:] == ["this node was down or unreachable", "the cluster had no majority"]
+                    ),
                     "the outage at a node that was down",
                 )
             wait_for(lambda: outages(c[3])[-1] == "this node reached no majority", "the outage at the survivor")

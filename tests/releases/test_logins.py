@@ -38,7 +38,9 @@ class Logins(Releases):
         self.must(program, node, "user", "remove", name)
         for member in self.c.nodes:
             wait_for(
-                lambda: self.command(program, member, "get", "/shop/a", login=name + ".pem").returncode == 1,
+                lambda member=member: (
+                    self.command(program, member, "get", "/shop/a", login=name + ".pem").returncode == 1
+                ),
                 "the refusal",
             )
 

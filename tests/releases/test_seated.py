@@ -19,7 +19,7 @@ FLAGS = {"snapshot_count": 200, "auto_move_leader=false": True}
 def cluster_under_load(*programs):
     """Yield a new cluster of these programs and its writer. Check the writes at the end."""
     with SeatedCluster(len(programs), FLAGS, start=False) as c:
-        for node, program in zip(c.nodes, programs):
+        for node, program in zip(c.nodes, programs, strict=True):
             node.binary = program
         c.start()
         writer = Writer(c, "seated")
@@ -103,7 +103,7 @@ class Seated(Releases):
                 wait_for_writes(c, writer)
                 wiped.wipe()
                 wiped.start()
-                c.hurry_until(lambda: recovers(survivor), "the recovery")
+                c.hurry_until(lambda survivor=survivor: recovers(survivor), "the recovery")
                 wait_for_writes(c, writer)
                 absent.start()
                 wait_for_writes(c, writer)

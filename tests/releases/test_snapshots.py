@@ -20,7 +20,7 @@ class Snapshots(Releases):
                 away.kill()
                 with KeepAlive(lead) as k:
                     k.put_many(("/k%d" % i, value) for i in range(100))
-                wait_for(lambda: lead.status()["first_index"] > 60, "a shorter log")
+                wait_for(lambda lead=lead: lead.status()["first_index"] > 60, "a shorter log")
                 away.binary = receiver
                 away.start()
                 c.wait_caught_up()

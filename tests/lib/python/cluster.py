@@ -238,9 +238,9 @@ class Cluster:
         bad = ("assertion failed", "Sanitizer", "runtime error:", "unreachable")
         with open(node.log_path, errors="replace") as f:
             return [
-                "node %d: %s" % (node.id, l.strip())
-                for l in f
-                if any(b in l for b in bad) and "is not reachable" not in l
+                "node %d: %s" % (node.id, line.strip())
+                for line in f
+                if any(b in line for b in bad) and "is not reachable" not in line
             ][:5]
 
     def start(self):

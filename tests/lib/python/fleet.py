@@ -128,7 +128,7 @@ class Fleet(unittest.TestCase):
         opened, cpu_s, began = n_connections_opened(), [n.cpu_s() for n in self.c.nodes], time.monotonic()
         time.sleep(SECONDS)
         opened = n_connections_opened() - opened
-        cpu_s = [node.cpu_s() - before for node, before in zip(self.c.nodes, cpu_s)]
+        cpu_s = [node.cpu_s() - before for node, before in zip(self.c.nodes, cpu_s, strict=True)]
         cores = sum(cpu_s) / (time.monotonic() - began)
         print(
             "    %d services for %d s: %d new connections, %d new revisions, %s s of processor time (%.2f cores)"

@@ -42,7 +42,7 @@ def start(nodes, **flags):
 def wait_ready(nodes):
     for node in nodes:
         # The port is closed for a moment when a node starts over.
-        node.wait(lambda: (page := node.page("/readyz")) and page.status == 200, "readiness")
+        node.wait(lambda node=node: (page := node.page("/readyz")) and page.status == 200, "readiness")
 
 
 def wipe(nodes):
@@ -72,4 +72,4 @@ def put(node, key):
 
 def check(nodes, key):
     for node in nodes:
-        wait_for(lambda: node.get(key).body == b"kept", "the value")
+        wait_for(lambda node=node: node.get(key).body == b"kept", "the value")

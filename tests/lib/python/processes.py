@@ -48,7 +48,7 @@ class Process:
             return f.read().decode("utf-8", "replace")
 
     def said(self, text):
-        return [l for l in self.log().splitlines() if text in l]
+        return [line for line in self.log().splitlines() if text in line]
 
     def wait_said(self, text, end=60):
         """Wait for lines that contain `text`, and return them. A node writes its log in

@@ -451,7 +451,7 @@ class WhatIsWritten(Pressing):
         values = [b"one\r\ntwo\nthree", b'{"a":1,  "b":2}', b"\x00\xff", b"\xef\xbb\xbfone\n"]
         revisions = [self.write("anna", "a", value) for value in values]
         self.write("ben", "a", "ONE\ntwo\nthree\nfour\n")
-        for value, revision in zip(values, revisions):
+        for value, revision in zip(values, revisions, strict=True):
             self.go("b")
             self.go("a", version=revision)
             self.wait_button("#restore")

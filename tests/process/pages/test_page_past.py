@@ -125,7 +125,7 @@ class Time(Page):
         ):
             with self.subTest(key):
 
-                def wait_key(value):
+                def wait_key(value, key=key):
                     wait_for(
                         lambda: (
                             (self.node.get(key).status == 404) if value is None else self.node.get(key).body == value
@@ -133,7 +133,7 @@ class Time(Page):
                         value,
                     )
 
-                wait_for(lambda: key in str(self.changes()), "the change")
+                wait_for(lambda key=key: key in str(self.changes()), "the change")
                 self.open_change(key)
                 wait_for(lambda: not self.browser.run("document.querySelector('#difference').hidden"), "lines")
                 self.wait_text("#restore", "(%s 1 key)" % effect)

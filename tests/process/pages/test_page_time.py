@@ -363,7 +363,7 @@ class Stretch(Page):
         wait_for(lambda: len(self.rows()) == 202, "the first keys")
         for name in ("10000a", "10050a"):
             self.node.put("/users/" + name, "v")
-            wait_for(lambda: name in self.rows(), name)
+            wait_for(lambda name=name: name in self.rows(), name)
 
         # The Back button leads to the key before, and then to the latest changes.
         self.node.put("/a", "1")
@@ -371,7 +371,7 @@ class Stretch(Page):
         for name in ("/a", "/b"):
             self.choose(name)
             self.wait_text("#title", name)
-            wait_for(lambda: self.browser.run("location.hash") == "#key=" + name, "the URL")
+            wait_for(lambda name=name: self.browser.run("location.hash") == "#key=" + name, "the URL")
         self.browser.run("history.back()")
         self.wait_text("#title", "/a")
         self.wait_value("1")

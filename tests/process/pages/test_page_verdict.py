@@ -64,7 +64,7 @@ class DeadNodes(Accidents):
         tabs = self.open_tabs(self.a)
         self.wait_all_up(tabs)
         self.a.kill()
-        for tab, place in zip(tabs, ("?cluster", "")):
+        for tab, place in zip(tabs, ("?cluster", ""), strict=True):
             shown = tab.wait_headline("This node does not answer")
             self.assertEqual(shown["members"], {name_of(node): "unknown" for node in self.cluster.nodes})
             self.assertCountEqual(shown["links"], ["%s/%s" % (client_url(node), place) for node in (self.b, self.c)])
