@@ -14,8 +14,7 @@ MISTYPED = {"TZ": "Asia/Tokio"}
 
 class Answers(unittest.TestCase):
     def setUp(self):
-        self.c = Cluster(1)
-        self.addCleanup(self.c.__exit__, None, None, None)
+        self.c = self.enterContext(Cluster(1))
         self.url = client_url(self.c[1])
         command("put", self.url, "/k", "v")
 

@@ -6,31 +6,27 @@ import os
 import pathlib
 import re
 import shlex
-import subprocess
 import unittest
 
 from tests.lib.python.archives import bases_in, replace_data, wait_archived, wait_begun
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.commands import client_url, command
+from tests.lib.python.commands import client_url, command, run
 from tests.lib.python.data_files import ALONE, files_of
 from tests.lib.python.lost_disks import start, wait_ready
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 
 def output(*args, data=None, **env):
-    return subprocess.run(
-        args, input=data, capture_output=True, check=True, env={**os.environ, **env}, timeout=60 * PATIENCE
-    ).stdout
+    return run(*args[1:], program=args[0], status=0, stdin=data or b"", env=env, text=False).stdout
 
 
 class ArchiveKey(unittest.TestCase):
     def setUp(self):
-        c = self.c = TimedCluster(1, start=False, back_s=3600)
-        self.addCleanup(c.__exit__, None, None, None)
+        c = self.c = self.enterContext(TimedCluster(1, start=False, back_s=3600))
         self.key, self.other = c.dir + "/my key", c.dir + "/other"
         for path in self.key, self.other:
             output("age-keygen", "-o", path)

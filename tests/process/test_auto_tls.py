@@ -6,6 +6,7 @@ import subprocess
 import unittest
 
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import etcdctl
 from tests.lib.python.raw_http import http
 from tests.lib.python.tls import strict_context
 from tests.lib.python.waiting import wait_for
@@ -77,13 +78,7 @@ class AutoTls(unittest.TestCase):
                 self.assertIn('"health":"true"', out.stdout)
                 # Go resolves localhost only with /etc/hosts.
                 if host == "127.0.0.1":
-                    out = subprocess.run(
-                        ["etcdctl", "--endpoints", url, "--cacert", cert, "put", "a", "b"],
-                        capture_output=True,
-                        check=True,
-                        text=True,
-                        env=dict(os.environ, ETCDCTL_API="3"),
-                    )
+                    out = etcdctl(url, "--cacert", cert, "put", "a", "b")
                     self.assertEqual(out.stdout, "OK\n")
 
     def test_member_with_a_ca_takes_no_such_certificate(self):

@@ -12,7 +12,7 @@ import unittest
 
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.commands import client_url, run, start_command
+from tests.lib.python.commands import client_url, etcdctl, run, start_command
 from tests.lib.python.ports import DOWN
 from tests.lib.python.processes import Process
 from tests.lib.python.raw_http import http
@@ -55,12 +55,7 @@ class BackupFiles(unittest.TestCase):
         self.assertNotIn("time", json.loads(run("archive", old, "--json", status=0).stdout))
 
     def test_snapshot_of_etcdctl(self):
-        subprocess.run(
-            ["etcdctl", "--endpoints", self.url, "snapshot", "save", self.snapshot],
-            check=True,
-            capture_output=True,
-            env={**os.environ, "ETCDCTL_API": "3"},
-        )
+        etcdctl(self.url, "snapshot", "save", self.snapshot)
         self.assert_is_readable(self.snapshot)
 
     def test_places_and_forms(self):

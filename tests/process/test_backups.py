@@ -32,8 +32,7 @@ def saved(said):
 
 class Backups(WithShim):
     def setUp(self):
-        self.c = TimedCluster(1)
-        self.addCleanup(self.c.__exit__, None, None, None)
+        self.c = self.enterContext(TimedCluster(1))
         self.url = client_url(self.c[1])
         self.dir = os.path.join(self.c.dir, "kept")
         os.mkdir(self.dir)
@@ -286,7 +285,7 @@ class Backups(WithShim):
             self.assertIn("unpack ", self.refusal(self.file_of(packed[:-1])))
         with Bucket() as bucket:
             bucket.objects["backup.gz"] = packed
-            self.assertEqual(self.restored("s3://b/backup.gz", env={**os.environ, **bucket.env}), 1)
+            self.assertEqual(self.restored("s3://b/backup.gz", env=bucket.env), 1)
 
     def test_other_packers_are_named(self):
         def check(path, packer):

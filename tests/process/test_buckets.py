@@ -32,8 +32,7 @@ def blob(data, remaining):
 class Buckets(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(1)
-        cls.addClassCleanup(cls.cluster.__exit__, None, None, None)
+        cls.cluster = cls.enterClassContext(Cluster(1))
         cls.cluster.wait_level(3)
         cls.certs = os.path.join(cls.cluster.dir, "certs")
         make_certificates(cls.certs)

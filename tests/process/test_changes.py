@@ -51,8 +51,7 @@ class WithArchive(unittest.TestCase):
     """One member with an archive, and with the authors anna and ben."""
 
     def setUp(self):
-        self.c = c = Cluster(1, start=False)
-        self.addCleanup(c.__exit__, None, None, None)
+        self.c = c = self.enterContext(Cluster(1, start=False))
         tokens = os.path.join(c.dir, "tokens")
         with open(tokens, "w", encoding="utf-8") as f:
             for name in ("anna", "ben"):
@@ -63,7 +62,7 @@ class WithArchive(unittest.TestCase):
         self.url = client_url(c[1])
         self.sources = (self.url, self.archive)
         self.undo_sources = ((), ("--from", self.archive))
-        self.env = dict(os.environ, RAFTEXAMPLE_TOKEN="ben")
+        self.env = {"RAFTEXAMPLE_TOKEN": "ben"}
         self.put("/first", "1")
         wait_for(lambda: run("export", self.archive).returncode == 0, "a base")
 

@@ -77,8 +77,7 @@ class Examples(unittest.TestCase):
     with one cluster. The URL is a list whose first member is down."""
 
     def setUp(self):
-        self.c = Cluster(3, start=False)
-        self.addCleanup(self.c.__exit__, None, None, None)
+        self.c = self.enterContext(Cluster(3, start=False))
         self.c.flags["archive"] = os.path.join(self.c.dir, "archive")
         self.c.start()
         self.assertEqual(self.c[1].put("/config/colour", "blue").status, 204)

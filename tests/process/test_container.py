@@ -19,6 +19,7 @@ import pytest
 from tests.faults.greedy.limits import MiB, make_group
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import run
+from tests.lib.python.data_files import DUMP
 from tests.lib.python.processes import Process
 from tests.lib.python.raw_http import KeepAlive, request_bytes
 from tests.lib.python.settings import BINARY
@@ -29,7 +30,6 @@ pytestmark = pytest.mark.slow
 
 MEMORY = 128 * MiB
 VALUE_BYTES = 100000
-DUMP = os.path.join(os.path.dirname(BINARY), "raftexample-dump")
 
 
 def unread_bytes(port):

@@ -32,8 +32,7 @@ CALLS = ("maintenance/hash", "maintenance/status", "maintenance/alarm", "cluster
 
 class Disclosure(unittest.TestCase):
     def start(self, env=None, has_tokens=True, **flags):
-        c = self.c = TimedCluster(1, flags, start=False, back_s=3600)
-        self.addCleanup(c.__exit__, None, None, None)
+        c = self.c = self.enterContext(TimedCluster(1, flags, start=False, back_s=3600))
         self.metrics_port = free_port()
         c.flags.setdefault("archive", c.dir + "/archive")
         c.flags["listen_metrics"] = "127.0.0.1:%d" % self.metrics_port

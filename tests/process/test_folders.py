@@ -46,8 +46,7 @@ class WithFolder(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        c = Cluster(1)
-        cls.addClassCleanup(c.__exit__, None, None, None)
+        c = cls.enterClassContext(Cluster(1))
         cls.node, cls.url = c[1], client_url(c[1])
 
     def setUp(self):

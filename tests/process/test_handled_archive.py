@@ -20,8 +20,7 @@ from tests.lib.python.ports import free_port
 class HandledArchive(unittest.TestCase):
     def setUp(self):
         """Archive three revisions, each in a file of its own."""
-        c = self.c = TimedCluster(1, start=False, back_s=3600)
-        self.addCleanup(c.__exit__, None, None, None)
+        c = self.c = self.enterContext(TimedCluster(1, start=False, back_s=3600))
         self.archive = c.flags["archive"] = os.path.join(c.dir, "archive")
         c.start()
         wait_begun(c, self.archive)

@@ -3,11 +3,11 @@
 import hashlib
 import json
 import os
-import time
 import unittest
 import unittest.mock
 
 from tests.lib.python import clock
+from tests.lib.python.archives import text_of
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, command, run
 from tests.lib.python.keys import NDJSON, revision_of
@@ -177,12 +177,8 @@ class Step(unittest.TestCase):
             second = times()["rows"][-1][0]
             self.assertEqual(times()["uncertain"][-1], [second, second + 2])
             self.assertIn('"good"', command("export", url, "--at", "30m"))
-            self.assertIn('"good"', command("export", url, "--at", time_text(second)))
-            self.assertIn("a clock was wrong", command("export", url, "--at", time_text(second + 1), status=1))
-
-
-def time_text(second):
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
+            self.assertIn('"good"', command("export", url, "--at", text_of(second)))
+            self.assertIn("a clock was wrong", command("export", url, "--at", text_of(second + 1), status=1))
 
 
 class Access(unittest.TestCase):
@@ -236,8 +232,7 @@ class Authors(unittest.TestCase):
     """A script writes nonsense while others make good writes."""
 
     def setUp(self):
-        self.c = c = Cluster(1, start=False)
-        self.addCleanup(c.__exit__, None, None, None)
+        self.c = c = self.enterContext(Cluster(1, start=False))
         path = os.path.join(c.dir, "tokens")
         with open(path, "w", encoding="utf-8") as f:
             for name in ("deploy", "ben"):

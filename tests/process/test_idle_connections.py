@@ -34,8 +34,7 @@ def connect(port, tls, kind):
 
 class IdleConnections(unittest.TestCase):
     def cluster(self, n, make=Cluster, **options):
-        c = make(n, start=False, **options)
-        self.addCleanup(c.__exit__, None, None, None)
+        c = self.enterContext(make(n, start=False, **options))
         limit_descriptors(c[1], FD_LIMIT)
         c.start()
         return c

@@ -186,8 +186,7 @@ class Checks(WithFolder):
         self.fill(version("y" * 900000, 2))
 
     def test_rights(self):
-        c = Cluster(1, start=False, flags={"max-value-size": "1KiB"})
-        self.addCleanup(c.__exit__, None, None, None)
+        c = self.enterContext(Cluster(1, start=False, flags={"max-value-size": "1KiB"}))
         tokens = os.path.join(c.dir, "tokens")
         with open(tokens, "w", encoding="utf-8") as f:
             f.write("%s read,write /app/\n- read\n" % hashlib.sha256(b"deploy").hexdigest())

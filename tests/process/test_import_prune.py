@@ -194,7 +194,7 @@ class Rights(unittest.TestCase):
             connection = ("https://127.0.0.1:%d" % c[1].port, "--cacert", os.path.join(c.certs, "ca.pem"))
 
             def typed(*args, token="deploy", text="", status=0):
-                r = run(*args, stdin=text, env=dict(os.environ, RAFTEXAMPLE_TOKEN=token))
+                r = run(*args, stdin=text, env={"RAFTEXAMPLE_TOKEN": token})
                 self.assertEqual(r.returncode, status, r.stderr)
                 return r
 

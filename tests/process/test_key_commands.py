@@ -31,8 +31,7 @@ def start_watch(test, c, *args, env=None):
 
 class OneMember(unittest.TestCase):
     def setUp(self):
-        self.c = Cluster(1, {"max_value_size": "8MiB"})
-        self.addCleanup(self.c.__exit__, None, None, None)
+        self.c = self.enterContext(Cluster(1, {"max_value_size": "8MiB"}))
         self.node = self.c[1]
         self.url = client_url(self.node)
 

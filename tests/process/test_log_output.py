@@ -12,8 +12,9 @@ import unittest
 
 from tests.lib.python import machines
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import run
 from tests.lib.python.processes import Process
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 
@@ -173,15 +174,7 @@ class JsonLines(unittest.TestCase):
                 (c[1].command(tokens="/none"), as_json, 1, "/none: "),
             ):
                 with self.subTest(command):
-                    p = subprocess.run(
-                        command,
-                        capture_output=True,
-                        text=True,
-                        timeout=60 * PATIENCE,
-                        cwd=c.dir,
-                        env=dict(os.environ, **env),
-                        check=False,
-                    )
+                    p = run(*command[1:], program=command[0], cwd=c.dir, env=env)
                     self.assertEqual((p.returncode, p.stdout), (status, ""))
                     errors = [text for level, text in self.entries(p.stderr) if level == "error"]
                     self.assertIn(says, errors[0])

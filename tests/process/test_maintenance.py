@@ -51,8 +51,7 @@ class Reader(threading.Thread):
 
 class Maintenance(unittest.TestCase):
     def setUp(self):
-        self.c = Cluster(3, certs="certs")
-        self.addCleanup(self.c.__exit__, None, None, None)
+        self.c = self.enterContext(Cluster(3, certs="certs"))
         self.flags = ["--cacert", self.c.flags["peer_ca"]]
         self.writer = Writer(self.c, "life")
         self.reader = Reader(self.writer)

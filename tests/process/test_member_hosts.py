@@ -15,8 +15,7 @@ REFUSED = "it names no member's host"
 
 class Members(unittest.TestCase):
     def setUp(self):
-        self.c = SeatedCluster(3, start=False, certs="certs")
-        self.addCleanup(self.c.__exit__, None, None, None)
+        self.c = self.enterContext(SeatedCluster(3, start=False, certs="certs"))
         self.flags = {node: give_host(self.c, node, i) for i, node in enumerate(self.c.nodes, 1)}
         for node in self.c.nodes:
             self.start(node)

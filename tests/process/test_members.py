@@ -3,27 +3,16 @@ on every member, includes stopped members, and survives restarts. The last test 
 the memory of a member, which the others must detect."""
 
 import re
-import shutil
-import subprocess
 import unittest
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, command
+from tests.lib.python.commands import client_url, command, etcdctl
 from tests.lib.python.waiting import wait_for
-
-ETCDCTL = shutil.which("etcdctl")
 
 
 def listed(node):
     """Return name, state and client URLs of each member by id."""
-    out = subprocess.run(
-        [ETCDCTL, "--endpoints", "127.0.0.1:%d" % node.port, "member", "list"],
-        env={"ETCDCTL_API": "3"},
-        stdout=subprocess.PIPE,
-        check=True,
-        timeout=60,
-        text=True,
-    ).stdout
+    out = etcdctl(client_url(node), "member", "list").stdout
     members = {}
     for line in out.splitlines():
         member_id, state, name, _, urls = line.split(", ")[:5]
@@ -62,13 +51,7 @@ class Members(unittest.TestCase):
         with Cluster(1) as c:
             self.assertEqual(c[1].put("/a", "1").status, 204)
             new = c.add_node(2)
-            subprocess.run(
-                [ETCDCTL, "--endpoints", "127.0.0.1:%d" % c[1].port, "member", "add", "db2", "--peer-urls=" + new.url],
-                env={"ETCDCTL_API": "3"},
-                stdout=subprocess.DEVNULL,
-                check=True,
-                timeout=60,
-            )
+            etcdctl(client_url(c[1]), "member", "add", "db2", "--peer-urls=" + new.url)
             self.assertEqual(listed(c[1])[2], ("", "unstarted", ""))
             new.start(join=True, name="db2")
             wait_for(lambda: listed(c[1])[2][:2] == ("db2", "started"), "the new member's name")

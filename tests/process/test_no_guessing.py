@@ -10,8 +10,7 @@ from tests.lib.python.commands import client_url, run
 class NoGuessing(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        c = Cluster(1)
-        cls.addClassCleanup(c.__exit__, None, None, None)
+        c = cls.enterClassContext(Cluster(1))
         c.wait_ready()
         cls.node = c[1]
         cls.url = client_url(c[1])

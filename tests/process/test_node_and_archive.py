@@ -26,8 +26,7 @@ class History(unittest.TestCase):
     maxDiff = None
 
     def setUp(self):
-        c = Cluster(1, start=False)
-        self.addCleanup(c.__exit__, None, None, None)
+        c = self.enterContext(Cluster(1, start=False))
         path = os.path.join(c.dir, "tokens")
         with open(path, "w", encoding="utf-8") as f:
             for name in AUTHORS:

@@ -15,7 +15,7 @@ import requests
 
 from tests.lib.python import browser, golang
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, command
+from tests.lib.python.commands import client_url, command, etcdctl
 from tests.lib.python.settings import BINARY
 
 KEY = "/stra\u00dfe/haus nr: 1"
@@ -80,12 +80,7 @@ def by_go(node, key, value=None):
 
 def by_etcdctl(node, key, value=None):
     words = ["get", "--print-value-only", key] if value is None else ["put", key, value]
-    p = subprocess.run(
-        ["etcdctl", "--endpoints=" + client_url(node), *words],
-        env=dict(os.environ, ETCDCTL_API="3"),
-        stdout=subprocess.PIPE,
-        check=True,
-    )
+    p = etcdctl(client_url(node), *words, text=False)
     return p.stdout.decode().rstrip("\n") or None
 
 

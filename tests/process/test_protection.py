@@ -12,7 +12,7 @@ from tests.lib.python import machines
 from tests.lib.python.archives import new_key
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.commands import client_url, command
+from tests.lib.python.commands import client_url, command, etcdctl
 from tests.lib.python.data_files import as_only_member
 from tests.lib.python.lost_disks import start, wait_ready
 from tests.lib.python.waiting import wait_for
@@ -45,8 +45,7 @@ def has_old_backup(node):
 
 class Case(unittest.TestCase):
     def cluster(self, n, **flags):
-        c = TimedCluster(n, flags, start=False, back_s=10 * DAY_S)
-        self.addCleanup(c.__exit__, None, None, None)
+        c = self.enterContext(TimedCluster(n, flags, start=False, back_s=10 * DAY_S))
         return c
 
     def wait_archive(self, node, reason=""):
@@ -142,12 +141,7 @@ class Backups(Case):
     def test_backup_by_etcdctl_counts(self):
         c = self.cluster(1)
         c.start()
-        subprocess.run(
-            ["etcdctl", "--endpoints", client_url(c[1]), "snapshot", "save", c.dir + "/file"],
-            env={**os.environ, "ETCDCTL_API": "3"},
-            check=True,
-            capture_output=True,
-        )
+        etcdctl(client_url(c[1]), "snapshot", "save", c.dir + "/file")
         self.assertNotEqual(last_backup(c[1]), 0)
 
     def test_archive_is_as_good_as_a_backup_while_it_works(self):

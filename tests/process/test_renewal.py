@@ -11,12 +11,8 @@ from tests.lib.python.writer import Writer
 class Renewal(unittest.TestCase):
     @contextlib.contextmanager
     def writing(self, c):
-        writer = Writer(c, "w")
-        writer.start()
-        try:
+        with Writer(c, "w") as writer:
             yield
-        finally:
-            writer.stop()
         self.assertTrue(writer.acked)
         self.assertEqual((writer.refused, writer.unknown), ({}, 0))
         writer.check(c.nodes)

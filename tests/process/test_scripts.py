@@ -21,8 +21,7 @@ MISSING = machines.missing(("unshare", "nsenter", "ip"))
 
 class Scripts(unittest.TestCase):
     def setUp(self):
-        self.c = Cluster(1)
-        self.addCleanup(self.c.__exit__, None, None, None)
+        self.c = self.enterContext(Cluster(1))
         self.node = self.c[1]
         self.url = client_url(self.node)
         run("put", self.url, "/a", "1", status=0)

@@ -423,8 +423,7 @@ class Tokens(unittest.TestCase):
         os.rename(self.path + ".new", self.path)
 
     def setUp(self):
-        self.cluster = Cluster(1, start=False)
-        self.addCleanup(self.cluster.__exit__, None, None, None)
+        self.cluster = self.enterContext(Cluster(1, start=False))
         self.path = os.path.join(self.cluster.dir, "tokens")
         self.write(
             "# two clients",

@@ -1,11 +1,10 @@
 """A cluster whose keys have reached the limit of --max-data: all members refuse
 requests that add data, and accept all others."""
 
-import os
-import subprocess
 import unittest
 
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, etcdctl
 from tests.lib.python.waiting import wait_for
 
 VALUE = b"x" * 20000
@@ -57,10 +56,5 @@ class Space(unittest.TestCase):
             self.alarm(c, "")
 
     def alarm(self, c, want):
-        run = subprocess.run(
-            ["etcdctl", "--endpoints=127.0.0.1:%d" % c[3].port, "alarm", "list"],
-            check=True,
-            stdout=subprocess.PIPE,
-            env=dict(os.environ, ETCDCTL_API="3"),
-        )
+        run = etcdctl(client_url(c[3]), "alarm", "list", text=False)
         self.assertEqual(run.stdout.decode().strip(), want)

@@ -4,12 +4,10 @@ The node has TLS, and the commands have a token for only one prefix."""
 import hashlib
 import json
 import os
-import subprocess
 import unittest
 
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, keys_in, run
-from tests.lib.python.settings import PATIENCE
 from tests.lib.python.terminal import answer
 
 REFUSAL = "may or may not include %s/teapot"
@@ -20,8 +18,7 @@ class OneKey(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        c = Cluster(1, start=False, certs="certs")
-        cls.addClassCleanup(c.__exit__, None, None, None)
+        c = cls.enterClassContext(Cluster(1, start=False, certs="certs"))
         tokens = os.path.join(c.dir, "tokens")
         with open(tokens, "w", encoding="utf-8") as f:
             f.write("root:%s read,write,admin\n" % hashlib.sha256(b"root").hexdigest())
@@ -33,7 +30,7 @@ class OneKey(unittest.TestCase):
         cls.node = c[1]
         cls.url = client_url(c[1])
         cls.ca = c.certs + "/ca.pem"
-        cls.env = dict(os.environ, RAFTEXAMPLE_TOKEN="shop", RAFTEXAMPLE_CACERT=cls.ca)
+        cls.env = {"RAFTEXAMPLE_TOKEN": "shop", "RAFTEXAMPLE_CACERT": cls.ca}
 
     def setUp(self):
         self.folder = "/shop/" + self._testMethodName
@@ -93,7 +90,7 @@ class OneKey(unittest.TestCase):
             self.put("/teapot", "24.00")
             self.put("/tea/green", "5.00")
             self.put("/tea", "0.00")
-            subprocess.run(["bash", "-c", line], env=self.env, capture_output=True, check=True, timeout=60 * PATIENCE)
+            run("-c", line, program="bash", status=0, env=self.env)
             self.assertEqual(self.values(), left)
 
     def test_refusal_replaces_the_question(self):

@@ -4,14 +4,13 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import tempfile
 import threading
 import unittest
 
+from tests.lib.python.commands import run
 from tests.lib.python.raw_http import Closed, Conn, http, request_bytes
 from tests.lib.python.secret import Secret, SecretCluster, openssl
-from tests.lib.python.settings import NO_SYSTEM_CAS, PATIENCE
 from tests.lib.python.tls import strict_context
 from tests.lib.python.waiting import wait_for
 
@@ -50,14 +49,7 @@ class Case(unittest.TestCase):
         return self.c.listed[0].call("auth/status").get("enabled", False)
 
     def tool(self, *words):
-        return subprocess.run(
-            words,
-            cwd=self.c.dir,
-            capture_output=True,
-            text=True,
-            timeout=60 * PATIENCE,
-            env={**os.environ, **NO_SYSTEM_CAS, "ETCDCTL_API": "3"},
-        )
+        return run(*words[1:], program=words[0], cwd=self.c.dir, env={"ETCDCTL_API": "3"})
 
     def watch(self, login, prefix, node):
         conn = self.enterContext(Conn(node.port, tls=login))

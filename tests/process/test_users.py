@@ -14,7 +14,7 @@ import jwt
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, run
+from tests.lib.python.commands import client_url, etcdctl, run
 from tests.lib.python.grpc_call import grpc
 from tests.lib.python.keys import encoded
 from tests.lib.python.ports import free_port, is_free
@@ -634,21 +634,8 @@ class Users(unittest.TestCase):
 
     def etcdctl(self, c, *args, user=None):
         # The time for dialing includes the check of the password.
-        command = [
-            "etcdctl",
-            "--command-timeout=50s",
-            "--dial-timeout=50s",
-            "--endpoints=" + ",".join("127.0.0.1:%d" % n.port for n in c.nodes),
-        ]
-        r = subprocess.run(
-            command + (["--user=" + user] if user else []) + list(args),
-            env=dict(os.environ, ETCDCTL_API="3"),
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=60,
-            check=False,
-        )
+        limits = "--command-timeout=50s", "--dial-timeout=50s"
+        r = etcdctl(client_url(*c.nodes), *limits, *(["--user=" + user] if user else []), *args, status=None)
         return r.returncode, r.stdout + r.stderr
 
     def test_etcdctl(self):

@@ -206,12 +206,7 @@ class Small(unittest.TestCase):
 
     def test_etcdctl(self):
         def etcdctl(*args):
-            return subprocess.run(
-                ["etcdctl", "--endpoints=127.0.0.1:%d" % v.port, "--user", "view:" + v.token, *args],
-                capture_output=True,
-                text=True,
-                check=False,
-            )
+            return run("--endpoints=127.0.0.1:%d" % v.port, "--user", "view:" + v.token, *args, program="etcdctl")
 
         with self.view("--at", text_of(self.middle)) as v:
             self.assertEqual(etcdctl("get", "/a").stdout, "/a\n2\n")

@@ -11,6 +11,7 @@ import unittest
 
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, raw_command
+from tests.lib.python.http2_frames import DATA, END_HEADERS, HEADERS, SETTINGS, frame
 from tests.lib.python.ports import free_port
 from tests.lib.python.raw_http import Conn, http, request_bytes
 from tests.lib.python.serving import FD_LIMIT, limit_descriptors
@@ -37,10 +38,6 @@ def write_tokens(c):
     return path
 
 
-def frame(kind, flags, stream, data=b""):
-    return struct.pack(">I", len(data))[1:] + struct.pack(">BBI", kind, flags, stream) + data
-
-
 def field(number, data):
     return bytes([number << 3 | 2, len(data)]) + data
 
@@ -59,9 +56,9 @@ def grpc_call(method, message, is_last, token=""):
     head = b"".join(b"\0" + bytes([len(k)]) + k.encode() + bytes([len(v)]) + v.encode() for k, v in fields.items())
     return (
         b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-        + frame(4, 0, 0)
-        + frame(1, 4, 1, head)
-        + frame(0, is_last, 1, struct.pack(">BI", 0, len(message)) + message)
+        + frame(SETTINGS)
+        + frame(HEADERS, head, END_HEADERS, 1)
+        + frame(DATA, struct.pack(">BI", 0, len(message)) + message, is_last, 1)
     )
 
 

@@ -1,27 +1,19 @@
 """A cluster with a secret is upgraded node by node. Its logins keep working, and the commands of both
 releases can give out and end further ones at any point."""
 
-import os
 import re
-import subprocess
 
+from tests.lib.python.commands import run
 from tests.lib.python.released import OLD, Releases
 from tests.lib.python.secret import SecretCluster
-from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 
 class Logins(Releases):
     def command(self, program, node, *words, login=None):
         credentials = {"RAFTEXAMPLE_LOGIN": login} if login else {"RAFTEXAMPLE_SECRET": self.c.secret.path}
-        return subprocess.run(
-            [program, *words],
-            cwd=self.c.dir,
-            capture_output=True,
-            text=True,
-            timeout=60 * PATIENCE,
-            env={**os.environ, **NO_SYSTEM_CAS, "RAFTEXAMPLE_URL": node.client_url, **credentials},
-        )
+        return run(*words, program=program, cwd=self.c.dir, env={"RAFTEXAMPLE_URL": node.client_url, **credentials})
 
     def must(self, *args, **more):
         done = self.command(*args, **more)

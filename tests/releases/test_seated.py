@@ -22,13 +22,9 @@ def cluster_under_load(*programs):
         for node, program in zip(c.nodes, programs, strict=True):
             node.binary = program
         c.start()
-        writer = Writer(c, "seated")
-        writer.start()
-        try:
+        with Writer(c, "seated") as writer:
             wait_for_writes(c, writer)
             yield c, writer
-        finally:
-            writer.stop()
         c.wait_caught_up()
         writer.check(c.nodes)
 

@@ -1,7 +1,7 @@
 """Run a command of the program, such as `raftexample get`.
 
-run() is the one function for that. command(), raw_command() and outcome() call it, and only return
-less. For a command that runs beside the test, use start_command() and finish().
+run() does that, and takes the options of start_command(). The functions from command() on are short
+forms of it. For a command that runs beside the test, use start_command() and finish().
 """
 
 import json
@@ -86,13 +86,19 @@ def outcome(*words, **options):
     return result.returncode, result.output
 
 
+def etcdctl(url, *words, status=0, **options):
+    """Run etcd's client, check its status unless that is None, and return its Result."""
+    return run("--endpoints", url, *words, program="etcdctl", status=status, env={"ETCDCTL_API": "3"}, **options)
+
+
 def status(*args):
-    """Return the exit status, the report, and its members by id."""
+    """Run the command status. Returns its exit status, the report, and its members by id."""
     r = run("status", "--json", *args)
     report = json.loads(r.stdout)
     return r.returncode, report, {int(m["id"]): m for m in report["members"]}
 
 
 def keys_in(result):
+    """Return the keys that a successful command has printed as lines of JSON."""
     assert result.returncode == 0, result
     return [json.loads(line)["key"] for line in result.stdout.splitlines()]

@@ -5,10 +5,8 @@ log has recorded for the members.
 """
 
 import json
-import os
-import subprocess
 
-from tests.lib.python.settings import BINARY
+from tests.lib.python.data_files import dump
 from tests.lib.python.waiting import wait_for
 
 
@@ -27,13 +25,8 @@ def name_of_new_key(node, folder):
 def recorded_releases(node):
     """Return the release of each member according to the log on the node's disk, or None if the
     last entry about the member has no release."""
-    dump = subprocess.run(
-        [os.path.join(os.path.dirname(BINARY), "raftexample-dump"), "--json", node.wal_dir],
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    items = map(json.loads, dump.stdout.splitlines())
+    dumped = dump("--json", node.wal_dir)
+    items = map(json.loads, dumped.stdout.splitlines())
     return {
         member["id"]: member.get("release")
         for item in items

@@ -4,14 +4,12 @@ import itertools
 import json
 import os
 import signal
-import subprocess
 import unittest
 
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, run, start_command, wait_result
 from tests.lib.python.keys import revision_of, stored
 from tests.lib.python.proxy import Proxy, passed_fields
-from tests.lib.python.settings import PATIENCE
 
 TTL = {"X-TTL": "1h"}
 WRITE = "/v3/kv/large-txn"
@@ -34,21 +32,12 @@ def undo(text, **variables):
     """Paste these commands into a shell."""
     commands = undo_commands(text)
     assert commands, text
-    r = subprocess.run(
-        ["bash", "-ec", "\n".join(commands)],
-        env=dict(os.environ, **variables),
-        capture_output=True,
-        text=True,
-        timeout=60 * PATIENCE,
-        check=False,
-    )
-    assert r.returncode == 0, r
+    run("-ec", "\n".join(commands), program="bash", status=0, env=variables)
 
 
 class WithNode(unittest.TestCase):
     def start(self, **flags):
-        c = Cluster(1, flags={name.replace("_", "-"): v for name, v in flags.items()})
-        self.addCleanup(c.__exit__, None, None, None)
+        c = self.enterContext(Cluster(1, flags={name.replace("_", "-"): v for name, v in flags.items()}))
         self.node, self.url, self.dir = c[1], client_url(c[1]), c.dir
         self.path = os.path.join(c.dir, "pairs")
 

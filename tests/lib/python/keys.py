@@ -6,6 +6,7 @@ NDJSON = {"Accept": "application/x-ndjson"}
 
 
 def revision_of(node):
+    """Return the current revision of the store, as text."""
     return node.http("GET", "/none", headers=NDJSON).headers["x-revision"]
 
 
@@ -22,6 +23,7 @@ def encoded(text):
 
 
 def stored(node):
+    """Return all keys with their values, as bytes."""
     return {
         base64.b64decode(kv["key"]): base64.b64decode(kv.get("value", ""))
         for kv in node.call("kv/range", key=b"\0", range_end=b"\0").get("kvs", [])

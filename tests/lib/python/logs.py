@@ -10,15 +10,10 @@ from tests.lib.python import settings
 # Under pytest, this is test_FILE.test_NAME.
 current_test = "%s-%d" % (os.path.basename(os.path.dirname(os.path.abspath(sys.argv[0]))), os.getpid())
 
-
 # The log of each process by its path, with the last test in which it existed. The files
 # stay open, so that they can be read after the test has deleted its directories.
 _logs = {}
-
-
 _logs_lock = threading.Lock()  # some tests start processes in several threads
-
-
 _kept = set()  # folders and copies that keep_logs has written
 
 

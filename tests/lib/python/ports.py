@@ -68,7 +68,6 @@ SAMPLE_PORTS = [
     29295,
 ]
 
-
 _given = {*PROCFILE_PORTS, *SAMPLE_PORTS}
 
 

@@ -9,7 +9,6 @@ BINARY = os.path.abspath(os.environ.get("TEST_BINARY") or os.path.join(ROOT, "bu
 # Factor for all time limits, for slow machines and instrumented builds.
 PATIENCE = float(os.environ.get("PATIENCE", "1"))
 
-
 # All random choices of a test derive from this number.
 SEED = int(os.environ.get("SEED") or "1")
 

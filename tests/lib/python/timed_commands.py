@@ -21,7 +21,6 @@ until [ -e deaf ] && [ -e apart ] && [ -e away ]; do sleep 0.01; done
 touch started
 """
 
-
 # Runs until the file `done` exists.
 POLITE = "touch started; until [ -e done ]; do sleep 0.01; done"
 

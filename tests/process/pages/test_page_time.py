@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+from tests.lib.python.archives import text_of
 from tests.lib.python.keys_page import Page, on_both_clusters
 from tests.lib.python.settings import ROOT
 from tests.lib.python.waiting import wait_for
@@ -43,10 +44,6 @@ HOLD = """{
         return realFetch(url, options);
     };
 }"""
-
-
-def link_time(second):
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
 
 
 class Stretch(Page):
@@ -102,7 +99,7 @@ class Stretch(Page):
                 window.hasLost ||= isLost;
                 return isLost ? Promise.reject(new TypeError('no answer')) : ask(path, options);
             };""")
-        self.browser.open("http://127.0.0.1:%d/#at=%s&until=%s" % (self.node.port, link_time(begin), link_time(end)))
+        self.browser.open("http://127.0.0.1:%d/#at=%s&until=%s" % (self.node.port, text_of(begin), text_of(end)))
         self.wait_changes("/new|ben|new: x", "/gone|anna|v → deleted", "/a|ben|2 → 3", "/a|ben|1 → 2")
         self.wait_text("#heading", "What happened from ")
         self.wait_text("#since", "4 changes")
@@ -140,7 +137,7 @@ class Stretch(Page):
         self.open()
         self.wait_rows("/a", "/b")
         for waits_for_value in (True, False):
-            self.browser.run("hold('/times'); location.hash = 'key=/a&at=%s'" % link_time(begin))
+            self.browser.run("hold('/times'); location.hash = 'key=/a&at=%s'" % text_of(begin))
             wait_for(lambda: self.browser.run("held.has('/times')"), "the page to ask for the clock")
             if waits_for_value:
                 self.choose("/b")
@@ -171,7 +168,7 @@ class Stretch(Page):
         for author, value in (("anna", "1"), ("ben", "2"), ("ben", "3")):
             self.write(author, "/a", value)
         end = self.next_second()
-        stretch = "http://127.0.0.1:%d/#at=%s&until=%s" % (self.node.port, link_time(begin), link_time(end))
+        stretch = "http://127.0.0.1:%d/#at=%s&until=%s" % (self.node.port, text_of(begin), text_of(end))
         self.browser.open(stretch)
         self.press("ben")
         self.wait_changes("/a|ben|2 → 3", "/a|ben|1 → 2")
@@ -234,7 +231,7 @@ class Stretch(Page):
 
     @on_both_clusters
     def test_link_that_was_escaped(self):
-        self.open("#key=%2Fa&at=" + link_time(self.write_twice()).replace(":", "%3A").replace("Z", "%2B00%3A00"))
+        self.open("#key=%2Fa&at=" + text_of(self.write_twice()).replace(":", "%3A").replace("Z", "%2B00%3A00"))
         self.wait_text("#moment", "As it was at ")
         self.wait_value("old")
         self.assertEqual(self.text("#message"), "")
@@ -245,14 +242,14 @@ class Stretch(Page):
         self.wait_rows("/a")
         for enter in self.go, lambda at: self.browser.run("location.hash = 'at=%s'" % at):
             self.cluster.pass_time(5, 1000)
-            enter(link_time(self.cluster.next_second()))
+            enter(text_of(self.cluster.next_second()))
             self.wait_text("#moment", "As it was at ")
             self.click("#now")
             self.wait_text("#moment", "Now")
 
     @on_both_clusters
     def test_link_that_cannot_be_read(self):
-        at = link_time(self.write_twice())
+        at = text_of(self.write_twice())
         for part, why in (
             ("at=noon", "it is not a time"),
             ("at=1", "it is not a time"),
@@ -393,7 +390,7 @@ class Stretch(Page):
             };""")
         begin = self.next_second()
         last = int(self.node.put("/k", "v").headers["etag"].strip('"'))
-        self.browser.open("http://127.0.0.1:%d/#at=%s" % (self.node.port, link_time(begin)))
+        self.browser.open("http://127.0.0.1:%d/#at=%s" % (self.node.port, text_of(begin)))
         self.press("Undo these changes")
         self.press("Delete 1 key")
         self.wait_text("#message", "Deleted 1 key.")
@@ -411,7 +408,7 @@ class Stretch(Page):
         for i in range(120):
             self.node.put("/k", str(i))
         end = self.next_second()
-        self.browser.open("http://127.0.0.1:%d/#at=%s&until=%s" % (self.node.port, link_time(begin), link_time(end)))
+        self.browser.open("http://127.0.0.1:%d/#at=%s&until=%s" % (self.node.port, text_of(begin), text_of(end)))
         self.wait_changes("/k \u00b7 120 changes||")
         self.click("#changes button")
         wait_for(lambda: len(self.changes()) == 121, "each change")
@@ -443,7 +440,7 @@ class Stretch(Page):
             self.node.http("POST", "/v3/kv/compaction", json.dumps({"revision": etag, "physical": True})).status, 200
         )
         self.next_second()
-        self.browser.open("http://127.0.0.1:%d/#key=/k&at=%s" % (self.node.port, link_time(begin)))
+        self.browser.open("http://127.0.0.1:%d/#key=/k&at=%s" % (self.node.port, text_of(begin)))
         self.wait_text("#message", "This node has forgotten the state at ")
         self.wait_value("older")
 
