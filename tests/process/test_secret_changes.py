@@ -140,7 +140,9 @@ class Replacing(unittest.TestCase):
                 outdated.response()
             with open(new.path, "w") as f:
                 f.write(old.line)
-            refused = first.run("get", "/w/0", env={"RAFTEXAMPLE_URL": first.client_url, "RAFTEXAMPLE_SECRET": new.path})
+            refused = first.run(
+                "get", "/w/0", env={"RAFTEXAMPLE_URL": first.client_url, "RAFTEXAMPLE_SECRET": new.path}
+            )
             self.assertIn(b"it comes from another secret", refused.stderr)
             self.assertEqual(first.run("get", "/w/0").returncode, 0)
 
