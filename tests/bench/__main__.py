@@ -2,7 +2,7 @@
 
     python3 -m tests.bench [--binary build/raftexample] [--earlier BINARY] [--tools build/bench]
                     [--judge build/tests/linear] [--dir build/bench] [--rounds 5]
-                    [--secs 5] [--keys 1000000] [--kills 5]
+                    [--secs 5] [--kills 5]
                     [--only REGEX|headline|etcd|peers|tls|login|manual|earlier]
 
 In each round the contenders run in random order. Each is started with an empty
@@ -39,10 +39,11 @@ import sys
 import time
 import traceback
 
-from tests.bench import failover, figures, footprint, report, rows
+from tests.bench import failover, footprint, report, rows
 from tests.bench.clients import Clients, Failed
-from tests.bench.contenders import ROOT, golang, which
 from tests.bench.peers import ALL
+from tests.lib.python import golang
+from tests.lib.python.settings import ROOT
 
 # Before the benchmark, the load of the processors is measured for this many seconds. If
 # their busy share is larger than BUSY, the report contains a warning.
@@ -59,12 +60,11 @@ def options():
     p.add_argument("--dir", default=os.path.join(ROOT, "build", "bench"))
     p.add_argument("--rounds", type=int, default=5)
     p.add_argument("--secs", type=int, default=5)
-    p.add_argument("--keys", type=int, default=1000000)
     p.add_argument("--kills", type=int, default=5)
     p.add_argument("--only", default="")
     o = p.parse_args()
-    if o.rounds < 1 or o.secs < 1 or o.keys < 1000 or o.kills < 1:
-        p.error("at least 1 round, 1 second, 1000 keys, 1 kill")
+    if o.rounds < 1 or o.secs < 1 or o.kills < 1:
+        p.error("at least 1 round, 1 second, 1 kill")
     o.dir, o.tools = os.path.abspath(o.dir), os.path.abspath(o.tools)
     return o
 
@@ -82,7 +82,6 @@ class Bench:
         self.failures = []
         self.left_out = []
         self.clients = Clients(o.tools, self.data)
-        self.keys = figures.Keys(self.clients, self.data, o.keys)
         self.failover = failover.Failover(self.clients, self.data, o.judge, o.kills)
 
     def leave_out(self, name, why):
@@ -101,10 +100,8 @@ class Bench:
             if not self.plan.all(contender.name) or not contender.is_wanted(self.o):
                 continue
             why = contender.missing(self.o)
-            needs_wrk = contender.protocol == "http" and any(
-                row.op not in rows.GO for row in self.plan.rows(contender.name)
-            )
-            if not why and needs_wrk and not which("wrk"):
+            needs_wrk = any(row.op not in rows.GO for row in self.plan.rows(contender.name))
+            if not why and needs_wrk and not shutil.which("wrk"):
                 why = "there is no wrk to measure it with (package wrk)"
             if why:
                 self.leave_out(contender.name, why)
@@ -122,8 +119,6 @@ class Bench:
         secs = self.count() * (self.o.secs + 1) + 6 * len(self.contenders)
         for c in self.contenders:
             planned = self.plan.figures(c.name)
-            if "keys" in planned:
-                secs += 90
             # A failover of etcd takes longer.
             secs += (2 if c.name == "ours" else 8) * self.o.kills * sum(f.startswith("failover") for f in planned)
         return secs * self.o.rounds / 60
@@ -134,31 +129,16 @@ class Bench:
         self.failures.append("%s: %s" % (what, error))
         say("  %s FAILED: %s" % (what, error))
 
-    def attempt(self, what, contender, measure):
+    def attempt(self, what, contender, measure, *arguments):
         """Run one measurement. An error is recorded, and the benchmark continues, so
         that hours of other measurements are not lost."""
         try:
-            m = measure()
+            m = measure(*arguments)
         except Exception as e:
             self.fail("%s %s" % (what, contender), e)
             return
         self.results.add(what, contender, m)
-        shown = [
-            k
-            for k in (
-                "rate",
-                "p50_ms",
-                "p99_ms",
-                "cpu_us",
-                "p50_us",
-                "rss_mb",
-                "restart_s",
-                "join_s",
-                "next_ms",
-                "waited_ms",
-            )
-            if k in m
-        ]
+        shown = [k for k in ("rate", "p50_ms", "p99_ms", "cpu_us", "rss_mb", "next_ms", "waited_ms") if k in m]
         say("  %-22s %-14s %s" % (what, contender, " ".join("%s=%s" % (k, report.figure_text(m[k])) for k in shown)))
 
     def measure_rows(self, contender):
@@ -170,14 +150,12 @@ class Bench:
             with contender(self.data) as c:
                 self.clients.fill(c, sorted(read))
                 for row in planned:
-                    self.attempt(rows.name(row), c.name, lambda: self.clients.measure(c, row, self.o.secs))
+                    self.attempt(rows.name(row), c.name, self.clients.measure, c, row, self.o.secs)
         except Exception as e:
             self.fail(contender.name, e)
 
     def figure(self, name, contender):
         """Run a measurement that needs a cluster of its own."""
-        if name == "keys":
-            return self.keys.measure()
         if name in footprint.LOADS:
             return footprint.measure(self.clients, self.data, contender, footprint.LOADS[name])
         return self.failover.measure(contender, int(name.partition("-")[2]))
@@ -188,7 +166,7 @@ class Bench:
         for contender in random.sample(self.contenders, len(self.contenders)):
             self.measure_rows(contender)
             for name in self.plan.figures(contender.name):
-                self.attempt(name, contender.name, lambda: self.figure(name, contender))
+                self.attempt(name, contender.name, self.figure, name, contender)
 
     def run(self):
         for i in range(self.o.rounds):
@@ -258,7 +236,6 @@ def write(bench, where, took):
                 "machine": where,
                 "rounds": o.rounds,
                 "seconds": o.secs,
-                "keys": o.keys,
                 "only": o.only,
                 "results": results.as_json(),
                 "left_out": bench.left_out,

@@ -7,9 +7,12 @@ import os
 import re
 import socket
 import subprocess
+from shutil import which
 
 from tests.bench import contenders
-from tests.bench.contenders import Contender, ask, free_port, golang, which
+from tests.bench.contenders import Contender, ask
+from tests.lib.python import golang
+from tests.lib.python.ports import free_port
 
 JARS = "/usr/share/java"
 NATS = "github.com/nats-io/nats-server/v2@v2.15.4"
@@ -26,7 +29,7 @@ def talk(port, command):
 
 
 class Peer(Contender):
-    protocol = None  # only the store's own client library is used
+    speaks_http = False  # only the store's own client library is used
     product = None
 
     def __init__(self, directory):
@@ -209,51 +212,5 @@ cluster { name: bench, listen: "127.0.0.1:%d", routes: [%s] }
         return len(replicas) == self.n_nodes - 1 and all(replica["current"] for replica in replicas)
 
 
-class RedisReplicas(Peer):
-    name = "redis3"
-    store = "redis"
-    product = "redis"
-
-    @classmethod
-    def missing(cls, options):
-        why = contenders.Redis.missing(options)
-        if why:
-            return why
-        cls.binary = contenders.Redis.binary
-        cls.describe(cls.binary, "--version")
-        return None
-
-    def start_node(self, i):
-        directory = os.path.join(self.directory, "node%d" % i)
-        os.mkdir(directory)
-        return self.spawn(
-            [
-                self.binary,
-                "--port",
-                str(self.ports[i]),
-                "--bind",
-                "127.0.0.1",
-                "--dir",
-                directory,
-                "--appendonly",
-                "yes",
-                "--appendfsync",
-                "always",
-                "--save",
-                "",
-                "--auto-aof-rewrite-percentage",
-                "0",
-                "--repl-diskless-sync-delay",
-                "0",
-            ]
-            + (["--replicaof", "127.0.0.1", str(self.ports[0])] if i else []),
-            "node%d.log" % i,
-        )
-
-    def is_ready(self):
-        told = talk(self.ports[0], b"INFO replication\r\nQUIT\r\n")
-        return told.count("state=online") == self.n_nodes - 1
-
-
-PEERS = (ZooKeeper, Consul, Nats, RedisReplicas)
+PEERS = (ZooKeeper, Consul, Nats)
 ALL = contenders.ALL + PEERS

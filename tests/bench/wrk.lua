@@ -1,6 +1,6 @@
--- wrk sends prepared batches: the file of length-prefixed batches that load.c
--- describes, which is the argument of the script. Every thread begins at
--- another place of it.
+-- wrk sends prepared batches of requests from the file that is the argument of
+-- the script. Each batch has its length (4 bytes, little-endian), and then as
+-- many bytes. Every thread begins at another place of the file.
 --
 -- In the end one line of JSON: the counts, and the histogram of times in
 -- microseconds as wrk left it (clients.py takes wrk's correction out again).

@@ -18,14 +18,14 @@ import tempfile
 import time
 import traceback
 
-from everything import moving, summary, table
-from everything.stage import EtcdWithTools, Stage
-from everything.stores import make_store
-
 from tests.bench import report
-from tests.bench.contenders import ROOT, EarlierSecret, Secret
+from tests.bench.contenders import EarlierSecret, Secret
+from tests.bench.everything import moving, summary, table
+from tests.bench.everything.stage import EtcdWithTools, Stage
+from tests.bench.everything.stores import make_store
 from tests.bench.kinds import all_kinds
 from tests.lib.python.ports import forget_ports
+from tests.lib.python.settings import ROOT
 
 # Rows that seem to have doubled are measured again this many times.
 CONFIRMATIONS = 2

@@ -2,10 +2,9 @@
 
 import os
 
-from everything.row import row
-from everything.stage import READY, until
-
 from tests.bench.contenders import knows
+from tests.bench.everything.row import row
+from tests.bench.everything.stage import READY, until
 from tests.lib.python.ports import free_port
 
 REPEATS = 10

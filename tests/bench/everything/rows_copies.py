@@ -3,11 +3,10 @@
 import os
 import shutil
 
-from everything.moving import COPY, SAVE, WRITE
-from everything.row import row
-from everything.rows_keys import delete_half
-from everything.stores import KEYS, WORK
-
+from tests.bench.everything.moving import COPY, SAVE, WRITE
+from tests.bench.everything.row import row
+from tests.bench.everything.rows_keys import delete_half
+from tests.bench.everything.stores import KEYS, WORK
 from tests.lib.python.ports import free_port
 
 FILES = 5000  # in a folder that is imported or exported, at a scale of 1

@@ -3,14 +3,13 @@
 import json
 import resource
 
-from everything.interfaces import Http
-from everything.moving import ANSWERED, STORED
-from everything.row import row
-from everything.rows_cluster import new_peer_url
-from everything.rows_etcd import ALL_KEYS, FEW, numbers
-from everything.rows_keys import KEY, delete_half
-from everything.stores import KEYS, WORK
-
+from tests.bench.everything.interfaces import Http
+from tests.bench.everything.moving import ANSWERED, STORED
+from tests.bench.everything.row import row
+from tests.bench.everything.rows_cluster import new_peer_url
+from tests.bench.everything.rows_etcd import ALL_KEYS, FEW, numbers
+from tests.bench.everything.rows_keys import KEY, delete_half
+from tests.bench.everything.stores import KEYS, WORK
 from tests.faults.greedy import wire
 from tests.lib.python.raw_http import http
 

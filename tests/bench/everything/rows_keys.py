@@ -2,9 +2,9 @@
 
 import os
 
-from everything.moving import READ, SAVE, WRITE
-from everything.row import row
-from everything.stores import KEYS, WORK
+from tests.bench.everything.moving import READ, SAVE, WRITE
+from tests.bench.everything.row import row
+from tests.bench.everything.stores import KEYS, WORK
 
 KEY = WORK + b"key"
 REPEATS = 10

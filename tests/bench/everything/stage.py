@@ -7,12 +7,12 @@ import tempfile
 import threading
 import time
 
-from everything.moving import Way
-from everything.stores import KEYS, WORK, end_of
-
 from tests.bench.calls import Grpc
 from tests.bench.clients import Failed, Usage, memory, processor_s
-from tests.bench.contenders import EtcdMutualTls, Ours, golang
+from tests.bench.contenders import EtcdMutualTls, Ours
+from tests.bench.everything.moving import Way
+from tests.bench.everything.stores import KEYS, WORK, end_of
+from tests.lib.python import golang
 
 TIMEOUT_S = 300
 

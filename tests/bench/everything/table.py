@@ -2,9 +2,9 @@
 
 import re
 
-from everything import rows_cluster, rows_copies, rows_etcd, rows_http, rows_keys
-from everything.row import ROWS
-from everything.stores import STORES
+from tests.bench.everything import rows_cluster, rows_copies, rows_etcd, rows_http, rows_keys
+from tests.bench.everything.row import ROWS
+from tests.bench.everything.stores import STORES
 
 FILES_OF_ROWS = (rows_keys, rows_copies, rows_cluster, rows_http, rows_etcd)  # importing them has filled ROWS
 

@@ -102,9 +102,6 @@ func run(begin func(ctx context.Context, i int) (func(key string) error, error))
 	start := time.Now()
 	next := func() (number int, isOver bool) {
 		number = int(asked.Add(1)) - 1
-		if *rate > 0 {
-			time.Sleep(time.Until(start.Add(time.Duration(float64(number) / *rate * float64(time.Second)))))
-		}
 		if *once {
 			return number, number >= *keys
 		}

@@ -12,7 +12,6 @@ import (
 	consulapi "github.com/hashicorp/consul/api"
 	natsgo "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"github.com/redis/go-redis/v9"
 )
 
 // store is a connection to a server that has another API than etcd's. Each client has its own connection.
@@ -26,7 +25,6 @@ type store interface {
 var stores = map[string]func(ctx context.Context, endpoint string) (store, error){
 	"consul":    openConsul,
 	"nats":      openNATS,
-	"redis":     openRedis,
 	"zookeeper": openZooKeeper,
 }
 
@@ -119,33 +117,6 @@ func (s nats) get(ctx context.Context, key string) ([]byte, error) {
 		return nil, err
 	}
 	return entry.Value(), nil
-}
-
-type redisStore struct{ c *redis.Client }
-
-func openRedis(_ context.Context, endpoint string) (store, error) {
-	return redisStore{redis.NewClient(&redis.Options{Addr: endpoint, PoolSize: 1, ReadTimeout: patience})}, nil
-}
-
-// put waits until a replica has acknowledged the value. With appendfsync always, the replica and the master sync it before
-// they respond. WAITAOF takes up to a second for a single client, because the acknowledgement of a replica contains only
-// what was synced before this value.
-func (s redisStore) put(ctx context.Context, key string, value []byte) error {
-	pipe := s.c.Pipeline()
-	pipe.Set(ctx, key, value, 0)
-	replicas := pipe.Do(ctx, "WAIT", 1, patience.Milliseconds())
-	if _, err := pipe.Exec(ctx); err != nil {
-		return err
-	}
-	n, err := replicas.Int()
-	if err == nil && n < 1 {
-		err = fmt.Errorf("no replica has acknowledged %s in time", key)
-	}
-	return err
-}
-
-func (s redisStore) get(ctx context.Context, key string) ([]byte, error) {
-	return s.c.Get(ctx, key).Bytes()
 }
 
 type zookeeper struct{ c *zk.Conn }
