@@ -15,106 +15,37 @@ from then on do not count for the ratio of the worst to the median p99.
 import argparse
 import os
 import re
+import shutil
 import statistics
 import subprocess
 import tempfile
 import threading
 import time
-import urllib.request
 
+from tests.bench.clients import memory
+from tests.bench.etcd_cluster import EtcdCluster
 from tests.bench.network import lab
-from tests.lib.python.ports import free_port
 
 DOWN_SECS = 20
 PERIOD = re.compile(r" *(\d+) s: (\d+)/s, p50 (-?\d+) ms, p99 (-?\d+) ms")
 
 
-class Cluster:
-    def __init__(self, program, directory):
-        self.program, self.directory = program, directory
-        self.urls = ["http://127.0.0.1:%d" % free_port() for _ in range(3)]
-        self.peers = ["http://127.0.0.1:%d" % free_port() for _ in range(3)]
-        self.procs = [self.start(i) for i in range(3)]
-
-    def start(self, i):
-        word = [] if os.path.basename(self.program) == "etcd" else ["etcd"]
-        with open("%s/%d.log" % (self.directory, i), "a") as log:
-            return subprocess.Popen(
-                [
-                    self.program,
-                    *word,
-                    "--name",
-                    "n%d" % i,
-                    "--data-dir",
-                    "%s/%d" % (self.directory, i),
-                    "--listen-client-urls",
-                    self.urls[i],
-                    "--advertise-client-urls",
-                    self.urls[i],
-                    "--listen-peer-urls",
-                    self.peers[i],
-                    "--initial-advertise-peer-urls",
-                    self.peers[i],
-                    "--initial-cluster",
-                    ",".join("n%d=%s" % pair for pair in enumerate(self.peers)),
-                    "--quota-backend-bytes",
-                    str(8 << 30),
-                ],
-                stdout=log,
-                stderr=log,
-            )
-
-    def page(self, i, path):
-        try:
-            with urllib.request.urlopen(self.urls[i] + path, timeout=2) as r:
-                return r.read().decode()
-        except OSError:
-            return ""
-
-    def wait_healthy(self, i, seconds):
-        end = time.monotonic() + seconds
-        while "true" not in self.page(i, "/health") and time.monotonic() < end:
-            time.sleep(0.5)
-
-    def restart_leader(self, seconds):
-        i = next(i for i in range(3) if "\netcd_server_is_leader 1" in self.page(i, "/metrics"))
-        self.procs[i].kill()
-        self.procs[i].wait()
-        time.sleep(DOWN_SECS)
-        self.procs[i] = self.start(i)
-        began = time.monotonic()
-        self.wait_healthy(i, seconds)
-        print("the killed leader is healthy %.0f s after its start" % (time.monotonic() - began))
-
-    def peak_mb(self, i):
-        with open("/proc/%d/status" % self.procs[i].pid) as f:
-            return int(re.search(r"VmHWM:\s*(\d+)", f.read())[1]) // 1024
-
-    def stop(self):
-        for p in self.procs:
-            p.kill()
-            p.wait()
+def restart_leader(c, seconds):
+    leader = c.wait_leader()
+    leader.kill()
+    time.sleep(DOWN_SECS)
+    began = time.monotonic()
+    leader.start(wait=False)
+    leader.wait(leader.is_ready, "the killed leader to be healthy", seconds)
+    print("the killed leader is healthy %.0f s after its start" % (time.monotonic() - began))
 
 
 def run_load(c, a, client):
     """Return the end, the rate, the p50 and the p99 of each period of 10 s."""
-    load = subprocess.Popen(
-        [
-            client,
-            "-endpoints",
-            ",".join(c.urls),
-            "-objects",
-            str(a.objects),
-            "-nodes",
-            str(a.nodes),
-            "-seconds",
-            str(a.secs),
-            "-lean=%s" % a.lean,
-        ],
-        stdout=subprocess.PIPE,
-        text=True,
-    )
-    killer = threading.Timer(a.kill_at, c.restart_leader, [a.secs - a.kill_at - DOWN_SECS])
+    endpoints = ",".join(node.client_url for node in c.nodes)
+    options = {"endpoints": endpoints, "objects": a.objects, "nodes": a.nodes, "seconds": a.secs, "lean": a.lean}
+    load = subprocess.Popen([client, *("-%s=%s" % pair for pair in options.items())], stdout=subprocess.PIPE, text=True)
+    killer = threading.Timer(a.kill_at, restart_leader, [c, a.secs - a.kill_at - DOWN_SECS])
     periods = []
     try:
         for line in load.stdout:
@@ -159,17 +90,14 @@ def main():
     p.add_argument("--dir", default=lab.TOOLS)
     a = p.parse_args()
     client = lab.built("nodes", "./nodes")
-    with tempfile.TemporaryDirectory(prefix="big-", dir=a.dir) as directory:
-        c = Cluster(a.program, directory)
-        try:
-            for i in range(3):
-                c.wait_healthy(i, 30)
-            summarise(run_load(c, a, client), a)
-            print("peaks of memory:", ", ".join("%d MB" % c.peak_mb(i) for i in range(3)))
-        finally:
-            c.stop()
-            for i in range(3):
-                os.replace("%s/%d.log" % (directory, i), "%s/big-%d.log" % (a.dir, i + 1))
+    os.makedirs(a.dir, exist_ok=True)
+    tempfile.tempdir = os.path.abspath(a.dir)
+    with EtcdCluster(a.program, ["--quota-backend-bytes", str(8 << 30)]) as c:
+        c.start()
+        summarise(run_load(c, a, client), a)
+        print("peaks of memory:", ", ".join("%d MB" % (memory(node.proc.pid, "VmHWM") >> 20) for node in c.nodes))
+        for node in c.nodes:
+            shutil.copy(node.log_path, "%s/big-%d.log" % (a.dir, node.id))
 
 
 main()

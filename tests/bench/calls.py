@@ -23,6 +23,11 @@ def batches(items, size=AT_ONCE):
         yield batch
 
 
+def end_of(prefix):
+    """Return the end of the range of all keys that begin with a prefix."""
+    return prefix[:-1] + bytes([prefix[-1] + 1])
+
+
 def encode(message):
     """Encode a protobuf message, which is a dict from the numbers of fields to their values. A
     list is a repeated field. Bytes are a message that is already encoded."""
@@ -159,7 +164,7 @@ class Grpc:
     def finish(self, calls, status="0"):
         """Wait for the end of calls, and return all their answers."""
         for call in calls:
-            self.wait(lambda: call.status)
+            self.wait(lambda call=call: call.status)
             call.expect(status)
         return [answer for call in calls for answer in call.answers]
 

@@ -17,11 +17,11 @@ import os
 import re
 import selectors
 import socket
-import subprocess
 import sys
 import time
 
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
 from tests.lib.python.raw_http import KeepAlive, request_bytes
 from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
@@ -163,9 +163,7 @@ class Run:
         """A backup makes the node take a snapshot, so that its log has no remaining times."""
         for node in self.c.running():
             path = os.path.join(self.c.dir, "backup-%d" % node.id)
-            subprocess.run(
-                [node.binary, "backup", "http://127.0.0.1:%d" % node.port, path], check=True, capture_output=True
-            )
+            command("backup", client_url(node), path, program=node.binary, end=600)
 
     def restart_all(self):
         for node in self.c.running():

@@ -38,10 +38,11 @@ class Http:
         """Send requests, each of which is a path, a dict of headers and a body."""
         answers = []
         for batch in batches(requests, len(self.conns)):
-            for conn, (path, headers, body) in zip(self.conns, batch):
+            pairs = list(zip(self.conns[: len(batch)], batch, strict=True))
+            for conn, (path, headers, body) in pairs:
                 self.stage.kinds.update([method, *headers])
                 conn.send(request_bytes(method, path, body, headers, close=False))
-            for conn, (path, _, _) in zip(self.conns, batch):
+            for conn, (path, _, _) in pairs:
                 answers.append(conn.response(head=method == "HEAD"))
                 assert answers[-1].status == status, f"{method} {path}: {answers[-1]}"
         return answers

@@ -21,6 +21,7 @@ class Way(NamedTuple):
     files: float
 
 
+NOWHERE = Way(0, 0)
 READ = Way(1, 0)  # from a node to a client
 SAVE = Way(1, 1)  # from a node to a file
 WRITE = Way(3, 3)  # to the leader and its two followers, and into their logs

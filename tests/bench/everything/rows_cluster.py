@@ -3,6 +3,7 @@
 import os
 
 from tests.bench.contenders import knows
+from tests.bench.etcd_cluster import etcd_flags
 from tests.bench.everything.row import row
 from tests.bench.everything.stage import READY, until
 from tests.lib.python.ports import free_port
@@ -48,15 +49,7 @@ def restart(stage):
 @row("etcd: one node, until it serves", etcd=True)
 def start_as_etcd(stage):
     client, peer = ("http://127.0.0.1:%d" % free_port() for _ in range(2))
-    flags = (
-        "--name=n1",
-        "--data-dir=" + stage.new_path(),
-        "--listen-client-urls=" + client,
-        "--advertise-client-urls=" + client,
-        "--listen-peer-urls=" + peer,
-        "--initial-advertise-peer-urls=" + peer,
-        "--initial-cluster=n1=" + peer,
-    )
+    flags = etcd_flags(0, [peer], client, stage.new_path())
     with stage.measured():
         node = stage.start("etcd", *flags, etcd=("etcd", *flags))
         node.until(lambda: READY in node.errors(), "the node to serve")

@@ -3,11 +3,12 @@ also through a WebSocket."""
 
 import itertools
 
+from tests.bench.calls import end_of
 from tests.bench.everything.interfaces import Gateway, GrpcApi, WebSocket
 from tests.bench.everything.moving import ANSWERED, STORED
 from tests.bench.everything.row import row
 from tests.bench.everything.rows_cluster import follower_id, new_peer_url
-from tests.bench.everything.stores import KEYS, WORK, end_of
+from tests.bench.everything.stores import KEYS, WORK
 
 REQUESTS = 4000  # at a scale of 1
 FEW = 200

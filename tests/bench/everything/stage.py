@@ -7,11 +7,11 @@ import tempfile
 import threading
 import time
 
-from tests.bench.calls import Grpc
+from tests.bench.calls import Grpc, end_of
 from tests.bench.clients import Failed, Usage, memory, processor_s
 from tests.bench.contenders import EtcdMutualTls, Ours
-from tests.bench.everything.moving import Way
-from tests.bench.everything.stores import KEYS, WORK, end_of
+from tests.bench.everything.moving import NOWHERE
+from tests.bench.everything.stores import KEYS, WORK
 from tests.lib.python import golang
 
 TIMEOUT_S = 300
@@ -259,7 +259,7 @@ class Stage(contextlib.ExitStack):
     # --- the measurement ---
 
     @contextlib.contextmanager
-    def measured(self, n=1, moves=0, way=Way(0, 0)):
+    def measured(self, n=1, moves=0, way=NOWHERE):
         """Measure n commands or requests, which together move `moves` bytes on a way of moving.py.
         Commands that still run at the end are stopped."""
 
@@ -291,7 +291,7 @@ class Stage(contextlib.ExitStack):
             "saved_bytes": moves * way.files,
         }
 
-    def repeat(self, *words, n=10, expect=b"", moves=0, way=Way(0, 0), **options):
+    def repeat(self, *words, n=10, expect=b"", moves=0, way=NOWHERE, **options):
         """Measure a command n times. Its output must contain `expect`."""
         with self.measured(n, n * moves, way):
             for _ in range(n):

@@ -20,10 +20,6 @@ WORK = b"/app/work/"  # keys of a single row, which are deleted after it
 FOLDER_KEYS = 1000
 
 
-def end_of(prefix):
-    return prefix[:-1] + bytes([prefix[-1] + 1])
-
-
 class Store:
     def __init__(self, name, scale):
         n, size, self.is_text = STORES[name]
@@ -36,6 +32,8 @@ class Store:
         ]
         self.item_bytes = len(self.key(0)) + size
         self.bytes = self.n * self.item_bytes
+        # Many rows need the same bytes, which Python takes long to encode.
+        self.transactions, self.export = functools.cache(self.make_transactions), functools.cache(self.make_export)
 
     def scaled(self, n):
         return max(1, round(n * self.scale))
@@ -50,14 +48,12 @@ class Store:
     def last_key(self):
         return self.key(self.n - 1)
 
-    @functools.cache
-    def transactions(self, prefix, n):
+    def make_transactions(self, prefix, n):
         """Return encoded transactions that write n keys."""
         puts = ({2: {1: self.key(i, prefix), 2: self.value(i)}} for i in range(n))
         return [encode({2: batch}) for batch in batches(puts)]
 
-    @functools.cache
-    def export(self, prefix, n):
+    def make_export(self, prefix, n):
         """Return the first n keys in the format of an export."""
 
         def line(i):

@@ -1,7 +1,7 @@
 """Rows for many users, roles, rights and tokens."""
 
-from tests.bench.calls import batches
-from tests.bench.growth.stage import end_of, permission, token_line
+from tests.bench.calls import batches, end_of
+from tests.bench.growth.stage import permission, token_line
 from tests.bench.growth.table import REPEATS, count_keys, key, row
 
 WITH_USERS = ("users", "election")

@@ -389,7 +389,7 @@ def clients_that_wait_for_one_lock(stage, n):
         waiting = []
         for batch in batches(leases):
             client = stage.client(Grpc)
-            waiting += [(client, client.start("Lock/Lock", {1: key(0), 2: i})) for i in batch]
+            waiting.extend((client, client.start("Lock/Lock", {1: key(0), 2: i})) for i in batch)
             client.flush()
             wait_for(lambda: count_keys(stage) == len(waiting), "the keys of the lock")
         for client, call in waiting:

@@ -5,7 +5,7 @@ import hashlib
 import os
 from typing import NamedTuple
 
-from tests.bench.calls import Grpc, Http
+from tests.bench.calls import Grpc, Http, end_of
 from tests.bench.clients import processor_s
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.secret import SecretCluster
@@ -43,21 +43,9 @@ FLAGS = {
 READ_AND_WRITE = 2
 
 
-def end_of(prefix):
-    return prefix[:-1] + bytes([prefix[-1] + 1])
-
-
 def token_line(token, rights, prefixes=()):
-    return (
-        " ".join(
-            [
-                token + ":" + hashlib.sha256(token.encode()).hexdigest(),
-                rights,
-                *(prefix.decode() for prefix in prefixes),
-            ]
-        )
-        + "\n"
-    )
+    digest = hashlib.sha256(token.encode()).hexdigest()
+    return " ".join([f"{token}:{digest}", rights, *map(bytes.decode, prefixes)]) + "\n"
 
 
 def permission(role, prefix):

@@ -7,8 +7,8 @@ checks the answers, so that it cannot pass by doing nothing."""
 from collections.abc import Callable
 from typing import NamedTuple
 
-from tests.bench.calls import batches
-from tests.bench.growth.stage import PREFIXES, USUAL_SETTINGS, end_of
+from tests.bench.calls import batches, end_of
+from tests.bench.growth.stage import PREFIXES, USUAL_SETTINGS
 
 
 class Row(NamedTuple):

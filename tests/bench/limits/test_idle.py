@@ -40,7 +40,7 @@ class Idle(unittest.TestCase):
                     self.assertEqual(k.get("/k").status, 200)
             before = [n.cpu_s() for n in c.nodes]
             time.sleep(IDLE_S)
-            for node, cpu_s in zip(c.nodes, before):
+            for node, cpu_s in zip(c.nodes, before, strict=True):
                 self.assertLess(node.cpu_s() - cpu_s, IDLE_S / 10)
 
     # Ticks cause ten wake-ups per second. Heartbeats of three links and
@@ -51,7 +51,7 @@ class Idle(unittest.TestCase):
             self.assertEqual(leader.put("/k", "v").status, 204)
             for node in c.nodes:
                 if node is not leader:
-                    wait_for(lambda: wakes_a_second(node) < 19, "%s to sleep" % node)
+                    wait_for(lambda node=node: wakes_a_second(node) < 19, "%s to sleep" % node)
 
     def test_a_node_alone_sleeps(self):
         with Cluster(1, USUAL_TICKS) as c:

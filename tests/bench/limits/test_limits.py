@@ -3,7 +3,7 @@
 Most scenarios are tests of tests/process, which state their limits but measure
 nothing. Run them on an idle machine, with a build without sanitizers:
 
-    scripts/test tests/bench/limits
+    pytest -n 0 tests/bench/limits
 """
 
 import statistics

@@ -8,13 +8,13 @@ The clusters have the default limits, so on a machine with 2 GiB or more the his
 import json
 import os
 import re
-import subprocess
 import unittest
 
+from tests.bench.clients import memory
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
 from tests.lib.python.raw_http import KeepAlive
 from tests.lib.python.serving import MiB
-from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 FIXED = 64 * MiB
@@ -42,8 +42,7 @@ def keys_and_history(node):
 
 
 def peak(node):
-    with open("/proc/%d/status" % node.proc.pid) as f:
-        return int(re.search(r"^VmHWM:\s*(\d+)", f.read(), re.M)[1]) * 1024
+    return memory(node.proc.pid, "VmHWM")
 
 
 def is_saving(node):
@@ -104,7 +103,7 @@ class Memory(unittest.TestCase):
         r = self.leader.call("kv/put", key=b"/last", value=b"x")
         self.leader.call("kv/compaction", revision=r["header"]["revision"])
         for node in self.cluster.nodes:
-            wait_for(lambda: node.rss() < FIXED // 2, "%s to return its memory" % node)
+            wait_for(lambda node=node: node.rss() < FIXED // 2, "%s to return its memory" % node)
 
     def distinct_keys(self, size, n):
         self.write(size, n, n)
@@ -143,9 +142,7 @@ class Memory(unittest.TestCase):
         with open(path, "w") as f:
             for i in range(100000):
                 print(json.dumps({"key": "/k/%d" % i, "value": "v" * 1000}), file=f)
-        subprocess.run(
-            [BINARY, "import", "http://127.0.0.1:%d" % self.leader.port, path], check=True, capture_output=True
-        )
+        command("import", client_url(self.leader), path)
         self.stored = keys_and_history(self.leader)
         self.check_peaks()
 

@@ -86,9 +86,7 @@ def flap(c, x, peers, down_secs, up_secs):
 
 
 def throttle(c, x):
-    return repeat(
-        lambda: c.procs[x].send_signal(signal.SIGSTOP), 0.25, lambda: c.procs[x].send_signal(signal.SIGCONT), 0.03
-    )
+    return repeat(lambda: c.members[x].signal(signal.SIGSTOP), 0.25, lambda: c.members[x].signal(signal.SIGCONT), 0.03)
 
 
 def slow_disk(c, x):
@@ -189,7 +187,7 @@ def run(name):
         leader = c.leader()
 
         ends = sorted(r["End"] for r in h["records"] if r["Put"] and not r["Err"] and r["End"] > began - 1)
-        pause = max(y - x for x, y in zip([began - 1] + ends, ends + [healed + a.after]))
+        pause = max(y - x for x, y in zip([began - 1] + ends, ends + [healed + a.after], strict=True))
         wrong = {k: h[k] for k in ("stale", "lost", "twice", "unread") if h[k]}
         print(
             "%s: at most %.2f s without a write, %d new terms, %s leads; history %s"

@@ -6,27 +6,26 @@ Everything lives in new network, mount and process namespaces without a link to 
 machine's network, and ends with the script. The data is on a tmpfs at /mnt, so the programs
 must be elsewhere. On a busy machine, each hop adds up to 1 ms.
 
-This needs root, Linux 5.19, iproute2, curl and Go. `make bench-tools` builds the programs in
-C. LAB_TOOLS names their directory, if it is not build/bench.
+This needs root, Linux 5.19, iproute2 and Go. `make bench-tools` builds the programs in C.
 """
 
 import ctypes
 import fcntl
 import json
 import os
-import shutil
+import pathlib
 import signal
 import struct
 import subprocess
 import sys
-import time
-import urllib.error
-import urllib.request
+import tempfile
 
+from tests.bench.etcd_cluster import EtcdCluster, EtcdNode
 from tests.lib.python import golang
-from tests.lib.python.settings import ROOT
+from tests.lib.python.settings import BINARY
+from tests.lib.python.waiting import wait_for
 
-TOOLS = os.path.abspath(os.environ.get("LAB_TOOLS", os.path.join(ROOT, "build", "bench")))
+TOOLS = os.path.join(os.path.dirname(BINARY), "bench")
 NET = "10.77.0."
 MEMBERS, CLIENT, HOSTS = range(3), 3, range(4)
 CLIENT_PORT, PEER_PORT = 2379, 2380
@@ -71,22 +70,8 @@ def enter():
         built("probe", "./probe")
         shorten_time_slices()
         env = {k: v for k, v in os.environ.items() if not k.lower().endswith("_proxy")}
-        os.execvpe(
-            "unshare",
-            [
-                "unshare",
-                "--net",
-                "--mount",
-                "--pid",
-                "--fork",
-                "--kill-child",
-                "--mount-proc",
-                sys.executable,
-                "-u",
-                *sys.orig_argv[1:],
-            ],
-            dict(env, LAB_INSIDE="1"),
-        )
+        unshare = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
+        os.execvpe("unshare", [*unshare, sys.executable, "-u", *sys.orig_argv[1:]], dict(env, LAB_INSIDE="1"))
     # Process 1 gets only signals that it handles. Its exit ends all others in the namespace.
     signal.signal(signal.SIGTERM, lambda number, _: os._exit(128 + number))
     sh("""set -e
@@ -97,20 +82,49 @@ def enter():
           echo nameserver 127.0.0.1 >/mnt/resolv
           mount --bind /mnt/hosts /etc/hosts
           mount --bind /mnt/resolv /etc/resolv.conf""")
+    tempfile.tempdir = "/mnt"
+
+
+class Member(EtcdNode):
+    """A member on a host of its own, with a slow disk."""
+
+    @property
+    def sync_file(self):
+        return os.path.join(self.cluster.dir, "sync%d" % self.id)
+
+    def server_command(self):
+        if self.is_etcd:
+            # etcd listens only at addresses, and our hosts may have names. The last flag counts.
+            return [
+                *super().command(),
+                f"--listen-client-urls=http://0.0.0.0:{CLIENT_PORT}",
+                f"--listen-peer-urls=http://0.0.0.0:{PEER_PORT}",
+            ]
+        peer_urls = ",".join(node.url for node in self.cluster.nodes)
+        flags = [f"--id={self.id}", f"--port={CLIENT_PORT}", f"--cluster={peer_urls}", f"--data-dir={self.data_dir}"]
+        return [self.binary, *flags, "--if-empty=found", "--insecure", *self.cluster.words]
+
+    def command(self):
+        host = ["setsid", "nsenter", f"--net=/run/netns/h{self.id - 1}"]
+        return [*host, TOOLS + "/slowsync", self.sync_file, *self.server_command()]
+
+
+class Members(EtcdCluster):
+    node_class = Member
 
 
 class Cluster:
     """Hosts 0 to 2 are the members. The script runs on the client's host, which has no
-    delay to any member. A program with the name etcd gets etcd's flags."""
+    delay to any member."""
 
     def __init__(self, binary, rtt=1, sync=1, flags=(), names=False):
-        self.binary, self.flags = binary, list(flags)
-        self.is_etcd = os.path.basename(binary) == "etcd"
-        self.procs, self.links = {}, {}
+        self.links = {}
         self.addrs = [NET + str(i + 1) for i in HOSTS]
-        self.hosts = ["member%d" % (i + 1) for i in HOSTS] if names else self.addrs[:]
-        shutil.rmtree("/mnt/run", ignore_errors=True)
-        os.mkdir("/mnt/run")
+        self.cluster = Members(binary, flags)
+        self.members = self.cluster.nodes
+        for i, member in enumerate(self.members):
+            member.peer_host = "member%d" % member.id if names else self.addrs[i]
+            member.port, member.peer_port = CLIENT_PORT, PEER_PORT
         tuns = [self.add_host(i) for i in HOSTS]
         self.wire = subprocess.Popen(
             [TOOLS + "/wire", *map(str, tuns)],
@@ -126,15 +140,13 @@ class Cluster:
         self.all_links(rtt=rtt)
         for i in MEMBERS:
             self.disk(i, sync)
-            self.start(i)
-        self.leader(60)
+        self.cluster.start()
 
     def __enter__(self):
         return self
 
-    def __exit__(self, *_):
-        for i in list(self.procs):
-            self.stop(i)
+    def __exit__(self, *error):
+        self.cluster.__exit__(*error)
         self.wire.stdin.close()
         self.wire.wait()
         for i in MEMBERS:
@@ -186,85 +198,30 @@ class Cluster:
 
     def disk(self, i, ms):
         # The file is overwritten in place, so that slowsync never finds it empty.
-        fd = os.open("/mnt/run/sync%d" % i, os.O_WRONLY | os.O_CREAT)
+        fd = os.open(self.members[i].sync_file, os.O_WRONLY | os.O_CREAT)
         os.write(fd, b"%-12d" % (ms * 1000))
         os.close(fd)
 
     # --- members
 
-    def url(self, i, port=CLIENT_PORT):
-        return "http://%s:%d" % (self.hosts[i], port)
-
-    def flags_of(self, i):
-        peers = [self.url(k, PEER_PORT) for k in MEMBERS]
-        if not self.is_etcd:
-            return ["--id", str(i + 1), "--port", str(CLIENT_PORT), "--cluster", ",".join(peers), "--if-empty", "found"]
-        return [
-            "--name",
-            "m%d" % i,
-            "--listen-client-urls",
-            "http://0.0.0.0:%d" % CLIENT_PORT,
-            "--listen-peer-urls",
-            "http://0.0.0.0:%d" % PEER_PORT,
-            "--advertise-client-urls",
-            self.url(i),
-            "--initial-advertise-peer-urls",
-            peers[i],
-            "--initial-cluster",
-            ",".join("m%d=%s" % pair for pair in enumerate(peers)),
-        ]
-
     def start(self, i):
-        with open("/mnt/run/log%d" % i, "a") as log:
-            self.procs[i] = subprocess.Popen(
-                [
-                    "nsenter",
-                    f"--net=/run/netns/h{i}",
-                    TOOLS + "/slowsync",
-                    f"/mnt/run/sync{i}",
-                    self.binary,
-                    "--data-dir",
-                    f"/mnt/run/data{i}",
-                    *self.flags_of(i),
-                    *self.flags,
-                ],
-                stdout=log,
-                stderr=log,
-                start_new_session=True,
-                env={**os.environ, "RAFTEXAMPLE_INSECURE": "true"},
-            )
+        self.members[i].start(wait=False)
 
     def stop(self, i):
-        p = self.procs.pop(i)
-        p.kill()
-        p.wait()
+        self.members[i].kill()
 
     def log(self, i):
-        with open("/mnt/run/log%d" % i) as f:
-            return f.read()
+        """Return the log of all the member's lives."""
+        return pathlib.Path(self.members[i].log_path).read_text()
 
-    def get(self, i, path, body=None, timeout=2):
-        """Return the body of the response, or "" if there is none."""
-        try:
-            with urllib.request.urlopen(self.url(i) + path, body, timeout) as r:
-                return r.read().decode()
-        except urllib.error.HTTPError as e:
-            return e.read().decode()
-        except OSError:
-            return ""
+    def get(self, i, path, timeout):
+        return self.members[i].ask(path, timeout=timeout)
 
     def status(self, i):
-        return json.loads(self.get(i, "/v3/maintenance/status", b"{}") or "{}")
+        return self.members[i].status()
 
-    def leader(self, seconds=15):
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
-            for i in self.procs:
-                s = self.status(i)
-                if s.get("leader") and s["leader"] == s["header"]["member_id"]:
-                    return i
-            time.sleep(0.2)
-        raise RuntimeError("no leader:\n" + self.log(0)[-1000:])
+    def leader(self):
+        return self.members.index(wait_for(self.cluster.leader, "a leader", 15))
 
     def roles(self):
         """Return the leader and its two followers."""
@@ -281,7 +238,7 @@ class Cluster:
                 "-op",
                 op,
                 "-at",
-                ",".join(map(self.url, at)),
+                ",".join(self.members[i].client_url for i in at),
                 *("-%s=%s" % pair for pair in options.items()),
             ],
             stdin=subprocess.PIPE,
