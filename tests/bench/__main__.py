@@ -2,7 +2,7 @@
 
     python3 -m tests.bench [--binary build/raftexample] [--earlier BINARY] [--tools build/bench]
                     [--judge build/tests/linear] [--dir build/bench] [--rounds 5]
-                    [--secs 5] [--kills 5]
+                    [--secs 5] [--kills 5] [--draw-for SECONDS]
                     [--only REGEX|headline|etcd|peers|tls|login|manual|earlier]
 
 In each round the contenders run in random order. Each is started with an empty
@@ -17,6 +17,7 @@ also written to DIR as bench.txt and, with all rounds, bench.json.
               replicated stores, `tls` shows what TLS costs, `manual` has the rows of
               docs/performance.md, `login` only those of its first table, and
               `earlier` compares the main rows with --earlier
+  --draw-for  measure only as many of these rows as fit into this time, drawn by SEED
   --kills     number of leaders that are killed in each round
   --dir       directory for the results, and for the data during the run
 
@@ -61,6 +62,7 @@ def options():
     p.add_argument("--rounds", type=int, default=5)
     p.add_argument("--secs", type=int, default=5)
     p.add_argument("--kills", type=int, default=5)
+    p.add_argument("--draw-for", type=int)
     p.add_argument("--only", default="")
     o = p.parse_args()
     if o.rounds < 1 or o.secs < 1 or o.kills < 1:
@@ -109,6 +111,10 @@ class Bench:
                     self.failures.append("ours is what is to be measured")
             else:
                 self.contenders.append(contender)
+
+    def draw(self):
+        secs_of_row = self.o.rounds * self.o.secs * len(self.contenders)
+        say(self.plan.keep_drawn([c.name for c in self.contenders], max(1, self.o.draw_for // secs_of_row)))
 
     def count(self):
         """Return the number of measurements in a round."""
@@ -266,6 +272,8 @@ def main():
     start = time.monotonic()
     try:
         bench.choose()
+        if o.draw_for and bench.contenders:
+            bench.draw()
         if bench.count() == 0 and not bench.left_out:
             sys.exit("bench: there is nothing to measure")
         say("%d measurements in each of %d rounds: at least %d min" % (bench.count(), o.rounds, bench.minutes() + 1))

@@ -1,13 +1,15 @@
 """The commands and the kinds of requests that the program has. We read them from its tables, so
 that a benchmark can fail if it has no row for a new one.
 
-A kind of request is a method of etcd's API, or a method or header of our HTTP API."""
+A kind of request is a method of etcd's API, or a method or header of our HTTP API. Rows declare the
+kinds that they stand for in `sends`, so we can look for a missing kind without running them. A row
+that does run fails unless it has really sent its kinds while it was measured."""
 
 import glob
 import os
 import re
 
-ROOT = os.path.abspath(os.path.join(__file__, "../../.."))
+from tests.lib.python.settings import ROOT
 
 METHODS = "src/modules/etcdapi/*.c"
 
@@ -31,6 +33,15 @@ def all_kinds():
         *found(r'\n    \{"([\w-]+)", [A-Z]', "httpapi/headers.c"),
         *found(r"\n\| `([A-Z]+) /", "docs/http-api.md"),
     }
+
+
+def without_row(rows, excused):
+    """Return the kinds that no row declares, except those in `excused`."""
+    return sorted(all_kinds().difference(excused, *(row.sends for row in rows)))
+
+
+def check_sent(row, sent):
+    assert row.sends <= sent, f"the row has not sent {sorted(row.sends - sent)}"
 
 
 def gateway_paths():

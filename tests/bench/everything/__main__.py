@@ -5,7 +5,7 @@ part where it has a tool or a request for the same job. All contenders run a row
 next row begins.
 
 The exit status is 1 if a row fails, or if it needs more than twice the processor time of the
-earlier build. Without --only, it is also 1 if no row has sent some kind of request.
+earlier build. Whichever rows run, it is also 1 if a command or a kind of request has no row.
 """
 
 import argparse
@@ -18,28 +18,16 @@ import tempfile
 import time
 import traceback
 
-from tests.bench import report
+from tests.bench import draw, report
 from tests.bench.contenders import EarlierSecret, Secret
 from tests.bench.everything import moving, summary, table
 from tests.bench.everything.stage import EtcdWithTools, Stage
 from tests.bench.everything.stores import make_store
-from tests.bench.kinds import all_kinds
 from tests.lib.python.ports import forget_ports
 from tests.lib.python.settings import ROOT
 
 # Rows that seem to have doubled are measured again this many times.
 CONFIRMATIONS = 2
-
-WITHOUT_ROW = {
-    "AuthEnable": "a cluster with a secret enables its users by itself",
-    "AuthDisable": "a cluster with a secret refuses it",
-    "Downgrade": "it concerns only the version of the cluster",
-    "MemberPromote": "the command `member promote` has a row",
-    "MemberExpect": "the command `member replace` has a row",
-    "LoginAdd": "the command `user add` has a row",
-    "Logout": "only a person on the web page sends it",
-    "LoginsEnd": "the command `user remove --old` has a row",
-}
 
 
 def options():
@@ -51,6 +39,7 @@ def options():
         "--only", default="", metavar="REGEX|headline", help='select rows by "NAME, STORE", as in "^export.*large"'
     )
     p.add_argument("--list", action="store_true", help="only print the selected rows")
+    p.add_argument("--draw-for", type=int, metavar="SECONDS", help="draw rows by SEED for this time in the first round")
     p.add_argument("--scale", type=float, default=1, help="factor for the numbers of keys and requests")
     p.add_argument("--rounds", type=int, default=1)
     p.add_argument(
@@ -77,7 +66,6 @@ class Bench:
         self.o, self.directory = o, directory
         self.results = report.Results()
         self.failures = []
-        self.kinds = set()
         self.contenders = []
 
     def choose(self, rows):
@@ -98,25 +86,29 @@ class Bench:
             self.failures.append("%s, %s: %r" % (row.label, name, e))
             return False
         self.results.add(row.label, name, figures)
-        if stage.contender is Secret:
-            self.kinds |= stage.kinds
         say("  %-52s %-14s %s" % (row.label, name, summary.progress(figures)))
         return True
 
-    def run_in_store(self, rows, store, contenders):
+    def run_in_store(self, rows, name, contenders):
+        """`rows` may be a generator. Returns the rows that have run."""
+        store, done = make_store(name, self.o.scale), []
         with contextlib.ExitStack() as stack:
             stages = [stack.enter_context(Stage(c, store, self.directory, self.o.tools)) for c in contenders]
             for row in rows:
                 for stage in stages:
                     if row.suits(stage.contender) and not self.measure(row, stage):
                         stage.close()  # the next row gets a new cluster
+                done.append(row)
                 # Whoever goes first may leave the disk with work, so we take turns.
                 stages.append(stages.pop(0))
-
-    def run(self, rows, contenders):
-        for name, rows_of_store in table.by_store(rows):
-            self.run_in_store(rows_of_store, make_store(name, self.o.scale), contenders)
         forget_ports()
+        return done
+
+    def run(self, rows, contenders, seconds=None):
+        """Run all rows, or those that the seed draws for `seconds`. Returns the rows that have run."""
+        return [
+            row for name, found in table.by_store(rows, seconds) for row in self.run_in_store(found, name, contenders)
+        ]
 
     def confirm(self, rows):
         """Measure the rows again that seem to have doubled. Each now runs alone on new nodes, so
@@ -147,20 +139,22 @@ def main():
     try:
         bench.choose(rows)
         prices = moving.measure(bench.directory)
-        for i in range(o.rounds):
+        say("round 1 of %d" % o.rounds)
+        drawn = bench.run(rows, bench.contenders, o.draw_for)
+        for i in range(1, o.rounds):
             say("round %d of %d" % (i + 1, o.rounds))
-            bench.run(rows, bench.contenders)
-        bench.confirm(rows)
+            bench.run(drawn, bench.contenders)
+        bench.confirm(drawn)
     finally:
         shutil.rmtree(bench.directory, ignore_errors=True)
 
     labels = [row.label for row in rows]
     failures = bench.failures + summary.regressions(bench.results, labels)
-    if not o.only:
-        failures += ["no row has sent " + kind for kind in sorted(all_kinds() - bench.kinds - set(WITHOUT_ROW))]
+    failures += ["there is no row for " + name for name in table.without_row()]
     lines = ["scale %g, medians of %d rounds; took %d s" % (o.scale, o.rounds, time.monotonic() - start), ""]
     lines += ["%-14s %s" % (c.name, c.title) for c in bench.contenders]
     lines += ["", summary.LEGEND, "", *summary.table(bench.results, labels, prices), ""]
+    lines += [draw.describe(len(drawn), len(rows))] if o.draw_for else []
     lines += ["FAILED: " + failure for failure in failures]
     with open(os.path.join(o.dir, "everything.txt"), "w") as f:
         print(*lines, sep="\n", file=f)

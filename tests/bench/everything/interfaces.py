@@ -20,6 +20,13 @@ AT_ONCE = 32
 PATHS = gateway_paths()
 
 
+def path_of(stage, method):
+    """Return the gateway's path for a method such as "KV/Put", and note that we send this kind."""
+    kind = method.split("/")[1]
+    stage.kinds.add(kind)
+    return PATHS[kind].encode()
+
+
 class Http:
     """A node runs the requests of one connection mostly one after the other, so each request in
     flight has a connection of its own."""
@@ -124,24 +131,20 @@ class Gateway:
     name = "gateway"
 
     def __init__(self, stage, user="app"):
-        self.http = Http(stage, user)
-
-    @staticmethod
-    def path(method):
-        return PATHS[method.split("/")[1]].encode()
+        self.stage, self.http = stage, Http(stage, user)
 
     def many(self, method, messages):
-        path = self.path(method)
+        path = path_of(self.stage, method)
         answers = self.http.many(
             "POST", ((path, {"Content-Type": "application/json"}, wire.to_json(message)) for message in messages)
         )
         return [JsonAnswer(json.loads(answer.body)) for answer in answers]
 
     def long(self, method, message):
-        return JsonAnswer(json.load(self.http.open("POST", self.path(method), {}, wire.to_json(message))))
+        return JsonAnswer(json.load(self.http.open("POST", path_of(self.stage, method), {}, wire.to_json(message))))
 
     def stream(self, method, messages):
-        for line in self.http.open("POST", self.path(method), {}, b"\n".join(map(wire.to_json, messages))):
+        for line in self.http.open("POST", path_of(self.stage, method), {}, b"\n".join(map(wire.to_json, messages))):
             yield JsonAnswer(json.loads(line)["result"])
 
 
@@ -150,10 +153,11 @@ class WebSocket:
     METHODS = ("Watch/Watch", "Lease/LeaseKeepAlive")
 
     def __init__(self, stage, user="app"):
+        self.stage = stage
         self.sock = Http(stage, user, 1).conns[0].sock
 
     def stream(self, method, messages):
-        self.sock.sendall(request_bytes("GET", Gateway.path(method), None, wire.UPGRADE, close=False))
+        self.sock.sendall(request_bytes("GET", path_of(self.stage, method), None, wire.UPGRADE, close=False))
         with self.sock.makefile("rb", 1 << 16) as f:
             status = f.readline()
             assert status.startswith(b"HTTP/1.1 101"), status

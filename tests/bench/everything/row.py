@@ -21,6 +21,7 @@ class Row(NamedTuple):
     writes: bool
     has_etcd: bool
     needs: str | None
+    sends: set[str]
 
     @property
     def label(self):
@@ -38,15 +39,16 @@ class Row(NamedTuple):
         return contender.name == "secret" or not self.needs or knows(contender.binary, self.needs)
 
 
-def row(name, stores="small", writes=False, etcd=False, needs=None):
+def row(name, stores="small", writes=False, etcd=False, needs=None, sends=""):
     """Add a function to the table, once for each word in `stores`.
 
     Set `writes` if it changes the store's history. It may then leave keys below WORK, and must put
     all others back. Set `etcd` if it also works with etcd. An earlier build takes part only if it
-    has the command or flag in `needs` (contenders.knows)."""
+    has the command or flag in `needs` (contenders.knows). `sends` has the kinds of requests that the
+    row stands for (kinds.py)."""
 
     def add(function):
-        ROWS.extend(Row(name, store, function, writes, etcd, needs) for store in stores.split())
+        ROWS.extend(Row(name, store, function, writes, etcd, needs, {*sends.split()}) for store in stores.split())
         return function
 
     return add

@@ -48,7 +48,7 @@ def put_of(stage, i):
     return {"1 key": stage.store.key(i, WORK), "2 value": stage.store.value(i)}
 
 
-@api_row("put", "large random", writes=True, etcd=True)
+@api_row("put", "large random", writes=True, etcd=True, sends="Put")
 def put(stage, api):
     n = len(numbers(stage))
     with stage.measured(n, n * stage.store.item_bytes, STORED):
@@ -56,7 +56,7 @@ def put(stage, api):
     assert stage.count(WORK) == n
 
 
-@api_row("range of one key", "large random", etcd=True)
+@api_row("range of one key", "large random", etcd=True, sends="Range")
 def get(stage, api):
     n = len(numbers(stage))
     with stage.measured(n, n * stage.store.item_bytes, ANSWERED):
@@ -71,14 +71,14 @@ def get_all(stage, api):
     assert answer.count("2 kvs") == stage.store.n
 
 
-@api_row("stream of all keys", "large random", [GrpcApi])
+@api_row("stream of all keys", "large random", [GrpcApi], sends="RangeStream")
 def stream_all(stage, api):
     with stage.measured(1, stage.store.bytes, ANSWERED):
         parts = list(api.stream("KV/RangeStream", [ALL_KEYS]))
     assert sum(part.part("1 range_response").count("2 kvs") for part in parts) == stage.store.n
 
 
-@api_row("delete", "large", writes=True, etcd=True)
+@api_row("delete", "large", writes=True, etcd=True, sends="DeleteRange")
 def delete(stage, api):
     n = len(numbers(stage))
     stage.fill(WORK, n)
@@ -98,7 +98,7 @@ def transactions(stage, size):
     ]
 
 
-@api_row("transaction of 10 keys", "large random", writes=True, etcd=True)
+@api_row("transaction of 10 keys", "large random", writes=True, etcd=True, sends="Txn")
 def transaction(stage, api):
     txns = transactions(stage, 10)
     with stage.measured(len(txns), 10 * len(txns) * stage.store.item_bytes, STORED):
@@ -106,7 +106,7 @@ def transaction(stage, api):
     assert stage.count(WORK) == 10 * len(txns)
 
 
-@api_row("checked transaction of 1,000 keys", "large", writes=True, needs="import DIR")
+@api_row("checked transaction of 1,000 keys", "large", writes=True, needs="import DIR", sends="CheckLargeTxn LargeTxn")
 def large_transaction(stage, api):
     txns = transactions(stage, 1000)
     with stage.measured(len(txns), 1000 * len(txns) * stage.store.item_bytes, STORED):
@@ -115,7 +115,7 @@ def large_transaction(stage, api):
     assert stage.count(WORK) == 1000 * len(txns)
 
 
-@api_row("compact", "large", user="root", writes=True)
+@api_row("compact", "large", user="root", writes=True, sends="Compact")
 def compact(stage, api):
     stage.fill(WORK, stage.store.n // 4)
     stage.delete(WORK)
@@ -125,7 +125,7 @@ def compact(stage, api):
     stage.put(WORK, b"")  # the stage compacts, too, and needs a newer revision for that
 
 
-@api_row("watch of past changes", "large random", STREAMS)
+@api_row("watch of past changes", "large random", STREAMS, sends="Watch")
 def watch(stage, api):
     left = stage.store.n
     with stage.measured(1, stage.store.bytes, ANSWERED):
@@ -157,14 +157,14 @@ def revoke(api, leases):
     api.many("Lease/LeaseRevoke", ({"1 ID": lease} for lease in leases))
 
 
-@api_row("grant and revoke a lease", etcd=True)
+@api_row("grant and revoke a lease", etcd=True, sends="LeaseGrant LeaseRevoke")
 def grant_and_revoke(stage, api):
     n = len(numbers(stage)) // 2
     with stage.measured(2 * n):
         revoke(api, grant(api, n))
 
 
-@api_row("renew a lease", "small", STREAMS)
+@api_row("renew a lease", "small", STREAMS, sends="LeaseKeepAlive")
 def renew(stage, api):
     other, n = GrpcApi(stage), len(numbers(stage)) // 2
     leases = grant(other, FEW)
@@ -174,7 +174,7 @@ def renew(stage, api):
     revoke(other, leases)
 
 
-@api_row("ask about leases", etcd=True)
+@api_row("ask about leases", etcd=True, sends="LeaseTimeToLive LeaseLeases")
 def ask_about_leases(stage, api):
     leases = grant(api, FEW)
     with stage.measured(FEW):
@@ -188,7 +188,7 @@ def places(stage, leases):
     return [{"1 name": stage.store.key(i, WORK), "2 lease": lease} for i, lease in enumerate(leases)]
 
 
-@api_row("lock and unlock", writes=True, etcd=True)
+@api_row("lock and unlock", writes=True, etcd=True, sends="Lock Unlock")
 def lock(stage, api):
     leases = grant(api, FEW)
     with stage.measured(2 * FEW):
@@ -198,7 +198,7 @@ def lock(stage, api):
     revoke(api, leases)
 
 
-@api_row("campaign, proclaim, ask and resign", writes=True)
+@api_row("campaign, proclaim, ask and resign", writes=True, sends="Campaign Proclaim Leader Observe Resign")
 def election(stage, api):
     leases = grant(api, FEW)
     names = [{"1 name": place["1 name"]} for place in places(stage, leases)]
@@ -226,7 +226,7 @@ def election(stage, api):
 # --- the cluster and its users -----------------------------------------------------
 
 
-@api_row("status, alarms and members", "large", user="root", etcd=True)
+@api_row("status, alarms and members", "large", user="root", etcd=True, sends="Status Alarm MemberList AuthStatus")
 def status(stage, api):
     methods = ("Maintenance/Status", "Maintenance/Alarm", "Cluster/MemberList", "Auth/AuthStatus")
     with stage.measured(len(methods) * FEW):
@@ -234,20 +234,20 @@ def status(stage, api):
             api.many(method, [{}] * FEW)
 
 
-@api_row("health", apis=[GrpcApi])
+@api_row("health", apis=[GrpcApi], sends="Check")
 def health(stage, api):
     n = len(numbers(stage))
     with stage.measured(n):
         assert all(answer.number("1 status") == 1 for answer in api.many("Health/Check", [{}] * n))
 
 
-@api_row("hash of the keys", "large random", user="root", etcd=True)
+@api_row("hash of the keys", "large random", user="root", etcd=True, sends="HashKV")
 def hash_of_keys(stage, api):
     with stage.measured():
         assert api.many("Maintenance/HashKV", [{}])[0].number("2 hash")
 
 
-@api_row("hash, and defragment", "large", [GrpcApi], user="root")
+@api_row("hash, and defragment", "large", [GrpcApi], user="root", sends="Hash Defragment BackupStored")
 def defragment(stage, api):
     with stage.measured():
         for method in ("Hash", "Defragment", "BackupStored"):
@@ -260,12 +260,12 @@ def snapshot(stage, api, method):
     assert sum(len(part.bytes("3 blob")) for part in parts) > stage.store.bytes // 3
 
 
-@api_row("snapshot in etcd's format", "large random", user="root", etcd=True)
+@api_row("snapshot in etcd's format", "large random", user="root", etcd=True, sends="Snapshot")
 def etcd_snapshot(stage, api):
     snapshot(stage, api, "Maintenance/Snapshot")
 
 
-@api_row("snapshot in our format", "large random", [GrpcApi], user="root")
+@api_row("snapshot in our format", "large random", [GrpcApi], user="root", sends="OwnSnapshot")
 def own_snapshot(stage, api):
     snapshot(stage, api, "Maintenance/OwnSnapshot")
 
@@ -282,38 +282,40 @@ def change_members(stage, kind):
     assert left.count("2 members") == 3
 
 
-@row("grpc: change members, and move the leader")
+@row("grpc: change members, and move the leader", sends="MemberAdd MemberUpdate MemberRemove MoveLeader")
 def change_members_by_grpc(stage):
     change_members(stage, GrpcApi)
 
 
-@row("gateway: change members, and move the leader")
+@row("gateway: change members, and move the leader", sends="Content-Type")
 def change_members_by_gateway(stage):
     change_members(stage, Gateway)
 
 
-@api_row("add, show and delete users and roles", user="root")
+USER_STEPS = {
+    "UserAdd": lambda name: {"1 name": name, "3 options": {"1 no_password": True}},
+    "RoleAdd": lambda name: {"1 name": name},
+    "RoleGrantPermission": lambda name: {"1 name": name, "2 perm": ALL_RIGHTS},
+    "UserGrantRole": lambda name: {"1 user": name, "2 role": name},
+    "UserGet": lambda name: {"1 name": name},
+    "RoleGet": lambda name: {"1 role": name},
+    "UserList": lambda name: {},
+    "RoleList": lambda name: {},
+    "UserRevokeRole": lambda name: {"1 name": name, "2 role": name},
+    "RoleRevokePermission": lambda name: {"1 role": name, "2 key": WORK, "3 range_end": end_of(WORK)},
+    "RoleDelete": lambda name: {"1 role": name},
+    "UserDelete": lambda name: {"1 name": name},
+}
+
+
+@api_row("add, show and delete users and roles", user="root", sends=" ".join(USER_STEPS))
 def users(stage, api):
-    steps = {
-        "UserAdd": lambda name: {"1 name": name, "3 options": {"1 no_password": True}},
-        "RoleAdd": lambda name: {"1 name": name},
-        "RoleGrantPermission": lambda name: {"1 name": name, "2 perm": ALL_RIGHTS},
-        "UserGrantRole": lambda name: {"1 user": name, "2 role": name},
-        "UserGet": lambda name: {"1 name": name},
-        "RoleGet": lambda name: {"1 role": name},
-        "UserList": lambda name: {},
-        "RoleList": lambda name: {},
-        "UserRevokeRole": lambda name: {"1 name": name, "2 role": name},
-        "RoleRevokePermission": lambda name: {"1 role": name, "2 key": WORK, "3 range_end": end_of(WORK)},
-        "RoleDelete": lambda name: {"1 role": name},
-        "UserDelete": lambda name: {"1 name": name},
-    }
-    with stage.measured(len(steps) * FEW):
-        for method, message_of in steps.items():
+    with stage.measured(len(USER_STEPS) * FEW):
+        for method, message_of in USER_STEPS.items():
             api.many("Auth/" + method, (message_of("team%d" % i) for i in range(FEW)))
 
 
-@api_row("set a password, and log in", user="root")
+@api_row("set a password, and log in", user="root", sends="UserChangePassword Authenticate")
 def log_in(stage, api):
     user = {"1 name": "visitor", "2 password": "first"}
     api.many("Auth/UserAdd", [user])

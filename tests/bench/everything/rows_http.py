@@ -33,22 +33,22 @@ def put_keys(stage, headers, status=204):
     stage.cluster.wait(lambda: stage.count(WORK) == n, "all keys")
 
 
-@row("http: put", "large random", writes=True)
+@row("http: put", "large random", writes=True, sends="PUT")
 def put(stage):
     put_keys(stage, {})
 
 
-@row("http: put if missing", "large", writes=True)
+@row("http: put if missing", "large", writes=True, sends="If-None-Match")
 def put_if_missing(stage):
     put_keys(stage, {"If-None-Match": "*"})
 
 
-@row("http: put with a TTL", "large", writes=True)
+@row("http: put with a TTL", "large", writes=True, sends="X-TTL")
 def put_with_ttl(stage):
     put_keys(stage, {"X-TTL": "1h"})
 
 
-@row("http: put without waiting", "large", writes=True)
+@row("http: put without waiting", "large", writes=True, sends="Prefer")
 def put_without_waiting(stage):
     put_keys(stage, {"Prefer": "respond-async"}, 202)
 
@@ -60,22 +60,22 @@ def get_keys(c, stage, method, headers):
     assert answers[-1].body == (store.value(n - 1) if method == "GET" else b"")
 
 
-@row("http: get", "large random")
+@row("http: get", "large random", sends="GET")
 def get(stage):
     get_keys(client(stage), stage, "GET", {})
 
 
-@row("http: head, local and with a condition", "large")
+@row("http: head, local and with a condition", "large", sends="X-Consistency If-Match")
 def head(stage):
     get_keys(client(stage), stage, "HEAD", LOCAL | {"If-Match": "*"})
 
 
-@row("http: get at a revision", "large")
+@row("http: get at a revision", "large", sends="X-Revision")
 def get_old(stage):
     get_keys(client(stage), stage, "GET", {"X-Revision": stage.revision()})
 
 
-@row("http: delete", "large", writes=True)
+@row("http: delete", "large", writes=True, sends="DELETE")
 def delete(stage):
     c, n = client(stage), len(numbers(stage))
     stage.fill(WORK, n)
@@ -92,7 +92,7 @@ def connect(stage):
             assert http(c.port, "GET", stage.store.key(0), tls=c.tls).status == 200
 
 
-@row("http: get with a password")
+@row("http: get with a password", sends="Authorization")
 def get_with_password(stage):
     c = client(stage, "root")
     stage.root.one("Auth/UserAdd", {1: b"reader", 2: b"password"})
@@ -140,7 +140,7 @@ def list_keys(stage):
     read_lines(stage, client(stage), "GET", KEYS, LIST, stage.store.n, stage.store.bytes)
 
 
-@row("http: list in pages of 100", "large")
+@row("http: list in pages of 100", "large", sends="X-Limit X-After")
 def list_pages(stage):
     c, store = client(stage), stage.store
     firsts = range(0, store.n - 100, 100)
@@ -149,7 +149,7 @@ def list_pages(stage):
     assert all(page.body.count(b"\n") == 100 for page in pages)
 
 
-@row("http: changes", "large random")
+@row("http: changes", "large random", sends="X-Since X-Until")
 def changes(stage):
     read_lines(
         stage,
@@ -178,17 +178,17 @@ def watch_keys(stage):
     watch(stage, {})
 
 
-@row("http: watch of past changes", "large")
+@row("http: watch of past changes", "large", sends="Last-Event-ID")
 def watch_changes(stage):
     watch(stage, {"Last-Event-ID": 1})
 
 
-@row("http: watch of past changes, with positions", "large")
+@row("http: watch of past changes, with positions", "large", sends="X-Position")
 def watch_positions(stage):
     watch(stage, {"Last-Event-ID": 1, "X-Position": "0-0"})
 
 
-@row("http: preview and delete a folder", "large", writes=True)
+@row("http: preview and delete a folder", "large", writes=True, sends="X-Recursive X-Dry-Run")
 def delete_folder(stage):
     c, n = client(stage), stage.store.n // 4
     stage.fill(WORK, n)
@@ -198,7 +198,7 @@ def delete_folder(stage):
     assert stage.count(WORK) == 0
 
 
-@row("http: undo of deletions", "large random", writes=True)
+@row("http: undo of deletions", "large random", writes=True, sends="POST X-Undo-To X-Longer-Names")
 def undo(stage):
     c, before = client(stage), stage.revision()
     read_lines(
@@ -213,14 +213,14 @@ def undo(stage):
     )
 
 
-@row("http: undo by an author", "large", writes=True)
+@row("http: undo by an author", "large", writes=True, sends="X-Undo-By")
 def undo_by(stage):
     c, before, n = client(stage), stage.revision(), stage.store.n // 10
     stage.fill(WORK, n)
     read_lines(stage, c, "POST", WORK, {"X-Since": before, "X-Undo-By": "root"}, n)
 
 
-@row("http: undo of one key", "large", writes=True)
+@row("http: undo of one key", "large", writes=True, sends="X-Undo-Key-To")
 def undo_keys(stage):
     c, before = client(stage), stage.revision()
     stage.fill(WORK, FEW)
@@ -229,7 +229,7 @@ def undo_keys(stage):
     assert stage.count(WORK) == 0
 
 
-@row("http: add and remove a member")
+@row("http: add and remove a member", sends="X-Force X-Member")
 def change_members(stage):
     stage.own_cluster(has_fixed_ids=True)
     c = Http(stage, "root", 1)
@@ -244,7 +244,7 @@ def change_members(stage):
 def page_row(name, path, headers, expect, body=None, n=FEW, stores="large", **options):
     """Add a row that repeats one request of an administrator. Its answer must contain `expect`."""
 
-    @row(name, stores, **options)
+    @row(name, stores, sends=" ".join(headers), **options)
     def repeat(stage):
         stage.main()
         c = Http(stage, "root", 1)
@@ -287,7 +287,7 @@ page_row(
 page_row("page: 200 changes", b"/", LIST | IN_KEYS | {"X-Since": 1, "X-Limit": 200}, KEYS, stores="large random", n=20)
 
 
-@row("page: 100 versions of a key", writes=True)
+@row("page: 100 versions of a key", writes=True, sends="X-Versions")
 def versions(stage):
     c = client(stage)
     stage.root.many("KV/Put", ({1: KEY, 2: b"%d" % i} for i in range(100)))

@@ -7,6 +7,7 @@ import tempfile
 import threading
 import time
 
+from tests.bench import kinds
 from tests.bench.calls import Grpc, end_of
 from tests.bench.clients import Failed, Usage, memory, processor_s
 from tests.bench.contenders import EtcdMutualTls, Ours
@@ -165,6 +166,7 @@ class Stage(contextlib.ExitStack):
                 self.root.one("KV/Compact", {1: self.revision()})
                 assert self.count(KEYS) == self.store.n, "the row has lost keys of the store"
         assert self.figures, "the row has measured nothing"
+        kinds.check_sent(row, self.measured_kinds)
         return self.figures
 
     # --- clusters ---
@@ -270,9 +272,11 @@ class Stage(contextlib.ExitStack):
         Usage(pids())  # this resets the peaks
         before = {pid: processor_s(pid) for pid in pids()}
         self.commands = []
+        self.kinds.clear()
         start = time.monotonic()
         yield
         elapsed_s = time.monotonic() - start
+        self.measured_kinds = set(self.kinds)
         for command in self.commands:
             command.stop()
         wait_idle(pids())

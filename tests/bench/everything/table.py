@@ -1,7 +1,10 @@
 """The table of all rows, and their selection."""
 
+import itertools
 import re
+import time
 
+from tests.bench import draw, kinds
 from tests.bench.everything import rows_cluster, rows_copies, rows_etcd, rows_http, rows_keys
 from tests.bench.everything.row import ROWS
 from tests.bench.everything.stores import STORES
@@ -29,6 +32,22 @@ HEADLINE = (
     "http: first large put after a buffer was cut, small",
 )
 
+WITHOUT_ROW = {
+    "AuthEnable": "a cluster with a secret enables its users by itself",
+    "AuthDisable": "a cluster with a secret refuses it",
+    "Downgrade": "it concerns only the version of the cluster",
+    "MemberPromote": "the command `member promote` has a row",
+    "MemberExpect": "the command `member replace` has a row",
+    "LoginAdd": "the command `user add` has a row",
+    "Logout": "only a person on the web page sends it",
+    "LoginsEnd": "the command `user remove --old` has a row",
+}
+
+
+def without_row():
+    """Return the commands and the kinds of requests that lack a row."""
+    return sorted(kinds.all_commands() - {row.command for row in ROWS}) + kinds.without_row(ROWS, WITHOUT_ROW)
+
 
 def select(only):
     if only == "headline":
@@ -36,9 +55,18 @@ def select(only):
     return [row for row in ROWS if re.search(only, row.label)]
 
 
-def by_store(rows):
-    """Yield the name of each store that has rows, and these rows. The rows that only read come
-    first, because some of them read the history that filling the store has left."""
+def by_store(rows, seconds=None):
+    """Yield the name of each store that has rows, and an iterator of these rows. The rows that only
+    read come first, because some of them read the history that filling the store has left.
+
+    With `seconds`, we draw rows for that time. The rows that read and those that write in each
+    store get a share of it, according to their number."""
+    start, n_before = time.monotonic(), 0
     for store in STORES:
-        if found := [row for row in rows if row.store == store]:
-            yield store, sorted(found, key=lambda row: row.writes)
+        parts = []
+        for writes in (False, True):
+            if found := [row for row in rows if row.store == store and row.writes == writes]:
+                n_before += len(found)
+                parts.append(draw.drawn(found, start + seconds * n_before / len(rows) if seconds else None))
+        if parts:
+            yield store, itertools.chain(*parts)

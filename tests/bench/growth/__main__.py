@@ -1,20 +1,20 @@
-"""python3 -m tests.bench.growth [WORD...]: check that cost grows no faster than the work.
+"""Check that cost grows no faster than the work.
 
 Each row (table.py) runs on new nodes at a size and at ten times that size, and we compare the
 processor time of the nodes. A row fails if the larger run costs more than twenty times as much.
 It also fails if that run costs less than twice as much, because fixed costs would then hide a
-square. Without words, the check fails as well if a kind of request is in no row.
-
-A word selects the rows whose name contains it. NAME:SETTING selects one setting (stage.py).
+square. Whichever rows run, the check fails if a kind of request has no row.
 """
 
+import argparse
 import resource
 import sys
+import time
 
+from tests.bench import draw, kinds
 from tests.bench.growth import rows_access, rows_etcd, rows_http
 from tests.bench.growth.stage import SETTINGS, Stage
 from tests.bench.growth.table import ROWS
-from tests.bench.kinds import all_kinds
 from tests.lib.python.ports import forget_ports
 from tests.lib.python.raw_http import Closed
 
@@ -36,24 +36,24 @@ WITHOUT_ROW = {
 }
 
 
-def cost_of(row, size, kinds):
+def cost_of(row, size):
     forget_ports()
     with Stage(SETTINGS[row.setting]) as stage:
         stage.start()
         row.function(stage, size)
         assert stage.cost_s is not None and stage.measured_kinds, "no request was measured"
-        kinds |= stage.measured_kinds
+        kinds.check_sent(row, stage.measured_kinds)
         return stage.cost_s
 
 
-def judge(row, kinds):
+def judge(row):
     """Run a row, print its line, and return whether it has passed."""
     print(f"{row.name:38} {row.setting:8} {row.size:5}", end=" ", flush=True)
     small = large = float("inf")
     for _ in range(ATTEMPTS):
         try:
-            small = min(small, cost_of(row, row.size, kinds))
-            large = min(large, cost_of(row, 10 * row.size, kinds))
+            small = min(small, cost_of(row, row.size))
+            large = min(large, cost_of(row, 10 * row.size))
         except (AssertionError, KeyError, OSError, Closed) as e:
             print(f"FAILED: {e!r}")
             return False
@@ -75,18 +75,33 @@ def is_selected(row, word):
     return name in row.name and setting in ("", row.setting)
 
 
-def main():
-    words = sys.argv[1:]
-    for word in words:
+def kinds_without_row():
+    return kinds.without_row(ROWS, WITHOUT_ROW)
+
+
+def options():
+    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    p.add_argument("words", nargs="*", metavar="NAME[:SETTING]", help="select the rows whose name contains NAME")
+    p.add_argument("--draw-for", type=int, metavar="SECONDS", help="draw rows by SEED for this time")
+    o = p.parse_args()
+    for word in o.words:
         if not any(is_selected(row, word) for row in ROWS):
-            sys.exit(f"there is no row {word}")
+            p.error(f"there is no row {word}")
+    return o
+
+
+def main():
+    o = options()
+    rows = [row for row in ROWS if not o.words or any(is_selected(row, word) for word in o.words)]
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     print(f"{'row':38} {'setting':8} {'n':>5} {'ms at n':>8} {'at 10 n':>8} {'factor':>6}")
-    kinds = set()
-    passed = [judge(row, kinds) for row in ROWS if not words or any(is_selected(row, word) for word in words)]
-    for kind in [] if words else sorted(all_kinds() - kinds - set(WITHOUT_ROW)):
-        print(f"FAILED: no row has measured {kind}")
+    deadline = time.monotonic() + o.draw_for if o.draw_for else None
+    passed = [judge(row) for row in draw.drawn(rows, deadline)]
+    if o.draw_for:
+        print(draw.describe(len(passed), len(rows)))
+    for kind in kinds_without_row():
+        print(f"FAILED: no row sends {kind}")
         passed.append(False)
     print(f"{passed.count(True)} passed, {passed.count(False)} failed")
     return not all(passed)

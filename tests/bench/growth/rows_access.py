@@ -28,7 +28,7 @@ def write_in_folders(stage, n):
     assert len(written) == n
 
 
-@row("open", *WITH_USERS)
+@row("open", *WITH_USERS, sends="UserAdd UserGet UserList UserDelete")
 def users_added_and_deleted(stage, n):
     with stage.measured():
         add_users(stage, n)
@@ -38,7 +38,7 @@ def users_added_and_deleted(stage, n):
     assert len(lists[-1].strings[2]) >= n
 
 
-@row("users", size=30)
+@row("users", size=30, sends="UserChangePassword Authenticate")
 def users_that_log_in(stage, n):
     logins = [{1: name, 2: b"password"} for name in names(n)]
     stage.root.many("Auth/UserAdd", logins, at_once=10)
@@ -60,7 +60,7 @@ def login(i, name, number):
     }
 
 
-@row("secret")
+@row("secret", sends="LoginAdd LoginsEnd")
 def logins_added_and_ended(stage, n):
     with stage.measured():
         for number in range(2):
@@ -69,7 +69,7 @@ def logins_added_and_ended(stage, n):
     assert set(names(n)) <= set(stage.root.one("Auth/UserList", {}).strings[2])
 
 
-@row("open", size=2000)
+@row("open", size=2000, sends="AuthEnable AuthDisable")
 def users_enabled_and_disabled(stage, n):
     add_users(stage, n)
     with stage.measured():
@@ -78,7 +78,7 @@ def users_enabled_and_disabled(stage, n):
         assert len(stage.etcd.many("Auth/UserGet", ({1: name} for name in names(n)))) == n
 
 
-@row("open", *WITH_USERS)
+@row("open", *WITH_USERS, sends="RoleAdd RoleList RoleDelete")
 def roles_of_different_users(stage, n):
     add_users(stage, n)
     with stage.measured():
@@ -89,7 +89,7 @@ def roles_of_different_users(stage, n):
     assert len(lists[-1].strings[2]) >= n
 
 
-@row(*WITH_USERS)
+@row(*WITH_USERS, sends="UserGrantRole UserRevokeRole")
 def roles_of_one_user(stage, n):
     add_roles(stage, n)
     stage.root.many("Auth/RoleGrantPermission", (permission(name, folder(i)) for i, name in enumerate(names(n))))
@@ -99,7 +99,7 @@ def roles_of_one_user(stage, n):
         stage.root.many("Auth/UserRevokeRole", ({1: b"app", 2: name} for name in names(n)))
 
 
-@row(*WITH_USERS)
+@row(*WITH_USERS, sends="RoleGrantPermission RoleGet RoleRevokePermission")
 def rights_of_one_role(stage, n):
     with stage.measured():
         stage.root.many("Auth/RoleGrantPermission", (permission(b"app", folder(i)) for i in range(n)))

@@ -25,7 +25,7 @@ PERMISSION_DENIED = "7"
 # --- many keys -------------------------------------------------------------------
 
 
-@row()
+@row(sends="Put Range DeleteRange")
 def keys_written_read_and_deleted(stage, n):
     fill(stage, n)
     with stage.measured():
@@ -35,7 +35,7 @@ def keys_written_read_and_deleted(stage, n):
     assert sum(a.numbers[4] for a in found) == sum(a.numbers[2] for a in deleted) == n
 
 
-@row(size=3000)
+@row(size=3000, sends="RangeStream")
 def keys_in_whole_ranges(stage, n):
     fill(stage, n)
     with stage.measured():
@@ -67,7 +67,7 @@ def deleted_keys_before_a_range(stage, n):
     assert sum(len(a.strings[2]) for a in found) == n
 
 
-@row(size=3000)
+@row(size=3000, sends="Hash HashKV Defragment BackupStored Snapshot OwnSnapshot")
 def keys_hashed_and_saved(stage, n):
     fill(stage, n)
     with stage.measured():
@@ -78,7 +78,7 @@ def keys_hashed_and_saved(stage, n):
             assert sum(len(blob) for a in parts for blob in a.strings.get(3, [])) > n
 
 
-@row("open", "users", size=300)
+@row("open", "users", size=300, sends="Status Alarm MemberList AuthStatus Check")
 def status_among_keys_and_leases(stage, n):
     put_all(stage, (put(key(i), lease) for i, lease in enumerate(grant(stage, n))))
     with stage.measured():
@@ -100,7 +100,7 @@ def keys_and_leases_at_a_start(stage, n):
         assert count_keys(stage) == n
 
 
-@row("open", "users", size=20)
+@row("open", "users", size=20, sends="MemberAdd MemberUpdate MemberRemove")
 def former_members(stage, n):
     with stage.measured():
         for _ in range(n):
@@ -122,7 +122,7 @@ def versions_read(stage, n):
     assert [a.messages(2)[0].numbers[3] for a in found] == revisions
 
 
-@row()
+@row(sends="Compact")
 def versions_compacted(stage, n):
     revisions = write_versions(stage, n)
     with stage.measured():
@@ -138,14 +138,14 @@ def repeat_txn(stage, txn, n_answers):
     assert all(len(a.strings[3]) == n_answers for a in answers)
 
 
-@row()
+@row(sends="Txn")
 def operations_that_write(stage, n):
     conditions = [{1: 3, 3: key(i), 4: 1 << 30} for i in range(n)]
     operations = [put(key(i)) if i % 2 else {3: {1: key(i)}} for i in range(n)]
     repeat_txn(stage, {1: conditions, 2: operations}, n)
 
 
-@row()
+@row(sends="CheckLargeTxn LargeTxn")
 def operations_of_an_import(stage, n):
     txn = {1: [{1: 3, 3: key(i), 4: 1 << 30} for i in range(n)], 2: [put(key(i)) for i in range(n)]}
     with stage.measured():
@@ -189,7 +189,7 @@ def renew(stage, leases):
     assert [a.numbers[3] for a in answers] == [900] * len(leases)
 
 
-@row()
+@row(sends="LeaseGrant LeaseRevoke")
 def leases_granted_and_revoked(stage, n):
     with stage.measured():
         leases = grant(stage, n)
@@ -198,7 +198,7 @@ def leases_granted_and_revoked(stage, n):
     assert count_keys(stage) == 0
 
 
-@row(size=2000)
+@row(size=2000, sends="LeaseKeepAlive")
 def leases_renewed_at_once(stage, n):
     """The client does not wait for answers, so all renewals are at the node together."""
     leases = grant(stage, n)
@@ -208,7 +208,7 @@ def leases_renewed_at_once(stage, n):
         assert [a.numbers[3] for a in stage.etcd.finish([call])] == [900] * n
 
 
-@row()
+@row(sends="LeaseTimeToLive LeaseLeases")
 def leases_asked_for(stage, n):
     leases = grant(stage, n)
     put_all(stage, (put(key(i), i) for i in leases))
@@ -306,7 +306,7 @@ def watch_and_write(stage, requests, n):
     assert sum(a.numbers[4] for a in cancelled) == n
 
 
-@row()
+@row(sends="Watch")
 def watchers_of_different_keys(stage, n):
     watch_and_write(stage, ({1: key(i)} for i in range(n)), n)
 
@@ -358,7 +358,7 @@ def versions_watched(stage, n):
 # --- many locks and elections --------------------------------------------------------
 
 
-@row(size=500)
+@row(size=500, sends="Lock Unlock")
 def locks_of_different_names(stage, n):
     leases = grant(stage, n)
     with stage.measured():
@@ -367,7 +367,7 @@ def locks_of_different_names(stage, n):
     assert len(held) == n and count_keys(stage) == 0
 
 
-@row(size=300)
+@row(size=300, sends="Campaign Proclaim Leader Observe Resign")
 def elections_of_different_names(stage, n):
     leases = grant(stage, n)
     with stage.measured():

@@ -22,7 +22,7 @@ def for_keys(n, headers):
 # --- many keys -------------------------------------------------------------------
 
 
-@row()
+@row(sends="PUT GET If-Match If-None-Match Prefer X-Consistency")
 def http_keys_written_read_and_deleted(stage, n):
     with stage.measured():
         stage.http.many("PUT", for_keys(n, {"If-None-Match": "*"}), 204)
@@ -32,7 +32,7 @@ def http_keys_written_read_and_deleted(stage, n):
     assert count_keys(stage) == n
 
 
-@row("open", "users", size=300)
+@row("open", "users", size=300, sends="DELETE")
 def http_keys_deleted(stage, n):
     fill(stage, n)
     with stage.measured():
@@ -40,14 +40,14 @@ def http_keys_deleted(stage, n):
     assert count_keys(stage) == 0
 
 
-@row()
+@row(sends="X-TTL")
 def http_keys_that_expire(stage, n):
     with stage.measured():
         stage.http.many("PUT", for_keys(n, {"X-TTL": "1s"}), 204)
         wait_for(lambda: count_keys(stage) == 0, "the keys to expire")
 
 
-@row(size=3000)
+@row(size=3000, sends="X-Prefix X-Delimiter X-Search X-Sizes X-Recursive X-Dry-Run")
 def http_keys_listed(stage, n):
     fill(stage, n)
     with stage.measured():
@@ -63,7 +63,7 @@ def http_keys_listed(stage, n):
         assert json.loads(stage.http.one("DELETE", APP, folder).body)["deleted"] == n
 
 
-@row()
+@row(sends="X-Limit X-After X-Revision")
 def http_keys_in_pages(stage, n):
     old = fill(stage, n)
     with stage.measured():
@@ -90,7 +90,7 @@ def http_pages_among_keys(stage, n):
             client.many("GET", [(page, {})] * n)
 
 
-@row("open", size=20)
+@row("open", size=20, sends="X-Member")
 def http_members_removed_among_numbers(stage, n):
     """Keys that are numbers make the node refuse DELETE /ID, unless it has X-Member."""
     put_all(stage, (put(b"/%d" % (1000000 + i)) for i in range(10 * n)))
@@ -102,7 +102,7 @@ def http_members_removed_among_numbers(stage, n):
             stage.http.one("DELETE", b"/%d" % member, {"X-Member": "true"}, 204)
 
 
-@row("open", "users")
+@row("open", "users", sends="POST")
 def http_calls_with_json(stage, n):
     with stage.measured():
         operations = [{"request_put": {"key": key(i)}} for i in range(n)]
@@ -115,7 +115,7 @@ def http_calls_with_json(stage, n):
 # --- many changes ----------------------------------------------------------------
 
 
-@row()
+@row(sends="X-Versions X-Since X-Until")
 def http_versions_listed(stage, n):
     revisions = write_versions(stage, n)
     period = {"X-Since": revisions[0] - 1, "X-Until": revisions[-1]}
@@ -124,7 +124,7 @@ def http_versions_listed(stage, n):
             assert n_lines(*stage.http.many("GET", [(key(0), headers)] * REPEATS)) == REPEATS * n
 
 
-@row()
+@row(sends="X-Position")
 def http_changes_in_pages(stage, n):
     revisions = write_versions(stage, n)
     page = {"X-Limit": 1, "X-Position": "0-0"}
@@ -133,7 +133,7 @@ def http_changes_in_pages(stage, n):
     assert n_lines(*pages) == n
 
 
-@row()
+@row(sends="X-Undo-To")
 def http_keys_of_a_lease_undone(stage, n):
     grant(stage, 1)
     old = put_all(stage, (put(key(i), 1) for i in range(n)))
@@ -142,7 +142,7 @@ def http_keys_of_a_lease_undone(stage, n):
         assert n_lines(stage.http.one("POST", APP, {"X-Undo-To": old})) == n
 
 
-@row(size=1000)
+@row(size=1000, sends="X-Undo-Key-To")
 def http_keys_undone_one_by_one(stage, n):
     old = fill(stage, n)
     stage.etcd.many("KV/Put", ({1: key(i), 2: b"wrong"} for i in range(n)))
@@ -150,7 +150,7 @@ def http_keys_undone_one_by_one(stage, n):
         assert n_lines(*stage.http.many("POST", for_keys(n, {"X-Undo-Key-To": old}))) == n
 
 
-@row("open", "users")
+@row("open", "users", sends="X-Longer-Names")
 def http_keys_with_longer_names_undone(stage, n):
     old = put_all(stage, (put(APP + b"key%d" % i) for i in range(n)))
     put_all(stage, ({2: {1: APP + b"key%d" % i, 2: b"wrong"}} for i in range(n)))
@@ -159,7 +159,7 @@ def http_keys_with_longer_names_undone(stage, n):
         assert n_lines(stage.http.one("POST", APP + b"key", headers)) == n
 
 
-@row("tokens", "users")
+@row("tokens", "users", sends="X-Undo-By Authorization")
 def http_changes_of_an_author_undone(stage, n):
     old = fill(stage, n)
     stage.etcd.many("KV/Put", ({1: key(i), 2: b"wrong"} for i in range(n)))
@@ -183,7 +183,7 @@ def http_watchers_of_different_keys(stage, n):
             watcher.read_events(b"event: put")
 
 
-@row(size=3000)
+@row(size=3000, sends="Last-Event-ID")
 def http_keys_watched(stage, n):
     old = fill(stage, n)
     fill(stage, n)

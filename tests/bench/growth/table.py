@@ -16,6 +16,7 @@ class Row(NamedTuple):
     function: Callable
     setting: str
     size: int
+    sends: set[str]
 
 
 ROWS = []
@@ -23,12 +24,15 @@ ROWS = []
 REPEATS = 10  # for requests that concern all n things
 
 
-def row(*settings, size=1000):
+def row(*settings, size=1000, sends=""):
     """Add a function to the table, in the named settings or else in the usual ones. It runs at
-    `size`, and at ten times that."""
+    `size`, and at ten times that. `sends` has the kinds of requests that it stands for (kinds.py)."""
 
     def add(function):
-        ROWS.extend(Row(function.__name__, function, setting, size) for setting in settings or USUAL_SETTINGS)
+        for setting in settings or USUAL_SETTINGS:
+            # The stage itself causes the election, and measures it.
+            kinds = {*sends.split(), "MoveLeader"} if setting == "election" else {*sends.split()}
+            ROWS.append(Row(function.__name__, function, setting, size, kinds))
         return function
 
     return add
