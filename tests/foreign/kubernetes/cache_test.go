@@ -129,6 +129,9 @@ func TestWatchCache(t *testing.T) {
 		name string
 		run  func(context.Context, *testing.T, *watchCache)
 	}{
+		{"Get", func(ctx context.Context, t *testing.T, c *watchCache) {
+			storagetesting.RunTestGet(ctx, t, c, c.store.increaseRevision)
+		}},
 		{"ListContinuation", func(ctx context.Context, t *testing.T, c *watchCache) {
 			storagetesting.RunTestListContinuation(ctx, t, c, anyCalls)
 		}},

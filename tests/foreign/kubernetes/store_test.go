@@ -111,6 +111,9 @@ func newStore(t *testing.T, prefix string) *store {
 	return s
 }
 
+// UnderlyingStorage is needed by tests that may also run on a watch cache.
+func (s *store) UnderlyingStorage() storage.Interface { return s.Interface }
+
 // UpdatePrefixTransformer is needed by tests of values that cannot be read.
 func (s *store) UpdatePrefixTransformer(change storagetesting.PrefixTransformerModifier) func() {
 	changed := *s.values.first
@@ -220,7 +223,6 @@ type storageTest struct {
 var ofObjects = []storageTest{
 	{"CreateWithTTL", storagetesting.RunTestCreateWithTTL},
 	{"CreateWithKeyExist", storagetesting.RunTestCreateWithKeyExist},
-	{"Get", storagetesting.RunTestGet},
 	{"UnconditionalDelete", storagetesting.RunTestUnconditionalDelete},
 	{"ConditionalDelete", storagetesting.RunTestConditionalDelete},
 	{"DeleteWithSuggestion", storagetesting.RunTestDeleteWithSuggestion},
@@ -267,6 +269,18 @@ func TestStore(t *testing.T) {
 		{"Create", func(ctx context.Context, t *testing.T, s *store) {
 			storagetesting.RunTestCreate(ctx, t, s, s.isStored)
 		}},
+		{"Get", func(ctx context.Context, t *testing.T, s *store) {
+			storagetesting.RunTestGet(ctx, t, s, s.increaseRevision)
+		}},
+		{"UpdateOnce", func(ctx context.Context, t *testing.T, s *store) {
+			storagetesting.RunTestUpdateOnce(ctx, t, s, "", codec)
+		}},
+		{"DeleteOnce", func(ctx context.Context, t *testing.T, s *store) {
+			storagetesting.RunTestDeleteOnce(ctx, t, s, "", codec)
+		}},
+		{"OptimisticConcurrency", func(ctx context.Context, t *testing.T, s *store) {
+			storagetesting.RunTestOptimisticConcurrency(ctx, t, s, false, s.client.Kubernetes.(*storagetesting.KubernetesRecorder))
+		}},
 		{"GuaranteedUpdate", func(ctx context.Context, t *testing.T, s *store) {
 			storagetesting.RunTestGuaranteedUpdate(ctx, t, s, s.isStored)
 		}},
@@ -302,6 +316,12 @@ func TestStore(t *testing.T) {
 		}},
 		{"WatchFromZero", func(ctx context.Context, t *testing.T, s *store) {
 			storagetesting.RunTestWatchFromZero(ctx, t, s, s.compact)
+		}},
+		{"WatchMultiKeyTransaction", func(ctx context.Context, t *testing.T, s *store) {
+			storagetesting.RunTestWatchMultiKeyTransaction(ctx, t, s, s.client.Client)
+		}},
+		{"WatchResync", func(ctx context.Context, t *testing.T, s *store) {
+			storagetesting.RunTestWatchResync(ctx, t, s, false, false, s.compact, nil, nil)
 		}},
 		{"WatchError", func(ctx context.Context, t *testing.T, s *store) {
 			storagetesting.RunTestWatchError(ctx, t, s)
