@@ -12,6 +12,7 @@ import shlex
 import shutil
 import sys
 import tempfile
+import unittest
 
 import pytest
 
@@ -98,7 +99,9 @@ def pytest_collection_finish(session):
     for name, module in list(sys.modules.items()):
         is_harness = name.startswith("tests.") and ".test_" not in name
         if (is_harness or module in chosen) and hasattr(module, "prepare"):
-            module.prepare()
+            # If a program is missing, the tests will notice that too, and skip themselves.
+            with contextlib.suppress(unittest.SkipTest):
+                module.prepare()
 
 
 # --- each test -------------------------------------------------------------------

@@ -16,7 +16,6 @@ import requests
 from tests.lib.python import browser, golang
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, command, etcdctl
-from tests.lib.python.settings import BINARY
 
 KEY = "/stra\u00dfe/haus nr: 1"
 FOLDER = "/stra\u00dfe/"
@@ -71,7 +70,7 @@ def by_requests(node, key, value=None):
 def by_go(node, key, value=None):
     parts = [part.replace("%2F", "/") for part in key.split("/")[1:]]
     p = subprocess.run(
-        [GO_PROGRAM, client_url(node), "GET" if value is None else "PUT", value or "", *parts],
+        [golang.program("./request"), client_url(node), "GET" if value is None else "PUT", value or "", *parts],
         stdout=subprocess.PIPE,
         check=False,
     )
@@ -85,7 +84,6 @@ def by_etcdctl(node, key, value=None):
 
 
 HTTP = [by_curl, by_python, by_browser]
-GO_PROGRAM = os.path.join(os.path.dirname(BINARY), "tests", "request")
 
 
 def keys_of(node, folder=FOLDER):
@@ -172,7 +170,7 @@ class OneKey(unittest.TestCase):
 
     @pytest.mark.needs("go")
     def test_escaped_slash_in_go(self):
-        self.assertIsNone(golang.build(GO_PROGRAM, "./request"))
+        golang.program("./request")  # the first time, this compiles
         self.check_all([by_curl, by_etcdctl, by_go])
 
     def test_all_at_once(self):

@@ -2,7 +2,7 @@
 for pages and for backups. Each response must be the one that the model in rights.py
 predicts.
 
-RIGHTS_REQUESTS is the number of requests of each test: .ci/run foreign/rights.
+With SECS, each test goes on for so many seconds, as in .ci/run foreign/rights.
 """
 
 import hashlib
@@ -14,7 +14,7 @@ from tests.lib.python.cluster import Cluster
 from tests.lib.python.rights import READ, Client, Random, RandomUsers, end_of, random_range, random_rights
 from tests.lib.python.settings import SEED
 
-REQUESTS = int(os.environ.get("RIGHTS_REQUESTS", "2000"))
+SECS = int(os.environ.get("SECS") or 0)
 
 
 def line(client, rights, *keys):
@@ -52,7 +52,7 @@ class Rights(unittest.TestCase):
             with open(c.flags["tokens"], "w", encoding="utf-8") as f:
                 f.write(text)
             c.start()
-            Random(self, [node.port for node in c.nodes], [admin, *others, *strangers]).run(REQUESTS)
+            Random(self, [node.port for node in c.nodes], [admin, *others, *strangers]).run(SECS)
 
     def test_prefix_wins_over_rights_for_the_cluster(self):
         web = Client("web", {"Authorization": "Bearer web"})
@@ -69,4 +69,4 @@ class Rights(unittest.TestCase):
 
     def test_users(self):
         with Cluster(3, {"bcrypt_cost": 4}) as c:
-            RandomUsers(self, [node.port for node in c.nodes]).run(REQUESTS)
+            RandomUsers(self, [node.port for node in c.nodes]).run(SECS)

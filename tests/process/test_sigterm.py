@@ -11,10 +11,13 @@ import unittest
 
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.raw_http import Closed, KeepAlive
-from tests.lib.python.rolling import ROUNDS, restart_all
+from tests.lib.python.rolling import restart_all
 from tests.lib.python.settings import PATIENCE
 from tests.lib.python.waiting import wait_for
 from tests.lib.python.writer import Writer
+
+# With SECS, the rolling restarts go on for so long, under more writers: .ci/run foreign/rolling.
+SECS = int(os.environ.get("SECS") or 0)
 
 
 def write_with_curl(cluster, w, counts, end, errors):
@@ -110,7 +113,7 @@ class Sigterm(unittest.TestCase):
         with Cluster(3, certs=certs) as c:
             end = threading.Event()
             self.addCleanup(end.set)
-            errors, counts = [], [0] * (8 if ROUNDS == 1 else 40)
+            errors, counts = [], [0] * (40 if SECS else 8)
             writers = [
                 threading.Thread(
                     target=write_with_curl if w % 2 == 0 else write_on_open_connections,
@@ -122,7 +125,7 @@ class Sigterm(unittest.TestCase):
             for w in writers:
                 w.start()
             wait_for(lambda: min(counts) > 1, "a write of each writer")
-            restart_all(c)
+            restart_all(c, SECS)
             end.set()
             for w in writers:
                 w.join()

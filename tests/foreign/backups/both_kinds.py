@@ -4,30 +4,18 @@ import base64
 import functools
 import http.client
 import json
-import os
-import subprocess
 
+from tests.lib.python import commands
 from tests.lib.python.etcd import releases
 
 
 def ctl(server, *args, stdin=None, status=0):
     """Run etcdctl on a server of either kind. Returns its output, or its error if
     `status` is not 0."""
-    r = subprocess.run(
-        [
-            "etcdctl",
-            "--command-timeout=60s",
-            "--dial-timeout=60s",
-            "--endpoints=127.0.0.1:%d" % server.port,
-            *map(str, args),
-        ],
-        input=stdin,
-        capture_output=True,
-        timeout=120,
-        check=False,
-        env=dict(os.environ, ETCDCTL_API="3"),
+    limits = ["--command-timeout=60s", "--dial-timeout=60s"]
+    r = commands.etcdctl(
+        f"127.0.0.1:{server.port}", *limits, *args, stdin=stdin or b"", text=False, status=status, end=120
     )
-    assert r.returncode == status, (args, r.stderr[-2000:])
     return (r.stdout if status == 0 else r.stderr).decode("latin-1")
 
 
@@ -74,12 +62,10 @@ def new_lease(server):
 
 
 def each_release(test, available=releases):
-    """Run a test with each release of etcd that is available."""
+    """Run a test with each release of etcd that `available` returns."""
 
     @functools.wraps(test)
     def run_all(self):
-        if not available():
-            self.skipTest("there is no etcd")
         for release in available():
             with self.subTest(release.name):
                 test(self, release)

@@ -10,14 +10,21 @@ import tempfile
 import unittest
 
 from tests.foreign.backups.both_kinds import all_keys, ctl, ctl_json, each_release, leases, new_lease, put, with_lease
+from tests.lib.python import commands, golang
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.etcd import BUILT, Release, Server, releases, run
+from tests.lib.python.commands import command, outcome
+from tests.lib.python.etcd import Release, Server, releases, run
 from tests.lib.python.raw_http import KeepAlive
 from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 from tests.process.guides import blocks
 
-prepare = releases
+BBOLT = "go.etcd.io/bbolt/cmd/bbolt"
+
+
+def prepare():
+    releases()
+    golang.program(BBOLT)
 
 
 def fill(server):
@@ -41,22 +48,14 @@ def revision(server):
 
 def restore_here(cluster, path, *flags):
     node = cluster[1]
-    r = subprocess.run(
-        [BINARY, "restore", path, "--id", "1", "--cluster", node.url, "--data-dir", cluster.data, *flags],
-        capture_output=True,
-        text=True,
-        timeout=120,
-        check=False,
-    )
-    return r.returncode, r.stdout + r.stderr
+    return outcome("restore", path, "--id", "1", "--cluster", node.url, "--data-dir", cluster.data, *flags, end=120)
 
 
 class Backups(unittest.TestCase):
     def save(self, release, node):
         path = os.path.join(node.cluster.dir, "backup-%d" % revision(node))
         release.save(node.port, path)
-        if os.path.exists(os.path.join(BUILT, "bbolt")):
-            self.assertEqual(run(os.path.join(BUILT, "bbolt"), "check", path).strip(), "OK")
+        self.assertEqual(run(golang.program(BBOLT), "check", path).strip(), "OK")
         return path
 
     def check_on_etcd(self, release, node):
@@ -107,18 +106,9 @@ class Backups(unittest.TestCase):
             before, granted = all_keys(node), leases(node)
             ctl(node, "auth", "enable")
             ctl(node, "--user=root:secret", "put", "later", "1")
-            subprocess.run(
-                [BINARY, "backup", "127.0.0.1:%d" % node.port, backup],
-                check=True,
-                capture_output=True,
-                env={**os.environ, "RAFTEXAMPLE_USER": "root:secret"},
-            )
+            command("backup", "127.0.0.1:%d" % node.port, backup, env={"RAFTEXAMPLE_USER": "root:secret"})
             wait_for(
-                lambda: (
-                    b'"key"'
-                    in subprocess.run([BINARY, "export", archive, "later"], capture_output=True, check=False).stdout
-                ),
-                "the last write in the archive",
+                lambda: '"key"' in commands.run("export", archive, "later").stdout, "the last write in the archive"
             )
             node.stop()
 
@@ -170,7 +160,7 @@ class Backups(unittest.TestCase):
                 held = leases(server)
                 path = os.path.join(c.dir, "backup")
                 ctl(server, "snapshot", "save", path)
-            subprocess.run(["gzip", path], check=True)
+            run("gzip", path)
             path += ".gz"
             # The database file of a member that has stopped can be restored, too.
             for cluster, file in ((c, path), (other, server.data + "/member/snap/db")):
@@ -278,7 +268,10 @@ def without_logins(block):
     return re.sub(r" +--(dest-)?(cacert|cert|key) \S+", "", block.replace("\\\n", ""))
 
 
-@unittest.skipUnless(releases(), "there is no etcd")
+def wait_same(old, new, *keys):
+    wait_for(lambda: ctl(new, "get", *keys) == ctl(old, "get", *keys), "the same keys")
+
+
 class Manual(unittest.TestCase):
     """Run the commands of docs/from-etcd.md that move data with the newest etcd, on free ports
     and without TLS. test_from_etcd.py follows the whole page with Debian's etcd."""
@@ -338,17 +331,15 @@ class Manual(unittest.TestCase):
         there = without_logins(blocks("from-etcd.md", "Copy the keys while etcd is in use")[0])
         back = re.sub(r"(--endpoints=)(\S+) make-mirror (\S+)", r"\1\3 make-mirror \2", there)
         with Cluster(1) as c, Server(releases()[-1], c.dir) as etcd:
-            for commands, old, new in ((there, etcd, c[1]), (back, c[1], etcd)):
+            for block, old, new in ((there, etcd, c[1]), (back, c[1], etcd)):
                 ctl(old, "put", "before", old.port)
-                mirror = self.start(commands, c, etcd)
+                mirror = self.start(block, c, etcd)
                 self.addCleanup(mirror.stdout.close)
                 try:
-                    wait_for(lambda: ctl(new, "get", "before") == ctl(old, "get", "before"), "the keys")
+                    wait_same(old, new, "before")
                     ctl(old, "put", "during", old.port)
                     ctl(old, "del", "before")
-                    wait_for(
-                        lambda: ctl(new, "get", "", "--from-key") == ctl(old, "get", "", "--from-key"), "the changes"
-                    )
+                    wait_same(old, new, "", "--from-key")
                 finally:
                     mirror.terminate()
                     mirror.wait()

@@ -5,14 +5,13 @@ import functools
 import json
 import os
 import shutil
-import subprocess
 import tempfile
 import unittest
 
 from tests.foreign.backups import both_kinds
 from tests.foreign.backups.both_kinds import all_keys, ctl, ctl_json, leases, new_lease, put, with_lease
-from tests.lib.python import golang
-from tests.lib.python.etcd import BUILT, Release, is_built, releases, run
+from tests.lib.python import commands, golang
+from tests.lib.python.etcd import Release, releases, run
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
 from tests.lib.python.raw_http import http
@@ -20,24 +19,9 @@ from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 
-@functools.cache
 def prepare():
     """Return the usual releases of etcd, and 3.5 with the tools of 3.4."""
-    if not releases() or not is_built():
-        return releases()
-    server = os.path.join(BUILT, "server-3.5")
-    why = golang.run(
-        [
-            "-C",
-            os.path.join(os.path.dirname(os.path.abspath(__file__)), "etcd-3.5"),
-            "build",
-            "-o",
-            server,
-            golang.ETCD,
-        ],
-        GOTOOLCHAIN="local",
-    )
-    assert why is None, why
+    server = golang.program(golang.ETCD, os.path.join(os.path.dirname(__file__), "etcd-3.5"))
     return [*releases(), Release("3.5", server, "etcdctl", "etcdctl")]
 
 
@@ -282,24 +266,10 @@ class Takeover(unittest.TestCase):
         dirs = {name: os.path.join(self.dir, name) for name in ("upper", "work", "merged")}
         for path in dirs.values():
             os.mkdir(path)
-        if (
-            subprocess.run(
-                [
-                    "mount",
-                    "-t",
-                    "overlay",
-                    "overlay",
-                    "-o",
-                    "lowerdir=%s,upperdir=%s,workdir=%s" % (member.data, dirs["upper"], dirs["work"]),
-                    dirs["merged"],
-                ],
-                capture_output=True,
-                check=False,
-            ).returncode
-            != 0
-        ):
+        layers = "lowerdir=%s,upperdir=%s,workdir=%s" % (member.data, dirs["upper"], dirs["work"])
+        if commands.run("-t", "overlay", "overlay", "-o", layers, dirs["merged"], program="mount").returncode != 0:
             self.skipTest("no overlayfs can be mounted")
-        self.addCleanup(subprocess.run, ["umount", dirs["merged"]], check=True)
+        self.addCleanup(run, "umount", dirs["merged"])
         member.data = dirs["merged"]
         for program in (self.ours, self.ours):
             run_all([member], program)

@@ -1,54 +1,39 @@
 """Servers of S3 that others wrote, on loopback ports, and a record of writes to compare
 restored states with."""
 
-import contextlib
-import http.client
 import json
 import os
 import random
 import shutil
-import subprocess
 import tempfile
 import textwrap
 import threading
 import time
-import unittest
 import urllib.parse
 import uuid
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+from tests.lib.python import cached
 from tests.lib.python.bucket import KEY, SECRET, settings
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import command, run
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
+from tests.lib.python.proxy import Proxy
 from tests.lib.python.raw_http import Closed, KeepAlive
-from tests.lib.python.settings import BINARY
 from tests.lib.python.tls import make_certificates
 from tests.lib.python.waiting import wait_for
 
-INSTALLED = os.path.join(os.path.dirname(BINARY), "tests", "buckets")
-os.environ["PATH"] += ":" + INSTALLED + "/bin"
 
-
-def prepare():
-    if not (shutil.which("rclone") and shutil.which("weed")) and shutil.which("micromamba"):
-        subprocess.run(
-            ["micromamba", "create", "-y", "-q", "-p", INSTALLED, "-c", "conda-forge", "rclone", "seaweedfs"],
-            check=True,
-        )
-
-
-def need(*programs):
-    for program in programs:
-        if not shutil.which(program):
-            raise unittest.SkipTest(program + " is missing")
+def use_servers():
+    cached.use_conda("rclone")
+    cached.use_conda("seaweedfs")
 
 
 class Server(Process):
     """A running server with the bucket "judge". `env` leads a program to it."""
 
     def __init__(self):
-        need("rclone", self.program)
+        use_servers()
         self.dir = tempfile.mkdtemp(prefix="raftexample-test-")
         super().__init__(self.dir + "/server.log")
         os.mkdir(self.dir + "/data")
@@ -84,13 +69,8 @@ class Server(Process):
         }
 
     def rclone(self, *args):
-        return subprocess.run(
-            ["rclone", "--config", "", "--retries=1", "--low-level-retries=1", *args],
-            capture_output=True,
-            text=True,
-            env={**os.environ, **self.client_env()},
-            timeout=300,
-        )
+        flags = ["--config", "", "--retries=1", "--low-level-retries=1"]
+        return run(*flags, *args, program="rclone", env=self.client_env(), end=300)
 
     def files(self, prefix):
         return json.loads(
@@ -104,8 +84,6 @@ class Server(Process):
 
 
 class Rclone(Server):
-    program = "rclone"
-
     def start(self, port):
         certs = self.dir + "/certs"
         make_certificates(certs)
@@ -131,8 +109,6 @@ class Rclone(Server):
 
 
 class Seaweed(Server):
-    program = "weed"
-
     def start(self, port):
         self.env = settings("http://127.0.0.1:%d" % port)
         with open(self.dir + "/keys.json", "w") as f:
@@ -173,8 +149,6 @@ class Seaweed(Server):
 class Ceph(Server):
     """Ceph's gateway, on a monitor and one storage daemon that keeps its data in memory."""
 
-    program = "radosgw"
-
     CONFIG = """
         [global]
         fsid = {fsid}
@@ -208,7 +182,7 @@ class Ceph(Server):
     """
 
     def __init__(self):
-        need("ceph-mon", "ceph-osd")
+        cached.need("ceph-mon", "ceph-osd", "radosgw")
         self.daemons = []
         super().__init__()
 
@@ -243,8 +217,8 @@ class Ceph(Server):
         return [program, "--conf", self.dir + "/ceph.conf", *args]
 
     def run(self, *args):
-        r = subprocess.run(self.with_config(*args), cwd=self.dir, capture_output=True, text=True, timeout=120)
-        assert r.returncode == 0, r.stderr
+        program, *words = self.with_config(*args)
+        command(*words, program=program, cwd=self.dir, end=120)
 
     def start_daemon(self, program, *args):
         self.daemons.append(
@@ -257,48 +231,22 @@ class Ceph(Server):
         super().close()
 
 
-class Relay(BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-
-    def log_message(self, *_):
-        pass
-
-    def relay(self):
-        url = urllib.parse.urlsplit(self.path)
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        with contextlib.closing(http.client.HTTPConnection(self.server.store)) as store:
-            store.request(self.command, url._replace(scheme="", netloc="").geturl(), body, self.headers)
-            response = store.getresponse()
-            content = response.read()
-        if self.command != "GET" and (self.command, self.path) not in self.server.lost:
-            self.server.lost.add((self.command, self.path))
-            self.close_connection = True
-            return
-        self.send_response(response.status)
-        for name in ("ETag", "Content-Range"):
-            if name in response.headers:
-                self.send_header(name, response.headers[name])
-        self.send_header("Content-Length", len(content))
-        self.end_headers()
-        self.wfile.write(content)
-
-    do_GET = do_PUT = do_POST = do_DELETE = relay
-
-
-class LossyProxy(ThreadingHTTPServer):
+class LossyProxy(Proxy):
     """An HTTP proxy in front of `server`, for a with statement. It passes each request on, but
     loses the first response to each one that changes something."""
 
     def __init__(self, server):
-        super().__init__(("127.0.0.1", free_port()), Relay)
-        self.url = "http://%s:%d" % self.server_address
-        self.store = urllib.parse.urlsplit(server.env["AWS_ENDPOINT_URL"]).netloc
-        self.lost = set()  # methods and URLs
-        threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
+        super().__init__(urllib.parse.urlsplit(server.env["AWS_ENDPOINT_URL"]).port, self.relay, keeps_alive=True)
+        self.lost = set()  # methods and paths
 
-    def __exit__(self, *_):
-        self.shutdown()
-        self.server_close()
+    def relay(self, request):
+        request.path = urllib.parse.urlsplit(request.path)._replace(scheme="", netloc="").geturl()
+        response = request.ask()
+        if request.command == "GET" or (request.command, request.path) in self.lost:
+            request.pass_back(response)
+        else:
+            response.read()  # the server has done its work only when the body has ended
+            self.lost.add((request.command, request.path))
 
 
 class Recorder(threading.Thread):
@@ -334,14 +282,14 @@ class Recorder(threading.Thread):
         with KeepAlive(node) as c:
             responses = c.get_many(self.keys)
         assert {r.status for r in responses} <= {200, 404}, responses
-        return {key: r.body for key, r in zip(self.keys, responses) if r.status == 200}
+        return {key: r.body for key, r in zip(self.keys, responses, strict=True) if r.status == 200}
 
     def spans_of(self, found):
         """Return the times at which the keys can have been `found`, as a sorted list of
         pairs of begin and end."""
         state, spans = {}, []
         ends = [change[3] for change in self.changes[1:]] + [float("inf")]
-        for (key, value, sent, _), end in zip(self.changes, ends):
+        for (key, value, sent, _), end in zip(self.changes, ends, strict=True):
             state[key] = value
             if value is None:
                 del state[key]
@@ -355,14 +303,7 @@ def restored_spans(archive, recorders, env, second=None):
     """Restore a node, and return the result of spans_of for each recorder."""
     at = [time.strftime("--at=%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))] if second else []
     with Cluster(1, start=False) as new:
-        r = subprocess.run(
-            [BINARY, "restore", archive, *at, "--id", "1", "--cluster", new[1].url, "--data-dir", new.data],
-            capture_output=True,
-            text=True,
-            env={**os.environ, **env},
-            timeout=300,
-        )
-        assert r.returncode == 0, r.stderr
+        command("restore", archive, *at, "--id", "1", "--cluster", new[1].url, "--data-dir", new.data, env=env, end=300)
         new.start()
         return [recorder.spans_of(recorder.read(new[1])) for recorder in recorders]
 

@@ -1,18 +1,12 @@
 """Install the current release of botocore, and record its requests and ours in a mock bucket."""
 
-import os
-import subprocess
-import sys
-
-from tests.foreign.buckets.judges import INSTALLED
+from tests.lib.python import cached
 from tests.lib.python.bucket import Bucket
-
-CURRENT = INSTALLED + "-botocore"
 
 
 def prepare():
-    if not os.path.isdir(CURRENT):
-        subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--target", CURRENT, "botocore"], check=True)
+    """Return the directory of botocore."""
+    return cached.python_packages("botocore", "botocore==1.45.15")
 
 
 class Recording(Bucket):

@@ -1,7 +1,7 @@
 """Print the request that botocore, the core of Amazon's SDK for Python, makes for each call.
 
 Calls and requests are lines of JSON, on stdin and stdout. This is a program of its own, so that
-a test can ask several versions of botocore. Nothing is sent.
+botocore sees only the variables that a test gives it. Nothing is sent.
 """
 
 import json
@@ -47,13 +47,6 @@ def make_request(call):
     parameters = call["parameters"]
     if "Body" in parameters:
         parameters["Body"] = bytes.fromhex(parameters["Body"])
-    model = client.meta.service_model.operation_model(call["operation"])
-    if "IfNoneMatch" in parameters and "IfNoneMatch" not in model.input_shape.members:
-        # This version is older than conditional writes. It can still sign the field.
-        condition = parameters.pop("IfNoneMatch")
-        client.meta.events.register(
-            "before-sign", lambda request, **_: request.headers.add_header("If-None-Match", condition)
-        )
     client.meta.events.register("before-send", capture)
     set_time(call["time"])
     try:

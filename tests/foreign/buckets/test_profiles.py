@@ -11,7 +11,7 @@ import sys
 import tempfile
 import unittest
 
-from tests.foreign.buckets.recording import CURRENT, Recording
+from tests.foreign.buckets.recording import Recording, prepare
 from tests.lib.python.bucket import KEY, SECRET
 from tests.lib.python.ports import free_port
 from tests.lib.python.settings import BINARY
@@ -131,7 +131,7 @@ class Profiles(unittest.TestCase):
             input="\n".join(map(json.dumps, environments)),
             text=True,
             capture_output=True,
-            env={"PYTHONPATH": CURRENT},
+            env={"PYTHONPATH": prepare()},
         )
         self.assertEqual(r.returncode, 0, r.stderr)
         for c, env, theirs in zip(cases, environments, r.stdout.splitlines(), strict=True):

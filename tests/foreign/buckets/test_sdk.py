@@ -20,11 +20,11 @@ import threading
 import unittest
 import urllib.parse
 
-from tests.foreign.buckets.recording import CURRENT, Recording
+from tests.foreign.buckets.recording import Recording, prepare
 from tests.lib.python.bucket import KEY, SECRET
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import run
 from tests.lib.python.s3_rules import Refusal
-from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 SDK = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sdk.py")
@@ -67,18 +67,15 @@ def body_parameters(content):
     return {"Body": content.hex(), "ContentMD5": base64.b64encode(hashlib.md5(content).digest()).decode()}
 
 
-class SameRequests:
+class SameRequests(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        if subprocess.run([cls.python, "-c", "import botocore"], env=cls.sdk_env()).returncode != 0:
-            raise unittest.SkipTest("botocore is missing")
         cls.cluster = cls.enterClassContext(Cluster(1))
         cls.cluster.wait_level(3)
 
-    @classmethod
-    def sdk_env(cls):
+    def sdk_env(self):
         return {
-            "PYTHONPATH": cls.path,
+            "PYTHONPATH": prepare(),
             "AWS_CONFIG_FILE": os.devnull,
             "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
             "AWS_EC2_METADATA_DISABLED": "true",
@@ -91,21 +88,14 @@ class SameRequests:
 
     def backup(self, name, *flags, cluster=None, status=0, **env):
         member = "127.0.0.1:%d" % (cluster or self.cluster)[1].port
-        r = subprocess.run(
-            [BINARY, "backup", member, "s3://bucket/" + name, *flags],
-            capture_output=True,
-            text=True,
-            timeout=120,
-            env={**os.environ, **self.bucket.env, **env},
-        )
-        self.assertEqual(r.returncode, status, r.stderr)
+        run("backup", member, "s3://bucket/" + name, *flags, status=status, env={**self.bucket.env, **env}, end=120)
 
     def expect(self, requests, *calls):
         """Check that `requests` are those of botocore for `calls`, which are pairs of an
         operation and its parameters."""
         self.assertEqual(len(requests), len(calls), [r.operation for r in requests])
         lines = []
-        for request, (operation, parameters) in zip(requests, calls):
+        for request, (operation, parameters) in zip(requests, calls, strict=True):
             is_sts = operation == "AssumeRoleWithWebIdentity"
             lines.append(
                 json.dumps(
@@ -119,7 +109,7 @@ class SameRequests:
                 )
             )
         r = subprocess.run(
-            [self.python, SDK], input="\n".join(lines), capture_output=True, text=True, env=self.sdk_env()
+            [sys.executable, SDK], input="\n".join(lines), capture_output=True, text=True, env=self.sdk_env()
         )
         self.assertEqual(r.returncode, 0, r.stderr)
         self.maxDiff = None
@@ -249,11 +239,3 @@ class SameRequests:
                 for r in requests
             ),
         )
-
-
-class LikeDebiansBotocore(SameRequests, unittest.TestCase):
-    python, path = "/usr/bin/python3", ""
-
-
-class LikeCurrentBotocore(SameRequests, unittest.TestCase):
-    python, path = sys.executable, CURRENT

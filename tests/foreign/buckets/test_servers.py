@@ -1,30 +1,29 @@
 """Keep backups and archives on rclone, SeaweedFS and Ceph, which check the signatures.
-Restored states are compared with a record that the clients keep. SECS is the duration of the load."""
+Restored states are compared with a record that the clients keep."""
 
 import os
 import random
 import shutil
-import subprocess
 import tempfile
 import time
 import unittest
 
 from tests.foreign.buckets import judges
 from tests.foreign.buckets.judges import Recorder, restored_spans, wait_archived
+from tests.lib.python import cached
 from tests.lib.python.bucket import SECRET
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import run
 from tests.lib.python.processes import Process
 from tests.lib.python.seated import SeatedCluster
-from tests.lib.python.settings import BINARY, SEED
+from tests.lib.python.settings import SEED, time_for
 from tests.lib.python.waiting import wait_for
 
-SECS = int(os.environ.get("SECS") or 30)
+SECS = time_for(20)  # of the load
 N_MOMENTS = 10
 random.seed(SEED)
 
-
-def prepare():
-    judges.prepare()
+prepare = judges.use_servers
 
 
 def start(cluster, env):
@@ -68,12 +67,9 @@ class WithServer:
         cls.addClassCleanup(cls.server.close)
 
     def command(self, *args, status=0, **env):
-        r = subprocess.run(
-            [BINARY, *args], capture_output=True, text=True, timeout=300, env={**os.environ, **self.server.env, **env}
-        )
-        self.assertEqual(r.returncode, status, r.stderr)
-        self.assertNotIn(SECRET, r.stdout + r.stderr)
-        return r.stdout + r.stderr
+        printed = run(*args, status=status, env={**self.server.env, **env}, end=300).output
+        self.assertNotIn(SECRET, printed)
+        return printed
 
     def test_backup_in_parts(self):
         url = "s3://judge/a b/ä&+=~(1)"
@@ -177,7 +173,7 @@ class OnRclone(WithServer, unittest.TestCase):
         check_moments(self, "s3://judge/copy", recorders, self.server.env, began, ended)
 
     def test_archive_on_a_mount(self):
-        judges.need("fusermount3")
+        cached.need("fusermount3")
         if not os.access("/dev/fuse", os.W_OK):
             self.skipTest("/dev/fuse is not available")
         with Cluster(1, start=False) as c, tempfile.TemporaryDirectory() as share:
@@ -197,7 +193,7 @@ class OnRclone(WithServer, unittest.TestCase):
                 kill_all(c, recorders)
             finally:
                 mount.kill()
-                subprocess.run(["fusermount3", "-uz", share])
+                run("-uz", share, program="fusermount3")
         check_moments(self, "s3://judge/mount", recorders, self.server.env, began, ended)
 
 
@@ -229,10 +225,10 @@ class WithKey(WithServer):
 
     @classmethod
     def setUpClass(cls):
-        judges.need("age-keygen")
+        cached.need("age-keygen")
         super().setUpClass()
         key = cls.server.env["RAFTEXAMPLE_ARCHIVE_KEY"] = cls.server.dir + "/archive.key"
-        subprocess.run(["age-keygen", "-o", key], capture_output=True, check=True)
+        run("-o", key, program="age-keygen", status=0)
 
     def test_cluster_returns_from_the_bucket(self):
         super().test_cluster_returns_from_the_bucket()

@@ -4,11 +4,12 @@ import json
 import os
 import pathlib
 import shutil
-import subprocess
 import tempfile
 import unittest
 
-from tests.lib.python.settings import PATIENCE, ROOT
+from tests.lib.python import cached
+from tests.lib.python.commands import command
+from tests.lib.python.settings import ROOT
 
 NAME = "raftexample"
 CHART, MANIFEST = (os.path.join(ROOT, "deploy", name) for name in ("chart", "raftexample.yaml"))
@@ -17,10 +18,17 @@ SECRET = "--set=secret=raftexample"
 OLDEST_DEFAULTS = os.path.join(ROOT, "tests/foreign/chart/oldest_defaults.yaml")
 
 
-def run(*words, status=0, stdin=""):
-    done = subprocess.run(words, input=stdin, capture_output=True, text=True, timeout=120 * PATIENCE, check=False)
-    assert done.returncode == status, (words, done.stdout, done.stderr)
-    return done.stdout if status == 0 else done.stderr
+def prepare():
+    cached.use_conda("kubernetes-client")
+    cached.use_conda("kubernetes-helm=4")  # Helm 3 renders the same objects, but with other blank lines
+
+
+def setUpModule():
+    prepare()
+
+
+def run(program, *words, **options):
+    return command(*words, program=program, **options)
 
 
 class Rendered:

@@ -16,9 +16,10 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import tempfile
 
+from tests.foreign.interop import go_nodes
+from tests.lib.python import commands
 from tests.lib.python.cluster import Cluster, Node
 from tests.lib.python.ports import free_port
 from tests.lib.python.raw_http import Closed, KeepAlive
@@ -26,9 +27,7 @@ from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 from tests.lib.python.writer import Writer
 
-GO_PROGRAMS = os.environ["GO_PROGRAMS"]
 DUMP = os.path.join(os.path.dirname(BINARY), "raftexample-dump")
-GODUMP = os.path.join(GO_PROGRAMS, "godump")
 
 # C nodes use the election timeout of the Go program, so that both kinds can win elections.
 TICKS = {"tick_ms": 100, "election_ticks": 10}
@@ -40,7 +39,7 @@ class MixedNode(Node):
         self.kind = kind
         self.paused = False
         self.may_panic = ["no peers given"]  # deficiency 1
-        self.program = os.path.join(GO_PROGRAMS, "raftexample")
+        self.program = go_nodes.program("raftexample")
 
     def __repr__(self):
         return "node %d (%s)" % (self.id, self.kind)
@@ -114,6 +113,15 @@ class MixedNode(Node):
             return None
         return r.body if r.status == 200 else None
 
+    def wait_value(self, key, value):
+        """A C node must have the value as soon as it has a leader. A Go node reads locally, so it
+        may need some time (deficiency 11)."""
+        if self.kind == "c":
+            r = wait_for(lambda: (r := self.get(key)).status != 503 and r, "an answer of %r" % self)
+            assert r.status == 200 and r.body == value, "%r: %s: %r instead of %r" % (self, key, r, value[:200])
+        else:
+            wait_for(lambda: self.value(key) == value, "%s at %r" % (key, self))
+
     def try_put(self, key, value, timeout):
         try:
             return self.put(key, value, timeout=timeout).status == 204
@@ -173,9 +181,9 @@ class MixedCluster(Cluster):
             return Cluster.complaints(node)
         with open(node.log_path, errors="replace") as f:
             return [
-                "%r: %s" % (node, l.strip())
-                for l in f
-                if l.startswith("panic: ") and not any(words in l for words in node.may_panic)
+                "%r: %s" % (node, line.strip())
+                for line in f
+                if line.startswith("panic: ") and not any(words in line for words in node.may_panic)
             ]
 
     def start(self):
@@ -220,21 +228,10 @@ class MixedCluster(Cluster):
         raise AssertionError("the leader that was wanted never won")
 
     def read_everywhere(self, pairs, nodes=None):
-        """Check that every node has all of these pairs. A Go node reads locally, so it
-        may need some time (deficiency 11)."""
+        """Check that every node has all of these pairs."""
         for node in nodes or self.running():
             for key, value in pairs.items():
-                value = value if isinstance(value, bytes) else value.encode()
-                if node.kind == "c":
-
-                    def there():
-                        r = node.get(key)
-                        return r.status != 503 and r  # no leader yet
-
-                    r = wait_for(there, "an answer of %r" % node)
-                    assert r.status == 200 and r.body == value, "%r: %s: %r instead of %r" % (node, key, r, value[:200])
-                else:
-                    wait_for(lambda: node.value(key) == value, "%s at %r" % (key, node))
+                node.wait_value(key, value if isinstance(value, bytes) else value.encode())
 
     def settle(self):
         """Wait until every node has applied all entries that are committed now."""
@@ -257,19 +254,11 @@ class MixedCluster(Cluster):
                     assert r.status == 200 and r.body == value, "%r: %s: %r instead of %r" % (node, key, r, value[:200])
 
 
-class MixedWriter(Writer):
-    """Writes to the nodes of one kind while others are stopped and started. It writes
+def writer_to(cluster, kind, name):
+    """Return a Writer to the nodes of one kind, while others are stopped and started. It writes
     slowly, because a Go node that has taken a snapshot, after 10,000 entries, never
     serves clients again after a restart (deficiency 2)."""
-
-    def __init__(self, cluster, kind, name):
-        super().__init__(self, name)
-        self.mixed = cluster
-        self.only = kind
-
-    def running(self):
-        self.halt.wait(0.01)
-        return [n for n in self.mixed.running() if n.kind == self.only]
+    return Writer(cluster, name, nodes=lambda: [n for n in cluster.running() if n.kind == kind], pause_s=0.01)
 
 
 # --- directories -----------------------------------------------------------------
@@ -279,9 +268,7 @@ COMMON = ("hard_state", "log", "entry", "marker", "snapshot", "pair", "start")
 
 
 def dump(directory):
-    r = subprocess.run([DUMP, "--json", directory], capture_output=True, timeout=120)
-    assert r.returncode == 0, r.stderr
-    return [json.loads(l) for l in r.stdout.splitlines()]
+    return [json.loads(line) for line in commands.raw_command("--json", directory, program=DUMP, end=120).splitlines()]
 
 
 def godump(wal_dir, snap_dir):
@@ -290,9 +277,8 @@ def godump(wal_dir, snap_dir):
     with tempfile.TemporaryDirectory() as copy:
         if os.path.isdir(snap_dir):
             snap_dir = shutil.copytree(snap_dir, os.path.join(copy, "snap"))
-        r = subprocess.run([GODUMP, wal_dir, snap_dir], capture_output=True, timeout=120)
-    assert r.returncode == 0, r.stderr
-    return [json.loads(l) for l in r.stdout.splitlines()]
+        printed = commands.raw_command(wal_dir, snap_dir, program=go_nodes.program("godump"), end=120)
+    return [json.loads(line) for line in printed.splitlines()]
 
 
 def check_directory(wal_dir, snap_dir):
@@ -321,20 +307,20 @@ def check_directory(wal_dir, snap_dir):
             line["commit"] = max(line["commit"], witnessed_commit)
     # If the first segments were deleted, etcd starts at a marker, while
     # raftexample-dump also prints the entries before it.
-    base = [l for l in theirs if l["kind"] == "log"][0]
-    first = [l for l in ours if l["kind"] == "log"][0]["base_index"]
+    base = [line for line in theirs if line["kind"] == "log"][0]
+    first = [line for line in ours if line["kind"] == "log"][0]["base_index"]
     if first > 0:
         # A marker is written after entries that are newer than its snapshot, so its
         # segment may not contain the snapshot's index any more. etcd still lists this
         # marker, but raftexample-dump lists only snapshots from which a node could
         # start.
-        theirs = [l for l in theirs if l["kind"] != "marker" or l["index"] >= first]
+        theirs = [line for line in theirs if line["kind"] != "marker" or line["index"] >= first]
         ours = [
-            base if l["kind"] == "log" and l["last_index"] == base["last_index"] else l
-            for l in ours
-            if l["kind"] != "entry" or l["index"] > base["base_index"]
+            base if line["kind"] == "log" and line["last_index"] == base["last_index"] else line
+            for line in ours
+            if line["kind"] != "entry" or line["index"] > base["base_index"]
         ]
-    for a, b in zip(ours, theirs):
+    for a, b in zip(ours, theirs, strict=False):
         assert a == b, "%s: ours: %s, etcd's: %s" % (wal_dir, str(a)[:300], str(b)[:300])
     assert len(ours) == len(theirs), (wal_dir, len(ours), len(theirs))
     return len(ours)

@@ -1,6 +1,7 @@
 """Record where etcd and a node cut their streams into HTTP chunks, WebSocket frames and gRPC
 messages, and compare the places."""
 
+import itertools
 import tempfile
 import unittest
 
@@ -8,7 +9,7 @@ from tests.lib.python import boundaries, etcd
 from tests.lib.python.boundaries import Chunks, Frames, Messages
 from tests.lib.python.settings import BINARY
 
-prepare = etcd.is_built
+prepare = etcd.newest
 
 ROUTES = (Chunks, Frames, Messages)
 
@@ -34,8 +35,6 @@ def revisions_of_responses(route, port, name, start, n_events):
 
 class Boundaries(unittest.TestCase):
     def setUp(self):
-        if not etcd.is_built():
-            self.skipTest("this needs Go 1.27, and etcd's modules")
         directory = self.enterContext(tempfile.TemporaryDirectory())
         self.ports = [
             self.enterContext(etcd.Member(command + boundaries.FLAGS, directory)).port
@@ -69,7 +68,7 @@ class Boundaries(unittest.TestCase):
                 boundaries.put_many(port, b"old", 10000 if i == 600 else 3, 100)
             for route in (Chunks, Frames):
                 responses = revisions_of_responses(route, port, b"old", start, 1 + 3597 + 10000)
-                for before, after in zip(responses, responses[1:]):
+                for before, after in itertools.pairwise(responses):
                     self.assertLess(before[-1], after[0])
                 sent.append(sum(responses, []))
             print("    revisions in each response:", [len(set(r)) for r in responses])

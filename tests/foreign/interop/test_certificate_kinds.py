@@ -6,13 +6,11 @@ import unittest
 from tests.lib.python import certificate_kinds as kinds
 from tests.lib.python import etcd
 
-prepare = etcd.is_built
+prepare = etcd.newest
 
 
 class Table(unittest.TestCase):
     def test_table_is_true(self):
-        if not etcd.is_built():
-            self.skipTest("etcd cannot be built")
         with tempfile.TemporaryDirectory() as directory:
             clients, peers = kinds.try_all([etcd.newest().server], directory)
         self.assertEqual(clients, kinds.ACCEPTED)

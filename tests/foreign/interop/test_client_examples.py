@@ -4,130 +4,84 @@ test can act after a request has taken effect, and before the program gets the r
 
 import base64
 import contextlib
-import functools
 import hashlib
-import http.server
 import os
-import socket
-import subprocess
 import sys
 import threading
 import time
 import unittest
 
-from tests.lib.python import etcd, golang
+from tests.lib.python import cached, golang
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
+from tests.lib.python.proxy import Proxy
+from tests.lib.python.relay import Relay
 from tests.lib.python.secret import SecretCluster
 from tests.lib.python.settings import ROOT
 from tests.lib.python.waiting import wait_for
 
 EXAMPLES = os.path.join(ROOT, "examples", "clients")
-GO_PROGRAM = os.path.join(etcd.BUILT, "client-example")
-PYTHON_PACKAGES = os.path.join(os.path.dirname(etcd.BUILT), "etcd3gw")
-ETCD3GW = "etcd3gw==2.8.0"
 LOCK_TTL = 20  # as in the programs
 ADMIN = {"Authorization": "Basic " + base64.b64encode(b"root:root").decode()}
 JOB = ["took the lock", "finished step 1", "finished step 2", "finished step 3", "released the lock"]
 
 
-@functools.cache
-def build_go():
-    """Build the program with the client of tests/foreign/etcd/go.mod. Returns None, or the reason
-    why Go or the client is missing."""
-    source = os.path.join(EXAMPLES, "client.go")
-    if why := golang.missing("go.etcd.io/etcd/client/v3/concurrency"):
-        return why
-    why = golang.build(GO_PROGRAM, source) or golang.run(["vet", source], GOTOOLCHAIN="local")
-    assert why is None, why
-    return None
+def go_program():
+    return golang.program(os.path.join(EXAMPLES, "client.go"))
 
 
-@functools.cache
-def install_etcd3gw():
-    """Returns None, or the reason why the package cannot be installed."""
-    if os.path.isdir(os.path.join(PYTHON_PACKAGES, ETCD3GW.replace("==", "-") + ".dist-info")):
-        return None
-    r = subprocess.run(
-        [sys.executable, "-m", "pip", "install", "-q", "--upgrade", "--target", PYTHON_PACKAGES, ETCD3GW],
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    return "no etcd3gw: " + r.stderr[-500:] if r.returncode != 0 else None
+def python_packages():
+    return cached.python_packages("etcd3gw", "etcd3gw==2.8.0")
 
 
 def prepare():
-    build_go()
-    install_etcd3gw()
+    go_program()
+    python_packages()
 
 
-class Relays:
-    """Passes the encrypted bytes between programs and nodes. Before it passes on bytes from a
+class Calling(Relay):
+    def __init__(self, node, before_response):
+        super().__init__(node.port)
+        self.before_response = before_response
+
+    def to_client(self, link, data):
+        self.before_response()
+        if not link.is_silent:
+            super().to_client(link, data)
+
+
+class Relays(contextlib.ExitStack):
+    """A relay for each node, for a with statement. Before one of them passes on bytes from its
     node, it calls `before_response`. If that returns true, all connections break instead."""
 
     def __init__(self, cluster):
+        super().__init__()
         self.before_response = lambda: False
         self.turn = threading.Lock()  # While a test holds this, no response gets through.
         self.errors = []
-        self.sockets = []
-        self.silent = set()
-        self.listeners = [socket.create_server(("127.0.0.1", free_port())) for _ in cluster.nodes]
-        self.urls = ",".join("127.0.0.1:%d" % s.getsockname()[1] for s in self.listeners)
-        for listener, node in zip(self.listeners, cluster.nodes):
-            threading.Thread(target=self.accept, args=(listener, node), daemon=True).start()
-
-    def accept(self, listener, node):
-        with contextlib.suppress(OSError):  # close() ends the loop
-            while True:
-                near, _ = listener.accept()
-                try:
-                    far = socket.create_connection(("127.0.0.1", node.port))
-                except OSError:
-                    near.close()
-                    continue
-                self.sockets += [near, far]
-                for args in ((near, far, False), (far, near, True)):
-                    threading.Thread(target=self.copy, args=args, daemon=True).start()
-
-    def copy(self, source, target, is_response):
-        with contextlib.suppress(OSError):
-            while data := source.recv(65536):
-                if is_response:
-                    self.call_test()
-                if source not in self.silent:
-                    target.sendall(data)
-        if source not in self.silent:
-            self.shut_down([source, target])
+        self.relays = [self.enter_context(Calling(node, self.call_test)) for node in cluster.nodes]
+        self.urls = ",".join(f"127.0.0.1:{relay.port}" for relay in self.relays)
+        self.callback(self.end_calls)
 
     def call_test(self):
         with self.turn:
             try:
                 if self.before_response():
                     self.break_connections()
-            except Exception as error:  # close() raises it in the thread of the test
+            except Exception as error:  # end_calls() raises it in the thread of the test
                 self.errors.append(error)
 
-    @staticmethod
-    def shut_down(sockets):
-        for s in sockets:
-            with contextlib.suppress(OSError):
-                s.shutdown(socket.SHUT_RDWR)
-
     def break_connections(self):
-        self.shut_down(list(self.sockets))
+        for relay in self.relays:
+            relay.hang_up()
 
     def silence_connections(self):
-        """Let the open connections lose all bytes, as if a machine had lost its power."""
-        self.silent.update(self.sockets)
+        for relay in self.relays:
+            relay.silence()
 
-    def close(self):
+    def end_calls(self):
         with self.turn:
             self.before_response = lambda: False
-        self.shut_down(self.listeners + self.sockets)
-        for s in self.listeners + self.sockets:
-            s.close()
         if self.errors:
             raise self.errors[0]
 
@@ -152,8 +106,6 @@ class Example:
     """The tests for both programs. A subclass has the `command` that runs its program."""
 
     def setUp(self):
-        if why := self.why_missing():
-            self.skipTest(why)
         self.cluster = self.enterContext(Cluster(3, {"tick_ms": 100, "election_ticks": 10}, start=False, certs="certs"))
         tokens = os.path.join(self.cluster.dir, "tokens")
         with open(tokens, "w", encoding="ascii") as f:
@@ -162,8 +114,7 @@ class Example:
         self.cluster.flags.update(tokens=tokens, client_ca=self.cluster.flags["peer_ca"])
         self.cluster.start()
         self.login = {"RAFTEXAMPLE_TOKEN": "app-token"}
-        self.relays = Relays(self.cluster)
-        self.addCleanup(self.relays.close)
+        self.relays = self.enterContext(Relays(self.cluster))
 
     def start_program(self, log="program.log"):
         flags = self.cluster.flags
@@ -174,7 +125,7 @@ class Example:
                 "RAFTEXAMPLE_CACERT": flags["client_ca"],
                 "RAFTEXAMPLE_CLIENT_CERT": flags["cert"],
                 "RAFTEXAMPLE_CLIENT_KEY": flags["key"],
-                "PYTHONPATH": PYTHON_PACKAGES,
+                "PYTHONPATH": python_packages(),
                 "no_proxy": "127.0.0.1",
                 **self.login,
             },
@@ -264,7 +215,7 @@ class Example:
                 self.command,
                 env={
                     "RAFTEXAMPLE_LOGIN": os.path.join(c.dir, "app.pem"),
-                    "PYTHONPATH": PYTHON_PACKAGES,
+                    "PYTHONPATH": python_packages(),
                     "no_proxy": "127.0.0.1",
                 },
             )
@@ -421,7 +372,7 @@ class Example:
         with Cluster(3) as plain:
             env = {
                 "RAFTEXAMPLE_URL": ",".join("http://127.0.0.1:%d" % n.port for n in plain.nodes),
-                "PYTHONPATH": PYTHON_PACKAGES,
+                "PYTHONPATH": python_packages(),
                 "no_proxy": "127.0.0.1",
             }
             programs = [Program(os.path.join(plain.dir, name)) for name in ("a.log", "b.log")]
@@ -437,13 +388,13 @@ class Example:
 
 
 class Go(Example, unittest.TestCase):
-    command = [GO_PROGRAM]
-    why_missing = staticmethod(build_go)
+    @property
+    def command(self):
+        return [go_program()]
 
 
 class Python(Example, unittest.TestCase):
     command = [sys.executable, "-u", os.path.join(EXAMPLES, "client.py")]
-    why_missing = staticmethod(install_etcd3gw)
 
     def test_every_form_of_a_failed_stream(self):
         """A server in front of a node fails the first watches, in the forms of several releases and
@@ -459,22 +410,16 @@ class Python(Example, unittest.TestCase):
         ]
         plain = self.enterContext(Cluster(1))
 
-        class Front(http.server.BaseHTTPRequestHandler):
-            def do_POST(self):
-                request = self.rfile.read(int(self.headers["Content-Length"]))
-                if self.path == "/v3/watch":
-                    status, body = failures.pop(0)
-                else:
-                    r = plain[1].http("POST", self.path, request)
-                    status, body = r.status, r.body
-                self.send_response_only(status)
-                self.end_headers()
-                self.wfile.write(body)
+        def respond(request):
+            if request.path == "/v3/watch":
+                status, body = failures.pop(0)
+                request.begin(status)
+                request.wfile.write(body)
+            else:
+                request.forward()
 
-        front = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), Front))
-        threading.Thread(target=front.serve_forever, daemon=True).start()
-        self.addCleanup(front.shutdown)
-        self.login = {"RAFTEXAMPLE_URL": "http://127.0.0.1:%d" % front.server_port}
+        front = self.enterContext(Proxy(plain[1].port, respond))
+        self.login = {"RAFTEXAMPLE_URL": front.url}
         program = self.start_program()
         self.assertEqual((program.wait_exit(), failures), (1, []))
         self.assertIn("the last refusal", program.log().splitlines()[-1])

@@ -3,9 +3,9 @@
 from tests.lib.python import etcd
 from tests.process import test_real_etcd
 
+prepare = etcd.newest
+
 
 class OnNewestEtcd(test_real_etcd.OnEtcd):
     def release(self):
-        if not etcd.is_built():
-            self.skipTest("etcd cannot be built")
         return etcd.newest()

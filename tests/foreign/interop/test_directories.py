@@ -25,7 +25,7 @@ class Directories(unittest.TestCase):
             node.wait_snapshots()
             wait_for(lambda: not glob.glob(node.wal_dir + "/0000000000000000-*"), "the first segment to go")
             node.stop()
-            segments = [l["file"] for l in dump(node.wal_dir) if l["kind"] == "segment"]
+            segments = [line["file"] for line in dump(node.wal_dir) if line["kind"] == "segment"]
             self.assertGreater(segments[0], "0000000000000001")
             self.assertEqual(len(glob.glob(node.snap_dir + "/*.snap")), 2)
             self.assertGreater(check_directory(node.wal_dir, node.snap_dir), 10)
@@ -44,7 +44,7 @@ class Directories(unittest.TestCase):
             node.put_surely("/last", "x")
             node.kill()
             lines = dump(c.dir)
-            self.assertEqual([l["kind"] for l in lines].count("start"), 1)
+            self.assertEqual([line["kind"] for line in lines].count("start"), 1)
             self.assertGreater(lines[-1]["index"], 10000)
             self.assertGreater(check_directory(node.wal_dir, node.snap_dir), 11000)
             # A C node starts from this snapshot and has all keys.

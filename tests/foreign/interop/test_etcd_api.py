@@ -13,11 +13,16 @@ import urllib.error
 import urllib.request
 
 from tests.foreign.interop.interop import MixedCluster
-from tests.lib.python import etcd
-from tests.lib.python.settings import BINARY
+from tests.lib.python import etcd, golang
+from tests.lib.python.commands import command, run, start_command
+from tests.lib.python.settings import SEED, time_for
 from tests.lib.python.waiting import wait_for
 
-prepare = etcd.is_built
+
+def prepare():
+    etcd.newest()
+    golang.program("./conformance")
+    golang.program("./compare")
 
 
 def cluster_of(n, **kw):
@@ -101,21 +106,14 @@ def post(node, path, body):
         return e.code
 
 
-class Conformance(unittest.TestCase):
-    def setUp(self):
-        if not etcd.is_built():
-            self.skipTest("this needs Go 1.27, and etcd's modules")
+ETCDCTL = {"program": "etcdctl", "env": {"ETCDCTL_API": "3"}}
 
+
+class Conformance(unittest.TestCase):
     def run_all(self, nodes):
-        r = subprocess.run(
-            [os.path.join(etcd.BUILT, "conformance"), endpoints(nodes)],
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            timeout=600,
-        )
+        r = run(endpoints(nodes), program=golang.program("./conformance"), stderr=subprocess.STDOUT, end=600)
         lines = r.stdout.splitlines()
-        self.assertEqual(r.returncode, 0, "\n".join(l for l in lines if not l.startswith("ok ")))
+        self.assertEqual(r.returncode, 0, "\n".join(line for line in lines if not line.startswith("ok ")))
         # A smaller number would mean that some cases were not run.
         passed = int(re.match(r"(\d+) passed, 0 failed", lines[-1]).group(1))
         self.assertGreaterEqual(passed, 112)
@@ -132,13 +130,9 @@ class Conformance(unittest.TestCase):
         """etcd and a node give the same responses to random requests."""
         with tempfile.TemporaryDirectory() as d, cluster_of(1) as c:
             with etcd.Server(etcd.newest(), d) as server:
-                r = subprocess.run(
-                    [os.path.join(etcd.BUILT, "compare"), "-seed=1", "-n=5000", *endpoints([server, c[1]]).split(",")],
-                    text=True,
-                    stdout=subprocess.PIPE,
-                    stderr=subprocess.STDOUT,
-                )
-        self.assertEqual(r.returncode, 0, r.stdout)
+                flags = [f"-seed={SEED}", f"-seconds={time_for(10)}"]
+                both = endpoints([server, c[1]]).split(",")
+                print(command(*flags, *both, program=golang.program("./compare"), end=time_for(600)))
 
     def test_json_requests(self):
         """etcd and a node accept and refuse the same JSON."""
@@ -166,34 +160,21 @@ class Etcdctl(unittest.TestCase):
         self.addCleanup(self.cluster.__exit__, None, None, None)
         self.cluster.wait_leader()
 
-    def command(self, *args, nodes=None):
-        return ["etcdctl", "--command-timeout=20s", "--endpoints=" + endpoints(nodes or self.cluster.nodes[:1])] + list(
-            args
-        )
+    def flags(self, nodes=None):
+        return ["--command-timeout=20s", "--endpoints=" + endpoints(nodes or self.cluster.nodes[:1])]
+
+    def run_ctl(self, *args, nodes=None, **options):
+        return run(*self.flags(nodes), *args, **ETCDCTL, end=120, **options)
 
     def ctl(self, *args, stdin="", nodes=None, status=0):
         """Run etcdctl and return its output. If `status` is not 0, return the last line
         of stderr, which is etcdctl's own message."""
-        r = subprocess.run(
-            self.command(*args, nodes=nodes),
-            input=stdin,
-            capture_output=True,
-            text=True,
-            timeout=120,
-            env=dict(os.environ, ETCDCTL_API="3"),
-        )
-        self.assertEqual(r.returncode, status, (args, r.stdout, r.stderr))
+        r = self.run_ctl(*args, nodes=nodes, stdin=stdin, status=status)
         return r.stdout if status == 0 else r.stderr.splitlines()[-1]
 
     def start(self, *args):
         """Start an etcdctl command that runs until it is stopped."""
-        p = subprocess.Popen(
-            self.command(*args),
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            text=True,
-            env=dict(os.environ, ETCDCTL_API="3"),
-        )
+        p = start_command(*self.flags(), *args, **ETCDCTL, stderr=None)
         self.addCleanup(p.stdout.close)
         self.addCleanup(p.wait)
         self.addCleanup(p.kill)
@@ -254,13 +235,8 @@ class Etcdctl(unittest.TestCase):
         wait_for(lambda: self.ctl("member", "list").splitlines() == members, "their names")
         for all_of_them in (dict(nodes=nodes), {}):
             # Without --cluster, etcdctl prints the lines to stderr.
-            r = subprocess.run(
-                self.command("endpoint", "health", *([] if all_of_them else ["--cluster"]), **all_of_them),
-                capture_output=True,
-                text=True,
-                env=dict(os.environ, ETCDCTL_API="3"),
-            )
-            self.assertEqual((r.stdout + r.stderr).count("is healthy"), 3, r)
+            r = self.run_ctl("endpoint", "health", *([] if all_of_them else ["--cluster"]), **all_of_them)
+            self.assertEqual(r.output.count("is healthy"), 3, r)
         status = json.loads(self.ctl("endpoint", "status", "-w", "json", nodes=nodes))
         leader = status[0]["Status"]["leader"]
         self.assertEqual({s["Status"]["leader"] for s in status}, {leader})
@@ -270,7 +246,7 @@ class Etcdctl(unittest.TestCase):
             "Leadership transferred from %x to %x\n" % (leader, other),
         )
         hashes = self.ctl("endpoint", "hashkv", nodes=nodes).splitlines()
-        self.assertEqual(len({l.split(", ")[1] for l in hashes}), 1, hashes)
+        self.assertEqual(len({line.split(", ")[1] for line in hashes}), 1, hashes)
         self.assertEqual(self.ctl("alarm", "list"), "")
         self.assertEqual(self.ctl("alarm", "disarm"), "")
         self.assertEqual(self.ctl("defrag", nodes=nodes).count("Finished"), 3)
@@ -283,16 +259,7 @@ class Etcdctl(unittest.TestCase):
         node.start()
         wait_for(lambda: node.applied() > 0, "the learner")
 
-        def promoted():
-            r = subprocess.run(
-                self.command("member", "promote", "4"),
-                capture_output=True,
-                text=True,
-                env=dict(os.environ, ETCDCTL_API="3"),
-            )
-            return r.returncode == 0
-
-        wait_for(promoted, "the promotion")
+        wait_for(lambda: self.run_ctl("member", "promote", "4").returncode == 0, "the promotion")
         self.assertIn(
             "4, started, raftexample4, %s, http://127.0.0.1:%d, false" % (node.url, node.port),
             wait_for(
@@ -320,20 +287,8 @@ class Etcdctl(unittest.TestCase):
             self.ctl("snapshot", "save", backup)
             with cluster_of(3, start=False) as new:
                 for node in new.nodes:
-                    subprocess.run(
-                        [
-                            BINARY,
-                            "restore",
-                            backup,
-                            "--id",
-                            str(node.id),
-                            "--cluster",
-                            ",".join(node.urls),
-                            "--data-dir",
-                            new.data,
-                        ],
-                        check=True,
-                        capture_output=True,
+                    command(
+                        "restore", backup, "--id", node.id, "--cluster", ",".join(node.urls), "--data-dir", new.data
                     )
                 new.start()
                 new.wait_leader()

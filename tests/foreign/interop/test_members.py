@@ -116,7 +116,10 @@ class Members(unittest.TestCase):
                 for node in c.ours():
                     node.put_surely("/after-%d" % node.id, "x")
                     wait_for(
-                        lambda: [l for l in node.log().splitlines() if " warn " in l and "member" in l], "a warning"
+                        lambda node=node: [
+                            line for line in node.log().splitlines() if " warn " in line and "member" in line
+                        ],
+                        "a warning",
                     )
                 c.read_everywhere({"/k": "v", "/after-1": "x", "/after-3": "x"})
                 # A C node can use the directory of the crashed node.

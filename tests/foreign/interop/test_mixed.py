@@ -2,7 +2,7 @@
 
 import unittest
 
-from tests.foreign.interop.interop import MixedCluster, MixedWriter, wait_for
+from tests.foreign.interop.interop import MixedCluster, writer_to
 
 VALUES = {"0B": b"", "1B": b"x", "1KiB": b"k" * 1024, "1MiB": bytes(range(32, 127)) * (1 << 20 >> 6)}
 VALUES["1MiB"] = VALUES["1MiB"][: 1 << 20]
@@ -48,20 +48,18 @@ class Mixed(unittest.TestCase):
         nodes have every write that C nodes have acknowledged."""
         with MixedCluster(kinds) as c:
             c.wait_leader()
-            writer = MixedWriter(c, "c", "acked")
-            asked = MixedWriter(c, "go", "asked")
+            writer = writer_to(c, "c", "acked")
+            asked = writer_to(c, "go", "asked")
             writer.start()
             asked.start()
             for node in c.nodes:
-                n = len(writer.acked)
                 others = [m for m in c.nodes if m is not node and m.kind == "c"]
                 node.kill()
                 if others:
                     # The remaining majority accepts writes.
-                    wait_for(lambda: len(writer.acked) >= n + 5, "writes")
+                    writer.wait_more(5)
                 node.start()
-                n = len(writer.acked)
-                wait_for(lambda: len(writer.acked) >= n + 5, "writes")
+                writer.wait_more(5)
             writer.stop()
             asked.stop()
             c.settle()

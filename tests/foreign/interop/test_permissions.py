@@ -3,15 +3,19 @@ of client makes each call (../etcd/permissions) on etcd and on a node, and the r
 must be the same."""
 
 import os
-import subprocess
 import tempfile
 import unittest
 
-from tests.lib.python import etcd
+from tests.lib.python import etcd, golang
+from tests.lib.python.commands import command
 from tests.lib.python.settings import BINARY, ROOT
 from tests.lib.python.tls import make_certificates
 
-prepare = etcd.is_built
+
+def prepare():
+    etcd.newest()
+    golang.program("./permissions")
+
 
 # The calls that etcd allows and we refuse, with both answers.
 STRICTER = {
@@ -31,12 +35,12 @@ def ask(member, *flags, name=None):
     if name:
         own = os.path.join(member.certs, name, "client.")
         flags += ("-ca=" + member.certs + "/ca.pem", "-cert=" + own + "pem", "-key=" + own + "key")
-    return etcd.run(os.path.join(etcd.BUILT, "permissions"), *flags, "127.0.0.1:%d" % member.port)
+    return etcd.run(golang.program("./permissions"), *flags, "127.0.0.1:%d" % member.port)
 
 
-def table(command, directory, certs):
+def table(server, directory, certs):
     """Return the outcome of each call for each kind of client."""
-    with etcd.Member(command, directory) as plain, etcd.Member(command, directory, certs) as tls:
+    with etcd.Member(server, directory) as plain, etcd.Member(server, directory, certs) as tls:
         ask(plain, "-set-up")
         ask(tls, "-set-up", name="nobody")
         answers = {
@@ -53,17 +57,11 @@ def table(command, directory, certs):
 
 class Permissions(unittest.TestCase):
     def test_every_call(self):
-        if not etcd.is_built():
-            self.skipTest("this needs Go 1.27, and etcd's modules")
         with tempfile.TemporaryDirectory() as d:
             certs = os.path.join(d, "certs")
             make_certificates(certs)
             for name in ("app", "root", "nobody"):
-                subprocess.run(
-                    [os.path.join(ROOT, "scripts", "certificates"), certs, "--client", name],
-                    check=True,
-                    stdout=subprocess.DEVNULL,
-                )
+                command(certs, "--client", name, program=os.path.join(ROOT, "scripts", "certificates"))
             right = table([etcd.newest().server], d, certs)
             ours = table([BINARY, "etcd"], d, certs)
         self.assertGreaterEqual(len(right), 7 * 83)

@@ -6,25 +6,23 @@ import json
 import os
 import unittest
 
-from tests.lib.python import etcd
+from tests.lib.python import golang
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.rolling import restart_under
 
-prepare = etcd.is_built
+
+def prepare():
+    return golang.program("./rolling")
 
 
 class Rolling(unittest.TestCase):
     """The clients of ../etcd/rolling, which use etcd's Go client with its defaults."""
 
-    def setUp(self):
-        if not etcd.is_built():
-            self.skipTest("this needs Go 1.27, and etcd's modules")
-
     def restart(self, cluster, *flags):
         scheme = "https" if cluster.tls else "http"
         restart_under(
             cluster,
-            os.path.join(etcd.BUILT, "rolling"),
+            prepare(),
             *flags,
             *("%s://127.0.0.1:%d" % (scheme, n.port) for n in cluster.nodes),
         )

@@ -16,7 +16,7 @@ from tests.lib.python.raw_http import http
 from tests.lib.python.seated import SeatedCluster
 from tests.lib.python.settings import BINARY, PATIENCE
 
-prepare = etcd.is_built
+prepare = etcd.newest
 
 REQUESTS = {
     "watch": '{"create_request": {"key": "YQ=="}}',
@@ -83,8 +83,6 @@ def at_stop(member):
 
 class StreamRefusals(unittest.TestCase):
     def setUp(self):
-        if not etcd.is_built():
-            self.skipTest("this needs Go 1.27, and etcd's modules")
         self.dir = self.enterContext(tempfile.TemporaryDirectory())
         self.etcds = [[release.server] for release in etcd.releases()]
 

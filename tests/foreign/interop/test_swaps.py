@@ -87,8 +87,8 @@ class Damage(unittest.TestCase):
                 if kind == "c":
                     node.swap()
                     node.start()
-            records = [l for l in dump(node.wal_dir) if l["kind"] == "record"]
-            at = [l["offset"] for l in records if l.get("entry", {}).get("key") == "/go5"][0]
+            records = [line for line in dump(node.wal_dir) if line["kind"] == "record"]
+            at = [line["offset"] for line in records if line.get("entry", {}).get("key") == "/go5"][0]
             path = os.path.join(node.wal_dir, "0" * 16 + "-" + "0" * 16 + ".wal")
             with open(path, "r+b") as f:
                 f.seek(at)

@@ -2,6 +2,7 @@
 sends it, so that a node of either kind can respond to a member that it does not know
 yet. The tests use a member that was added while a node was down, and a raw socket."""
 
+import functools
 import select
 import socket
 import unittest
@@ -28,7 +29,7 @@ def taken_request(listener):
             data += conn.recv(65536)
         head, body = data.split(b"\r\n\r\n", 1)
         lines = head.decode().split("\r\n")
-        fields = {l.split(":", 1)[0].lower(): l.split(":", 1)[1].strip() for l in lines[1:]}
+        fields = {line.split(":", 1)[0].lower(): line.split(":", 1)[1].strip() for line in lines[1:]}
         while len(body) < int(fields["content-length"]):
             body += conn.recv(65536)
         conn.sendall(b"HTTP/1.1 204 No Content\r\n\r\n")
@@ -61,7 +62,7 @@ class Urls(unittest.TestCase):
             for node in (c[1], c[2]):
                 with self.subTest(node.kind), socket.create_server(("127.0.0.1", 0)) as listener:
                     url = "http://127.0.0.1:%d" % listener.getsockname()[1]
-                    wait_for(lambda: self.is_answered(node, url, listener), "a connection")
+                    wait_for(functools.partial(self.is_answered, node, url, listener), "a connection")
                     line, fields, body = taken_request(listener)
                     self.assertEqual(line, "POST /raft HTTP/1.1")
                     self.assertEqual(fields["x-server-from"], "%x" % node.id)
@@ -100,7 +101,9 @@ class Urls(unittest.TestCase):
                 newer.start()
                 self.change(c[2], "DELETE", "/1")
                 self.change(newer, "DELETE", "/2", force=True)
-                wait_for(lambda: [m["id"] for m in newer.status()["members"]] == [3, 4], "the others to be gone")
+                wait_for(
+                    lambda newer=newer: [m["id"] for m in newer.status()["members"]] == [3, 4], "the others to be gone"
+                )
                 for gone in (c[1], c[2]):
                     if gone.is_running():
                         gone.kill()  # waits for the stopped member

@@ -1,13 +1,12 @@
 """The checks of headers between members: a raw socket sends requests to nodes of both
 kinds, and the responses are compared. A Go node that is refused logs the reason."""
 
-import os
-import subprocess
 import unittest
 
-from tests.foreign.interop.interop import GO_PROGRAMS, Closed, MixedCluster, wait_for
+from tests.foreign.interop import go_nodes
+from tests.foreign.interop.interop import Closed, MixedCluster, wait_for
+from tests.lib.python.commands import client_url, command
 from tests.lib.python.raw_http import Conn
-from tests.lib.python.settings import BINARY
 
 GOOD = {
     "X-Server-From": "3",
@@ -131,13 +130,11 @@ class Refused(unittest.TestCase):
 
     def refused(self, program, words):
         with MixedCluster(("c", "c", "go"), start=False) as c:
-            c[3].program = os.path.join(GO_PROGRAMS, program)
+            c[3].program = go_nodes.program(program)
             for node in c.nodes:
                 node.start(wait=False)
             c[1].wait_listening()
-            subprocess.run(
-                [BINARY, "init", "127.0.0.1:%d" % c[1].port, "--force"], check=True, stdout=subprocess.DEVNULL
-            )  # the two begin without it
+            command("init", client_url(c[1]), "--force")  # the two begin without it
             c[1].put_surely("/k", "v")
             c[3].wait_said(words)
             self.assertTrue(c[3].is_running())

@@ -1,4 +1,4 @@
-"""An API server of Kubernetes. API_SERVER is the program kube-apiserver."""
+"""An API server of Kubernetes. The program kube-apiserver must be in PATH."""
 
 import os
 import re
@@ -34,7 +34,7 @@ class ApiServer(Process):
             f.write(TOKEN + ",admin,1,system:masters\n")
         self.spawn(
             [
-                os.environ["API_SERVER"],
+                "kube-apiserver",
                 "--etcd-servers=" + self.servers,
                 "--bind-address=127.0.0.1",
                 "--advertise-address=127.0.0.1",

@@ -1,5 +1,5 @@
-"""Watch a folder with etcd3gw, while large events happen in it. test_tooz.py runs this with the
-Python that has etcd3gw.
+"""Watch a folder with etcd3gw, while large events happen in it. test_tooz.py runs this with
+etcd3gw in its path.
 
     etcd3gw_watch.py PORT
 

@@ -3,9 +3,9 @@ The name in the certificate does not belong to a user."""
 
 import json
 import os
-import subprocess
 
 from tests.lib.python import etcd
+from tests.lib.python.commands import command
 from tests.lib.python.raw_http import http
 from tests.lib.python.settings import BINARY, ROOT
 from tests.lib.python.tls import make_certificates, tls_context
@@ -17,11 +17,7 @@ class Member(etcd.Member):
     def __init__(self, directory):
         certs = os.path.join(directory, "certs")
         make_certificates(certs)
-        subprocess.run(
-            [os.path.join(ROOT, "scripts", "certificates"), certs, "--client", "nobody"],
-            check=True,
-            stdout=subprocess.DEVNULL,
-        )
+        command(certs, "--client", "nobody", program=os.path.join(ROOT, "scripts", "certificates"))
         super().__init__([BINARY, "etcd"], directory, certs)
         self.ca, self.cert, self.key = (
             os.path.join(certs, path) for path in ("ca.pem", "nobody/client.pem", "nobody/client.key")

@@ -5,27 +5,24 @@ take over when the primary itself is killed."""
 
 import base64
 import contextlib
-import functools
 import glob
 import json
 import os
 import secrets
 import shutil
 import signal
-import subprocess
+import sys
 import tempfile
 import unittest
 
-from tests.lib.python import etcd
+from tests.lib.python import cached
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import command
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
 from tests.lib.python.raw_http import Closed, http
-from tests.lib.python.settings import PATIENCE
 from tests.lib.python.waiting import wait_for
 
-PACKAGES = ("patroni[etcd3]==4.1.5", "psycopg2-binary")
-PLACE = os.path.join(os.path.dirname(etcd.BUILT), "patroni")
 POSTGRESQL = max(map(os.path.dirname, glob.glob("/usr/lib/postgresql/*/bin/postgres")), default=None)
 PASSWORD = secrets.token_hex()
 
@@ -34,34 +31,25 @@ PASSWORD = secrets.token_hex()
 TIMES = {"ttl": 20, "loop_wait": 1, "retry_timeout": 9}
 KILLS, CYCLES = 8, 4
 
-# PostgreSQL refuses to run as root.
-AS_USER = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
+# PostgreSQL refuses to run as root. The other user may still read all files, because our Python
+# and its packages can be in root's home directory.
+MAY_READ = ["--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]
+AS_USER = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", *MAY_READ] if os.geteuid() == 0 else []
 
 
-@functools.cache
 def prepare():
-    """Install the packages. Returns None, or the reason why this is not possible."""
+    """Return the directory of Patroni."""
     if POSTGRESQL is None:
-        return "there is no PostgreSQL"
-    # The system's Python, because another one may be in a private home directory.
-    for command in (
-        ["/usr/bin/python3", "-m", "venv", PLACE],
-        [PLACE + "/bin/python", "-m", "pip", "install", "-q", *PACKAGES],
-    ):
-        r = subprocess.run(command, capture_output=True, text=True, check=False)
-        if r.returncode != 0:
-            return "no Patroni: " + (r.stderr.strip().splitlines() or ["?"])[-1]
-    return None
+        raise unittest.SkipTest("there is no PostgreSQL; see scripts/tools")
+    return cached.python_packages("patroni", "patroni[etcd3]==5.0.0", "psycopg2-binary==2.9.13")
 
 
 @contextlib.contextmanager
 def workplace():
-    """Return a directory for the user of PostgreSQL. It has a copy of Patroni, because
-    that user may be unable to read the build directory."""
+    """Return a directory for the user of PostgreSQL."""
     with tempfile.TemporaryDirectory() as d:
-        shutil.copytree(PLACE, d + "/patroni", symlinks=True)
         if AS_USER:
-            subprocess.run(["chown", "-hR", "nobody", d], check=True)
+            shutil.chown(d, "nobody")
         yield d
 
 
@@ -101,9 +89,9 @@ class Database(Process):
                 f,
             )
         self.spawn(
-            [*AS_USER, directory + "/patroni/bin/python", "-m", "patroni", self.data + ".yml"],
+            [*AS_USER, sys.executable, "-m", "patroni", self.data + ".yml"],
             directory,
-            {"HOME": directory, "LC_ALL": "C"},
+            {"HOME": directory, "LC_ALL": "C", "PYTHONPATH": prepare()},
         )
 
     def __enter__(self):
@@ -141,9 +129,8 @@ class Database(Process):
         ]
 
     def sql(self, statement):
-        return subprocess.run(
-            self.psql("-c", statement), stdout=subprocess.PIPE, text=True, timeout=60 * PATIENCE, check=True
-        ).stdout
+        psql, *words = self.psql("-c", statement)
+        return command(*words, program=psql)
 
     def n_rows(self):
         return int(self.sql("SELECT count(*) FROM writes"))
@@ -178,11 +165,17 @@ def primary_key(cluster):
     return json.loads(r.body).get("kvs")
 
 
+def wait_for_progress(session, a, b):
+    n_a, n_b, n_rows = a.n_cycles(), b.n_cycles(), a.n_rows()
+    session.wait(
+        lambda: a.n_cycles() >= n_a + CYCLES and b.n_cycles() > n_b and b.n_rows() > n_rows,
+        "cycles and writes without a node",
+    )
+
+
 class Patroni(unittest.TestCase):
     def test_only_the_end_of_the_primary_promotes_the_replica(self):
-        why = prepare()
-        if why:
-            self.skipTest(why)
+        prepare()
         with workplace() as d, Cluster() as cluster, Database("a", d, cluster) as a:
             a.wait(a.n_cycles, "the primary", 180)
             a.sql("CREATE TABLE writes (id serial)")
@@ -198,11 +191,7 @@ class Patroni(unittest.TestCase):
             for _ in range(KILLS):
                 leader = cluster.wait_leader()
                 leader.kill()
-                n_a, n_b, n_rows = a.n_cycles(), b.n_cycles(), a.n_rows()
-                session.wait(
-                    lambda: a.n_cycles() >= n_a + CYCLES and b.n_cycles() > n_b and b.n_rows() > n_rows,
-                    "cycles and writes without a node",
-                )
+                wait_for_progress(session, a, b)
                 self.assertEqual(primary_key(cluster), key)
                 leader.start()
                 cluster.wait_ready()

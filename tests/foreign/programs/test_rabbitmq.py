@@ -4,14 +4,13 @@ a lock, and keeps a lease."""
 
 import json
 import os
-import subprocess
 import tempfile
 import unittest
 
 from tests.foreign.programs.protected import PASSWORD, USER, Member
+from tests.lib.python.commands import run
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
-from tests.lib.python.settings import PATIENCE
 
 PROGRAMS = "/usr/lib/rabbitmq/bin/"
 
@@ -65,13 +64,8 @@ class Broker(Process):
 
     def running(self):
         """Return the nodes of the broker's cluster."""
-        r = subprocess.run(
-            [PROGRAMS + "rabbitmqctl", "-n", self.name, "cluster_status", "--formatter", "json"],
-            env=dict(os.environ, **self.env),
-            capture_output=True,
-            text=True,
-            timeout=60 * PATIENCE,
-            check=False,
+        r = run(
+            "-n", self.name, "cluster_status", "--formatter", "json", program=PROGRAMS + "rabbitmqctl", env=self.env
         )
         return sorted(json.loads(r.stdout)["running_nodes"]) if r.returncode == 0 else []
 

@@ -1,60 +1,22 @@
 """Run real releases of etcd and their tools, so that tests can compare us with them.
 
 We use Debian's release, and build the release in tests/foreign/etcd/go.mod with Go. If either
-is not available, we leave it out.
+is not available, the test is skipped.
 """
 
-import functools
 import json
 import os
-import shutil
-import subprocess
 
-from tests.lib.python import golang
+from tests.lib.python import cached, golang
+from tests.lib.python.commands import command
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
 from tests.lib.python.raw_http import http
-from tests.lib.python.settings import BINARY, PATIENCE
-
-BUILT = os.path.join(os.path.dirname(os.path.abspath(BINARY)), "tests", "etcd")
-PACKAGES = (
-    golang.ETCD,
-    "go.etcd.io/etcd/etcdctl/v3",
-    "go.etcd.io/etcd/etcdutl/v3",
-    "go.etcd.io/bbolt/cmd/bbolt",
-    "./conformance",
-    "./compare",
-    "./permissions",
-    "./rolling",
-)
 
 
-def run(*args, status=0, **kw):
-    """Run a program, check its exit status, and return its output."""
-    r = subprocess.run(
-        [str(a) for a in args],
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        timeout=120 * PATIENCE,
-        env=dict(os.environ, ETCDCTL_API="3"),
-        check=False,
-        **kw,
-    )
-    assert r.returncode == status, (args, r.returncode, r.stdout, r.stderr[-3000:])
-    return r.stdout if status == 0 else r.stderr
-
-
-@functools.cache
-def is_built():
-    """Build the programs of tests/foreign/etcd. Returns whether this is possible. The first time
-    takes minutes."""
-    if golang.missing(*PACKAGES):
-        return False
-    os.makedirs(BUILT, exist_ok=True)
-    why = golang.build(BUILT + "/", *PACKAGES)
-    assert why is None, why
-    return True
+def run(program, *words, status=0):
+    """Run a tool of etcd, or another program, and check its status. Returns what command() does."""
+    return command(*words, program=program, status=status, env={"ETCDCTL_API": "3"}, end=120)
 
 
 class Release:
@@ -87,19 +49,14 @@ class Release:
 
 
 def newest():
-    """Return the release that is_built() has built."""
-    return Release("3.7", *(os.path.join(BUILT, program) for program in ("server", "etcdctl", "etcdutl")))
+    """Return the release of tests/foreign/etcd/go.mod. Call this from prepare(), because the
+    first time takes minutes."""
+    return Release("3.7", *(golang.program(f"go.etcd.io/etcd/{name}/v3") for name in ("server", "etcdctl", "etcdutl")))
 
 
 def releases():
-    found = []
-    if not shutil.which("etcdctl"):  # the tests use it for all servers
-        return found
-    if shutil.which("etcd"):
-        found.append(Release("3.4", "etcd", "etcdctl", "etcdctl"))
-    if is_built():
-        found.append(newest())
-    return found
+    cached.need("etcd", "etcdctl")
+    return [Release("3.4", "etcd", "etcdctl", "etcdctl"), newest()]
 
 
 class Server(Process):

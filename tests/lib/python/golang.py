@@ -2,8 +2,13 @@
 Debian's packages install."""
 
 import fcntl
+import functools
+import json
 import os
+import pathlib
 import subprocess
+
+from tests.lib.python import cached
 
 GOPATH = "/usr/share/gocode"
 MODULE = os.path.abspath(os.path.join(__file__, "../../../foreign/etcd"))
@@ -29,10 +34,29 @@ def run(args, **env):
     return None
 
 
-def missing(*packages):
-    """Return None, or the reason why packages of tests/foreign/etcd cannot be built: Go is missing
-    or too old, or dependencies cannot be downloaded."""
-    return run(["list", "-deps", *packages], GOTOOLCHAIN="local")
+@functools.cache
+def program(package, module=MODULE, tests=False):
+    """Return the path of a program in the cache, or of the program that runs the `tests` of a
+    package. We build it with the versions in the go.mod of `module`, the first time in minutes.
+    `package` is a tool of that module, one of its folders such as "./rolling", or a file."""
+    module = pathlib.Path(module)
+    sources = [module / "go.mod", module / "go.sum"]
+    if package.startswith("."):
+        sources += sorted(module.rglob("*.go"))
+    elif package.endswith(".go"):
+        sources.append(pathlib.Path(package))
+    name = pathlib.Path(package.removesuffix("/v3")).stem or module.name
+
+    def fill(path):
+        verb = ["test", "-c", "-vet=off"] if tests else ["build"]
+        cached.must_run("go", "-C", module, *verb, "-ldflags=-w", "-o", f"{path}/{name}", package)
+
+    return cached.directory(f"go-{name}", (tests, [path.read_text() for path in sources]), fill) + "/" + name
+
+
+def sources_of(dependency):
+    """Return the directory of a module that tests/foreign/etcd/go.mod requires."""
+    return json.loads(cached.must_run("go", "-C", MODULE, "mod", "download", "-json", dependency))["Dir"]
 
 
 def build(out, *packages):

@@ -9,10 +9,12 @@ do not mean the same as / and ?.
 """
 
 import base64
+import itertools
 import json
 import random
 import re
 import string
+import time
 from urllib.parse import quote
 
 from tests.lib.python.grpc_call import grpc
@@ -22,6 +24,8 @@ from tests.lib.python.settings import SEED
 READ, WRITE = "read", "write"
 
 END = b"\xff" * 9  # after all keys
+
+REQUESTS_MIN = 2000
 
 
 # --- names and spellings ---------------------------------------------------------
@@ -261,11 +265,14 @@ class Random:
     def change_rights(self):
         """Change the rights of a client, if they can change."""
 
-    def run(self, n, doors=None):
-        """Send n requests by some of the methods below."""
+    def run(self, seconds, doors=None):
+        """Send requests by some of the methods below for so long, but at least REQUESTS_MIN."""
+        end = time.monotonic() + seconds
         slow = [self.grpc, self.watch_by_etcd] + ([] if doors else [self.watch])
         doors = doors or self.by_http + self.by_etcd
-        for i in range(n):
+        for i in itertools.count():
+            if i >= REQUESTS_MIN and time.monotonic() >= end:
+                break
             if i % 100 == 99:
                 self.change_rights()
             self.client = self.rng.choice(self.clients)
@@ -281,7 +288,7 @@ class Random:
         for conn in self.conns.values():
             conn.close()
         # The requests must not all be refused.
-        self.test.assertGreater(self.n_granted, n // 10)
+        self.test.assertGreater(self.n_granted, i // 10)
 
     def send(self, method, url, headers, body=None):
         conn = self.conns[self.port]

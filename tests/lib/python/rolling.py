@@ -1,13 +1,12 @@
 """Restart the members of a cluster one by one while clients are using it, as an operator does
 in a rolling upgrade."""
 
-import os
+import itertools
 import subprocess
+import time
 
-from tests.lib.python.settings import PATIENCE
+from tests.lib.python.settings import PATIENCE, time_for
 from tests.lib.python.waiting import wait_for
-
-ROUNDS = int(os.environ.get("ROUNDS", "1"))
 
 
 def is_safe(cluster, node):
@@ -17,9 +16,12 @@ def is_safe(cluster, node):
     return status and status.get("restart", {}).get(str(node.id), {}).get("safe")
 
 
-def restart_all(cluster):
-    """Restart each node ROUNDS times. At the end, all of them are ready."""
-    for node in cluster.nodes * ROUNDS:
+def restart_all(cluster, seconds=0):
+    """Restart each node, and go on doing so until `seconds` have passed. At the end, all of them are ready."""
+    end = time.monotonic() + seconds
+    for i, node in enumerate(itertools.cycle(cluster.nodes)):
+        if i >= len(cluster.nodes) and time.monotonic() >= end:
+            break
         wait_for(lambda node=node: is_safe(cluster, node), "a safe restart")
         assert node.stop() == 0, node.log()
         node.start(wait=False)
@@ -34,7 +36,7 @@ def restart_under(cluster, *command):
         try:
             first = clients.stdout.readline()
             assert first == "started\n", first
-            restart_all(cluster)
+            restart_all(cluster, time_for(10))
             out = clients.communicate(timeout=120 * PATIENCE)[0]
         finally:
             clients.kill()

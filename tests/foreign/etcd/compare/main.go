@@ -28,8 +28,9 @@ import (
 )
 
 const (
-	differencesMax = 5 // after a write that succeeded on one server only, most responses differ
-	runLimit       = 9 * time.Minute
+	differencesMax = 5               // after a write that succeeded on one server only, most responses differ
+	requestsMin    = 5000            // we send so many even if that takes longer than -seconds
+	runLimit       = 9 * time.Minute // beyond -seconds
 )
 
 // server has the services that are compared.
@@ -103,8 +104,8 @@ func show(m proto.Message, err error) string {
 	return fmt.Sprint(m)
 }
 
-func run(ctx context.Context, g *generator, n int, servers [2]server) (differences int) {
-	for i := 0; i < n && differences < differencesMax; i++ {
+func run(ctx context.Context, g *generator, end time.Time, servers [2]server) (i, differences int) {
+	for ; (i < requestsMin || time.Now().Before(end)) && differences < differencesMax; i++ {
 		request := g.request()
 		var answers [2]string
 		for s := range servers {
@@ -115,7 +116,7 @@ func run(ctx context.Context, g *generator, n int, servers [2]server) (differenc
 			}
 			if c := status.Code(err); c == codes.Unavailable || c == codes.DeadlineExceeded {
 				fmt.Printf("request %d ended server %d: %T %v\n", i, s+1, request, request)
-				return differences + 1
+				return i, differences + 1
 			}
 		}
 		if answers[0] != answers[1] {
@@ -123,12 +124,12 @@ func run(ctx context.Context, g *generator, n int, servers [2]server) (differenc
 			fmt.Printf("request %d: %T %v\n  1: %s\n  2: %s\n", i, request, request, answers[0], answers[1])
 		}
 	}
-	return differences
+	return i, differences
 }
 
 func main() {
 	seed := flag.Int64("seed", time.Now().UnixNano(), "of the requests")
-	n := flag.Int("n", 4000, "requests")
+	seconds := flag.Int("seconds", 10, "for how long to send requests")
 	flag.Parse()
 	if flag.NArg() != 2 {
 		flag.Usage()
@@ -142,10 +143,11 @@ func main() {
 			os.Exit(2)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), runLimit)
+	end := time.Now().Add(time.Duration(*seconds) * time.Second)
+	ctx, cancel := context.WithDeadline(context.Background(), end.Add(runLimit))
 	defer cancel()
-	differences := run(ctx, &generator{Rand: rand.New(rand.NewSource(*seed)), revision: 1}, *n, servers)
-	fmt.Printf("seed %d: %d requests, %d differences\n", *seed, *n, differences)
+	n, differences := run(ctx, &generator{Rand: rand.New(rand.NewSource(*seed)), revision: 1}, end, servers)
+	fmt.Printf("seed %d: %d requests, %d differences\n", *seed, n, differences)
 	if differences > 0 {
 		os.Exit(1)
 	}
