@@ -18,7 +18,7 @@ func (settings) GetString(key string) string    { return os.Getenv("WEED_" + str
 func (settings) GetBool(string) bool            { return false }
 func (settings) GetInt(string) int              { return 0 }
 func (settings) GetStringSlice(string) []string { return nil }
-func (settings) SetDefault(string, any) {}
+func (settings) SetDefault(string, any)         {}
 
 func TestStore(t *testing.T) {
 	store := &etcd.EtcdStore{}
