@@ -1,8 +1,40 @@
-"""Give a process its own /etc/hosts, in a mount namespace."""
+"""Give a test its own network or mounts, and a process its own /etc/hosts. This needs root on Linux."""
 
+import contextlib
+import os
 import shutil
 import subprocess
 import tempfile
+
+
+@contextlib.contextmanager
+def own_network():
+    """Move this thread into a new network, which has only a loopback device, for a with statement.
+    The threads and processes that it starts meanwhile are there, too."""
+    with open("/proc/thread-self/ns/net") as outside:
+        os.unshare(os.CLONE_NEWNET)
+        try:
+            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+            yield
+        finally:
+            os.setns(outside)
+
+
+@contextlib.contextmanager
+def own_mounts():
+    """Like own_network, for mounts. No other namespace sees the new ones, and they end with the last
+    process that does."""
+    with open("/proc/thread-self/ns/mnt") as outside:
+        os.unshare(os.CLONE_NEWNS)
+        try:
+            subprocess.run(["mount", "--make-rprivate", "/"], check=True)
+            yield
+        finally:
+            # The return changes the working directory, so Linux refuses it while other threads share ours.
+            directory = os.getcwd()
+            os.unshare(os.CLONE_FS)
+            os.setns(outside)
+            os.chdir(directory)
 
 
 def with_hosts(path):
