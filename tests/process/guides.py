@@ -179,6 +179,10 @@ class Guide(unittest.TestCase):
     def wait_archived(self, value, archive="s3://backups/config"):
         self.wait_until_succeeds("raftexample export %s | grep %s" % (archive, value))
 
+    def keys_in_use(self):
+        """Return the digits of the keys with which a full backup in the archive is encrypted."""
+        return {m[1] for name in self.bucket.objects.copy() if (m := re.search(r"-age-(\w+)/.*base", name))}
+
     def restore_all_machines(self):
         set_aside, restore, start, wait = blocks("troubleshooting.md", "All machines are lost")
         for computer in self.three:

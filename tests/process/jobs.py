@@ -4,11 +4,9 @@ The readers' programs run on two more machines, 10.0.0.11 and 10.0.0.12, which b
 the real cron, nginx and CoreDNS. Small scripts stand for the shop, the web service and the jobs.
 """
 
-import os
 import pathlib
 import re
 import shutil
-import subprocess
 
 from tests.lib.python import machines
 from tests.lib.python.settings import BINARY
@@ -16,9 +14,6 @@ from tests.lib.python.waiting import wait_for
 from tests.process import job_lines, printed
 from tests.process.computers import BootedComputer
 from tests.process.guides import Guide, blocks
-
-COREDNS = os.path.join(os.path.dirname(BINARY), "tests", "coredns")
-os.environ["PATH"] += ":" + COREDNS + "/bin"
 
 # These scripts leave their traces in the directory that all machines share.
 MAILER = """#!/bin/sh
@@ -42,11 +37,6 @@ User=coredns
 AmbientCapabilities=CAP_NET_BIND_SERVICE
 ExecStart=/usr/local/bin/coredns -conf /etc/coredns/Corefile
 """
-
-
-def install_coredns():
-    if not shutil.which("coredns") and shutil.which("micromamba"):
-        subprocess.run(["micromamba", "create", "-y", "-q", "-p", COREDNS, "-c", "conda-forge", "coredns"], check=True)
 
 
 class AppHost(BootedComputer):

@@ -1,6 +1,6 @@
 """Check that a test uses each block of the guides, and follow the guides about setting up a
-cluster with TLS, backups and sites as printed (guides.py). tests/faults/procedures has the
-slower procedures."""
+cluster with TLS, backups and sites as printed (guides.py). tests/faults/together and
+tests/faults/procedures have the slower procedures."""
 
 import ast
 import glob

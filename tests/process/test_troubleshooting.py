@@ -1,5 +1,5 @@
 """Break a cluster, and repair it as docs/troubleshooting.md and docs/fixed-ids.md describe (guides.py).
-test_guides.py has the repairs that need an archive, and tests/faults/procedures the rest."""
+test_guides.py has the repairs that need an archive, and tests/faults the rest."""
 
 import os
 import re

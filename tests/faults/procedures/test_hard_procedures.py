@@ -3,11 +3,15 @@ disks are slow, and a member may be dead."""
 
 import shlex
 
+import pytest
+
 from tests.faults.torture.nodes import Control
 from tests.lib.python import clock
 from tests.lib.python.compiling import preloaded_library, preloading
 from tests.lib.python.settings import BINARY
 from tests.process import printed, procedures
+
+pytestmark = pytest.mark.drawn(2)
 
 SYNC_DELAY_US = 30000
 

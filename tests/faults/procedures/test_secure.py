@@ -1,5 +1,4 @@
-"""Follow the procedures of docs/secure.md and docs/run.md that tests/process leaves out
-(tests/process/guides.py)."""
+"""Follow the procedures for a cluster that has its own CA in place of a secret (tests/process/guides.py)."""
 
 import time
 
@@ -15,47 +14,6 @@ class Secure(Guide):
             self.wait_until_succeeds(
                 f"openssl s_client -connect {computer.address}:{port} 2>&1 | openssl x509 | cmp - certs/{computer.address}/node.pem"
             )
-
-    @follows("secure.md", "Users", "Replace a login", "Remove a user")
-    def test_life_of_a_user(self):
-        def has_access(login):
-            return self.you.succeeds("RAFTEXAMPLE_LOGIN=%s raftexample get /shop/title" % login)
-
-        self.set_up_three()
-        add, use = blocks(PAGE, "Users")
-        self.you.type(add)
-        self.assertEqual(self.you.type(use), "/shop/title\nWelcome\n")
-        self.you.type("cp shop.pem old.pem")
-        add_again, end_old = blocks(PAGE, "Replace a login")
-        self.you.type(add_again)
-        self.assertEqual((has_access("old.pem"), has_access("shop.pem")), (True, True))
-        self.you.type(end_old)
-        self.assertEqual((has_access("old.pem"), has_access("shop.pem")), (False, True))
-        self.you.type(*blocks(PAGE, "Remove a user"))
-        self.assertFalse(has_access("shop.pem"))
-
-    @follows("secure.md", "Replace the secret")
-    def test_replace_the_secret(self):
-        def install(block):
-            for computer in self.three:
-                before = len(computer.node.said("reloaded the secret"))
-                self.type_for_each(block, [computer])
-                computer.node.wait(lambda: len(computer.node.said("reloaded the secret")) > before, "the new secret")
-            self.you.type("RAFTEXAMPLE_LOGIN=shop.pem raftexample put /shop/title Welcome")
-
-        self.set_up_three()
-        self.give_out_logins()
-        self.you.type("cp cluster.secret old.secret")
-        create, trust, issue_again, sign, drop = blocks(PAGE, "Replace the secret")
-        self.you.type(create)
-        install(trust)
-        self.you.type(issue_again)
-        install(sign)
-        self.you.type(drop)
-        install(blocks("run.md", "Make a secret")[1])
-        self.you.type("raftexample status --wait")
-        self.you.type("raftexample get /greeting --secret old.secret", status=1)
-        self.you.type("RAFTEXAMPLE_LOGIN=billing.pem raftexample put /billing/vat 19", status=1)
 
     @follows("secure.md", "Set up a cluster with certificates", "Renew a certificate", "Revoke a certificate")
     def test_renew_and_revoke(self):

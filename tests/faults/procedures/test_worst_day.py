@@ -12,10 +12,14 @@ import shutil
 import time
 import unittest
 
+import pytest
+
 from tests.lib.python.archives import new_key
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.commands import client_url, command
+
+pytestmark = pytest.mark.drawn(7)
 
 
 class Accidents:

@@ -220,7 +220,7 @@ class Supervised(Jobs):
         self.you.type("raftexample put /config/shop/size " + size)
         for host in hosts:
             host.containers["watch"].wait(
-                lambda: host.exported_sizes() == [size, size], "the exports on " + host.address
+                lambda host=host: host.exported_sizes() == [size, size], "the exports on " + host.address
             )
             self.wait_listed(
                 host, "cat /run/instances || true", {key for other in hosts for key in other.service_keys()}
@@ -304,8 +304,8 @@ class Supervised(Jobs):
 
     def check_next_round_of_cron(self, jobs_before, mail_before):
         """All three machines start the job in the same minute. One runs it, and the others are silent."""
-        for host, n in zip(self.hosts, jobs_before):
-            wait_for(lambda: host.cron_jobs()[1] > n, "the next job of cron", 90)
+        for host, n in zip(self.hosts, jobs_before, strict=True):
+            wait_for(lambda host=host, n=n: host.cron_jobs()[1] > n, "the next job of cron", 90)
         self.wait_cron_is_idle()
         minutes = self.traces("cron-runs")
         self.assertTrue(minutes)

@@ -66,6 +66,13 @@ class Computer(BootedComputer):
     def times_logged(self, text):
         return self.type("journalctl -u raftexample -n all").count(text)
 
+    def wait_logged(self, text, times_before):
+        wait_for(lambda: self.times_logged(text) > times_before, "%s to say: %s" % (self.address, text))
+
+    def wait_shown(self, block, text):
+        """Type a block until its output contains the text."""
+        wait_for(lambda: text in self.type(block), "%s in the output of: %s" % (text, block))
+
 
 class Company(Jobs):
     COMPUTER = Computer

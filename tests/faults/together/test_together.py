@@ -1,38 +1,37 @@
-"""Follow all guides on one cluster, in a random order, under real systemd.
+"""Follow the guides one after the other on one cluster, in a random order, under real systemd.
 
-The other tests of the manual give each guide a new cluster. Here, a guide finds whatever the earlier
-ones have left: other machines, another secret, an archive, restored data, and jobs that run. After each
-guide, we check that
+A guide finds whatever the earlier ones have left: other machines, another secret, an archive, restored
+data, and jobs that run. After each guide, we check that
 
 - every machine that ever had a node refuses clients without a login, and all logins that were removed,
 - the daily backups work on every member, and
 - all jobs that earlier guides have set up still work.
 
 We type the blocks as printed, and play only ssh, scp and the bucket. company.py has the machines and the
-checks, and left_out.py the procedures that we do not follow. SEED=1 chooses the order. To follow only
-some guides, name them in their order, as in GUIDES="archive move restore_archive".
+checks, and left_out.py the procedures that we do not follow.
+
+All guides in a row take long, so two companies share them. SEED chooses who gets which, and their order.
+With EFFORT=2 or more, each company follows all. To follow only some guides, name them in their order, as
+in GUIDES="archive move restore_archive".
 """
 
 import json
 import os
 import pathlib
+import random
 import re
 import shutil
-import subprocess
 import time
 import unittest
 
 import pytest
 
 from tests.faults.together.company import Company
-from tests.lib.python import booted
-from tests.lib.python.settings import BINARY, SEED
+from tests.lib.python import booted, cached
+from tests.lib.python.settings import SEED, time_for
 from tests.lib.python.waiting import wait_for
-from tests.process import jobs, printed
+from tests.process import printed
 from tests.process.guides import blocks, follows
-
-KUBERNETES = os.path.join(os.path.dirname(BINARY), "tests", "api-server")
-os.environ["PATH"] += ":" + KUBERNETES + "/bin"
 
 # kubeadm does not run here, so we give the values of its configuration to the API server ourselves.
 # We kill it, because its orderly shutdown can take a minute.
@@ -54,11 +53,8 @@ GUIDES = {}
 
 
 def prepare():
-    jobs.install_coredns()
-    if not shutil.which("kube-apiserver") and shutil.which("micromamba"):
-        subprocess.run(
-            ["micromamba", "create", "-y", "-q", "-p", KUBERNETES, "-c", "conda-forge", "kubernetes-server"], check=True
-        )
+    cached.use_conda("coredns")
+    cached.use_conda("kubernetes-server")
 
 
 def guide(after=()):
@@ -77,16 +73,32 @@ def random_order(generator):
     return order
 
 
+def share_of(company):
+    """Return the guides of company 0 or 1, with those that must come before them."""
+    shuffled = random.Random(SEED).sample(sorted(GUIDES), len(GUIDES))
+    share = set(shuffled[company::2] if time_for(1) == 1 else shuffled)
+    while missing := set().union(*(GUIDES[name] for name in share)) - share:
+        share |= missing
+    return share
+
+
 @unittest.skipIf(booted.MISSING, booted.MISSING)
 @pytest.mark.needs(
     "age", "busybox", "cron", "dh_installsystemd", "dig", "etcdctl", "nginx", "pgrep", "ping", "prometheus"
 )
 class Together(Company):
-    def test_all_guides_on_one_cluster(self):
-        for program in ("coredns", "kube-apiserver"):
-            if not shutil.which(program):
-                self.skipTest("this needs " + program)
-        order = os.environ.get("GUIDES", "").split() or random_order(self.random)
+    def test_first_company(self):
+        self.follow_guides(0)
+
+    def test_second_company(self):
+        self.follow_guides(1)
+
+    def follow_guides(self, company):
+        prepare()
+        self.random.seed("%d %d" % (SEED, company))
+        share = share_of(company)
+        order = [name for name in random_order(self.random) if name in share]
+        order = os.environ.get("GUIDES", "").split() or order
         print("    SEED=%d GUIDES='%s'" % (SEED, " ".join(order)))
         for name in ("first_day", *order):
             print("    %s %s" % (time.strftime("%T"), name), flush=True)
@@ -134,6 +146,29 @@ class Together(Company):
             )
         )
 
+    def records(self, kind):
+        """Return the TTL and the data of each record of web.internal, without the name of an SRV record's host."""
+        output = self.you.type("dig @10.0.0.12 +noall +answer web.internal %s || true" % kind)
+        records = [line.split() for line in output.splitlines() if line and not line.startswith(";")]
+        return sorted((record[1], record[4 if kind == "A" else 6]) for record in records)
+
+    def check_records(self):
+        """CoreDNS serves all instances, also while a member is down. A wrong value makes the whole name fail."""
+        self.you.type("""raftexample put /dns/internal/web/other '{"host":"192.0.2.1","port":8080,"ttl":5}'""")
+        self.assertEqual(self.records("A"), [("5", self.hosts[0].address), ("5", "192.0.2.1")])
+        self.assertEqual(self.records("SRV"), [("5", "8080")] * 2)
+
+        self.three[0].type("systemctl stop raftexample")
+        self.hosts[0].type("systemctl stop web")
+        wait_for(lambda: self.records("A") == [("5", "192.0.2.1")], "one address")
+
+        self.you.type("raftexample put /dns/internal/web/wrong 192.0.2.2")
+        self.assertEqual(self.records("A"), [])
+
+        self.you.type("raftexample del /dns/internal/web/wrong && raftexample del /dns/internal/web/other")
+        self.three[0].type("systemctl start raftexample")
+        self.hosts[0].type("systemctl reset-failed && systemctl start web")
+
     @guide()
     @follows("services.md", "Find services through DNS")
     def coredns(self):
@@ -144,6 +179,7 @@ class Together(Company):
             self.hosts[1].type("systemctl restart coredns")
 
         self.feed_coredns()
+        self.check_records()
         self.restarts["coredns"] = restart
         self.job_checks.append(
             lambda: self.check_web_is_followed(question, "dig @10.0.0.12 web.internal | grep NXDOMAIN")
@@ -185,6 +221,13 @@ class Together(Company):
         self.elect_a_leader()
         self.job_checks.append(check)
 
+    def check_each_endpoint(self, control_plane, configuration):
+        """The API server would not tell us if only some of its endpoints work."""
+        values = dict(re.findall(r"(\w+): (.+)", self.filled_in(configuration)))
+        etcdctl = "etcdctl --cacert {caFile} --cert {certFile} --key {keyFile}".format(**values)
+        for endpoint in json.loads(values["endpoints"]):
+            control_plane.type(f"$ {etcdctl} --endpoints={endpoint} get /greeting\n/greeting\nhello")
+
     @guide()
     @follows("kubernetes-store.md", "Connect the API servers")
     def kubernetes(self):
@@ -204,6 +247,7 @@ class Together(Company):
 
         self.restart_one_at_a_time(setting)
         self.you.type(login, {"10.0.0.4": control_plane.address})
+        self.check_each_endpoint(control_plane, configuration)
         control_plane.install_program(shutil.which("kube-apiserver"), "/usr/local/bin/kube-apiserver")
         control_plane.write("/etc/kubernetes/tokens", "word,admin,1,system:masters\n")
         control_plane.type("openssl genrsa -out /etc/kubernetes/accounts.key 2048")
@@ -215,8 +259,9 @@ class Together(Company):
     @guide()
     @follows("secure.md", "Users", "Refusals", "Replace a login")
     def replace_login(self):
-        for block in blocks("secure.md", "Users"):
-            self.you.type(block)
+        add, use = blocks("secure.md", "Users")
+        self.you.type(add)
+        self.assertEqual(self.you.type(use), "/shop/title\nWelcome\n")
         self.assertIn(
             self.filled_in(*blocks("secure.md", "Refusals")).strip(),
             self.you.type("raftexample put /billing/vat 0 --login shop.pem", status=1),
@@ -224,6 +269,8 @@ class Together(Company):
         add_again, end_old = blocks("secure.md", "Replace a login")
         self.remember_as_removed("shop.pem")
         self.you.type(add_again)
+        for login in (self.removed_logins[-1], "shop.pem"):
+            self.you.type("raftexample get /shop/title --login " + login)
         self.hand_out_logins()
         self.you.type(end_old)
 
@@ -242,11 +289,13 @@ class Together(Company):
         def install(block):
             before = [computer.times_logged("reloaded the secret") for computer in self.three]
             self.type_for_each(block)
-            for computer, n in zip(self.three, before):
-                wait_for(lambda: computer.times_logged("reloaded the secret") > n, "the new secret")
+            for computer, n in zip(self.three, before, strict=True):
+                computer.wait_logged("reloaded the secret", n)
+            self.you.type("raftexample put /shop/title Welcome --login shop.pem")
 
         create, trust, issue_again, sign, drop = blocks("secure.md", "Replace the secret")
         self.remember_as_removed("shop.pem")
+        self.you.type("cp cluster.secret former.secret && cp billing.pem old-billing.pem")
         self.you.type(create)
         install(trust)
         self.you.type(issue_again)
@@ -254,6 +303,8 @@ class Together(Company):
         install(sign)
         self.you.type(drop)
         install(blocks("run.md", "Make a secret")[1])
+        self.you.type("raftexample get /greeting --secret former.secret", status=1)
+        self.you.type("raftexample put /billing/vat 19 --login old-billing.pem", status=1)
 
     @guide()
     @follows("secure.md", "Tokens")
@@ -282,6 +333,7 @@ class Together(Company):
         self.you.type(start)
         self.wait_for_members(self.three, copies=self.new)
         self.you.type(*blocks("members.md", "Copies that are not listed"))
+        self.wait_for_members(self.three + self.new[:1], copies=self.new[1:])
         self.restart_one_at_a_time(members)
         self.you.type(wait)
         five = self.three + self.new
@@ -300,7 +352,7 @@ class Together(Company):
         self.type_for_each(switch_off, self.new, "10.0.0.4")
         self.keep_members(self.three)
 
-    @guide()
+    @guide(after=["archive"])
     @follows("members.md", "Replace a member")
     def replace_member(self):
         members, replace = blocks("members.md", "Replace a member")
@@ -313,6 +365,8 @@ class Together(Company):
         self.prepare_new_machines(1, members)
         self.you.type(replace)
         self.restart_one_at_a_time(members, others)
+        # The new machine also has the settings that other guides have added to the old ones.
+        self.new[0].type("raftexample archive s3://backups/config --env-file /etc/default/raftexample")
 
         # Somebody switches the old machine on, with its old data and users. It joins as a copy.
         dead.type("systemctl start --no-block raftexample")
@@ -383,10 +437,6 @@ class Together(Company):
         wait_for(lambda: any("base" in name for name in self.bucket.objects.copy()), "a full backup")
         self.you.type(verify)
 
-    def keys_in_use(self):
-        """Return the digits of the keys with which a full backup in the archive is encrypted."""
-        return {m[1] for name in self.bucket.objects.copy() if (m := re.search(r"-age-(\w+)/.*base", name))}
-
     @guide(after=["archive"])
     @follows("backup.md", "Turn on encryption")
     def encryption(self):
@@ -398,20 +448,37 @@ class Together(Company):
         self.you.type(verify)
         self.is_encrypted = True
 
-        base = next(content for name, content in self.bucket.objects.copy().items() if re.search("-age-.*base", name))
-        pathlib.Path(self.you.root, "FILE").write_bytes(base)
-        self.assertIn("Welcome", self.you.type(decrypt, {"zcat": "zcat | tr -cd A-Za-z"}))
+        self.you.type("raftexample put /config/password swordfish")
+        self.wait_archived("swordfish")
+        text = ""
+        for name, content in self.bucket.objects.copy().items():
+            if "-age-" in name:
+                pathlib.Path(self.you.root, "FILE").write_bytes(content)
+                text += self.you.type(decrypt, {"zcat": "zcat | tr -cd A-Za-z"})
+        self.assertIn("Welcome", text)
+        self.assertIn("swordfish", text)
+
+        self.you.type("raftexample backup encrypted.backup")
+        self.check_backups(self.three[:1])
+        for file in ("encrypted.backup", "daily.backup"):
+            self.you.type("age -d -i archive.key %s | grep -a swordfish >/dev/null" % file)
+        self.assertIn("swordfish", self.you.type(blocks("troubleshooting.md", "Keys are wrong")[0]))
+        self.restore_archive()
+        self.you.type("$ raftexample get /config/password\nswordfish")
 
     @guide(after=["encryption"])
     @follows("backup.md", "Replace the key")
     def replace_key(self):
         add, install, check, remove = blocks("backup.md", "Replace the key")
-        old = self.keys_in_use()
+        (old,) = self.keys_in_use()
         self.you.type(add)
         self.type_for_each(install)
-        self.restart_one_at_a_time()
-        (new,) = wait_for(lambda: self.keys_in_use() - old, "a full backup with the new key")
-        self.you.type(check, status=1)
+        for computer in self.three:
+            self.restart_one_at_a_time(computers=[computer])
+            self.write_mark()
+            self.wait_archived(self.mark())
+        (new,) = wait_for(lambda: self.keys_in_use() - {old}, "a full backup with the new key")
+        self.assertIn(old, self.you.type(check, status=1))
 
         for name in self.bucket.objects.copy():
             if "-age-" + new not in name:
@@ -420,6 +487,8 @@ class Together(Company):
         self.you.type(remove)
         self.type_for_each(install)
         self.restart_one_at_a_time()
+        self.write_mark()
+        self.wait_archived(self.mark())
 
     @guide(after=["replace_key"])
     @follows("backup.md", "Turn off encryption")
@@ -429,6 +498,7 @@ class Together(Company):
         self.you.type("unset RAFTEXAMPLE_ARCHIVE_KEY")
         self.own_values["s3://backups/config"] = "s3://backups/plain"
         self.is_encrypted = False
+        self.write_mark()
         self.wait_archived(self.mark())
 
     @guide(after=["archive"])
@@ -486,12 +556,12 @@ class Together(Company):
     @follows("troubleshooting.md", "A node is down", "A node does not start", "A node reaches no majority")
     @follows("monitoring.md", "The log")
     def node_down(self):
-        for computer, heading in zip(self.three, ("A node is down", "A node does not start")):
+        for computer, heading in zip(self.three[:2], ("A node is down", "A node does not start"), strict=True):
             read_log, start = blocks("troubleshooting.md", heading)
             computer.switch_off()
             computer.type("mv /etc/raftexample/secret /etc/raftexample/away\n! systemctl start raftexample")
             for block in (read_log, *blocks("monitoring.md", "The log")):
-                wait_for(lambda: "/etc/raftexample/secret" in computer.type(block), "the cause in the log")
+                computer.wait_shown(block, "/etc/raftexample/secret")
             computer.type("mv /etc/raftexample/away /etc/raftexample/secret")
             computer.type(start)
             self.you.type("raftexample status --wait")
@@ -521,7 +591,7 @@ class Together(Company):
             for computer in lost:
                 computer.lose_disk()
             self.type_on_all(empty, lost)
-            wait_for(lambda: survivor.times_logged("--in-place") > advised, "the advice to recover")
+            survivor.wait_logged("--in-place", advised)
             survivor.type(recover)
             self.you.type(wait)
 
@@ -628,7 +698,7 @@ class Together(Company):
         def restart():
             self.you.write("prometheus.yml", "global: {scrape_interval: 1s}\n")
             self.you.write("prometheus.yml", configuration, "a")
-            self.you.type(check_files)
+            self.assertRegex(self.you.type(check_files), r"SUCCESS: \d+ rules found")
             self.you.type("systemctl restart prometheus")
 
         def healthy_targets():

@@ -1,6 +1,7 @@
 """Settings for all tests: the program to run, the seed, and how much time they have."""
 
 import os
+import random
 import signal
 
 ROOT = os.path.abspath(os.path.join(__file__, "../../../.."))
@@ -17,6 +18,11 @@ def time_for(seconds):
     """Return the time for a search that usually gets `seconds`. EFFORT=10 makes all searches ten
     times as long."""
     return seconds * int(os.environ.get("EFFORT") or "1")
+
+
+def drawn(items, n):
+    """Return `n` of the items, which the seed chooses. EFFORT multiplies their number."""
+    return random.Random(SEED).sample(items, min(time_for(n), len(items)))
 
 
 # No test needs the CAs of the system, and OpenSSL takes long to read them.
