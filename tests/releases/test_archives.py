@@ -15,8 +15,10 @@ from tests.lib.python.commands import command
 from tests.lib.python.data_files import as_only_member
 from tests.lib.python.released import OLD, Releases
 from tests.lib.python.settings import BINARY, PATIENCE, SEED
+from tests.lib.python.waiting import rounds
 
-ROUNDS = int(os.environ.get("ROUNDS", "1"))  # copies of the archive that lose files
+# One copy of the archive loses files, and further ones until this time has passed.
+SECONDS = int(os.environ.get("SECS", "0"))
 
 
 def export(*argv):
@@ -77,7 +79,7 @@ class Archives(Releases):
         with TimedCluster(1, start=False, back_s=3600) as c:
             archive = self.write_archive(c)
             self.assertGreater(self.compare(archive), len(self.revisions))
-            for i in range(ROUNDS):
+            for i in rounds(SECONDS):
                 copy = shutil.copytree(archive, "%s-%d" % (archive, i))
                 for path in rng.sample(sorted(glob.glob(copy + "/*/*/*.gz")), rng.randint(1, 6)):
                     os.remove(path)

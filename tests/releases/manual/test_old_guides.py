@@ -1,32 +1,27 @@
 """The guides of the last release for real machines still work, with its units and its settings.
 
 That release has tests that type every block of these guides. We run them on the present
-program.
+program. The seed chooses a third of them, and EFFORT=3 runs all.
 """
 
+import math
 import os
 import pathlib
 import re
 import subprocess
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 
-from tests.lib.python.settings import BINARY
+from tests.lib.python.settings import BINARY, ROOT, SEED, drawn
 from tests.releases.manual import old_manual
 
-FILES = [
-    "process/test_guides",
-    "process/test_troubleshooting",
-    "faults/procedures/test_archives",
-    "faults/procedures/test_members_with_tls",
-    "faults/procedures/test_secure",
-    "faults/procedures/test_two_servers",
-    "faults/procedures/test_watching",
-]
+FILES = {
+    "process": ["test_guides", "test_troubleshooting"],
+    "faults/procedures": ["test_archives", "test_members_with_tls", "test_secure", "test_two_servers", "test_watching"],
+}
 
 # These tests do what a step of the changelog forbids. They must fail there, and name this step.
 REFUSED = {
-    "test_two_histories": "give-trials-a-port",
+    "test_troubleshooting.test_two_histories": "give-trials-a-port",
 }
 
 LEFT_OUT = {
@@ -43,30 +38,45 @@ class Guides(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.tree = old_manual.unpack(cls)
+        # Tests keep the libraries that they compile beside the program. Those of the old tests
+        # have the same names as ours, so they must not get into our build directory.
+        cls.program = os.path.join(cls.tree, "raftexample")
+        os.symlink(BINARY, cls.program)
 
-    def follow(self, file, name):
-        folder, module = os.path.split(file)
+    def run_old_tests(self, folder, names):
+        """The old runner divides the TEST_PORTS of our worker among its own workers. It does not
+        know TEST_BINARY, and takes the program as an argument."""
         return subprocess.run(
-            [self.tree + "/tests/process/run", "-d", self.tree + "/tests/" + folder, BINARY, module + "." + name],
+            [self.tree + "/tests/process/run", "-d", self.tree + "/tests/" + folder, self.program, *names],
+            env={"TEST_LOGS": os.path.join(ROOT, "build", "failed", "old-guides"), **os.environ},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
         )
 
-    def test_all(self):
-        tests = [
-            (file, name)
-            for file in FILES
-            for name in re.findall(r"def (test_\w+)", pathlib.Path(self.tree, "tests", file + ".py").read_text())
-            if name not in LEFT_OUT
+    def check_folder(self, folder):
+        names = [
+            f"{file}.{test}"
+            for file in FILES[folder]
+            for test in re.findall(
+                r"def (test_\w+)", pathlib.Path(self.tree, "tests", folder, file + ".py").read_text()
+            )
+            if test not in LEFT_OUT and f"{file}.{test}" not in REFUSED
         ]
-        self.assertLessEqual(set(REFUSED), {name for _, name in tests})
-        with ThreadPoolExecutor(3) as pool:
-            for (_, name), done in zip(tests, pool.map(lambda test: self.follow(*test), tests)):
-                with self.subTest(name):
-                    if name in REFUSED:
-                        self.assertTrue(
-                            done.returncode == 1 and "CHANGELOG.md#" + REFUSED[name] in done.stdout, done.stdout
-                        )
-                    else:
-                        self.assertTrue(done.stdout.endswith(" passed, 0 failed\n"), done.stdout)
+        chosen = drawn(names, math.ceil(len(names) / 3))
+        print(f"SEED={SEED} has chosen {len(chosen)} of {len(names)}:", *chosen)
+        output = self.run_old_tests(folder, chosen).stdout
+        self.assertRegex(output, r"\n\d+ passed, 0 failed\n$", output)
+        for name in chosen:
+            self.assertRegex(output, rf"  {name} +ok ")
+
+    def test_guides(self):
+        self.check_folder("process")
+
+    def test_procedures(self):
+        self.check_folder("faults/procedures")
+
+    def test_refusals_name_their_step(self):
+        for name, step in REFUSED.items():
+            done = self.run_old_tests("process", [name])
+            self.assertTrue(done.returncode == 1 and "CHANGELOG.md#" + step in done.stdout, done.stdout)

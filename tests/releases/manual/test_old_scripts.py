@@ -52,7 +52,7 @@ Outcome = collections.namedtuple("Outcome", "status output errors keys_before ke
 
 def changes_in_all(rows):
     """Add up the rows of /times. It has one for each second, so their number depends on the machine's speed."""
-    return '"changes":%s}' % [sum(column) for column in zip(*rows)]
+    return '"changes":%s}' % [sum(column) for column in zip(*rows, strict=True)]
 
 
 def steady(text):
