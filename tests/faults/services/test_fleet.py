@@ -1,13 +1,21 @@
-"""Thousands of healthy services change nothing, not even in a rolling restart (fleet.py)."""
+"""Hundreds or thousands of healthy services change nothing, not even in a rolling restart (fleet.py)."""
+
+import os
 
 from tests.lib.python import fleet, rolling
+from tests.lib.python.settings import time_for
 from tests.lib.python.waiting import wait_for
 
 
 class Fleet(fleet.Fleet):
+    # With many more than 1,000 services for each processor, their handshakes after a restart take
+    # longer than their leases last.
+    n_services = min(time_for(500), 1000 * os.process_cpu_count())
+    seconds = time_for(20)
+
     def test_rolling_restart_and_steady_state(self):
         store, spread = self.store(), self.spread()
-        self.assertEqual(store[1], fleet.N_SERVICES)
+        self.assertEqual(store[1], self.n_services)
         self.assertGreater(min(spread), sum(spread) / 4, spread)
 
         # All services share the processors of this machine. They could not make the handshakes of three

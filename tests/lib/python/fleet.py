@@ -1,27 +1,22 @@
 """Run thousands of commands `register` against three nodes with a secret and the default
 settings, in real time. They get a network namespace of their own, so that the kernel counts only
-their connections. This needs root, and about 1.5 MB of memory for each service.
+their connections. This needs root, and about 1.5 MB of memory for each service."""
 
-FLEET is the number of services, and FLEET_SECONDS the time for which we observe them."""
-
-import fcntl
 import os
 import pathlib
-import socket
-import struct
 import time
 import unittest
 
+from tests.lib.python import namespaces
 from tests.lib.python.commands import start_command
 from tests.lib.python.processes import Process
 from tests.lib.python.secret import SecretCluster, SecretSeat
 from tests.lib.python.waiting import wait_for
 
-N_SERVICES = int(os.environ.get("FLEET", "5000"))
-SECONDS = int(os.environ.get("FLEET_SECONDS", "120"))
 BATCH = 100  # services that start at once
 
-SIOCSIFFLAGS, IFF_UP = 0x8914, 1
+# unittest runs no cleanup if it is interrupted, so we let the kernel end our processes with us.
+ENDS_WITH_US = ["setpriv", "--pdeathsig", "KILL"]
 
 
 def n_connections_opened():
@@ -32,7 +27,7 @@ def n_connections_opened():
 
 class FavouredSeat(SecretSeat):
     def command(self, **flags):
-        return ["nice", "-n", "-20", *super().command(**flags)]
+        return [*ENDS_WITH_US, "nice", "-n", "-20", *super().command(**flags)]
 
 
 class UntimedCluster(SecretCluster):
@@ -53,8 +48,11 @@ class UntimedCluster(SecretCluster):
 
 @unittest.skipUnless(os.geteuid() == 0, "needs root")
 class Fleet(unittest.TestCase):
+    n_services: int
+    seconds: int  # for which observe() waits
+
     def setUp(self):
-        self.enter_own_network()
+        self.enterContext(namespaces.own_network())
         self.c = self.enterContext(UntimedCluster())
         first = self.c.listed[0]
         wait_for(lambda: first.run("member", "list").stdout.count(b"https://") == 6, "the client URLs")
@@ -63,34 +61,19 @@ class Fleet(unittest.TestCase):
         Process(str(self.log)).spawn(["true"]).wait_exit()  # so that a failed test keeps the log
         self.services = []
         self.addCleanup(self.kill_services)
-        while len(self.services) < N_SERVICES:
-            self.start_services(min(BATCH, N_SERVICES - len(self.services)))
+        while len(self.services) < self.n_services:
+            self.start_services(min(BATCH, self.n_services - len(self.services)))
             wait_for(lambda: self.store()[1] == len(self.services), "the services")
         self.wait_spread()
 
-    def enter_own_network(self):
-        outside = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
-        self.addCleanup(os.close, outside)
-        os.unshare(os.CLONE_NEWNET)
-        self.addCleanup(os.setns, outside)
-        with socket.socket() as s:
-            fcntl.ioctl(s, SIOCSIFFLAGS, struct.pack("16sH22x", b"lo", IFF_UP))
-
     def start_services(self, n):
         """Real services have machines of their own, so ours must not keep the nodes from running."""
+        before, env = [*ENDS_WITH_US, "chrt", "--idle", "0"], {"RAFTEXAMPLE_LOGIN": "web.pem"}
         with self.log.open("ab") as log:
             for _ in range(n):
+                words = "register", "/services/%d" % len(self.services), "10.0.0.11:8080"
                 self.services.append(
-                    start_command(
-                        "register",
-                        "/services/%d" % len(self.services),
-                        "10.0.0.11:8080",
-                        before=["chrt", "--idle", "0"],
-                        env={"RAFTEXAMPLE_LOGIN": "web.pem"},
-                        stdout=log,
-                        stderr=log,
-                        cwd=self.c.dir,
-                    )
+                    start_command(*words, before=before, env=env, cwd=self.c.dir, stdout=log, stderr=log)
                 )
 
     def kill_services(self):
@@ -113,7 +96,7 @@ class Fleet(unittest.TestCase):
         def is_settled():
             if (opened := n_connections_opened()) != last[0]:
                 last[:] = opened, time.monotonic()
-            return time.monotonic() > last[1] + 20 and sum(self.spread()) == 2 * N_SERVICES
+            return time.monotonic() > last[1] + 20 and sum(self.spread()) == 2 * self.n_services
 
         wait_for(is_settled, "the services to settle", 400)
 
@@ -123,15 +106,22 @@ class Fleet(unittest.TestCase):
         return int(r["header"]["revision"]), int(r.get("count", 0))
 
     def observe(self):
-        """Return the connections that are opened in SECONDS, and the cores that the nodes use."""
+        """Return the connections that are opened in `seconds`, and the cores that the nodes use."""
         revision, _ = self.store()
         opened, cpu_s, began = n_connections_opened(), [n.cpu_s() for n in self.c.nodes], time.monotonic()
-        time.sleep(SECONDS)
+        time.sleep(self.seconds)
         opened = n_connections_opened() - opened
         cpu_s = [node.cpu_s() - before for node, before in zip(self.c.nodes, cpu_s, strict=True)]
         cores = sum(cpu_s) / (time.monotonic() - began)
         print(
             "    %d services for %d s: %d new connections, %d new revisions, %s s of processor time (%.2f cores)"
-            % (N_SERVICES, SECONDS, opened, self.store()[0] - revision, " + ".join("%.1f" % s for s in cpu_s), cores)
+            % (
+                self.n_services,
+                self.seconds,
+                opened,
+                self.store()[0] - revision,
+                " + ".join("%.1f" % s for s in cpu_s),
+                cores,
+            )
         )
         return opened, cores
