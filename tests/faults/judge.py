@@ -267,9 +267,9 @@ class Judge:
             )
         )
         for m in self.listed:
-            self.wait(lambda: not self.write(m) and f"{m.name} accepts no write")
+            self.wait(lambda m=m: not self.write(m) and f"{m.name} accepts no write")
         for m in self.listed:
-            self.wait(lambda: not self.has_all_writes(m) and f"{m.name} serves no read")
+            self.wait(lambda m=m: not self.has_all_writes(m) and f"{m.name} serves no read")
             s = m.status()
             if (s.get("cluster"), s.get("id")) in self.spent:
                 raise Fault(f"{m.name} runs under the old id {s['id']}, whose directory it has lost")
@@ -284,7 +284,7 @@ class Judge:
     def expect_waiting(self, machines, seconds, why):
         """These machines must be alive, but neither ready nor of any use."""
         for m in machines:
-            self.wait(lambda: not m.probe("/livez") and f"/livez of {m.name} is not 200 {why}: {m.last_line()}")
+            self.wait(lambda m=m: not m.probe("/livez") and f"/livez of {m.name} is not 200 {why}: {m.last_line()}")
         pids = [m.process.pid for m in machines]
         until = time.monotonic() + seconds
         while time.monotonic() < until:
@@ -294,7 +294,7 @@ class Judge:
                     self.has_all_writes(m)
                     raise Fault(f"{m.name} confirms a write {why}")
             self.sleep(0.3)
-        for m, pid in zip(machines, pids):
+        for m, pid in zip(machines, pids, strict=True):
             if m.process.pid != pid or m.probe("/readyz"):
                 raise Fault(f"{m.name} {'exits instead of waiting' if m.process.pid != pid else 'is ready'} {why}")
 
@@ -343,7 +343,7 @@ class Judge:
                 before(m)
             self.stop(m, gently=True)
             self.start(m, listing=self.listed)
-            self.wait(lambda: self.unready(m))
+            self.wait(lambda m=m: self.unready(m))
 
     def change_list(self, size):
         old, self.listed = self.listed, self.all[:size]
@@ -498,7 +498,7 @@ class Judge:
         say(f"  {names(victims)}")
         with self.writing:  # so that the survivors have all confirmed writes
             for m in survivors:
-                self.wait(lambda: not self.has_all_writes(m) and f"{m.name} serves no read")
+                self.wait(lambda m=m: not self.has_all_writes(m) and f"{m.name} serves no read")
             self.stop(*survivors)
             for m in victims + self.all[len(self.listed) :]:  # leftovers would be of another cluster from now on
                 self.take_away(m)

@@ -68,7 +68,7 @@ class ExampleMember(unittest.TestCase):
 
 
 class ExampleSqlite(unittest.TestCase):
-    """make torture-examples tests this program in a group."""
+    """tests/faults/torture/examples.py tests this program in a group."""
 
     def setUp(self):
         if not os.access(SQLITE, os.X_OK):

@@ -1,6 +1,6 @@
 """Nodes on small volumes, each a tmpfs in a mount namespace of its own.
 
-OVERWRITE_MB=5000 is the long form of the first test.
+SECS=20 is the long form of the first test, with a larger volume.
 """
 
 import base64
@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from tests.lib.python.commands import client_url, run, status
 from tests.lib.python.raw_http import KeepAlive, request_bytes
 from tests.lib.python.small_volume import MB, SmallCluster, can_mount
-from tests.lib.python.waiting import wait_for
+from tests.lib.python.waiting import rounds, wait_for
 
 
 def metric(node, name):
@@ -68,13 +68,14 @@ def full_and_busy(node):
 @unittest.skipUnless(can_mount(), "no mount namespace")
 class Volume(unittest.TestCase):
     def test_overwrites_of_many_times_the_volume(self):
-        total = int(os.environ.get("OVERWRITE_MB", "100"))
-        with SmallCluster(min(128, total // 4) * MB) as c:
+        seconds = int(os.environ.get("SECS", "0"))
+        size = (128 if seconds else 25) * MB
+        with SmallCluster(size) as c:
             c.start()
             node = c[1]
             self.assertLess(c.used(), 4 * MB)
             with KeepAlive(node) as k:
-                for i in range(total * 10):
+                for i in rounds(seconds, at_least=4 * size // 100000):
                     value = b"%10d" % i * 10000
                     self.assertEqual(k.put("/k%d" % (i % 10), value).status, 204)
             self.assertEqual(metric(node, "raftexample_snapshot_failures_total"), 0)

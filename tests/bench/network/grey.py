@@ -1,12 +1,13 @@
 """Measure what clients notice of grey failures, and check that nothing is lost.
 
     python3 -m tests.bench.network.grey PROGRAM [FAULT...] [--secs 20] [--after 12] [--rtt 2] [--sync 2]
-        [--flags "FLAGS"] [--log]
+        [--flags "FLAGS"] [--log] [--search SECS]
 
 Four clients, one for each member and one for all, each send 20 writes and 20 reads per
 second, with a limit of 3 s. /health is asked once a second at each member. L is the first
-leader, F and G are its followers. Without a FAULT, all are tried. The status is 1 if a read
-was stale, or a write was lost or applied twice.
+leader, F and G are its followers. Without a FAULT, all are tried. With --search, they come
+in an order that SEED chooses, and none begins after that time. The status is 1 if a
+read was stale, or a write was lost or applied twice.
 """
 
 import argparse
@@ -18,6 +19,7 @@ import sys
 import threading
 import time
 
+from tests.bench import draw
 from tests.bench.network import lab
 
 LIMIT_SECS = 3
@@ -221,8 +223,10 @@ p.add_argument("--rtt", type=float, default=2)
 p.add_argument("--sync", type=float, default=2)
 p.add_argument("--flags", default="")
 p.add_argument("--log", action="store_true")
+p.add_argument("--search", type=float)
 a = p.parse_args()
 if not set(a.faults) <= set(FAULTS):
     p.error("no such fault")
 lab.enter()
-sys.exit(0 if all([run(name) for name in a.faults or FAULTS]) else 1)
+names = draw.drawn(a.faults or list(FAULTS), time.monotonic() + a.search if a.search else None)
+sys.exit(0 if all([run(name) for name in names]) else 1)

@@ -10,15 +10,15 @@ import contextlib
 import hashlib
 import os
 import shutil
-import subprocess
 import threading
 
 from tests.faults.torture.nodes import Control, TortureCluster
+from tests.lib.python.commands import command
 from tests.lib.python.compiling import preloaded_library, preloading
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
 from tests.lib.python.raw_http import Closed
-from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
+from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS
 from tests.lib.python.waiting import wait_for
 
 # The clients may use only the keys below PREFIX. The test itself may do everything.
@@ -99,21 +99,9 @@ class GuardedCluster(TortureCluster):
         return wait_for(attempt, "an answer to %s %s" % (method, key))
 
     def run_as_admin(self, *words):
-        env = {
-            **os.environ,
-            **NO_SYSTEM_CAS,
-            "RAFTEXAMPLE_TOKEN": ADMIN_TOKEN,
-            "RAFTEXAMPLE_CACERT": os.path.join(self.certs, "ca.pem"),
-        }
-        r = subprocess.run(
-            [BINARY, *map(str, words)],
-            env=env,
-            capture_output=True,
-            check=False,
-            stdin=subprocess.DEVNULL,
-            timeout=60 * PATIENCE,
+        command(
+            *words, env={"RAFTEXAMPLE_TOKEN": ADMIN_TOKEN, "RAFTEXAMPLE_CACERT": os.path.join(self.certs, "ca.pem")}
         )
-        assert r.returncode == 0, r
 
     def prepare_restore(self):
         """Take a backup, and restore it into a spare directory for each node."""

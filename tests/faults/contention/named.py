@@ -1,19 +1,17 @@
 """A cluster that clients only know by a name, and two name servers that can go down.
 
-The test's process moves into namespaces of its own (tests/faults/slow/network.py).
+Meanwhile, the test is in namespaces of its own (tests/faults/slow/network.py).
 """
 
 import collections
 import contextlib
 import functools
-import os
 import select
-import subprocess
 import threading
 
 from tests.faults.contention.guarded import GuardedCluster, client_urls
 from tests.faults.slow.network import FIRST_SERVER, SECOND_SERVER, Network
-from tests.lib.python.settings import NO_SYSTEM_CAS, ROOT
+from tests.lib.python.tls import make_certificates
 
 NAME = "db.test"
 SERVERS = (FIRST_SERVER, SECOND_SERVER)
@@ -58,11 +56,6 @@ class NamedCluster(GuardedCluster):
 
     def __init__(self, flags):
         super().__init__(flags)
-        subprocess.run(
-            [os.path.join(ROOT, "scripts", "certificates"), self.certs, NAME],
-            check=True,
-            stdout=subprocess.DEVNULL,
-            env={**os.environ, **NO_SYSTEM_CAS},
-        )
+        make_certificates(self.certs, NAME)
         for node in self.nodes:
             node.command = functools.partial(node.command, client_url=client_urls([node]))

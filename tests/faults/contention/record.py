@@ -5,6 +5,7 @@ no clock: if a job has written a line after a later job began, the two have over
 """
 
 import collections
+import itertools
 
 Line = collections.namedtuple("Line", "fence job role")
 
@@ -18,7 +19,7 @@ def turns(lines):
     """Return the first line of each stretch that one job wrote with one fence."""
     return [
         line
-        for before, line in zip([None, *lines], lines)
+        for before, line in itertools.pairwise([None, *lines])
         if before is None or (before.fence, before.job) != (line.fence, line.job)
     ]
 
@@ -27,8 +28,7 @@ def violations(lines):
     """Return a sentence for each overlap, and for each fence that did not rise."""
     found = []
     begun = set()
-    stretches = turns(lines)
-    for before, line in zip([None, *stretches], stretches):
+    for before, line in itertools.pairwise([None, *turns(lines)]):
         if line.job in begun:
             found.append("overlap: %s wrote after %s" % (line, before))
         elif before is not None and line.fence <= before.fence:

@@ -1,8 +1,7 @@
 """Eight contenders run jobs under one lock, while nodes, links, name servers and the command
 `lock` fail, and while an operator deletes the lock and restores the cluster.
 
-FAULTS is the number of faults (200, which take about four minutes). SEED chooses the faults
-and the jobs, but cannot repeat their exact timing.
+SEED chooses the faults and the jobs, but cannot repeat their exact timing.
 """
 
 import base64
@@ -23,12 +22,12 @@ import unittest
 from tests.faults.contention import record
 from tests.faults.contention.guarded import PREFIX, Client, GuardedCluster, shim
 from tests.faults.contention.named import SERVERS, NamedCluster, NameServers
-from tests.lib.python.settings import PATIENCE, SEED
-from tests.lib.python.waiting import wait_for
+from tests.lib.python.settings import PATIENCE, SEED, time_for
+from tests.lib.python.waiting import rounds, wait_for
 
 prepare = shim
 
-FAULTS = int(os.environ.get("FAULTS") or "200")
+SECONDS = time_for(45)
 FAULTS_PER_ROUND = 25
 FAULTS_AT_ONCE = 3
 N_CONTENDERS = 8
@@ -316,8 +315,8 @@ class Contenders(unittest.TestCase):
         with NameServers() as name_servers, NamedCluster(TIMERS) as cluster:
             with Contest(cluster, [KEY] * N_CONTENDERS) as contest:
                 faults = Faults(contest, name_servers)
-                for done in range(0, FAULTS, FAULTS_PER_ROUND):
-                    faults.run(rng, min(FAULTS_PER_ROUND, FAULTS - done))
+                for _ in rounds(SECONDS):
+                    faults.run(rng, FAULTS_PER_ROUND)
                     self.assertEqual(record.violations(contest.lines())[:5], [])
                     contest.wait_turns(3)
                 contest.wait_turns(N_CONTENDERS)
@@ -330,7 +329,7 @@ class Contenders(unittest.TestCase):
         statuses = sum((c.statuses for c in contest.contenders), collections.Counter())
         print(
             "    SEED=%d: %d faults, %d jobs, %d lines, no overlap"
-            % (SEED, FAULTS, len(record.turns(lines)), len(lines))
+            % (SEED, faults.counts.total(), len(record.turns(lines)), len(lines))
         )
         print("    faults:", dict(sorted(faults.counts.items())))
         print("    statuses of lock:", dict(sorted(statuses.items())))

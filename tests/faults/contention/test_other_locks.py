@@ -7,16 +7,16 @@ etcdctl and curl do not exclude each other, so each of them has a file of its ow
 
 import collections
 import concurrent.futures
-import os
+import itertools
 import pathlib
 import random
 import shutil
-import subprocess
 import time
 import unittest
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.settings import BINARY, PATIENCE, SEED
+from tests.lib.python.commands import command
+from tests.lib.python.settings import BINARY, SEED
 
 KEY = "/locks/report"
 TURNS = 40  # of each of the six contenders
@@ -52,17 +52,8 @@ def command_of(kind, node):
 def contend(kind, node):
     rng = random.Random("%d %s %d" % (SEED, kind, node.id))
     for _ in range(TURNS):
-        r = subprocess.run(
-            command_of(kind, node),
-            cwd=node.cluster.dir,
-            text=True,
-            check=False,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            env=dict(os.environ, ETCDCTL_API="3"),
-            timeout=120 * PATIENCE,
-        )
-        assert r.returncode == 0, r
+        program, *words = command_of(kind, node)
+        command(*words, program=program, cwd=node.cluster.dir, env={"ETCDCTL_API": "3"}, end=120)
         # curl does not queue, so it only gets its turn if the others sometimes rest.
         time.sleep(rng.uniform(0, 0.3))
 
@@ -86,7 +77,7 @@ class OtherLocks(unittest.TestCase):
 
             # The counts would also be right if the kinds had never met.
             order = (folder / "order").read_text().split()
-            handovers = collections.Counter(zip(order, order[1:]))
+            handovers = collections.Counter(itertools.pairwise(order))
             for other in ("etcdctl", "curl"):
                 self.assertGreater(handovers["lock", other], 0, handovers)
                 self.assertGreater(handovers[other, "lock"], 0, handovers)

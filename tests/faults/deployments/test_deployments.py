@@ -2,7 +2,7 @@
 
 A watcher applies the events of each revision to its own copy of the keys, which must then be one
 whole version. After each deployment that has printed an undo, we run it, and expect the version
-before. The variables DEPLOYMENTS and SEED change the run."""
+before. SEED chooses the order and the moments of the accidents."""
 
 import base64
 import http.client
@@ -17,14 +17,15 @@ import threading
 import time
 import unittest
 
+from tests.lib.python.commands import start_command
 from tests.lib.python.importing import WithRelay, undo, undo_commands
 from tests.lib.python.keys import b64
 from tests.lib.python.secret import SecretCluster
-from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
-from tests.lib.python.waiting import wait_for
+from tests.lib.python.settings import PATIENCE, SEED, time_for
+from tests.lib.python.waiting import rounds, wait_for
 
-DEPLOYMENTS = int(os.environ.get("DEPLOYMENTS", 200))
-SEED = int(os.environ.get("SEED", 1))
+SECONDS = time_for(15)
+ACCIDENTS = [None, None, "leader", signal.SIGKILL, signal.SIGTERM]
 FOLDER = {"key": b64(b"/config/"), "range_end": b64(b"/config0")}
 
 
@@ -82,7 +83,7 @@ class Deployments(unittest.TestCase):
             lambda: self.c.listed[0].run("user", "add", "deploy", "--write", "/config/").returncode == 0, "the login"
         )
         self.login = os.path.join(self.c.dir, "deploy.pem")
-        self.env = {**NO_SYSTEM_CAS, "RAFTEXAMPLE_LOGIN": self.login}
+        self.env = {"RAFTEXAMPLE_LOGIN": self.login}
         self.rng = random.Random(SEED)
 
     def save(self, number):
@@ -97,21 +98,10 @@ class Deployments(unittest.TestCase):
 
     def deploy(self, number, accident=None):
         """Return the exit status and the messages. The accident strikes soon after the plan is shown."""
-        command = [
-            BINARY,
-            "import",
-            self.rng.choice(self.c.listed).client_url,
-            self.save(number),
-            "--to",
-            "/config/",
-            "--prune",
-            "/config/",
-            "--yes",
-        ]
+        url, folder = self.rng.choice(self.c.listed).client_url, self.save(number)
         leader = self.c.wait_leader()
-        with subprocess.Popen(
-            command, env={**os.environ, **self.env}, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
-        ) as p:
+        words = ["import", url, folder, "--to", "/config/", "--prune", "/config/", "--yes"]
+        with start_command(*words, env=self.env, stdout=subprocess.DEVNULL) as p:
             said = p.stderr.readline() + p.stderr.readline()
             time.sleep(self.rng.uniform(0, 0.03))
             if accident == "leader":
@@ -138,8 +128,8 @@ class Deployments(unittest.TestCase):
         self.addCleanup(setattr, watcher, "is_stopped", True)
         self.assertEqual(self.deploy(0)[0], 0)
         n_undone = 0
-        for number in range(1, DEPLOYMENTS + 1):
-            accident = self.rng.choice([None, None, "leader", signal.SIGKILL, signal.SIGTERM])
+        accidents = (accident for _ in rounds(SECONDS) for accident in self.rng.sample(ACCIDENTS, len(ACCIDENTS)))
+        for number, accident in enumerate(accidents, 1):
             before = self.stored()
             status, said = self.deploy(number, accident)
             story = "deployment %d, accident %s, status %d: %s" % (number, accident, status, said[-600:])
@@ -153,12 +143,13 @@ class Deployments(unittest.TestCase):
                 self.assertTrue(self.stored() == before, story)
                 n_undone += 1
             if number % 4 == 0:  # so that the version before is not always the same
-                wait_for(lambda: self.deploy(number)[0] == 0, "a deployment")
+                wait_for(lambda number=number: self.deploy(number)[0] == 0, "a deployment")
         self.stored()
         wait_for(lambda: watcher.revision == self.revision, "the watcher")
         self.assertEqual(watcher.mixtures, [])
-        self.assertGreater(n_undone, DEPLOYMENTS // 3)
+        self.assertGreater(n_undone, number // 3)
         self.assertGreater(watcher.n_seen, 2 * n_undone)
+        print("    SEED=%d: %d deployments, of which %d were undone" % (SEED, number, n_undone))
 
 
 class LostCluster(WithRelay):

@@ -24,7 +24,7 @@ import resource
 import sys
 import time
 from collections.abc import Callable
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, nullcontext
 from dataclasses import dataclass
 
 from tests.faults.greedy import calls, limits
@@ -36,7 +36,7 @@ from tests.faults.greedy.floods import flood, kinds_of
 from tests.faults.greedy.generated import KINDS
 from tests.faults.greedy.limits import Member, MiB
 from tests.faults.greedy.modest import ANSWER_S, Grpc, Http, Modest, Wrong, expect, status_of
-from tests.lib.python import cluster, logs, settings
+from tests.lib.python import cluster, logs, namespaces, settings
 from tests.lib.python.ports import forget_ports
 from tests.lib.python.raw_http import Closed
 from tests.lib.python.settings import BINARY, PATIENCE, SEED
@@ -176,7 +176,7 @@ class Trial:
 
     def wait_for_rounds(self, n: int) -> None:
         goals = [m.n_rounds + n for m in self.modest]
-        self.run_until(lambda: all(m.n_rounds >= goal for m, goal in zip(self.modest, goals)))
+        self.run_until(lambda: all(m.n_rounds >= goal for m, goal in zip(self.modest, goals, strict=True)))
 
     def stop_modest(self) -> None:
         for m in self.modest:
@@ -217,7 +217,11 @@ class Trial:
         for node in nodes:
             value = self.random.randbytes(MB)
             # A member needs a moment to free the memory and the files of the deleted keys.
-            wait_for(lambda: node.put("/large", value).status == 204, "a large write to succeed", ANSWER_S)
+            wait_for(
+                lambda node=node, value=value: node.put("/large", value).status == 204,
+                "a large write to succeed",
+                ANSWER_S,
+            )
             for other in nodes:
                 with closing(Grpc(other)) as grpc:
                     expect(grpc.get("/large"), [value])
@@ -305,21 +309,22 @@ def waves_of(seed: int, o: argparse.Namespace) -> list[list[str]]:
     return [names[i::N_WAVES] for i in range(N_WAVES)]
 
 
-def run_cluster(seeds: list[int], o: argparse.Namespace) -> dict[int, str]:
-    """Run seeds on one cluster, until one fails. Returns the outcome of each seed that has run:
-    "ok", "failed", or "killed" if the kernel has killed a member."""
-    logs.current_test = f"greedy-{seeds[0]}"
-    settings.SEED = seed = seeds[0]
+def run_cluster(first: int, has_time_for: Callable[[int], bool], o: argparse.Namespace) -> dict[int, str]:
+    """Run `first` and the following seeds of the same cluster, until one fails. Returns the outcome of
+    each seed that has run: "ok", "failed", or "killed" if the kernel has killed a member."""
+    logs.current_test = f"greedy-{first}"
+    settings.SEED = seed = first
     forget_ports()
     outcomes, trial, began = {seed: "failed"}, None, time.monotonic()
     try:
         with ExitStack() as stack:
             trial = Trial(seed, o, stack)
             trial.start()
-            for seed in seeds:
+            for seed in itertools.count(first):
                 try:
                     trial.run(seed)
-                    if seed == seeds[-1]:
+                    is_last = cluster_number(seed + 1, o) != cluster_number(seed, o) or not has_time_for(seed + 1)
+                    if is_last:
                         trial.check_large_values()
                 finally:
                     has_kill = any(member.was_killed() for member in trial.members)
@@ -327,6 +332,8 @@ def run_cluster(seeds: list[int], o: argparse.Namespace) -> dict[int, str]:
                     trial.report()
                 print(f"  {outcomes[seed]} ({time.monotonic() - began:.0f} s)", flush=True)
                 began = time.monotonic()
+                if is_last:
+                    break
     except (Wrong, AssertionError, OSError, Closed) as e:
         if outcomes[seed] != "killed":
             outcomes[seed] = "failed"
@@ -335,7 +342,7 @@ def run_cluster(seeds: list[int], o: argparse.Namespace) -> dict[int, str]:
             e if isinstance(e, (Wrong, AssertionError)) else repr(e),
             f"({time.monotonic() - began:.0f} s); repeat:",
             "python3 -m tests.faults.greedy",
-            f"--seed {seeds[0]} --seeds {len(outcomes)}",
+            f"--seed {first} --seeds {len(outcomes)}",
             *(f"--only '{name}'" for name in o.only),
             *(f"--{flag}" for flag in ("short", "generated", "v2") if getattr(o, flag)),
             os.path.relpath(o.program),
@@ -351,7 +358,8 @@ def main() -> int:
     )
     p.add_argument("program", nargs="?", default=BINARY)
     p.add_argument("--seed", type=int, default=SEED, help="the first seed")
-    p.add_argument("--seeds", type=int, default=1, help="the number of seeds")
+    p.add_argument("--seeds", type=int, default=1, help="the least number of seeds")
+    p.add_argument("--secs", type=int, default=0, help="begin further seeds until this time has passed")
     p.add_argument("--short", action="store_true", help="a fixed mix of the main behaviours")
     p.add_argument("--generated", action="store_true", help="generated requests, to a full store")
     p.add_argument(
@@ -373,18 +381,22 @@ def main() -> int:
     o = p.parse_args()
     if not o.generated and set(o.only) - set(BEHAVIOURS):
         p.error("a kind of request needs --generated")
-    o.mount = o.mount and limits.own_mounts()
+    o.mount = o.mount and limits.succeeds("unshare", "--mount", "true")
     limits.keep_own_memory()
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     outcomes: dict[int, str] = {}
-    for _, group in itertools.groupby(range(o.seed, o.seed + o.seeds), lambda seed: cluster_number(seed, o)):
-        seeds = list(group)
-        while left := [seed for seed in seeds if seed not in outcomes]:
-            outcomes |= run_cluster(left, o)
+    deadline = time.monotonic() + o.secs
+
+    def has_time_for(seed: int) -> bool:
+        return seed < o.seed + o.seeds or time.monotonic() < deadline
+
+    with namespaces.own_mounts() if o.mount else nullcontext():
+        while has_time_for(seed := o.seed + len(outcomes)):
+            outcomes |= run_cluster(seed, has_time_for, o)
     failed = [seed for seed, outcome in outcomes.items() if outcome != "ok"]
     print(
-        f"greedy: {o.seeds - len(failed)} of {o.seeds} seeds hold, and the kernel has killed a "
+        f"greedy: {len(outcomes) - len(failed)} of {len(outcomes)} seeds from {o.seed} on hold, and the kernel has killed a "
         f"member in {list(outcomes.values()).count('killed')}"
         + "".join(f"; {seed} {outcomes[seed]}" for seed in failed)
     )

@@ -18,18 +18,7 @@ from tests.lib.python.compiling import preloaded_library, preloading
 MiB = 1 << 20
 DISKS = {128 * MiB: 256 * MiB, 256 * MiB: 640 * MiB}  # size of the volume for each size of memory
 
-CLONE_NEWNS = 0x20000
-MS_PRIVATE_ALL = 0x44000  # MS_REC | MS_PRIVATE
 M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3
-
-
-def own_mounts() -> bool:
-    """Enter a mount namespace, whose mounts end with its last process. Returns whether this is
-    permitted. Call it before any thread starts."""
-    libc = ctypes.CDLL(None)
-    return bool(
-        libc.unshare(CLONE_NEWNS) == 0 and libc.mount(b"none", b"/", None, ctypes.c_ulong(MS_PRIVATE_ALL), None) == 0
-    )
 
 
 def keep_own_memory() -> None:

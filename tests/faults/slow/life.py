@@ -2,15 +2,13 @@
 
 import os
 import re
-import subprocess
 
 from tests.faults.slow.network import DEAD, FAR, HERE, NO_ROUTE
 from tests.lib.python.bucket import Bucket, settings
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import command, start_command
 from tests.lib.python.seated import Seat
-from tests.lib.python.settings import NO_SYSTEM_CAS, ROOT
-from tests.lib.python.tls import strict_context
+from tests.lib.python.tls import make_certificates, strict_context
 from tests.lib.python.waiting import wait_for
 
 HOSTS = ["db1.test", "db2.test", "db3.test"]
@@ -45,12 +43,7 @@ def bucket_settings(bucket, directory):
 def use_tls(c):
     """Give all nodes one certificate for HOSTS. Returns the file of its CA."""
     certs = os.path.join(c.dir, "certs")
-    subprocess.run(
-        [os.path.join(ROOT, "scripts", "certificates"), certs, *HOSTS],
-        check=True,
-        stdout=subprocess.DEVNULL,
-        env={**os.environ, **NO_SYSTEM_CAS},
-    )
+    make_certificates(certs, *HOSTS)
     ca = os.path.join(certs, "ca.pem")
     cert, key = (os.path.join(certs, HOSTS[0], name) for name in ("node.pem", "node.key"))
     c.flags.update(cert=cert, key=key, peer_cert=cert, peer_key=key, peer_ca=ca)

@@ -1,11 +1,10 @@
 """A network that is slow, but not broken: a long link, and name servers of which the first may be down.
 
-The test's process moves into namespaces of its own, which have no link to any other machine, and
-which end with it. This needs root on Linux.
+For as long as it exists, the test is in namespaces of its own, which have no link to any other
+machine. This needs root on Linux.
 """
 
 import contextlib
-import ctypes
 import fcntl
 import os
 import select
@@ -18,9 +17,8 @@ import time
 import unittest
 from collections import deque
 
-from tests.lib.python import machines
+from tests.lib.python import machines, namespaces
 
-CLONE_NEWNS = 0x20000
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000
 TYPE_A, TYPE_AAAA = 1, 28
 
@@ -43,13 +41,11 @@ class Network(contextlib.ExitStack):
         super().__init__()
         if reason := machines.missing(("ip", "mount")):
             raise unittest.SkipTest(reason)
-        if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS | machines.CLONE_NEWNET) != 0:
-            raise OSError(ctypes.get_errno(), "unshare")
+        self.enter_context(namespaces.own_network())
+        self.enter_context(namespaces.own_mounts())
         self.names = names
         self.asked = []
         self.is_over = False
-        run("mount", "--make-rprivate", "/")
-        run("ip", "link", "set", "lo", "up")
 
         first, second = self.bind_server(FIRST_SERVER), self.bind_server(SECOND_SERVER)
         self.replace_etc(search)
@@ -76,7 +72,6 @@ class Network(contextlib.ExitStack):
             with open(os.path.join(layer, name), "w") as f:
                 print(*lines, sep="\n", file=f)
         run("mount", "-t", "overlay", "overlay", "-o", "lowerdir=%s:/etc" % layer, "/etc")
-        self.callback(run, "umount", "--lazy", "/etc")
 
     def bind_server(self, address):
         """A server that is down needs a socket too, or else the kernel would refuse at once."""

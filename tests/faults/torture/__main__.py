@@ -1,19 +1,25 @@
-"""torture [--secs N] [--kills N] [--cuts N] [--disks N] [--seed N]: inject faults into real processes.
+"""Inject faults into real processes.
 
-Each option is a kind of run, in which clients use a cluster of three nodes:
+    python3 -m tests.faults.torture [--secs N] [--seed N] [KIND...]
 
-    secs    seconds with all faults of faults.py: kills, pauses, network cuts, disks,
-            clocks, members that join and leave
-    kills   number of times that the leader, any node, or all nodes are killed
-    cuts    number of power cuts with a real file system (ext4, xfs)
-    disks   number of disks that fill up, and of disks that break
+In each kind of run, clients use a cluster of three nodes. The kinds share the time, and each
+injects at least one fault:
+
+    mixed       all faults of faults.py: kills, pauses, network cuts, disks, clocks, members
+                that join and leave
+    kills       the leader, any node, or all nodes are killed
+    ext4, xfs   power cuts with a real file system
+    full        disks fill up
+    broken      disks break
 
 At the end of each run the faults end, all nodes must become equal, every key is read on
 every node, and the history must be linearizable (build/tests/linear). As a check of this
-program, it must reject the history of the first run if local reads are included.
+program, it must reject the history of a mixed run if local reads are included.
 """
 
 import argparse
+import contextlib
+import functools
 import os
 import random
 import shutil
@@ -27,11 +33,11 @@ from tests.faults.torture.coordination import Coordination
 from tests.faults.torture.faults import Nemesis
 from tests.faults.torture.load import Links, Load
 from tests.faults.torture.nodes import TortureCluster
-from tests.lib.python import cluster
+from tests.lib.python import namespaces
 from tests.lib.python.settings import ROOT
-from tests.lib.python.waiting import wait_for
+from tests.lib.python.waiting import rounds, wait_for
 
-LINEAR = os.environ.get("LINEAR", os.path.join(ROOT, "build", "tests", "linear"))
+LINEAR = os.path.join(ROOT, "build", "tests", "linear")
 
 # Elections, snapshots and compactions happen frequently. Requests end before their
 # clients give up.
@@ -154,7 +160,7 @@ class Run:
             raise Finding("the checker does not detect stale reads: their history was %s" % verdict)
 
 
-def torture(seconds, seed):
+def mixed(seconds, seed):
     with Run(
         TortureCluster(3, FLAGS), seed, seconds * (1 + (RSS_SETTLE_SECONDS + RSS_LOOKS * RSS_LOOK_SECONDS) / 60)
     ) as run:
@@ -219,10 +225,10 @@ def progress(run, writes):
     wait_for(written, "%d more writes" % writes, 120)
 
 
-def cycles(run, n, rng, strike):
-    """Strike nodes under load, restart them, and wait for further writes."""
+def cycles(run, seconds, rng, strike):
+    """Strike nodes under load, restart them, and wait for further writes. Returns the number of cycles."""
     first = FirstWrite(run.record)
-    for i in range(n):
+    for i in rounds(seconds):
         leader = run.cluster.wait_leader()
         how = rng.randrange(4)
         victims = list(run.cluster.nodes) if how == 0 else [leader] if how < 3 else [rng.choice(run.cluster.nodes)]
@@ -234,22 +240,23 @@ def cycles(run, n, rng, strike):
             node.start()
         progress(run, rng.randrange(30))
     say("first 204 after the leader's end: %s" % first)
+    return i + 1
 
 
-def kills(n, seed, flags):
-    with Run(TortureCluster(3, dict(FLAGS, **flags)), seed) as run:
+def kills(seconds, seed):
+    with Run(TortureCluster(3, FLAGS), seed) as run:
 
         def kill(victims):
             for node in victims:
                 node.kill()
 
-        cycles(run, n, random.Random(seed), kill)
+        n = cycles(run, seconds, random.Random(seed), kill)
         say("%d cycles of kill -9" % n)
         run.heal_and_read()
         run.judge()
 
 
-def cuts(kind, n, seed):
+def cuts(kind, seconds, seed):
     with Run(disks.PowerCluster(kind, 3, FLAGS), seed) as run:
         rng = random.Random(seed)
 
@@ -259,7 +266,7 @@ def cuts(kind, n, seed):
             for node in run.cluster.nodes:
                 node.control["sync_delay_us"] = rng.choice((0, 10000, 30000))
 
-        cycles(run, n, rng, cut)
+        n = cycles(run, seconds, rng, cut)
         say(
             "%d power cuts on %s, %d times the log's end was torn"
             % (n, kind, run.cluster.n_said("not written completely"))
@@ -277,15 +284,16 @@ def has_ended(node, why):
     return True
 
 
-def fulls(n, seed):
+def fulls(seconds, seed):
     """Fill a disk. The node must continue, or stop with the right message, and it is
     restarted on the full disk."""
     why = "No space left"
     rng = random.Random(seed)
     with Run(disks.PowerCluster("ext4", 3, dict(FLAGS, snapshot_count=200)), seed) as run:
-        stopped = unstarted = 0
+        n = stopped = unstarted = 0
         run.load.fills_disks = run.coordination.fills_disks = True
-        for _ in range(n):
+        for _ in rounds(seconds):
+            n += 1
             node = rng.choice(run.cluster.nodes)
             disk = run.cluster.disks[node.id]
             node.busy = True
@@ -295,7 +303,8 @@ def fulls(n, seed):
             run.cluster.cut_power([node])
             node.start()
             wait_for(
-                lambda: not node.is_running() or node.said("serves clients"), "node %d to start or to end" % node.id
+                lambda node=node: not node.is_running() or node.said("serves clients"),
+                "node %d to start or to end" % node.id,
             )
             ended = has_ended(node, why)
             unstarted += ended
@@ -309,15 +318,17 @@ def fulls(n, seed):
         run.judge()
 
 
-def breaks(n, seed):
+def breaks(seconds, seed):
     """Break a disk, so that every call fails with EIO. The node must stop."""
     rng = random.Random(seed)
     with Run(disks.PowerCluster("ext4", 3, FLAGS), seed) as run:
-        for _ in range(n):
+        n = 0
+        for _ in rounds(seconds):
+            n += 1
             node = rng.choice(run.cluster.nodes)
             node.busy = True
             run.cluster.break_disk(node)
-            wait_for(lambda: has_ended(node, "Input/output error"), "node %d to end" % node.id)
+            wait_for(lambda node=node: has_ended(node, "Input/output error"), "node %d to end" % node.id)
             progress(run, 50)
             run.cluster.mend_disk(node)
             node.start()
@@ -329,76 +340,47 @@ def breaks(n, seed):
         run.judge()
 
 
-class Totals:
-    def __init__(self):
-        self.passed = self.failed = self.skipped = 0
+# Each kind of run has a function, its percentage of the time, and the file system that it needs.
+KINDS = {
+    "mixed": (mixed, 50, None),
+    "kills": (kills, 20, None),
+    "ext4": (functools.partial(cuts, "ext4"), 10, "ext4"),
+    "xfs": (functools.partial(cuts, "xfs"), 10, "xfs"),
+    "full": (fulls, 5, "ext4"),
+    "broken": (breaks, 5, "ext4"),
+}
 
-    def stage(self, name, function, *args):
-        print("torture: " + name, flush=True)
-        began = time.monotonic()
-        try:
-            function(*args)
-            self.passed += 1
-            verdict = "ok"
-        except Finding as e:
-            self.failed += 1
-            verdict = "FAILED: %s" % e
-        except Exception:
-            self.failed += 1
-            verdict = "FAILED:\n" + traceback.format_exc()
-        say("%s: %s (%.0f s)" % (name, verdict, time.monotonic() - began))
 
-    def skip(self, name, why):
-        self.skipped += 1
-        print("torture: %s\n  skipped: %s" % (name, why), flush=True)
+def try_kind(kind, all_seconds, seed):
+    """Return "passed", "failed" or "skipped"."""
+    function, percentage, file_system = KINDS[kind]
+    print("torture --secs %d --seed %d %s" % (all_seconds, seed, kind), flush=True)
+    if why := file_system and disks.why_not(file_system):
+        say("skipped: " + why)
+        return "skipped"
+    began = time.monotonic()
+    try:
+        function(all_seconds * percentage / 100, seed)
+    except Exception as e:
+        say("%s FAILED: %s" % (kind, e if isinstance(e, Finding) else traceback.format_exc()))
+        return "failed"
+    say("ok (%.0f s)" % (time.monotonic() - began))
+    return "passed"
 
 
 def main():
-    p = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    p.add_argument("--secs", type=int, default=60)
-    p.add_argument("--kills", type=int, default=100)
-    p.add_argument("--cuts", type=int, default=20)
-    p.add_argument("--disks", type=int, default=3)
-    p.add_argument("--seed", type=int, default=None)
-    p.add_argument(
-        "--tick-ms",
-        type=int,
-        default=cluster.STEADY["tick_ms"],
-        help="of the kill cycles; the figure wants the daemon's default, 100",
-    )
+    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    p.add_argument("kinds", nargs="*", choices=KINDS, metavar="KIND")
+    p.add_argument("--secs", type=int, default=60, help="time for the faults of all six kinds (60)")
+    p.add_argument("--seed", type=int, default=random.randrange(1 << 30))
     a = p.parse_args()
-    seed = a.seed if a.seed is not None else random.randrange(1 << 30)
-    disks.own_mounts()
-    totals = Totals()
-    if a.secs:
-        totals.stage("%d s of faults, SEED=%d" % (a.secs, seed), torture, a.secs, seed)
-    if a.kills:
-        totals.stage(
-            "%d kill cycles, tick %d ms, SEED=%d" % (a.kills, a.tick_ms, seed),
-            kills,
-            a.kills,
-            seed,
-            {"tick_ms": a.tick_ms},
-        )
-    for kind in ("ext4", "xfs") if a.cuts else ():
-        name = "%d power cuts on %s, SEED=%d" % (a.cuts, kind, seed)
-        why = disks.why_not(kind)
-        if why:
-            totals.skip(name, why)
-        else:
-            totals.stage(name, cuts, kind, a.cuts, seed)
-    for function, what in ((fulls, "full"), (breaks, "broken")) if a.disks else ():
-        name = "%d disks %s, SEED=%d" % (a.disks, what, seed)
-        why = disks.why_not("ext4")
-        if why:
-            totals.skip(name, why)
-        else:
-            totals.stage(name, function, a.disks, seed)
-    line = "%d passed, %d failed" % (totals.passed, totals.failed)
-    if totals.skipped:
-        line += ", %d skipped" % totals.skipped
-    print(line)
-    return 1 if totals.failed or not totals.passed + totals.skipped else 0
+    # We hide our mounts. Otherwise a namespace that another test creates between a mount and a power
+    # cut would keep the file system that was shut down, and the next mount of the image would return it.
+    with namespaces.own_mounts() if os.geteuid() == 0 else contextlib.nullcontext():
+        outcomes = [try_kind(kind, a.secs, a.seed) for kind in a.kinds or KINDS]
+    passed, failed, skipped = map(outcomes.count, ("passed", "failed", "skipped"))
+    print("%d passed, %d failed" % (passed, failed) + (", %d skipped" % skipped if skipped else ""))
+    return 1 if failed else 0
 
 
 sys.exit(main())

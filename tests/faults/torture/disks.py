@@ -38,19 +38,6 @@ SIZES = {"ext4": "400M", "xfs": "600M"}
 MKFS = {"ext4": ["mkfs.ext4", "-q", "-m0"], "xfs": ["mkfs.xfs", "-q"]}
 
 
-CLONE_NEWNS = 0x20000
-MS_PRIVATE_ALL = 0x44000  # MS_REC | MS_PRIVATE
-
-
-def own_mounts():
-    """Hide all further mounts from other mount namespaces. Otherwise a namespace that
-    is created between a mount and a power cut would keep the file system that was shut
-    down, and the next mount of the image would return it. Call this before any thread
-    starts. Without root it does nothing."""
-    if libc.unshare(CLONE_NEWNS) == 0:
-        libc.mount(b"none", b"/", None, ctypes.c_ulong(MS_PRIVATE_ALL), None)
-
-
 def write_all(path):
     """Fill the file system, and sync."""
     with open(path, "wb") as f:

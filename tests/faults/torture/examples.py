@@ -1,16 +1,17 @@
-"""examples PREFIX [--kills N] [--linear PROGRAM]: kill example programs under load.
+"""Kill the example programs under load.
 
-The installed examples are compiled with the libetcdraft-member in PREFIX. While their
-processes are killed and restarted, every answer is recorded. After a failure, the record
-and the directories are kept.
+    python3 -m tests.faults.torture.examples [--secs N] [--seed N]
+
+We install libetcdraft-member, and compile its examples. While their processes are killed and
+restarted, every answer is recorded. After a failure, the record and the directories are kept.
 
 counter.c:           each process adds 1 per second, and all answers must differ.
 replicated_sqlite.c: clients insert rows and draw numbers as fast as possible, through the
                      whole life of a group: kills, pauses, an upgrade, the replacement of a
                      member that differs, the loss of two members, a recovery, and a restore.
                      No command may be applied twice. A confirmed one may be lost only in the
-                     recovery, and only if the survivor has not confirmed it itself. PROGRAM
-                     (build/tests/linear) checks that writes and reads of other rows are
+                     recovery, and only if the survivor has not confirmed it itself.
+                     build/tests/linear checks that writes and reads of other rows are
                      linearizable until then.
 """
 
@@ -29,8 +30,9 @@ import time
 
 from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
+from tests.lib.python.settings import ROOT, SEED
 from tests.lib.python.sqlite_example import Client, ask
-from tests.lib.python.waiting import wait_for
+from tests.lib.python.waiting import rounds, wait_for
 
 PATIENCE = 60  # seconds
 CLIENTS = 4  # of each member
@@ -54,8 +56,9 @@ def build(prefix, name, program, packages, *options):
 class Group(contextlib.AbstractContextManager):
     """The processes of one example, by the numbers of their members."""
 
-    def __init__(self, program, directory):
+    def __init__(self, program, directory, seed):
         os.mkdir(directory)
+        self.rng = random.Random(seed)  # for the faults
         self.directory = directory
         self.programs = collections.defaultdict(lambda: program)
         self.addresses = collections.defaultdict(lambda: "127.0.0.1:%d" % free_port())
@@ -95,7 +98,7 @@ class Group(contextlib.AbstractContextManager):
         return wait_for(lambda: any(p.check() for p in self.processes.values()) or condition(), what, PATIENCE)
 
 
-def count(program, directory, kills):
+def count(program, directory, seconds, seed):
     def answers():
         result = []
         for i in (1, 2, 3):
@@ -103,13 +106,13 @@ def count(program, directory, kills):
                 result += [int(line) for line in f if line.strip().isdigit()]
         return result
 
-    with Group(program, directory) as group:
+    with Group(program, directory, seed) as group:
         for i in (1, 2, 3):
             group.start(i)
         group.wait(answers, "the first answer")
-        for _ in range(kills):
-            time.sleep(random.uniform(0.1, 0.8))
-            i = random.randint(1, 3)
+        for _ in rounds(seconds):
+            time.sleep(group.rng.uniform(0.1, 0.8))
+            i = group.rng.randint(1, 3)
             group.kill(i)
             group.start(i)
         group.restart_all()
@@ -126,8 +129,8 @@ def count(program, directory, kills):
 class Database(Group):
     """A group of replicated_sqlite, with its clients and their record."""
 
-    def __init__(self, program, directory):
-        super().__init__(program, directory)
+    def __init__(self, program, directory, seed):
+        super().__init__(program, directory, seed)
         self.answers = []
         self.history = []  # lines of tests/lib/history_file.h
         self.confirmed = collections.Counter()  # number of commands, by member
@@ -216,20 +219,20 @@ class Database(Group):
     def wait_commands(self, *members):
         for i in members:
             goal = self.confirmed[i] + 10
-            self.wait(lambda: self.errors or self.confirmed[i] >= goal, "commands of %d" % i)
+            self.wait(lambda i=i, goal=goal: self.errors or self.confirmed[i] >= goal, "commands of %d" % i)
             assert not self.errors, self.errors
 
     # --- events ---
 
-    def kill_some(self, n):
+    def kill_some(self, seconds):
         """Kill members, most of them while the group works, and some while they start."""
-        for _ in range(n):
-            time.sleep(random.uniform(0, 0.4))
-            i = random.choice(list(self.processes))
+        for _ in rounds(seconds):
+            time.sleep(self.rng.uniform(0, 0.4))
+            i = self.rng.choice(list(self.processes))
             self.kill(i)
-            time.sleep(random.choice([0, 0, 0, 0.3, 0.3, 2]))
+            time.sleep(self.rng.choice([0, 0, 0, 0.3, 0.3, 2]))
             self.start(i)
-            if random.random() < 0.7:
+            if self.rng.random() < 0.7:
                 self.wait_commands(i)
 
     def stall(self, *members):
@@ -244,7 +247,7 @@ class Database(Group):
         self.wait_commands(*self.processes)
 
     def upgrade(self, i, program):
-        assert "ok" != ask(self.data(random.randint(1, 3)), ".next early")[0], (
+        assert "ok" != ask(self.data(self.rng.randint(1, 3)), ".next early")[0], (
             "the new command was accepted before all members could apply it"
         )
         self.processes[i].proc.terminate()
@@ -337,28 +340,28 @@ class Database(Group):
         )
         return states[0]
 
-    def check_history(self, linear):
+    def check_history(self):
         path = os.path.join(self.directory, "history")
         with open(path, "w", encoding="ascii") as f:
             f.write("\n".join(self.history) + "\n")
-        subprocess.run([linear, path], check=True)
+        subprocess.run([os.path.join(ROOT, "build", "tests", "linear"), path], check=True)
 
 
-def live(group, programs, kills):
+def live(group, programs, seconds):
     """Everything that a group must survive without a loss."""
     for i in (1, 2, 3):
         group.start(i)
     group.must(1, "CREATE TABLE log (name TEXT); CREATE TABLE registers (key PRIMARY KEY, value)")
     group.start_clients(1, 2, 3)
     group.wait_commands(1, 2, 3)
-    group.kill_some(kills // 4)
+    group.kill_some(seconds / 4)
     for i in (1, 2, 3):
         group.wait_commands(1, 2, 3)
         group.upgrade(i, programs[1])
         group.sequence = "first"  # refused until the last member is upgraded
-        group.kill_some(kills // 8)
+        group.kill_some(seconds / 8)
     group.restart_all()
-    group.kill_some(kills - kills // 4 - 3 * (kills // 8))
+    group.kill_some(3 * seconds / 8)
     for i in (1, 2, 3):
         group.stall(*{1, 2, 3} - {i})
     for i in (1, 2, 3):
@@ -372,13 +375,13 @@ def live(group, programs, kills):
     group.check("after a replacement")
 
 
-def recover(group, kills):
+def recover(group, seconds):
     """Lose two members under load, and build a new group from the third."""
-    survivor = random.choice(list(group.processes))
+    survivor = group.rng.choice(list(group.processes))
     first = len(group.answers)
     group.start_clients(*group.processes)
     group.wait_commands(*group.processes)
-    time.sleep(random.uniform(0, 1))
+    time.sleep(group.rng.uniform(0, 1))
     group.lose(*set(group.processes) - {survivor})
     group.kill(survivor)
     group.stop_clients()
@@ -389,7 +392,7 @@ def recover(group, kills):
     group.wait_commands(survivor)
     group.add(5, by=survivor)
     group.add(6, by=5)
-    group.kill_some(kills // 10)
+    group.kill_some(seconds)
     return group.check("after the recovery", at_risk)
 
 
@@ -407,13 +410,13 @@ def restore(group, state):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
-    parser.add_argument("prefix")
-    parser.add_argument("--kills", type=int, default=100)
-    parser.add_argument("--linear")
+    parser.add_argument("--secs", type=int, default=60, help="time for the random kills")
+    parser.add_argument("--seed", type=int, default=SEED)
     o = parser.parse_args()
-    prefix = os.path.abspath(o.prefix)
     work = tempfile.mkdtemp()
     print("working in", work, flush=True)
+    prefix = work + "/installed"
+    subprocess.run(["make", "-s", "-C", ROOT, "PREFIX=" + prefix, "install-lib"], stdout=subprocess.DEVNULL, check=True)
     programs = [
         build(
             prefix,
@@ -424,12 +427,11 @@ def main():
         )
         for version in (1, 2)
     ]
-    with Database(programs[0], work + "/sqlite") as group:
-        live(group, programs, o.kills)
-        if o.linear:
-            group.check_history(o.linear)
-        restore(group, recover(group, o.kills))
-    count(build(prefix, "counter", work + "/counter", "etcdraft-member"), work + "/counts", o.kills)
+    with Database(programs[0], work + "/sqlite", o.seed) as group:
+        live(group, programs, 0.6 * o.secs)
+        group.check_history()
+        restore(group, recover(group, 0.1 * o.secs))
+    count(build(prefix, "counter", work + "/counter", "etcdraft-member"), work + "/counts", 0.3 * o.secs, o.seed)
     shutil.rmtree(work)
     print("2 passed, 0 failed")
 

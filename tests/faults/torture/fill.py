@@ -1,10 +1,12 @@
-"""fill [--secs N] [--mb N,N,...]: fill nodes that have little memory up to their limit.
+"""Fill nodes that have little memory up to their limit.
+
+    python3 -m tests.faults.torture.fill [--secs N] [--seed N] [--mb N,N,...]
 
 Four writers fill a cluster until writes are refused, and continue for some seconds. --mb
 limits the address space of each node (ulimit -v). Then three quarters of the keys are
-deleted, and the next round begins with another size of values. In a cluster of three or
-more, a follower is paused or killed in each round, so that it needs a snapshot. At the end
-all nodes are killed and restarted.
+deleted, and the next round begins with another size of values. The seed chooses the first
+size. In a cluster of three or more, a follower is paused or killed in each round, so that it
+needs a snapshot. At the end all nodes are killed and restarted.
 
 No node may exit. Each must refuse writes when it is full, and accept them again after
 the deletions. All nodes must have the same data.
@@ -14,14 +16,14 @@ import argparse
 import base64
 import json
 import random
-import sys
 import threading
 import time
 from collections import Counter
 
 from tests.lib.python.cluster import Cluster, Node
 from tests.lib.python.raw_http import Closed, Conn, request_bytes
-from tests.lib.python.waiting import wait_for
+from tests.lib.python.settings import SEED
+from tests.lib.python.waiting import rounds, wait_for
 
 SIZES = [100, 1400000, 900, 5000, 30, 300000, 20000, 2500, 400, 70000]
 WRITERS = 4
@@ -44,7 +46,7 @@ class Writer(threading.Thread):
 
     def batch(self):
         run = self.run_of
-        size = SIZES[run.round % len(SIZES)]
+        size = run.size()
         self.sent = []
         for _ in range(max(1, min(BATCH_MAX, BATCH_BYTES // (size + 100)))):
             self.n_keys += 1
@@ -80,14 +82,18 @@ class Writer(threading.Thread):
 
 
 class Fill:
-    def __init__(self, cluster):
+    def __init__(self, cluster, seed):
         self.nodes = [cluster[i + 1] for i in range(len(cluster.nodes))]
         self.cluster = cluster
+        self.seed = seed
         self.round = 0
         self.is_full = False
         self.halt = threading.Event()
         self.pause = threading.Event()
         self.writers = [Writer(self, i) for i in range(WRITERS)]
+
+    def size(self):
+        return SIZES[(self.seed + self.round) % len(SIZES)]
 
     def answers(self):
         return sum((w.answers for w in self.writers), Counter())
@@ -112,7 +118,7 @@ class Fill:
     def fall_behind(self):
         """Let a follower miss the writes of some seconds."""
         node = self.cluster.followers()[0]
-        if self.round % 3 == 1:
+        if (self.seed + self.round) % 3 == 1:
             node.pause()
             time.sleep(AWAY_SECS)
             node.resume()
@@ -132,34 +138,31 @@ class Fill:
     def agree(self):
         wait_for(lambda: len(set(self.data())) == 1, "nodes with the same data")
 
-    def rounds(self, secs):
-        """Fill and delete for `secs` seconds. Returns the number of rounds in which the
-        nodes were full and accepted writes again."""
-        end = time.monotonic() + secs
-        refused = 0
-        full_at = None
-        while time.monotonic() < end:
-            time.sleep(0.3)
-            for n in self.nodes:
-                assert n.is_running(), "node %d has ended:\n%s" % (n.id, n.log()[-2000:])
-            now = self.answers()
-            if full_at is None and now[507] > refused:
-                full_at = time.monotonic()
-                self.is_full = True
-                if len(self.nodes) > 2:
-                    self.fall_behind()
-            if full_at is not None and time.monotonic() - full_at > FULL_SECS:
-                self.pause.set()
-                print(
-                    "values of %d bytes: %s; data %s, resident MB %s"
-                    % (SIZES[self.round % len(SIZES)], dict(now), self.data()[0], [n.rss() >> 20 for n in self.nodes]),
-                    flush=True,
-                )
-                self.delete_most()
-                refused, full_at, self.is_full = self.answers()[507], None, False
-                self.round += 1
-                self.pause.clear()
-        return self.round
+    def wait(self, condition, what):
+        """Call wait_for, and fail at once if a node ends."""
+        wait_for(lambda: any(node.check() for node in self.nodes) or condition(), what, 180)
+
+    def fill_and_delete(self):
+        refused = self.answers()[507]
+        self.pause.clear()
+        self.wait(lambda: self.answers()[507] > refused, "a refused write")
+        self.is_full = True
+        end = time.monotonic() + FULL_SECS
+        if len(self.nodes) > 2:
+            self.fall_behind()
+        self.wait(lambda: time.monotonic() > end, "some seconds with a full store")
+        self.pause.set()
+        print(
+            "values of %d bytes: %s; data %s, resident MB %s"
+            % (self.size(), dict(self.answers()), self.data()[0], [n.rss() >> 20 for n in self.nodes]),
+            flush=True,
+        )
+        self.delete_most()
+        key, value = "/%d/new" % self.round, bytes(self.size())
+        for node in self.nodes:
+            self.wait(lambda node=node: node.put(key + str(node.id), value).status == 204, "a new key")
+        self.is_full = False
+        self.round += 1
 
 
 def limited(node, mb):
@@ -172,18 +175,20 @@ def limited(node, mb):
 def main():
     p = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     p.add_argument("--secs", type=int, default=60)
+    p.add_argument("--seed", type=int, default=SEED)
     p.add_argument("--mb", default="256,256,256", help="of each node")
     o = p.parse_args()
     limits = [int(mb) for mb in o.mb.split(",")]
     with Cluster(len(limits), {"tick_ms": 100, "election_ticks": 10}, start=False) as c:
-        for node, mb in zip(c.nodes, limits):
+        for node, mb in zip(c.nodes, limits, strict=True):
             limited(node, mb)
         c.start()
-        fill = Fill(c)
+        fill = Fill(c, o.seed)
         wait_for(fill.are_well, "a cluster")
         for w in fill.writers:
             w.start()
-        n = fill.rounds(o.secs)
+        for _ in rounds(o.secs):
+            fill.fill_and_delete()
         fill.halt.set()
         for w in fill.writers:
             w.join(120)
@@ -194,9 +199,8 @@ def main():
             node.start(wait=False)
         wait_for(fill.are_well, "a restart")
         fill.agree()
-        print("%d times full, and accepted writes again; responses: %s" % (n, dict(fill.answers())))
-        return 0 if n > 0 else 1
+        print("%d times full, and accepted writes again; responses: %s" % (fill.round, dict(fill.answers())))
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

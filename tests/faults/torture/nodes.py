@@ -17,7 +17,7 @@ from tests.lib.python.ports import free_port
 from tests.lib.python.raw_http import Closed, http
 from tests.lib.python.settings import ROOT
 
-SHIM = os.environ.get("TORTURE_SHIM", os.path.join(ROOT, "build", "tests", "shim.so"))
+SHIM = os.path.join(ROOT, "build", "tests", "shim.so")
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 ROUTES_MAX = 256

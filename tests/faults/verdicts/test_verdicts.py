@@ -5,13 +5,11 @@ settled, and then demand that both tabs show what `status` says at that node. If
 member safe to restart, we really kill that member, and write.
 
 We cut links with nft, in a network namespace of our own, so this needs root on Linux. SEED chooses
-the series, and ROUNDS is how often each kind of accident occurs in it.
+the series. No kind of accident is repeated before all others have occurred.
 """
 
 import contextlib
-import ctypes
 import itertools
-import os
 import random
 import subprocess
 import time
@@ -20,21 +18,21 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.lib.python import browser, machines
+from tests.lib.python import browser, machines, namespaces
 from tests.lib.python.accidents import fill, has_secret, lose_disk, name_of, set_alarm, start_empty, status_at
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.commands import client_url
 from tests.lib.python.keys_page import ADMIN, PASSWORD, QUICK_LOGINS
 from tests.lib.python.raw_http import Closed, KeepAlive
 from tests.lib.python.secret import SecretCluster
-from tests.lib.python.settings import SEED
+from tests.lib.python.settings import SEED, time_for
 from tests.lib.python.tabs import Tab, differences, members_in, safe_in_status, safe_on_page
-from tests.lib.python.waiting import wait_for
+from tests.lib.python.waiting import rounds, wait_for
 
-ROUNDS = int(os.environ.get("ROUNDS", "2"))
+SECONDS = time_for(40)  # for each of the two clusters
 FLAGS = {"tick_ms": 100, "election_ticks": 10, "max_data": "1MiB", **QUICK_LOGINS}
 FIRST_GROUP = 61000
-N_SPARE_KEYS = 200
+N_SPARE_KEYS = 5 * SECONDS
 
 
 class Links:
@@ -83,11 +81,11 @@ class Links:
 class Series:
     def __init__(self, cluster, links, tabs):
         self.cluster, self.links, self.tabs = cluster, links, tabs
-        self.random = random.Random(SEED)
+        self.random = random.Random("%d %s" % (SEED, type(cluster).__name__))
         self.alarms = []  # (alarm, node) for each that we have raised
         self.is_full = False
         self.spare_keys = ["/spare/%d" % i for i in range(N_SPARE_KEYS)]
-        self.n_proofs = 0
+        self.n_accidents = self.n_proofs = 0
         with KeepAlive(cluster.nodes[0]) as connection:
             assert connection.put_many((key, "") for key in self.spare_keys) == N_SPARE_KEYS
 
@@ -206,7 +204,7 @@ class Series:
         if not self.has_settled():
             return ["the cluster has not settled: %s" % [node.status() for node in self.living()]], set()
         with ThreadPoolExecutor() as pool:
-            statuses = dict(zip(self.living(), pool.map(status_at, self.living())))
+            statuses = dict(zip(self.living(), pool.map(status_at, self.living()), strict=True))
         objections = [
             "at %s: %s" % (name_of(node), text)
             for node, status in statuses.items()
@@ -266,9 +264,9 @@ class Series:
         )
 
     def run(self):
-        """Go through all accidents in a random order. Half of the time, a second one follows before the
+        """Go through the accidents in a random order. Half of the time, a second one follows before the
         first is mended. That one needs no majority, and loses no data."""
-        kinds = ROUNDS * [
+        kinds = [
             self.kill,
             self.freeze,
             self.wipe,
@@ -279,9 +277,11 @@ class Series:
             self.corrupt,
             self.fill_store,
         ]
-        self.random.shuffle(kinds)
+        deck = []
         self.check("all is well")
-        for kind in kinds:
+        for _ in rounds(SECONDS):
+            deck = deck or self.random.sample(kinds, len(kinds))
+            kind = deck.pop()
             node, other = self.random.sample(self.cluster.nodes, 2)
             for first in kind(node):
                 self.check(first)
@@ -291,6 +291,7 @@ class Series:
                         self.check("%s, and %s" % (first, second))
                     self.wait_agreement()
             self.check("mended")
+            self.n_accidents += 1
 
 
 @pytest.mark.needs(browser.PROGRAM)
@@ -299,9 +300,7 @@ class Verdicts(unittest.TestCase):
     def setUpClass(cls):
         if reason := machines.missing(("ip", "nft", "setpriv")):
             raise unittest.SkipTest(reason)
-        if ctypes.CDLL(None, use_errno=True).unshare(machines.CLONE_NEWNET) != 0:
-            raise OSError(ctypes.get_errno(), "unshare")
-        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+        cls.enterClassContext(namespaces.own_network())
 
     @staticmethod
     def log_in(node):
@@ -325,7 +324,7 @@ class Verdicts(unittest.TestCase):
             }
             series = Series(cluster, links, tabs)
             series.run()
-            self.assertGreater(series.n_proofs, 9 * ROUNDS)
+            self.assertGreater(series.n_proofs, series.n_accidents)
 
     def test_playground(self):
         self.run_series(TimedCluster)

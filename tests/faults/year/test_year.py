@@ -17,7 +17,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tests.lib.python.certified import DAY_S, CertifiedCluster
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.settings import BINARY, PATIENCE, ROOT
+from tests.lib.python.commands import command
+from tests.lib.python.settings import ROOT
 from tests.lib.python.waiting import wait_for
 
 RULES = os.path.join(ROOT, "docs", "monitoring", "alerts.yml")
@@ -86,16 +87,7 @@ class Year(unittest.TestCase):
             "RAFTEXAMPLE_CLIENT_CERT": files + "/node.pem",
             "RAFTEXAMPLE_CLIENT_KEY": files + "/node.key",
         }
-        p = subprocess.run(
-            [BINARY, *words],
-            env={**os.environ, **c.clock_env(), **env},
-            cwd=c.dir,
-            capture_output=True,
-            text=True,
-            timeout=60 * PATIENCE,
-        )
-        self.assertEqual(p.returncode, 0, (words, p.stdout, p.stderr))
-        return p.stdout
+        return command(*words, env={**c.clock_env(), **env}, cwd=c.dir)
 
     # --- alerts ---
 

@@ -7,9 +7,9 @@ import subprocess
 from tests.lib.python.settings import NO_SYSTEM_CAS, ROOT
 
 
-def make_certificates(directory):
+def make_certificates(directory, *hosts):
     subprocess.run(
-        [os.path.join(ROOT, "scripts", "certificates"), directory],
+        [os.path.join(ROOT, "scripts", "certificates"), directory, *hosts],
         check=True,
         stdout=subprocess.DEVNULL,
         env={**os.environ, **NO_SYSTEM_CAS},
