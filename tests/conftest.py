@@ -8,6 +8,7 @@ import contextlib
 import io
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import sys
@@ -131,9 +132,16 @@ def pytest_runtest_makereport():
 # --- the result ------------------------------------------------------------------
 
 
+def reports_of_sanitizers():
+    """In some virtual machines, LeakSanitizer warns that it may hang, and then works. That is no
+    finding, but everything else is."""
+    warning = re.compile(r"==\d+==(WARNING: ptrace appears to be blocked .*|Child exited with signal \d+\.)\n")
+    return [report for report in sorted(REPORTS.glob("*")) if warning.sub("", report.read_text(errors="replace"))]
+
+
 def pytest_sessionfinish(session):
     """A report of a sanitizer fails the run, even if the test expected its command to fail."""
-    if is_main_process(session.config) and any(REPORTS.glob("*")):
+    if is_main_process(session.config) and reports_of_sanitizers():
         session.exitstatus = pytest.ExitCode.TESTS_FAILED
 
 
@@ -153,7 +161,7 @@ def pytest_unconfigure(config):
         return {report.nodeid for outcome in outcomes for report in reporter.stats.get(outcome, [])}
 
     failed, skipped = tests("failed", "error"), tests("skipped")
-    reports = sorted(REPORTS.glob("*"))
+    reports = reports_of_sanitizers()
     for report in reports:
         print(report.read_text(errors="replace"))
     for report in reports:
