@@ -310,6 +310,18 @@ static void free_call(struct gateway_call *gc)
     xfree(gc);
 }
 
+static void respond_with_message(struct gateway_call *gc)
+{
+    struct buf fields = {};
+
+    if (gc->call.put_http_fields != nullptr) {
+        gc->call.put_http_fields(&gc->call, &fields);
+    }
+    respond(gc->x, 200, fields.len > 0 ? buf_cstr(&fields) : nullptr,
+            buf_bytes(&gc->out));
+    buf_release(&fields);
+}
+
 static void gateway_end_call(struct rpc_call *call, enum rpc_status status,
                              const char *text)
 {
@@ -324,7 +336,7 @@ static void gateway_end_call(struct rpc_call *call, enum rpc_status status,
     } else if (status != RPC_OK) {
         refuse(gc, status, text);
     } else {
-        respond(gc->x, 200, call->http_fields, buf_bytes(&gc->out));
+        respond_with_message(gc);
     }
     free_call(gc);
 }

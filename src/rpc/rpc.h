@@ -171,9 +171,9 @@ struct rpc_call {
      * more, it sets this just before rpc_end, and we send it beside that text.
      * Borrowed, or NULL. */
     const char *reason;
-    /* Header lines that the gateway adds to a short successful response, or
-     * NULL. Borrowed until the call ends. */
-    const char *http_fields;
+    /* If this is set, the gateway calls it for further header lines of a short
+     * successful response. The service may have freed `data` by then. */
+    void (*put_http_fields)(struct rpc_call *call, struct buf *out);
     bool needs_leader; /* the client wants an error if there is no leader */
     struct access_client client;
     struct access_login login;
