@@ -1,16 +1,12 @@
 """The functions of the program without modules: keys with curl, members by POST and
-DELETE, the log, snapshots, and crashes. make check-core runs further tests."""
+DELETE, the log, snapshots, and crashes. .ci/run ports/core builds that program."""
 
-import subprocess
 import unittest
 
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import command, run
 from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
-
-
-def run(*args, **env):
-    return subprocess.run([BINARY, *args], capture_output=True, text=True, env=env, timeout=60)
 
 
 class Core(unittest.TestCase):
@@ -59,3 +55,8 @@ class Core(unittest.TestCase):
         self.assertIn("https://", p.stderr)
         p = run("--join=http://127.0.0.1:1")
         self.assertNotEqual(p.returncode, 0)
+
+    def test_no_library_of_a_module_is_needed(self):
+        libraries = command(BINARY, program="ldd")
+        self.assertIn("libuv", libraries)
+        self.assertNotRegex(libraries, "ssl|crypt|nghttp2|yaml")

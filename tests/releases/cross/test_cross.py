@@ -1,50 +1,41 @@
-"""Clusters with members on three kinds of machines, and data directories that move
+"""Clusters with members on different kinds of machines, and data directories that move
 between them. tests/releases/cross/run builds the programs."""
 
 import base64
+import itertools
 import os
-import subprocess
 import unittest
 
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.commands import client_url, command
 from tests.lib.python.raw_http import KeepAlive
-from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
 # Ticks are rare, because an emulator needs much processor time for each.
 EMULATED = {"tick_ms": 100, "election_ticks": 100}
 
-# The program of each member, by its id.
-PROGRAMS = dict(enumerate(os.environ.get("CROSS_PROGRAMS", "").split(":"), 1))
-PROGRAMS[1] = BINARY
+# The program of each member, by its id. Member 1 runs on this machine's processor. The other two
+# are emulated, as the same processor if only one was built.
+FOREIGN = os.environ.get("CROSS_PROGRAMS", "").split(":")
+PROGRAMS = {1: BINARY, 2: FOREIGN[0], 3: FOREIGN[-1]}
 
 # A value that is larger than one piece of its message, and short ones.
 VALUES = [bytes(range(256)) * 4000, b"", b"short"]
-
-
-def client_url(node):
-    return "http://127.0.0.1:%d" % node.port
-
-
-def run(program, *args):
-    """Run a command, and return its output."""
-    r = subprocess.run([program, *map(str, args)], capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
-    assert r.returncode == 0, "%s: %s" % (args, r.stderr)
-    return r.stdout
 
 
 def b64(text):
     return base64.b64encode(text.encode()).decode()
 
 
-def cluster_of_three_kinds(certs=None, **flags):
+def mixed_cluster(certs=None, **flags):
     c = Cluster(3, dict(EMULATED, **flags), start=False, certs=certs)
     for node in c.nodes:
         node.binary = PROGRAMS[node.id]
     return c
 
 
-@unittest.skipUnless(len(PROGRAMS) == 3, "make check-cross runs it")
+@unittest.skipUnless(all(FOREIGN), "tests/releases/cross/run runs it")
 class Kinds(unittest.TestCase):
     def check_alike(self, c):
         """All members have the same data. The checksum covers every change."""
@@ -55,7 +46,7 @@ class Kinds(unittest.TestCase):
 
     def lead(self, c, node):
         if c.wait_leader() is not node:
-            run(BINARY, "move-leader", client_url(c.nodes[0]), node.id)
+            command("move-leader", client_url(c.nodes[0]), node.id)
             wait_for(lambda: c.leader() is node, "node %d to lead" % node.id)
 
     def use(self, c, node):
@@ -80,7 +71,7 @@ class Kinds(unittest.TestCase):
             self.assertEqual(n.call("lease/timetolive", ID=lease, keys=True)["keys"], [key])
 
     def test_each_leads_and_serves(self):
-        with cluster_of_three_kinds() as c:
+        with mixed_cluster() as c:
             c.start()
             for node in c.nodes:
                 self.lead(c, node)
@@ -88,16 +79,16 @@ class Kinds(unittest.TestCase):
             self.check_alike(c)
 
     def test_each_sends_a_snapshot_to_each(self):
-        with cluster_of_three_kinds(snapshot_count=100, snapshot_catchup_entries=10) as c:
+        with mixed_cluster(snapshot_count=100, snapshot_catchup_entries=10) as c:
             c.start()
-            n = 0
+            numbers = itertools.count()
             for sender in c.nodes:
                 for receiver in c.others(sender):
                     with self.subTest(sender=sender.id, receiver=receiver.id):
                         self.lead(c, sender)
                         receiver.stop()
                         with KeepAlive(sender) as k:
-                            for n in range(n, n + 300):
+                            for n in itertools.islice(numbers, 300):
                                 self.assertEqual(k.put("/k%d" % (n % 70), b"%d" % n).status, 204)
                         receiver.start()
                         receiver.wait_said("restored from a snapshot")
@@ -106,7 +97,7 @@ class Kinds(unittest.TestCase):
 
     def test_directories_move(self):
         """The program of each kind of machine opens the directories of the others."""
-        with cluster_of_three_kinds(snapshot_count=20) as c:
+        with mixed_cluster(snapshot_count=20) as c:
             for life in range(3):
                 for node in c.nodes:
                     node.binary = PROGRAMS[(node.id + life - 1) % 3 + 1]
@@ -124,43 +115,43 @@ class Kinds(unittest.TestCase):
 
     def check_dumps(self, c):
         """raftexample-dump prints the same on all kinds of machines."""
-        dumps = [run(program + "-dump", c.data) for program in PROGRAMS.values()]
+        dumps = [command(c.data, program=program + "-dump") for program in PROGRAMS.values()]
         self.assertGreater(len(dumps[0].splitlines()), 100)
         self.assertEqual(dumps, 3 * dumps[:1])
 
     def test_commands(self):
         """Run commands with the program of each machine, on each member."""
-        with cluster_of_three_kinds() as c:
+        with mixed_cluster() as c:
             c.start()
             self.use(c, c[2])
             for args in (("health",), ("member", "list"), ("export",), ("changes",)):
                 for node in c.nodes:
                     with self.subTest(command=args, member=node.id):
-                        said = {run(program, *args, client_url(node)) for program in PROGRAMS.values()}
+                        said = {command(*args, client_url(node), program=program) for program in PROGRAMS.values()}
                         self.assertEqual(len(said), 1, said)
 
     def test_tls(self):
-        with cluster_of_three_kinds(certs="certs") as c:
+        with mixed_cluster(certs="certs") as c:
             c.start()
             for node in c.nodes:
                 self.assertEqual(node.put("/%d" % node.id, VALUES[0]).status, 204)
                 self.assertEqual(c.others(node)[0].get("/%d" % node.id).body, VALUES[0])
 
     def test_backups_are_restored(self):
-        with cluster_of_three_kinds() as c:
+        with mixed_cluster() as c:
             c.start()
             self.use(c, c[1])
             self.check_alike(c)
             for node in c.nodes:
                 backup = os.path.join(c.dir, "backup%d" % node.id)
-                run(node.binary, "backup", client_url(node), backup)
+                command("backup", client_url(node), backup, program=node.binary)
                 program = PROGRAMS[node.id % 3 + 1]
                 with self.subTest(made_by=node.binary, restored_by=program):
                     self.check_backup(backup, program, PROGRAMS[(node.id + 1) % 3 + 1])
 
     def check_backup(self, backup, restores, opens):
         with Cluster(1, EMULATED, start=False) as c:
-            run(restores, "restore", backup, "--id", 1, "--cluster", "1=" + c[1].url, "--data-dir", c.data)
+            command("restore", backup, "--id", 1, "--cluster", "1=" + c[1].url, "--data-dir", c.data, program=restores)
             c[1].binary = opens
             c.start()
             for i, value in enumerate(VALUES):
