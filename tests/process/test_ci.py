@@ -83,7 +83,7 @@ class LastLines(unittest.TestCase):
             ("0 passed", "tests/fuzz/run", "--replay", empty),
             ("missing or empty", "scripts/check-histories", "/bin/true", empty),
             ("missing or empty", "scripts/check-histories", "/bin/true", self.dir.name),
-            ("no such tool", "scripts/analyze", empty, "tidi"),
+            ("there is no file", "scripts/analyze", "nothing-like-it.c"),
             ("no mutant has", "scripts/mutants", "--list", "", "nothing-like-it"),
             ("cannot be read", "scripts/lint/purity", empty),
             ("there is no", "scripts/lint/citations", "nothing-like-it"),
