@@ -189,10 +189,8 @@ class Losses(Locks):
         waiter = self.lock(self.NEXT)
         waiter.wait_said("waiting for")
         holder.pause()
-        (command,) = printed.blocks(printed.parts("docs/locks.md")["Break a stuck lock"], "bash")
-        command(
-            *command.replace("/billing/locks/invoices", "/l").split()[1:], "--yes", env={"RAFTEXAMPLE_URL": self.url}
-        )
+        (line,) = printed.blocks(printed.parts("docs/locks.md")["Break a stuck lock"], "bash")
+        command(*line.replace("/billing/locks/invoices", "/l").split()[1:], "--yes", env={"RAFTEXAMPLE_URL": self.url})
         waiter.wait_said("process %d, whose lock was deleted" % holder.proc.pid)
 
         # A client that has never seen the holder must wait too.
