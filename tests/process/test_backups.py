@@ -281,7 +281,7 @@ class Backups(WithShim):
         plain = self.new_backup()
         for packed in (gzip.compress(plain), gzip.compress(plain[:600]) + gzip.compress(plain[600:])):
             self.assertEqual(self.restored(self.file_of(packed)), 1)
-            self.assertEqual(self.restored("-", input=packed + bytes(512)), 1)
+            self.assertEqual(self.restored("-", stdin=packed + bytes(512)), 1)
             self.assertIn("unpack ", self.refusal(self.file_of(packed[:-1])))
         with Bucket() as bucket:
             bucket.objects["backup.gz"] = packed
