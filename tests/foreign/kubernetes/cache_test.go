@@ -45,11 +45,14 @@ func podAttributes(object runtime.Object) (labels.Set, fields.Set, error) {
 
 func nodeOf(object runtime.Object) string { return object.(*example.Pod).Spec.NodeName }
 
-// newWatchCache returns a cache that has loaded its first list. keyOf returns the key of an object, with or without its
-// namespace.
-func newWatchCache(t *testing.T, keyOf func(string, runtime.Object) (string, error)) *watchCache {
+// newWatchCache returns a cache that has loaded its first list.
+func newWatchCache(t *testing.T, keys scope) *watchCache {
 	t.Helper()
-	s := newStore(t, "/registry")
+	s := newStore(t, "/registry", keys)
+	keyOf := storage.NamespaceKeyFunc
+	if keys == clusterScoped {
+		keyOf = storage.NoNamespaceKeyFunc
+	}
 	c, err := cacher.NewCacherFromConfig(cacher.Config{
 		Storage:             s,
 		Versioner:           s.Versioner(),
@@ -114,16 +117,16 @@ func (c patientCache) Create(ctx context.Context, key string, object, out runtim
 func TestWatchCache(t *testing.T) {
 	for _, test := range ofObjects {
 		t.Run(test.name, func(t *testing.T) {
-			test.run(t.Context(), t, newWatchCache(t, storage.NamespaceKeyFunc))
+			test.run(t.Context(), t, newWatchCache(t, namespaced))
 		})
 	}
 	for _, test := range ofInitialEvents {
 		t.Run(test.name, func(t *testing.T) {
-			test.run(t.Context(), t, patientCache{newWatchCache(t, storage.NamespaceKeyFunc)})
+			test.run(t.Context(), t, patientCache{newWatchCache(t, namespaced)})
 		})
 	}
 	t.Run("ClusterScopedWatch", func(t *testing.T) {
-		storagetesting.RunTestClusterScopedWatch(t.Context(), t, newWatchCache(t, storage.NoNamespaceKeyFunc))
+		storagetesting.RunTestClusterScopedWatch(t.Context(), t, newWatchCache(t, clusterScoped))
 	})
 	for _, test := range []struct {
 		name string
@@ -146,7 +149,7 @@ func TestWatchCache(t *testing.T) {
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			test.run(t.Context(), t, newWatchCache(t, storage.NamespaceKeyFunc))
+			test.run(t.Context(), t, newWatchCache(t, namespaced))
 		})
 	}
 }
@@ -157,7 +160,7 @@ func TestWatchCacheLists(t *testing.T) {
 		run := func(name string, test func(context.Context, *testing.T, *watchCache)) {
 			t.Run(fmt.Sprintf("%s/bySnapshot=%v", name, bySnapshot), func(t *testing.T) {
 				enable(t, features.ListFromCacheSnapshot, bySnapshot)
-				test(t.Context(), t, newWatchCache(t, storage.NamespaceKeyFunc))
+				test(t.Context(), t, newWatchCache(t, namespaced))
 			})
 		}
 		run("List", func(ctx context.Context, t *testing.T, c *watchCache) {

@@ -37,6 +37,14 @@ var (
 
 const podPrefix = "/pods/"
 
+// scope says whether the key of an object contains its namespace.
+type scope bool
+
+const (
+	namespaced    scope = true
+	clusterScoped scope = false
+)
+
 func init() {
 	scheme := runtime.NewScheme()
 	metav1.AddToGroupVersion(scheme, metav1.SchemeGroupVersion)
@@ -93,7 +101,7 @@ type store struct {
 
 // newStore creates a store with keys below prefix. Tests of the storage layer expect an empty prefix, those of the
 // watch cache expect /registry.
-func newStore(t *testing.T, prefix string) *store {
+func newStore(t *testing.T, prefix string, keys scope) *store {
 	t.Helper()
 	s := &store{client: startNode(t), values: newTransformer(), codec: &faultyCodec{Codec: codec}}
 	compactor := etcd3.NewCompactor(s.client.Client, 0, clock.RealClock{}, nil)
@@ -101,7 +109,8 @@ func newStore(t *testing.T, prefix string) *store {
 	leases := etcd3.NewDefaultLeaseManagerConfig()
 	leases.ReuseDurationSeconds = 1 // tests wait for leases to expire
 	versioner := storage.APIObjectVersioner{}
-	below, err := etcd3.New(s.client, compactor, s.codec, newPod, newPodList, prefix,
+	nameOfKey := storagetesting.PodReverseKeyFunc(podPrefix, bool(keys))
+	below, err := etcd3.New(s.client, compactor, s.codec, newPod, newPodList, nameOfKey, prefix,
 		podPrefix, podResource, s.values, leases, etcd3.NewDefaultDecoder(s.codec, versioner), versioner)
 	if err != nil {
 		t.Fatal(err)
@@ -243,7 +252,9 @@ var ofObjects = []storageTest{
 	{"Watch", storagetesting.RunTestWatch},
 	{"WatchFromNonZero", storagetesting.RunTestWatchFromNonZero},
 	{"WatcherTimeout", storagetesting.RunTestWatcherTimeout},
-	{"WatchDeleteEventObjectHaveLatestRV", storagetesting.RunTestWatchDeleteEventObjectHaveLatestRV},
+	{"WatchDeleteEventObjectHaveLatestRV", func(ctx context.Context, t *testing.T, s storage.Interface) {
+		storagetesting.RunTestWatchDeleteEventObjectHaveLatestRV(ctx, t, s, bool(namespaced), false, nil)
+	}},
 	{"WatchInitializationSignal", storagetesting.RunTestWatchInitializationSignal},
 	{"DeleteTriggerWatch", storagetesting.RunTestDeleteTriggerWatch},
 	{"DelayedWatchDelivery", storagetesting.RunTestDelayedWatchDelivery},
@@ -260,7 +271,7 @@ var ofInitialEvents = []storageTest{
 
 func TestStore(t *testing.T) {
 	for _, test := range ofObjects {
-		t.Run(test.name, func(t *testing.T) { test.run(t.Context(), t, newStore(t, "")) })
+		t.Run(test.name, func(t *testing.T) { test.run(t.Context(), t, newStore(t, "", namespaced)) })
 	}
 	for _, test := range []struct {
 		name string
@@ -345,7 +356,7 @@ func TestStore(t *testing.T) {
 			storagetesting.RunTestStats(ctx, t, s, codec, s.values, true)
 		}},
 	} {
-		t.Run(test.name, func(t *testing.T) { test.run(t.Context(), t, newStore(t, "")) })
+		t.Run(test.name, func(t *testing.T) { test.run(t.Context(), t, newStore(t, "", namespaced)) })
 	}
 }
 
@@ -373,13 +384,13 @@ func TestStoreWithCorruptObjects(t *testing.T) {
 			storagetesting.RunTestWatchWithUnsafeDelete(ctx, t, s, corruptObject(t))
 		}},
 	} {
-		t.Run(test.name, func(t *testing.T) { test.run(t.Context(), t, newStore(t, "")) })
+		t.Run(test.name, func(t *testing.T) { test.run(t.Context(), t, newStore(t, "", namespaced)) })
 	}
 }
 
 func TestStoreWithoutErrorAggregation(t *testing.T) {
 	enable(t, features.AllowUnsafeMalformedObjectDeletion, false)
-	storagetesting.RunTestGetListWithoutErrorAggregation(t.Context(), t, newStore(t, ""), corruptObject(t))
+	storagetesting.RunTestGetListWithoutErrorAggregation(t.Context(), t, newStore(t, "", namespaced), corruptObject(t))
 }
 
 // TestStoreByPagesAndStreams tests reading all objects in pages, and with the call RangeStream. An API server first
@@ -389,7 +400,7 @@ func TestStoreByPagesAndStreams(t *testing.T) {
 		run := func(name string, test func(context.Context, *testing.T, *store)) {
 			t.Run(fmt.Sprintf("%s/byStream=%v", name, byStream), func(t *testing.T) {
 				enable(t, features.EtcdRangeStream, byStream)
-				s := newStore(t, "")
+				s := newStore(t, "", namespaced)
 				t.Cleanup(func() { // parallel subtests end before this function runs
 					streams := s.client.KV.(*storagetesting.KVRecorder).GetStreamReadsAndReset()
 					if (streams > 0) != byStream {
