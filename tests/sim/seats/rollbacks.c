@@ -91,6 +91,38 @@ static void set_back(struct computer *c)
     accident(c->world, c, FACT_SET_BACK);
 }
 
+/* What we remember of the log of a node that has stopped. */
+struct held_log {
+    struct entry_id terms[SNAPSHOT_TERMS_MAX]; /* where each term begins */
+    size_t n_terms;
+    uint64_t last_index;
+};
+
+static struct held_log stop_holder(struct computer *holder)
+{
+    struct held_log held = {.n_terms = holder->node->applying.n_terms};
+
+    memcpy(held.terms, holder->node->applying.terms, sizeof(held.terms));
+    process_stop(holder);
+    held.last_index = last_index_on(holder->world, holder->drive);
+    return held;
+}
+
+/* Return whether the last entry that `c` has applied, or a later one of the
+ * same term, has an index and a term that also occur in the log `held`. */
+static bool may_pass_for_prefix(const struct computer *c,
+                                const struct held_log *held)
+{
+    for (size_t i = 0; i < held->n_terms; i++) {
+        if (held->terms[i].term == c->node->applying.term) {
+            return i + 1 < held->n_terms
+                       ? c->node->applied < held->terms[i + 1].index
+                       : c->node->applied <= held->last_index;
+        }
+    }
+    return false;
+}
+
 /* The limit of the design: the image meets only a member that has never seen
  * its later state. The writes since the image are lost, but the files of their
  * last holder stay. The holder follows the other history only if both histories
@@ -101,13 +133,14 @@ static void meet_nobody(struct world *w, struct computer *c,
     unsigned two = SEAT(c->number) | SEAT(lagging->number);
     uint64_t common_term = lagging->node->applying.term;
     uint64_t held_term;
+    struct held_log held;
     size_t n_writes;
 
     process_stop(lagging);
     run_ms(w, 3000);
     await_writes(w, 4);
     held_term = holder->node->applying.term;
-    process_stop(holder);
+    held = stop_holder(holder);
     set_back(c);
     n_writes = w->n_writes;
     EXPECT(w, !can_notice_rollback(w, two));
@@ -126,6 +159,16 @@ static void meet_nobody(struct world *w, struct computer *c,
     /* After many writes, the holder needs a snapshot. */
     for (unsigned n = chance(w, 50) ? 1 : 50; n > 0; n--) {
         await_writes(w, 2);
+    }
+    /* Raft takes two logs for equal up to an entry with the same index and
+     * term. Without epochs, nothing could then keep the holder from being
+     * elected, and from replacing the writes of the two
+     * [docs/dev/healing.md, Older releases]. So they first write past it. */
+    if (holder->flags.reports_no_epochs) {
+        AWAIT(w,
+              !may_pass_for_prefix(c, &held) &&
+                  !may_pass_for_prefix(lagging, &held),
+              PATIENCE_MS);
     }
     bool looks_alike =
         common_term < held_term && held_term <= w->confirming->term;
