@@ -1,9 +1,8 @@
 """Let the model checker TLC follow etcd's specification along a trace of the raft core.
 
-    python3 -m tests.foreign.tla.tlc [PROGRAM SEED]
+    python3 -m tests.foreign.tla.tlc PROGRAM SEED
 
-This prints the verdict, and exits with 0 if the trace is accepted. Without arguments, it only
-fetches what it needs. scripts/bugs uses both forms.
+This prints the verdict, and exits with 0 if the trace is accepted. scripts/bugs uses it.
 """
 
 import functools
@@ -95,8 +94,6 @@ def main(arguments):
         prepare()
     except unittest.SkipTest as reason:
         print(f"tla: skipped: {reason}")
-        return 0
-    if not arguments:
         return 0
     found = verdict(arguments[0], int(arguments[1]))
     print(found)

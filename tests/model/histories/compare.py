@@ -23,7 +23,7 @@ def is_empty(files: Files) -> bool:
 
 
 def n_common_epochs(one: Files, two: Files) -> int:
-    return sum(x.id == y.id for x, y in zip(one.epochs, two.epochs))
+    return sum(x.id == y.id for x, y in zip(one.epochs, two.epochs, strict=False))
 
 
 def is_prefix(short: Files, long: Files) -> bool:

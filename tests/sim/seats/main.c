@@ -1,13 +1,14 @@
 /* The program `seats` simulates clusters that run with --members, in virtual
  * time. A seed determines everything that happens. See world.h for an overview.
  *
- *   seats [--seed N] [--seeds N] [--jobs N] [--scene NAME] [--fail-fast]
- *         [--trace [--trace]]
+ *   seats [--seed N] [--seeds N] [--secs N] [--jobs N] [--scene NAME]
+ *         [--fail-fast] [--trace [--trace]]
  *
  * Each seed plays one scene (scenes.h). The seed selects the scene, unless
  * --scene is given. If a seed fails, we print the end of its trace and a
  * command that repeats it. We then go on with the other seeds, unless
- * --fail-fast is given.
+ * --fail-fast is given. With --secs, further seeds follow until that time is
+ * over.
  *
  * --trace prints the whole trace, and giving it twice adds the raft messages.
  * At the end, we print how often each accident and each outcome has
@@ -20,12 +21,13 @@
 #include <unistd.h>
 
 #include "src/base/alloc.h"
+#include "tests/lib/search.h"
 #include "tests/sim/blocks.h"
 #include "tests/sim/seats/scenes.h"
 
 struct args {
-    uint64_t seed;
-    uint64_t seeds;
+    const char *program;
+    struct search seeds;
     uint64_t jobs;
     const struct scene *scene; /* NULL: the seed chooses it */
     uint64_t failures_max;     /* failed seeds after which a job gives up */
@@ -88,8 +90,8 @@ static void start_job(const struct args *a, struct job *j)
         j->pid = pid;
         return;
     }
-    for (; j->next < a->seeds; j->next += a->jobs) {
-        run_seed(a, j, a->seed + j->next);
+    for (; search_wants(&a->seeds, j->next); j->next += a->jobs) {
+        run_seed(a, j, a->seeds.seed + j->next);
         j->n_passed++;
     }
     exit(0);
@@ -99,16 +101,16 @@ static void start_job(const struct args *a, struct job *j)
  * whether the job runs again. */
 static bool restart_job(const struct args *a, struct job *j, int status)
 {
-    uint64_t seed = a->seed + j->next;
+    uint64_t seed = a->seeds.seed + j->next;
 
     if (WIFSIGNALED(status)) {
         printf("seed %" PRIu64 ": ended by signal %d\n", seed,
                WTERMSIG(status));
     }
-    printf("repeat:  build/tests/seats --seed %" PRIu64 " --scene %s --trace\n",
+    printf("repeat:  %s --seed %" PRIu64 " --scene %s --trace\n", a->program,
            seed, scene_of(a, seed)->name);
     j->next += a->jobs;
-    if (++j->n_failed == a->failures_max || j->next >= a->seeds) {
+    if (++j->n_failed == a->failures_max || !search_wants(&a->seeds, j->next)) {
         return false;
     }
     start_job(a, j);
@@ -152,7 +154,7 @@ static int sum_up(const struct args *a, const struct job *jobs)
             sum.counts.facts[f] += j->counts.facts[f];
         }
     }
-    for (size_t f = 0; f < N_FACTS && a->seeds > 1; f++) {
+    for (size_t f = 0; f < N_FACTS && sum.n_passed + sum.n_failed > 1; f++) {
         print_count(sum.counts.facts[f], fact_text((enum fact)f));
     }
     printf("%" PRIu64 " s simulated\n%" PRIu64 " passed, %" PRIu64 " failed\n",
@@ -183,6 +185,7 @@ static bool parse(struct args *a, int argc, char **argv)
     static const struct option options[] = {
         {"seed", required_argument, NULL, 's'},
         {"seeds", required_argument, NULL, 'n'},
+        {"secs", required_argument, NULL, 'e'},
         {"jobs", required_argument, NULL, 'j'},
         {"scene", required_argument, NULL, 'c'},
         {"fail-fast", no_argument, NULL, 'f'},
@@ -193,21 +196,22 @@ static bool parse(struct args *a, int argc, char **argv)
     for (int c; (c = getopt_long(argc, argv, "", options, NULL)) != -1;) {
         a->verbosity += c == 't';
         a->failures_max = c == 'f' ? 1 : a->failures_max;
-        if (!(c == 's'   ? read_number(&a->seed)
-              : c == 'n' ? read_number(&a->seeds)
+        if (!(c == 's'   ? read_number(&a->seeds.seed)
+              : c == 'n' ? read_number(&a->seeds.count)
+              : c == 'e' ? read_number(&a->seeds.secs)
               : c == 'j' ? read_number(&a->jobs)
               : c == 'c' ? read_scene(&a->scene)
                          : c == 't' || c == 'f')) {
             return false;
         }
     }
-    return optind == argc && a->jobs > 0 && a->seeds > 0;
+    return optind == argc && a->jobs > 0 && a->seeds.count > 0;
 }
 
 static int usage(void)
 {
-    (void)fputs("usage: seats [--seed N] [--seeds N] [--jobs N] [--scene NAME] "
-                "[--fail-fast] [--trace]\nscenes:",
+    (void)fputs("usage: seats [--seed N] [--seeds N] [--secs N] [--jobs N] "
+                "[--scene NAME] [--fail-fast] [--trace]\nscenes:",
                 stderr);
     for (size_t i = 0; i < n_scenes; i++) {
         (void)fprintf(stderr, " %s", scenes[i].name);
@@ -218,7 +222,10 @@ static int usage(void)
 
 int main(int argc, char **argv)
 {
-    struct args a = {.seed = 1, .seeds = 1, .jobs = 1, .failures_max = 20};
+    struct args a = {.program = argv[0],
+                     .seeds = {.seed = 1, .count = 1},
+                     .jobs = 1,
+                     .failures_max = 20};
     struct job *jobs;
 
     if (!parse(&a, argc, argv)) {
@@ -230,6 +237,7 @@ int main(int argc, char **argv)
     if (jobs == MAP_FAILED) {
         return 2;
     }
+    search_begin(&a.seeds);
     for (uint64_t i = 0; i < a.jobs; i++) {
         jobs[i].next = i;
         start_job(&a, &jobs[i]);

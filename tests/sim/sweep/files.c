@@ -142,9 +142,6 @@ void sweep_logs(const struct sweep_job *j, sweep_report_cb *report, void *ctx)
     for (size_t i = 0; i < n; i++) {
         struct wal_sweep s;
 
-        if (j->quick && corpora[i].size == CORPUS_LARGE) {
-            continue;
-        }
         wal_sweep_init(&s, &corpora[i]);
         run_log(j, &s, corpora[i].name, report, ctx);
     }

@@ -18,9 +18,6 @@
 
 #define RANDOM_CUTS 3
 
-/* A quick sweep fails one in QUICK_SHARE allocations of the recovery. */
-#define QUICK_SHARE 16
-
 static const uint64_t SEGMENTS[] = MACHINE_SEGMENTS;
 
 /* --- the storage --- */
@@ -291,12 +288,9 @@ static void sweep_cluster(const struct sweep_job *j, sweep_report_cb *report,
 
 void sweep_memory(const struct sweep_job *j, sweep_report_cb *report, void *ctx)
 {
-    struct sweep_job of_starts = *j;
-
-    of_starts.n_jobs *= j->quick ? QUICK_SHARE : 1;
     for (size_t s = 0; s < ARRAY_LEN(SEGMENTS); s++) {
         sweep_storage(j, SEGMENTS[s], report, ctx);
-        sweep_starts(&of_starts, SEGMENTS[s], report, ctx);
+        sweep_starts(j, SEGMENTS[s], report, ctx);
     }
     sweep_cluster(j, report, ctx);
 }

@@ -1,9 +1,10 @@
 /* A sweep tries every possible fault of one kind: damage to a file (files.c), a
  * failed disk call (calls.c), or a failed allocation (memory.c).
  *
- * The faults are divided among several processes, which we call jobs. We count
- * the results for each "corpus", which is a group of related faults, such as
- * all damage to one sample log. */
+ * The faults are dealt out in turn to several parts, and each part runs in a
+ * process of its own, which we call a job. We count the results for each
+ * "corpus", which is a group of related faults, such as all damage to one
+ * sample log. */
 
 #ifndef TESTS_SIM_SWEEP_SWEEP_H
 #define TESTS_SIM_SWEEP_SWEEP_H
@@ -15,7 +16,6 @@ struct sweep_job {
     uint64_t job; /* number of this job, from 0 */
     uint64_t n_jobs;
     const char *samples; /* data directories of etcd's raftexample, or NULL */
-    bool quick;          /* skip most of the slow cases */
 };
 
 /* Receives the counts of a corpus, once per job. */

@@ -8,9 +8,10 @@
  * Members restart with outdated lists. Some groups are lost, and begin again
  * from a backup or from one survivor.
  *
- * SEED and CASES are as in tests/lib/property.h. SIM_LOG=1 prints the log lines
- * of the members. */
+ * The environment variables of tests/lib/property.h apply. SIM_LOG=1 prints the
+ * log lines of the members. */
 
+#include "tests/lib/property.h"
 #include "tests/unit/member/simulation.h"
 
 #define CASES_DEFAULT (TEST_SANITIZED ? 20 : 100)
@@ -172,23 +173,12 @@ static void lose_group(void)
 
 /* --- tests --- */
 
-static uint64_t from_environment(const char *name, uint64_t otherwise)
-{
-    const char *text = getenv(name);
-
-    return text == NULL ? otherwise : strtoull(text, NULL, 10);
-}
-
 TEST(test_groups_with_faults)
 {
-    uint64_t seed = from_environment("SEED", 1);
-    uint64_t cases = from_environment("CASES", CASES_DEFAULT);
+    struct search s = property_search(CASES_DEFAULT);
 
-    assert_true(cases > 0);
-    for (uint64_t i = 0; i < cases; i++) {
-        (void)snprintf(test_environment, sizeof(test_environment),
-                       "SEED=%" PRIu64 " CASES=1 ", seed + i);
-        begin_case(seed + i);
+    for (uint64_t i = 0; property_begin_case(&s, i); i++) {
+        begin_case(s.seed + i);
         uint64_t before = rng_below(&rng, STEPS);
 
         pass_steps(before);
