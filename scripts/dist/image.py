@@ -58,7 +58,8 @@ def copy(arguments: str, build: Path, tree: Tree) -> None:
             target /= source.name
         for file in [source, *source.rglob("*")]:
             tree[target / file.relative_to(source)] = Entry(
-                None if file.is_dir() else file.read_bytes(), file.stat().st_mode & 0o777, uid, gid)
+                None if file.is_dir() else file.read_bytes(), file.stat().st_mode & 0o777, uid, gid
+            )
 
 
 def healthcheck(arguments: str) -> Json:
@@ -141,26 +142,51 @@ def image(build: Path, arch: str, version: str, mtime: int) -> bytes:
 
     tree, settings = execute_last_stage(build)
     content = tar(tree, mtime)
-    created = f"{datetime.datetime.fromtimestamp(mtime, datetime.timezone.utc):%Y-%m-%dT%H:%M:%SZ}"
+    created = f"{datetime.datetime.fromtimestamp(mtime, datetime.UTC):%Y-%m-%dT%H:%M:%SZ}"
     platform = {"os": "linux", "architecture": arch}
     layer = add_blob("layer.v1.tar+gzip", gzip.compress(content, mtime=0))
-    config = add_blob("config.v1+json", encode({
-        **platform, "created": created, "config": settings,
-        "rootfs": {"type": "layers", "diff_ids": [digest(content)]},
-        "history": [{"created": created, "created_by": "make dist"}]}))
-    manifest = add_blob("manifest.v1+json", encode({
-        "schemaVersion": 2, "mediaType": MEDIA_TYPE + "manifest.v1+json",
-        "config": config, "layers": [layer],
-        "annotations": {"org.opencontainers.image.title": "raftexample",
-                        "org.opencontainers.image.version": version}}))
-    names = {"org.opencontainers.image.ref.name": version,
-             "io.containerd.image.name": f"docker.io/library/raftexample:{version}"}
+    config = add_blob(
+        "config.v1+json",
+        encode(
+            {
+                **platform,
+                "created": created,
+                "config": settings,
+                "rootfs": {"type": "layers", "diff_ids": [digest(content)]},
+                "history": [{"created": created, "created_by": "make dist"}],
+            }
+        ),
+    )
+    manifest = add_blob(
+        "manifest.v1+json",
+        encode(
+            {
+                "schemaVersion": 2,
+                "mediaType": MEDIA_TYPE + "manifest.v1+json",
+                "config": config,
+                "layers": [layer],
+                "annotations": {
+                    "org.opencontainers.image.title": "raftexample",
+                    "org.opencontainers.image.version": version,
+                },
+            }
+        ),
+    )
+    names = {
+        "org.opencontainers.image.ref.name": version,
+        "io.containerd.image.name": f"docker.io/library/raftexample:{version}",
+    }
     files["oci-layout"] = encode({"imageLayoutVersion": "1.0.0"})
-    files["index.json"] = encode({
-        "schemaVersion": 2, "mediaType": MEDIA_TYPE + "index.v1+json",
-        "manifests": [{**manifest, "platform": platform, "annotations": names}]})
-    files["manifest.json"] = encode([{
-        "Config": path_of(config), "Layers": [path_of(layer)], "RepoTags": [f"raftexample:{version}"]}])
+    files["index.json"] = encode(
+        {
+            "schemaVersion": 2,
+            "mediaType": MEDIA_TYPE + "index.v1+json",
+            "manifests": [{**manifest, "platform": platform, "annotations": names}],
+        }
+    )
+    files["manifest.json"] = encode(
+        [{"Config": path_of(config), "Layers": [path_of(layer)], "RepoTags": [f"raftexample:{version}"]}]
+    )
     return tar({PurePosixPath(name): Entry(data, 0o644) for name, data in files.items()}, mtime)
 
 

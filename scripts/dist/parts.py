@@ -42,8 +42,11 @@ PROSE = {
 # SPDX has no name for the public domain, so the document defines one.
 PUBLIC_DOMAIN = "LicenseRef-public-domain"
 # The licences that a release may contain, with their names in Debian and in SPDX.
-SPDX_NAMES = {"Expat": "MIT", "public-domain": PUBLIC_DOMAIN, **{name: name for name in (
-    "Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "ISC", "MIT", "MPL-2.0", "Zlib")}}
+SPDX_NAMES = {
+    "Expat": "MIT",
+    "public-domain": PUBLIC_DOMAIN,
+    **{name: name for name in ("Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "ISC", "MIT", "MPL-2.0", "Zlib")},
+}
 
 README = """\
 raftexample has the Apache License 2.0: see LICENSE and NOTICE. This build also
@@ -75,9 +78,10 @@ def output(*command: str | Path) -> str:
 
 def paragraphs(text: str) -> list[Fields]:
     """Parse a file in the format of Debian's control files."""
-    return [{name: value.strip() for name, value in
-             re.findall(r"^([\w-]+):(.*(?:\n[ \t].*)*)", paragraph, re.M)}
-            for paragraph in re.split(r"\n\s*\n", text)]
+    return [
+        {name: value.strip() for name, value in re.findall(r"^([\w-]+):(.*(?:\n[ \t].*)*)", paragraph, re.M)}
+        for paragraph in re.split(r"\n\s*\n", text)
+    ]
 
 
 # --- parts ---------------------------------------------------------------------------
@@ -104,8 +108,7 @@ def license_of(source: str, file: str, copyright: Path) -> str:
         if any(fnmatch.fnmatch(file, pattern) for pattern in fields.get("Files", "").split()):
             name = fields["License"].splitlines()[0]
     if name not in SPDX_NAMES:
-        raise Failure(f"{copyright}: unknown licence ({name}): read it, and add it to "
-                      "SPDX_NAMES or PROSE")
+        raise Failure(f"{copyright}: unknown licence ({name}): read it, and add it to SPDX_NAMES or PROSE")
     return SPDX_NAMES[name]
 
 
@@ -119,16 +122,24 @@ def part_of_package(control: str, root: Path) -> Part:
         source, _, source_version = fields["Built-Using"].partition(" ")
     name, file = SUBSETS.get(package, (source, "*"))
     copyright = root / "usr/share/doc" / package / "copyright"
-    return Part(name, re.split(r"[-~+]|\.dfsg", version.split(":")[-1])[0],
-                license_of(source, file, copyright),
-                source, source_version.strip("(= )") or version, copyright)
+    return Part(
+        name,
+        re.split(r"[-~+]|\.dfsg", version.split(":")[-1])[0],
+        license_of(source, file, copyright),
+        source,
+        source_version.strip("(= )") or version,
+        copyright,
+    )
 
 
 @functools.cache
 def unpacked_files(root: Path) -> dict[Path, Path]:
     """Return the package of each file that scripts/cross has unpacked below `root`."""
-    return {root / line.split()[5]: deb for deb in root.with_suffix(".debs").glob("*.deb")
-            for line in output("dpkg-deb", "--contents", deb).splitlines()}
+    return {
+        root / line.split()[5]: deb
+        for deb in root.with_suffix(".debs").glob("*.deb")
+        for line in output("dpkg-deb", "--contents", deb).splitlines()
+    }
 
 
 def part_of_file(file: Path, root: Path = Path("/")) -> Part:
@@ -151,13 +162,15 @@ def linked_parts(build: Path) -> set[Part]:
         members = re.findall(r"^(\S+\.a)\((\S+)\)", text, re.M)
         files |= {archive for archive, _ in members}
         # Link-time optimisation compiles our own code into temporary objects.
-        files |= {file for file in re.findall(r"^LOAD (\S+\.o)$", text, re.M)
-                  if not re.search(r"\.ltrans\.o$|/lto-llvm-", file)}
+        files |= {
+            file
+            for file in re.findall(r"^LOAD (\S+\.o)$", text, re.M)
+            if not re.search(r"\.ltrans\.o$|/lto-llvm-", file)
+        }
         if any(member == "llhttp.o" for _, member in members):
             files.add(str(LLHTTP))
     # make names the files that it has built by relative paths.
-    return {part_of_file(Path(file).resolve(), root_of(build))
-            for file in files if os.path.isabs(file)}
+    return {part_of_file(Path(file).resolve(), root_of(build)) for file in files if os.path.isabs(file)}
 
 
 def certificates(build: Path) -> list[Path]:
@@ -201,9 +214,11 @@ def write_licenses(parts: set[Part], folder: Path) -> None:
         shutil.copyfile(ROOT / name, folder / name)
     for part in parts:
         shutil.copyfile(part.copyright, folder / f"{part.name}.copyright")
-    rows = [("NAME", "VERSION", "LICENCE", "SOURCE PACKAGE"),
-            *((p.name, p.version, p.license, f"{p.source}={p.source_version}") for p in sorted(parts))]
-    widths = [max(map(len, column)) for column in zip(*rows)]
+    rows = [
+        ("NAME", "VERSION", "LICENCE", "SOURCE PACKAGE"),
+        *((p.name, p.version, p.license, f"{p.source}={p.source_version}") for p in sorted(parts)),
+    ]
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     table = "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)
     (folder / "README").write_text(README.format(table=table))
 
@@ -211,10 +226,10 @@ def write_licenses(parts: set[Part], folder: Path) -> None:
 def prepare_image(build: Path) -> None:
     write_licenses(image_parts(build), build / "licenses")
     (build / "ca-certificates.crt").write_text(
-        "".join(file.read_text().rstrip("\n") + "\n" for file in certificates(build)))
+        "".join(file.read_text().rstrip("\n") + "\n" for file in certificates(build))
+    )
     # "localtime" is the zone of this machine. "posix" and "right" repeat all zones.
-    shutil.copytree(zones(build), build / "zoneinfo",
-                    ignore=shutil.ignore_patterns("localtime", "posix", "right"))
+    shutil.copytree(zones(build), build / "zoneinfo", ignore=shutil.ignore_patterns("localtime", "posix", "right"))
     (build / "data").mkdir(mode=0o700)
 
 
@@ -234,8 +249,15 @@ def spdx_id(name: str) -> str:
 
 
 def spdx_package(id: str, name: str, version: str, license: str, **more: object) -> dict[str, object]:
-    return {"SPDXID": id, "name": name, "versionInfo": version, "licenseDeclared": license,
-            "downloadLocation": "NOASSERTION", "filesAnalyzed": False, **more}
+    return {
+        "SPDXID": id,
+        "name": name,
+        "versionInfo": version,
+        "licenseDeclared": license,
+        "downloadLocation": "NOASSERTION",
+        "filesAnalyzed": False,
+        **more,
+    }
 
 
 def spdx(version: str, files: list[Path]) -> dict[str, object]:
@@ -247,20 +269,32 @@ def spdx(version: str, files: list[Path]) -> dict[str, object]:
         file_id = spdx_id(file.name)
         checksum = hashlib.sha256(file.read_bytes()).hexdigest()
         packages[file_id] = spdx_package(
-            file_id, file.name, version, "Apache-2.0", packageFileName=file.name,
-            checksums=[{"algorithm": "SHA256", "checksumValue": checksum}])
+            file_id,
+            file.name,
+            version,
+            "Apache-2.0",
+            packageFileName=file.name,
+            checksums=[{"algorithm": "SHA256", "checksumValue": checksum}],
+        )
         relationships.append(("SPDXRef-DOCUMENT", "DESCRIBES", file_id))
         for part in sorted(parts_of_release_file(file)):
             part_id = spdx_id(f"{part.name}-{part.source_version}")
             # Scanners for vulnerabilities need Debian's version, which shows its fixes.
             url = "pkg:deb/debian/{}@{}?arch=source&distro={}".format(
-                part.source, part.source_version.replace("+", "%2B"), debian)
+                part.source, part.source_version.replace("+", "%2B"), debian
+            )
             packages[part_id] = spdx_package(
-                part_id, part.name, part.version, part.license, supplier="Organization: Debian",
-                externalRefs=[{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl",
-                               "referenceLocator": url}])
+                part_id,
+                part.name,
+                part.version,
+                part.license,
+                supplier="Organization: Debian",
+                externalRefs=[
+                    {"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl", "referenceLocator": url}
+                ],
+            )
             relationships.append((file_id, "CONTAINS", part_id))
-    created = datetime.datetime.fromtimestamp(int(os.environ["SOURCE_DATE_EPOCH"]), datetime.timezone.utc)
+    created = datetime.datetime.fromtimestamp(int(os.environ["SOURCE_DATE_EPOCH"]), datetime.UTC)
     content = hashlib.sha256(json.dumps(packages).encode()).hexdigest()
     return {
         "spdxVersion": "SPDX-2.3",
@@ -269,13 +303,14 @@ def spdx(version: str, files: list[Path]) -> dict[str, object]:
         "name": f"raftexample-{version}",
         # SPDX requires a unique name, and suggests this prefix. It is not an address.
         "documentNamespace": f"https://spdx.org/spdxdocs/raftexample-{version}-{content}",
-        "creationInfo": {"created": f"{created:%Y-%m-%dT%H:%M:%SZ}",
-                         "creators": [f"Tool: raftexample-dist-{version}"]},
-        "hasExtractedLicensingInfos": [{"licenseId": PUBLIC_DOMAIN, "name": "Public domain",
-                                        "extractedText": "This work is in the public domain."}],
+        "creationInfo": {"created": f"{created:%Y-%m-%dT%H:%M:%SZ}", "creators": [f"Tool: raftexample-dist-{version}"]},
+        "hasExtractedLicensingInfos": [
+            {"licenseId": PUBLIC_DOMAIN, "name": "Public domain", "extractedText": "This work is in the public domain."}
+        ],
         "packages": list(packages.values()),
-        "relationships": [{"spdxElementId": a, "relationshipType": kind, "relatedSpdxElement": b}
-                          for a, kind, b in relationships],
+        "relationships": [
+            {"spdxElementId": a, "relationshipType": kind, "relatedSpdxElement": b} for a, kind, b in relationships
+        ],
     }
 
 
