@@ -35,9 +35,9 @@ jobs:
         with:
           init-shell: none
       - run: .ci/languages
-      - run: scripts/tools check-dist
+      - run: scripts/tools release
       - name: Run make dist twice, and test the files
-        run: make check-dist
+        run: RELEASE=1 scripts/test tests/releases/dist
       - uses: actions/upload-artifact@v7
         with:
           name: dist

@@ -1,113 +1,91 @@
-"""Give container engines a machine of their own. This needs root, and control groups of
-version 1.
+"""Give container engines a machine of their own. This needs root.
 
 A box has its own network, mounts, process ids and control groups. box-init describes its
 mounts. The kernel ends all processes of a box together with the first one, which ends with
 its pipe. So no process remains if a test dies.
 """
 
+import contextlib
 import os
 import pathlib
 import shutil
 import subprocess
 import tempfile
+import unittest
 
-from tests.lib.python.machines import Namespace
+from tests.foreign.kubelet import control_groups
+from tests.lib.python import commands, machines
 from tests.lib.python.processes import Process
-from tests.lib.python.settings import BINARY, PATIENCE, ROOT
-from tests.lib.python.waiting import wait_for
+from tests.lib.python.settings import ROOT
 from tests.process.printed import Terminal
+from tests.releases.dist import files
 
 HERE = pathlib.Path(__file__).parent
 ADDRESS = "10.77.0.1"  # of the box, for its containers
 ADDRESS_6 = "fd00:77::1"
 
+NEEDED = "age-keygen catatonit containerd dnsmasq docker-registry ip iptables nft podman podman-compose runc".split()
 
-def own_control_groups():
-    """Return the directory of this process's group in each hierarchy."""
-    for line in pathlib.Path("/proc/self/cgroup").read_text().splitlines():
-        _, controllers, path = line.split(":", 2)
-        directory = pathlib.Path("/sys/fs/cgroup", controllers.removeprefix("name=") or "unified", path[1:])
-        if directory.is_dir():
-            yield directory
-
-
-def remove_control_group(group):
-    """Remove a group and its descendants. Returns False if one of them is still busy."""
-    try:
-        for directory, _, _ in os.walk(group, topdown=False):
-            os.rmdir(directory)
-    except OSError:
-        return False
-    return True
+NETWORK = f"""\
+link add box0 type veth peer name box1
+address add {ADDRESS}/24 dev box0
+address add {ADDRESS_6}/64 dev box0 nodad
+link set box0 up
+link set box1 up
+route add 0.0.0.0/0 dev box0
+route add ::/0 dev box0
+"""
 
 
-class Box:
-    """A running box, which ends with `test`. The calling thread enters its network."""
+class Box(contextlib.ExitStack):
+    """A running box, for a with statement. Meanwhile, the calling thread is in its network.
+    What is entered in this stack ends before the box does."""
 
-    def __init__(self, test):
-        self.test = test
-        self.dir = pathlib.Path(tempfile.mkdtemp(prefix="raftexample-box-"))
-        test.addCleanup(shutil.rmtree, self.dir)
+    def __enter__(self):
+        if why := machines.missing(NEEDED):
+            raise unittest.SkipTest(why)
+        try:
+            self.make_directory()
+            self.enter_network()
+            self.boot()
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    def make_directory(self):
+        # A box has its own /dev/shm, where tests keep their files by default.
+        place = os.environ.get("TMPDIR", "/tmp")
+        self.dir = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="raftexample-box-", dir=place)))
         self.home = self.dir / "home"
         for name in ("deploy", "scripts"):
             shutil.copytree(os.path.join(ROOT, name), self.home / name)
         shutil.copy(os.path.join(ROOT, "compose.yaml"), self.home)
         (self.dir / "tmp").mkdir()
 
-        self.make_network()
-        self.groups = [self.make_control_group(parent) for parent in own_control_groups()]
+    def enter_network(self):
+        network = self.enter_context(contextlib.closing(machines.Namespace()))
+        network.run("ip", "-batch", "-", stdin=NETWORK)
+        self.callback(os.setns, self.enter_context(open("/proc/thread-self/ns/net")))
+        network.enter()
+
+    def boot(self):
+        parents = control_groups.parents()
+        self.groups = [self.enter_context(control_groups.new_group(parent, self.dir.name)) for parent in parents]
         self.processes = []
+        namespaces = ("--cgroup", "--mount", "--uts", "--ipc", "--pid", "--kill-child", "--mount-proc")
         self.holder = subprocess.Popen(
-            self.in_groups(
-                "unshare",
-                "--cgroup",
-                "--mount",
-                "--uts",
-                "--ipc",
-                "--pid",
-                "--kill-child",
-                "--mount-proc",
-                HERE / "box-init",
-                self.dir,
-            ),
+            self.in_groups("unshare", *namespaces, HERE / "box-init", self.dir),
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
         )
-        test.addCleanup(self.close)
-        test.assertEqual(self.holder.stdout.readline(), "ready\n")
+        self.callback(self.power_off)
+        assert self.holder.stdout.readline() == "ready\n", "box-init has failed"
+        if control_groups.IS_VERSION_2:
+            self.groups = [control_groups.pass_on_controllers(group) for group in self.groups]
 
-    def make_network(self):
-        network = Namespace()
-        self.test.addCleanup(network.close)
-        network.enter()
-        network.run(
-            "ip",
-            "-batch",
-            "-",
-            stdin=f"""
-            link add box0 type veth peer name box1
-            address add {ADDRESS}/24 dev box0
-            address add {ADDRESS_6}/64 dev box0 nodad
-            link set box0 up
-            link set box1 up
-            route add 0.0.0.0/0 dev box0
-            route add ::/0 dev box0
-            """.strip(),
-        )
-
-    def make_control_group(self, parent):
-        group = parent / self.dir.name
-        group.mkdir()
-        self.test.addCleanup(wait_for, lambda: remove_control_group(group), f"{group} to be empty")
-        # A new cpuset accepts no process until it has processors and memory.
-        for name in ("cpuset.cpus", "cpuset.mems"):
-            if (group / name).exists():
-                (group / name).write_text((parent / name).read_text())
-        return group
-
-    def close(self):
+    def power_off(self):
         self.holder.stdin.close()
         self.holder.stdout.close()
         self.holder.wait()
@@ -135,18 +113,15 @@ class Box:
             self.home,
             f"HOME={self.home}",
             f"TMPDIR={self.dir}/tmp",
-            f"PATH={HERE}/bin:{os.path.dirname(BINARY)}:{os.environ['PATH']}",
-            "IMAGE=" + os.environ["IMAGE"],
+            f"PATH={HERE}/bin:{files.unpacked(files.NATIVE)}/bin:{os.environ['PATH']}",
+            f"IMAGE={files.image(files.NATIVE)}",
             *words,
         )
 
-    def run(self, *words, stdin=""):
-        """Run a program, which must succeed, and return its output."""
-        done = subprocess.run(
-            self.command(*words), input=stdin, capture_output=True, text=True, timeout=300 * PATIENCE, check=False
-        )
-        self.test.assertEqual(done.returncode, 0, f"{words}\n{done.stdout}{done.stderr}")
-        return done.stdout
+    def run(self, *words, status=0, stdin=""):
+        """Run a program, and check its status. Returns its stdout, or its stderr if it is to fail."""
+        program, *arguments = self.command(*words)
+        return commands.command(*arguments, program=program, status=status, stdin=stdin, end=300)
 
     def write(self, path, text):
         """Write a file as the programs of the box see it, and return its path."""
@@ -159,5 +134,5 @@ class Box:
         self.processes.append(process)
         return process
 
-    def terminal(self):
-        return Terminal(self.test, self.home, prefix=self.command())
+    def terminal(self, test):
+        return Terminal(test, self.home, prefix=self.command())

@@ -37,12 +37,13 @@ def start_registry(box):
 
 def push_program(box, image, program, path, *arguments):
     """Push an image that runs a program of the host. It has the program at `path`, and
-    the libraries that the program needs."""
+    the libraries that the program needs. As in our own image, / is in its PATH."""
     libraries = re.findall(r"(/\S+) \(0x", box.run("sh", "-c", 'ldd "$0" || true', program))
     archive = box.dir / (os.path.basename(path) + ".tar")
     with tarfile.open(archive, "w", dereference=True) as files:
         files.add(program, path)
         for library in libraries:
             files.add(library)
-    box.run("podman", "import", "--change", "ENTRYPOINT " + json.dumps([path, *arguments]), archive, image)
+    entrypoint = "--change=ENTRYPOINT " + json.dumps([path, *arguments])
+    box.run("podman", "import", entrypoint, "--change=ENV PATH=/", archive, image)
     box.run("podman", "push", image)

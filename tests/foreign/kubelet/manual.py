@@ -1,5 +1,6 @@
 """Type the blocks of commands of a page in their order, and notice any that is left out."""
 
+import itertools
 import re
 
 from tests.process import printed
@@ -13,9 +14,8 @@ class Manual:
         self.terminal = terminal
         self.own_values = own_values or {}
         _, *parts = re.split(r"^#+ (.*)\n", text, flags=re.M)
-        self.left = [
-            (heading, block) for heading, body in zip(parts[::2], parts[1::2]) for block in printed.blocks(body)
-        ]
+        sections = itertools.batched(parts, 2, strict=True)
+        self.left = [(heading, block) for heading, body in sections for block in printed.blocks(body)]
         self.n_blocks = len(self.left)
         terminal.test.assertEqual(2 * self.n_blocks, text.count("```"), "a block of an unknown kind")
 

@@ -1,8 +1,11 @@
 """Stand in for CoreDNS: dnsmasq serves the names of services and of their pods."""
 
+import collections
+import contextlib
 import json
 import signal
 import threading
+import time
 
 from tests.foreign.kubelet.box import ADDRESS
 from tests.lib.python.processes import Process
@@ -17,6 +20,7 @@ class Names:
         self.server = server
         self.hosts = box.dir / "hosts"
         self.dnsmasq = Process(str(box.dir / "dnsmasq.log"))
+        self.lag_s = 0
         self.is_over = threading.Event()
         self.thread = threading.Thread(target=self.follow)
 
@@ -64,9 +68,24 @@ class Names:
                 if "hostname" in endpoint and endpoint["conditions"]["ready"]:
                     yield endpoint["addresses"][0], f"{endpoint['hostname']}.{domain}"
 
+    @contextlib.contextmanager
+    def lagging(self, seconds):
+        """Publish the changes during the with statement so much later, as a cache would."""
+        self.lag_s = seconds
+        try:
+            yield
+        finally:
+            self.lag_s = 0
+
     def follow(self):
+        pending = collections.deque()  # pairs of a time, and of the records to publish then
         while not self.is_over.wait(1):
-            text = "".join(f"{address} {name}\n" for address, name in sorted(self.records()))
-            if text != self.hosts.read_text():
-                self.hosts.write_text(text)
-                self.dnsmasq.signal(signal.SIGHUP)
+            records = "".join(f"{address} {name}\n" for address, name in sorted(self.records()))
+            pending.append((time.monotonic() + self.lag_s, records))
+            while pending and pending[0][0] <= time.monotonic():
+                self.publish(pending.popleft()[1])
+
+    def publish(self, records):
+        if records != self.hosts.read_text():
+            self.hosts.write_text(records)
+            self.dnsmasq.signal(signal.SIGHUP)

@@ -13,7 +13,10 @@ from tests.foreign.kubelet import images
 from tests.foreign.kubelet.box import ADDRESS, ADDRESS_6
 from tests.foreign.kubelet.names import Names
 from tests.foreign.kubernetes.api_server import TOKEN, ApiServer
-from tests.lib.python.cluster import Cluster
+from tests.lib.python import cached
+from tests.lib.python.raw_http import http
+from tests.lib.python.secret import SecretCluster
+from tests.lib.python.tls import strict_context
 from tests.lib.python.waiting import wait_for
 
 N_VOLUMES = 40
@@ -99,18 +102,25 @@ spec:
 """
 
 
+def prepare():
+    for part in ("server", "client", "helm=4"):
+        cached.use_conda("kubernetes-" + part)
+
+
 class Node:
-    """A ready node, which ends with the test of its box. kubectl and Helm in the box use it."""
+    """A ready node, which ends with its box. kubectl and Helm in the box use it."""
 
     def __init__(self, box):
+        prepare()
         self.box = box
+        self.volumes = box.dir / "volumes"
         images.set_up_podman(box)
         images.start_registry(box)
         images.push_program(box, PAUSE_IMAGE, shutil.which("catatonit"), "/pause", "-P")
         self.start_control_plane()
         self.start_kubelet()
         self.make_volumes()
-        self.kubectl("label", "namespace", "default", "pod-security.kubernetes.io/enforce=restricted")
+        self.use_namespace("default")
 
     def kubectl(self, *words, stdin=""):
         return self.box.run("kubectl", *words, stdin=stdin)
@@ -118,19 +128,49 @@ class Node:
     def get(self, path):
         return json.loads(self.server.get(path).body)
 
-    def start_control_plane(self):
-        test = self.box.test
-        store = test.enterContext(Cluster(1))
-        self.server = test.enterContext(ApiServer(store, "--service-cluster-ip-range=10.96.0.0/24,fd00:96::/112"))
+    def use_namespace(self, name):
+        """Make a namespace the default of kubectl and Helm, and let it admit only restricted pods."""
+        self.kubectl("label", "namespace", name, "pod-security.kubernetes.io/enforce=restricted")
+        self.kubectl("config", "set-context", "box", "--namespace=" + name)
+
+    def signal(self, pod, name):
+        """Send a signal to the process of a pod, without the kubelet's knowledge."""
+        container = pod["status"]["containerStatuses"][0]["containerID"].removeprefix("containerd://")
+        self.box.run("ctr", "--namespace=k8s.io", "task", "kill", "--signal=SIG" + name, container)
+
+    def evict(self, pod):
+        """Ask once to evict a pod, and return the status. kubectl would repeat a refused request."""
+        path = "/api/v1/namespaces/{namespace}/pods/{name}/eviction".format(**pod["metadata"])
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod["metadata"]["name"]}}
+        headers = {"Authorization": "Bearer " + TOKEN, "Content-Type": "application/json"}
+        tls = strict_context(self.server.ca)
+        return http(self.server.port, "POST", path, json.dumps(eviction), headers, tls=tls).status
+
+    def start_api_server(self):
+        """It keeps its own objects in raftexample too, with the login of docs/kubernetes-store.md."""
+        store = self.box.enter_context(SecretCluster(1))
+        added = store[1].run("user", "add", "kube-apiserver", "--admin", "--for", "365d")
+        assert added.returncode == 0, added
+        server = ApiServer(
+            store,
+            f"--etcd-cafile={store.dir}/ca.pem",
+            f"--etcd-certfile={store.dir}/kube-apiserver.pem",
+            f"--etcd-keyfile={store.dir}/kube-apiserver.pem",
+            "--service-cluster-ip-range=10.96.0.0/24,fd00:96::/112",
+        )
+        self.server = self.box.enter_context(server)
         # End the box first, because the API server waits for the watches of its programs.
-        test.addCleanup(self.box.close)
-        test.enterContext(Names(self.box, self.server))
+        self.box.callback(self.box.power_off)
+
+    def start_control_plane(self):
+        self.start_api_server()
+        self.names = self.box.enter_context(Names(self.box, self.server))
         self.kubectl(
             "config",
             "set-cluster",
             "box",
             f"--server=https://127.0.0.1:{self.server.port}",
-            "--certificate-authority=" + self.server.ca,
+            "--certificate-authority=" + shutil.copy(self.server.ca, self.box.dir),
         )
         self.kubectl("config", "set-credentials", "box", "--token=" + TOKEN)
         self.kubectl("config", "set-context", "box", "--cluster=box", "--user=box")
@@ -163,7 +203,7 @@ class Node:
         return any(not node["spec"].get("taints") for node in self.get("/api/v1/nodes")["items"])
 
     def make_volumes(self):
-        directories = [self.box.dir / "volumes" / f"volume-{i}" for i in range(N_VOLUMES)]
+        directories = [self.volumes / f"volume-{i}" for i in range(N_VOLUMES)]
         for directory in directories:
             directory.mkdir(parents=True)
         self.kubectl(

@@ -12,7 +12,7 @@ import zoneinfo
 from tests.foreign.kubelet import images
 from tests.foreign.kubelet.box import Box
 from tests.foreign.kubelet.manual import Manual
-from tests.foreign.kubelet.writer import Writer
+from tests.foreign.kubelet.writer import Endpoint, Writer
 from tests.lib.python.waiting import wait_for
 from tests.process import printed
 
@@ -25,24 +25,27 @@ def in_text(beginning):
     return re.search(f"`({re.escape(beginning)}[^`]*)`", SECTION)[1]
 
 
+def published(port):
+    return Endpoint(("127.0.0.1", port), "127.0.0.1")
+
+
 class Containers(unittest.TestCase):
     def setUp(self):
-        self.box = Box(self)
+        self.box = self.enterContext(Box())
         images.set_up_podman(self.box)
-        self.terminal = self.box.terminal()
+        self.terminal = self.box.terminal(self)
 
     def start(self, command):
         """Start a command that does not return, as in a second terminal."""
         return self.box.start("bash", "-c", command)
 
     def write_to(self, port):
-        return self.enterContext(Writer(("127.0.0.1", port), "127.0.0.1"))
+        return self.enterContext(Writer(published(port)))
 
     def check(self, writer, ports, after):
-        writer.wait_for_writes()
-        for port in ports:
-            self.assertEqual(writer.lost_writes(("127.0.0.1", port)), [], after)
-        print(f"    {after:48} {writer.n_confirmed:6} confirmed writes, none lost", flush=True)
+        writer.wait_more()
+        writer.check(map(published, ports))
+        print(f"    {after:48} {len(writer.acked):6} confirmed writes, none lost", flush=True)
 
     def test_every_block(self):
         manual = Manual(self.terminal, "## Containers\n" + SECTION)

@@ -15,11 +15,11 @@ import subprocess
 import unittest
 
 from tests.foreign.kubelet.box import ADDRESS, Box
-from tests.foreign.kubelet.installation import CLIENT_PORT, Installation, as_root
+from tests.foreign.kubelet.installation import Installation, as_root
 from tests.foreign.kubelet.manual import Manual
 from tests.foreign.kubelet.names import BUCKET_HOST
 from tests.foreign.kubelet.node import Node
-from tests.foreign.kubelet.writer import MARK, Writer
+from tests.foreign.kubelet.writer import MARK, Endpoint
 from tests.lib.python import bucket
 from tests.lib.python.tls import strict_context, tls_context
 from tests.lib.python.waiting import wait_for
@@ -37,11 +37,11 @@ def now():
 
 class KubernetesPage(unittest.TestCase):
     def setUp(self):
-        self.box = Box(self)
+        self.box = self.enterContext(Box())
         self.node = Node(self.box)
         self.bucket = self.enterContext(bucket.Bucket(host=ADDRESS))
         self.manual = Manual(
-            self.box.terminal(),
+            self.box.terminal(self),
             PAGE,
             {
                 "https://s3.example": self.bucket.url.replace(ADDRESS, BUCKET_HOST),
@@ -82,26 +82,27 @@ class KubernetesPage(unittest.TestCase):
     def install(self):
         self.manual.type("Run on Kubernetes")
         self.manual.type("Run on Kubernetes")
-        self.store = Installation(self.node, tls=as_root(self.box))
+        self.store = Installation(self, self.node, "default", as_root(self.box))
         self.writer = self.store.writer
         self.assertIn("leader", self.manual.type("Run on Kubernetes"))
         self.store.check("Run on Kubernetes")
         self.assertEqual([ipaddress.ip_address(a).version for a in self.store.service_addresses], [4, 6])
-        for address in self.store.service_addresses:
-            self.assertEqual(self.writer.lost_writes((address, CLIENT_PORT)), [])
+        self.writer.check(map(self.store.at, self.store.service_addresses))
         for url in ("https://raftexample:12380", "https://raftexample.default.svc.cluster.local:12380"):
-            key, value = self.writer.expected.copy().popitem()
-            self.assertIn(value, self.node.kubectl("exec", "raftexample-0", "--", "raftexample", "get", url, key))
+            key, value = self.writer.acked.copy().popitem()
+            self.assertIn(
+                value.decode(), self.node.kubectl("exec", "raftexample-0", "--", "raftexample", "get", url, key)
+            )
 
     def give_out_logins(self):
         self.manual.type("Give out logins")
         context = strict_context(self.box.home / "ca.pem")
-        stranger = Writer(self.writer.address, self.writer.host, context)
-        self.assertEqual(stranger.call(stranger.address, "PUT", "/shop/title", "Welcome")[0], 401)
+        stranger = Endpoint(self.store.service.address, self.store.service.name, context)
+        self.assertEqual(stranger.call("PUT", "/shop/title", "Welcome")[0], 401)
         context.load_cert_chain(self.box.home / "shop.pem")
-        shop = Writer(self.writer.address, self.writer.host, context)
-        self.assertEqual(shop.call(shop.address, "PUT", "/shop/title", "Welcome")[0], 204)
-        self.assertEqual(shop.call(shop.address, "GET", f"/{MARK}/")[0], 403)
+        shop = Endpoint(self.store.service.address, self.store.service.name, context)
+        self.assertEqual(shop.call("PUT", "/shop/title", "Welcome")[0], 204)
+        self.assertEqual(shop.call("GET", f"/{MARK}/")[0], 403)
 
     def change_settings(self):
         self.type_and_replace_pods("Change settings")
@@ -122,7 +123,7 @@ class KubernetesPage(unittest.TestCase):
 
     def back_up(self):
         with self.writer.paused():
-            self.in_backup = self.writer.expected.copy()
+            self.in_backup = self.writer.acked.copy()
             self.manual.type("Back up")
         self.type_and_replace_pods(ARCHIVE)
         self.manual.type(ARCHIVE)
@@ -163,8 +164,7 @@ class KubernetesPage(unittest.TestCase):
         from a moment when the survivor has them all until the other pods are gone."""
         old = self.store.volumes()
         with self.writer.paused():
-            survivor = self.store.pods()[0]["status"]["podIP"]
-            self.assertEqual(self.writer.lost_writes((survivor, CLIENT_PORT)), [])
+            self.writer.check([self.store.endpoint_of(self.store.pod(0))])
             self.type_and_await_deletion("The majority is lost", n_pods=2)
         self.manual.type("The majority is lost")
         self.store.check("The majority is lost")
@@ -195,8 +195,8 @@ class KubernetesPage(unittest.TestCase):
         with self.writer.paused():
             moment = now().replace(microsecond=0) + datetime.timedelta(seconds=2)
             wait_for(lambda: now() > moment + datetime.timedelta(seconds=2), "the moment to pass")
-            expected = self.writer.expected.copy()
-        self.writer.wait_for_writes()
+            expected = self.writer.acked.copy()
+        self.writer.wait_more()
         return f"{moment:%Y-%m-%d %H:%M:%S}", expected
 
     def go_back(self, what, remove, restore, kept):
@@ -204,12 +204,12 @@ class KubernetesPage(unittest.TestCase):
         self.manual.type_all(remove)
         self.node.erase_volumes()
         with self.writer.paused():
-            undone = self.writer.expected.keys() - kept.keys()
-            self.writer.expected = kept.copy()
+            undone = self.writer.acked.keys() - kept.keys()
+            self.writer.acked = kept.copy()
         self.manual.type_all(restore)
         self.store.check(what)
         self.assertTrue(undone)
-        self.assertEqual(undone & self.writer.stored(self.writer.address).keys(), set())
+        self.assertEqual(undone & self.store.service.stored().keys(), set())
 
     def enlarge_volumes(self):
         pods, volumes = self.store.pod_ids(), self.store.volumes()
@@ -223,8 +223,8 @@ class KubernetesPage(unittest.TestCase):
     def install_with_tls(self):
         self.manual.type("Your own CA")
         certs = self.box.home / "certs"
-        shop = Installation(self.node, "shop", tls_context(certs))
+        shop = Installation(self, self.node, "shop", tls_context(certs))
         shop.check("TLS")
-        stranger = Writer(shop.writer.address, shop.writer.host, tls_context(certs, has_cert=False))
-        self.assertEqual(stranger.call(stranger.address, "GET", f"/{MARK}/")[0], 0)
+        stranger = Endpoint(shop.service.address, shop.service.name, tls_context(certs, has_cert=False))
+        self.assertEqual(stranger.call("GET", f"/{MARK}/")[0], 0)
         self.store.check("TLS, in the first installation")

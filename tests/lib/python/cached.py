@@ -57,13 +57,18 @@ def delete_unused(parent):
             shutil.rmtree(last_use.with_suffix(""))
 
 
-def use_conda(package):
-    """Put the programs of a package of conda-forge first in PATH."""
+def conda(package):
+    """Return the directory in which a package of conda-forge is installed."""
 
     def install(path):
         must_run("micromamba", "create", "-yq", "--override-channels", "-c", "conda-forge", "-p", path, package)
 
-    programs = directory(package.partition("=")[0], package, install) + "/bin"
+    return directory(package.partition("=")[0], package, install)
+
+
+def use_conda(package):
+    """Put the programs of a package of conda-forge first in PATH."""
+    programs = conda(package) + "/bin"
     if programs not in os.get_exec_path():
         os.environ["PATH"] = programs + os.pathsep + os.environ["PATH"]
 

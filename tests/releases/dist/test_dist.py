@@ -1,11 +1,10 @@
 """Use each file of a release as its user would. Other projects' programs read the files,
-so that the code that wrote them is not their judge. The script `run` builds them."""
+so that the code that wrote them is not their judge. files.py builds them."""
 
 import hashlib
 import json
 import os
 import pathlib
-import platform
 import re
 import shlex
 import shutil
@@ -14,14 +13,28 @@ import tarfile
 import tempfile
 import unittest
 
-from tests.lib.python.machines import Namespace
+from tests.lib.python import cached, commands, machines
+from tests.lib.python.cluster import Cluster
 from tests.lib.python.processes import Process
 from tests.lib.python.settings import ROOT
+from tests.releases.dist.files import (
+    ARCHS,
+    DIST,
+    NAME,
+    NATIVE,
+    PROCESSORS,
+    SOURCE,
+    VERSION,
+    archive,
+    commit,
+    committed,
+    deb,
+    image,
+    unpacked,
+    version_line,
+)
 
-DIST = pathlib.Path(os.environ["DIST"])
-OWN = pathlib.Path(os.environ["DIST_TESTS"])  # the second build, and the unpacked programs
-PROCESSORS = {"amd64": "x86_64", "arm64": "aarch64"}
-NATIVE = next(arch for arch, name in PROCESSORS.items() if name == platform.machine())
+MISSING = machines.missing(("curl", "ip", "lintian", "skopeo", "umoci", "unshare"))
 PACKAGES = ("raftexample", "libetcdraft0", "libetcdraft-member0", "libetcdraft-dev")
 URL = "http://127.0.0.1:9121"
 
@@ -39,27 +52,13 @@ TRACES = {
 }
 
 
-def run(*words, status=0, **options):
-    r = subprocess.run(
-        [str(word) for word in words],
-        stdin=subprocess.DEVNULL,
-        text=True,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        timeout=1800,
-        **options,
-    )
-    assert r.returncode == status, "%s: status %d\n%s" % (words, r.returncode, r.stdout[-5000:])
-    return r.stdout
+def prepare():
+    cached.use_conda("kubernetes-helm=4")
 
 
-def committed(path):
-    return run("git", "show", "HEAD:" + path, cwd=ROOT)
-
-
-VERSION = re.search(r"^VERSION := (.*)", committed("Makefile"), re.M)[1]
-NAME = "raftexample-" + VERSION
-VERSION_LINE = "raftexample %s (%s)\n" % (VERSION, run("git", "rev-parse", "--short=12", "HEAD", cwd=ROOT).strip())
+def run(program, *words, status=0, **options):
+    """Run a program, check its status, and return all that it has printed."""
+    return commands.run(*words, program=program, status=status, stderr=subprocess.STDOUT, end=600, **options).stdout
 
 
 def sums(folder):
@@ -68,14 +67,6 @@ def sums(folder):
 
 def contents(folder):
     return {str(f.relative_to(folder)): f.read_bytes() for f in folder.rglob("*") if f.is_file()}
-
-
-def deb(package):
-    return DIST / ("%s_%s_%s.deb" % (package, VERSION, NATIVE))
-
-
-def image(arch):
-    return DIST / ("%s-image-%s.tar" % (NAME, arch))
 
 
 def listed_parts(file):
@@ -90,6 +81,7 @@ def listed_parts(file):
     return {part["name"]: part for part in parts}
 
 
+@unittest.skipIf(MISSING, MISSING)
 class Case(unittest.TestCase):
     maxDiff = None
 
@@ -99,7 +91,7 @@ class Case(unittest.TestCase):
 
     def check_node(self, *command, while_running=lambda network: None):
         """Start a node in a network of its own, write a key, and read it after a restart."""
-        network = Namespace()
+        network = machines.Namespace()
         self.addCleanup(network.close)
         node = Process(str(self.dir / "node.log"))
         self.addCleanup(lambda: node.is_running() and node.stop())
@@ -131,13 +123,10 @@ class Case(unittest.TestCase):
 class Folder(Case):
     def test_files(self):
         endings = [".tar.gz", "-chart.tgz", ".spdx.json"]
-        endings += [form % arch for arch in PROCESSORS for form in ("-linux-%s.tar.gz", "-image-%s.tar")]
+        endings += [form % arch for arch in ARCHS for form in ("-linux-%s.tar.gz", "-image-%s.tar")]
         self.assertEqual(
             set(sums(DIST)), {"SHA256SUMS", *(NAME + e for e in endings), *(deb(p).name for p in PACKAGES)}
         )
-
-    def test_two_builds_have_the_same_bytes(self):
-        self.assertEqual(sums(DIST), sums(OWN / "again"))
 
     def test_checksums(self):
         lines = run("sha256sum", "--check", "--strict", "SHA256SUMS", cwd=DIST).splitlines()
@@ -153,43 +142,43 @@ class Folder(Case):
 
 
 class Source(Case):
-    def test_build_without_git(self):
-        run("tar", "-xzf", DIST / (NAME + ".tar.gz"), "-C", self.dir)
+    def test_without_git(self):
+        """make dist has built all programs from this archive, so we need not build it again."""
+        run("tar", "-xzf", SOURCE, "-C", self.dir)
         (self.dir / "git").symlink_to("/bin/false")
-        env = {"PATH": "%s:%s" % (self.dir, os.environ["PATH"])}
-        # make dist has already built this archive with optimisation, which takes longer.
-        run(
-            "make",
-            "-j%d" % os.cpu_count(),
-            "CFLAGS=",
-            "install",
-            "PREFIX=%s/usr" % self.dir,
-            cwd=self.dir / NAME,
-            env=env,
-        )
-        self.assertEqual(run(self.dir / "usr/bin/raftexample", "--version"), VERSION_LINE)
-        self.check_node(self.dir / "usr/bin/raftexample")
+        env = {"PATH": f"{self.dir}:{os.environ['PATH']}"}
+        self.assertEqual(run(self.dir / NAME / "scripts/commit", env=env), commit()[:12] + "\n")
         self.assertIn("not a git repository", run("make", "dist", cwd=self.dir / NAME, status=2))
 
 
 class Static(Case):
     def check_programs(self, arch):
         emulator = [] if arch == NATIVE else ["qemu-" + PROCESSORS[arch]]
-        programs = OWN / arch / "bin"
+        programs = unpacked(arch) / "bin"
         for name in ("raftexample", "raftexample-dump"):
             self.assertNotRegex(run("readelf", "-dl", programs / name), "NEEDED|INTERP")
-            self.assertEqual(run(*emulator, programs / name, "--version"), VERSION_LINE.replace("raftexample", name))
+            self.assertEqual(run(*emulator, programs / name, "--version"), version_line(name))
         self.check_node(*emulator, programs / "raftexample")
 
-    def test_amd64(self):
-        self.check_programs("amd64")
+    def test_programs(self):
+        for arch in ARCHS:
+            with self.subTest(arch):
+                self.check_programs(arch)
 
-    def test_arm64(self):
-        self.check_programs("arm64")
+    def test_log_has_fractions(self):
+        """clang has lost the floating-point arguments of log lines (src/base/log.c)."""
+        with Cluster(3, start=False) as cluster:
+            for node in cluster.nodes:
+                node.binary = str(unpacked(NATIVE) / "bin/raftexample")
+            cluster.start()
+            leader = cluster.wait_leader()
+            leader.stop()
+            for node in cluster.others(leader):
+                self.assertRegex(node.wait_said("waited about")[0], r"waited about (?!0\.0)\d{1,3}\.\d s")
 
     def test_units_start_the_programs_of_the_archive(self):
-        for arch in PROCESSORS:
-            top = OWN / arch
+        for arch in ARCHS:
+            top = unpacked(arch)
             for name in ("raftexample", "raftexample-backup"):
                 unit = (top / "lib/systemd/system" / (name + ".service")).read_text()
                 self.assertRegex(unit, r"\nExecStart=/usr/local/bin/raftexample\s")
@@ -198,9 +187,9 @@ class Static(Case):
             self.assertIn("RAFTEXAMPLE_MEMBERS", (top / "share/raftexample/settings").read_text())
 
     def test_list_has_what_the_programs_contain(self):
-        for arch in PROCESSORS:
-            file = DIST / ("%s-linux-%s.tar.gz" % (NAME, arch))
-            program = (OWN / arch / "bin/raftexample").read_bytes()
+        for arch in ARCHS:
+            file = archive(arch)
+            program = (unpacked(arch) / "bin/raftexample").read_bytes()
             parts = listed_parts(file)
             self.assertEqual(
                 {name for name in parts if not name.startswith("gcc-")},
@@ -208,7 +197,7 @@ class Static(Case):
             )
             self.assertTrue(b"\0%s\0" % parts["openssl"]["versionInfo"].encode() in program)
             self.assertEqual(parts["llhttp"]["licenseDeclared"], "MIT")
-            self.check_licenses(file, OWN / arch / "share/doc/raftexample/licenses")
+            self.check_licenses(file, unpacked(arch) / "share/doc/raftexample/licenses")
 
 
 class Image(Case):
@@ -223,7 +212,7 @@ class Image(Case):
         return json.loads(run("skopeo", "inspect", "--config", "--raw", reference))
 
     def test_settings(self):
-        for arch in PROCESSORS:
+        for arch in ARCHS:
             config = self.config("oci-archive:%s" % image(arch))
             self.assertEqual((config["os"], config["architecture"]), ("linux", arch))
             self.assertEqual(
@@ -235,13 +224,13 @@ class Image(Case):
             self.assertEqual(config["config"]["Healthcheck"]["StartPeriod"], 600 * 10**9)
 
     def test_format_of_docker(self):
-        for arch in PROCESSORS:
+        for arch in ARCHS:
             reference = "docker-archive:%s:raftexample:%s" % (image(arch), VERSION)
             self.assertEqual(self.config(reference), self.config("oci-archive:%s" % image(arch)))
             run("skopeo", "--insecure-policy", "copy", reference, "dir:%s/%s" % (self.dir, arch))
 
     def test_contents(self):
-        for arch in PROCESSORS:
+        for arch in ARCHS:
             root, _ = self.unpack(arch)
             files = {
                 name: data
@@ -251,7 +240,7 @@ class Image(Case):
             self.assertGreater(files.pop("etc/ssl/certs/ca-certificates.crt").count(b"BEGIN CERT"), 100)
             self.assertEqual(set(files), {"raftexample", "raftexample-dump"})
             for name, data in files.items():
-                self.assertTrue(data == (OWN / arch / "bin" / name).read_bytes(), name)
+                self.assertTrue(data == (unpacked(arch) / "bin" / name).read_bytes(), name)
             self.assertIn("ca-certificates", listed_parts(image(arch)))
             self.check_licenses(image(arch), root / "licenses")
 
@@ -261,11 +250,11 @@ class Image(Case):
             for typed in (name, "/" + name):
                 self.assertEqual(
                     run("env", "-i", *process["env"], shutil.which("chroot"), root, typed, "--version"),
-                    VERSION_LINE.replace("raftexample", name),
+                    version_line(name),
                 )
 
     def test_time_zones(self):
-        for arch in PROCESSORS:
+        for arch in ARCHS:
             zones = self.unpack(arch)[0] / "usr/share/zoneinfo"
             for zone, offset in (("Asia/Tokyo", "+0900"), ("US/Eastern", "-0500"), ("Asia/Calcutta", "+0530")):
                 self.assertEqual(
@@ -319,15 +308,16 @@ class Image(Case):
                     VERSION,
                     self.dir / "image.tar",
                     status=1,
-                    env=dict(os.environ, SOURCE_DATE_EPOCH="0"),
+                    env={"SOURCE_DATE_EPOCH": "0"},
                 ),
             )
 
 
 class Chart(Case):
     def test_helm(self):
+        prepare()
         chart = DIST / (NAME + "-chart.tgz")
-        env = {"PATH": os.environ["PATH"], "HOME": str(self.dir)}
+        env = {"HOME": str(self.dir)}
         run("helm", "lint", "--strict", chart, env=env)
         self.assertIn("\nversion: %s\n" % VERSION, run("helm", "show", "chart", chart, env=env))
         self.assertEqual(
@@ -344,12 +334,12 @@ class Debian(Case):
 
     def test_program(self):
         run("dpkg-deb", "--extract", deb("raftexample"), self.dir)
-        self.assertEqual(run(self.dir / "usr/bin/raftexample", "--version"), VERSION_LINE)
+        self.assertEqual(run(self.dir / "usr/bin/raftexample", "--version"), version_line())
         self.check_node(self.dir / "usr/bin/raftexample")
 
     def test_manual_is_that_of_make_install(self):
         run("dpkg-deb", "--extract", deb("raftexample"), self.dir)
-        with tarfile.open(DIST / (NAME + ".tar.gz")) as source:
+        with tarfile.open(SOURCE) as source:
             pages = {
                 name.split("/", 1)[1]
                 for name in source.getnames()
@@ -357,7 +347,7 @@ class Debian(Case):
             }
         self.assertGreater(len(pages), 10)
         pages |= {"docs/recipes.sh", "docs/monitoring/alerts.yml", "NOTICE"}
-        for top in (self.dir / "usr", OWN / NATIVE):
+        for top in (self.dir / "usr", unpacked(NATIVE)):
             self.assertEqual(pages - set(contents(top / "share/doc/raftexample")), set())
 
     def test_packages_with_llhttp_declare_it(self):
@@ -370,15 +360,21 @@ class Debian(Case):
 
 
 class Command(Case):
+    def setUp(self):
+        super().setUp()
+        self.clone = self.enterContext(tempfile.TemporaryDirectory())
+        run("git", "clone", "--shared", "--no-checkout", ROOT, self.clone)
+        run("git", "checkout", commit(), cwd=self.clone)
+
     def make(self, *variables, status=0, path=os.environ["PATH"]):
         return run(
             shutil.which("make"),
             "dist",
             "BUILD=%s" % self.dir,
             *variables,
-            cwd=ROOT,
+            cwd=self.clone,
             status=status,
-            env={"PATH": path, "HOME": os.environ["HOME"]},
+            env={"PATH": path, "TAG": None},
         )
 
     def test_only_some_parts(self):

@@ -1,7 +1,6 @@
 """Run the static programs in a root with another release of glibc, whose configuration
 names modules. Each module ends the process that loads it."""
 
-import os
 import pathlib
 import shutil
 import subprocess
@@ -9,11 +8,11 @@ import sys
 import tempfile
 import unittest
 
-from tests.lib.python.machines import Namespace
+from tests.lib.python import cached, machines
 from tests.lib.python.processes import Process
-from tests.lib.python.settings import BINARY
+from tests.releases.dist.files import NATIVE, PROCESSORS, unpacked
 
-SYSROOT = pathlib.Path(os.environ["OTHER_GLIBC"])
+PROGRAM = str(unpacked(NATIVE) / "bin/raftexample")
 LOADED = 77
 MODULE = "void _exit(int); __attribute__((constructor)) static void loaded(void) { _exit(%d); }" % LOADED
 
@@ -70,15 +69,27 @@ while True:
 """
 
 
+def sysroot():
+    """Return a directory with the glibc of RHEL 9."""
+    processor = PROCESSORS[NATIVE]
+    package = f"sysroot_linux-{processor.removeprefix('x86_')}=2.34"
+    return pathlib.Path(cached.conda(package), processor + "-conda-linux-gnu/sysroot")
+
+
+def prepare():
+    sysroot()
+
+
+@unittest.skipIf(machines.missing(), machines.missing())
 class OtherLinux(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(tempfile.mkdtemp())
         self.addCleanup(shutil.rmtree, self.root)
-        self.network = Namespace()
+        self.network = machines.Namespace()
         self.addCleanup(self.network.close)
 
         libraries = self.root / "lib64"
-        shutil.copytree(SYSROOT / "lib64", libraries, symlinks=True, ignore=shutil.ignore_patterns("*.a"))
+        shutil.copytree(sysroot() / "lib64", libraries, symlinks=True, ignore=shutil.ignore_patterns("*.a"))
         (self.root / "lib").symlink_to("lib64")
         subprocess.run(
             ["cc", "-x", "c", "-shared", "-fPIC", "-o", libraries / "module.so", "-"],
@@ -88,7 +99,7 @@ class OtherLinux(unittest.TestCase):
         )
         for name in ("myhostname", "mdns4_minimal", "resolve", "sss"):
             (libraries / ("libnss_%s.so.2" % name)).symlink_to("module.so")
-        for program in (BINARY, BINARY + "-dump", SYSROOT / "usr/bin/getent"):
+        for program in (PROGRAM, PROGRAM + "-dump", sysroot() / "usr/bin/getent"):
             shutil.copy(program, self.root)
 
         (self.root / "etc").mkdir()
@@ -130,7 +141,7 @@ class OtherLinux(unittest.TestCase):
 
     def test_job_does_not_get_our_setting_for_openssl(self):
         self.await_health(self.start_node(), "http")
-        seen = self.network.run("env", "-i", BINARY, "lock", "http://127.0.0.1:9121", "/l", "--", shutil.which("env"))
+        seen = self.network.run("env", "-i", PROGRAM, "lock", "http://127.0.0.1:9121", "/l", "--", shutil.which("env"))
         self.assertRegex(seen.strip(), r"\ARAFTEXAMPLE_FENCE=[0-9]+\Z")
 
     def check_names(self, services):

@@ -4,22 +4,23 @@ The other tests of the guides play systemd themselves (tests/process/computers.p
 computer is a container that has booted, so the services run as their own user and in their
 sandbox, and apt runs the maintainer scripts. The test plays only ssh, scp and the bucket.
 
-OLD_PACKAGE is the package of the last release, and NEW_PACKAGE that of the present commit.
+The new package is that of make dist, and the old one that of the last release.
 """
 
-import os
 import re
 import shutil
 import subprocess
 import unittest
 
 from tests.lib.python import booted
-from tests.lib.python.released import OLD_COMMIT
+from tests.lib.python.released import HAS_HISTORY, NO_HISTORY, OLD_COMMIT
 from tests.lib.python.settings import ROOT
 from tests.lib.python.waiting import wait_for
 from tests.process import printed
 from tests.process.computers import BootedComputer
 from tests.process.guides import Guide, blocks, follows
+from tests.releases.dist import files
+from tests.releases.systemd import old_package
 
 BACKUPS = "/var/lib/raftexample-backups"
 TIMER = "raftexample-backup.timer"
@@ -64,14 +65,14 @@ class PackagedComputer(BootedComputer):
 
 
 @unittest.skipIf(booted.MISSING, booted.MISSING)
-@unittest.skipUnless("NEW_PACKAGE" in os.environ, "no packages: make check-systemd builds them")
+@unittest.skipUnless(HAS_HISTORY, NO_HISTORY)
 class Systemd(Guide):
     COMPUTER = PackagedComputer
 
     def setUp(self):
         super().setUp()
-        shutil.copy(os.environ["OLD_PACKAGE"], self.dir + "/old.deb")
-        shutil.copy(os.environ["NEW_PACKAGE"], self.dir + "/new.deb")
+        shutil.copy(old_package.path(), self.dir + "/old.deb")
+        shutil.copy(files.deb("raftexample"), self.dir + "/new.deb")
         self.first, self.second, self.third = self.three
 
     def install_package(self, computer):
