@@ -104,7 +104,7 @@ class History(unittest.TestCase):
                 with self.subTest(name, args=args):
                     expected = self.lines(name, self.url, *args)
                     self.assertEqual(self.lines(name, self.archive, *args), expected)
-                    self.assertEqual(self.lines(name, client_url(view), *args, token=view.token), expected)
+                    self.assertEqual(self.lines(name, view.url, *args, token=view.token), expected)
         self.assertGreater(n_undone, 0)
 
     def test_undo_to_the_future(self):

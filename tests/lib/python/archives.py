@@ -56,6 +56,7 @@ class View(Process):
     def __init__(self, directory, archive, *args, **env):
         super().__init__(os.path.join(directory, "view.log"))
         self.port = free_port()
+        self.url = f"http://127.0.0.1:{self.port}"
         self.cwd = os.path.join(directory, "empty")
         os.makedirs(self.cwd, exist_ok=True)
         # These variables are for a member on the same machine.
