@@ -124,7 +124,7 @@ class LastLines(unittest.TestCase):
 STAGES = """
 stage gate | 12 min | a
 # A comment.
-first  | 1 | echo first >>order
+first  | 1 | echo "first | one" | cat >>order
 left   | 2 | echo "$TEST_PORTS" >left; until [ -s right ]; do sleep 0.01; done
 right  | 2 | echo "$TEST_PORTS" >right; until [ -s left ]; do sleep 0.01; done
 last   | 1 | test -s left -a -s right && echo last >>order
@@ -168,7 +168,7 @@ class Ci(unittest.TestCase):
         self.assertIn("SEED=1; stages: gate\n", said)
         self.assertRegex(said, r"stage gate: 0 min \d+ s, of a budget of 12 min")
         self.assertEqual(self.lines_of("tools"), ["clang", "test a"])
-        self.assertEqual(self.lines_of("order"), ["first", "last"])
+        self.assertEqual(self.lines_of("order"), ["first | one", "last"])
         self.assertCountEqual(self.lines_of("left") + self.lines_of("right"), ["13000-22000", "22000-31000"])
 
     def test_all_prints_a_fresh_seed(self):
@@ -193,7 +193,7 @@ class Ci(unittest.TestCase):
             if line.startswith("stage "):
                 self.assertRegex(line, r"^stage \w+ \| \d+ min \|")
             elif line and not line.startswith("#"):
-                self.assertRegex(line, r"^[\w-]+ +\| \d \| [^ |][^|]*$")
+                self.assertRegex(line, r"^[\w-]+ +\| \d \| [^ |]")
                 self.assertRegex(above, "^# ", line)
 
     def test_verdicts(self):
