@@ -310,23 +310,22 @@ struct route_answer route_refused(enum access_verdict v)
     }
     return (struct route_answer){
         .status = 401,
-        .text =
-            v == ACCESS_NO_LOGINS  ? ACCESS_NO_LOGINS_TEXT
-            : v == ACCESS_NO_TOKEN ? "a token is needed: send the header "
-                                     "Authorization: Bearer TOKEN" SEE_LOG_IN
-            : v == ACCESS_NO_USER
-                ? "a user and a password are needed: send "
-                  "them with curl -u USER:PASSWORD, or send "
-                  "the header Authorization: Bearer TOKEN" SEE_LOG_IN
-            : v == ACCESS_STRANGER ? ACCESS_STRANGER_TEXT
-            : v == ACCESS_ENDED    ? ACCESS_ENDED_TEXT
-            : v == ACCESS_NO_SUCH_USER
-                ? "there is no user with the name in this certificate"
-            : v == ACCESS_OUTDATED ? "users or roles have changed since this "
-                                     "token was issued: log in again"
-            : v == ACCESS_WRONG_USER
-                ? "the user or password is wrong, or the token has expired"
-                : "this token is not known: send a valid one as Authorization: "
-                  "Bearer TOKEN, or as the password of any user name",
+        .text = v == ACCESS_NO_LOGINS ? ACCESS_NO_LOGINS_TEXT
+                : v == ACCESS_NO_USER
+                    ? "a user and a password are needed: send "
+                      "them with curl -u USER:PASSWORD, or send "
+                      "the header Authorization: Bearer TOKEN" SEE_LOG_IN
+                : v == ACCESS_STRANGER ? ACCESS_STRANGER_TEXT
+                : v == ACCESS_ENDED    ? ACCESS_ENDED_TEXT
+                : v == ACCESS_NO_SUCH_USER
+                    ? "there is no user with the name in this certificate"
+                : v == ACCESS_OUTDATED
+                    ? "users or roles have changed since this "
+                      "token was issued: log in again"
+                : v == ACCESS_WRONG_USER
+                    ? "the user or password is wrong, or the token has expired"
+                    : "this view needs the token that it has printed: send it "
+                      "as Authorization: Bearer TOKEN, or as the password of "
+                      "any user name",
     };
 }

@@ -16,6 +16,36 @@ static bool is_for_prefix(const struct httpapi_call *call)
            (call->lines != NULL && !call->lines->is_of_key);
 }
 
+/* Check whether the client has `right` on the key `name`, and on the folder of
+ * that name. */
+static enum access_verdict check_name(const struct httpapi_call *call,
+                                      enum access_right right,
+                                      struct bytes name)
+{
+    const struct http_gate *gate = call->api->o.listener.gate;
+    enum access_verdict v = gate->check(gate->access, &call->client, right,
+                                        name, (struct bytes){0});
+    struct buf folder = {0};
+    struct buf end = {0};
+
+    if (v == ACCESS_GRANTED) {
+        buf_append(&folder, name.data, name.len);
+        buf_append_byte(&folder, '/');
+        v = gate->check(gate->access, &call->client, right, buf_bytes(&folder),
+                        key_end_of_prefix(&end, buf_bytes(&folder)));
+    }
+    buf_release(&folder);
+    buf_release(&end);
+    return v;
+}
+
+/* Return whether the request is only for `key` and the folder of that name. */
+static bool is_for_name(const struct httpapi_call *call, struct bytes key)
+{
+    return call->lines != NULL && call->lines->is_of_name && key.len > 0 &&
+           key.data[key.len - 1] != '/';
+}
+
 /* Check whether the client has `right` on `key`. If the request is for a
  * prefix, the right must cover every key that begins with `key`. */
 static enum access_verdict check_spelling(const struct httpapi_call *call,
@@ -27,6 +57,9 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
     enum access_verdict v;
     struct buf b = {0};
 
+    if (is_for_name(call, key)) {
+        return check_name(call, right, key);
+    }
     if (is_for_prefix(call)) {
         end = key_end_of_prefix(&b, key);
     }
@@ -123,7 +156,7 @@ static enum access_verdict check_right(const struct httpapi_call *call,
         return check_spelling(call, right, key);
     }
     for (size_t i = spellings_first_common(&all);
-         (v == ACCESS_DENIED || v == ACCESS_NO_TOKEN) && i < all.n; i++) {
+         v == ACCESS_DENIED && i < all.n; i++) {
         v = check_spelling(call, right, all.items[i]);
     }
     spellings_release(&all);
@@ -132,7 +165,7 @@ static enum access_verdict check_right(const struct httpapi_call *call,
 
 bool call_may_learn(const struct httpapi_call *call)
 {
-    return http_gate_limits(call->api->o.listener.gate) == ACCESS_FREE ||
+    return http_gate_is_open(call->api->o.listener.gate) ||
            check_right(call, ACCESS_READ) == ACCESS_GRANTED;
 }
 
@@ -151,7 +184,7 @@ enum access_verdict call_check_rights(struct httpapi_call *call)
     enum access_verdict v;
 
     call->is_partial = false;
-    if (http_gate_limits(call->api->o.listener.gate) == ACCESS_FREE) {
+    if (http_gate_is_open(call->api->o.listener.gate)) {
         return ACCESS_GRANTED;
     }
     call->right = call->lines != NULL        ? call->lines->right
@@ -195,7 +228,7 @@ void call_refuse_client(struct httpapi_call *call, enum access_verdict v)
     struct buf end = {0};
     struct buf why = {0};
 
-    if (is_for_prefix(call)) {
+    if (is_for_prefix(call) && !is_for_name(call, wish.key)) {
         wish.end = key_end_of_prefix(&end, wish.key);
     }
     if (gate->refuse != NULL) {
@@ -214,6 +247,15 @@ bool call_is_allowed(struct httpapi_call *call)
     return call_check_rights(call) == ACCESS_GRANTED;
 }
 
+bool httpapi_may_read_key(const struct httpapi_lines *l, struct bytes key)
+{
+    const struct http_gate *gate = l->call->api->o.listener.gate;
+
+    return http_gate_is_open(gate) ||
+           gate->check(gate->access, &l->call->client, ACCESS_READ, key,
+                       (struct bytes){0}) == ACCESS_GRANTED;
+}
+
 static bool may_write_lease_key(void *arg, struct bytes key)
 {
     const struct httpapi_call *call = arg;
@@ -226,7 +268,7 @@ static bool may_write_lease_key(void *arg, struct bytes key)
 bool httpapi_may_use_lease(const struct httpapi_lines *l, int64_t lease)
 {
     const struct http_gate *gate = l->call->api->o.listener.gate;
-    struct access_stamp stamp;
+    struct access_stamp stamp = access_stamp_of(&l->call->client, ACCESS_WRITE);
     struct key_test test = {
         .kind = KEY_TEST_CLIENT,
         .name = {(const uint8_t *)&stamp, sizeof(stamp)},
@@ -234,10 +276,9 @@ bool httpapi_may_use_lease(const struct httpapi_lines *l, int64_t lease)
         .arg = l->call,
     };
 
-    if (http_gate_limits(gate) == ACCESS_FREE) {
+    if (http_gate_is_open(gate)) {
         return true;
     }
-    stamp = gate->stamp(gate->access, &l->call->client, ACCESS_WRITE);
     return kvstore_test_lease_keys(machine_store(l->call->api->node), lease,
                                    &test);
 }

@@ -6,7 +6,6 @@
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
-#include "src/os/time_text.h"
 
 #define ROOT text_bytes(ROOT_NAME)
 
@@ -40,16 +39,13 @@ static void report(const struct removal *r, struct bytes name, const char *what)
 static void remove_files(const struct removal *r, const struct user *user,
                          const struct user *later)
 {
-    char end[TIME_TEXT_SIZE];
-
     for (size_t i = 0; i < user->n_certificates; i++) {
         const struct user_certificate *c = &user->certificates[i];
 
         if (user_find_certificate(later, c->fingerprint) == NULL) {
             kvstore_end_certificate(r->store, user->base.name, c->fingerprint);
-            time_text_print((int64_t)c->end_s, end);
-            report(r, user->base.name, "a file, until ");
-            buf_append_str(r->out, end);
+            report(r, user->base.name, "the file ");
+            buf_append_str(r->out, user_file_id_of(c->fingerprint).text);
         }
     }
 }
@@ -102,20 +98,6 @@ static void narrow_user(const struct removal *r, const struct user *user)
 
 /* --- roles --- */
 
-/* Return whether all keys of `inner` are also keys of `outer`. */
-static bool covers_keys(const struct permission *outer,
-                        const struct permission *inner)
-{
-    if (!key_is_in_range(inner->key, outer->key, outer->end)) {
-        return false;
-    }
-    if (inner->end.len == 0 || key_is_open_end(outer->end)) {
-        return true;
-    }
-    return !key_is_open_end(inner->end) &&
-           key_compare(inner->end, outer->end) <= 0;
-}
-
 /* Return whether `right`, which is to read or to write, is part of `p`, and
  * whether the role `later` still grants it for all keys of `p`. */
 static bool keeps_right(const struct role *later, const struct permission *p,
@@ -128,7 +110,7 @@ static bool keeps_right(const struct role *later, const struct permission *p,
         const struct permission *q = &later->permissions[i];
 
         if ((q->right == right || q->right == PERMISSION_BOTH) &&
-            covers_keys(q, p)) {
+            permission_covers_keys(q, p)) {
             return true;
         }
     }

@@ -25,10 +25,6 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
     [WARNING_ACCESS_RULES_MISSING] = {
         .code = "access_rules_missing",
     },
-    [WARNING_ACCESS_TOKENS_IGNORED] = {
-        .code = "access_tokens_ignored",
-        .remedy = "give each client a user, and restart this member without --tokens",
-    },
     [WARNING_ALARM_CORRUPT] = {
         .code = "alarm_corrupt",
         .remedy = "replace this member",
@@ -109,8 +105,9 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
     },
     [WARNING_LOGIN_EXPIRES] = {
         .code = "login_expires",
-        .remedy = "find its user with raftexample rights, and replace it with "
-                  "raftexample user add NAME",
+        .remedy = "find it with raftexample rights. Replace it with "
+                  "raftexample user add NAME, and then end it with "
+                  "raftexample user remove NAME --file ID",
     },
     [WARNING_MEMBER_DISCONNECTED] = {
         .code = "member_disconnected",
@@ -132,6 +129,11 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
     },
     [WARNING_REPLACEMENT_WAITS] = {
         .code = "replacement_waits",
+    },
+    [WARNING_SECRET_CHANGING] = {
+        .code = "secret_changing",
+        .remedy = "finish replacing the secret, so that all members have the "
+                  "same single line in --secret",
     },
     [WARNING_SNAPSHOTS_FAIL] = {
         .code = "snapshots_fail",

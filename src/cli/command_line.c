@@ -26,7 +26,8 @@ const struct flag connection_flags[] = {
          "certificate of this client (RAFTEXAMPLE_CLIENT_CERT)"),
     WORD("key", "FILE", to.tls.key,
          "key of this certificate (RAFTEXAMPLE_CLIENT_KEY)"),
-    WORD("token", "TOKEN", to.token, "access token (RAFTEXAMPLE_TOKEN)"),
+    WORD("token", "TOKEN", to.token,
+         "token of a view or of a user (RAFTEXAMPLE_TOKEN)"),
     ENV_FILE,
     {0},
 };

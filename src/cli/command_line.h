@@ -96,6 +96,7 @@ struct command_line {
     const char *host;
     const char *port;
     const char *check;
+    const char *file;
     const char *may_restart;
     const char *etcd_snapshot;
     const char *archive_key;  /* flag or RAFTEXAMPLE_ARCHIVE_KEY */

@@ -121,6 +121,7 @@ static int run_with_url(struct command_line *line, struct errmsg *em)
 static int run_parsed(struct command_line *line, struct errmsg *em)
 {
     const struct cli_command *c = line->command;
+    struct errmsg news;
     int rc = local_time_check(line, (int64_t)time(NULL), em);
 
     rc = rc < 0 ? rc : read_keys(line, em);
@@ -129,6 +130,9 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
     }
     if (rc < 0) {
         return rc;
+    }
+    if (line->n_urls > 0 && credentials_expire_soon(&line->to, &news)) {
+        log_warn(&command_logger, "%s", news.text);
     }
     if (c->names_cluster) {
         name_cluster(line);

@@ -4,9 +4,12 @@
 #include "src/client/credentials.h"
 
 #include <sys/stat.h>
+#include <time.h>
 
 #include "src/client/connections.h"
 #include "src/modules/tls/tls.h"
+
+#define REMIND_S (UINT64_C(24) * 60 * 60)
 
 /* Check that a token has only visible ASCII characters. We send it in an HTTP
  * header, where a line break would end the field. */
@@ -28,7 +31,7 @@ static int check_together(const struct endpoint *to, struct errmsg *em)
     if (to->token != NULL && !is_token(to->token)) {
         return errmsg_text(em, ERR_INVALID,
                            "--token: a token can only have visible ASCII "
-                           "characters, and no blanks");
+                           "characters, and no blanks or line ends");
     }
     return 0;
 }
@@ -148,6 +151,7 @@ static int use_login_file(struct credentials *c, struct endpoint *to,
                            "one of them",
                            to->tls.secret != NULL ? "--secret" : "--cert");
     }
+    c->warn_at_s = login_file_last_third_s(&c->login_file);
     to->login_file = &c->login_file;
     to->tls.cert = to->tls.key = c->login_path;
     to->tls.ca = to->tls.ca != NULL ? to->tls.ca : c->login_path;
@@ -192,6 +196,29 @@ void credentials_release(struct credentials *c)
 }
 
 /* --- reading a login again --- */
+
+/* We read the file again, because somebody may already have replaced it. Once
+ * it has expired, the refusal of the cluster says so. */
+bool credentials_expire_soon(const struct endpoint *to, struct errmsg *news)
+{
+    struct credentials *c = to->credentials;
+    uint64_t now_s = (uint64_t)time(NULL);
+    struct login_file file;
+
+    if (c == NULL || to->login_file == NULL || now_s < c->warn_at_s) {
+        return false;
+    }
+    bool is_read = login_file_read(c->login_path, &file, NULL) == 0;
+    uint64_t third_s = is_read ? login_file_last_third_s(&file) : 0;
+    bool is_due = is_read && now_s >= third_s && now_s <= file.pem.end_s;
+
+    c->warn_at_s = third_s > now_s ? third_s : now_s + REMIND_S;
+    if (is_due) {
+        login_file_explain_end(&file, news);
+    }
+    login_file_release(&file);
+    return is_due;
+}
 
 /* --env-file may be a pipe, which we can read only once. */
 static bool can_read_user_again(const struct credentials *c)

@@ -23,6 +23,7 @@ struct credentials {
     bool needs_secret;
     const char *login_path;       /* --login or RAFTEXAMPLE_LOGIN, or NULL */
     struct login_file login_file; /* the parsed file */
+    uint64_t warn_at_s;           /* see credentials_expire_soon */
     bool has_url_of_login;        /* `url` comes from that file */
     struct env_file env_file;     /* the parsed file */
     bool has_user_of_file;        /* it gave us the token or the user */
@@ -44,6 +45,11 @@ MUST_CHECK int credentials_find(struct credentials *c, struct endpoint *to,
                                 options_getenv *env, void *env_ctx,
                                 struct errmsg *em);
 void credentials_release(struct credentials *c);
+
+/* Return whether it is time to tell the user that the login file of `to` is in
+ * the last third of its life, and put the text into *news. A command that runs
+ * for long can call this often, and gets the text once a day. */
+bool credentials_expire_soon(const struct endpoint *to, struct errmsg *news);
 
 /* Return whether the login of `to` is in files, which somebody can replace
  * while we run. */

@@ -2,6 +2,8 @@
 
 #include "src/client/login.h"
 
+#include <ctype.h>
+
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/client/error_text.h"
@@ -44,6 +46,11 @@ static int take_token(struct login *l, const struct endpoint *to,
     return 0;
 }
 
+static bool has_outer_space(struct bytes text)
+{
+    return isspace(text.data[0]) || isspace(text.data[text.len - 1]);
+}
+
 /* Handle a refused login. If the server has authentication turned off, or does
  * not know this method, we carry on without a token. The server will refuse the
  * actual request if it needs one. */
@@ -57,11 +64,21 @@ static int process_refusal(struct login *l, const struct endpoint *to,
     }
     bool may_pass = a->status / 100 == 5 || a->status == 429;
 
-    return errmsg_text(
-        em, may_pass ? ERR_NO_LEADER : ERR_AUTH_FAILED,
-        "%s refuses to log in the user %.*s: %s", to->url,
-        (int)min_size(l->user.len, 64), (const char *)l->user.data,
-        error_text_quote(to->long_text, buf_bytes(&a->body)).text);
+    int rc =
+        errmsg_text(em, may_pass ? ERR_NO_LEADER : ERR_AUTH_FAILED,
+                    "%s refuses to log in the user %.*s: %s", to->url,
+                    (int)min_size(l->user.len, 64), (const char *)l->user.data,
+                    error_text_quote(to->long_text, buf_bytes(&a->body)).text);
+
+    /* We do not remove them ourselves, because a password may really have them.
+     */
+    if (!may_pass &&
+        (has_outer_space(l->user) || has_outer_space(l->password))) {
+        return errmsg_add_advice(em, rc,
+                                 "; the name or the password begins or ends "
+                                 "with a line end or a blank");
+    }
+    return rc;
 }
 
 int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)

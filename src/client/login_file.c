@@ -11,6 +11,7 @@
 #include "src/base/text.h"
 #include "src/net/addr.h"
 #include "src/os/time_text.h"
+#include "src/server/secrets.h"
 #include "src/server/text_file.h"
 
 #define FILE_MAX MiB
@@ -62,6 +63,11 @@ int login_file_parse(const char *path, struct bytes text,
                           : out->pem.cas.len == 0    ? "CA"
                                                      : NULL;
 
+    if (missing != NULL && *pem_explain_mishap(text) != '\0') {
+        return errmsg_text(em, ERR_INVALID,
+                           "%s cannot be used as a login file%s", path,
+                           pem_explain_mishap(text));
+    }
     if (missing != NULL) {
         return errmsg_text(em, ERR_INVALID,
                            "%s is not a login file, because it has no %s: use "
@@ -79,14 +85,16 @@ int login_file_read(const char *path, struct login_file *out, struct errmsg *em)
     int rc;
 
     *out = (struct login_file){0};
+    rc = stat(path, &st) < 0 ? -errno : 0;
     /* Do not print a key that was given in place of its path. */
-    if (strstr(path, "-----") != NULL) {
-        return errmsg_text(em, ERR_INVALID,
-                           "--login and RAFTEXAMPLE_LOGIN take the path of a "
-                           "login file, not its content");
+    if (rc < 0 && secrets_may_be_content(path)) {
+        return errmsg_text(
+            em, ERR_INVALID,
+            "--login and RAFTEXAMPLE_LOGIN take the path of a "
+            "login file, not its content: there is no such file");
     }
-    if (stat(path, &st) < 0) {
-        return errmsg_set(em, -errno, "open the login file %s", path);
+    if (rc < 0) {
+        return errmsg_set(em, rc, "open the login file %s", path);
     }
     if (!S_ISREG(st.st_mode)) {
         return errmsg_text(em, ERR_INVALID,
@@ -94,7 +102,7 @@ int login_file_read(const char *path, struct login_file *out, struct errmsg *em)
                            "read more than once",
                            path);
     }
-    rc = text_file_read_raw(path, FILE_MAX, &text, em);
+    rc = text_file_read(path, FILE_MAX, &text, em);
     rc = rc < 0 ? rc : login_file_parse(path, buf_bytes(&text), out, em);
     buf_release(&text);
     return rc;
@@ -120,6 +128,23 @@ static int advise(const struct login_file *f, struct errmsg *em)
                              "raftexample user add %.*s",
                              (int)f->pem.holder.len,
                              (const char *)f->pem.holder.data);
+}
+
+uint64_t login_file_last_third_s(const struct login_file *f)
+{
+    uint64_t issued_s =
+        min_u64(f->pem.begin_s + LOGIN_FILE_MARGIN_S, f->pem.end_s);
+
+    return f->pem.end_s - (f->pem.end_s - issued_s) / 3;
+}
+
+void login_file_explain_end(const struct login_file *f, struct errmsg *em)
+{
+    char end[TIME_TEXT_SIZE];
+
+    time_text_print((int64_t)f->pem.end_s, end);
+    (void)errmsg_text(em, 0, "the login %s expires at %s", f->path, end);
+    (void)advise(f, em);
 }
 
 static int report_expiry(const struct login_file *f, struct errmsg *em)

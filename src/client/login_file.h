@@ -19,6 +19,10 @@
 
 #define LOGIN_FILE_URL "url:"
 
+/* A certificate begins this long before it is issued, as clocks may be behind.
+ */
+#define LOGIN_FILE_MARGIN_S (UINT64_C(24) * 60 * 60)
+
 struct login_file {
     const char *path; /* borrowed */
     struct buf urls;  /* a C string, with commas between the URLs */
@@ -35,6 +39,12 @@ MUST_CHECK int login_file_parse(const char *path, struct bytes text,
                                 struct login_file *out, struct errmsg *em);
 
 void login_file_release(struct login_file *f);
+
+/* Return the Unix time at which the last third of the login's life begins. */
+uint64_t login_file_last_third_s(const struct login_file *f);
+
+/* Put into `em` that the login will expire, and what to do. */
+void login_file_explain_end(const struct login_file *f, struct errmsg *em);
 
 /* A connection to `url` has failed with `rc`. If the login is to blame, replace
  * the message in `em` with one that says so. */

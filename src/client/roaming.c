@@ -408,6 +408,11 @@ bool roaming_is_settled(const struct roaming *r)
 
 void roaming_note_progress(struct roaming *r)
 {
+    struct errmsg news;
+
+    if (r->title != NULL && credentials_expire_soon(&r->to, &news)) {
+        error_text_print(r->to.long_text, r->title, news.text);
+    }
     if (r->trouble.is_said) {
         say(r, "the cluster is available now");
     }

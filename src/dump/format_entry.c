@@ -227,6 +227,9 @@ static void format_auth(struct out *o, const struct auth_change *c)
         [AUTH_LOGINS_END] = "logins_end",
         [AUTH_TOKEN_KEY] = "token_key",
         [AUTH_LOGOUT] = "logout",
+        [AUTH_LOGIN_ISSUE] = "login_issue",
+        [AUTH_LOGIN_REMOVE] = "login_remove",
+        [AUTH_SECRETS] = "secrets",
     };
     bool known = c->kind > 0 && c->kind < ARRAY_LEN(names);
 
@@ -241,6 +244,7 @@ static void format_auth(struct out *o, const struct auth_change *c)
     out_maybe_base64(o, "fingerprint", NULL, c->certificate.fingerprint);
     out_maybe_base64(o, "issuer", ", signed by ", c->certificate.issuer);
     out_maybe_number(o, "end", ", until ", c->certificate.end_s);
+    out_maybe_number(o, "secrets", ", secrets ", c->n_secrets);
 }
 
 static void format_command_content(struct out *o, const struct command *c)

@@ -20,7 +20,6 @@ struct kvstore;
 enum key_test_kind {
     KEY_TEST_USER,   /* the roles of a user (users.h) */
     KEY_TEST_CLIENT, /* the access control of this node (src/net/gate.h) */
-    KEY_TEST_GUARD,  /* the prefixes in a command (command.guard) */
 };
 
 struct key_test {

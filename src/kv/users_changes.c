@@ -45,6 +45,7 @@ static void set_password(struct users *u, struct user *user,
 
     users_set_password(u, user, user->no_password ? none : c->secret,
                        u->revision + 1);
+    user->password_secret = user->password.len > 0 ? c->password_secret : 0;
 }
 
 static int add_user(struct users *u, const struct auth_change *c)
@@ -198,6 +199,10 @@ static int revoke_permission(struct users *u, const struct auth_change *c)
 
 /* --- logins that `raftexample user add` creates --- */
 
+/* Logs of 0.9 have AUTH_LOGIN_ADD, which replaces the rights of a user, and
+ * ends a certificate to stay within this limit. */
+#define CERTIFICATES_MAX_OF_0_9 16
+
 static struct permission permission_of(const struct auth_permission *p)
 {
     return (struct permission){p->key, p->range_end, p->right};
@@ -232,6 +237,16 @@ static bool grants_again(const struct auth_change *c,
     return false;
 }
 
+static void add_permissions(struct users *u, struct role *role,
+                            const struct auth_change *c)
+{
+    for (size_t i = 0; i < c->n_permissions; i++) {
+        struct permission p = permission_of(&c->permissions[i]);
+
+        users_widen_role(u, role, &p);
+    }
+}
+
 /* Give `role` exactly the permissions in `c`. Returns whether it may have lost
  * one. */
 static bool replace_permissions(struct users *u, struct role *role,
@@ -243,17 +258,7 @@ static bool replace_permissions(struct users *u, struct role *role,
         has_lost |= !grants_again(c, &role->permissions[role->n - 1]);
         users_remove_permission(u, role, role->n - 1);
     }
-    for (size_t i = 0; i < c->n_permissions; i++) {
-        struct permission p = permission_of(&c->permissions[i]);
-        bool is_there;
-        size_t pos = role_find_permission(role, &p, &is_there);
-
-        if (!is_there) {
-            users_insert_permission(u, role, pos, &p);
-        } else if (role->permissions[pos].right != p.right) {
-            role->permissions[pos].right = PERMISSION_BOTH;
-        }
-    }
+    add_permissions(u, role, c);
     return has_lost;
 }
 
@@ -267,18 +272,21 @@ static void add_role_to_user(struct users *u, struct user *user,
     }
 }
 
+static struct bytes name_of_own_role(struct buf *b, struct bytes user)
+{
+    buf_append_str(b, OWN_ROLE_PREFIX);
+    buf_append(b, user.data, user.len);
+    return buf_bytes(b);
+}
+
 /* Give the user the rights in `c`, instead of those from the last such change.
  * Returns whether it may have lost one. */
 static bool replace_rights(struct users *u, struct user *user,
                            const struct auth_change *c)
 {
     struct buf name = {0};
+    const struct auth_change own = {.name = name_of_own_role(&name, c->name)};
     bool has_lost = false;
-
-    buf_append_str(&name, OWN_ROLE_PREFIX);
-    buf_append(&name, c->name.data, c->name.len);
-
-    const struct auth_change own = {.name = buf_bytes(&name)};
 
     if (c->n_permissions == 0) {
         has_lost = delete_role(u, &own) > 0;
@@ -308,13 +316,15 @@ static size_t first_to_expire(const struct user *user)
     return first;
 }
 
+/* Record a certificate. If the user already has `most` of them, the one that
+ * expires first makes room. */
 static void add_certificate(struct users *u, struct user *user,
-                            const struct auth_certificate *c)
+                            const struct auth_certificate *c, size_t most)
 {
     if (user_find_certificate(user, c->fingerprint.data) != NULL) {
         return;
     }
-    if (user->n_certificates == USER_CERTIFICATES_MAX) {
+    if (user->n_certificates >= most) {
         users_remove_certificate(u, user, first_to_expire(user));
     }
     users_append_certificate(u, user, c);
@@ -323,7 +333,8 @@ static void add_certificate(struct users *u, struct user *user,
 /* Create the user if necessary, set its rights, and add the login. This is one
  * change, so an interrupted command never leaves a user with half its
  * rights. */
-static int add_login(struct users *u, const struct auth_change *c)
+static int add_login(struct users *u, const struct auth_change *c,
+                     size_t most_certificates)
 {
     bool has_rights = c->n_permissions > 0 || c->is_admin;
     bool is_new = user_by_name(u, c->name, NULL) == NULL;
@@ -349,9 +360,70 @@ static int add_login(struct users *u, const struct auth_change *c)
         set_password(u, user, c);
         has_lost |= !is_new;
     } else {
-        add_certificate(u, user, &c->certificate);
+        add_certificate(u, user, &c->certificate, most_certificates);
     }
     return has_lost ? CHANGE_LOWERS : CHANGE_ADDS;
+}
+
+/* Return whether `c` names no rights, or just those that an earlier such change
+ * would have given to the user. */
+static bool keeps_rights(const struct users *u, const struct user *user,
+                         const struct auth_change *c)
+{
+    if (c->n_permissions == 0 && !c->is_admin) {
+        return true;
+    }
+    struct buf b = {0};
+    struct bytes name = name_of_own_role(&b, c->name);
+    struct users *scratch = users_new();
+
+    users_insert_role(scratch, 0, name);
+    struct role *named = role_by_name(scratch, name, NULL);
+
+    add_permissions(scratch, named, c);
+    bool is_same = c->is_admin == user_is_root(user) &&
+                   roles_are_equal(named, user_has_role(user, name)
+                                              ? users_find_role(u, name)
+                                              : NULL);
+
+    users_unref(scratch);
+    buf_release(&b);
+    return is_same;
+}
+
+/* Like add_login, but refuse anything that would affect the user's other
+ * logins. */
+static int issue_login(struct users *u, const struct auth_change *c)
+{
+    const struct user *user = user_by_name(u, c->name, NULL);
+
+    if (user != NULL && is_valid_login(c) && !keeps_rights(u, user, c)) {
+        return ERR_OTHER_RIGHTS;
+    }
+    if (user != NULL && c->secret.len == 0 &&
+        user->n_certificates == USER_CERTIFICATES_MAX &&
+        user->certificates[first_to_expire(user)].end_s >= c->now_s) {
+        return ERR_TOO_MANY_LOGINS;
+    }
+    return add_login(u, c, USER_CERTIFICATES_MAX);
+}
+
+static int remove_login(struct users *u, const struct auth_change *c)
+{
+    struct user *user = user_by_name(u, c->name, NULL);
+    struct bytes id = c->certificate.fingerprint;
+
+    if (user == NULL) {
+        return ERR_USER_NOT_FOUND;
+    }
+    for (size_t i = 0; id.len == USER_FILE_ID_BYTES && i < user->n_certificates;
+         i++) {
+        if (memcmp(user->certificates[i].fingerprint, id.data, id.len) == 0) {
+            users_remove_certificate(u, user, i);
+            return CHANGE_ADDS; /* for the reason in end_old_logins */
+        }
+    }
+    return ERR_LOGIN_NOT_FOUND;
 }
 
 /* End all certificates of a user but the newest. This is the last step of
@@ -384,6 +456,64 @@ void kvstore_end_certificate(struct kvstore *s, struct bytes name,
     ASSERT(c != NULL);
     users_remove_certificate(u, user, (size_t)(c - user->certificates));
     u->lowered_at = ++u->revision;
+}
+
+/* --- the record of secrets --- */
+
+/* Assign the passwords that belong to no secret yet to the secret `id`. */
+static void assign_passwords(struct users *u, uint64_t id)
+{
+    for (size_t i = 0; i < u->users.n; i++) {
+        struct user *user = container_of(u->users.items[i], struct user, base);
+
+        if (user->password.len > 0 && user->password_secret == 0) {
+            user->password_secret = id;
+        }
+    }
+}
+
+/* Return the secrets of `all` that are not in `others`. */
+static struct secret_set secrets_without(const struct secret_set *all,
+                                         const struct secret_set *others)
+{
+    struct secret_set rest = {0};
+
+    for (size_t i = 0; i < all->n; i++) {
+        if (!secret_set_has(others, all->ids[i])) {
+            (void)secret_set_add(&rest, all->ids[i]);
+        }
+    }
+    return rest;
+}
+
+static int record_secrets(struct users *u, const struct auth_change *c)
+{
+    struct secret_record *r = &u->secrets;
+    struct secret_set trusted = {0};
+
+    for (size_t i = 0; i < c->n_secrets; i++) {
+        (void)secret_set_add(&trusted, c->secrets[i]);
+    }
+    if (trusted.n == 0 || secret_set_equal(&trusted, &r->trusted)) {
+        return 0;
+    }
+    struct secret_set dropped = secrets_without(&r->trusted, &trusted);
+
+    /* If we cannot tell which secret is the older one, we let the passwords end
+     * with the first that is dropped. */
+    if (r->trusted.n == 1 || dropped.n > 0) {
+        assign_passwords(u, dropped.n > 0 ? dropped.ids[0] : r->trusted.ids[0]);
+    }
+    r->trusted = trusted;
+    if (dropped.n == 0) {
+        r->dropped = secrets_without(&r->dropped, &trusted);
+        return CHANGE_ADDS;
+    }
+    r->dropped = dropped;
+    r->dropped_at = u->revision + 1;
+    /* Clients that have done all steps must not see a write fail, so we let the
+     * requests that are on their way finish. */
+    return CHANGE_ADDS;
 }
 
 /* --- turning authentication on and off --- */
@@ -441,13 +571,14 @@ static int disable(struct users *u)
     return were_on ? CHANGE_ADDS : 0;
 }
 
-/* Check whether the user c->by may make this change. Two kinds come only from
+/* Check whether the user c->by may make this change. Some kinds come only from
  * holders of the cluster's secret, whose rights do not depend on any user. */
 static int check_root(const struct users *u, const struct auth_change *c)
 {
     const struct user *user;
 
-    if (!u->are_on || c->kind == AUTH_CLOSE || c->kind == AUTH_LOGIN_ADD) {
+    if (!u->are_on || c->kind == AUTH_CLOSE || c->kind == AUTH_LOGIN_ADD ||
+        c->kind == AUTH_LOGIN_ISSUE || c->kind == AUTH_SECRETS) {
         return 0;
     }
     if (c->by == 0) {
@@ -488,7 +619,13 @@ static int carry_out_change(struct users *u, const struct auth_change *c)
     case AUTH_CLOSE:
         return close_cluster(u, c);
     case AUTH_LOGIN_ADD:
-        return add_login(u, c);
+        return add_login(u, c, CERTIFICATES_MAX_OF_0_9);
+    case AUTH_LOGIN_ISSUE:
+        return issue_login(u, c);
+    case AUTH_LOGIN_REMOVE:
+        return remove_login(u, c);
+    case AUTH_SECRETS:
+        return record_secrets(u, c);
     case AUTH_LOGINS_END:
         return end_old_logins(u, c);
     default:

@@ -4,7 +4,7 @@
  * or an archive. That is why it is not part of the store. It reaches the
  * members through the log, and in a field of snapshots that a backup blanks
  * (backup_read_snapshot). A restored cluster therefore has no key, and draws a
- * new one.
+ * new one. So does a cluster that has dropped a secret.
  *
  * Release 0.8 keeps its key in the store, as users.secret. We use that one
  * until all members run 0.9, and then replace it. */

@@ -22,6 +22,7 @@ struct certified *certified_copy(const struct certified *c)
     }
     struct certified *copy = certified_new(c->kind, text_bytes(c->name));
 
+    copy->secret = c->secret;
     memcpy(copy->fingerprint, c->fingerprint, sizeof(c->fingerprint));
     return copy;
 }

@@ -20,6 +20,7 @@ enum certified_kind {
 
 struct certified {
     enum certified_kind kind;
+    uint64_t secret; /* that has signed it, or 0 (src/base/secret_id.h) */
     /* SHA-256 of the certificate in DER form. */
     uint8_t fingerprint[CERTIFIED_FINGERPRINT];
     char name[]; /* the common name, which is never empty */

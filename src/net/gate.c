@@ -14,7 +14,7 @@ struct access_client http_gate_identify(const struct http_gate *g,
 {
     struct access_client c = {.certified = http_exchange_certified(x)};
 
-    if (http_gate_limits(g) != ACCESS_FREE) {
+    if (!http_gate_is_open(g)) {
         c = g->identify(g->access, authorization, http_exchange_peer(x),
                         c.certified);
     }
@@ -88,9 +88,8 @@ void http_guard_request(const struct http_guard *g, struct http_exchange *x,
                                                .on_abort = on_abort};
     struct bytes authorization = http_head_field(h, "Authorization");
     struct access_client c = http_gate_identify(g->gate, x, authorization);
-    enum access_verdict v = http_gate_limits(g->gate) == ACCESS_FREE
-                                ? ACCESS_GRANTED
-                                : g->check(g->gate, &c);
+    enum access_verdict v =
+        http_gate_is_open(g->gate) ? ACCESS_GRANTED : g->check(g->gate, &c);
 
     if (v != ACCESS_PENDING) {
         g->answer(g->ctx, x, &c, v);

@@ -6,6 +6,8 @@
 #include "src/base/text.h"
 
 #define LONG_PASSWORD 64 /* too long to be a mistyped port number */
+#define LONG_NAME     32
+#define LONG_PATH     400 /* too long for a message */
 
 bool secrets_has_key(const char *value)
 {
@@ -15,6 +17,7 @@ bool secrets_has_key(const char *value)
         "AGE-SECRET-KEY-",      /* age */
         "QUdFLVNFQ1JFVC1LRVkt", /* age in base64 */
         "IyBjcmVhdGVkOi",       /* "# created:" of age-keygen in base64 */
+        "IyBUaGUgbG9naW4g",     /* "# The login " of user add in base64 */
     };
 
     for (size_t i = 0; i < ARRAY_LEN(marks); i++) {
@@ -23,6 +26,22 @@ bool secrets_has_key(const char *value)
         }
     }
     return false;
+}
+
+/* Hex and base64 have long runs without a slash or a dot, which the names of
+ * files rarely have. */
+bool secrets_may_be_content(const char *path)
+{
+    size_t len = strlen(path);
+    bool has_long_run = false;
+
+    for (size_t at = 0; at < len; at += strcspn(path + at, "/") + 1) {
+        size_t n = strcspn(path + at, "/");
+
+        has_long_run |= n >= LONG_NAME && memchr(path + at, '.', n) == NULL;
+    }
+    return secrets_has_key(path) || len >= LONG_PATH ||
+           (has_long_run && path[0] != '/');
 }
 
 /* Return whether a word that contains a colon could be the start of

@@ -13,6 +13,10 @@
  * recognize them in base64, which is how Kubernetes shows secrets. */
 bool secrets_has_key(const char *value);
 
+/* Return whether `path`, which names no file, could be the content of one. We
+ * must not repeat it in a message then. */
+bool secrets_may_be_content(const char *path);
+
 /* Replace any USER:PASSWORD in the message with ***. Returns the message
  * text. */
 const char *secrets_hide_logins(struct errmsg *em);

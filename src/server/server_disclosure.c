@@ -25,7 +25,7 @@ bool disclosure_allows(const struct server *s,
     if (client == NULL) {
         return false;
     }
-    return http_gate_limits(&s->gate) == ACCESS_FREE ||
+    return http_gate_is_open(&s->gate) ||
            s->gate.check(s->gate.access, client, right, all, all) ==
                ACCESS_GRANTED;
 }

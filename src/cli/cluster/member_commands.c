@@ -221,9 +221,6 @@ static void print_protection(const struct endpoint *to, const char *peer_url)
         (void)printf(" --cert FILE --key FILE%s",
                      to->tls.cert != NULL ? " --client-ca FILE" : "");
     }
-    if (to->token != NULL) {
-        (void)printf(" --tokens FILE");
-    }
 }
 
 /* Print the command that starts the new member. --join needs no URL here,

@@ -2,15 +2,22 @@
  * list, and we print it unchanged. While the secret is being replaced, we add
  * which of its lines signs under which name. */
 
+#include "src/cli/cluster/rights.h"
+
 #include <stdio.h>
 
+#include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
 #include "src/cli/commands.h"
 #include "src/client/cluster_calls.h"
+#include "src/client/json_field.h"
 #include "src/modules/tls/secret.h"
 #include "src/modules/tls/tls.h"
 #include "src/net/gate.h"
+
+/* `status` names this many expiring files. */
+#define NAMED_MAX 10
 
 static void print_signers(const struct endpoint *to)
 {
@@ -24,25 +31,78 @@ static void print_signers(const struct endpoint *to)
     }
 }
 
-int rights_run(const struct command_line *c, struct errmsg *em)
+static int get_list(const struct endpoint *to, bool as_json,
+                    struct http_answer *a, struct errmsg *em)
 {
     const struct http_call call = {
         .method = "GET",
         .target = "/",
-        .fields = "Accept: " ACCESS_LIST_TYPE "\r\n",
+        .fields = as_json ? "Accept: " ACCESS_LIST_JSON_TYPE "\r\n"
+                          : "Accept: " ACCESS_LIST_TYPE "\r\n",
         .field = "Content-Type",
     };
-    struct http_answer a;
-    int rc = cluster_call(&c->to, &call, &a, em);
+    int rc = cluster_call(to, &call, a, em);
 
     /* Another program may answer 200 to everything. */
-    if (rc == 0 && !text_is(buf_bytes(&a.field), ACCESS_LIST_TYPE)) {
-        rc = errmsg_text(em, ERR_REFUSED, CLUSTER_NOT_A_MEMBER, c->to.url);
+    if (rc == 0 &&
+        !text_is(buf_bytes(&a->field),
+                 as_json ? ACCESS_LIST_JSON_TYPE : ACCESS_LIST_TYPE)) {
+        rc = errmsg_text(em, ERR_REFUSED, CLUSTER_NOT_A_MEMBER, to->url);
     }
+    return rc;
+}
+
+int rights_run(const struct command_line *c, struct errmsg *em)
+{
+    struct http_answer a;
+    int rc = get_list(&c->to, c->json, &a, em);
+
     if (rc == 0) {
         (void)fwrite(a.body.data, 1, a.body.len, stdout);
+    }
+    if (rc == 0 && !c->json) {
         print_signers(&c->to);
     }
     http_answer_release(&a);
     return rc;
+}
+
+static void put_file(struct buf *out, struct bytes user, struct bytes file)
+{
+    char *name = json_field_text(user, "name");
+    char *id = json_field_text(file, "id");
+
+    buf_printf(out, "file %s of %s", id, name);
+    xfree(name);
+    xfree(id);
+}
+
+void rights_put_expiring(const struct endpoint *to, struct buf *out)
+{
+    struct http_answer a;
+    struct errmsg em;
+    struct bytes users = {0};
+    struct bytes user;
+    struct bytes file;
+    size_t n = 0;
+
+    if (get_list(to, true, &a, &em) == 0) {
+        users = json_field(buf_bytes(&a.body), "users");
+    }
+    while (json_field_take_item(&users, &user)) {
+        struct bytes files = json_field(user, "files");
+
+        while (json_field_take_item(&files, &file)) {
+            if (json_field_is_true(file, "needs_attention") &&
+                ++n <= NAMED_MAX) {
+                buf_append_str(out, n == 1 ? " (" : ", ");
+                put_file(out, user, file);
+            }
+        }
+    }
+    if (n > NAMED_MAX) {
+        buf_printf(out, ", and %zu more", n - NAMED_MAX);
+    }
+    buf_append_str(out, n > 0 ? ")" : "");
+    http_answer_release(&a);
 }

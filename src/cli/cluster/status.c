@@ -10,6 +10,8 @@
 #include "proto/init.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
+#include "src/base/warning.h"
+#include "src/cli/cluster/rights.h"
 #include "src/cli/cluster/status_use.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/key_text.h"
@@ -302,11 +304,25 @@ static void put_json(struct buf *b, struct report *r)
     buf_release(&line);
 }
 
+/* The warnings of members are public, so they name no users. */
+static void name_expiring_logins(struct report *r)
+{
+    for (size_t i = 0; i < r->v.n_warnings; i++) {
+        struct verdict_warning *w = &r->v.warnings[i];
+
+        if (strcmp(w->code, warning_kind_of(WARNING_LOGIN_EXPIRES)->code) ==
+            0) {
+            rights_put_expiring(&r->asked, &w->text);
+        }
+    }
+}
+
 static int print_report(struct report *r, bool is_json, struct errmsg *em)
 {
     struct buf b = {0};
     int rc;
 
+    name_expiring_logins(r);
     if (is_json) {
         put_json(&b, r);
     } else {

@@ -53,31 +53,37 @@ static void add_url(struct text_set *urls, const char *text,
     text_set_add(urls, url);
 }
 
-int user_members_urls(const struct command_line *c, struct text_set *out,
+int user_members_find(const struct command_line *c, struct user_members *out,
                       struct errmsg *em)
 {
-    Etcd__MemberListResponse *list;
-    int rc = cluster_members(&c->to, &list, em);
+    int rc = cluster_members(&c->to, &out->list, em);
 
     if (rc < 0) {
         return rc;
     }
-    for (size_t i = 0; i < list->n_members; i++) {
-        if (list->members[i]->n_clienturls > 0) {
-            add_url(out, list->members[i]->clienturls[0], true);
+    for (size_t i = 0; i < out->list->n_members; i++) {
+        if (out->list->members[i]->n_clienturls > 0) {
+            add_url(&out->urls, out->list->members[i]->clienturls[0], true);
         }
     }
     /* A given URL may be that of a load balancer. One on loopback is a tunnel
      * or the local node, and would lead nowhere on the user's machine. */
     for (size_t i = 0; i < c->n_urls; i++) {
-        add_url(out, c->urls[i], out->n == 0);
+        add_url(&out->urls, c->urls[i], out->urls.n == 0);
     }
-    cluster_free(list);
     return 0;
 }
 
-void user_members_await(const struct command_line *c,
-                        const struct text_set *urls)
+void user_members_release(struct user_members *m)
+{
+    cluster_free(m->list);
+    text_set_release(&m->urls);
+}
+
+/* --- waiting for a change --- */
+
+/* Return whether the member `m` has applied all changes so far. */
+static bool confirms(const struct command_line *c, const Etcd__Member *m)
 {
     /* This call begins with a linearizable read. */
     const struct http_call call = {.method = "POST",
@@ -85,21 +91,63 @@ void user_members_await(const struct command_line *c,
                                    .body = "{}",
                                    .silence_ms = AWAIT_MS};
     struct endpoint member = c->to;
+    struct text_set secure = {0};
+    struct http_answer a;
+    struct errmsg why;
 
-    for (size_t i = 0; i < urls->n; i++) {
-        struct http_answer answer;
-        struct errmsg why;
-
-        member.url = urls->items[i];
-        /* The member that has confirmed a change has also applied it. */
-        if (strcmp(member.url, c->to.url) == 0) {
-            continue;
-        }
-        if (http_call(&member, &call, &answer, &why) < 0) {
-            log_debug(&command_logger, "%s", why.text);
-        }
-        http_answer_release(&answer);
+    if (text_starts_with(text_bytes(c->to.url), "https:")) {
+        add_url(&secure, m->clienturls[0], true);
     }
+    member.url = secure.n > 0 ? secure.items[0] : m->clienturls[0];
+    if (http_call(&member, &call, &a, &why) < 0) {
+        log_debug(&command_logger, "%s", why.text);
+    }
+    struct bytes header = json_field(buf_bytes(&a.body), "header");
+    /* A member that refuses the login that we have just removed knows of that.
+     */
+    bool is_current = json_field_u64(header, "member_id") == m->id ||
+                      a.refusal == REFUSAL_ENDED;
+
+    http_answer_release(&a);
+    text_set_release(&secure);
+    return is_current;
+}
+
+static void warn_of_member(const Etcd__Member *m)
+{
+    struct buf name = {0};
+
+    text_put_shown(&name, text_bytes(m->name));
+    buf_append_str(&name, " at ");
+    text_put_shown(&name, text_bytes(m->clienturls[0]));
+    log_warn(
+        &command_logger,
+        "member %s has not confirmed this. If it runs, but is cut off from "
+        "the others, it allows reads of its old data by the old rights, "
+        "until it hears from them or you stop it",
+        buf_cstr(&name));
+    buf_release(&name);
+}
+
+bool user_members_await(const struct command_line *c,
+                        const struct user_members *m, bool warns)
+{
+    bool have_all = true;
+
+    for (size_t i = 0; i < m->list->n_members; i++) {
+        const Etcd__Member *member = m->list->members[i];
+        /* The member that has confirmed a change has also applied it. One
+         * without a URL has never served. */
+        bool has_it = (m->list->header != NULL &&
+                       member->id == m->list->header->member_id) ||
+                      member->n_clienturls == 0 || confirms(c, member);
+
+        if (!has_it && warns) {
+            warn_of_member(member);
+        }
+        have_all &= has_it;
+    }
+    return have_all;
 }
 
 /* --- hosts --- */

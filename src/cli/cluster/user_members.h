@@ -4,6 +4,7 @@
 #ifndef SRC_CLI_CLUSTER_USER_MEMBERS_H
 #define SRC_CLI_CLUSTER_USER_MEMBERS_H
 
+#include "proto/etcd.pb-c.h"
 #include "src/cli/command_line.h"
 
 /* A list of texts without duplicates. Initialize it with {0}. */
@@ -14,20 +15,28 @@ struct text_set {
 
 void text_set_release(struct text_set *set);
 
-/* Collect the URLs at which clients reach the members over TLS. These are the
- * ones that the members announce, and then those that the user has given. */
-MUST_CHECK int user_members_urls(const struct command_line *c,
-                                 struct text_set *out, struct errmsg *em);
+/* Initialize this with {0}. */
+struct user_members {
+    Etcd__MemberListResponse *list; /* owned */
+    /* The URLs at which clients reach the members over TLS. These are the ones
+     * that the members announce, and then those that the user has given. */
+    struct text_set urls;
+};
+
+MUST_CHECK int user_members_find(const struct command_line *c,
+                                 struct user_members *out, struct errmsg *em);
+void user_members_release(struct user_members *m);
 
 /* Collect all hosts in the certificates of the members. */
 MUST_CHECK int user_members_hosts(const struct command_line *c,
                                   struct text_set *out, struct errmsg *em);
 
-/* Wait until the members at `urls` have applied all changes so far. We skip
- * members that do not answer soon, because they will apply the changes before
- * they serve any newer data. We also skip c->to, so the changes must have been
- * sent there. */
-void user_members_await(const struct command_line *c,
-                        const struct text_set *urls);
+/* Wait until the members have applied all changes so far, which must have been
+ * sent to c->to. Returns false if one of them does not confirm that soon. It
+ * will apply the changes before it serves any newer data, but until then it
+ * serves its old data by the old rights. If `warns` is set, we say so, and name
+ * it. */
+bool user_members_await(const struct command_line *c,
+                        const struct user_members *m, bool warns);
 
 #endif /* SRC_CLI_CLUSTER_USER_MEMBERS_H */

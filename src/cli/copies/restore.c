@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <time.h>
+#include <uv.h>
 
 #include "src/archive/last_users.h"
 #include "src/backup/etcd_snapshot.h"
@@ -165,37 +166,81 @@ static void put_removed(struct bytes removed, struct buf *out)
 
 /* --- creating a member --- */
 
-/* List the logins that come back with the state, because we may not know of
- * their removal. */
-static void put_logins(const struct source *s, struct buf *out)
+/* Append the logins that come back with the state, each on an indented line
+ * that begins with a newline. */
+static void list_logins(const struct source *s, struct buf *out)
 {
     const struct users *u = kvstore_users(s->state.store);
-    const char *head = s->is_backup || s->c->old_logins
-                           ? "\nthese logins work again, even if they were "
-                             "removed later; newer ones do not:"
-                           : "\nthese logins work again; newer ones do not:";
-    char end[TIME_TEXT_SIZE];
 
     for (size_t i = 0; u != NULL && i < u->users.n; i++) {
         const struct user *user =
             container_of(u->users.items[i], struct user, base);
 
         for (size_t k = 0; k < user->n_certificates; k++) {
-            if (user->certificates[k].end_s >= (uint64_t)time(NULL)) {
-                time_text_print((int64_t)user->certificates[k].end_s, end);
-                buf_printf(out, "%s\n  ", head);
+            const struct user_certificate *c = &user->certificates[k];
+
+            if (user_certificate_state(u, c, (uint64_t)time(NULL)) ==
+                LOGIN_VALID) {
+                buf_append_str(out, "\n  ");
                 text_put_shown(out, user->base.name);
-                buf_printf(out, ": a file, until %s", end);
-                head = "";
+                buf_printf(out, ": the file %s",
+                           user_file_id_of(c->fingerprint).text);
             }
         }
-        if (user->password.len > 0 && u->are_on) {
-            buf_printf(out, "%s\n  ", head);
+        /* Before users are enabled, a password only has a future if it was set
+         * with the secret. */
+        if (user_has_working_password(u, user) &&
+            (u->are_on || user->password_secret != 0)) {
+            buf_append_str(out, "\n  ");
             text_put_shown(out, user->base.name);
             buf_append_str(out, ": a password");
-            head = "";
         }
     }
+}
+
+static void put_logins(const struct source *s, struct buf *out)
+{
+    struct buf list = {0};
+
+    list_logins(s, &list);
+    if (list.len > 0) {
+        buf_printf(out, "\nthese logins work again%s; newer ones do not:%s",
+                   s->is_backup || s->c->old_logins
+                       ? ", even if they were removed later"
+                       : "",
+                   buf_cstr(&list));
+    }
+    buf_release(&list);
+}
+
+/* Unlike an archive, a backup does not know which of its logins were removed
+ * later. Only the operator can tell. */
+static int confirm_logins(const struct source *s, struct errmsg *em)
+{
+    struct buf list = {0};
+
+    if (s->is_backup && !s->c->old_logins) {
+        list_logins(s, &list);
+    }
+    if (list.len == 0) {
+        return 0;
+    }
+    progress_line_clear();
+    (void)fprintf(stderr,
+                  "the backup has these logins, and cannot know which of them "
+                  "were removed later:%s\n",
+                  buf_cstr(&list));
+    buf_release(&list);
+    if (uv_guess_handle(0) == UV_TTY &&
+        terminal_confirm("let them work again")) {
+        return 0;
+    }
+    return errmsg_text(
+        em, ERR_REFUSED,
+        "nothing was restored. To bring back these logins, add "
+        "--old-logins, and then remove those that must not work. To "
+        "restore only the keys, add --without-users: a cluster "
+        "without --secret then needs no login" SEE_CONFIRM_LOGINS);
 }
 
 /* After a loss, people reach for the daily backup, and may forget that the
@@ -299,6 +344,7 @@ static int restore_member(const struct command_line *c, const struct options *o,
         rc = restore_enable_users(s.state.store, em);
         rc = rc < 0 ? errmsg_prefix(em, rc, "%s", s.query.dir) : 0;
     }
+    rc = rc < 0 ? rc : confirm_logins(&s, em);
     rc = rc < 0 ? rc : service_dirs_make(c, o, em);
     rc = rc < 0 ? rc : write_member(&s, o, buf_bytes(&removed), em);
     buf_release(&removed);

@@ -135,6 +135,8 @@ int undo_overlap_check(struct undo *u, struct errmsg *em)
     u->takes_longer_names = false;
     if (rc == 0 && o.n_longer > 0) {
         rc = refuse(&o, em);
+    } else if (rc == ERR_PERMISSION_DENIED) {
+        rc = 0; /* a user without rights for longer names cannot mean them */
     }
     buf_release(&o.key);
     buf_release(&o.longer);

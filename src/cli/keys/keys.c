@@ -283,6 +283,48 @@ static int report_empty_list(struct key_command *cmd, struct errmsg *em)
 /* We search for "*", because a search returns the keys without their values. */
 #define LIST_FIELDS "Accept: application/x-ndjson\r\nX-Search: *\r\n"
 
+/* List the key whose name was typed, if it exists and we may read it. Returns 1
+ * if we have listed it. */
+static int list_only_key(struct listing *l, bool has_sizes, struct errmsg *em)
+{
+    Etcd__RangeResponse *r;
+    struct buf line = {0};
+    int rc = key_get(&l->cmd->c->to, l->cmd->key, &r, em);
+
+    if (rc < 0 || r == NULL) {
+        return rc == ERR_PERMISSION_DENIED ? 0 : rc;
+    }
+    const Etcd__KeyValue *kv = r->kvs[0];
+
+    pair_json_put_member(&line, '{', "key",
+                         (struct bytes){kv->key.data, kv->key.len});
+    buf_printf(&line, ",\"revision\":%" PRIi64, kv->mod_revision);
+    buf_printf(&line, has_sizes ? ",\"size\":%zu}" : "}", kv->value.len);
+    rc = list_key(l, buf_bytes(&line), em);
+    buf_release(&line);
+    cluster_free(r);
+    return rc < 0 ? rc : 1;
+}
+
+/* The right for /web does not cover /webhooks, so the cluster refuses to list
+ * the prefix /web. Its user can only mean the key and the folder of that name.
+ */
+static int list_name(struct listing *l, bool has_sizes, struct http_call call,
+                     struct http_answer *a, struct errmsg *em)
+{
+    int n_listed = list_only_key(l, has_sizes, em);
+    struct buf folder = {0};
+
+    buf_append(&folder, l->cmd->key.data, l->cmd->key.len);
+    buf_append_byte(&folder, '/');
+    http_answer_release(a);
+    int rc = key_call_prefix(&l->cmd->c->to, buf_bytes(&folder), call, a, em);
+
+    a->has_body |= n_listed > 0;
+    buf_release(&folder);
+    return n_listed < 0 ? n_listed : rc;
+}
+
 static int list_keys(struct key_command *cmd, struct errmsg *em)
 {
     const struct command_line *c = cmd->c;
@@ -304,6 +346,10 @@ static int list_keys(struct key_command *cmd, struct errmsg *em)
     }
     change_line_init(&l.line);
     rc = key_call_prefix(&c->to, cmd->key, call, &a, em);
+    if (rc == ERR_PERMISSION_DENIED && cmd->key.len > 0 &&
+        cmd->key.data[cmd->key.len - 1] != '/') {
+        rc = list_name(&l, has_sizes, call, &a, em);
+    }
     if (rc == 0 && !a.has_body) {
         rc = report_empty_list(cmd, em);
     }

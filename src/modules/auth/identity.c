@@ -4,13 +4,12 @@
 
 #include "src/base/buf.h"
 #include "src/base/json.h"
-#include "src/base/text.h"
 #include "src/modules/auth/access.h"
 #include "src/net/http.h"
 
 static bool can_log_in(const struct access *a)
 {
-    return access_has_users_on(a) || access_has_tokens(a);
+    return access_has_users_on(a) || access_has_viewer(a);
 }
 
 /* Return whether the client's login is its Authorization header. */
@@ -36,18 +35,8 @@ static enum access_verdict check(const struct http_gate *gate,
 {
     const struct access *a = gate->access;
 
-    if (!c->has_token) {
-        return access_check_login(a, c);
-    }
-    enum access_verdict v = access_check_any(a, c, ACCESS_READ);
-
-    if (v != ACCESS_GRANTED && v != ACCESS_DENIED) {
-        return v;
-    }
-    bool needs_listing = access_has_tokens(a) && !access_has_users_on(a);
-
-    return needs_listing && !access_lists_token(a, c) ? ACCESS_UNKNOWN
-                                                      : ACCESS_GRANTED;
+    return c->has_token ? access_check_any(a, c, ACCESS_READ)
+                        : access_check_login(a, c);
 }
 
 static void put_name(struct buf *b, const struct access *a,
@@ -58,28 +47,6 @@ static void put_name(struct buf *b, const struct access *a,
     }
     buf_append_str(b, ",\"name\":");
     (void)json_put_bytes(b, access_name(a, &c));
-}
-
-static void put_public_keys(void *arg, struct bytes from, struct bytes end)
-{
-    struct buf *list = arg;
-
-    buf_printf(list, "%s{\"%s\":\"", list->len == 0 ? "" : ",",
-               end.len == 0 ? "key" : "prefix");
-    text_put_base64(list, from);
-    buf_append_str(list, "\"}");
-}
-
-static void put_public(struct buf *b, const struct access *a)
-{
-    struct buf list = {0};
-
-    if (access_has_tokens(a) && !access_has_users_on(a)) {
-        access_each_prefix(a, &(struct access_client){0}, ACCESS_READ,
-                           put_public_keys, &list);
-    }
-    buf_printf(b, ",\"public\":[%s]", buf_cstr(&list));
-    buf_release(&list);
 }
 
 static void respond(void *ctx, struct http_exchange *x,
@@ -95,7 +62,6 @@ static void respond(void *ctx, struct http_exchange *x,
         r.status = 200;
         put_name(&b, a, *c);
         buf_printf(&b, ",\"can_log_in\":%s", can_log_in(a) ? "true" : "false");
-        put_public(&b, a);
     } else {
         r.status = v == ACCESS_NOT_YET || v == ACCESS_SUSPENDED ? 503 : 401;
     }

@@ -2,15 +2,12 @@
  * "Accept: " IDENTITY_TYPE, to show who is logged in, and to notice when a
  * login has ended. We respond with:
  *
- *    {"kind":"user","name":"anna","can_log_in":true,"public":[]}
+ *    {"kind":"user","name":"anna","can_log_in":true}
  *
- * - `kind` is what counts as the client's login: "user", "token",
- *   "certificate" or "none".
- * - `name` is empty for "none", and for a token without a name.
+ * - `kind` is what counts as the client's login: "user", "certificate",
+ *   "none", or "token" for that of `raftexample view`.
+ * - `name` is empty for "none" and "token".
  * - `can_log_in` is true if we would check a password or a token.
- * - `public` lists what the token file lets everybody read, each as
- *   {"prefix":BASE64} or {"key":BASE64}. A client without a token cannot find
- *   these keys by a listing.
  *
  * If we do not accept the login, or need one, the status is 401, and there is
  * only `kind`. It is 503 while we cannot tell. */

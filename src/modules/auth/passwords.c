@@ -78,6 +78,14 @@ static void run_job(void *arg)
 
 static void run_jobs(struct logins *l);
 
+/* A secret can be dropped while we check a password that was set with it. */
+static bool has_lost_password(const struct logins *l, uint64_t id)
+{
+    const struct user *user = users_by_id(users_of(l), id);
+
+    return user != NULL && !user_has_working_password(users_of(l), user);
+}
+
 /* Log a failed login. We include the name only if such a user exists, because
  * people sometimes type their password into the name field. */
 static void warn_of_login(struct logins *l, const struct password_job *job)
@@ -92,7 +100,10 @@ static void warn_of_login(struct logins *l, const struct password_job *job)
     log_warn_limited(l->o.lg, &l->failures[job->named % N_FAILURES],
                      uv_hrtime() / 1000000, "client %s: login%s failed: %s",
                      job->peer == NULL ? "?" : job->peer, buf_cstr(&name),
-                     user != NULL ? "wrong password" : "no such user");
+                     user == NULL ? "no such user"
+                     : user->password.len > 0 && has_lost_password(l, user->id)
+                         ? "its password has ended with the old secret"
+                         : "wrong password");
     buf_release(&name);
 }
 
@@ -158,11 +169,13 @@ static void on_job_done(void *arg)
         if (r->is_new) {
             memcpy(job->hash, r->hash, sizeof(job->hash));
         }
-        if (r->ok && job->user != 0) {
+        bool ok = r->ok && !has_lost_password(l, job->user);
+
+        if (ok && job->user != 0) {
             (void)session_begin(l, job->session, job->user);
         }
         job->token = token;
-        complete_job(l, job, r->ok);
+        complete_job(l, job, ok);
     }
     run_jobs(l);
 }
@@ -275,15 +288,16 @@ static bool is_hash_of_etcd(struct bytes hash)
 }
 
 /* Set job->name and job->attempt, by which we recognize a repeated wrong
- * password. Changing a password gives the user a new id, so a failed attempt
- * can never become valid. We hash the name too. Otherwise all unknown names
- * would share a cache entry, and the quick refusals would reveal which users
- * exist. */
+ * password. Changing a password gives the user a new id, and putting a dropped
+ * secret back changes `works`, so a failed attempt can never become valid. We
+ * hash the name too. Otherwise all unknown names would share a cache entry, and
+ * the quick refusals would reveal which users exist. */
 static void describe_attempt(struct password_job *job, struct bytes name,
-                             struct bytes password)
+                             struct bytes password, bool works)
 {
-    uint8_t text[2 * SHA256_SIZE + sizeof(job->named)];
+    uint8_t text[2 * SHA256_SIZE + sizeof(job->named) + 1];
 
+    text[sizeof(text) - 1] = works;
     logins_sha256(name, job->name);
     logins_sha256(password, text);
     memcpy(text + SHA256_SIZE, job->name, SHA256_SIZE);
@@ -296,15 +310,16 @@ int logins_check(struct logins *l, struct password_job *job, struct bytes name,
                  struct bytes password)
 {
     const struct user *user = users_find(users_of(l), name);
+    bool works = user != NULL && user_has_working_password(users_of(l), user);
     bool can_match;
 
     job->named = user == NULL ? 0 : user->id;
-    describe_attempt(job, name, password);
+    describe_attempt(job, name, password, works);
     if (user != NULL && is_hash_of_etcd(user->password)) {
         password.len = min_size(password.len, PASSWORD_MAX);
     }
-    can_match = user != NULL && user->password.len > 0 &&
-                user->password.len < sizeof(job->hash) && fits_bcrypt(password);
+    can_match = works && user->password.len < sizeof(job->hash) &&
+                fits_bcrypt(password);
     if (can_match) {
         memcpy(job->hash, user->password.data, user->password.len);
         job->hash[user->password.len] = '\0';

@@ -7,6 +7,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/flag_names.h"
+#include "src/base/upgrade_step.h"
 #include "src/base/warning.h"
 #include "src/modules/auth/access.h"
 #include "src/node/services.h"
@@ -71,7 +72,8 @@ static unsigned own_kinds(const struct peer_rules *p)
     return set;
 }
 
-/* Return whether a kind has any effect. Users replace the token file. */
+/* Return whether a kind has any effect. We have no token file, but members of
+ * 0.9 may still protect the keys with one. Users replace it. */
 static bool matters(const struct peer_rules *p, unsigned kind)
 {
     return kind != HELLO_TOKENS || !access_has_users_on(p->o.access);
@@ -112,6 +114,11 @@ static void explain_lack(struct peer_rules *p, unsigned kind)
             "this member refuses clients until it hears from the "
             "others, because it has no %s, and the cluster had one",
             kinds[kind].name);
+    }
+    if (kind == HELLO_TOKENS) {
+        (void)errmsg_text(&p->remedy, 0,
+                          "enable users at another member" SEE_REPLACE_TOKENS);
+        return;
     }
     (void)errmsg_text(&p->remedy, 0,
                       "copy the file from another member, and restart this one "
@@ -195,7 +202,7 @@ void peer_rules_hear(struct peer_rules *p, const struct hello *its)
 
     if (r != NULL) {
         r->is_known = its->release >= FIRST_RELEASE;
-        r->rules = r->is_known ? its->rules : (struct hello_rules){{0}};
+        r->rules = r->is_known ? its->rules : (struct hello_rules){0};
         decide(p);
     }
 }
@@ -214,6 +221,19 @@ static void forget_former_members(struct peer_rules *p)
 
 /* --- warning about other differences --- */
 
+/* Return whether both members announce secrets, and not the same ones. It does
+ * not matter which of them signs. */
+static bool trust_other_secrets(const struct hello_rules *a,
+                                const struct hello_rules *b)
+{
+    const uint64_t *x = a->secrets;
+    const uint64_t *y = b->secrets;
+
+    return x[0] != 0 && y[0] != 0 &&
+           (min_u64(x[0], x[1]) != min_u64(y[0], y[1]) ||
+            max_u64(x[0], x[1]) != max_u64(y[0], y[1]));
+}
+
 /* Describe in `out` how a connected member's rules differ from ours. Returns
  * false if all agree with us. */
 static bool find_difference(const struct peer_rules *p, struct errmsg *out)
@@ -223,6 +243,13 @@ static bool find_difference(const struct peer_rules *p, struct errmsg *out)
 
         if (!r->is_known || !raftnode_is_connected(p->o.node, r->id)) {
             continue;
+        }
+        if (trust_other_secrets(p->o.own, &r->rules)) {
+            (void)errmsg_text(
+                out, 0, "member %s trusts other secrets (%s) than this member",
+                raftnode_name(p->o.node, r->id).text,
+                flag_names_in("--secret").text);
+            return true;
         }
         for (unsigned k = 0; k < N_HELLO_RULE_KINDS; k++) {
             uint64_t own = p->o.own->sums[k];

@@ -1,11 +1,11 @@
 /* Compares our access rules with those of the other members.
  *
- * The token file and the lists of revoked certificates are files on each
- * machine, so a new machine may lack one. It would then serve what the others
- * protect. Each member therefore announces a sum of each kind of rules in its
- * hello (struct hello_rules), and we act on what we hear:
+ * The lists of revoked certificates and the secret are files on each machine,
+ * so a machine may lack one, or have an old one. It would then serve what the
+ * others protect. Each member therefore announces a sum of each kind of rules
+ * in its hello (struct hello_rules), and we act on what we hear:
  *
- *    we lack a kind that most others have     refuse all clients
+ *    we lack a list that most others have     refuse all clients
  *    any other difference that lasts          warn
  *
  * "Most" means more than half of the members that have told us, including those

@@ -3,14 +3,14 @@
 #include "src/modules/auth/refusal.h"
 
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/kv/kvstore.h"
+#include "src/kv/prefix_rights.h"
 
 #define KEY_SHOWN_MAX 128
 
-/* An escaped byte takes four characters. We show up to two keys and a name, and
- * need some room for our own words. */
-static_assert(4 * (2 * KEY_SHOWN_MAX + ACCESS_NAME_MAX) + 512 <=
+/* An escaped byte takes four characters. We show up to two keys, and a name
+ * twice. We also need some room for our own words. */
+static_assert(4 * 2 * (KEY_SHOWN_MAX + ACCESS_NAME_MAX) + 512 <=
                   ACCESS_REFUSAL_MAX,
               "every refusal fits");
 
@@ -44,13 +44,12 @@ static void put_keys(struct buf *b, struct bytes key, struct bytes end)
 }
 
 void refusal_put(struct buf *b, struct bytes name,
-                 const struct access_client *c, const struct access_wish *wish)
+                 const struct access_wish *wish)
 {
     if (name.len > 0) {
         text_put_shown(b, name);
     } else {
-        buf_append_str(b, c->has_token ? "a token without a name"
-                                       : "a client without a login");
+        buf_append_str(b, "a client without a login");
     }
     buf_append_str(b, " may not ");
     if (wish->action != NULL) {
@@ -65,26 +64,41 @@ void refusal_put(struct buf *b, struct bytes name,
     }
 }
 
-void refusal_put_advice(struct buf *b, bool is_user,
-                        const struct access_client *c,
+/* Append the command that would grant the wish. Returns false if there is none,
+ * or if it would be too long to show. */
+static bool put_grant(struct buf *b, struct bytes name,
+                      const struct access_wish *wish)
+{
+    const struct permission wanted = {
+        wish->key, wish->end,
+        wish->right == ACCESS_READ ? PERMISSION_READ : PERMISSION_BOTH};
+    struct buf prefix = {0};
+    struct buf user = {0};
+
+    buf_append(&user, name.data, name.len);
+    bool is_possible = wish->action == NULL && wish->key.len <= KEY_SHOWN_MAX &&
+                       prefix_rights_can_type(name) &&
+                       prefix_rights_nearest(&wanted, &prefix);
+
+    if (is_possible) {
+        buf_append_str(b, "ask an administrator to run raftexample user grant");
+        text_put_shell_word(b, buf_cstr(&user));
+        prefix_rights_put_flag(b, wanted.right, buf_cstr(&prefix));
+    }
+    buf_release(&user);
+    buf_release(&prefix);
+    return is_possible;
+}
+
+void refusal_put_advice(struct buf *b, struct bytes name,
                         const struct access_wish *wish)
 {
     if (wish->right == ACCESS_READ && wish->end.len > 0) {
         buf_append_str(b, "name a folder that you may read, or ");
     }
-    if (!is_user) {
-        buf_printf(b, "%s the right %s in the token file",
-                   c->has_token ? "give the token" : "use a token that has",
-                   wish->right == ACCESS_READ      ? "read"
-                   : wish->right == ACCESS_WRITE   ? "write"
-                   : wish->right == ACCESS_MEMBERS ? "members"
-                                                   : "admin");
-        if (c->has_token && wish->key.len > 0) {
-            buf_append_str(b, SEE_CHECK_TOKEN_PREFIXES);
-        }
-    } else if (wish->right >= ACCESS_MEMBERS) {
+    if (wish->right >= ACCESS_MEMBERS) {
         buf_append_str(b, "log in as an administrator, who has the role root");
-    } else {
+    } else if (!put_grant(b, name, wish)) {
         buf_append_str(b, "ask an administrator to give the user this right");
     }
 }

@@ -10,12 +10,10 @@
 
 /* Append who may not do what. `name` is the client's name, and may be empty. */
 void refusal_put(struct buf *b, struct bytes name,
-                 const struct access_client *c, const struct access_wish *wish);
+                 const struct access_wish *wish);
 
-/* Append what a client that has logged in can do about the refusal. `is_user`
- * is false if its rights come from the token file. */
-void refusal_put_advice(struct buf *b, bool is_user,
-                        const struct access_client *c,
+/* Append what the user `name` can do about the refusal. */
+void refusal_put_advice(struct buf *b, struct bytes name,
                         const struct access_wish *wish);
 
 #endif /* SRC_MODULES_AUTH_REFUSAL_H */

@@ -1,169 +1,135 @@
-/* Prints the list of rights (see rights.h). The rules that are in force come
- * first. If users exist but are not enabled, we list them afterwards. */
+/* Prints the list of rights for people (see rights.h). */
 
 #include "src/modules/auth/rights.h"
 
-#include "src/base/buf.h"
 #include "src/base/text.h"
-#include "src/base/warning.h"
-#include "src/kv/users.h"
-#include "src/modules/auth/access.h"
+#include "src/kv/prefix_rights.h"
+#include "src/modules/auth/expiry.h"
 #include "src/os/time_text.h"
 
-/* We warn this long before a login expires, but only in the last third of its
- * life. */
-#define WARNING_S (UINT64_C(30) * 24 * 60 * 60)
+#define ENDED_WITH_SECRET "ended, because that secret was dropped"
 
-/* --- logins that expire --- */
-
-/* Return the user's certificate that expires last, or NULL if it has none. */
-static const struct user_certificate *last_to_expire(const struct user *user)
+static void put_end(struct buf *b, const struct rights *r,
+                    const struct user *user, const struct user_certificate *c)
 {
-    const struct user_certificate *last = NULL;
-
-    for (size_t i = 0; i < user->n_certificates; i++) {
-        if (last == NULL || user->certificates[i].end_s >= last->end_s) {
-            last = &user->certificates[i];
-        }
-    }
-    return last;
-}
-
-/* After a login has expired, we warn for as long again. If nobody has replaced
- * it by then, it was probably meant to end. */
-static bool is_near_end(const struct user_certificate *c, uint64_t now_s)
-{
-    uint64_t margin_s = min_u64(WARNING_S, (c->end_s - c->issued_s) / 3);
-
-    return now_s + margin_s >= c->end_s && now_s <= c->end_s + margin_s;
-}
-
-void rights_warn_of_expiry(const struct kvstore *store, uint64_t now_s,
-                           struct warning_list *list)
-{
-    const struct users *u = kvstore_users(store);
-    uint64_t first_s = UINT64_MAX;
-    char time[TIME_TEXT_SIZE];
-
-    for (size_t i = 0; u != NULL && i < u->users.n; i++) {
-        const struct user_certificate *c =
-            last_to_expire(container_of(u->users.items[i], struct user, base));
-
-        if (c != NULL && is_near_end(c, now_s)) {
-            first_s = min_u64(first_s, c->end_s);
-        }
-    }
-    if (first_s != UINT64_MAX) {
-        time_text_print((int64_t)first_s, time);
-        warning_add(list, WARNING_LOGIN_EXPIRES, "a login %s at %s",
-                    now_s > first_s ? "expired" : "expires", time);
-    }
-}
-
-/* --- the list --- */
-
-/* List a user's certificates, but leave out expired ones that were replaced. */
-static void put_logins(struct buf *b, const struct user *user, uint64_t now_s)
-{
-    const struct user_certificate *last = last_to_expire(user);
-    char issued[TIME_TEXT_SIZE];
+    enum login_state state = user_certificate_state(r->users, c, r->now_s);
     char end[TIME_TEXT_SIZE];
 
-    for (size_t i = 0; i < user->n_certificates; i++) {
-        const struct user_certificate *c = &user->certificates[i];
-        bool has_expired = now_s > c->end_s;
-
-        if (has_expired && c != last) {
-            continue;
-        }
-        time_text_print((int64_t)c->issued_s, issued);
-        time_text_print((int64_t)c->end_s, end);
-        buf_printf(b, "  login of %s, signed by ", issued);
-        text_put_quoted(b, text_bytes(c->issuer));
-        buf_printf(b, ": %s %s%s\n", has_expired ? "expired" : "expires", end,
-                   !has_expired && c == last && is_near_end(c, now_s)
+    time_text_print((int64_t)c->end_s, end);
+    if (state == LOGIN_OF_DROPPED_SECRET) {
+        buf_append_str(b, ENDED_WITH_SECRET);
+    } else if (state == LOGIN_EXPIRED) {
+        buf_printf(b, "expired %s", end);
+    } else if (c->end_s == SECRET_END_S) {
+        buf_append_str(b, "does not expire");
+    } else {
+        buf_printf(b, "expires %s%s", end,
+                   expiry_needs_warning(r->users, user, c, r->now_s)
                        ? ", which is soon"
                        : "");
     }
 }
 
+static void put_file(struct buf *b, const struct rights *r,
+                     const struct user *user, const struct user_certificate *c)
+{
+    char issued[TIME_TEXT_SIZE];
+
+    time_text_print((int64_t)c->issued_s, issued);
+    buf_printf(b, "  file %s of %s, signed by ",
+               user_file_id_of(c->fingerprint).text, issued);
+    text_put_quoted(b, text_bytes(c->issuer));
+    buf_append_str(b, ": ");
+    put_end(b, r, user, c);
+    buf_append_byte(b, '\n');
+}
+
+static void put_password(struct buf *b, const struct users *u,
+                         const struct user *user)
+{
+    buf_append_str(b, "  password");
+    if (user->password_secret != 0) {
+        buf_printf(b, ", set with \"%s\"",
+                   secret_name_of(user->password_secret).text);
+    }
+    buf_printf(b, ": %s\n",
+               !u->are_on ? "has no effect while users are disabled"
+               : user_has_working_password(u, user) ? "does not expire"
+                                                    : ENDED_WITH_SECRET);
+}
+
+static void put_right(void *b, const struct permission *p, const char *prefix)
+{
+    if (prefix == NULL) {
+        buf_append_str(b, "    ");
+        permission_put(b, p);
+    } else {
+        buf_append_str(b, "   "); /* a blank comes with each word */
+        prefix_rights_put_flag(b, p->right, prefix);
+    }
+    buf_append_byte(b, '\n');
+}
+
 static void put_role(struct buf *b, const struct users *u, struct bytes name)
 {
     const struct role *role = users_find_role(u, name);
-    bool is_root = text_is(name, ROOT_NAME);
 
     buf_append_str(b, "  role ");
     text_put_quoted(b, name);
-    buf_append_str(b, is_root                        ? ": everything\n"
-                      : role == NULL || role->n == 0 ? ": nothing\n"
-                                                     : ":\n");
-    for (size_t i = 0; !is_root && role != NULL && i < role->n; i++) {
-        buf_append_str(b, "    ");
-        permission_put(b, &role->permissions[i]);
-        buf_append_byte(b, '\n');
+    if (text_is(name, ROOT_NAME)) {
+        buf_append_str(b, ": everything\n");
+    } else if (role == NULL || role->n == 0) {
+        buf_append_str(b, ": nothing\n");
+    } else {
+        buf_append_str(b, ":\n");
+        prefix_rights_each(role, put_right, b);
     }
 }
 
-static void put_users(struct buf *b, const struct users *u, uint64_t now_s)
+static void put_user(struct buf *b, const struct rights *r,
+                     const struct user *user)
 {
-    for (size_t i = 0; i < u->users.n; i++) {
-        const struct user *user =
-            container_of(u->users.items[i], struct user, base);
-
-        buf_append_str(b, "user ");
-        text_put_quoted(b, user->base.name);
-        buf_append_str(b, user->roles.n == 0 ? ": nothing\n" : "\n");
-        for (size_t k = 0; k < user->roles.n; k++) {
-            put_role(b, u, user->roles.items[k]->name);
-        }
-        put_logins(b, user, now_s);
+    buf_append_str(b, "user ");
+    text_put_quoted(b, user->base.name);
+    buf_append_str(b, user->roles.n == 0 ? ": nothing\n" : "\n");
+    for (size_t i = 0; i < user->roles.n; i++) {
+        put_role(b, r->users, user->roles.items[i]->name);
+    }
+    for (size_t i = 0; i < user->n_certificates; i++) {
+        put_file(b, r, user, &user->certificates[i]);
+    }
+    if (user->password.len > 0) {
+        put_password(b, r->users, user);
     }
 }
 
-static bool has_logins(const struct users *u)
+static void put_who_needs_login(struct buf *b, const struct rights *r)
 {
-    for (size_t i = 0; i < u->users.n; i++) {
-        const struct user *user =
-            container_of(u->users.items[i], struct user, base);
-
-        if (user->n_certificates > 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-void rights_put(const struct access *a, const struct kvstore *store,
-                uint64_t now_s, struct buf *out)
-{
-    const struct users *u = kvstore_users(store);
-
-    if (kvstore_has_users_on(store)) {
-        buf_append_str(out, "clients must log in as users:\n");
-        put_users(out, u, now_s);
-        if (access_has_tokens(a)) {
-            buf_append_str(out, "the tokens of --tokens are refused\n");
-        }
+    if (r->users != NULL && r->users->are_on) {
+        buf_append_str(b, "clients must log in as users:\n");
         return;
     }
-    if (access_has_tokens(a)) {
-        buf_append_str(out, "clients need a token of --tokens:\n");
-        access_put_rules(a, out);
-    } else if (access_is_closed(a)) {
-        buf_append_str(out, "clients need a login at this node; with "
+    buf_append_str(b, r->is_closed
+                          ? "clients need a login at this node; with "
                             "--client-ca, every certificate of that CA may do "
-                            "everything\n");
-    } else {
-        buf_append_str(out, "clients need neither a user nor a token: "
-                            "everybody who can connect to the client "
-                            "port may do everything\n");
+                            "everything\n"
+                          : "clients need no user: everybody who can connect "
+                            "to the client port may do everything\n");
+    if (r->users != NULL && r->users->users.n > 0) {
+        buf_append_str(b, "users and roles are disabled, and only limit the "
+                          "login files that are listed:\n");
     }
-    if (u != NULL && u->users.n > 0) {
-        buf_append_str(out, has_logins(u)
-                                ? "users and roles are disabled, and only "
-                                  "limit the logins that are listed:\n"
-                                : "users and roles are disabled, and have no "
-                                  "effect yet:\n");
-        put_users(out, u, now_s);
+}
+
+void rights_put_text(const struct rights *r, struct buf *out)
+{
+    put_who_needs_login(out, r);
+    for (size_t i = 0; i < r->secrets.n; i++) {
+        buf_printf(out, "secret \"%s\": everything\n",
+                   secret_name_of(r->secrets.ids[i]).text);
+    }
+    for (size_t i = 0; r->users != NULL && i < r->users->users.n; i++) {
+        put_user(out, r,
+                 container_of(r->users->users.items[i], struct user, base));
     }
 }

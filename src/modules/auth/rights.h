@@ -1,27 +1,28 @@
-/* Builds the list of who may do what, which `raftexample rights` prints.
+/* Builds the list of everything that opens the cluster, which `raftexample
+ * rights` prints: the secrets, and each user with its rights, its login files
+ * and its password. The list has nothing with which somebody could log in.
  *
- * A client gets the list by sending GET / with ACCESS_LIST_TYPE in the Accept
- * header. It needs the right ACCESS_BACKUP. */
+ * An administrator gets it by sending GET / with ACCESS_LIST_TYPE or
+ * ACCESS_LIST_JSON_TYPE in the Accept header. docs/secure.md describes the
+ * JSON. */
 
 #ifndef SRC_MODULES_AUTH_RIGHTS_H
 #define SRC_MODULES_AUTH_RIGHTS_H
 
-#include "src/base/common.h"
+#include "src/base/secret_id.h"
 
-struct access;
 struct buf;
-struct kvstore;
-struct warning_list;
+struct users;
 
-/* Append a human-readable list of the users with their permissions and logins,
- * and of the tokens with their rights. The text contains no secrets. `now_s` is
- * the Unix time. */
-void rights_put(const struct access *a, const struct kvstore *store,
-                uint64_t now_s, struct buf *out);
+/* What we list. */
+struct rights {
+    const struct users *users; /* may be NULL */
+    struct secret_set secrets; /* that log in as root */
+    bool is_closed;            /* see access_is_closed */
+    uint64_t now_s;            /* the cluster's Unix time */
+};
 
-/* Add a warning if the last login of some user is about to expire, or has just
- * done so. */
-void rights_warn_of_expiry(const struct kvstore *store, uint64_t now_s,
-                           struct warning_list *list);
+void rights_put_text(const struct rights *r, struct buf *out);
+void rights_put_json(const struct rights *r, struct buf *out);
 
 #endif /* SRC_MODULES_AUTH_RIGHTS_H */

@@ -1,6 +1,5 @@
-/* Checks the rights that a request needs (see method_rights.h). They come
- * either from the --tokens file or from users and roles
- * (src/modules/auth/access.h).
+/* Checks the rights that a request needs (see method_rights.h). They come from
+ * users and roles (src/modules/auth/access.h).
  *
  * The `rules` table maps each method to a function that checks its requests. A
  * method that is not in the table needs the right to change members. */
@@ -19,7 +18,6 @@ enum {
     REQUEST_SUBJECT = 1, /* the key or name in most requests */
     LEASE_REQUEST_ID = 1,
     LEASE_REQUEST_KEYS = 2,
-    LOCK_REQUEST_LEASE = 2,      /* also in CampaignRequest */
     ELECTION_REQUEST_LEADER = 1, /* in ProclaimRequest and ResignRequest */
 };
 
@@ -83,7 +81,10 @@ static bool has_users_on(const struct rpc_call *rpc)
     return access_goes_by_users(api_of(rpc)->o.access, &rpc->client);
 }
 
-/* --- access to the keys of a lease --- */
+/* --- access to the keys of a lease ---
+ *
+ * A write that revokes a lease, or attaches a key to it, needs no check here.
+ * The store checks it when it applies the write (kvstore_check_leases). */
 
 struct lease_check {
     const struct rpc_call *rpc;
@@ -112,8 +113,7 @@ static enum access_verdict check_lease(const struct rpc_call *rpc, int64_t id,
                                        enum access_right right)
 {
     const struct etcdapi *a = api_of(rpc);
-    struct access_stamp stamp =
-        access_stamp_of(a->o.access, &rpc->client, right);
+    struct access_stamp stamp = access_stamp_of(&rpc->client, right);
     struct lease_check lc = {rpc, right, ACCESS_GRANTED};
     struct key_test test = {
         .kind = KEY_TEST_CLIENT,
@@ -126,28 +126,6 @@ static enum access_verdict check_lease(const struct rpc_call *rpc, int64_t id,
                    kvstore_test_lease_keys(machine_store(a->node), id, &test)
                ? ACCESS_GRANTED
                : lc.verdict;
-}
-
-/* Check whether the client may revoke a lease or attach keys to it. A `lease`
- * of 0 means none.
- *
- * For users, the store checks this when it applies the write
- * (kvstore_check_leases). For --tokens, we check here, and add the lease to the
- * command's guard so that the leader checks again. We may not know all of the
- * lease's keys yet, so we return ACCESS_PENDING until we have done a
- * linearizable read. */
-static enum access_verdict check_change(const struct rpc_call *rpc,
-                                        int64_t lease)
-{
-    if (lease == 0 || has_users_on(rpc) ||
-        has_right(rpc, ACCESS_WRITE, FIRST, LAST)) {
-        return ACCESS_GRANTED;
-    }
-    if (!api_of(rpc)->is_current) {
-        return ACCESS_PENDING;
-    }
-    pb_append_u64(&api_of(rpc)->guard, GUARD_LEASE, (uint64_t)lease);
-    return check_lease(rpc, lease, ACCESS_WRITE);
 }
 
 /* --- access to keys --- */
@@ -188,8 +166,7 @@ static enum access_verdict check_op(const struct rpc_call *rpc,
         return check(rpc, ACCESS_READ, op->range.key, op->range.range_end);
     case TXN_OP_PUT:
         v = p->prev_kv ? check(rpc, ACCESS_READ, p->key, NO_END) : v;
-        v = both(v, check(rpc, ACCESS_WRITE, p->key, NO_END));
-        return both(v, check_change(rpc, p->lease));
+        return both(v, check(rpc, ACCESS_WRITE, p->key, NO_END));
     case TXN_OP_DELETE:
         v = d->prev_kv ? check(rpc, ACCESS_READ, d->key, d->range_end) : v;
         return both(v, check(rpc, ACCESS_WRITE, d->key, d->range_end));
@@ -252,33 +229,14 @@ static enum access_verdict of_txn(const struct rpc_call *rpc, struct bytes in)
     return v;
 }
 
-static struct bytes key_bytes(const ProtobufCBinaryData *b)
-{
-    return (struct bytes){b->data == NULL ? FIRST.data : b->data, b->len};
-}
-
-/* With --tokens, we end the whole stream if its first watch is not allowed. If
- * a later watch is not allowed, we only cancel that watch (see
- * watch_refusal). */
+/* We check each watch by itself, and cancel only those that are not allowed
+ * (see watch_refusal). But a client that we could not identify yet has to open
+ * a new stream, because we identify it only once per stream. */
 static enum access_verdict of_watch(const struct rpc_call *rpc, struct bytes in)
 {
-    Etcd__WatchRequest *m =
-        rpc->data != NULL || has_users_on(rpc) ? NULL : rpc_unpack(rpc, in);
-    /* If we could not identify the client yet, it has to open a new stream,
-     * because we identify it only once per stream. */
-    enum access_verdict v = rpc->client.user == ACCESS_USER_NOT_YET
-                                ? ACCESS_NOT_YET
-                                : ACCESS_GRANTED;
-
-    if (m != NULL && m->request_union_case ==
-                         ETCD__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST) {
-        v = check(rpc, ACCESS_READ, key_bytes(&m->create_request->key),
-                  key_bytes(&m->create_request->range_end));
-    }
-    if (m != NULL) {
-        protobuf_c_message_free_unpacked(&m->base, NULL);
-    }
-    return v;
+    (void)in;
+    return rpc->client.user == ACCESS_USER_NOT_YET ? ACCESS_NOT_YET
+                                                   : ACCESS_GRANTED;
 }
 
 enum access_verdict method_rights_check_watch(const struct rpc_call *rpc,
@@ -301,26 +259,6 @@ bool may_back_up(const struct rpc_call *rpc)
     return check(rpc, ACCESS_BACKUP, FIRST, NO_END) == ACCESS_GRANTED;
 }
 
-/* Check whether the client may hash all keys. As in etcd, a user needs the root
- * role for this. */
-static enum access_verdict hash_all(const struct rpc_call *rpc, struct bytes in)
-{
-    (void)in;
-    return has_users_on(rpc) ? check(rpc, ACCESS_ROOT, FIRST, NO_END)
-                             : check(rpc, ACCESS_READ, FIRST, LAST);
-}
-
-/* Check whether the client may compact. This deletes old revisions that other
- * clients may still need. So a user needs the root role, and a token needs
- * write access to all keys. */
-static enum access_verdict permit_compact(const struct rpc_call *rpc,
-                                          struct bytes in)
-{
-    (void)in;
-    return has_users_on(rpc) ? check(rpc, ACCESS_ROOT, FIRST, NO_END)
-                             : check(rpc, ACCESS_WRITE, FIRST, LAST);
-}
-
 /* --- access to leases --- */
 
 /* If users are enabled, the client must have logged in or shown a certificate.
@@ -330,19 +268,29 @@ static enum access_verdict known(const struct rpc_call *rpc, struct bytes in)
     enum access_verdict v;
 
     (void)in;
-    if (!has_users_on(rpc)) {
+    if (!has_users_on(rpc) && !access_has_viewer(api_of(rpc)->o.access)) {
         return ACCESS_GRANTED;
     }
     v = access_check_any(api_of(rpc)->o.access, &rpc->client, ACCESS_READ);
     return v == ACCESS_NO_SUCH_USER ? ACCESS_GRANTED : v;
 }
 
+/* Unlike etcd, we give leases only to users who may write some key. Others have
+ * no use for them, and could fill the store with them. */
 static enum access_verdict check_any_write(const struct rpc_call *rpc,
                                            struct bytes in)
 {
-    return has_users_on(rpc) ? known(rpc, in)
-                             : access_check_any(api_of(rpc)->o.access,
-                                                &rpc->client, ACCESS_WRITE);
+    enum access_verdict v =
+        access_check_any(api_of(rpc)->o.access, &rpc->client, ACCESS_WRITE);
+
+    (void)in;
+    if (v != ACCESS_GRANTED) {
+        note_denial(rpc,
+                    (struct access_wish){
+                        .right = ACCESS_WRITE,
+                        .action = "use leases without the right to write"});
+    }
+    return v == ACCESS_NO_SUCH_USER ? ACCESS_DENIED : v;
 }
 
 /* The first two fields in a lease request. */
@@ -373,20 +321,6 @@ static enum access_verdict write_its_keys(const struct rpc_call *rpc,
     return v != ACCESS_GRANTED
                ? v
                : check_lease(rpc, lease_in(in).id, ACCESS_WRITE);
-}
-
-/* Check whether the client may revoke a lease. That deletes the lease's keys,
- * so like etcd, we require write access to them.
- *
- * Unlike etcd, we refuse a certificate that does not name a user, because
- * kvstore_check_leases would be unable to look up its permissions. */
-static enum access_verdict of_revoke(const struct rpc_call *rpc,
-                                     struct bytes in)
-{
-    return rpc->client.user == ACCESS_USER_UNKNOWN
-               ? ACCESS_DENIED
-               : both(check_any_write(rpc, in),
-                      check_change(rpc, lease_in(in).id));
 }
 
 static enum access_verdict of_time_to_live(const struct rpc_call *rpc,
@@ -449,18 +383,10 @@ static enum access_verdict check_key_write(const struct rpc_call *rpc,
     return check(rpc, ACCESS_WRITE, first_field(in), NO_END);
 }
 
-/* Check a Lock or Campaign request. Both begin with the name and the lease. */
-static enum access_verdict take_part(const struct rpc_call *rpc,
-                                     struct bytes in)
+static enum access_verdict check_name_write(const struct rpc_call *rpc,
+                                            struct bytes in)
 {
-    static const struct pb_member members[] = {
-        {.number = LOCK_REQUEST_LEASE, .kind = PB_NUMBER}, PB_END};
-    int64_t lease = 0;
-    enum access_verdict v = check_name(rpc, first_field(in), ACCESS_WRITE);
-
-    return pb_table_decode(members, in, &lease) < 0
-               ? v
-               : both(v, check_change(rpc, lease));
+    return check_name(rpc, first_field(in), ACCESS_WRITE);
 }
 
 static enum access_verdict check_name_read(const struct rpc_call *rpc,
@@ -500,26 +426,6 @@ bool may_write_name(const struct rpc_call *rpc, struct bytes name)
 {
     return !access_limits_keys(api_of(rpc)->o.access) ||
            check_name(rpc, name, ACCESS_WRITE) == ACCESS_GRANTED;
-}
-
-/* Check a Proclaim request. It attaches the key to `leader.lease`, so we check
- * that lease too. */
-static enum access_verdict of_proclaim(const struct rpc_call *rpc,
-                                       struct bytes in)
-{
-    static const struct pb_member leader[] = {
-        {.number = LEADER_LEASE, .kind = PB_NUMBER}, PB_END};
-    static const struct pb_member request[] = {
-        {.number = ELECTION_REQUEST_LEADER,
-         .kind = PB_MESSAGE,
-         .members = leader},
-        PB_END};
-    int64_t lease = 0;
-    enum access_verdict v = write_leader_key(rpc, in);
-
-    return pb_table_decode(request, in, &lease) < 0
-               ? v
-               : both(v, check_change(rpc, lease));
 }
 
 /* --- access to users and roles --- */
@@ -615,24 +521,24 @@ static const struct {
     {"Txn", of_txn, true, DOOR_LOGIN},
     {"LargeTxn", of_txn, true, DOOR_LOGIN},
     {"CheckLargeTxn", of_txn, true, DOOR_LOGIN},
-    {"Compact", permit_compact, true, DOOR_LOGIN},
+    {"Compact", root_only, true, DOOR_LOGIN},
     {"Watch", of_watch, true, DOOR_ANYONE},
     {"LeaseGrant", check_any_write, true, DOOR_LOGIN},
-    {"LeaseRevoke", of_revoke, true, DOOR_LOGIN},
+    {"LeaseRevoke", check_any_write, true, DOOR_LOGIN},
     {"LeaseKeepAlive", write_its_keys, true, DOOR_LOGIN},
     {"LeaseTimeToLive", of_time_to_live, true, DOOR_ANYONE},
     {"LeaseLeases", known, true, DOOR_ANYONE},
-    {"Lock", take_part, true, DOOR_LOGIN},
+    {"Lock", check_name_write, true, DOOR_LOGIN},
     {"Unlock", check_key_write, true, DOOR_LOGIN},
-    {"Campaign", take_part, true, DOOR_LOGIN},
-    {"Proclaim", of_proclaim, true, DOOR_LOGIN},
+    {"Campaign", check_name_write, true, DOOR_LOGIN},
+    {"Proclaim", write_leader_key, true, DOOR_LOGIN},
     {"Resign", write_leader_key, true, DOOR_LOGIN},
     {"Leader", check_name_read, true, DOOR_LOGIN},
     {"Observe", check_name_read, true, DOOR_LOGIN},
     {"MemberList", known, true, DOOR_ANYONE},
     {"Status", known, true, DOOR_ANYONE},
-    {"Hash", hash_all, true, DOOR_LOGIN},
-    {"HashKV", hash_all, true, DOOR_LOGIN},
+    {"Hash", root_only, true, DOOR_LOGIN},
+    {"HashKV", root_only, true, DOOR_LOGIN},
     {"Snapshot", back_up, true, DOOR_LOGIN},
     {"OwnSnapshot", back_up, true, DOOR_LOGIN},
     {"BackupStored", back_up, true, DOOR_LOGIN},
@@ -648,6 +554,7 @@ static const struct {
     {"UserRevokeRole", root_only, false, DOOR_LOGIN},
     {"LoginAdd", secret_only, false, DOOR_LOGIN},
     {"LoginsEnd", root_only, false, DOOR_LOGIN},
+    {"LoginRemove", root_only, false, DOOR_LOGIN},
     {"Logout", known, false, DOOR_LOGIN},
     {"UserList", root_only, false, DOOR_LOGIN},
     {"UserGet", of_user_get, false, DOOR_LOGIN},

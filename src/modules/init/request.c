@@ -4,7 +4,6 @@
 #include "src/modules/init/request.h"
 
 #include "src/base/text.h"
-#include "src/modules/auth/access.h"
 #include "src/net/bind_address.h"
 
 /* Unless we run with --insecure, exposure_check has already looked up the
@@ -46,26 +45,6 @@ enum init_permission init_requested(const struct http_head *h)
                                                        : INIT_PLAIN;
 }
 
-/* A process with --members has no access control while it waits, so we read the
- * token file for this one request. */
-static bool has_admin_token(const char *tokens, const struct http_exchange *x,
-                            const struct http_head *h)
-{
-    static const struct logger silent = {.level = LOG_NONE};
-    struct access_client c = access_client_of(
-        http_head_field(h, "Authorization"), http_exchange_peer(x));
-    struct access *a;
-    struct errmsg em;
-
-    if (access_new(tokens, false, &silent, &a, &em) < 0) {
-        return false;
-    }
-    enum access_verdict v = access_check_any(a, &c, ACCESS_ROOT);
-
-    access_free(a);
-    return v == ACCESS_GRANTED;
-}
-
 static bool is_allowed(const struct options *o, const struct http_exchange *x,
                        const struct http_head *h)
 {
@@ -79,9 +58,6 @@ static bool is_allowed(const struct options *o, const struct http_exchange *x,
     if (cert != NULL &&
         (cert->kind == CERTIFIED_ROOT || cert->kind == CERTIFIED_BY_OWN_CA)) {
         return true;
-    }
-    if (o->tokens != NULL) {
-        return has_admin_token(o->tokens, x, h);
     }
     return o->insecure ||
            (o->client_tls.secret == NULL && http_exchange_is_at_loopback(x));
@@ -107,8 +83,8 @@ bool init_answer(const struct options *o, struct http_exchange *x,
     if (!is_allowed(o, x, h)) {
         respond(x, INIT_REFUSED,
                 "this node is empty and knows no users yet, so init needs the "
-                "cluster's secret (RAFTEXAMPLE_SECRET), a token with the right "
-                "admin, or a certificate of --client-ca");
+                "cluster's secret (RAFTEXAMPLE_SECRET), or a certificate of "
+                "--client-ca");
         return false;
     }
     if (o->given.members != NULL && init_requested(h) == INIT_FORCED) {

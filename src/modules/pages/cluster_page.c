@@ -95,7 +95,6 @@ void cluster_page_put_flags(const struct options *o, struct buf *b)
         {o->client_tls.cert != NULL && !o->client_tls.is_auto,
          " --cert FILE --key FILE"},
         {o->client_tls.ca != NULL, " --client-ca FILE"},
-        {o->tokens != NULL, " --tokens FILE"},
     };
 
     buf_append_str(b, ",\"protection\":\"");

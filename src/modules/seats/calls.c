@@ -241,7 +241,7 @@ static bool may_be_guest(const struct seating *g, const struct http_exchange *x)
         return true;
     }
     return !g->o->insecure && http_exchange_is_at_loopback(x) &&
-           http_gate_limits(g->peer_port->gate) == ACCESS_FREE;
+           http_gate_is_open(g->peer_port->gate);
 }
 
 static void respond(struct seating *g, struct http_exchange *x, int status)

@@ -10,6 +10,7 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <strings.h>
 #include <sys/socket.h>
 
 #define DAY_S (UINT64_C(24) * 60 * 60)
@@ -110,7 +111,23 @@ static void add_hosts(X509 *x, const struct certificate_spec *spec)
     GENERAL_NAMES_free(names);
 }
 
-/* Let a CA vouch only for servers at its hosts [RFC 5280 4.2.1.10]. */
+static bool has_host_below(const struct certificate_spec *spec,
+                           const char *host)
+{
+    for (size_t i = 0; i < spec->n_hosts; i++) {
+        for (const char *dot = strchr(spec->hosts[i], '.'); dot != NULL;
+             dot = strchr(dot + 1, '.')) {
+            if (strcasecmp(dot + 1, host) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Let a CA vouch only for servers at its hosts. A permitted name also permits
+ * all names below it [RFC 5280 4.2.1.10], so "app" would open the top-level
+ * domain .app. We exclude those, unless one of them is a host itself. */
 static void add_constraints(X509 *x, const struct certificate_spec *spec)
 {
     struct buf list = {0};
@@ -129,6 +146,9 @@ static void add_constraints(X509 *x, const struct certificate_spec *spec)
                        "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff");
         } else {
             buf_printf(&list, ",permitted;DNS:%s", host);
+            if (!has_host_below(spec, host)) {
+                buf_printf(&list, ",excluded;DNS:.%s", host);
+            }
         }
     }
     add_extension(x, x, NID_name_constraints, buf_cstr(&list));

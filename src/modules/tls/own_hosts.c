@@ -6,31 +6,63 @@
 
 #include "src/modules/tls/own_hosts.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/server/options.h"
 
-/* Clients refuse a whole certificate if one of its names has other characters
- * than these. This also leaves out the "*" of --hosts. */
-static bool is_valid(struct bytes host)
+#define LABEL_MAX    63
+#define NAME_MAX_LEN 253
+
+static bool is_valid_label(struct bytes label)
 {
-    for (size_t i = 0; i < host.len; i++) {
-        if (!isalnum(host.data[i]) && strchr(".-_:", host.data[i]) == NULL) {
+    for (size_t i = 0; i < label.len; i++) {
+        if (!isalnum(label.data[i]) && strchr("-_", label.data[i]) == NULL) {
             return false;
         }
     }
-    return host.len > 0;
+    return label.len > 0 && label.len <= LABEL_MAX && label.data[0] != '-' &&
+           label.data[label.len - 1] != '-';
 }
 
+/* Some clients refuse a whole certificate if one of its names is malformed
+ * [RFC 1123 2.1]. This also leaves out the "*" of --hosts. */
+static bool is_valid(const char *host)
+{
+    struct bytes rest = text_bytes(host);
+    struct in6_addr number;
+    bool ok =
+        rest.len > 0 && rest.len <= NAME_MAX_LEN && !text_ends_in(host, ".");
+
+    while (ok && rest.len > 0) {
+        ok = is_valid_label(text_cut(&rest, '.'));
+    }
+    return ok || inet_pton(AF_INET6, host, &number) == 1;
+}
+
+static void append(struct own_hosts *h, char *name)
+{
+    h->names = xrealloc_array(h->names, h->n_for_peers + 1, sizeof(*h->names));
+    h->names[h->n_for_peers++] = name;
+}
+
+/* A final dot makes no other host, and has no place in a certificate. */
 static void add(struct own_hosts *h, struct bytes host)
 {
-    if (is_valid(host)) {
-        h->names = xrealloc_array(h->names, h->n + 1, sizeof(*h->names));
-        h->names[h->n++] =
-            xasprintf("%.*s", (int)host.len, (const char *)host.data);
+    bool has_dot = host.len > 0 && host.data[host.len - 1] == '.';
+    char *name =
+        xasprintf("%.*s", (int)(host.len - has_dot), (const char *)host.data);
+
+    if (is_valid(name)) {
+        append(h, name);
+        h->n++;
+    } else {
+        xfree(name);
     }
 }
 
@@ -95,11 +127,15 @@ void own_hosts_init(struct own_hosts *h, const struct options *o)
     add(h, text_bytes("localhost"));
     add(h, text_bytes("127.0.0.1"));
     add(h, text_bytes("::1"));
+    /* Members of 0.9 look for our name just as their list spells it. */
+    if (text_ends_in(addr_server_name(&o->peer_addr), ".")) {
+        append(h, xstrdup(addr_server_name(&o->peer_addr)));
+    }
 }
 
 void own_hosts_release(struct own_hosts *h)
 {
-    for (size_t i = 0; i < h->n; i++) {
+    for (size_t i = 0; i < h->n_for_peers; i++) {
         xfree((void *)(uintptr_t)h->names[i]);
     }
     xfree(h->names);

@@ -12,6 +12,7 @@ struct options;
 struct own_hosts {
     const char **names; /* owned, like each name; may have duplicates */
     size_t n;
+    size_t n_for_peers; /* the peer port may have a further one */
 };
 
 /* Collect the hosts of our URLs and listeners, those in --hosts, and loopback.

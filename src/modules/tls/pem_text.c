@@ -12,6 +12,7 @@
 #include "src/base/text.h"
 #include "src/modules/tls/certificate.h"
 #include "src/modules/tls/name_field.h"
+#include "src/server/secrets.h"
 
 #define DAY_S (UINT64_C(24) * 60 * 60)
 
@@ -24,14 +25,14 @@ static void put_name(struct buf *out, const X509 *cert)
     text_put_shown(out, name);
 }
 
-static uint64_t end_of(const X509 *cert)
+static uint64_t seconds_of(const ASN1_TIME *time)
 {
     ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
     int days = 0;
     int seconds = 0;
 
     ASSERT(epoch != NULL);
-    (void)ASN1_TIME_diff(&days, &seconds, epoch, X509_get0_notAfter(cert));
+    (void)ASN1_TIME_diff(&days, &seconds, epoch, time);
     ASN1_TIME_free(epoch);
     return days < 0 || seconds < 0 ? 0
                                    : (uint64_t)days * DAY_S + (uint64_t)seconds;
@@ -50,7 +51,8 @@ static void add_certificate(struct pem_summary *s, const uint8_t *der, long len)
         certificate_put(&s->cas, cert);
     } else if (s->holder.len == 0) {
         put_name(&s->holder, cert);
-        s->end_s = end_of(cert);
+        s->begin_s = seconds_of(X509_get0_notBefore(cert));
+        s->end_s = seconds_of(X509_get0_notAfter(cert));
     }
     X509_free(cert);
 }
@@ -98,4 +100,29 @@ bool pem_summary_has_ca(const struct pem_summary *s, const char *name)
         }
     }
     return false;
+}
+
+static bool has_word(struct bytes text, const char *word)
+{
+    return memmem(text.data, text.len, word, strlen(word)) != NULL;
+}
+
+const char *pem_explain_mishap(struct bytes text)
+{
+    char start[32];
+
+    for (struct bytes rest = text; rest.len > 0;) {
+        struct bytes line = text_cut(&rest, '\n');
+
+        if (has_word(line, "-----BEGIN ") && has_word(line, "-----END ")) {
+            return ": its lines have been joined into one, so copy it again "
+                   "with its line breaks";
+        }
+    }
+    (void)snprintf(start, sizeof(start), "%.*s",
+                   (int)min_size(text.len, sizeof(start)),
+                   text.len == 0 ? "" : (const char *)text.data);
+    return start[0] != '-' && secrets_has_key(start)
+               ? ": it seems to be in base64, so decode it with base64 -d"
+               : "";
 }

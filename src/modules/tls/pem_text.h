@@ -10,8 +10,9 @@
 struct pem_summary {
     bool has_key;
     /* The common name of the first certificate that is not a CA's, or "" if
-     * there is none. `end_s` is the Unix time at which it expires. */
+     * there is none. It is valid between the two Unix times. */
     struct buf holder;
+    uint64_t begin_s;
     uint64_t end_s;
     struct buf ca_names; /* common names of the CAs, each followed by '\n' */
     struct buf cas;      /* their certificates, in PEM form */
@@ -23,5 +24,10 @@ void pem_summarize(struct bytes text, struct pem_summary *out);
 void pem_summary_release(struct pem_summary *s);
 
 bool pem_summary_has_ca(const struct pem_summary *s, const char *name);
+
+/* Return what has happened to `text` on its way, such as ": its lines have been
+ * joined ...", so that OpenSSL finds nothing in it. Returns "" if we see
+ * nothing of the kind. */
+const char *pem_explain_mishap(struct bytes text);
 
 #endif /* SRC_MODULES_TLS_PEM_TEXT_H */

@@ -25,12 +25,6 @@
 #define FILE_MAX (4 * KiB)
 #define DIGITS   ((size_t)2 * SECRET_BYTES)
 
-#define CA_NAME_PREFIX "raftexample "
-
-/* The CA is valid from 1970 to the end of 9999, so no clock can be too wrong
- * for it [RFC 5280 4.1.2.5]. */
-#define CA_END_S UINT64_C(253402300799)
-
 static_assert(SECRET_NAME_MAX == CERTIFICATE_NAME_MAX, "a name must fit");
 
 static const char *const units[] = {
@@ -42,7 +36,8 @@ static const char *const units[] = {
 struct authority {
     EVP_PKEY *key;
     X509 *cert;
-    char name[SECRET_CA_NAME_SIZE];
+    uint64_t id;
+    struct secret_name name;
 };
 
 struct secret {
@@ -91,7 +86,8 @@ static EVP_PKEY *derive_key(struct bytes digits)
 }
 
 /* The CA is named after the start of its public key. Verifiers look up a CA by
- * its name, so two secrets must not share one. */
+ * its name, so two secrets must not share one. It is valid from 1970 to the end
+ * of 9999, so no clock can be too wrong for it. */
 static struct authority derive_authority(struct bytes digits)
 {
     struct authority a = {.key = derive_key(digits)};
@@ -100,12 +96,13 @@ static struct authority derive_authority(struct bytes digits)
                                              &(size_t){0});
 
     ASSERT(ok == 1);
-    (void)snprintf(a.name, sizeof(a.name), CA_NAME_PREFIX "%02x%02x%02x%02x",
-                   point[1], point[2], point[3], point[4]);
-    a.cert = certificate_new(
-        &(struct certificate_spec){
-            .use = CERTIFICATE_OF_CA, .name = a.name, .end_s = CA_END_S},
-        a.key, NULL, a.key);
+    a.id = secret_id_of_key(point + 1);
+    a.name = secret_name_of(a.id);
+    a.cert =
+        certificate_new(&(struct certificate_spec){.use = CERTIFICATE_OF_CA,
+                                                   .name = a.name.text,
+                                                   .end_s = SECRET_END_S},
+                        a.key, NULL, a.key);
     return a;
 }
 
@@ -210,24 +207,12 @@ static bool is_exposed(const char *path, mode_t mode)
            (statvfs(path, &fs) < 0 || (fs.f_flag & ST_RDONLY) == 0);
 }
 
-/* Return whether `path`, which names no file, could be the secret itself, in
- * hex or in base64. We must not repeat it in a message then. */
-static bool may_be_content(const char *path)
-{
-    for (struct bytes rest = text_bytes(path); rest.len > 0;) {
-        if (text_cut(&rest, '/').len >= DIGITS / 2) {
-            return path[0] != '/';
-        }
-    }
-    return false;
-}
-
 static int read_file(const char *path, struct buf *text, struct errmsg *em)
 {
     struct stat st;
     int rc = stat(path, &st) < 0 ? -errno : 0;
 
-    if (rc < 0 && (may_be_content(path) || secrets_has_key(path))) {
+    if (rc < 0 && secrets_may_be_content(path)) {
         return errmsg_text(em, rc, "the secret: %s: " SECRETS_KEY_ADVICE,
                            strerror(-rc));
     }
@@ -274,7 +259,12 @@ void secret_free(struct secret *s)
 
 const char *secret_ca_name(const struct secret *s, size_t line)
 {
-    return line < s->n ? s->lines[line].name : NULL;
+    return line < s->n ? s->lines[line].name.text : NULL;
+}
+
+uint64_t secret_line_id(const struct secret *s, size_t line)
+{
+    return s != NULL && line < s->n ? s->lines[line].id : 0;
 }
 
 /* --- issuing certificates --- */
@@ -332,6 +322,21 @@ void secret_put_cas(const struct secret *s, struct buf *out)
     }
 }
 
+void secret_put_chain(const struct secret *s, struct buf *out)
+{
+    if (s->n == 2) {
+        const struct certificate_spec spec = {.use = CERTIFICATE_OF_CA,
+                                              .name = s->lines[0].name.text,
+                                              .end_s = SECRET_END_S};
+        X509 *cert = certificate_new(&spec, s->lines[0].key, s->lines[1].cert,
+                                     s->lines[1].key);
+
+        certificate_put(out, cert);
+        X509_free(cert);
+    }
+    certificate_put(out, s->lines[s->n - 1].cert);
+}
+
 void secret_put_limited_cas(const struct secret *s, const char *const *hosts,
                             size_t n_hosts, struct buf *out)
 {
@@ -339,10 +344,10 @@ void secret_put_limited_cas(const struct secret *s, const char *const *hosts,
     for (size_t i = 0; i < s->n; i++) {
         const struct authority *a = &s->lines[i];
         const struct certificate_spec spec = {.use = CERTIFICATE_OF_CA,
-                                              .name = a->name,
+                                              .name = a->name.text,
                                               .hosts = hosts,
                                               .n_hosts = n_hosts,
-                                              .end_s = CA_END_S};
+                                              .end_s = SECRET_END_S};
         X509 *cert = certificate_new(&spec, a->key, NULL, a->key);
 
         certificate_put(out, cert);
@@ -385,19 +390,13 @@ static bool has_signed(const struct secret *s, X509 *cert)
     return is_signed;
 }
 
-bool secret_issuer_of(const X509 *cert, char out[SECRET_CA_NAME_SIZE])
+uint64_t secret_issuer_of(const X509 *cert)
 {
     const X509_NAME *issuer = X509_get_issuer_name(cert);
-    struct bytes name = name_field(issuer, NID_commonName);
 
-    if (X509_NAME_entry_count(issuer) != 1 ||
-        name.len != SECRET_CA_NAME_SIZE - 1) {
-        return false;
-    }
-    memcpy(out, name.data, name.len);
-    out[name.len] = '\0';
-    return text_starts_with(text_bytes(out), CA_NAME_PREFIX) &&
-           strspn(out + strlen(CA_NAME_PREFIX), "0123456789abcdef") == 8;
+    return X509_NAME_entry_count(issuer) == 1
+               ? secret_id_of_name(name_field(issuer, NID_commonName))
+               : 0;
 }
 
 /* Return the kind that `cert` claims to be. Without a known unit, it counts as
@@ -405,11 +404,10 @@ bool secret_issuer_of(const X509 *cert, char out[SECRET_CA_NAME_SIZE])
  * it. */
 static enum certified_kind claimed_kind(const X509 *cert)
 {
-    char issuer[SECRET_CA_NAME_SIZE];
     struct bytes unit =
         name_field(X509_get_subject_name(cert), NID_organizationalUnitName);
 
-    if (!secret_issuer_of(cert, issuer)) {
+    if (secret_issuer_of(cert) == 0) {
         return CERTIFIED_BY_OWN_CA;
     }
     return text_is(unit, units[CERTIFIED_NODE])   ? CERTIFIED_NODE

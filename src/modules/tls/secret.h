@@ -18,6 +18,7 @@
 
 #include "src/base/buf.h"
 #include "src/base/err.h"
+#include "src/base/secret_id.h"
 #include "src/net/certified.h"
 
 struct secret;     /* opaque */
@@ -28,8 +29,6 @@ struct x509_st;    /* X509 */
  * guesses against it, so we refuse shorter ones. We also refuse longer ones,
  * which are probably two secrets that have lost their line break. */
 #define SECRET_BYTES 32
-
-#define SECRET_LINES_MAX 2
 
 /* Append a new random secret to `out`, as one line. */
 void secret_generate(struct buf *out);
@@ -50,11 +49,19 @@ void secret_free(struct secret *s); /* does nothing if `s` is NULL */
 /* Return the name of the CA of a line, such as "raftexample 1f0c52ab", or NULL
  * if there is no such line. Line 0 signs. A name reveals nothing about the
  * secret, and every certificate has it as its issuer. */
-#define SECRET_CA_NAME_SIZE sizeof("raftexample 1f0c52ab")
 const char *secret_ca_name(const struct secret *s, size_t line);
+
+/* Like secret_ca_name, but return the id, or 0. `s` may be NULL. */
+uint64_t secret_line_id(const struct secret *s, size_t line);
 
 /* Append the CA certificate of each line to `out`, in PEM form. */
 void secret_put_cas(const struct secret *s, struct buf *out);
+
+/* Like secret_put_cas, for a file in which the CAs follow a certificate. Java
+ * refuses such a file unless each certificate is the issuer of the one before
+ * it. So if there is a second line, it signs the CA of the first. That gives
+ * the first line no power, because no CA may have another below it. */
+void secret_put_chain(const struct secret *s, struct buf *out);
 
 /* Like secret_put_cas, but these copies are valid only for servers at `hosts`,
  * which may consist of letters, digits and ".-_:". A verifier refuses a node
@@ -94,10 +101,9 @@ void secret_trust(const struct secret *s, struct ssl_ctx_st *ctx);
  * A browser would otherwise offer its user all certificates that it has. */
 void secret_request(const struct secret *s, struct ssl_ctx_st *ctx);
 
-/* Copy the name of the issuer of `cert` to `out`. Returns false unless it has
- * the form of secret_ca_name. We do not check the signature. */
-bool secret_issuer_of(const struct x509_st *cert,
-                      char out[SECRET_CA_NAME_SIZE]);
+/* Return the id of the secret that `cert` names as its issuer, or 0. We do not
+ * check the signature. */
+uint64_t secret_issuer_of(const struct x509_st *cert);
 
 /* Return whether a node or a command has issued `cert` to itself. The caller
  * must verify the chain of `cert`. */

@@ -104,20 +104,36 @@ static void note_member(const struct tls_conn *c, const X509 *cert)
     xfree(subject);
 }
 
-/* Return whether `error` is about a date that we do not hold against `cert`.
+/* Return whether we hold the dates of `cert` against it.
  *
- * The key of a self-issued certificate never leaves a process that has the
- * secret, and so could issue another one. Its dates protect nothing, and one
- * wrong clock would lock that process out. A user's certificate does expire.
- * But if it seems to come from the future, a clock is wrong. */
-static bool is_harmless_date(int error, const X509 *cert)
+ * One wrong clock must not lock out a certificate of the secret. The key of a
+ * self-issued one never leaves a process that has the secret, so its dates
+ * protect nothing. A user's does expire, but by the cluster's time and record
+ * (src/modules/auth/expiry.h). */
+static bool has_binding_dates(const struct tls_conn *c, const X509 *cert)
 {
-    char issuer[SECRET_CA_NAME_SIZE];
+    /* A port that has only our CA's file, and no secret, checks no record. */
+    return c->t->secret == NULL ? !secret_is_self_issued(cert)
+                                : secret_issuer_of(cert) == 0;
+}
 
+static bool is_harmless_date(const struct tls_conn *c, int error,
+                             const X509 *cert)
+{
     return (error == X509_V_ERR_CERT_NOT_YET_VALID &&
-            secret_issuer_of(cert, issuer)) ||
+            secret_issuer_of(cert) != 0) ||
            (error == X509_V_ERR_CERT_HAS_EXPIRED &&
-            secret_is_self_issued(cert));
+            !has_binding_dates(c, cert));
+}
+
+/* Return whether the cluster has dropped the secret that has signed `cert`. If
+ * we still sign with a dropped one, the operator has gone back to it, and the
+ * record has yet to follow. */
+static bool is_of_dropped_secret(const struct tls *t, const X509 *cert)
+{
+    return t->secret != NULL &&
+           secret_set_has(&t->dropped, secret_issuer_of(cert)) &&
+           !secret_set_has(&t->dropped, secret_line_id(t->secret, 0));
 }
 
 /* Return the purpose that we demand of the other end's certificates. */
@@ -201,8 +217,8 @@ static void note_refusal(struct tls_conn *c, const X509 *cert, int error,
                          const char *reason)
 {
     char *subject = tls_cert_subject(cert);
-    char issuer[SECRET_CA_NAME_SIZE];
-    bool is_of_secret = secret_issuer_of(cert, issuer);
+    uint64_t issuer = secret_issuer_of(cert);
+    bool is_of_secret = issuer != 0;
 
     c->refusal = verify_error_code(error);
     xfree(c->why);
@@ -210,7 +226,8 @@ static void note_refusal(struct tls_conn *c, const X509 *cert, int error,
         c->refusal = ERR_TLS_BAD_CERT; /* no advice about files of CAs */
         c->why = xasprintf("certificate: it comes from %s secret (%s): %s",
                            c->t->secret == NULL ? "an unknown" : "another",
-                           issuer, advice_for_other_secret(c->t));
+                           secret_name_of(issuer).text,
+                           advice_for_other_secret(c->t));
     } else if (is_of_secret && reason == NULL &&
                (error == X509_V_ERR_HOSTNAME_MISMATCH ||
                 error == X509_V_ERR_IP_ADDRESS_MISMATCH)) {
@@ -240,13 +257,17 @@ int tls_on_verified(int ok, X509_STORE_CTX *v)
         return ok;
     }
     /* OpenSSL calls us again for this certificate, after its other checks. */
-    if (!ok && is_leaf && is_harmless_date(error, cert)) {
+    if (!ok && is_leaf && is_harmless_date(c, error, cert)) {
         X509_STORE_CTX_set_error(v, X509_V_OK);
         return 1;
     }
     if (ok && (!tls_rules_allows(cert, purpose_of_other(c)) ||
                (reason = find_unfit_extension(c, cert, is_leaf)) != nullptr)) {
         error = X509_V_ERR_INVALID_PURPOSE;
+        ok = 0;
+    }
+    if (ok && is_leaf && is_of_dropped_secret(c->t, cert)) {
+        error = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
         ok = 0;
     }
     if (ok && tls_rules_is_revoked(v, cert)) {
@@ -281,7 +302,7 @@ static void note_end(struct tls_conn *c, const STACK_OF(X509) * chain)
     for (int i = 0; i < sk_X509_num(chain); i++) {
         const X509 *cert = sk_X509_value(chain, i);
 
-        if (!secret_is_self_issued(cert)) {
+        if (has_binding_dates(c, cert)) {
             c->end_s = min_u64(c->end_s, tls_cert_end_s(cert));
         }
     }
@@ -752,6 +773,8 @@ struct certified *tls_conn_certified(const struct tls_conn *c)
     if (len > 0 && memchr(utf8, '\0', (size_t)len) == NULL) {
         found = certified_new(secret_kind_of(c->t->secret, cert),
                               (struct bytes){utf8, (size_t)len});
+        found->secret =
+            found->kind == CERTIFIED_BY_OWN_CA ? 0 : secret_issuer_of(cert);
         (void)X509_digest(cert, EVP_sha256(), found->fingerprint, NULL);
     }
     OPENSSL_free(utf8);

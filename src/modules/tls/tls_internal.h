@@ -20,6 +20,7 @@ struct tls {
     struct tls_options dials;
     struct secret *secret; /* loaded from o.secret, or NULL; owned */
     uint64_t issued_s;     /* when we issued our certificates with `secret` */
+    struct secret_set dropped;   /* see tls_refuse_secrets */
     struct member_hosts members; /* only used if filter.expect is set */
     SSL_CTX *server;
     SSL_CTX *client;

@@ -33,9 +33,9 @@ static bool has_rights;
 static bool has_low_range; /* also from /! to /a */
 static struct api_rig *r;
 
-static enum access_limits limits(const struct access *a)
+static bool is_open(const struct access *a)
 {
-    return ACCESS_LIMITED;
+    return false;
 }
 
 static struct access_client identify(const struct access *a,
@@ -72,7 +72,7 @@ static void each_range(const struct access *a, const struct access_client *c,
 
 static void setup(void **state)
 {
-    static const struct http_gate gate = {.limits = limits,
+    static const struct http_gate gate = {.is_open = is_open,
                                           .identify = identify,
                                           .check = check,
                                           .each_range = each_range};

@@ -1,9 +1,10 @@
-/* `raftexample user add` and `raftexample user remove`.
+/* `raftexample user add` creates a user, or gives one another login.
  *
  * We sign a user's certificate here, with the cluster's secret, so its key
  * never travels. The cluster only learns the fingerprint. One request creates
  * the user, sets its rights and records the login, so the command can be
- * repeated wherever it was interrupted. */
+ * repeated wherever it was interrupted. It never changes what the user's other
+ * logins may do. */
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -13,25 +14,22 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/base/json.h"
 #include "src/base/text.h"
+#include "src/base/upgrade_step.h"
+#include "src/cli/cluster/user_calls.h"
 #include "src/cli/cluster/user_files.h"
 #include "src/cli/cluster/user_members.h"
+#include "src/cli/cluster/user_rights.h"
 #include "src/cli/commands.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
-#include "src/kv/kvstore.h"
-#include "src/kv/users.h"
 #include "src/modules/tls/pem_text.h"
 #include "src/modules/tls/secret.h"
 #include "src/modules/tls/tls.h"
 #include "src/os/private_stdout.h"
 #include "src/os/time_text.h"
 #include "src/server/text_file.h"
-
-#define DAY_S      (UINT64_C(24) * 60 * 60)
-#define LIFETIME_S (365 * DAY_S)
 
 #define PASSWORD_BYTES 16
 
@@ -42,11 +40,13 @@ static_assert(4 * COMMAND_PREFIXES_MAX <= AUTH_PERMISSIONS_MAX,
 struct adding {
     const struct command_line *c;
     const char *name;
-    struct text_set urls;
-    struct buf cas;     /* what clients must trust, in PEM form */
+    struct user_rights named; /* by the flags */
+    struct user_members members;
+    struct buf own_cas; /* CAs that do not come from the secret, in PEM form */
     struct buf request; /* AuthLoginAddRequest, in JSON */
     struct user_file ca;
     struct user_file own; /* NAME.pem, or the CA for browsers */
+    struct user_file_id id;
     uint64_t end_s;
     char password[2 * PASSWORD_BYTES + 1];
 };
@@ -56,24 +56,6 @@ struct adding {
 static const struct secret *secret_of(const struct adding *a)
 {
     return tls_secret(*a->c->to.loaded);
-}
-
-/* Send a change of users. If the member refuses it, *why says for which
- * reason. */
-static int post(const struct command_line *c, const char *target,
-                struct buf *body, enum refusal *why, struct errmsg *em)
-{
-    const struct http_call call = {
-        .method = "POST", .target = target, .body = buf_cstr(body)};
-    struct http_answer a;
-    int rc = cluster_call(&c->to, &call, &a, em);
-
-    if (rc == 0 && json_field(buf_bytes(&a.body), "header").len == 0) {
-        rc = errmsg_text(em, ERR_MALFORMED, CLUSTER_NOT_A_MEMBER, c->to.url);
-    }
-    *why = a.refusal;
-    http_answer_release(&a);
-    return rc;
 }
 
 /* --- checking the arguments of user add --- */
@@ -113,27 +95,6 @@ static int check_name(const char *name, struct errmsg *em)
     return 0;
 }
 
-static int check_prefixes(const struct prefix_list *list, struct errmsg *em)
-{
-    for (size_t i = 0; i < list->n; i++) {
-        const char *prefix = list->items[i];
-        const char *star = strchr(prefix, '*');
-
-        if (star != NULL && star[1] != '\0') {
-            return errmsg_text(em, ERR_USAGE,
-                               "%s: a * can only be at the end of a prefix",
-                               prefix);
-        }
-        if (prefix[0] == '-' || strstr(prefix, ",/") != NULL) {
-            return errmsg_text(em, ERR_USAGE,
-                               "%s: write one prefix, such as /shop/, after "
-                               "each --read and --write",
-                               prefix);
-        }
-    }
-    return 0;
-}
-
 static int check_arguments(const struct command_line *c, struct errmsg *em)
 {
     int rc = check_name(c->words[1], em);
@@ -153,62 +114,107 @@ static int check_arguments(const struct command_line *c, struct errmsg *em)
                            "a password does not expire: leave out --for, and "
                            "end it with raftexample user remove");
     }
-    rc = rc < 0 ? rc : check_prefixes(&c->reads, em);
-    return rc < 0 ? rc : check_prefixes(&c->writes, em);
+    return rc < 0 ? rc : user_rights_check_flags(c, em);
 }
 
 /* --- the user's rights --- */
 
-static void put_permission(struct buf *b, const char *type, struct bytes key,
-                           struct bytes end)
-{
-    buf_printf(b, "%s{\"permType\":\"%s\"",
-               b->data[b->len - 1] == '[' ? "" : ",", type);
-    json_field_put_base64(b, ",", "key", key);
-    json_field_put_base64(b, ",", "range_end", end);
-    buf_append_byte(b, '}');
-}
-
-static void put_all_below(struct buf *b, const char *type, struct bytes prefix)
-{
-    static const struct bytes lowest = {(const uint8_t *)"", 1};
-    struct buf end = {0};
-
-    put_permission(b, type, prefix.len == 0 ? lowest : prefix,
-                   key_end_of_prefix(&end, prefix));
-    buf_release(&end);
-}
-
-/* /web stands for the key /web and the folder /web/, so that it does not open
- * /webhooks. Whoever wants that writes a * at the end. */
-static void put_prefix(struct buf *b, const char *type, const char *prefix)
-{
-    struct bytes key = text_bytes(prefix);
-
-    if (text_ends_in(prefix, "*")) {
-        put_all_below(b, type, (struct bytes){key.data, key.len - 1});
-    } else if (text_ends_in(prefix, "/")) {
-        put_all_below(b, type, key);
-    } else {
-        char *folder = xasprintf("%s/", prefix);
-
-        put_permission(b, type, key, text_bytes(""));
-        put_all_below(b, type, text_bytes(folder));
-        xfree(folder);
-    }
-}
-
-static void put_rights(struct buf *b, const struct command_line *c)
+static void put_rights(struct buf *b, const struct user_rights *r)
 {
     buf_printf(b, ",\"admin\":%s,\"permissions\":[",
-               c->admin ? "true" : "false");
-    for (size_t i = 0; i < c->reads.n; i++) {
-        put_prefix(b, "READ", c->reads.items[i]);
-    }
-    for (size_t i = 0; i < c->writes.n; i++) {
-        put_prefix(b, "READWRITE", c->writes.items[i]);
+               r->is_admin ? "true" : "false");
+    for (size_t i = 0; i < r->own->n; i++) {
+        buf_append_str(b, i == 0 ? "" : ",");
+        user_rights_put_json(b, &r->own->permissions[i]);
     }
     buf_append_byte(b, ']');
+}
+
+/* Append the command `user verb` for those of `rights` that `others` lacks,
+ * as a line of a choice. Appends nothing if there are none. */
+static void put_change(struct buf *b, const struct adding *a, const char *verb,
+                       const struct user_rights *rights,
+                       const struct user_rights *others)
+{
+    size_t line = b->len;
+
+    buf_append_str(b, "\n ");
+    user_put_command(b, a->c, verb, a->name);
+    size_t flags = b->len;
+
+    user_rights_put_flags(b, rights, others);
+    if (b->len == flags) {
+        b->len = line;
+    }
+}
+
+/* Append the command that was typed, for the user `name`. */
+static void put_add(struct buf *b, const struct adding *a, const char *name)
+{
+    buf_append_str(b, "\n ");
+    user_put_command(b, a->c, "add", name);
+    buf_append_str(b, a->c->password ? " --password" : "");
+    if (a->c->lifetime_s != 0) {
+        buf_printf(b, " --for %" PRIu64 "s", a->c->lifetime_s);
+    }
+}
+
+/* Print what the user may have meant by rights that differ from `held`. */
+static void print_choices(const struct adding *a,
+                          const struct user_rights *held)
+{
+    char *other_name = xasprintf("%.*s-2", SECRET_NAME_MAX - 2, a->name);
+    struct user_rights none;
+    struct buf grant = {0};
+    struct buf revoke = {0};
+    struct buf b = {0};
+
+    user_rights_init(&none, a->c);
+    put_change(&grant, a, "grant", &a->named, &none);
+    put_change(&revoke, a, "revoke", held, &a->named);
+    buf_printf(&b, "%s has:", a->name);
+    user_rights_put(&b, held);
+    buf_printf(&b, "\nto add your rights to these:%s", buf_cstr(&grant));
+    if (revoke.len > 0 && !a->named.is_admin) {
+        buf_printf(&b, "\nto leave it only your rights:%s%s", buf_cstr(&revoke),
+                   buf_cstr(&grant));
+    }
+    buf_append_str(&b, "\nfor another login with the rights that it has:");
+    put_add(&b, a, a->name);
+    buf_append_str(&b, "\nfor a login that alone has your rights:");
+    put_add(&b, a, other_name);
+    user_rights_put_flags(&b, &a->named, &none);
+    (void)fprintf(stderr, "%s\n", buf_cstr(&b));
+    user_rights_release(&none);
+    buf_release(&grant);
+    buf_release(&revoke);
+    buf_release(&b);
+    xfree(other_name);
+}
+
+/* The cluster refuses other rights, too, but cannot offer the choices. */
+static int check_rights(const struct adding *a, struct errmsg *em)
+{
+    bool has_rights = user_rights_has_any(&a->named);
+    struct user_rights held;
+    int rc = user_rights_read(&held, a->c, em);
+
+    if (rc == 0 && !held.exists && !has_rights) {
+        rc = errmsg_text(em, ERR_USAGE,
+                         "%s is a new user, and needs rights: add --read "
+                         "PREFIX, --write PREFIX or --admin",
+                         a->name);
+    } else if (rc == 0 && held.exists && has_rights &&
+               (held.is_admin != a->named.is_admin ||
+                !roles_are_equal(held.own, a->named.own))) {
+        print_choices(a, &held);
+        rc = errmsg_text(em, ERR_REFUSED,
+                         "nothing was changed, because all logins of a user "
+                         "share its rights, and yours differ: run one of the "
+                         "choices above" SEE_GRANT_RIGHTS);
+    }
+    user_rights_release(&held);
+    return rc;
 }
 
 /* --- the two kinds of login --- */
@@ -223,26 +229,35 @@ static int collect_cas(struct adding *a, struct errmsg *em)
     int rc = path == NULL ? 0 : text_file_read_raw(path, MiB, &text, em);
 
     pem_summarize(buf_bytes(&text), &given);
-    secret_put_cas(secret_of(a), &a->cas);
     if (!user_file_has_ca(&given, secret_of(a))) {
-        buf_append(&a->cas, given.cas.data, given.cas.len);
+        buf_append(&a->own_cas, given.cas.data, given.cas.len);
     }
     pem_summary_release(&given);
     buf_release(&text);
     return rc;
 }
 
-static void put_login_head(const struct adding *a, struct buf *text)
+/* Append ", valid until TIME", unless the login has no end. */
+static void put_end(struct buf *b, const struct adding *a)
 {
     char end[TIME_TEXT_SIZE];
 
-    time_text_print((int64_t)a->end_s, end);
+    if (a->end_s != SECRET_END_S) {
+        time_text_print((int64_t)a->end_s, end);
+        buf_printf(b, ", valid until %s", end);
+    }
+}
+
+static void put_login_head(const struct adding *a, struct buf *text)
+{
     buf_printf(text,
-               "# The login of %s to a raftexample cluster, valid until %s.\n"
-               "# Keep it private, and set RAFTEXAMPLE_LOGIN to its path.\n",
-               a->name, end);
-    for (size_t i = 0; i < a->urls.n; i++) {
-        buf_printf(text, LOGIN_FILE_URL " %s\n", a->urls.items[i]);
+               "# The login of %s to a raftexample cluster, with the id %s",
+               a->name, a->id.text);
+    put_end(text, a);
+    buf_append_str(
+        text, ".\n# Keep it private, and set RAFTEXAMPLE_LOGIN to its path.\n");
+    for (size_t i = 0; i < a->members.urls.n; i++) {
+        buf_printf(text, LOGIN_FILE_URL " %s\n", a->members.urls.items[i]);
     }
 }
 
@@ -252,17 +267,22 @@ static int prepare_certificate(struct adding *a, struct errmsg *em)
     const struct secret_holder holder = {
         .kind = CERTIFIED_USER,
         .name = a->name,
-        .begin_s = now_s - min_u64(now_s, DAY_S), /* clocks may be behind */
-        .end_s = now_s + (a->c->lifetime_s ? a->c->lifetime_s : LIFETIME_S),
+        .begin_s = now_s - min_u64(now_s, LOGIN_FILE_MARGIN_S),
+        .end_s =
+            a->c->lifetime_s == 0 ? SECRET_END_S : now_s + a->c->lifetime_s,
     };
     uint8_t fingerprint[CERTIFIED_FINGERPRINT];
     char *path = xasprintf("%s.pem", a->name);
+    struct buf pem = {0};
     struct buf text = {0};
 
+    secret_issue(secret_of(a), &holder, &pem, fingerprint);
+    a->id = user_file_id_of(fingerprint);
     a->end_s = holder.end_s;
     put_login_head(a, &text);
-    secret_issue(secret_of(a), &holder, &text, fingerprint);
-    buf_append(&text, a->cas.data, a->cas.len);
+    buf_append(&text, pem.data, pem.len);
+    secret_put_chain(secret_of(a), &text);
+    buf_append(&text, a->own_cas.data, a->own_cas.len);
     json_field_put_base64(&a->request, ",", "fingerprint",
                           (struct bytes){fingerprint, sizeof(fingerprint)});
     buf_printf(&a->request,
@@ -271,6 +291,7 @@ static int prepare_certificate(struct adding *a, struct errmsg *em)
     int rc =
         user_file_prepare(&a->own, path, buf_bytes(&text), secret_of(a), em);
 
+    buf_release(&pem);
     buf_release(&text);
     xfree(path);
     return rc;
@@ -310,12 +331,25 @@ static int prepare_password(struct adding *a, struct errmsg *em)
     return prepare_browser_ca(a, em);
 }
 
-/* --- user add --- */
+static int prepare_ca(struct adding *a, struct errmsg *em)
+{
+    struct buf text = {0};
+
+    secret_put_cas(secret_of(a), &text);
+    buf_append(&text, a->own_cas.data, a->own_cas.len);
+    int rc = user_file_prepare(&a->ca, USER_FILE_CA, buf_bytes(&text),
+                               secret_of(a), em);
+
+    buf_release(&text);
+    return rc;
+}
+
+/* --- the command --- */
 
 /* Build the request, and write the files under temporary names. */
 static int prepare(struct adding *a, struct errmsg *em)
 {
-    int rc = user_members_urls(a->c, &a->urls, em);
+    int rc = user_members_find(a->c, &a->members, em);
 
     if (rc == 0 && secret_of(a) == NULL) {
         return errmsg_text(em, ERR_USAGE,
@@ -323,33 +357,31 @@ static int prepare(struct adding *a, struct errmsg *em)
                            "nodes with --secret, and use https://",
                            a->c->to.url);
     }
+    rc = rc < 0 ? rc : check_rights(a, em);
     rc = rc < 0 ? rc : collect_cas(a, em);
     if (rc < 0) {
         return rc;
     }
     buf_printf(&a->request, "{\"name\":\"%s\"", a->name);
-    put_rights(&a->request, a->c);
+    put_rights(&a->request, &a->named);
     rc = a->c->password ? prepare_password(a, em) : prepare_certificate(a, em);
     buf_append_byte(&a->request, '}');
-    return rc < 0 ? rc
-                  : user_file_prepare(&a->ca, USER_FILE_CA, buf_bytes(&a->cas),
-                                      secret_of(a), em);
+    return rc < 0 ? rc : prepare_ca(a, em);
 }
 
 static int record(struct adding *a, struct errmsg *em)
 {
     enum refusal why;
-    int rc = post(a->c, "/v3/auth/login/add", &a->request, &why, em);
+    int rc = user_post(a->c, "login/add", &a->request, &why, em);
 
-    if (why == REFUSAL_NO_USER) {
-        return errmsg_text(em, ERR_USAGE,
-                           "%s is a new user, and needs rights: add --read "
-                           "PREFIX, --write PREFIX or --admin",
-                           a->name);
+    if (why == REFUSAL_TOO_MANY_LOGINS) {
+        return errmsg_text(em, rc,
+                           "%s already has %d login files: end those that are "
+                           "not in use with raftexample user remove %s --file "
+                           "ID, or all but the newest with --old",
+                           a->name, USER_CERTIFICATES_MAX, a->name);
     }
-    return cluster_was_interrupted(rc)
-               ? errmsg_add_advice(em, rc, "; repeat the command")
-               : rc;
+    return rc;
 }
 
 /* Returns false if we cannot find out. */
@@ -381,25 +413,28 @@ static const char *verb_for(const struct user_file *f)
 
 static void report(const struct adding *a)
 {
-    char end[TIME_TEXT_SIZE];
+    const struct text_set *urls = &a->members.urls;
+    struct buf end = {0};
 
     if (a->c->password) {
         (void)printf("user: %s\npassword: %s\n", a->name, a->password);
         (void)printf("%s %s: import it into the browser, and open %s/\n",
                      verb_for(&a->own), a->own.path,
-                     a->urls.n > 0 ? a->urls.items[0] : a->c->to.url);
+                     urls->n > 0 ? urls->items[0] : a->c->to.url);
     } else {
-        time_text_print((int64_t)a->end_s, end);
-        (void)printf("%s %s: the login of %s, valid until %s; use it with "
+        put_end(&end, a);
+        (void)printf("%s %s: the login of %s%s; use it with "
                      "RAFTEXAMPLE_LOGIN=%s\n",
-                     verb_for(&a->own), a->own.path, a->name, end, a->own.path);
+                     verb_for(&a->own), a->own.path, a->name, buf_cstr(&end),
+                     a->own.path);
     }
+    buf_release(&end);
     if (!a->ca.is_current) {
         (void)printf("%s %s: the CA for other programs, such as curl\n",
                      verb_for(&a->ca), a->ca.path);
     }
     if (!a->c->password && a->own.replaces) {
-        (void)printf("older logins work until they expire; to end them, run "
+        (void)printf("older login files keep working; to end them, run "
                      "raftexample user remove %s --old\n",
                      a->name);
     }
@@ -410,7 +445,11 @@ int user_add(const struct command_line *c, struct errmsg *em)
     struct adding a = {.c = c, .name = c->words[1]};
     int rc = check_arguments(c, em);
 
-    if (rc == 0 && c->password) {
+    if (rc < 0) {
+        return rc;
+    }
+    user_rights_of_flags(&a.named, c);
+    if (c->password) {
         rc = private_stdout_ensure(em);
     }
     rc = rc < 0 ? rc : prepare(&a, em);
@@ -420,7 +459,7 @@ int user_add(const struct command_line *c, struct errmsg *em)
 
     if (rc == 0) {
         /* A running program may pick up the file at once. */
-        user_members_await(c, &a.urls);
+        (void)user_members_await(c, &a.members, false);
         rc = user_file_install(&a.ca, em);
     }
     rc = rc < 0 ? rc : user_file_install(&a.own, em);
@@ -433,77 +472,8 @@ int user_add(const struct command_line *c, struct errmsg *em)
     user_file_release(&a.own);
     user_file_release(&a.ca);
     buf_release(&a.request);
-    buf_release(&a.cas);
-    text_set_release(&a.urls);
-    return rc;
-}
-
-/* --- user remove --- */
-
-/* Send a request whose only field is a name. */
-static int post_name(const struct command_line *c, const char *target,
-                     const char *field, const char *name, enum refusal *why,
-                     struct errmsg *em)
-{
-    struct buf body = {0};
-
-    buf_printf(&body, "{\"%s\":", field);
-    (void)json_put_text(&body, name);
-    buf_append_byte(&body, '}');
-    int rc = post(c, target, &body, why, em);
-
-    buf_release(&body);
-    return rc;
-}
-
-/* A user only has a role of its own if it was given --read or --write. */
-static int delete_own_role(const struct command_line *c, struct errmsg *em)
-{
-    char *role = xasprintf(OWN_ROLE_PREFIX "%s", c->words[1]);
-    enum refusal why;
-    int rc = post_name(c, "/v3/auth/role/delete", "role", role, &why, em);
-
-    xfree(role);
-    return why == REFUSAL_NO_ROLE ? 0 : rc;
-}
-
-/* We delete the role first. If we are interrupted, the user is left without
- * rights, and the command can be repeated. */
-static int remove_logins(const struct command_line *c, struct errmsg *em)
-{
-    const char *target = c->old ? "/v3/auth/login/end" : "/v3/auth/user/delete";
-    enum refusal why = REFUSAL_OTHER;
-    int rc = c->old ? 0 : delete_own_role(c, em);
-
-    rc = rc < 0 ? rc : post_name(c, target, "name", c->words[1], &why, em);
-    if (why == REFUSAL_NO_USER) {
-        return errmsg_text(em, ERR_NOT_FOUND,
-                           "there is no user %s: raftexample rights lists the "
-                           "users",
-                           c->words[1]);
-    }
-    return rc;
-}
-
-int user_remove(const struct command_line *c, struct errmsg *em)
-{
-    const char *name = c->words[1];
-    struct text_set urls = {0};
-
-    if (strcmp(name, ROOT_NAME) == 0) {
-        return errmsg_text(em, ERR_USAGE,
-                           "root is whoever has the secret: to lock somebody "
-                           "out, replace the secret");
-    }
-    int rc = user_members_urls(c, &urls, em);
-
-    rc = rc < 0 ? rc : remove_logins(c, em);
-    if (rc == 0) {
-        user_members_await(c, &urls);
-        (void)printf("user %s %s\n", name,
-                     c->old ? "has only its newest login file now"
-                            : "is removed, and its logins have ended");
-    }
-    text_set_release(&urls);
+    buf_release(&a.own_cas);
+    user_members_release(&a.members);
+    user_rights_release(&a.named);
     return rc;
 }

@@ -1,0 +1,109 @@
+/* `raftexample user remove` removes a user, or some of its login files. */
+
+#include <stdio.h>
+
+#include "src/base/alloc.h"
+#include "src/base/endian.h"
+#include "src/base/text.h"
+#include "src/cli/cluster/user_calls.h"
+#include "src/cli/cluster/user_members.h"
+#include "src/cli/commands.h"
+#include "src/client/json_field.h"
+#include "src/kv/users.h"
+
+static bool parse_file_id(const char *text, uint8_t out[USER_FILE_ID_BYTES])
+{
+    uint64_t number;
+
+    if (strlen(text) != (size_t)2 * USER_FILE_ID_BYTES ||
+        !text_get_hex(text_bytes(text), &number)) {
+        return false;
+    }
+    put_be(out, number, USER_FILE_ID_BYTES);
+    return true;
+}
+
+static int remove_file(const struct command_line *c, enum refusal *why,
+                       struct errmsg *em)
+{
+    uint8_t id[USER_FILE_ID_BYTES];
+    struct buf body = {0};
+
+    if (!parse_file_id(c->file, id)) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--file takes the id of a login file, which has 12 "
+                           "hex digits: raftexample rights lists them");
+    }
+    user_begin_request(&body, "name", c->words[1]);
+    json_field_put_base64(&body, ",", "file", (struct bytes){id, sizeof(id)});
+    buf_append_byte(&body, '}');
+    int rc = user_post(c, "login/remove", &body, why, em);
+
+    buf_release(&body);
+    return rc;
+}
+
+/* We delete the user's own role first, if it has one. If we are interrupted,
+ * the user is left without rights, and the command can be repeated. */
+static int remove_user(const struct command_line *c, enum refusal *why,
+                       struct errmsg *em)
+{
+    char *role = xasprintf(OWN_ROLE_PREFIX "%s", c->words[1]);
+    int rc = user_post_name(c, "role/delete", "role", role, why, em);
+
+    xfree(role);
+    return rc < 0 && *why != REFUSAL_NO_ROLE
+               ? rc
+               : user_post_name(c, "user/delete", "name", c->words[1], why, em);
+}
+
+static int remove_logins(const struct command_line *c, struct errmsg *em)
+{
+    enum refusal why = REFUSAL_OTHER;
+    int rc;
+
+    if (c->file != NULL) {
+        rc = remove_file(c, &why, em);
+    } else if (c->old) {
+        rc = user_post_name(c, "login/end", "name", c->words[1], &why, em);
+    } else {
+        rc = remove_user(c, &why, em);
+    }
+    return why == REFUSAL_NO_USER ? user_report_missing(c, em) : rc;
+}
+
+static void report(const struct command_line *c, bool is_confirmed)
+{
+    const char *name = c->words[1];
+
+    if (c->file != NULL) {
+        (void)printf("user %s has lost the login file %s\n", name, c->file);
+    } else if (c->old) {
+        (void)printf("user %s has only its newest login file now\n", name);
+    } else {
+        (void)printf("user %s is removed%s\n", name,
+                     is_confirmed ? ", and its logins have ended" : "");
+    }
+}
+
+int user_remove(const struct command_line *c, struct errmsg *em)
+{
+    struct user_members members = {0};
+
+    if (strcmp(c->words[1], ROOT_NAME) == 0) {
+        return errmsg_text(em, ERR_USAGE,
+                           "root is whoever has the secret: to lock somebody "
+                           "out, replace the secret");
+    }
+    if (c->file != NULL && c->old) {
+        return errmsg_text(em, ERR_USAGE, "leave out either --file or --old");
+    }
+    int rc = user_members_find(c, &members, em);
+
+    rc = rc < 0 ? rc : remove_logins(c, em);
+    if (rc == 0) {
+        report(c, user_members_await(c, &members, true));
+    }
+    user_members_release(&members);
+    return rc;
+}

@@ -1,0 +1,153 @@
+/* See prefix_rights.h. */
+
+#include "src/kv/prefix_rights.h"
+
+#include "src/base/text.h"
+#include "src/kv/kvstore.h"
+
+/* A permission cannot have an empty key, so that for all keys begins here. */
+static const struct bytes LOWEST = {(const uint8_t *)"", 1};
+
+/* --- from prefixes to permissions --- */
+
+static void add_all_below(struct users *u, struct role *role,
+                          struct bytes prefix, enum permission_right right)
+{
+    struct buf end = {0};
+
+    users_widen_role(u, role,
+                     &(struct permission){prefix.len == 0 ? LOWEST : prefix,
+                                          key_end_of_prefix(&end, prefix),
+                                          right});
+    buf_release(&end);
+}
+
+void prefix_rights_add(struct users *u, struct role *role, const char *prefix,
+                       enum permission_right right)
+{
+    struct bytes key = text_bytes(prefix);
+    struct buf folder = {0};
+
+    if (text_ends_in(prefix, "*")) {
+        add_all_below(u, role, (struct bytes){key.data, key.len - 1}, right);
+    } else if (text_ends_in(prefix, "/")) {
+        add_all_below(u, role, key, right);
+    } else {
+        users_widen_role(u, role,
+                         &(struct permission){key, text_bytes(""), right});
+        buf_printf(&folder, "%s/", prefix);
+        add_all_below(u, role, buf_bytes(&folder), right);
+    }
+    buf_release(&folder);
+}
+
+/* --- from permissions to prefixes --- */
+
+bool prefix_rights_can_type(struct bytes word)
+{
+    struct buf shown = {0};
+
+    text_put_shown(&shown, word);
+    bool is_plain = bytes_equal(buf_bytes(&shown), word);
+
+    buf_release(&shown);
+    return is_plain && word.len > 0 && word.data[0] != '-' &&
+           text_find(word, '*') == NULL;
+}
+
+static bool is_for_all_keys(const struct permission *p)
+{
+    return key_is_open_end(p->end) && key_compare(p->key, LOWEST) <= 0;
+}
+
+static bool is_for_prefix(const struct permission *p)
+{
+    struct buf end = {0};
+    bool is_equal = bytes_equal(key_end_of_prefix(&end, p->key), p->end);
+
+    buf_release(&end);
+    return is_equal;
+}
+
+static bool ends_in_slash(struct bytes key)
+{
+    return key.len > 0 && key.data[key.len - 1] == '/';
+}
+
+bool prefix_rights_nearest(const struct permission *p, struct buf *out)
+{
+    if (is_for_all_keys(p)) {
+        buf_append_byte(out, '*');
+        return true;
+    }
+    if (!prefix_rights_can_type(p->key) ||
+        (p->end.len > 0 && !is_for_prefix(p))) {
+        return false;
+    }
+    buf_append(out, p->key.data, p->key.len);
+    if (p->end.len > 0 && !ends_in_slash(p->key)) {
+        buf_append_byte(out, '*');
+    }
+    return true;
+}
+
+/* Return whether `role` gives exactly `right` both for the key `name` and for
+ * the folder of that name. */
+static bool has_key_and_folder(const struct role *role, struct bytes name,
+                               uint64_t right)
+{
+    struct buf folder = {0};
+    struct buf end = {0};
+
+    buf_append(&folder, name.data, name.len);
+    buf_append_byte(&folder, '/');
+    const struct permission parts[] = {
+        {.key = name, .end = text_bytes("")},
+        {.key = buf_bytes(&folder),
+         .end = key_end_of_prefix(&end, buf_bytes(&folder))},
+    };
+    bool has_both = prefix_rights_can_type(name) && !ends_in_slash(name);
+
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
+        bool is_there;
+        size_t pos = role_find_permission(role, &parts[i], &is_there);
+
+        has_both &= is_there && role->permissions[pos].right == right;
+    }
+    buf_release(&folder);
+    buf_release(&end);
+    return has_both;
+}
+
+/* Return whether `p` is the half for the folder of a prefix such as /web. */
+static bool is_second_half(const struct role *role, const struct permission *p)
+{
+    return ends_in_slash(p->key) && is_for_prefix(p) &&
+           has_key_and_folder(role, (struct bytes){p->key.data, p->key.len - 1},
+                              p->right);
+}
+
+void prefix_rights_each(const struct role *role, prefix_right_cb *cb, void *arg)
+{
+    struct buf prefix = {0};
+
+    for (size_t i = 0; i < role->n; i++) {
+        const struct permission *p = &role->permissions[i];
+
+        buf_reset(&prefix);
+        if (p->right == PERMISSION_WRITE ||
+            (p->end.len == 0 && !has_key_and_folder(role, p->key, p->right)) ||
+            !prefix_rights_nearest(p, &prefix)) {
+            cb(arg, p, NULL);
+        } else if (!is_second_half(role, p)) {
+            cb(arg, p, buf_cstr(&prefix));
+        }
+    }
+    buf_release(&prefix);
+}
+
+void prefix_rights_put_flag(struct buf *b, uint64_t right, const char *prefix)
+{
+    text_put_shell_word(b, right == PERMISSION_READ ? "--read" : "--write");
+    text_put_shell_word(b, prefix);
+}
