@@ -38,6 +38,7 @@ ELECTION_S = STEADY["tick_ms"] * STEADY["election_ticks"] // 1000
 class Node(Process):
     peer_host = "127.0.0.1"
     peer_context: ssl.SSLContext | None = None  # for page(), if the cluster's is not a member's
+    login: dict[str, str] | None = None  # a header from users.py, for requests that bring none
 
     def __init__(self, cluster, node_id, peer_port, client_port):
         super().__init__(os.path.join(cluster.dir, "node%d.log" % node_id))
@@ -100,6 +101,8 @@ class Node(Process):
         self.wait(listening, "node %d to listen" % self.id)
 
     def http(self, method, target, body=None, headers=None, timeout=30):
+        if self.login is not None:
+            headers = {**self.login, **(headers or {})}
         return http(self.port, method, target, body, headers, timeout, self.cluster.tls)
 
     def put(self, key, value, **kw):

@@ -6,21 +6,19 @@ as the administrator ADMIN. The decorator on_both_clusters makes one test of eac
 
 """
 
-import hashlib
 import json
-import os
 import time
 import unittest
 
 import pytest
 
-from tests.lib.python import browser
+from tests.lib.python import browser, users
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.proxy import Proxy
 from tests.lib.python.secret import SecretCluster
 from tests.lib.python.waiting import wait_for
 
-ADMIN, PASSWORD = "admin", "the password"
+ADMIN, PASSWORD = "admin", users.PASSWORD
 WITH_SECRET = "_with_secret"
 # Passwords are quick to check, and a login survives when a test moves the clock.
 QUICK_LOGINS = {"bcrypt_cost": 4, "auth_token_ttl": "1000h"}
@@ -70,14 +68,13 @@ class Page(unittest.TestCase):
         self.node = self.cluster.nodes[0]
         self.token = None
         if self.has_secret:
-            self.add_user(ADMIN)
-            self.node.call("auth/user/grant", user=ADMIN, role="root")
+            users.add_user(self.node, ADMIN, is_admin=True)
             self.token = self.token_of(ADMIN)
         self.new_tab(self.is_logged_in)
         self.addCleanup(self.browser.call, "Page.close")
 
     def new_tab(self, is_logged_in=True):
-        """Open another tab. On a cluster with a secret, it begins with the login of ADMIN at each node."""
+        """Open another tab. On a cluster with users, it begins with the login of ADMIN at each node."""
         self.browser.new_tab()
         self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
         if is_logged_in and self.token is not None:
@@ -105,23 +102,12 @@ class Page(unittest.TestCase):
         wait_for(lambda: self.is_shown("#log-out"), "the button that logs out")
         self.browser.follow("#log-out")
 
-    def add_user(self, name, *keys, right="READWRITE"):
-        """Add a user with PASSWORD, who has the right for `keys`. Those that end with / are folders."""
-        self.node.call("auth/user/add", name=name, password=PASSWORD)
-        if keys:
-            self.node.call("auth/role/add", name=name)
-            self.node.call("auth/user/grant", user=name, role=name)
-        for key in map(str.encode, keys):
-            end = key[:-1] + b"0" if key.endswith(b"/") else b""
-            self.node.call("auth/role/grant", name=name, perm={"permType": right, "key": key, "range_end": end})
+    def add_user(self, name, *keys):
+        """Add a user with PASSWORD, who may read and write `keys`. Those that end with / are folders."""
+        users.add_user(self.node, name, write=keys)
 
     def token_of(self, user):
-        """Log in as a user. We wait until the leader has enabled users."""
-        login = json.dumps({"name": user, "password": PASSWORD})
-        return wait_for(
-            lambda: json.loads(self.node.http("POST", "/v3/auth/authenticate", login).body).get("token"),
-            "a token for " + user,
-        )
+        return users.token_of(self.node, user)
 
     def url(self, place="", node=None):
         """Return the address of a page. `place` is, for example, "#key=/k" or "?cluster"."""
@@ -178,14 +164,16 @@ class Page(unittest.TestCase):
         wait_for(lambda: self.value() == text, "the value %r" % text)
 
     def let_authors_write(self):
-        """Let anna and ben write with their tokens, and everybody without one."""
-        path = os.path.join(self.cluster.dir, "tokens")
-        with open(path, "w", encoding="utf-8") as f:
-            f.write("- read,write\n")
-            for name in ("anna", "ben"):
-                f.write("%s:%s read,write\n" % (name, hashlib.sha256(name.encode()).hexdigest()))
-        self.node.stop()
-        self.node.start(tokens=path)
+        """Add the users anna and ben, who may write all keys. An open cluster then needs logins, so we make it like
+        one with a secret: the test's own requests are root's, and the browser is ADMIN."""
+        for name in ("anna", "ben"):
+            self.add_user(name, users.ALL_KEYS)
+        if not self.has_secret:
+            users.add_user(self.node, ADMIN, is_admin=True)
+            self.node.login = users.enable_users(self.node)
+            self.token = self.token_of(ADMIN)
+            if self.is_logged_in:
+                begin_logged_in(self.browser, self.token)
 
     def start_proxy(self, respond):
         """Put an HTTP proxy in front of the node. It hides which site the browser has asked for."""

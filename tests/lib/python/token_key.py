@@ -4,15 +4,17 @@ import gzip
 import hmac
 import pathlib
 
+from tests.lib.python import users
+
+PASSWORD = "word"  # of root, also in the stored data of earlier releases
+
 
 def enable_users(node):
-    node.call("auth/user/add", name="root", password="word")
-    node.call("auth/user/grant", user="root", role="root")
-    node.call("auth/enable")
+    users.enable_users(node, PASSWORD)
 
 
 def log_in(node):
-    return node.call("auth/authenticate", name="root", password="word")["token"]
+    return node.call("auth/authenticate", name="root", password=PASSWORD)["token"]
 
 
 def has_key_of(token, data):
