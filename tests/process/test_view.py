@@ -289,6 +289,23 @@ class Small(unittest.TestCase):
             b.run("document.querySelector('#save').click()")
             wait_text("#message", REFUSAL)
 
+    @pytest.mark.needs(browser.PROGRAM)
+    def test_page_asks_for_the_token(self):
+        with self.view() as v, browser.Browser() as b:
+            for place in ("/?cluster", "/"):
+                b.open(v.url + place)
+                if place != "/":
+                    wait_for(lambda: b.run("document.querySelector('#log-in')?.checkVisibility()"), "the button")
+                    b.run("document.querySelector('#log-in').click()")
+                wait_for(lambda: b.run("document.querySelector('#login')?.innerText.includes('Token')"), "the form")
+                self.assertNotRegex(b.run("document.querySelector('#login').innerText"), "User|Password")
+            b.run("document.querySelector('#password').value = '%s'" % v.token)
+            b.follow("#submit")
+            wait_for(
+                lambda: b.run("document.querySelector('#identity')?.textContent") == "Logged in with a token",
+                "the login",
+            )
+
 
 class Large(unittest.TestCase):
     def test_state_of_a_large_archive(self):

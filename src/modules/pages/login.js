@@ -57,7 +57,7 @@ function loginOfLink() {
 }
 
 /* The login that we send, as {id, token, user, person}, or null. `user` is the name that was typed.
- * `person` is the same for two logins of the same user or token. */
+ * `person` is the same for two logins of the same user. */
 let login = loginOfLink() ?? keptLogin();
 writeItem('sessionStorage', login);
 
@@ -65,6 +65,10 @@ const loginFields = (token = login?.token) => (token === undefined ? {} : {Autho
 
 /* Who the node takes us for (src/modules/auth/identity.h), or null until it has said so. */
 let identity = null;
+
+/* Whether the node is `raftexample view`, which has one token in place of users. Only the form needs to
+ * know, so we find out when we show it. */
+let isView = false;
 
 /* Why the form is shown, or null if it is not:
  *
@@ -151,16 +155,20 @@ document.querySelector('main').before(
         makeWith(
             'div',
             {id: 'login-fields'},
-            make(
-                'label',
-                'small',
-                'User',
-                makeWith('input', {id: 'user', autocomplete: 'username', autocapitalize: 'none'}),
+            makeWith(
+                'div',
+                {id: 'user-field'},
+                make(
+                    'label',
+                    'small',
+                    'User',
+                    makeWith('input', {id: 'user', autocomplete: 'username', autocapitalize: 'none'}),
+                ),
             ),
             make(
                 'label',
                 'small',
-                'Password or token',
+                makeWith('span', {id: 'password-label'}),
                 makeWith('input', {
                     id: 'password',
                     type: 'password',
@@ -168,11 +176,7 @@ document.querySelector('main').before(
                     required: true,
                 }),
             ),
-            make(
-                'p',
-                'small muted',
-                'A token needs no user. You stay logged in until you log out, or close all windows of this page.',
-            ),
+            make('p', 'small muted', 'You stay logged in until you log out, or close all windows of this page.'),
         ),
         makeWith('p', {id: 'refused', className: 'bad', role: 'alert'}),
         make(
@@ -191,12 +195,7 @@ function identityWords({kind, name, can_log_in: canLogIn}) {
     if (name === '') {
         return [`Logged in with a ${kind}`];
     }
-    return [
-        {user: 'Logged in as ', token: 'Logged in with the token ', certificate: 'Logged in with the certificate '}[
-            kind
-        ],
-        make('b', '', name),
-    ];
+    return [kind === 'user' ? 'Logged in as ' : 'Logged in with the certificate ', make('b', '', name)];
 }
 
 function drawAccount() {
@@ -213,6 +212,13 @@ const hasEdits = () => !dispatchEvent(new Event('beforeunload', {cancelable: tru
 
 /* Returns the title of the form, its explanation, and the label of the button that dismisses it. */
 function formWords() {
+    if (isView) {
+        return [
+            'This view requires its token',
+            'raftexample view has printed the token when it started.',
+            {offered: 'Cancel', needed: '', ended: 'Log out'}[formReason],
+        ];
+    }
     if (hasLoginEnded()) {
         return [
             'Your login has ended',
@@ -246,6 +252,29 @@ function formWords() {
     ];
 }
 
+function drawForm() {
+    const [title, explanation, label] = formWords();
+
+    setText($('login-title'), title);
+    setText($('login-reason'), explanation);
+    Object.assign($('dismiss'), {textContent: label, hidden: label === ''});
+    $('login-fields').hidden = $('submit').hidden = formReason === 'offered' && !identity.can_log_in;
+    $('user-field').hidden = isView;
+    $('user').value = isView ? 'view' : (login?.user ?? '');
+    setText($('password-label'), isView ? 'Token' : 'Password');
+    $($('user').value === '' ? 'user' : 'password').focus();
+}
+
+/* The identity does not say which login is missing, but the refusal of a request for keys does. */
+async function checkForView() {
+    const answer = await fetchPlain('/', {headers: {Accept: 'application/x-ndjson', 'X-Limit': '1'}});
+
+    isView = answer.status === 401 && (await answer.text()).startsWith('this view needs the token');
+    if (isView && formReason !== null) {
+        drawForm();
+    }
+}
+
 function showForm(reason) {
     formReason = reason;
     document.body.dataset.login = reason ?? '';
@@ -254,14 +283,9 @@ function showForm(reason) {
     setText($('refused'), '');
     drawAccount();
     if (reason !== null) {
-        const [title, explanation, label] = formWords();
-        setText($('login-title'), title);
-        setText($('login-reason'), explanation);
-        Object.assign($('dismiss'), {textContent: label, hidden: label === ''});
-        $('login-fields').hidden = $('submit').hidden = reason === 'offered' && !identity.can_log_in;
-        $('user').value = login?.user ?? '';
         document.querySelector('dialog')?.close(); /* an open one would block the form */
-        $($('user').value === '' ? 'user' : 'password').focus();
+        drawForm();
+        checkForView().catch(() => {});
     }
 }
 
@@ -283,8 +307,8 @@ addEventListener('beforeunload', (event) => {
 });
 
 /* Switches this window to the login `next`, or logs it out if that is null. The page can stay if it
- * belongs to the same person. A visitor's page has no secrets, so it also stays if a reload would lose
- * an edit or the login. We then send the event "login" to the window. */
+ * belongs to the same person. A page without a login has no secrets, so it also stays if a reload would
+ * lose an edit or the login. We then send the event "login" to the window. */
 function takeLogin(next) {
     writeItem('sessionStorage', next);
     const isVisitor = login === null && identity?.kind === 'none';
@@ -430,15 +454,10 @@ async function logIn(user, password) {
     if (token === undefined) {
         throw new Error(`${capital(message.replace('etcdserver: ', ''))}.`);
     }
-    const {kind, name} = await identityOfNew(token);
+    const {kind} = await identityOfNew(token);
     const id = crypto.getRandomValues(new Uint32Array(2)).join('-');
 
-    shareLogin({
-        id,
-        token,
-        user,
-        person: token === login?.token ? login.person : `${kind} ${kind === 'user' ? user : name || id}`,
-    });
+    shareLogin({id, token, user, person: kind === 'user' ? `user ${user}` : 'view'});
 }
 
 /* The cluster ends the token, in case somebody has copied it. We do not wait for that, because the page

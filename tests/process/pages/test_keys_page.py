@@ -5,7 +5,6 @@ import base64
 import gzip
 import hashlib
 import json
-import os
 import re
 import unittest
 
@@ -14,6 +13,7 @@ import pytest
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.keys_page import Page, on_both_clusters
 from tests.lib.python.raw_http import http as ask
+from tests.lib.python.users import ALL_KEYS, add_user, enable_users
 from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
@@ -550,36 +550,29 @@ class Keys(Page):
         command = self.text("#command")
         self.assertTrue(command.endswith(" -u 'ann'"), command)
 
-    def test_tokens(self):
-        """Tokens work with any user name."""
+    def test_users_with_some_folders(self):
         self.node.put("/k", "v")
         self.node.put("/web/a", "v")
         self.node.http("POST", "/v3/kv/put", json.dumps({"key": base64.b64encode("/a/ü b/c".encode()).decode()}))
-        path = os.path.join(self.cluster.dir, "tokens")
-        with open(path, "w", encoding="utf-8") as f:
-            for token, rights in (
-                ("web", "read,write /web/"),
-                ("deep", "read '/a/ü b/'"),
-                ("two", "read /web/ /a/"),
-                ("admin", "read,write"),
-            ):
-                f.write("%s %s\n" % (hashlib.sha256(token.encode()).hexdigest(), rights))
-        self.node.stop()
-        self.node.start(tokens=path)
+        add_user(self.node, "web", write=["/web/"])
+        add_user(self.node, "deep", read=["/a/ü b/"])
+        add_user(self.node, "two", read=["/web/", "/a/"])
+        add_user(self.node, "admin", write=[ALL_KEYS])
+        enable_users(self.node)
         self.open()
-        self.log_in("x", "web")
+        self.log_in("web")
         self.wait_rows("/web/a")
         self.log_out()
-        self.log_in("x", "deep")
+        self.log_in("deep")
         self.choose("/a/ü b/c")
         self.wait_text("#title", "/a/ü b/c")
         self.click("#curl")
-        self.assertTrue(self.text("#command").endswith(" -u 'x'"), self.text("#command"))
+        self.assertTrue(self.text("#command").endswith(" -u 'deep'"), self.text("#command"))
         self.log_out()
-        self.log_in("x", "two")
+        self.log_in("two")
         self.wait_rows("/a/", "/web/")
         self.log_out()
-        self.log_in("x", "admin")
+        self.log_in("admin")
         self.choose("/k")
         self.wait_value("v")
         self.fill("#value", "w")

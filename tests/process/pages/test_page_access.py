@@ -10,6 +10,7 @@ from tests.lib.python.cluster import Cluster
 from tests.lib.python.keys import encoded
 from tests.lib.python.keys_page import Page
 from tests.lib.python.other_browsers import Firefox, WebKit
+from tests.lib.python.users import add_user, basic, enable_users
 from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
@@ -18,26 +19,6 @@ pytestmark = pytest.mark.slow
 def put_key(node, key, headers=None):
     """Write any key, also one that is not a valid path."""
     assert node.http("POST", "/v3/kv/put", json.dumps({"key": encoded(key)}), headers).status == 200
-
-
-def add_user(node, name, *rights):
-    """Add a user who may read the folders and keys in `rights`."""
-
-    def call(path, **body):
-        answer = node.http("POST", "/v3/auth/" + path, json.dumps(body))
-        assert answer.status == 200, answer
-
-    call("user/add", name=name, password="secret")
-    call("role/add", name=name)
-    call("user/grant", user=name, role=name)
-    for key in rights:
-        end = {"range_end": encoded(key[:-1] + "0")} if key.endswith("/") else {}
-        call("role/grant", name=name, perm={"permType": "READ", "key": encoded(key), **end})
-
-
-def enable_users(node):
-    add_user(node, "root")
-    assert node.http("POST", "/v3/auth/enable", "{}").status == 200
 
 
 class OtherBrowsers(unittest.TestCase):
@@ -88,7 +69,7 @@ class Access(Page):
         self.node.put("/k", "v")
         self.open_behind_password("office:word")
         self.wait_rows("/k")
-        enable_users(self.node)
+        enable_users(self.node, "secret")
         self.open_behind_password("office:word")
         self.wait_text("#refused", "A proxy seems to be in the way")
         # If the node does not see the password of the proxy, only the login shows the conflict.
@@ -106,7 +87,7 @@ class Access(Page):
             del request.headers["Authorization"]
             request.forward()
 
-        enable_users(self.node)
+        enable_users(self.node, "secret")
         self.browser.open(self.start_proxy(respond).url + "/")
         self.try_login("root", "secret")
         self.wait_text("#refused", "A proxy seems to be in the way")
@@ -133,25 +114,15 @@ class Access(Page):
         """The user sees all folders and keys that they may read, and their changes."""
         for key in ("/jobs/a", "/web/a", "/other", "/single"):
             self.node.put(key, "v")
-        add_user(self.node, "ann", "/jobs/", "/single", "/web/")
-        enable_users(self.node)
+        add_user(self.node, "ann", read=["/jobs/", "/single", "/web/"])
+        enable_users(self.node, "secret")
         self.open()
-        self.log_in("ann", "secret")
+        self.log_in("ann")
         self.wait_rows("/jobs/", "/single", "/web/")
         self.wait_text("#latest", "/web/a")
         self.choose("/web/")
         self.wait_rows("/jobs/", "/single", "/web/", "a")
-        put_key(
-            self.node,
-            "/jobs/b",
-            {
-                "Authorization": json.loads(
-                    self.node.http(
-                        "POST", "/v3/auth/authenticate", json.dumps({"name": "root", "password": "secret"})
-                    ).body
-                )["token"]
-            },
-        )
+        put_key(self.node, "/jobs/b", basic("root", "secret"))
         self.wait_text("#tree li:first-child .note", "2")
 
     def test_key_that_ends_with_a_slash(self):

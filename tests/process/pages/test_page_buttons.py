@@ -7,7 +7,6 @@ between two clicks does not depend on the speed of this machine."""
 import base64
 import collections
 import glob
-import hashlib
 import json
 import os
 import re
@@ -16,8 +15,9 @@ import unittest
 
 import pytest
 
-from tests.lib.python.keys_page import PASSWORD, Page, on_both_clusters
+from tests.lib.python.keys_page import Page, on_both_clusters
 from tests.lib.python.settings import ROOT
+from tests.lib.python.users import add_user, basic
 from tests.lib.python.waiting import wait_for
 
 # Lets a test disturb the page's writes. They wait while window.isHeld is true, and
@@ -86,13 +86,7 @@ class Pressing(Page):
 
     def setUp(self):
         super().setUp()
-        if self.has_secret:
-            for name in ("anna", "ben"):
-                self.add_user(name, "/")
-            self.tokens = {name: self.token_of(name) for name in ("anna", "ben")}
-        else:
-            self.let_authors_write()
-            self.tokens = {"anna": "anna", "ben": "ben"}
+        self.let_authors_write()
         self.n_folders = 0
         self.event_time = time.time() + 60
         self.pressed = set()
@@ -106,12 +100,9 @@ class Pressing(Page):
         self.open()
         wait_for(self.rows, "the keys")
 
-    def login(self, author):
-        return {"Authorization": "Bearer " + self.tokens[author]}
-
     def write(self, author, name, value):
         """Write a key of the folder, or delete it if `value` is None. Return the revision."""
-        answer = self.node.http("DELETE" if value is None else "PUT", self.folder + name, value, self.login(author))
+        answer = self.node.http("DELETE" if value is None else "PUT", self.folder + name, value, basic(author))
         self.assertEqual(answer.status, 204)
         return self.revision()
 
@@ -127,7 +118,7 @@ class Pressing(Page):
         self.next_second()  # the page's clock may be a second behind
 
     def revision(self):
-        return int(self.node.call("kv/range", self.login("anna"), key=b"/")["header"]["revision"])
+        return int(self.node.call("kv/range", basic("anna"), key=b"/")["header"]["revision"])
 
     def keys(self):
         lines = self.node.get(self.folder, headers={"Accept": "application/x-ndjson"}).body.splitlines()
@@ -573,28 +564,8 @@ class LimitedRights(Pressing):
 
     def start(self):
         self.open()
-        self.log_in("carla", PASSWORD if self.has_secret else "carla")
+        self.log_in("carla")
         wait_for(self.rows, "the keys")
-
-    def add_carla(self, readable, writable):
-        """Add a user, or else a token, that may read and write these folders."""
-        if self.has_secret:
-            self.add_user("carla", *writable)
-            self.add_user("reader", *readable, right="READ")
-            self.node.call("auth/user/grant", user="carla", role="reader")
-        else:
-            path = os.path.join(self.cluster.dir, "tokens")
-            with open(path, "w", encoding="utf-8") as f:
-                for name, right, folders in (
-                    ("anna", "read,write", []),
-                    ("carla", "read", readable),
-                    ("carla", "read,write", writable),
-                ):
-                    f.write(
-                        "%s:%s %s %s\n" % (name, hashlib.sha256(name.encode()).hexdigest(), right, " ".join(folders))
-                    )
-            self.node.stop()
-            self.node.start(tokens=path)
 
     def change_folders(self, n):
         """Let anna change the key a in the folders /1/ to /n/, and show these changes."""
@@ -610,11 +581,11 @@ class LimitedRights(Pressing):
         self.go(at=begin)
 
     def values(self):
-        return [self.node.get("/%d/a" % i, headers=self.login("anna")).body for i in (1, 2)]
+        return [self.node.get("/%d/a" % i, headers=basic("anna")).body for i in (1, 2)]
 
     @on_both_clusters
     def test_undo_with_two_prefixes(self):
-        self.add_carla(["/3/"], ["/1/", "/2/"])
+        add_user(self.node, "carla", read=["/3/"], write=["/1/", "/2/"])
         self.change_folders(2)
         before = self.revision()
         self.carry_out(Button("#undo", None, None, True))
@@ -624,7 +595,7 @@ class LimitedRights(Pressing):
 
     @on_both_clusters
     def test_refusal_names_the_key(self):
-        self.add_carla(["/"], ["/1/"])
+        add_user(self.node, "carla", read=["/"], write=["/1/"])
         self.change_folders(2)
         self.press("#undo")
         self.assertRegex(self.text("#message"), r"carla may not write /2/a\b.* Nothing was written\.$")

@@ -1,6 +1,5 @@
 """Logins on both tabs of the web page: who is logged in, and that nobody sees what the person before saw."""
 
-import hashlib
 import json
 import os
 import subprocess
@@ -11,6 +10,7 @@ import pytest
 from tests.lib.python import browser
 from tests.lib.python.keys_page import PASSWORD, Page, on_both_clusters
 from tests.lib.python.raw_http import http
+from tests.lib.python.users import enable_users
 from tests.lib.python.waiting import wait_for
 
 KEY, VALUE = "/anna/salary", "top-4711"
@@ -36,10 +36,7 @@ class Logins(LoggedOut):
         for name in ("anna", "ben"):
             self.add_user(name, "/%s/" % name)
         if not self.has_secret:
-            self.add_user("root")
-            self.node.call("auth/user/grant", user="root", role="root")
-            self.node.call("auth/enable")
-            self.as_admin = {"Authorization": self.token_of("root")}
+            self.as_admin = enable_users(self.node)
 
     def wait_form(self, title):
         self.browser.wait_across_pages(
@@ -123,6 +120,9 @@ class Logins(LoggedOut):
             self.wait_identity("Not logged in")
             self.click("#log-in")
         self.try_login("ben", "wrong")
+        self.assertRegex(
+            self.browser.run("document.querySelector('#login').innerText"), r"(?s)\A(?!.*[Tt]oken).*User.*Password"
+        )
         self.wait_text("#refused", "invalid user ID or password")
         self.log_in("ben")
         self.wait_text("#verdict", "The only member is up")
@@ -234,69 +234,20 @@ class Logins(LoggedOut):
             self.assertFalse(any(map(self.is_shown, ("#log-in", "#log-out", "#login"))))
 
 
-class Visitors(LoggedOut):
-    """A token file lets everybody read some keys."""
-
-    def write_tokens(self, *lines):
-        with open(self.tokens + ".new", "w", encoding="utf-8") as f:
-            f.write("".join(line + "\n" for line in ("- read /public/ /public/inner/ /motd", *lines)))
-        os.replace(self.tokens + ".new", self.tokens)
-
-    def setUp(self):
-        """Users would replace the token file, so we do not let the base class add its administrator."""
-        self.cluster = self.enterContext(self.make_cluster(start=False))
-        self.node, self.token = self.cluster.nodes[0], None
-        self.tokens = self.cluster.flags["tokens"] = os.path.join(self.cluster.dir, "tokens")
-        self.write_tokens("deploy:%s read,write" % hashlib.sha256(b"word").hexdigest())
-        self.cluster.start()
-        for key in (KEY, "/motd", "/public/news"):
-            self.node.put(key, VALUE if key == KEY else "sunny", headers={"Authorization": "Bearer word"})
-        self.new_tab()
-        self.addCleanup(self.browser.call, "Page.close")
-
-    @on_both_clusters
+class OpenCluster(LoggedOut):
     @pytest.mark.slow
-    def test_visitor_reads_and_logs_in(self):
-        self.open("#key=" + KEY)
-        self.wait_rows("/motd", "/public/")
-        self.wait_identity("Not logged in")
-        self.wait_text("#message", "may not read " + KEY)
-        self.click("#log-in")
-        self.log_in("", "word")
-        self.wait_identity("Logged in with the token deploy")
-        self.wait_value(VALUE)
-        self.log_out()
-        self.wait_rows("/motd", "/public/")
-        self.assertNotIn("salary", self.browser.run("location.href + document.body.innerText"))
-
-    @on_both_clusters
-    @pytest.mark.slow
-    def test_edit_of_a_visitor_survives_the_login(self):
+    def test_edit_survives_the_first_login(self):
+        """Users are enabled while somebody edits a key."""
+        self.node.put("/motd", "sunny")
         self.open("#key=/motd")
         self.wait_value("sunny")
         self.fill("#value", "rainy")
-        self.click("#save")
-        self.wait_text("#message", "may not write /motd")
-        self.click("#log-in")
-        self.try_login("", "word")
-        self.wait_rows("/anna/", "/motd", "/public/")
+        root = enable_users(self.node)
+        self.try_login("root")
+        self.wait_identity("Logged in as root")
         self.click("#save")
         self.wait_text("#message", "Saved.")
-        self.assertEqual(self.node.get("/motd").body, b"rainy")
-
-    @on_both_clusters
-    @pytest.mark.slow
-    def test_removed_token(self):
-        """The node would go on serving the public keys, but the page must not claim to be logged in."""
-        self.open()
-        self.wait_identity("Not logged in")
-        self.click("#log-in")
-        self.log_in("", "word")
-        self.wait_rows("/anna/", "/motd", "/public/")
-        self.write_tokens()
-        self.cluster.hurry_until(lambda: self.text("#login-title") == "Your login has ended", "the form")
-        self.browser.follow("#dismiss")
-        self.wait_rows("/motd", "/public/")
+        self.assertEqual(self.node.get("/motd", headers=root).body, b"rainy")
 
 
 class Certificates(LoggedOut):

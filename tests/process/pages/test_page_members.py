@@ -1,9 +1,7 @@
 """The header of the page of the keys, which shows the state of the members. For accidents, see
 test_page_verdict.py."""
 
-import hashlib
 import json
-import os
 
 import pytest
 
@@ -12,6 +10,7 @@ from tests.lib.python.commands import client_url, command
 from tests.lib.python.keys_page import Page
 from tests.lib.python.lost_disks import lose_majority, start, wipe
 from tests.lib.python.ports import free_port
+from tests.lib.python.users import enable_users, token_of
 from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
@@ -213,16 +212,12 @@ class NewMember(Page):
     def test_plain(self):
         self.check(client_url(self.node), client_url(self.node), "http")
 
-    def test_with_tls_and_tokens(self):
-        c = self.enterContext(Cluster(1, certs="certs", start=False))
-        tokens = os.path.join(c.dir, "tokens")
-        with open(tokens, "w", encoding="utf-8") as f:
-            f.write("%s read,members\n" % hashlib.sha256(b"secret").hexdigest())
-        c.flags["tokens"] = tokens
-        c.start()
+    def test_with_tls_and_users(self):
+        c = self.enterContext(Cluster(1, certs="certs"))
+        enable_users(c[1])
         self.browser.call("Security.setIgnoreCertificateErrors", ignore=True)
         url = "https://127.0.0.1:%d" % c[1].port
-        self.check(url, url, "https", "--cacert", c.flags["peer_ca"], "--token", "secret")
+        self.check(url, url, "https", "--cacert", c.flags["peer_ca"], "--token", token_of(c[1], "root"))
 
 
 class Phone(Page):

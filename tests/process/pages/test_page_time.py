@@ -11,6 +11,7 @@ import pytest
 from tests.lib.python.archives import text_of
 from tests.lib.python.keys_page import Page, on_both_clusters
 from tests.lib.python.settings import ROOT
+from tests.lib.python.users import basic
 from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
@@ -76,7 +77,7 @@ class Stretch(Page):
         self.txn(*({"request_put": {"key": base64.b64encode(b"%s%04d" % (prefix, i)).decode()}} for i in range(n)))
 
     def write(self, author, key, value=None):
-        answer = self.node.http("DELETE" if value is None else "PUT", key, value, {"Authorization": "Bearer " + author})
+        answer = self.node.http("DELETE" if value is None else "PUT", key, value, basic(author))
         self.assertEqual(answer.status, 204)
 
     def test_what_happened(self):

@@ -12,6 +12,7 @@ from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, command
 from tests.lib.python.keys_page import Page
 from tests.lib.python.settings import ROOT
+from tests.lib.python.users import basic
 from tests.lib.python.waiting import wait_for
 
 CASES = os.path.join(ROOT, "tests", "lib", "samples", "blame")
@@ -92,7 +93,7 @@ class Value(Page):
         self.let_authors_write()
 
     def write(self, user, *lines):
-        answer = self.node.http("PUT", "/k", "\n".join(lines) + "\n", {"Authorization": "Bearer " + user})
+        answer = self.node.http("PUT", "/k", "\n".join(lines) + "\n", basic(user))
         self.assertEqual(answer.status, 204)
 
     def lines(self, selector):
