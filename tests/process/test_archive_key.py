@@ -49,7 +49,6 @@ class ArchiveKey(unittest.TestCase):
         directory = self.c.dir + "/all"
         os.mkdir(directory)
         output(BINARY, "secret", directory + "/secret")
-        pathlib.Path(directory, "tokens").write_text("- read\n")
         node = Process(directory + "/node.log").spawn(
             [
                 BINARY,
@@ -59,8 +58,6 @@ class ArchiveKey(unittest.TestCase):
                 str(free_port()),
                 "--secret",
                 "secret",
-                "--tokens",
-                "tokens",
                 "--archive",
                 "archive",
                 *self.flag,

@@ -4,7 +4,6 @@ archive alike."""
 import base64
 import glob
 import gzip
-import hashlib
 import json
 import os
 import shutil
@@ -19,6 +18,7 @@ from tests.lib.python.processes import Process
 from tests.lib.python.proxy import FakeServer, answer_as_member
 from tests.lib.python.settings import BINARY, PATIENCE
 from tests.lib.python.terminal import answer, shown_on
+from tests.lib.python.users import ALL_KEYS, add_user, basic, enable_users, token_of, user_env
 from tests.lib.python.waiting import wait_for
 
 LINES = ("Content-Type", "application/x-ndjson")
@@ -52,17 +52,16 @@ class WithArchive(unittest.TestCase):
 
     def setUp(self):
         self.c = c = self.enterContext(Cluster(1, start=False))
-        tokens = os.path.join(c.dir, "tokens")
-        with open(tokens, "w", encoding="utf-8") as f:
-            for name in ("anna", "ben"):
-                f.write("%s:%s read,write\n" % (name, hashlib.sha256(name.encode()).hexdigest()))
         self.archive = os.path.join(c.dir, "archive")
-        c.nodes[0].start(tokens=tokens, archive=self.archive)
+        c.nodes[0].start(archive=self.archive, bcrypt_cost=4)
         c.wait_ready()
+        for name in ("anna", "ben"):
+            add_user(c[1], name, write=[ALL_KEYS])
+        enable_users(c[1])
         self.url = client_url(c[1])
         self.sources = (self.url, self.archive)
         self.undo_sources = ((), ("--from", self.archive))
-        self.env = {"RAFTEXAMPLE_TOKEN": "ben"}
+        self.env = user_env("ben")
         self.put("/first", "1")
         wait_for(lambda: run("export", self.archive).returncode == 0, "a base")
 
@@ -73,7 +72,7 @@ class WithArchive(unittest.TestCase):
             "POST",
             "/v3/kv/" + ("deleterange" if value is None else "put"),
             json.dumps({k: base64.b64encode(v.encode()).decode() for k, v in fields.items()}).encode(),
-            headers={"Authorization": "Bearer " + by},
+            headers=basic(by),
         )
         self.revision = int(json.loads(r.body)["header"]["revision"])
         return self.revision
@@ -180,7 +179,7 @@ class Undo(WithArchive):
         for key in created:
             self.put(key, None)
         self.wait_archived()
-        args = ("undo", self.url, prefix, "--to", str(old), "--token", "ben", *flags)
+        args = ("undo", self.url, prefix, "--to", str(old), "--token", token_of(self.c[1], "ben"), *flags)
         counts = "51 keys %s changed, 2 created and 3 deleted"
         self.assertIn(counts % "would be", run(*args, "--dry-run").stdout)
         as_json = run(*args, "--dry-run", "--json")

@@ -21,6 +21,7 @@ from tests.lib.python.proxy import FakeServer
 from tests.lib.python.raw_http import KeepAlive
 from tests.lib.python.settings import BINARY, PATIENCE
 from tests.lib.python.tls import make_certificates
+from tests.lib.python.users import enable_users, token_of
 from tests.lib.python.waiting import wait_for
 from tests.lib.python.writer import Writer
 
@@ -519,18 +520,20 @@ class Security(unittest.TestCase):
     def test_tls_and_tokens(self):
         with Cluster(1, start=False) as c:
             cert, key = self.make_certificate(c.dir)
-            tokens = os.path.join(c.dir, "tokens")
-            with open(tokens, "w") as f:
-                f.write("%s read,write,members\n" % hashlib.sha256(b"secret").hexdigest())
-            c.flags.update(cert=cert, key=key, peer_cert=cert, peer_key=key, peer_ca=cert, tokens=tokens)
+            c.flags.update(cert=cert, key=key, peer_cert=cert, peer_key=key, peer_ca=cert)
             c[1].urls = ["1=https://127.0.0.1:%d" % c[1].peer_port]
             c[1].start()
             url = "https://127.0.0.1:%d" % c[1].port
             client = ["--cacert", cert]
-            allowed = client + ["--token=secret"]
+            c.tls = ssl.create_default_context(cafile=cert)
+            c.tls.load_cert_chain(cert, key)
+            c.wait_ready()
+            enable_users(c[1])
+            token = token_of(c[1], "root")
+            allowed = client + ["--token=" + token]
             wait_for(lambda: " leader " in command("member", "list", url, *allowed), "a leader")
-            command("backup", url, os.path.join(c.dir, "backup"), *client, env={"RAFTEXAMPLE_TOKEN": "secret"})
-            needed = "requires a token: set --token or RAFTEXAMPLE_TOKEN"
+            command("backup", url, os.path.join(c.dir, "backup"), *client, env={"RAFTEXAMPLE_TOKEN": token})
+            needed = "RAFTEXAMPLE_USER=NAME:PASSWORD"
             plain = url.replace("https", "http")
             other = self.make_certificate(c.data)[0]
             new = c.dir + "/new"

@@ -1,9 +1,6 @@
 """Pages that need no login show nothing that is computed from values."""
 
-import base64
-import hashlib
 import json
-import pathlib
 import unittest
 
 from tests.lib.python.bucket import Bucket
@@ -11,8 +8,9 @@ from tests.lib.python.clock import TimedCluster
 from tests.lib.python.commands import client_url, command
 from tests.lib.python.ports import free_port
 from tests.lib.python.raw_http import http
+from tests.lib.python.users import basic, enable_users, user_env
 
-ADMIN = {"Authorization": "Bearer secret-of-the-administrator"}
+ADMIN = basic("root")
 PAGES = (
     "/",
     "/status",
@@ -31,18 +29,15 @@ CALLS = ("maintenance/hash", "maintenance/status", "maintenance/alarm", "cluster
 
 
 class Disclosure(unittest.TestCase):
-    def start(self, env=None, has_tokens=True, **flags):
+    def start(self, env=None, has_users=True, **flags):
         c = self.c = self.enterContext(TimedCluster(1, flags, start=False, back_s=3600))
         self.metrics_port = free_port()
         c.flags.setdefault("archive", c.dir + "/archive")
         c.flags["listen_metrics"] = "127.0.0.1:%d" % self.metrics_port
-        if has_tokens:
-            tokens = c.flags["tokens"] = pathlib.Path(c.dir, "tokens")
-            digest = hashlib.sha256(b"secret-of-the-administrator").hexdigest()
-            tokens.write_text(digest + " read,write,admin\n")
-            tokens.chmod(0o600)
         self.node = c[1].start(env=env)
         c.hurry_until(lambda: self.archive().get("ok"), "the archive")
+        if has_users:
+            enable_users(self.node)
 
     def archive(self):
         page = self.node.page("/status")
@@ -78,18 +73,9 @@ class Disclosure(unittest.TestCase):
         self.assertEqual(list(self.archive()["point"]), ["revision"])
 
     def test_checksum_stays_in_the_status_if_everybody_may_read(self):
-        self.start(has_tokens=False)
+        self.start(has_users=False)
         of_history = self.write("1234")
         self.assertEqual(int(self.archive()["point"]["sum"], 16), of_history)
-
-    def test_users_hide_the_checksum(self):
-        self.start(has_tokens=False)
-        self.node.call("auth/user/add", name="root", password="pw")
-        self.node.call("auth/user/grant", user="root", role="root")
-        self.node.call("auth/enable")
-        self.assert_hidden()
-        login = {"Authorization": "Basic " + base64.b64encode(b"root:pw").decode()}
-        self.assertIn(b'"sum"', self.node.get("/", headers={"Accept": VIEWS[1], **login}).body)
 
     def test_errors_do_not_show_the_checksums_in_names(self):
         with Bucket() as bucket:
@@ -118,6 +104,6 @@ class Disclosure(unittest.TestCase):
                 "--yes",
                 "--from",
                 self.c.flags["archive"],
-                env={"RAFTEXAMPLE_TOKEN": "secret-of-the-administrator"},
+                env=user_env("root"),
             )
         self.assertEqual(self.node.get("/pin", headers=ADMIN).body, b"1234")

@@ -1,7 +1,6 @@
 """A port that other machines can reach has TLS and a login, unless the node has --insecure. A setting
 that the node does not know stops its start."""
 
-import hashlib
 import json
 import os
 import pathlib
@@ -14,6 +13,7 @@ from tests.lib.python.namespaces import can_have_hosts, with_hosts
 from tests.lib.python.ports import free_port
 from tests.lib.python.raw_http import http
 from tests.lib.python.tls import make_certificates, tls_context
+from tests.lib.python.users import PASSWORD, basic
 from tests.lib.python.waiting import wait_for
 
 FOREIGN = "192.0.2.1"  # addresses of TEST-NET-1 are never assigned
@@ -54,7 +54,6 @@ class Refusals(unittest.TestCase):
         for args in (
             ["--host", "0.0.0.0"],
             ["--host", "127.0.0.1,::ffff:" + FOREIGN],
-            ["--host", "0.0.0.0", "--tokens", os.devnull],
             ["--host", "127.0.0.1,http://0.0.0.0:1", "--cert", self.cert, "--key", self.key],
             ["--host", "::", "--members", "a=http://127.0.0.1:1", "--name", "a"],
             ["--host", "0.0.0.0", "--insecure=false"],
@@ -94,13 +93,22 @@ class Refusals(unittest.TestCase):
 
     def test_unknown_and_removed_variables(self):
         for name, says in (
-            ("RAFTEXAMPLE_TOKENS_FILE", "did you mean RAFTEXAMPLE_TOKENS?"),
+            ("RAFTEXAMPLE_SECRET_FILE", "did you mean RAFTEXAMPLE_SECRET?"),
             ("RAFTEXAMPLE_COLOR", "correct or remove this variable"),
             ("RAFTEXAMPLE_MEMBERS_FROM", "was removed"),
         ):
             for args in ([], ["--members", "http://127.0.0.1:1"], ["etcd"]):
                 with self.subTest((name, args)):
                     self.assertIn(says, self.refused(*args, env={name: "x"}))
+
+    def test_token_file(self):
+        """A node that ignored the setting would give every client all rights."""
+        advice = "was removed.*CHANGELOG.md#replace-tokens"
+        for args in ([], ["--members", "http://127.0.0.1:1"], ["etcd"]):
+            with self.subTest(args):
+                if args != ["etcd"]:  # with etcd's flags, there was only the variable
+                    self.assertRegex(self.refused(*args, "--tokens", os.devnull), advice)
+                self.assertRegex(self.refused(*args, env={"RAFTEXAMPLE_TOKENS": os.devnull}), advice)
 
 
 class Logins(unittest.TestCase):
@@ -149,20 +157,15 @@ class Logins(unittest.TestCase):
         for path in ("/k", "/times", "/debug/vars"):
             self.assertEqual(self.ask("GET", path, headers={"Authorization": token}).status, 200, path)
 
-    def test_any_token_may_see_the_members(self):
-        with tempfile.NamedTemporaryFile("w") as f:
-            print(hashlib.sha256(b"job").hexdigest(), "write /jobs/", file=f, flush=True)
-            self.start(tokens=f.name)
-            for token, status in (("job", 200), ("other", 401)):
-                login = {"Authorization": "Bearer " + token}
-                self.assertEqual(self.ask("GET", "/", headers={**CLUSTER_PAGE, **login}).status, status)
-                self.assertEqual(self.ask("POST", "/v3/cluster/member/list", "{}", login).status, status)
-
-    def test_token_file_may_invite_everybody(self):
-        with tempfile.NamedTemporaryFile("w") as f:
-            print("- read /public/", file=f, flush=True)
-            self.start(tokens=f.name)
-            self.assertEqual([self.ask("GET", key).status for key in ("/public/a", "/other")], [404, 401])
+    def test_any_user_may_see_the_members(self):
+        self.start()
+        for name in ("root", "job"):
+            self.call_locally("auth/user/add", name=name, password=PASSWORD)
+        self.call_locally("auth/user/grant", user="root", role="root")
+        self.call_locally("auth/enable")
+        for name, status in (("job", 200), ("other", 401)):
+            self.assertEqual(self.ask("GET", "/", headers={**CLUSTER_PAGE, **basic(name)}).status, status)
+            self.assertEqual(self.ask("POST", "/v3/cluster/member/list", "{}", basic(name)).status, status)
 
     def test_insecure_needs_no_login(self):
         self.start(insecure=True)

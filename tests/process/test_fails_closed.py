@@ -1,7 +1,6 @@
 """A mistake in the access rules, or a copy of the data, must not open a cluster."""
 
 import glob
-import hashlib
 import json
 import os
 import pathlib
@@ -9,6 +8,7 @@ import ssl
 import subprocess
 import unittest
 
+from tests.lib.python import token_key
 from tests.lib.python.archives import bases_in
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
@@ -18,20 +18,13 @@ from tests.lib.python.keys import encoded
 from tests.lib.python.raw_http import http
 from tests.lib.python.settings import ROOT
 from tests.lib.python.tls import tls_context
-from tests.lib.python.token_key import content_of, enable_users, has_key_of, log_in
+from tests.lib.python.token_key import content_of, has_key_of
+from tests.lib.python.users import add_user, basic, enable_users, user_env
 from tests.lib.python.waiting import wait_for
 
-ADMIN = {"Authorization": "Bearer admin"}
-SHOP = {"Authorization": "Bearer shop"}
+ADMIN, SHOP = basic("root"), basic("shop")
 LOCAL = {"X-Consistency": "local"}
-LACKS_TOKENS = b"because it has no token file"
-
-
-def line(token, rights):
-    return "%s:%s %s" % (token, hashlib.sha256(token.encode()).hexdigest(), rights)
-
-
-ADMIN_LINE = line("admin", "read,write,members")
+LACKS_LIST = b"because it has no list of revoked clients"
 
 
 def write(path, *lines):
@@ -50,25 +43,34 @@ def restart(node, **flags):
 
 
 class RulesOfMembers(unittest.TestCase):
-    def wait_status(self, node, status, headers=None):
-        wait_for(lambda: node.get("/a", headers=headers).status == status, "status %d" % status)
+    def wait_status(self, node, status):
+        wait_for(lambda: node.get("/a").status == status, "status %d" % status)
 
-    def test_tokens(self):
-        with TimedCluster(3) as c:
-            tokens = write(c.dir + "/tokens", ADMIN_LINE, line("shop", "read /a/ /b/"))
+    def revoke(self, c, name):
+        """Let the cluster require certificates, revoke that of a new client, and return the text of the list."""
+        c.flags["client_ca"] = c.flags["peer_ca"]
+        for flag in ("--client", "--revoke"):
+            subprocess.run([ROOT + "/scripts/certificates", c.certs, flag, name], check=True, stdout=subprocess.DEVNULL)
+        return pathlib.Path(c.certs, "crl.pem").read_text(encoding="ascii")
+
+    def test_list_of_revoked_clients(self):
+        with TimedCluster(3, start=False, certs="certs") as c:
+            text = self.revoke(c, "alice")
+            crl = write(c.dir + "/crl.pem", text)
+            c.start()
             self.assertEqual(c[1].put("/a", "1").status, 204)
 
-            # Tokens are introduced by a rolling restart, in which two members always serve.
-            restart(c[1], tokens=tokens)
-            self.wait_status(c[1], 200, ADMIN)
+            # A list is introduced by a rolling restart, in which two members always serve.
+            restart(c[1], client_crl=crl)
+            self.wait_status(c[1], 200)
             self.wait_status(c[2], 200)
-            restart(c[2], tokens=tokens)
-            self.wait_status(c[2], 200, ADMIN)
-            wait_for(lambda: LACKS_TOKENS in c[3].get("/a").body, "the last member to refuse")
+            restart(c[2], client_crl=crl)
+            self.wait_status(c[2], 200)
+            wait_for(lambda: LACKS_LIST in c[3].get("/a").body, "the last member to refuse")
             self.assertEqual(c[3].put("/a", "2").status, 503)
             r = c[3].http("POST", "/v3/kv/range", json.dumps({"key": encoded("/a"), "serializable": True}))
             self.assertEqual(r.status, 503)
-            self.assertIn("--tokens", json.loads(r.body)["refusal"])
+            self.assertIn("--client-crl", json.loads(r.body)["refusal"])
             self.assertIn("access_rules_missing", warnings_of(c[3]))
 
             # The member does not serve after a restart either, while it hears nobody.
@@ -76,35 +78,35 @@ class RulesOfMembers(unittest.TestCase):
             for node in (c[3], c[2], c[1]):
                 node.kill()
             c[3].start()
-            wait_for(lambda: LACKS_TOKENS in c[3].get("/a", headers=LOCAL).body, "the refusal")
+            wait_for(lambda: LACKS_LIST in c[3].get("/a", headers=LOCAL).body, "the refusal")
             c[3].kill()
 
             # The spelling of the file does not matter, but its content does.
-            own = write(c.dir + "/own", "# mine", line("shop", "read /b/"), line("shop", "read /a/ /a/x"), ADMIN_LINE)
-            for node, path in zip(c.nodes, (tokens, tokens, own), strict=True):
-                node.start(tokens=path)
+            own = write(c.dir + "/own", "# mine", text)
+            for node, path in zip(c.nodes, (crl, crl, own), strict=True):
+                node.start(client_crl=path)
             c.wait_ready()
             c.pass_time(15)
             self.assertNotIn("access_rules_differ", warnings_of(c[3]))
-            write(own, ADMIN_LINE)
+            write(own, self.revoke(c, "bob"))
             c.hurry_until(lambda: "access_rules_differ" in warnings_of(c[1]), "the warning")
-            self.wait_status(c[3], 200, ADMIN)
+            self.wait_status(c[3], 200)
 
-            # They are removed by a rolling restart, too.
+            # It is removed by a rolling restart, too.
             restart(c[1])
-            wait_for(lambda: LACKS_TOKENS in c[1].get("/a").body, "the first member to refuse")
+            wait_for(lambda: LACKS_LIST in c[1].get("/a").body, "the first member to refuse")
             restart(c[2])
             for node in (c[1], c[2]):
                 self.wait_status(node, 200)
 
     def test_request_before_the_first_hello(self):
-        """A member that knows nothing of the others' tokens lets a request wait for a leader. The first hello ends it."""
-        with Cluster(3, start=False) as c:
-            tokens = write(c.dir + "/tokens", ADMIN_LINE)
+        """A member that knows nothing of the others' list lets a request wait for a leader. The first hello ends it."""
+        with Cluster(3, start=False, certs="certs") as c:
+            crl = write(c.dir + "/crl.pem", self.revoke(c, "alice"))
             for node in c.nodes:
-                node.start(tokens=tokens)
+                node.start(client_crl=crl)
             c.wait_ready()
-            self.assertEqual(c[1].put("/a", "1", headers=ADMIN).status, 204)
+            self.assertEqual(c[1].put("/a", "1").status, 204)
             note = c[3].snap_dir + "/access-rules"
             wait_for(lambda: os.path.exists(note), "the note")
             for node in c.nodes:
@@ -114,10 +116,10 @@ class RulesOfMembers(unittest.TestCase):
             with c[3].conn() as conn:
                 conn.send(b"GET /a HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
                 for node in (c[1], c[2]):
-                    node.start(tokens=tokens)
+                    node.start(client_crl=crl)
                 self.assertEqual(conn.response().status, 503)
             c.wait_caught_up()
-            self.assertIn(LACKS_TOKENS, c[3].get("/a", headers=LOCAL).body)
+            self.assertIn(LACKS_LIST, c[3].get("/a", headers=LOCAL).body)
 
     def test_revoked_certificates(self):
         with Cluster(3, start=False, certs="certs") as c:
@@ -161,9 +163,9 @@ class RulesOfMembers(unittest.TestCase):
 class Refusals(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        c = cls.enterClassContext(Cluster(1, start=False))
-        c.flags["tokens"] = write(c.dir + "/tokens", ADMIN_LINE, line("shop", "read,write /shop"))
-        c.start()
+        c = cls.enterClassContext(Cluster(1, {"bcrypt_cost": 4}))
+        add_user(c[1], "shop", write=["/shop", "/shop/"])
+        enable_users(c[1])
         cls.node = c[1]
         cls.url = "http://127.0.0.1:%d" % c[1].port
 
@@ -180,10 +182,9 @@ class Refusals(unittest.TestCase):
         self.assertEqual(self.call("kv/range", key=encoded("/shop/"), range_end=encoded("/shop0")).status, 200)
         names = self.node.get("/", headers=SHOP | {"Accept": "application/x-ndjson", "X-Delimiter": "/"})
         self.assertEqual(names.body, b'{"key":"/shop"}\n{"folder":"/shop/"}\n')
-        self.assertIn(
-            "permission denied",
-            command("undo", self.url, "/shop", "--to", "2", "--dry-run", "--token", "shop", status=1),
-        )
+        undo = ("undo", self.url, "/shop", "--to", "2", "--dry-run")
+        self.assertNotRegex(command(*undo, env=user_env("shop")), "/shopping|/shop-b")
+        self.assertIn("permission denied", command(*undo, "--prefix", env=user_env("shop"), status=1))
 
     def test_lease_of_a_neighbour(self):
         for lease, key, status in ((1, "/shop", 200), (2, "/shopping", 403)):
@@ -194,9 +195,9 @@ class Refusals(unittest.TestCase):
             self.assertNotIn(b"/shopping", r.body)
 
     def test_refusal_names_who_and_what(self):
-        said = "shop may not write /billing/vat: give the token the right write"
+        said = "shop may not write /billing/vat: ask an administrator to run raftexample user grant shop --write /billing/vat"
         self.assertIn(said.encode(), self.node.put("/billing/vat", "19", headers=SHOP).body)
-        self.assertIn(said, command("put", self.url, "/billing/vat", "19", "--token", "shop", status=1))
+        self.assertIn(said, command("put", self.url, "/billing/vat", "19", env=user_env("shop"), status=1))
         answer = json.loads(
             self.call(
                 "kv/txn", success=[{"request_put": {"key": encoded(key)}} for key in ("/shop/a", "/billing/vat")]
@@ -204,17 +205,19 @@ class Refusals(unittest.TestCase):
         )
         self.assertEqual(answer["message"], "etcdserver: permission denied")
         self.assertIn(said, answer["refusal"])
-        head = grpc(self.node.port, "etcdserverpb.KV/Put", b"\x0a\x0c/billing/vat", "Authorization: shop")
+        head = grpc(
+            self.node.port, "etcdserverpb.KV/Put", b"\x0a\x0c/billing/vat", "Authorization: " + SHOP["Authorization"]
+        )
         self.assertIn("grpc-message: etcdserver: permission denied\r\n", head)
         self.assertIn(said, head)
         self.assertIn(
-            "shop may not call MemberRemove: give the token the right members",
+            "shop may not call MemberRemove: log in as an administrator",
             json.loads(self.call("cluster/member/remove", ID=7).body)["refusal"],
         )
 
     def test_keys_stay_text(self):
         for key in ("/a\n\x1b[2Jb", "/user name is empty", "/" + "\x01" * 4000):
-            said = command("put", self.url, key, "1", "--token", "shop", status=1)
+            said = command("put", self.url, key, "1", env=user_env("shop"), status=1)
             self.assertIn("shop may not write /", said)
             self.assertTrue(said.rstrip("\n").isprintable(), said)
 
@@ -243,7 +246,7 @@ class Refusals(unittest.TestCase):
         for method in ("Lease/LeaseGrant", "Lease/LeaseKeepAlive", "Watch/Watch", "Maintenance/Alarm"):
             self.assertIn(
                 "cannot be decoded",
-                grpc(self.node.port, "etcdserverpb." + method, tiny_fields, "Authorization: admin"),
+                grpc(self.node.port, "etcdserverpb." + method, tiny_fields, "Authorization: " + ADMIN["Authorization"]),
                 method,
             )
         urls = json.dumps({"peerURLs": [""] * 600000}, separators=(",", ":"))
@@ -265,8 +268,8 @@ class Copies(unittest.TestCase):
             def status(node, token):
                 return node.get("/a", headers={"Authorization": token}).status
 
-            enable_users(c[1])
-            token = log_in(c[1])
+            token_key.enable_users(c[1])
+            token = token_key.log_in(c[1])
             backup, archive = c.dir + "/b.backup", c.dir + "/archive"
             command("backup", "http://127.0.0.1:%d" % c[1].port, backup, "--token", token)
             self.assertTrue(any(has_key_of(token, content_of(path)) for path in glob.glob(c[1].snap_dir + "/*.snap*")))
@@ -282,10 +285,20 @@ class Copies(unittest.TestCase):
 
             # Logins work even if one member of the restored cluster never starts.
             for node in (copy[1], copy[2]):
-                command("restore", backup, "--id", node.id, "--cluster", ",".join(node.urls), "--data-dir", copy.data)
+                command(
+                    "restore",
+                    backup,
+                    "--id",
+                    node.id,
+                    "--cluster",
+                    ",".join(node.urls),
+                    "--data-dir",
+                    copy.data,
+                    "--old-logins",
+                )
                 node.start()
             copy.wait_leader()
-            other = log_in(copy[1])
+            other = token_key.log_in(copy[1])
             wait_for(lambda: status(copy[2], other) == 404, "the token at the other member")
             self.assertEqual(status(copy[1], token), 401)
             c.start()

@@ -1,6 +1,5 @@
 """The commands changes, undo, export and import on real clusters."""
 
-import hashlib
 import json
 import os
 import unittest
@@ -13,6 +12,7 @@ from tests.lib.python.commands import client_url, command, run
 from tests.lib.python.keys import NDJSON, revision_of
 from tests.lib.python.proxy import FakeServer, answer_as_member
 from tests.lib.python.terminal import answer
+from tests.lib.python.users import ALL_KEYS, add_user, basic, enable_users, user_env
 from tests.lib.python.waiting import wait_for
 from tests.lib.python.writer import Writer
 
@@ -184,22 +184,16 @@ class Step(unittest.TestCase):
 class Access(unittest.TestCase):
     def test_one_prefix(self):
         """A client that may write only one prefix can undo changes only there."""
-        with Cluster(1, start=False) as c:
-            path = os.path.join(c.dir, "tokens")
-            with open(path, "w", encoding="utf-8") as f:
-                for token, rights in (
-                    ("all", "read,write"),
-                    ("mine", "read,write /a/"),
-                    ("reader", "read /a/"),
-                    ("writer", "write /a/"),
-                ):
-                    f.write("%s %s\n" % (hashlib.sha256(token.encode()).hexdigest(), rights))
-            node = c.nodes[0].start(tokens=path)
-            c.wait_ready()
+        with Cluster(1, {"bcrypt_cost": 4}) as c:
+            node = c[1]
+            add_user(node, "mine", write=["/a/"])
+            add_user(node, "reader", read=["/a/"])
+            add_user(node, "writer", write_only=["/a/"])
+            root = enable_users(node)
             for value in ("1", "2"):
                 for key in ("/a/k", "/b/k"):
-                    node.put(key, value.encode(), headers={"Authorization": "Bearer all"})
-            for token, method, prefix, status in (
+                    node.put(key, value.encode(), headers=root)
+            for user, method, prefix, status in (
                 ("mine", "GET", "/a/", 200),
                 ("mine", "GET", "/b/", 403),
                 ("mine", "GET", "/", 403),
@@ -213,19 +207,19 @@ class Access(unittest.TestCase):
                 ("none", "POST", "/a/", 401),
                 ("mine", "POST", "/a/", 200),
             ):
-                with self.subTest(token, method=method, prefix=prefix):
+                with self.subTest(user, method=method, prefix=prefix):
                     r = node.http(
                         method,
                         prefix,
                         headers=dict(
                             NDJSON,
-                            Authorization="Bearer " + token,
+                            **basic(user),
                             **({"X-Since": "1"} if method == "GET" else {"X-Undo-To": "3"}),
                         ),
                     )
                     self.assertEqual(r.status, status)
             for key, value in (("/a/k", b"1"), ("/b/k", b"2")):
-                self.assertEqual(node.get(key, headers={"Authorization": "Bearer all"}).body, value)
+                self.assertEqual(node.get(key, headers=root).body, value)
 
 
 class Authors(unittest.TestCase):
@@ -233,22 +227,21 @@ class Authors(unittest.TestCase):
 
     def setUp(self):
         self.c = c = self.enterContext(Cluster(1, start=False))
-        path = os.path.join(c.dir, "tokens")
-        with open(path, "w", encoding="utf-8") as f:
-            for name in ("deploy", "ben"):
-                f.write("%s:%s read,write\n" % (name, hashlib.sha256(name.encode()).hexdigest()))
         self.archive = os.path.join(c.dir, "archive")
-        c.nodes[0].start(tokens=path, archive=self.archive)
+        c.nodes[0].start(archive=self.archive, bcrypt_cost=4)
         c.wait_ready()
+        for name in ("deploy", "ben"):
+            add_user(c[1], name, write=[ALL_KEYS])
+        enable_users(c[1])
         wait_for(lambda: os.path.isdir(self.archive), "the directory of the archive")
         self.url = client_url(c[1])
 
     def put(self, who, key, value):
-        r = self.c[1].put(key, value.encode(), headers={"Authorization": "Bearer " + who})
+        r = self.c[1].put(key, value.encode(), headers=basic(who))
         self.assertEqual(r.status, 204)
 
     def run_as_ben(self, *args, status=0):
-        return command(*args, "--token", "ben", status=status)
+        return command(*args, env=user_env("ben"), status=status)
 
     def values(self):
         return {p["key"]: p["value"] for p in map(json.loads, self.run_as_ben("export", self.url).splitlines())}
@@ -285,11 +278,9 @@ class Authors(unittest.TestCase):
         self.put("ben", "/a/2", "better")
         self.put("ben", "/a/3", "better")
         self.put("deploy", "/a/3", "nonsense")
-        self.c[1].http("DELETE", "/a/4", headers={"Authorization": "Bearer deploy"})
+        self.c[1].http("DELETE", "/a/4", headers=basic("deploy"))
         wait_for(lambda: self.c[1].status()["archive"]["revision"] == revision + 8, "archive")
-        r = self.c[1].http(
-            "POST", "/v3/kv/compaction", b'{"revision":%d}' % (revision + 8), headers={"Authorization": "Bearer ben"}
-        )
+        r = self.c[1].http("POST", "/v3/kv/compaction", b'{"revision":%d}' % (revision + 8), headers=basic("root"))
         self.assertEqual(r.status, 200)
         args = ("undo", self.url, "/a/", "--to", revision, "--by", "deploy", "--yes")
         self.assertIn("an archive may have it", self.run_as_ben(*args, status=1))

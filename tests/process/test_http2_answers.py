@@ -2,12 +2,12 @@
 receive every response."""
 
 import collections
-import hashlib
 import os
 import subprocess
 import unittest
 
 from tests.lib.python.cluster import Cluster
+from tests.lib.python.users import add_user, enable_users, token_of
 from tests.lib.python.waiting import wait_for
 
 TIMES = 10
@@ -29,11 +29,11 @@ REQUESTS = (
 
 class EarlyAnswers(unittest.TestCase):
     def check(self, certs, *options):
-        with Cluster(1, start=False, certs=certs) as c:
-            tokens, body = (os.path.join(c.dir, name) for name in ("tokens", "body"))
-            with open(tokens, "w") as f:
-                f.write(hashlib.sha256(b"web").hexdigest() + " read,write /web/\n")
-            node = c.nodes[0].start(tokens=tokens)
+        with Cluster(1, {"bcrypt_cost": 4}, certs=certs) as c:
+            node, body = c[1], os.path.join(c.dir, "body")
+            add_user(node, "web", write=["/web/"])
+            enable_users(node)
+            tokens = {"web": token_of(node, "web"), "none": "unknown"}
             if certs is not None:
                 options += ("--cacert", os.path.join(c.certs, "ca.pem"))
             for token, method, path, size, status in REQUESTS:
@@ -49,8 +49,8 @@ class EarlyAnswers(unittest.TestCase):
                     "-m",
                     "60",
                     *options,
-                    "-u",
-                    "any:" + token,
+                    "--oauth2-bearer",
+                    tokens[token],
                     "-X",
                     method,
                     "--data-binary",

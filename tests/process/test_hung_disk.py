@@ -5,12 +5,14 @@ import errno
 import http.client
 import json
 import os
+import ssl
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.faulty_disk import WithShim
 from tests.lib.python.keys import encoded
-from tests.lib.python.raw_http import request_bytes
+from tests.lib.python.raw_http import http, request_bytes
+from tests.lib.python.tls import make_certificates, tls_context
 from tests.lib.python.waiting import wait_for
 from tests.lib.python.watches import Stream, of_etcd
 
@@ -146,30 +148,30 @@ class HungDisk(WithShim):
                 self.assertEqual(c[1].put("/k", "x").status, 503)
             self.returns(c, c[1])
 
-    def test_tokens_on_a_hung_disk(self):
+    def test_certificate_on_a_hung_disk(self):
         """A named pipe without a writer simulates a file on a hung disk."""
-        with Cluster(1, start=False) as c:
-            path = os.path.join(c.dir, "tokens")
-            write_tokens(path, "0" * 64 + " read")
-            c[1].start(tokens=path)
+        with Cluster(1, certs="certs") as c:
+            path, new = c.flags["cert"], os.path.join(c.dir, "new")
+            make_certificates(new)
             os.mkfifo(path + ".pipe")
             os.rename(path + ".pipe", path)
 
             def find_reader():
-                self.assertEqual(c[1].get("/k").status, 401)
+                self.assertEqual(c[1].get("/k").status, 404)
                 try:
                     return os.open(path, os.O_WRONLY | os.O_NONBLOCK)
                 except OSError as e:
                     self.assertEqual(e.errno, errno.ENXIO)  # the node has not opened it
                     return None
 
-            pipe = wait_for(find_reader, "the node to read its tokens")
-            write_tokens(path, "- read")
+            def has_new_certificate():
+                try:
+                    return http(c[1].port, "GET", "/k", tls=tls_context(new, has_cert=False)).status == 404
+                except ssl.SSLError:
+                    return False
+
+            pipe = wait_for(find_reader, "the node to read its certificate")
+            for name in ("node.key", "node.pem"):
+                os.rename(os.path.join(new, name), os.path.join(c.certs, name))
             os.close(pipe)  # the disk responds, and the file has new content by now
-            wait_for(lambda: c[1].get("/k").status != 401, "the new tokens")
-
-
-def write_tokens(path, line):
-    with open(path + ".new", "w", encoding="ascii") as f:
-        f.write(line + "\n")
-    os.rename(path + ".new", path)
+            wait_for(has_new_certificate, "the new certificate")

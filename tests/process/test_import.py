@@ -1,7 +1,6 @@
 """raftexample import: the exports of other programs, the limits of members, and newer
 values."""
 
-import hashlib
 import json
 import os
 import re
@@ -16,6 +15,7 @@ from tests.lib.python.importing import WithNode, as_lines
 from tests.lib.python.keys import b64, delete_all, stored
 from tests.lib.python.settings import ROOT
 from tests.lib.python.terminal import answer
+from tests.lib.python.users import ALL_KEYS, add_user, enable_users, token_of
 
 CONSUL = os.path.join(ROOT, "tests", "lib", "samples", "exports", "consul-1.7.3.json")
 
@@ -245,13 +245,10 @@ class Scripts(WithNode):
         self.assertEqual(set(stored(self.node).values()), {b"old"})
 
     def test_without_the_right_to_read(self):
-        with Cluster(1, start=False) as c:
-            tokens = os.path.join(c.dir, "tokens")
-            with open(tokens, "w", encoding="utf-8") as f:
-                f.write(hashlib.sha256(b"writer").hexdigest() + " write\n")
-            c.nodes[0].start(tokens=tokens)
-            c.wait_ready()
-            args = ("import", client_url(c[1]), "-", "--token", "writer")
+        with Cluster(1) as c:
+            add_user(c[1], "writer", write_only=[ALL_KEYS])
+            enable_users(c[1])
+            args = ("import", client_url(c[1]), "-", "--token", token_of(c[1], "writer"))
             exported = '{"key":"/a","value":"1","revision":2}'
             self.assertIn("--yes to overwrite keys that may be newer", run(*args, stdin=exported).stderr)
             for r in (run(*args, "--yes", stdin=exported), run(*args, stdin='{"key":"/a","value":"2"}')):

@@ -4,15 +4,14 @@ A relay between the command and a real node lets a test act at an exact point of
 before a part is written, or between the write and its response."""
 
 import base64
-import hashlib
 import json
-import os
 import signal
 
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import run
 from tests.lib.python.importing import TTL, WRITE, WithFolder, WithRelay, as_lines, lines_of, undo, undo_commands
 from tests.lib.python.keys import b64
+from tests.lib.python.users import ALL_KEYS, add_user, enable_users, user_env
 
 
 def version(value, n=3):
@@ -186,16 +185,13 @@ class Checks(WithFolder):
         self.fill(version("y" * 900000, 2))
 
     def test_rights(self):
-        c = self.enterContext(Cluster(1, start=False, flags={"max-value-size": "1KiB"}))
-        tokens = os.path.join(c.dir, "tokens")
-        with open(tokens, "w", encoding="utf-8") as f:
-            f.write("%s read,write /app/\n- read\n" % hashlib.sha256(b"deploy").hexdigest())
-        c[1].start(tokens=tokens)
-        c.wait_ready()
+        c = self.enterContext(Cluster(1, {"max-value-size": "1KiB"}))
+        deploy = add_user(c[1], "deploy", read=[ALL_KEYS], write=["/app/"])
+        c[1].login = enable_users(c[1])
         url = "http://127.0.0.1:%d" % c[1].port
         for flag in ("--dry-run", "--yes"):
             r = run(
-                "import", url, "-", flag, "--token", "deploy", stdin=lines_of({**version("x" * 500, 30), "/z": "1"})
+                "import", url, "-", flag, env=user_env("deploy"), stdin=lines_of({**version("x" * 500, 30), "/z": "1"})
             )
             self.assertEqual(r.returncode, 1, r.stderr)
             self.assertIn("permission denied", r.stderr)
@@ -213,7 +209,7 @@ class Checks(WithFolder):
             ([{"requestRange": {"key": b64(b"/app/b")}}], b"cannot be decoded"),
         ):
             body = json.dumps({"success": [put(b"/app/a"), *operations]}).encode()
-            self.assertIn(reason, c[1].http("POST", WRITE, body, {"Authorization": "Bearer deploy"}).body)
+            self.assertIn(reason, c[1].http("POST", WRITE, body, deploy).body)
         self.assertEqual(c[1].get("/app/a").status, 404)
 
 

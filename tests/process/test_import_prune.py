@@ -2,7 +2,6 @@
 deletes the keys that the file lacks. The tests compare the keys and the revision of a real
 node before and after the command."""
 
-import hashlib
 import json
 import os
 import unittest
@@ -12,6 +11,7 @@ from tests.lib.python.commands import run
 from tests.lib.python.importing import TTL, WithFolder, as_lines, lines_of, undo, undo_commands
 from tests.lib.python.keys import b64, revision_of
 from tests.lib.python.terminal import answer
+from tests.lib.python.users import add_user, enable_users, user_env
 
 
 class Unchanged(WithFolder):
@@ -182,35 +182,27 @@ class Prune(WithFolder):
 
 
 class Rights(unittest.TestCase):
-    def test_tls_and_a_token_with_a_prefix(self):
-        with Cluster(1, start=False, certs="certs") as c:
-            tokens = os.path.join(c.dir, "tokens")
-            with open(tokens, "w", encoding="utf-8") as f:
-                for token, rights in ((b"deploy", "read,write /app/"), (b"writer", "write /app/")):
-                    f.write("%s %s\n" % (hashlib.sha256(token).hexdigest(), rights))
-                f.write("- write /inbox/\n")
-            c.nodes[0].start(tokens=tokens)
-            c.wait_ready()
+    def test_tls_and_a_user_with_a_prefix(self):
+        with Cluster(1, {"bcrypt_cost": 4}, certs="certs") as c:
+            add_user(c[1], "deploy", write=["/app/"])
+            add_user(c[1], "writer", write_only=["/app/"])
+            enable_users(c[1])
             connection = ("https://127.0.0.1:%d" % c[1].port, "--cacert", os.path.join(c.certs, "ca.pem"))
 
-            def typed(*args, token="deploy", text="", status=0):
-                r = run(*args, stdin=text, env={"RAFTEXAMPLE_TOKEN": token})
+            def typed(*args, user="deploy", text="", status=0):
+                r = run(*args, stdin=text, env=user_env(user))
                 self.assertEqual(r.returncode, status, r.stderr)
                 return r
-
-            # A visitor who may only write is asked for a token when the import tries to read.
-            r = run("import", *connection, "-", stdin=lines_of({"/inbox/a": "1"}))
-            self.assertEqual(r.stdout, "1 keys are set\n", r.stderr)
 
             typed("import", *connection, "-", text=lines_of({"/app/a": "1", "/app/b": "1"}))
             before = typed("export", *connection, "/app/").stdout
             prune = ("import", *connection, "-", "--yes", "--prune")
             text = lines_of({"/app/a": "1"})
-            for token, prefix in (("writer", "/app/"), ("deploy", "/")):
-                self.assertIn("could not be listed", typed(*prune, prefix, token=token, text=text, status=1).stderr)
+            for user, prefix in (("writer", "/app/"), ("deploy", "/")):
+                self.assertIn("could not be listed", typed(*prune, prefix, user=user, text=text, status=1).stderr)
             self.assertEqual(typed("export", *connection, "/app/").stdout, before)
 
             r = typed(*prune, "/app/", text=text)
             self.assertEqual(typed("export", *connection, "/app/").stdout, before.splitlines(True)[0])
-            undo(r.stderr, RAFTEXAMPLE_TOKEN="deploy")
+            undo(r.stderr, **user_env("deploy"))
             self.assertEqual(typed("ls", *connection, "/app/").stdout, "/app/a\n/app/b\n")

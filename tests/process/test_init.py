@@ -2,7 +2,6 @@
 stay on loopback, and get the same behaviour from --if-empty wait."""
 
 import contextlib
-import hashlib
 import json
 import os
 import shutil
@@ -35,14 +34,6 @@ def at(node):
 def start(nodes):
     for node in nodes:
         node.start()
-
-
-def write_tokens(c, **rights):
-    path = os.path.join(c.dir, "tokens")
-    with open(path, "w", encoding="ascii") as f:
-        for token, right in rights.items():
-            f.write("%s %s\n" % (hashlib.sha256(token.encode()).hexdigest(), right))
-    return path
 
 
 class Case(unittest.TestCase):
@@ -248,16 +239,6 @@ class Logins(Case):
                 pem = c.secret.issue(kind, "root")
                 self.assert_init_fails(node, "answers 503", *trust, "--cert", pem, "--key", pem)
             self.assert_init(node, CREATED, "--secret", c.secret.path)
-
-    def test_tokens(self):
-        for kind in (SeatedCluster, TimedCluster):
-            with self.subTest(kind.__name__), kind(1, WAIT, start=False) as c:
-                node = c.nodes[0].start(tokens=write_tokens(c, boss="admin", shop="read,write"))
-                for flags in ([], ["--token", "shop"], ["--token", "wrong"]):
-                    self.assert_init_fails(node, "answers 503", *flags)
-                self.assertEqual(node.get("/k").status, 503)
-                self.assertEqual(node.http("POST", "/v3/kv/range", '{"key":"YQ=="}').status, 503)
-                self.assert_init(node, CREATED, "--token", "boss")
 
     def test_web_site(self):
         with Cluster(1, {**WAIT, "origins": "http://listed.example"}, start=False) as c:

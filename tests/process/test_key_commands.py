@@ -2,7 +2,6 @@
 see."""
 
 import base64
-import hashlib
 import json
 import os
 import shutil
@@ -19,6 +18,7 @@ from tests.lib.python.processes import Process
 from tests.lib.python.relay import tamper
 from tests.lib.python.settings import BINARY, PATIENCE
 from tests.lib.python.terminal import at_terminal
+from tests.lib.python.users import enable_users, token_of
 from tests.lib.python.waiting import wait_for
 
 
@@ -355,12 +355,9 @@ class Clusters(unittest.TestCase):
             self.assertTrue(watch.said("another cluster"))
 
     def test_watch_continues_at_other_members_with_tls_and_a_token(self):
-        with Cluster(3, start=False, certs="certs") as c:
-            c.flags["tokens"] = os.path.join(c.dir, "tokens")
-            with open(c.flags["tokens"], "w", encoding="utf-8") as f:
-                f.write("%s read,write\n" % hashlib.sha256(b"secret").hexdigest())
-            c.start()
-            env = {"RAFTEXAMPLE_TOKEN": "secret", "RAFTEXAMPLE_CACERT": c.certs + "/ca.pem"}
+        with Cluster(3, certs="certs") as c:
+            enable_users(c[1])
+            env = {"RAFTEXAMPLE_TOKEN": token_of(c[1], "root"), "RAFTEXAMPLE_CACERT": c.certs + "/ca.pem"}
             leader = c.wait_leader()
             first, second = c.others(leader)
             watch = start_watch(self, c, client_url(first), "/k/", "--json", env=env)

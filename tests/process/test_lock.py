@@ -4,7 +4,6 @@ Jobs report through files in the cluster's directory. Each process of a job hold
 the file `alive`, so we can tell whether any of them is left. The tests with faults of
 nodes take longer, and are in tests/faults."""
 
-import hashlib
 import json
 import os
 import pty
@@ -21,6 +20,7 @@ from tests.lib.python.keys import stored
 from tests.lib.python.secret import SecretCluster
 from tests.lib.python.settings import BINARY, PATIENCE
 from tests.lib.python.timed_commands import POLITE, STUBBORN, Locks
+from tests.lib.python.users import add_user, enable_users, user_env
 from tests.lib.python.waiting import wait_for
 from tests.process import printed
 
@@ -438,14 +438,12 @@ class Terminal(Locks):
 
 
 class Access(unittest.TestCase):
-    def test_tls_and_a_token_for_a_prefix(self):
-        with Cluster(1, start=False, certs="certs") as c:
-            c.flags["tokens"] = os.path.join(c.dir, "tokens")
-            with open(c.flags["tokens"], "w", encoding="utf-8") as f:
-                f.write("%s read,write /locks/\n" % hashlib.sha256(b"secret").hexdigest())
-            c.start()
+    def test_tls_and_a_user_for_a_prefix(self):
+        with Cluster(1, {"bcrypt_cost": 4}, certs="certs") as c:
+            add_user(c[1], "job", write=["/locks/"])
+            enable_users(c[1])
             env = {
-                "RAFTEXAMPLE_TOKEN": "secret",
+                **user_env("job"),
                 "RAFTEXAMPLE_CACERT": c.certs + "/ca.pem",
                 "RAFTEXAMPLE_URL": client_url(c[1]),
             }

@@ -130,7 +130,7 @@ class LogOutput(unittest.TestCase):
         with Cluster(1, start=False) as c, open(c[1].log_path, "wb") as log:
             st = os.fstat(log.fileno())
             p = subprocess.run(
-                c[1].command(tokens="/none"),
+                c[1].command(cert="/none", key="/none"),
                 stderr=log,
                 timeout=60,
                 env=dict(os.environ, JOURNAL_STREAM="%d:%d" % (st.st_dev, st.st_ino)),
@@ -171,7 +171,7 @@ class JsonLines(unittest.TestCase):
                 ([BINARY, "--port", b'"\xff\n\xc3\xa4\xc3'], as_json, 2, '"??\u00e4?" is not a port'),
                 ([BINARY], {**as_json, "RAFTEXAMPLE_ID": "x", "RAFTEXAMPLE_PROT": "1"}, 2, "RAFTEXAMPLE_PROT"),
                 ([BINARY, "--if-empty", "restore"], as_json, 2, "needs --members"),
-                (c[1].command(tokens="/none"), as_json, 1, "/none: "),
+                (c[1].command(cert="/none", key="/none"), as_json, 1, "/none: "),
             ):
                 with self.subTest(command):
                     p = run(*command[1:], program=command[0], cwd=c.dir, env=env)

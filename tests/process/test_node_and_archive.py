@@ -4,7 +4,6 @@ Authors write, delete and lease a few keys at random. Each command then reads
 the history from the node, from the archive, and from a view of it."""
 
 import base64
-import hashlib
 import itertools
 import json
 import os
@@ -16,9 +15,11 @@ from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, command, run
 from tests.lib.python.keys import encoded
 from tests.lib.python.settings import SEED
+from tests.lib.python.users import ALL_KEYS, add_user, basic, enable_users, user_env
 from tests.lib.python.waiting import wait_for
 
-AUTHORS = ("deploy", "ben", "-")  # the token "-" has no name
+AUTHORS = ("deploy", "ben", "-")  # "-" writes while users are disabled, so its changes have no author
+BEN = user_env("ben")
 KEYS = ["/a/%d" % i for i in range(12)] + ["/b/with blank", "/b/straße", "noslash"]
 
 
@@ -27,21 +28,23 @@ class History(unittest.TestCase):
 
     def setUp(self):
         c = self.enterContext(Cluster(1, start=False))
-        path = os.path.join(c.dir, "tokens")
-        with open(path, "w", encoding="utf-8") as f:
-            for name in AUTHORS:
-                f.write(
-                    "%s%s read,write\n" % ("" if name == "-" else name + ":", hashlib.sha256(name.encode()).hexdigest())
-                )
         self.archive = os.path.join(c.dir, "archive")
-        self.node = c[1].start(tokens=path, archive=self.archive)
+        self.node = c[1].start(archive=self.archive, bcrypt_cost=4)
         c.wait_ready()
+        for name in ("deploy", "ben"):
+            add_user(self.node, name, write=[ALL_KEYS])
+        self.root = enable_users(self.node)
         wait_for(lambda: os.path.isdir(self.archive), "the directory of the archive")
         self.url = client_url(self.node)
         self.revision = 1
 
     def call(self, author, method, **body):
-        reply = self.node.call(method, {"Authorization": "Bearer " + author}, **body)
+        if author == "-":
+            self.node.call("auth/disable", self.root)
+            reply = self.node.call(method, **body)
+            self.node.call("auth/enable")
+        else:
+            reply = self.node.call(method, basic(author), **body)
         self.revision = int(reply["header"]["revision"])
         return reply
 
@@ -81,10 +84,10 @@ class History(unittest.TestCase):
             )
         wait_for(lambda: self.node.status()["archive"]["revision"] == self.revision, "archive")
 
-    def lines(self, *args, token="ben"):
+    def lines(self, *args, env=BEN):
         """Return the status of a command, and its lines of JSON without TTLs, because
         only the archive keeps those of leases that have ended."""
-        p = run(*args, "--token", token, text=False)
+        p = run(*args, env=env, text=False)
         return p.returncode, [dict(json.loads(line), ttl=None) for line in p.stdout.splitlines()]
 
     def test_random_history(self):
@@ -104,7 +107,7 @@ class History(unittest.TestCase):
                 with self.subTest(name, args=args):
                     expected = self.lines(name, self.url, *args)
                     self.assertEqual(self.lines(name, self.archive, *args), expected)
-                    self.assertEqual(self.lines(name, view.url, *args, token=view.token), expected)
+                    self.assertEqual(self.lines(name, view.url, *args, env={"RAFTEXAMPLE_TOKEN": view.token}), expected)
         self.assertGreater(n_undone, 0)
 
     def test_undo_to_the_future(self):
@@ -115,7 +118,7 @@ class History(unittest.TestCase):
             with self.subTest(moment, source=source):
                 self.assertIn(
                     "still to come",
-                    command("undo", self.url, "/", "--to", moment, "--yes", "--token", "ben", *source, status=1),
+                    command("undo", self.url, "/", "--to", moment, "--yes", *source, env=BEN, status=1),
                 )
 
     def check_undo_with_leases(self, *source):
@@ -132,7 +135,7 @@ class History(unittest.TestCase):
         for key in ("/ended", "/reused"):
             self.call("ben", "lease/revoke", ID=leases[key])
         self.put("/reused", "new", self.grant(leases["/reused"]))
-        command("undo", self.url, "/", "--to", moment, "--yes", "--token", "ben", *source)
+        command("undo", self.url, "/", "--to", moment, "--yes", *source, env=BEN)
         self.assertEqual(
             {key: self.get(key) for key in leases},
             {
@@ -165,15 +168,11 @@ class History(unittest.TestCase):
 
     def test_undo_of_a_leased_value_that_fills_a_request(self):
         """Only a PUT could write this value, and the key would then never expire."""
-        r = self.node.http(
-            "PUT", "/large", b"x" * (1536 << 10), headers={"Authorization": "Bearer ben", "X-TTL": "3600"}
-        )
+        r = self.node.http("PUT", "/large", b"x" * (1536 << 10), headers={**basic("ben"), "X-TTL": "3600"})
         self.assertEqual(r.status, 204)
         lease = self.get("/large")[1]
         moment = self.revision
         self.put("/large", "new", lease)
-        said = command(
-            "undo", self.url, "/", "--to", moment, "--yes", "--token", "ben", "--from", self.archive, status=1
-        )
+        said = command("undo", self.url, "/", "--to", moment, "--yes", "--from", self.archive, env=BEN, status=1)
         self.assertRegex(said, "/large.*too large")
         self.assertEqual(self.get("/large"), ("new", lease))

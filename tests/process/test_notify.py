@@ -42,24 +42,28 @@ class Notify(unittest.TestCase):
                     self.assertEqual(s.recv(100), b"STOPPING=1")
 
     def test_start_that_reads_for_long(self):
-        """The node waits for its tokens during the start. SIGHUP, which logrotate
+        """The node waits for a key during the start. SIGHUP, which logrotate
         sends, ends neither the start nor the service."""
         with (
             tempfile.TemporaryDirectory() as d,
             Cluster(1, start=False) as c,
             socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as s,
         ):
-            os.mkfifo(d + "/tokens")
+            os.mkfifo(d + "/key")
             s.bind(d + "/notify")
             s.settimeout(60)
-            c[1].start(env=dict(os.environ, NOTIFY_SOCKET=d + "/notify"), wait=False, tokens=d + "/tokens")
+            c[1].start(
+                env=dict(os.environ, NOTIFY_SOCKET=d + "/notify"),
+                wait=False,
+                auth_token="jwt,sign-method=HS256,priv-key=%s/key" % d,
+            )
             self.assertEqual(s.recv(100), b"EXTEND_TIMEOUT_USEC=60000000")
             c[1].signal(signal.SIGHUP)
-            with open(d + "/tokens", "wb"), open(d + "/new", "wb"):
-                os.replace(d + "/new", d + "/tokens")  # for later reads
+            with open(d + "/key", "wb") as pipe:
+                pipe.write(b"k" * 32)
             self.assertEqual(next_state(s), b"READY=1")
             c[1].signal(signal.SIGHUP)
-            self.assertIn(c[1].get("/").status, (200, 401, 404))
+            self.assertIn(c[1].get("/").status, (200, 404))
 
     @pytest.mark.needs("systemd-analyze")
     def test_unit(self):

@@ -5,12 +5,10 @@ We collect the paths, media types, headers and gRPC methods from the source, so 
 without a change here.
 """
 
-import hashlib
 import itertools
 import pathlib
 import re
 import ssl
-import tempfile
 import unittest
 
 from tests.lib.python import http2_frames as h2
@@ -20,6 +18,7 @@ from tests.lib.python.raw_http import Closed, Conn, http, request_bytes
 from tests.lib.python.secret import SecretCluster
 from tests.lib.python.settings import ROOT
 from tests.lib.python.tls import tls_context
+from tests.lib.python.users import enable_users
 from tests.lib.python.waiting import wait_for
 
 METHODS = ("GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS")
@@ -173,9 +172,10 @@ class OpenRoutes(unittest.TestCase):
                 for port in (node.port, node.peer_port):
                     self.assertEqual(http(port, method, path).status, 400, "without TLS: " + path)
 
-    def test_tokens_off_loopback(self):
-        with Cluster(1, start=False, certs="certs") as c, tempfile.NamedTemporaryFile("w") as f:
-            print(hashlib.sha256(b"boss").hexdigest(), "read,write", file=f, flush=True)
-            node = c[1].start(host="0.0.0.0", tokens=f.name)
-            wait_for(lambda: node.put(KEY, VALUE, headers={"Authorization": "Bearer boss"}).status == 204, "a write")
+    def test_users_off_loopback(self):
+        with Cluster(1, certs="certs") as c:
+            root = enable_users(c[1])
+            c[1].stop()
+            node = c[1].start(host="0.0.0.0")
+            wait_for(lambda: node.put(KEY, VALUE, headers=root).status == 204, "a write")
             self.check_client_port(node.port, tls_context(c.certs, has_cert=False))

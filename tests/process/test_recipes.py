@@ -3,7 +3,6 @@ killed and responses are lost. The examples are those of docs/keys.md, as printe
 with other ports."""
 
 import base64
-import hashlib
 import itertools
 import json
 import os
@@ -20,6 +19,7 @@ from tests.lib.python.cluster import Cluster
 from tests.lib.python.relay import Relay
 from tests.lib.python.secret import SecretCluster
 from tests.lib.python.settings import PATIENCE, ROOT
+from tests.lib.python.users import add_user, enable_users, token_of
 from tests.lib.python.waiting import wait_for
 from tests.process import printed
 
@@ -434,7 +434,7 @@ class Logins(Scripts):
 
     def test_password_and_certificate(self):
         c = self.secret_cluster(1)
-        c[1].call("auth/user/add", name="ann", password='hush "a:b"')
+        c[1].call("auth/user/add", name="ann", password='hush "a:b"\\$x')
         c[1].call("auth/user/grant", user="ann", role="user:shop")
         self.env["RAFTEXAMPLE_URL"] = c[1].client_url + "/"
         self.assertIn("SSL certificate problem", self.run_script("ask /shop/a", status=1))
@@ -442,18 +442,15 @@ class Logins(Scripts):
         self.assertRegex(self.run_script("ask /shop/a", status=1), ": 401 .*login")
         self.record_curl()
         self.use_every_function("RAFTEXAMPLE_CLIENT_CERT=shop.pem RAFTEXAMPLE_CLIENT_KEY=shop.pem")
-        self.use_every_function("""RAFTEXAMPLE_USER='ann:hush "a:b"' """)
-        self.use_every_function("""RAFTEXAMPLE_USER=ann RAFTEXAMPLE_PASSWORD='hush "a:b"' """)
+        self.use_every_function("""RAFTEXAMPLE_USER='ann:hush "a:b"\\$x' """)
+        self.use_every_function("""RAFTEXAMPLE_USER=ann RAFTEXAMPLE_PASSWORD='hush "a:b"\\$x' """)
         self.assertNotIn("hush", self.read("arguments"))
 
     def token_cluster(self):
-        c = self.enterContext(Cluster(1, start=False))
-        self.env["RAFTEXAMPLE_TOKEN"] = 'hush"\\$x'
-        c.flags["tokens"] = os.path.join(c.dir, "tokens")
-        with open(c.flags["tokens"], "w", encoding="utf-8") as f:
-            print(hashlib.sha256(self.env["RAFTEXAMPLE_TOKEN"].encode()).hexdigest(), "read,write /shop/", file=f)
-            print("- read /public/", file=f)
-        c.start()
+        c = self.enterContext(Cluster(1, {"bcrypt_cost": 4}))
+        add_user(c[1], "shop", write=["/shop/"])
+        enable_users(c[1])
+        self.token = self.env["RAFTEXAMPLE_TOKEN"] = token_of(c[1], "shop")
         self.env["RAFTEXAMPLE_URL"] = "127.0.0.1:%d" % c[1].port
         return c
 
@@ -466,8 +463,8 @@ class Logins(Scripts):
             self.use_every_function()
         del self.env["http_proxy"]
         self.run_script("echo 1 | ask /shop/a -X PUT --data-binary @-; update /shop/a echo hush")
-        self.assertNotIn("hush", self.read("arguments"))
-        self.assertNotIn("hush", self.run_script("set -x; ask /shop/b"))
+        self.assertNotRegex(self.read("arguments"), "hush|" + self.token)
+        self.assertNotIn(self.token, self.run_script("set -x; ask /shop/b"))
 
     def test_own_header_replaces_the_token(self):
         self.token_cluster()
@@ -484,9 +481,9 @@ class Logins(Scripts):
             with self.subTest(url):
                 out = self.run_script("nodes=%s; ask /shop/a%s" % (url, to_our_node), status=1)
                 self.assertIn("was not sent, because %s has no TLS" % url, out)
-        self.run_script("nodes=http://db1:1; ask /public/a" + to_our_node)
+        self.run_script("nodes=http://db1:1; ask /version" + to_our_node)  # needs no login
         self.assertIn("must begin with a slash", self.run_script("ask @db1/a" + to_our_node, status=1))
-        self.assertNotIn("hush", self.read("settings"))
+        self.assertNotIn(self.token, self.read("settings"))
         self.assertEqual(
             self.run_script("RAFTEXAMPLE_URL=db1:1,localhost:2; find_nodes").split(),
             ["https://db1:1", "http://localhost:2"],

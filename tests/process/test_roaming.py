@@ -2,7 +2,6 @@
 lost connections and name servers, and when their login is replaced. Short commands keep their
 connection too."""
 
-import hashlib
 import os
 import pty
 import select
@@ -18,6 +17,7 @@ from tests.lib.python.relay import Relay, tamper
 from tests.lib.python.secret import SecretCluster
 from tests.lib.python.settings import BINARY, PATIENCE
 from tests.lib.python.timed_commands import POLITE, Commands
+from tests.lib.python.users import ALL_KEYS, add_user, enable_users, token_of
 from tests.lib.python.waiting import wait_for
 
 DAY_S = 24 * 3600
@@ -384,44 +384,34 @@ class Names(Commands):
 
 
 class Logins(Commands):
-    def accept(self, token):
-        self.write("tokens", "%s read,write\n" % hashlib.sha256(token.encode()).hexdigest())
-
     def start_with_token(self):
-        self.c = self.enterContext(Cluster(1, start=False))
-        self.accept("old")
-        self.c[1].start(tokens=self.path("tokens"))
-        self.write("env", "RAFTEXAMPLE_URL=%s\nRAFTEXAMPLE_TOKEN=old\n" % client_url(self.c[1]))
+        """Start a node, and return a token of the user job, which is also in the file env."""
+        self.c = self.enterContext(Cluster(1, {"bcrypt_cost": 4}))
+        add_user(self.c[1], "job", write=[ALL_KEYS])
+        self.c[1].login = enable_users(self.c[1])
+        token = token_of(self.c[1], "job")
+        self.write("env", "RAFTEXAMPLE_URL=%s\nRAFTEXAMPLE_TOKEN=%s\n" % (client_url(self.c[1]), token))
+        return token
 
-    def put(self, key, token):
-        wait_for(
-            lambda: self.c[1].put(key, "v", headers={"Authorization": "Bearer " + token}).status == 204,
-            "the token " + token,
-        )
-
-    def require_password(self, node):
-        node.call("auth/user/add", name="root", password="old")
-        node.call("auth/role/add", name="root")
-        node.call("auth/user/grant", user="root", role="root")
-        node.call("auth/enable")
+    def end_token(self, token):
+        self.c[1].call("auth/logout", {"Authorization": token})
+        self.assertEqual(self.c[1].put("/key", "v").status, 204)
 
     def test_token_is_read_again(self):
-        self.start_with_token()
+        token = self.start_with_token()
         watch, holder = self.watch("--env-file", "env", "/k"), self.hold("--env-file", "env")
-        self.accept("new")
-        self.put("/key", "new")
+        self.end_token(token)
         self.pass_time_until(lambda: watch.said("waiting for a new login"), 0.25)
-        self.write("env", "RAFTEXAMPLE_TOKEN=new\n")
+        self.write("env", "RAFTEXAMPLE_TOKEN=%s\n" % token_of(self.c[1], "job"))
         watch.wait_said("/key")
         self.assert_job_ends_well(holder)
         self.assertFalse(holder.said("could not be freed"))
 
     def test_refused_token_is_named_although_other_members_are_down(self):
-        self.start_with_token()
+        token = self.start_with_token()
         urls = "%s,127.0.0.1:%d" % (client_url(self.c[1]), free_port())
-        watch, holder = self.watch(urls, "--env-file", "env", "/k"), self.hold(urls, "--token", "old")
-        self.accept("new")
-        self.put("/key", "new")
+        watch, holder = self.watch(urls, "--env-file", "env", "/k"), self.hold(urls, "--token", token)
+        self.end_token(token)
         self.assertEqual(self.wait_end(watch, 5), 1)
         self.assertEqual(self.wait_end(holder, 50), 125)
         for command in watch, holder:
@@ -430,7 +420,7 @@ class Logins(Commands):
     def test_password_is_read_again(self):
         self.c = self.enterContext(Cluster(1))
         node = self.c[1]
-        self.require_password(node)
+        enable_users(node, "old")
         self.write("env", "RAFTEXAMPLE_USER=root:old\n")
         watch = self.watch(client_url(node), "--env-file", "env", "/k")
         holder = self.hold(client_url(node), "--env-file", "env")
@@ -448,7 +438,7 @@ class Logins(Commands):
     def test_holder_logs_in_again_when_its_token_has_expired(self):
         self.c = self.clock = self.enterContext(TimedCluster(1))
         node = self.c[1]
-        self.require_password(node)
+        enable_users(node, "old")
         self.env.update(self.c.clock_env(), RAFTEXAMPLE_USER="root:old")
         holder = self.hold(client_url(node))
         self.pass_time(400)

@@ -2,7 +2,6 @@
 and who may take a seat. The simulator has the accidents, and tests/faults/judge.py has them
 with real processes."""
 
-import base64
 import glob
 import json
 import os
@@ -21,24 +20,14 @@ from tests.lib.python.raw_http import Closed, http
 from tests.lib.python.seated import SeatedCluster
 from tests.lib.python.settings import BINARY, NO_SYSTEM_CAS, PATIENCE
 from tests.lib.python.tls import make_certificates
+from tests.lib.python.users import basic, enable_users, user_env
 from tests.lib.python.waiting import wait_for
 
 SILENT_NAMES = "tests/lib/python/silent_names.c"
-ROOT_USER = {"Authorization": "Basic " + base64.b64encode(b"root:secret").decode()}
 
 
 def prepare():
     preloaded_library(SILENT_NAMES)
-
-
-def enable_users(node):
-    for path, fields in (
-        ("user/add", {"name": "root", "password": "secret"}),
-        ("user/grant", {"user": "root", "role": "root"}),
-        ("enable", {}),
-    ):
-        r = node.http("POST", "/v3/auth/" + path, json.dumps(fields))
-        assert r.status == 200, r
 
 
 def names_of(node):
@@ -170,7 +159,7 @@ class Waiting(unittest.TestCase):
             self.assertEqual(last.probe("/readyz?ordered"), 503)
 
     def test_probes_while_the_data_is_loaded(self):
-        """The server opens its tokens before its data, and a pipe in their place holds it
+        """The server opens the key of --auth-token before its data, and a pipe in its place holds it
         up. A request that is on its way at the end still gets its answer."""
 
         def has_loaded(node):
@@ -180,22 +169,20 @@ class Waiting(unittest.TestCase):
                 return True
 
         with SeatedCluster(1) as c:
-            node, tokens = c.nodes[0], c.dir + "/tokens"
+            node, key = c.nodes[0], c.dir + "/key"
             self.assertEqual(node.put("/a", "1").status, 204)
             self.assertEqual(node.stop(), 0)
-            os.mkfifo(tokens)
+            os.mkfifo(key)
             for is_stopped in (True, False):
-                node.start(tokens=tokens)
+                node.start(auth_token="jwt,sign-method=HS256,priv-key=" + key)
                 self.assertEqual((node.get("/livez").status, node.get("/a").status), (200, 503))
                 self.assertEqual(node.waits_for(), "loading the data")
                 if is_stopped:
                     self.assertEqual(node.stop(), 0)
             with socket.create_connection(("127.0.0.1", node.port), 60 * PATIENCE) as late:
                 late.sendall(b"GET /a HTTP/1.1\r\n")
-                with open(tokens, "w") as pipe, open(c.dir + "/new", "w") as new:
-                    for f in (new, pipe):
-                        print("- read", file=f, flush=True)
-                    os.replace(c.dir + "/new", tokens)
+                with open(key, "wb") as pipe:
+                    pipe.write(b"k" * 32)
                 wait_for(lambda: has_loaded(node), "the end of loading")
                 late.sendall(b"Host: 127.0.0.1\r\n\r\n")
                 self.assertEqual(late.recv(12, socket.MSG_WAITALL), b"HTTP/1.1 503")
@@ -277,7 +264,7 @@ class Healing(unittest.TestCase):
             node.start()
             c.wait_ready()
             self.assertEqual((node.id, node.get("/a").status), (4, 401))
-            self.assertEqual(node.get("/a", headers=ROOT_USER).body, b"1")
+            self.assertEqual(node.get("/a", headers=basic("root")).body, b"1")
 
 
 class Wipes(unittest.TestCase):
@@ -329,7 +316,7 @@ class Guests(unittest.TestCase):
 
     def test_users(self):
         """A login of the node does not help, but one of the administrator who adds it does."""
-        root = {"RAFTEXAMPLE_USER": "root:secret"}
+        root = user_env("root")
         with SeatedCluster(1, {"bcrypt_cost": 4}) as c, unittest.mock.patch.dict(os.environ, root):
             enable_users(c.nodes[0])
             guest = self.start_refused(c)

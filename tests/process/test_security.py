@@ -1,10 +1,10 @@
-"""TLS for clients and members, and tokens (--tokens)."""
+"""TLS for clients and members, and the rights of users over HTTP and the gateway."""
 
 import base64
 import glob
-import hashlib
 import json
 import os
+import pathlib
 import re
 import socket
 import ssl
@@ -14,12 +14,12 @@ import unittest
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import run
 from tests.lib.python.keys import encoded
 from tests.lib.python.raw_http import Conn, http, request_bytes
 from tests.lib.python.serving import MiB, Serving
 from tests.lib.python.settings import PATIENCE, ROOT
 from tests.lib.python.tls import make_certificates, tls_context
+from tests.lib.python.users import ALL_KEYS, add_user, basic, enable_users
 from tests.lib.python.waiting import wait_for
 from tests.lib.python.watches import Stream
 
@@ -359,12 +359,30 @@ class Tls(Serving):
                 ({"cert": cert, "key": key, "client_ca": "z"}, "z: No such file or directory"),
                 ({"cert": key, "key": key}, key + ": no certificate in PEM form"),
                 ({"peer_cert": "x"}, "--peer-key and --peer-ca"),
-                ({"tokens": "/none"}, "/none: No such file or directory"),
             ):
                 with self.subTest(why):
                     node = c.nodes[0].start(wait=False, **flags)
                     self.assertIn(node.wait_exit(), (1, 2))
                     node.wait_said(why)
+
+    def test_copy_with_the_old_time_is_read(self):
+        """`cp -p` keeps the modification time. We also keep the size and the inode."""
+        with Cluster(1, start=False) as c:
+            path = os.path.join(c.dir, "both.pem")
+
+            def write(certs):
+                make_certificates(certs)
+                text = "".join(pathlib.Path(certs, name).read_text() for name in ("node.pem", "node.key"))
+                pathlib.Path(path).write_text(text.ljust(10000, "\n"))
+                os.utime(path, (5, 5))
+
+            write(c.dir + "/old")
+            c[1].start(cert=path, key=path)
+            context = tls_context(c.dir + "/old", has_cert=False)
+            old = serial(c[1].port, context)
+            write(c.dir + "/new")
+            context.load_verify_locations(c.dir + "/new/ca.pem")
+            wait_for(lambda: serial(c[1].port, context) != old, "the new certificate")
 
     def test_key_with_a_passphrase_and_chain_in_reverse(self):
         with Cluster(1, start=False) as c:
@@ -394,10 +412,6 @@ class Tls(Serving):
                 self.assertIn(why, p.stderr)
 
 
-def sha(token):
-    return hashlib.sha256(token.encode()).hexdigest()
-
-
 class PeerClientCertificate(unittest.TestCase):
     def test_node_refuses_to_start_until_members_are_named(self):
         with Cluster(1, certs="certs") as c:
@@ -416,34 +430,27 @@ class PeerClientCertificate(unittest.TestCase):
             self.assertEqual(node.put("/a", "1").status, 204)
 
 
-class Tokens(unittest.TestCase):
-    def write(self, *lines):
-        with open(self.path + ".new", "w") as f:
-            f.write("".join(line + "\n" for line in lines))
-        os.rename(self.path + ".new", self.path)
-
+class Users(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(1, start=False))
-        self.path = os.path.join(self.cluster.dir, "tokens")
-        self.write(
-            "# two clients",
-            sha("web") + " read,write /web/ /jobs/",
-            sha("admin") + "\tread,write,members",
-            "- read /public/",
-        )
-        self.node = self.cluster.nodes[0].start(tokens=self.path)
-        wait_for(lambda: self.status("PUT", "/public/a", "admin", "1") == 204, "a write")
+        self.cluster = self.enterContext(Cluster(1, {"bcrypt_cost": 4}))
+        self.node = self.cluster[1]
+        add_user(self.node, "web", read=["/public/"], write=["/web/", "/jobs/"])
+        enable_users(self.node)
+        self.assertEqual(self.status("PUT", "/public/a", "root", "1"), 204)
 
-    def status(self, method, target, token=None, body=None, headers=None):
-        headers = dict(headers or {})
-        if token is not None:
-            headers["Authorization"] = "Bearer " + token
-        return self.node.http(method, target, body, headers).status
+    def add(self, name, **rights):
+        add_user(self.node, name, by=basic("root"), **rights)
+
+    def remove(self, name):
+        self.node.call("auth/user/delete", basic("root"), name=name)
+
+    def status(self, method, target, user=None, body=None, headers=None):
+        return self.node.http(method, target, body, {**(headers or {}), **(basic(user) if user else {})}).status
 
     def test_rights(self):
-        for method, target, token, status in (
-            ("GET", "/public/a", None, 200),
-            ("GET", "/public/a", "web", 200),  # permitted to everybody
+        for method, target, user, status in (
+            ("GET", "/public/a", None, 401),
+            ("GET", "/public/a", "web", 200),
             ("PUT", "/public/a", None, 401),
             ("PUT", "/public/a", "web", 403),
             ("PUT", "/web/a", "web", 204),
@@ -452,56 +459,37 @@ class Tokens(unittest.TestCase):
             ("GET", "/web/a", "wrong", 401),
             ("DELETE", "/web/a", "web", 204),
             ("DELETE", "/7", "web", 403),
-            ("DELETE", "/7", "admin", 404),
+            ("DELETE", "/7", "root", 404),
             ("GET", "/health", None, 200),  # for health checks
         ):
-            with self.subTest(method=method, target=target, token=token):
+            with self.subTest(method=method, target=target, user=user):
                 body = "1" if method == "PUT" else None
-                self.assertEqual(self.status(method, target, token, body), status)
-        for token, why in ((None, b"a token is needed"), ("wrong", b"this token is not known")):
-            headers = {} if token is None else {"Authorization": "Bearer " + token}
-            self.assertIn(why, self.node.get("/web/a", headers=headers).body)
+                self.assertEqual(self.status(method, target, user, body), status)
         every = {"Accept": "application/x-ndjson"}
         self.assertEqual(self.status("GET", "/", "web", headers=every), 403)
         self.assertEqual(self.status("GET", "/web/", "web", headers=every), 200)
-        r = self.node.get("/", headers=dict(every, Authorization="Bearer web", **{"X-Delimiter": "/"}))
+        r = self.node.get("/", headers=dict(every, **basic("web"), **{"X-Delimiter": "/"}))
         self.assertEqual(
             [json.loads(line) for line in r.body.splitlines()],
             [{"folder": "/jobs/"}, {"folder": "/public/"}, {"folder": "/web/"}],
         )
-        basic = base64.b64encode(b"anybody:admin").decode()
-        self.assertEqual(self.node.get("/x", headers={"Authorization": "Basic " + basic}).status, 404)
 
     def test_letters_in_a_prefix(self):
         """A right for one spelling of a folder is a right for the folder: with letters,
         or in the spelling of curl under an earlier release."""
-        self.write(
-            sha("admin") + " read,write",
-            sha("new") + " read,write /stra\u00dfe/",
-            sha("old") + " read,write /stra%c3%9fe/",
-        )
-        wait_for(lambda: self.status("GET", "/stra%C3%9Fe/a", "new") == 404, "the tokens")
+        self.add("new", write=["/stra\u00dfe/"])
+        self.add("old", write=["/stra%c3%9fe/"])
         target = "/stra%C3%9Fe/a"
         first = {"If-None-Match": "*"}
         self.assertEqual(self.status("PUT", target, "new", "1", first), 204)
         self.assertEqual(self.status("PUT", target, "old", "1", first), 412)
-        for token in ("new", "old", "admin"):
-            self.assertEqual(self.status("GET", target, token), 200)
+        for user in ("new", "old", "root"):
+            self.assertEqual(self.status("GET", target, user), 200)
         self.assertEqual(self.status("GET", target), 401)
 
-    def test_letters_in_a_prefix_for_requests_without_a_token(self):
-        self.write(sha("admin") + " read,write", '- read "/my keys/" /stra\u00dfe/')
-        wait_for(lambda: self.status("GET", "/public/a") == 401, "the tokens")
-        for folder in ("/my%20keys/", "/stra%C3%9Fe/", "/stra%c3%9fe/"):
-            self.assertEqual(self.status("PUT", folder + "a", "admin", "1"), 204)
-            self.assertEqual(self.status("GET", folder + "a"), 200)
-            self.assertEqual(self.status("GET", folder, headers={"Accept": "application/x-ndjson"}), 200)
-            self.assertEqual(self.status("PUT", folder + "a", body="2"), 401)
-        self.assertEqual(self.status("GET", "/my%20other%20keys/a"), 401)
-
     def test_gateway(self):
-        def code(token, path, body):
-            return self.status("POST", "/v3/" + path, token, body)
+        def code(user, path, body):
+            return self.status("POST", "/v3/" + path, user, body)
 
         key = base64.b64encode(b"/web/a").decode()
         put = '{"key":"%s","value":"MQ=="}' % key
@@ -510,40 +498,34 @@ class Tokens(unittest.TestCase):
         # A transaction requires the permissions of all its operations.
         txn = '{"success":[{"request_put":%s},{"request_range":{"key":"YQ=="}}]}' % put
         self.assertEqual(code("web", "kv/txn", txn), 403)
-        self.assertEqual(code("admin", "kv/txn", txn), 200)
+        self.assertEqual(code("root", "kv/txn", txn), 200)
         # A missing key stands for the first of all keys, which this client may not use.
         for path, body in (
             ("kv/range", '{"range_end":"AA=="}'),
             ("kv/deleterange", '{"range_end":"AA=="}'),
             ("kv/txn", '{"compare":[{"range_end":"AA==","version":"1"}]}'),
-            ("watch", '{"create_request":{"range_end":"AA=="}}'),
         ):
             with self.subTest(path):
                 self.assertEqual(code("web", path, body), 403)
+        watch = Stream(self.node, "POST", "/v3/watch", '{"create_request":{"range_end":"AA=="}}', basic("web"))
+        self.addCleanup(watch.conn.close)
+        self.assertEqual(watch.begin(), 200)  # as in etcd, only this watch of the stream is canceled
+        watch.until(b"permission denied")
         self.assertEqual(code("web", "maintenance/snapshot", "{}"), 403)
         self.assertEqual(code("web", "cluster/member/remove", '{"ID":"7"}'), 403)
 
     def test_administration(self):
-        """Changes of users and backups need the right `admin`, or all rights of earlier
-        releases."""
-        self.write(
-            sha("admin") + " read,write,members",
-            sha("ops") + " members",
-            sha("all") + " read,write",
-            sha("backup") + " admin",
-        )
-        wait_for(lambda: self.status("GET", "/none", "all") == 404, "the tokens")
-        user = '{"name":"%s","options":{"no_password":true}}'
-        for token, status in (("ops", 403), ("all", 403), ("backup", 200), ("admin", 200)):
-            with self.subTest(token):
-                self.assertEqual(self.status("POST", "/v3/auth/user/add", token, user % token), status)
-                self.assertEqual(self.status("POST", "/v3/maintenance/snapshot", token, "{}"), status)
-        self.assertEqual(self.status("GET", "/none", "backup"), 403)
+        """Changes of users and backups need the role root. Rights for all keys are not enough."""
+        self.add("all", write=[ALL_KEYS])
+        self.add("ops", is_admin=True)
+        new = '{"name":"by-%s","options":{"no_password":true}}'
+        for user, status in (("web", 403), ("all", 403), ("ops", 200)):
+            with self.subTest(user):
+                self.assertEqual(self.status("POST", "/v3/auth/user/add", user, new % user), status)
+                self.assertEqual(self.status("POST", "/v3/maintenance/snapshot", user, "{}"), status)
 
     def test_pages_without_a_login(self):
-        """SECURITY.md lists each page that needs no token, and no others."""
-        self.write(sha("admin") + " read,write")
-        wait_for(lambda: self.status("GET", "/public/a") == 401, "the tokens")
+        """SECURITY.md lists each page that needs no login, and no others."""
         with open(os.path.join(ROOT, "SECURITY.md"), encoding="utf-8") as f:
             listed = set(re.findall(r"`(/[a-z/]*)`", f.read().split("## What is shown without a login")[1]))
         source = ""
@@ -555,27 +537,13 @@ class Tokens(unittest.TestCase):
         is_open = {path for path in paths if self.status("GET", path, headers={"Accept": "text/html"}) == 200}
         self.assertEqual(is_open, listed - {"/status", "/members"})
 
-    def test_list_of_rights(self):
-        def rights(token, status=0):
-            return run("rights", "http://127.0.0.1:%d" % self.node.port, "--token", token, status=status).output
-
-        self.assertEqual(
-            rights("admin"),
-            "clients need a token of --tokens:\n"
-            'line 2: token read write "/web/" "/jobs/"\n'
-            'line 3: token read write members\nline 4: everybody read "/public/"\n',
-        )
-        self.assertIn("the right admin", rights("web", 1))
-        self.assertIn("does not accept the token", rights("wrong", 1))
-
     def test_leases_of_others(self):
         """A client may neither renew nor end a lease, nor attach keys to it, unless it may
         write all keys of the lease."""
-        self.write(sha("web") + " read,write /web/", sha("jobs") + " read,write /jobs/")
-        wait_for(lambda: self.status("GET", "/jobs/a", "jobs") == 404, "the tokens")
+        self.add("jobs", write=["/jobs/"])
 
-        def code(token, path, **fields):
-            return self.status("POST", "/v3/" + path, token, json.dumps(fields))
+        def code(user, path, **fields):
+            return self.status("POST", "/v3/" + path, user, json.dumps(fields))
 
         key = base64.b64encode(b"/jobs/a").decode()
         for lease in (7, 8):
@@ -599,67 +567,43 @@ class Tokens(unittest.TestCase):
         # An undo must not attach the key /jobs/a to the lease again.
         self.assertEqual(code("jobs", "lease/grant", ID=9, TTL=100), 200)
         self.assertEqual(code("jobs", "kv/put", key=key, lease=9), 200)
-        self.write(sha("web") + " read,write", sha("jobs") + " read,write /jobs/")
-        wait_for(lambda: self.status("GET", "/jobs/a", "web") == 200, "the tokens")
-        revision = self.node.get("/jobs/a", headers={"Authorization": "Bearer web"}).headers["etag"]
+        revision = self.node.get("/jobs/a", headers=basic("web")).headers["etag"]
         self.assertEqual(self.status("PUT", "/jobs/a", "jobs", "2"), 204)
         undo = {"X-Undo-To": revision.strip('"')}
         self.assertEqual(code("web", "kv/put", key="L3dlYi9h", lease=9), 200)
         self.assertEqual(self.status("POST", "/jobs/", "jobs", None, undo), 403)
-        self.assertEqual(self.node.get("/jobs/a", headers={"Authorization": "Bearer web"}).body, b"2")
+        self.assertEqual(self.node.get("/jobs/a", headers=basic("web")).body, b"2")
         self.assertEqual(self.status("POST", "/jobs/", "web", None, undo), 200)
-        self.assertEqual(self.node.get("/jobs/a", headers={"Authorization": "Bearer web"}).body, b"")
+        self.assertEqual(self.node.get("/jobs/a", headers=basic("web")).body, b"")
 
     def test_removal_during_an_upload(self):
         """The rights are checked again when the request is complete."""
         with self.node.conn() as upload, self.node.conn() as call:
-            upload.send(request_bytes("PUT", "/web/a", b"1234", {"Authorization": "Bearer web"})[:-2])
-            call.send(request_bytes("POST", "/v3/kv/put", b'{"key":"L3dlYi9h"}', {"Authorization": "Bearer web"})[:-2])
+            upload.send(request_bytes("PUT", "/web/a", b"1234", basic("web"))[:-2])
+            call.send(request_bytes("POST", "/v3/kv/put", b'{"key":"L3dlYi9h"}', basic("web"))[:-2])
             wait_for(lambda: self.status("GET", "/web/a", "web") == 404, "both requests")
-            self.write(sha("admin") + " read,write")
-            wait_for(lambda: self.status("GET", "/web/a", "web") == 401, "the tokens")
+            self.remove("web")
             upload.send(b"34")
             call.send(b'"}')
             self.assertEqual(upload.response().status, 401)
             self.assertEqual(call.response().status, 401)
-        self.assertEqual(self.status("GET", "/web/a", "admin"), 404)
-
-    def test_removal_without_a_leader(self):
-        """A write that waits for a leader is refused when a token is removed."""
-        with TimedCluster(3, {"tokens": self.path, "request_timeout": "60s"}) as c:
-            for node in c.nodes[1:]:
-                node.kill()
-            headers = {"Authorization": "Bearer admin"}
-            c.hurry_until(lambda: c[1].status()["leader"] in (0, "0", None), "no leader")
-            with c[1].conn() as put, c[1].conn() as call:
-                put.send(request_bytes("PUT", "/a", b"1", headers))
-                call.send(request_bytes("POST", "/v3/kv/put", b'{"key":"L2E="}', headers))
-                self.assertFalse(put.is_closed(1))
-                put.sock.settimeout(30 * PATIENCE)
-                self.write(sha("new") + " read,write")
-                self.assertEqual(put.response().status, 503)
-                self.assertEqual(call.response().status, 400)
-            for node in c.nodes[1:]:
-                node.start()
-            headers = {"Authorization": "Bearer new"}
-            wait_for(lambda: c[1].get("/a", headers=headers).status == 404, "no key")
+        self.assertEqual(self.status("GET", "/web/a", "root"), 404)
 
     def test_names(self):
-        """Each change contains the name of the token that made it, if the token has a
-        name."""
-        self.write("deploy:" + sha("deploy") + " read,write", sha("web") + " read,write")
-        wait_for(lambda: self.status("GET", "/none", "deploy") == 404, "the new token")
+        """Each change contains the name of the user who made it."""
+        self.add("deploy", write=["/n/"])
+        self.add("other", write=["/n/"])
 
         def post(path, **fields):
-            return self.node.call(path, {"Authorization": "Bearer deploy"}, **fields)
+            return self.node.call(path, basic("deploy"), **fields)
 
         def undo():
-            r = self.node.http("POST", "/n/", None, {"Authorization": "Bearer deploy", "X-Undo-To": "1"})
+            r = self.node.http("POST", "/n/", None, {**basic("deploy"), "X-Undo-To": "1"})
             self.assertEqual(r.status, 200, r)
 
         lease = post("lease/grant", TTL=100)["ID"]
         for change, by in (
-            (lambda: self.status("PUT", "/n/a", "web", "1"), None),
+            (lambda: self.status("PUT", "/n/a", "other", "1"), "other"),
             (lambda: self.status("PUT", "/n/a", "deploy", "2"), "deploy"),
             (lambda: self.status("DELETE", "/n/a", "deploy"), "deploy"),
             (lambda: post("kv/put", key=encoded("/n/b"), value=encoded("1")), "deploy"),
@@ -670,49 +614,20 @@ class Tokens(unittest.TestCase):
             (undo, "deploy"),
         ):
             change()
-            r = self.node.get(
-                "/n/", headers={"Accept": "application/x-ndjson", "X-Since": "1", "Authorization": "Bearer web"}
-            )
+            r = self.node.get("/n/", headers={"Accept": "application/x-ndjson", "X-Since": "1", **basic("other")})
             self.assertEqual(json.loads(r.body.splitlines()[-1]).get("by"), by, r.body)
 
-    def test_log(self):
-        """The log has a line for each token that was added or removed, and for unknown
-        tokens, without their hashes."""
-        self.write(
-            "# two clients",
-            sha("admin") + "\tread,write,members",
-            "deploy:" + sha("web") + ' read "/my keys/"',
-            "- read /public/",
-        )
-        self.node.wait_said('line 3 added: token "deploy" read "/my keys/"')
-        self.node.wait_said('line 2 removed: token read write "/web/" "/jobs/"')
-        self.assertEqual(len(self.node.said(" added: ")), 1)
-        self.assertEqual(len(self.node.said(" removed: ")), 1)
-        self.assertEqual(self.status("GET", "/a", "secret"), 401)
+    def test_log_does_not_repeat_an_unknown_token(self):
+        self.assertEqual(self.status("GET", "/a", headers={"Authorization": "Bearer secret"}), 401)
         self.node.wait_said("login failed: the token is unknown")
-        self.assertEqual(self.node.said("secret") + self.node.said(sha("web")[:6]), [])
+        self.assertEqual(self.node.said("secret"), [])
 
-    def test_file_is_read_again(self):
-        self.write(sha("new") + " read")
-        wait_for(lambda: self.status("GET", "/none", "new") == 404, "the new token")
-        self.assertEqual(self.status("GET", "/public/a", "admin"), 401)
-        self.write("nonsense", sha("new") + " read /public/")
-        self.node.wait_said("until the file is mended")
-        self.assertEqual(self.status("GET", "/public/a", "new"), 200)
-        self.assertEqual(self.status("GET", "/none", "new"), 403)
-        os.remove(self.path)
-        wait_for(lambda: self.status("GET", "/public/a", "new") == 503, "the refusal")
-        self.write(sha("new") + " read")
-        wait_for(lambda: self.status("GET", "/none", "new") == 404, "the file to return")
+    def test_watches_of_a_removed_user_end(self):
+        """Watches of other users continue."""
 
-    def test_watches_of_a_removed_token_end(self):
-        """Watches of other tokens continue."""
-
-        def begin(token):
+        def begin(user):
             streams = [
-                Stream(
-                    self.node, method, target, body, {"Accept": "text/event-stream", "Authorization": "Bearer " + token}
-                )
+                Stream(self.node, method, target, body, {"Accept": "text/event-stream", **basic(user)})
                 for method, target, body in (
                     ("GET", "/web/", None),
                     ("POST", "/v3/watch", '{"create_request":{"key":"L3dlYi9h"}}'),
@@ -723,42 +638,28 @@ class Tokens(unittest.TestCase):
                 self.assertEqual(s.begin(), 200)
             return streams
 
-        removed, others = begin("web"), begin("admin")
-        self.write(sha("admin") + " read,write")
+        removed, others = begin("web"), begin("root")
+        self.remove("web")
         for s in removed:
             with self.assertRaisesRegex(OSError, "the watch has ended"):
                 s.until(b"no such line")
-        self.assertEqual(self.status("PUT", "/web/a", "admin", "1"), 204)
+        self.assertEqual(self.status("PUT", "/web/a", "root", "1"), 204)
         for s, key in zip(others, (b"/web/a", b"L3dlYi9h"), strict=True):
             s.until(key)
 
-    def test_lock_of_a_removed_token(self):
-        """A client whose token is removed while it waits does not get the lock."""
+    def test_lock_of_a_removed_user(self):
+        """A client whose user is removed while it waits does not get the lock."""
         name = '{"name":"%s"}' % base64.b64encode(b"/web/lock").decode()
         keys = {"Accept": "application/x-ndjson"}
-        r = self.node.http("POST", "/v3/lock/lock", name, {"Authorization": "Bearer admin"})
+        r = self.node.http("POST", "/v3/lock/lock", name, basic("root"))
         with self.node.conn() as waiting:
-            waiting.send(request_bytes("POST", "/v3/lock/lock", name.encode(), {"Authorization": "Bearer web"}))
+            waiting.send(request_bytes("POST", "/v3/lock/lock", name.encode(), basic("web")))
             wait_for(
-                lambda: (
-                    self.node.get("/web/lock/", headers=dict(keys, Authorization="Bearer admin")).body.count(b"\n") == 2
-                ),
+                lambda: self.node.get("/web/lock/", headers=dict(keys, **basic("root"))).body.count(b"\n") == 2,
                 "both clients",
             )
-            self.write(sha("admin") + " read,write")
+            self.remove("web")
             self.assertEqual(waiting.response().status, 403)
         unlock = json.dumps({"key": json.loads(r.body)["key"]})
-        self.assertEqual(self.status("POST", "/v3/lock/unlock", "admin", unlock), 200)
-        wait_for(
-            lambda: self.node.get("/web/lock/", headers=dict(keys, Authorization="Bearer admin")).body == b"", "no keys"
-        )
-
-    def test_copy_with_the_old_time_is_read(self):
-        """`cp -p` keeps the modification time."""
-        before = os.stat(self.path)
-        with open(self.path) as f:
-            text = f.read()
-        with open(self.path, "w") as f:
-            f.write(text.replace("/public/", "/PUBLIC/"))
-        os.utime(self.path, ns=(before.st_atime_ns, before.st_mtime_ns))
-        wait_for(lambda: self.status("GET", "/public/a") == 401, "the new file")
+        self.assertEqual(self.status("POST", "/v3/lock/unlock", "root", unlock), 200)
+        wait_for(lambda: self.node.get("/web/lock/", headers=dict(keys, **basic("root"))).body == b"", "no keys")

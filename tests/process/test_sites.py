@@ -2,7 +2,6 @@
 not one of the node's own. They are sent to every port as plain requests, and by pages
 in Chromium."""
 
-import hashlib
 import json
 import os
 import subprocess
@@ -16,6 +15,7 @@ from tests.lib.python.keys import encoded
 from tests.lib.python.ports import free_port, is_free
 from tests.lib.python.proxy import FakeServer
 from tests.lib.python.raw_http import http
+from tests.lib.python.users import enable_users, token_of
 from tests.lib.python.waiting import wait_for
 
 EVIL = "http://evil.example"
@@ -265,7 +265,7 @@ ATTEMPTS = {
 
 # Requests that a page of a listed origin may send.
 WORK = """(async () => {
-    const headers = {Authorization: 'Bearer secret'};
+    const headers = {Authorization: 'Bearer TOKEN'};
     const put = await fetch(NODE + '/b', {method: 'PUT', body: 'b',
         headers: {...headers, 'If-None-Match': '*', 'X-TTL': '1h'}});
     const get = await fetch(NODE + '/b', {headers});
@@ -321,18 +321,17 @@ class InABrowser(unittest.TestCase):
         )
 
     def test_listed_site(self):
-        tokens = os.path.join(self.cluster.dir, "tokens")
-        with open(tokens, "w") as f:
-            f.write(hashlib.sha256(b"secret").hexdigest() + " read,write\n")
+        root = enable_users(self.node)
+        work = WORK.replace("TOKEN", token_of(self.node, "root"))
         origin = "http://evil.example:%d" % self.site.port
         for listed in (origin, "*"):
             self.node.stop()
-            self.node.start(origins=listed, tokens=tokens)
+            self.node.start(origins=listed)
             self.open(origin + "/")
-            self.assertEqual(self.run_for(WORK), [204, "b", encoded("b"), "event: put", 204])
+            self.assertEqual(self.run_for(work), [204, "b", encoded("b"), "event: put", 204])
+        self.node.call("auth/disable", root)
         self.node.stop()
         self.node.start(origins=origin)
-        # The node first makes sure that no other member has kept the tokens.
         wait_for(lambda: self.node.put("/a", "mine").status == 204, "a write")
         self.assertIn('"value":"mine"', self.run_for(ATTEMPTS["events"]))
 

@@ -1,8 +1,6 @@
 """The start of a cluster: the first election, requests that arrive early, and the log."""
 
-import hashlib
 import json
-import os
 import time
 import unittest
 
@@ -73,17 +71,14 @@ class EarlyRequests(unittest.TestCase):
         return [conn.response() for conn in conns]
 
     def test_first_write_has_its_time_and_author(self):
-        token = {"Authorization": "Bearer secret"}
-        with Cluster(3, NO_TIMEOUTS, start=False) as c:
-            c.flags["tokens"] = os.path.join(c.dir, "tokens")
-            with open(c.flags["tokens"], "w") as f:
-                f.write("deploy:%s read,write\n" % hashlib.sha256(b"secret").hexdigest())
-            since = dict(token, **{"X-Since": "10m"})
-            put, early = self.answers(c, ("PUT", "/k", b"v", token), ("GET", "/", None, since))
+        with Cluster(3, NO_TIMEOUTS, start=False, certs="certs") as c:
+            c.flags["client_ca"] = c.flags["peer_ca"]  # the name in our certificate is the author
+            since = {"X-Since": "10m"}
+            put, early = self.answers(c, ("PUT", "/k", b"v"), ("GET", "/", None, since))
             self.assertEqual((put.status, early.status), (204, 200), early)
             changes = c[1].http("GET", "/", headers=since)
             self.assertEqual(changes.status, 200, changes)
-            self.assertEqual(json.loads(changes.body.splitlines()[0])["by"], "deploy")
+            self.assertEqual(json.loads(changes.body.splitlines()[0])["by"], "raftexample node")
 
     def test_user_and_backup(self):
         with Cluster(3, NO_TIMEOUTS, start=False) as c:

@@ -1,7 +1,6 @@
 """A key is not a prefix: undo --exact leaves longer keys alone, and undo without it does not guess.
-The node has TLS, and the commands have a token for only one prefix."""
+The node has TLS, and the commands have a user for only one prefix."""
 
-import hashlib
 import json
 import os
 import unittest
@@ -9,6 +8,7 @@ import unittest
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, keys_in, run
 from tests.lib.python.terminal import answer
+from tests.lib.python.users import add_user, basic, enable_users, token_of
 
 REFUSAL = "may or may not include %s/teapot"
 
@@ -19,18 +19,17 @@ class OneKey(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         c = cls.enterClassContext(Cluster(1, start=False, certs="certs"))
-        tokens = os.path.join(c.dir, "tokens")
-        with open(tokens, "w", encoding="utf-8") as f:
-            f.write("root:%s read,write,admin\n" % hashlib.sha256(b"root").hexdigest())
-            f.write("shop:%s read,write /shop/\n" % hashlib.sha256(b"shop").hexdigest())
         cls.archive = os.path.join(c.dir, "archive")
         cls.backup = os.path.join(c.dir, "backup")
-        c.nodes[0].start(tokens=tokens, archive=cls.archive)
+        c.nodes[0].start(archive=cls.archive, bcrypt_cost=4, auth_token_ttl="1h")
         c.wait_ready()
+        add_user(c[1], "shop", write=["/shop/"])
+        enable_users(c[1])
+        cls.shop, cls.root = (token_of(c[1], name) for name in ("shop", "root"))
         cls.node = c[1]
         cls.url = client_url(c[1])
         cls.ca = c.certs + "/ca.pem"
-        cls.env = {"RAFTEXAMPLE_TOKEN": "shop", "RAFTEXAMPLE_CACERT": cls.ca}
+        cls.env = {"RAFTEXAMPLE_TOKEN": cls.shop, "RAFTEXAMPLE_CACERT": cls.ca}
 
     def setUp(self):
         self.folder = "/shop/" + self._testMethodName
@@ -51,7 +50,7 @@ class OneKey(unittest.TestCase):
         """Write a good and then a wrong price. Returns the flags for each way back."""
         good = self.put("/tea", "9.90")
         backup = self.backup + good
-        self.command("backup", backup, "--token", "root")
+        self.command("backup", backup, "--token", self.root)
         self.put("/teapot", "24.00")
         self.put("/tea", "0.00")
         return (
@@ -95,7 +94,7 @@ class OneKey(unittest.TestCase):
 
     def test_refusal_replaces_the_question(self):
         cluster, *_ = self.spoil_tea()
-        said = answer("n\n", None, "undo", self.url, self.tea, *cluster, "--token", "shop", "--cacert", self.ca)
+        said = answer("n\n", None, "undo", self.url, self.tea, *cluster, "--token", self.shop, "--cacert", self.ca)
         self.assertIn(REFUSAL % self.folder, said)
         self.assertNotIn("[y/N]", said)
         self.assertIn("--token TOKEN ", said)
@@ -111,7 +110,7 @@ class OneKey(unittest.TestCase):
 
     def test_over_http(self):
         def undo(path, **more):
-            fields = {"Authorization": "Bearer shop", "X-Undo-To": good, **more}
+            fields = {**basic("shop"), "X-Undo-To": good, **more}
             return self.node.http("POST", path, headers=fields).status
 
         good = self.put("/tea", "9.90")
@@ -138,7 +137,7 @@ class OneKey(unittest.TestCase):
             with self.subTest(source):
                 r = self.command("undo", self.folder + "/te", "--exact", *source, "--yes", status=1)
                 self.assertIn("there is no key", r.stderr)
-        everything = ("--exact", "--to", "1", "--yes", "--token", "root")
+        everything = ("--exact", "--to", "1", "--yes", "--token", self.root)
         self.assertIn("there is no key /:", self.command("undo", "/", *everything, status=1).stderr)
         self.command("undo", "", *everything, status=2)
         self.assertEqual(self.values(), {"/tea": "0.00", "/teapot": "24.00"})

@@ -115,7 +115,8 @@ class ClosedCluster(Case):
 
         self.add("web")  # keeps the rights
         self.assertEqual(self.status(web, "PUT", "/web/a"), 204)
-        self.add("web", "--read", "/web")
+        self.command("user", "revoke", "web", "--read", "/config/", "--read", "/tea*", "--write", "/web")
+        self.command("user", "grant", "web", "--read", "/web")
         self.assertEqual((self.status(web, "PUT", "/web/a"), self.status(web, "GET", "/config/a")), (403, 403))
 
     def test_administrator_cannot_record_a_login(self):
@@ -357,8 +358,8 @@ class ClosedCluster(Case):
         with SecretCluster(1, start=False) as copy:
             node = copy.listed[0]
             copy.flags["secret"], copy.tls, copy.node_tls = self.c.secret.path, self.c.tls, self.c.node_tls
-            listed = self.command("restore", "logins.db", *node.command()[1:], env={})
-            self.assertIn("\n  kept: a file, until ", listed)
+            listed = self.command("restore", "logins.db", "--old-logins", *node.command()[1:], env={})
+            self.assertRegex(listed, r"\n  kept: the file \w{12}\n")
             copy.start()
             self.assertEqual([self.status(login, "PUT", "/kept/a", node=node) for login in (kept, later)], [204, 401])
 
@@ -463,7 +464,9 @@ class OwnCluster(Case):
     def test_login_expires(self):
         self.start(1)
         short = self.add("short", "--read", "/a", "--for", "3h")
-        self.assertRegex(self.command("rights"), r'user "short"\n(  .*\n)*  login of .*, signed by "raftexample \w{8}"')
+        self.assertRegex(
+            self.command("rights"), r'user "short"\n(  .*\n)*  file \w{12} of .*, signed by "raftexample \w{8}"'
+        )
         self.assertNotIn("a login expires", self.command("status"))
         self.assertIn(b'raftexample_warning{code="login_expires"} 0\n', self.c[1].get("/metrics").body)
         self.c.pass_time(9000, step_ms=9000 * 1000)
@@ -478,16 +481,3 @@ class OwnCluster(Case):
         )
         self.add("short")
         self.assertNotIn("a login expire", self.command("status"))
-
-    def test_tokens_work_beside_the_secret(self):
-        self.c = self.enterContext(SecretCluster(1, start=False))
-        with open(self.path("tokens"), "w") as f:
-            f.write("web:%s read,write /web/\n" % openssl("sha256", "-r", stdin=b"word").split()[0].decode())
-        self.c.flags["tokens"] = self.path("tokens")
-        self.c.start()
-        nobody, token = self.c.secret.context(), {"Authorization": "Bearer word"}
-        self.assertEqual([self.status(nobody, "PUT", "/web/a", "1", headers) for headers in (None, token)], [401, 204])
-        self.assertEqual(self.status(self.c.tls, "PUT", "/a"), 204)
-        self.assertIn("restart each node without --tokens", self.command("user", "add", "web", "--admin", status=1))
-        self.assertFalse(os.path.exists(self.path("web.pem")))
-        self.assertEqual(self.status(nobody, "GET", "/web/a", None, token), 200)

@@ -1,8 +1,6 @@
 """Users and roles of etcd: with etcdctl as in its documentation, and for every other
 kind of request at the client port."""
 
-import base64
-import hashlib
 import json
 import os
 import subprocess
@@ -21,11 +19,8 @@ from tests.lib.python.ports import free_port, is_free
 from tests.lib.python.raw_http import http, request_bytes
 from tests.lib.python.settings import ROOT
 from tests.lib.python.tls import tls_context
+from tests.lib.python.users import add_user, basic, enable_users, grant
 from tests.lib.python.waiting import wait_for
-
-
-def basic(user, password):
-    return {"Authorization": "Basic " + base64.b64encode(("%s:%s" % (user, password)).encode()).decode()}
 
 
 class Users(unittest.TestCase):
@@ -39,24 +34,11 @@ class Users(unittest.TestCase):
         """Add the users root, and ann, who may read and write /app/, and enable
         authentication."""
         self.assertEqual(c[1].put("/app/a", "1").status, 204)
-        for path, fields in (
-            ("auth/user/add", {"name": "root", "password": "secret"}),
-            ("auth/user/add", {"name": "ann", "password": "word"}),
-            ("auth/role/add", {"name": "app"}),
-            (
-                "auth/role/grant",
-                {
-                    "name": "app",
-                    "perm": {"permType": "READWRITE", "key": encoded("/app/"), "range_end": encoded("/app0")},
-                },
-            ),
-            ("auth/user/grant", {"user": "root", "role": "root"}),
-            ("auth/user/grant", {"user": "ann", "role": "app"}),
-            ("auth/enable", {}),
-        ):
-            status, answer = self.call(c[1], path, **fields)
-            self.assertEqual(status, 200, (path, answer))
-        c.wait_caught_up()
+        add_user(c[1], "ann", password="word")
+        c[1].call("auth/role/add", name="app")
+        grant(c[1], "app", "READWRITE", "/app/")
+        c[1].call("auth/user/grant", user="ann", role="app")
+        enable_users(c[1], "secret")
 
     def token(self, node, user, password):
         status, answer = self.call(node, "auth/authenticate", name=user, password=password)
@@ -224,17 +206,22 @@ class Users(unittest.TestCase):
             return p.stdout or p.stderr
 
         users = (
-            'user "ann"\n  role "app":\n    read and write "/app/" to "/app0"\nuser "root"\n  role "root": everything\n'
+            'user "ann"\n  role "app":\n    --write /app/\n  password: {0}\n'
+            'user "root"\n  role "root": everything\n  password: {0}\n'
         )
         with Cluster(1) as c:
             self.assertIn("everybody who can connect", rights(c[1], None))
             self.set_up(c)
             root = self.token(c[1], "root", "secret")
-            self.assertEqual(rights(c[1], root), "clients must log in as users:\n" + users)
-            self.assertIn("requires a token", rights(c[1], None))
+            self.assertEqual(rights(c[1], root), "clients must log in as users:\n" + users.format("does not expire"))
+            self.assertIn("requires a user and a password", rights(c[1], None))
             self.assertIn("ann may not list the rights", rights(c[1], self.token(c[1], "ann", "word")))
             self.assertEqual(self.call(c[1], "auth/disable", root)[0], 200)
-            self.assertIn("disabled, and have no effect yet:\n" + users, rights(c[1], None))
+            self.assertIn(
+                "disabled, and only limit the login files that are listed:\n"
+                + users.format("has no effect while users are disabled"),
+                rights(c[1], None),
+            )
 
     def test_list_of_rights_by_password(self):
         """Each password is checked, because no member has seen it before."""
@@ -389,16 +376,6 @@ class Users(unittest.TestCase):
                 self.assertLessEqual({write.response().status, read.response().status}, {401, 503})
             self.assertEqual(behind.get("/app/a", headers=headers).status, 401)
             self.assertEqual(leader.get("/app/a", headers=basic("ann", "word")).body, b"1")
-
-    def test_token_file_beside_users(self):
-        with Cluster(1, {"bcrypt_cost": 4}) as c:
-            self.set_up(c)
-            c[1].stop()
-            with open(c.dir + "/tokens", "w", encoding="ascii") as f:
-                f.write(hashlib.sha256(b"old").hexdigest() + " read\n")
-            c[1].start(tokens=f.name)
-            wait_for(lambda: "it refuses the tokens of --tokens" in str(c[1].status()["warnings"]), "the warning")
-            self.assertEqual(c[1].get("/app/a", headers={"Authorization": "Bearer old"}).status, 401)
 
     def test_http(self):
         """PUT, GET, lists, watches, changes of members and the gateway require the same

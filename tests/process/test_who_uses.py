@@ -2,7 +2,6 @@
 client that holds all connections keeps nobody out."""
 
 import base64
-import hashlib
 import json
 import os
 import socket
@@ -17,25 +16,11 @@ from tests.lib.python.raw_http import Conn, http, request_bytes
 from tests.lib.python.serving import FD_LIMIT, limit_descriptors
 from tests.lib.python.settings import PATIENCE
 from tests.lib.python.terminal import at_terminal
+from tests.lib.python.users import ALL_KEYS, add_user, enable_users, token_of, user_env
 from tests.lib.python.waiting import wait_for
 
-ADMIN, READER, WEB = "admin-" + "a" * 20, "reader-" + "r" * 20, "web-" + "w" * 20
 WATCH = request_bytes("GET", "/w", headers={"Accept": "text/event-stream"})
 N_CONNS = 8  # connections that a node with FD_LIMIT descriptors accepts
-
-
-def bearer(token):
-    return {"Authorization": "Bearer " + token}
-
-
-def write_tokens(c):
-    path = os.path.join(c.dir, "tokens")
-    with open(path, "w") as f:
-        f.write(
-            "%s read,write,admin\n%s read\nweb:%s read,write /web/\n"
-            % tuple(hashlib.sha256(token.encode()).hexdigest() for token in (ADMIN, READER, WEB))
-        )
-    return path
 
 
 def field(number, data):
@@ -64,6 +49,12 @@ def grpc_call(method, message, is_last, token=""):
 
 class SlowRequests(unittest.TestCase):
     def test_each_api(self):
+        c = self.enterContext(Cluster(1, {"bcrypt_cost": 4}))
+        add_user(c[1], "web", write=["/web/"])
+        enable_users(c[1])
+        token = token_of(c[1], "web")
+        login = {"Authorization": "Bearer " + token}
+        c[1].stop()
         key, value = b'/web/"\xff', b"the-value"
         put = json.dumps({"key": base64.b64encode(key).decode(), "value": base64.b64encode(value).decode()}).encode()
         watch = json.dumps({"create_request": {"key": base64.b64encode(key).decode()}}).encode()
@@ -73,21 +64,21 @@ class SlowRequests(unittest.TestCase):
             "Upgrade": "websocket",
             "Sec-WebSocket-Version": "13",
             "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ==",
-            **bearer(WEB),
+            **login,
         }
         shown = r'key "/web/\"\xff", request %d bytes'
         cases = [
             (
                 "put",
-                request_bytes("PUT", "/web/a", value, bearer(WEB)),
+                request_bytes("PUT", "/web/a", value, login),
                 'key "/web/a", request 9 bytes, response 0 bytes',
             ),
             (
                 "get",
-                request_bytes("GET", "/web/a", None, bearer(WEB)),
+                request_bytes("GET", "/web/a", None, login),
                 'key "/web/a", request 0 bytes, response 9 bytes',
             ),
-            ("Put", request_bytes("POST", "/v3/kv/put", put, bearer(WEB)), shown % len(message)),
+            ("Put", request_bytes("POST", "/v3/kv/put", put, login), shown % len(message)),
             (
                 "Watch",
                 request_bytes("GET", "/v3/watch", None, upgrade, close=False)
@@ -96,19 +87,18 @@ class SlowRequests(unittest.TestCase):
                 + watch,
                 shown % (len(key) + 4),
             ),
-            ("LeaseKeepAlive", grpc_call("Lease/LeaseKeepAlive", b"\x08\x07", False, WEB), "request 2 bytes"),
-            ("Txn", grpc_call("KV/Txn", field(2, field(2, message)), True, WEB), shown % (len(message) + 4)),
+            ("LeaseKeepAlive", grpc_call("Lease/LeaseKeepAlive", b"\x08\x07", False, token), "request 2 bytes"),
+            ("Txn", grpc_call("KV/Txn", field(2, field(2, message)), True, token), shown % (len(message) + 4)),
         ]
-        with Cluster(1, {"slow_request": "1ms"}, start=False) as c:
-            c.flags["tokens"] = write_tokens(c)
-            for kind, request, sizes in cases:
-                c.start()  # a node logs one slow request in 10 s
-                with c[1].conn() as conn:
-                    conn.send(request)
-                    (line,) = c[1].wait_said("slow request stats: %s took" % kind)
-                    self.assertIn('client 127.0.0.1:%d, user "web", %s' % (conn.sock.getsockname()[1], sizes), line)
-                self.assertNotRegex(c[1].log(), "the-value|" + WEB)
-                c[1].kill()
+        c.flags["slow_request"] = "1ms"
+        for kind, request, sizes in cases:
+            c.start()  # a node logs one slow request in 10 s
+            with c[1].conn() as conn:
+                conn.send(request)
+                (line,) = c[1].wait_said("slow request stats: %s took" % kind)
+                self.assertIn('client 127.0.0.1:%d, user "web", %s' % (conn.sock.getsockname()[1], sizes), line)
+            self.assertNotRegex(c[1].log(), "the-value|" + token)
+            c[1].kill()
 
 
 class Names(unittest.TestCase):
@@ -168,12 +158,13 @@ class Names(unittest.TestCase):
             )
 
     def test_rights(self):
-        with Cluster(1, start=False) as c:
-            c.flags["tokens"] = write_tokens(c)
-            c.start()
+        with Cluster(1, {"bcrypt_cost": 4}) as c:
             node = c[1]
+            add_user(node, "web", write=["/web/"])
+            add_user(node, "reader", read=[ALL_KEYS])
+            root = enable_users(node)
             etcd_put = json.dumps({"key": base64.b64encode(b"/secret\x1b\xff/a").decode()})
-            self.assertEqual(node.http("POST", "/v3/kv/put", etcd_put, bearer(ADMIN)).status, 200)
+            self.assertEqual(node.http("POST", "/v3/kv/put", etcd_put, root).status, 200)
 
             def seen(**env):
                 text = raw_command("status", client_url(node), env=env)
@@ -182,26 +173,13 @@ class Names(unittest.TestCase):
                 self.assertEqual(rb"$'/secret\x1b\xff/'" in text, report["prefixes"] is not None)
                 return report["prefixes"] is not None, report["use"][0]["clients"] is not None
 
-            def check_pages():
-                self.assertFalse({"prefixes", "clients"} & set(node.status()))
-                cluster = node.get("/", headers={"Accept": "application/vnd.raftexample.cluster+json"})
-                self.assertNotRegex(cluster.body, b"prefix|address")
-                self.assertEqual(seen(), (False, False))
-
-            check_pages()
-            self.assertEqual(seen(RAFTEXAMPLE_TOKEN=WEB), (False, False))
-            self.assertEqual(seen(RAFTEXAMPLE_TOKEN=READER), (True, False))
-            self.assertEqual(seen(RAFTEXAMPLE_TOKEN=ADMIN), (True, True))
-
-            for path, fields in (
-                ("user/add", {"name": "root", "password": "secret"}),
-                ("user/grant", {"user": "root", "role": "root"}),
-                ("enable", {}),
-            ):
-                r = node.http("POST", "/v3/auth/" + path, json.dumps(fields), bearer(ADMIN))
-                self.assertEqual(r.status, 200, r)
-            check_pages()
-            self.assertEqual(seen(RAFTEXAMPLE_USER="root:secret"), (True, True))
+            self.assertFalse({"prefixes", "clients"} & set(node.status()))
+            cluster = node.get("/", headers={"Accept": "application/vnd.raftexample.cluster+json"})
+            self.assertNotRegex(cluster.body, b"prefix|address")
+            self.assertEqual(seen(), (False, False))
+            self.assertEqual(seen(**user_env("web")), (False, False))
+            self.assertEqual(seen(**user_env("reader")), (True, False))
+            self.assertEqual(seen(**user_env("root")), (True, True))
 
     def test_clients_need_a_certificate(self):
         with Cluster(1, start=False, certs="certs") as c:
