@@ -166,12 +166,12 @@ class HungDisk(WithShim):
 
             def has_new_certificate():
                 try:
-                    return http(c[1].port, "GET", "/k", tls=tls_context(new, has_cert=False)).status == 404
+                    return http(c[1].port, "GET", "/k", tls=tls_context(c.certs, has_cert=False)).status == 404
                 except ssl.SSLError:
                     return False
 
             pipe = wait_for(find_reader, "the node to read its certificate")
-            for name in ("node.key", "node.pem"):
+            for name in ("ca.pem", "node.key", "node.pem"):
                 os.rename(os.path.join(new, name), os.path.join(c.certs, name))
             os.close(pipe)  # the disk responds, and the file has new content by now
             wait_for(has_new_certificate, "the new certificate")
