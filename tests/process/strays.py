@@ -143,8 +143,18 @@ class Strays(unittest.TestCase):
     def back_up(self, node):
         self.must("backup", url_of(node), self.c.dir + "/backup")
 
-    def restore(self, node):
-        self.must("restore", self.c.dir + "/backup", "--id", "1", "--cluster", "1=" + node.url, "--data-dir", node.data)
+    def restore(self, node, *flags):
+        self.must(
+            "restore",
+            self.c.dir + "/backup",
+            "--id",
+            "1",
+            "--cluster",
+            "1=" + node.url,
+            "--data-dir",
+            node.data,
+            *flags,
+        )
 
     # --- disks ---
 

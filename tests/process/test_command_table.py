@@ -151,16 +151,18 @@ class Examples(unittest.TestCase):
         finish(self.start("archive"))
 
     def run_user_add(self):
-        """Both examples for users need a cluster with a secret."""
+        """The examples for users need a cluster with a secret."""
         with SecretCluster(1) as c:
             node = c.listed[0]
-            for name in ("user add", "user remove"):
+            for name in ("user add", "user grant", "user revoke", "user remove"):
                 line = help_of(name).splitlines()[0].removeprefix("example: raftexample ")
                 done = node.run(*line.replace("localhost:12380", "" if self.env else node.client_url).split())
                 self.assertEqual(done.returncode, 0, done)
 
     def run_user_remove(self):
         """run_user_add has run this example."""
+
+    run_user_grant = run_user_revoke = run_user_remove
 
     def run_member_replace(self):
         new = self.c.add_node(5)

@@ -37,6 +37,8 @@ REFUSED = {
     "member replace": ["n1 " + PEER, "n1 4 " + PEER],
     "rights": [""],
     "user add": ["shop --write /shop/ --secret secret"],
+    "user grant": ["shop --read /prices/"],
+    "user revoke": ["shop --read /prices/"],
 }
 
 # The commands that work on etcd, with the test that shows it.
@@ -247,7 +249,7 @@ class OnEtcd(unittest.TestCase):
         self.call("auth/user/grant", user="root", role="root")
         self.call("auth/enable")
         token = self.call("auth/authenticate", name="root", password="word")["token"]
-        self.assertIn("requires a token", self.typed("get", "/a", status=1))
+        self.assertIn("requires a user and a password", self.typed("get", "/a", status=1))
         self.assertIn("refuses to log in", self.typed("get", "/a", status=1, env={"RAFTEXAMPLE_USER": "root:wrong"}))
         for i, env in enumerate(({"RAFTEXAMPLE_USER": "root:word"}, {"RAFTEXAMPLE_TOKEN": token})):
             self.typed("put", "/a", str(i), env=env)

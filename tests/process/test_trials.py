@@ -181,7 +181,7 @@ class Trials(strays.Strays):
         c.hurry_until(has_url, "the client URL to be recorded")
         must("backup", "backup")
         node.wipe()
-        self.restore(node)
+        self.restore(node, "--old-logins")
         node.start(wait=False, cluster_name="trial")
         self.assertEqual(node.wait_exit(), 1)
         node.wait_said(REFUSAL)

@@ -496,7 +496,7 @@ class Random:
             return json.loads(r.body.splitlines()[0])
         # etcd refuses locks with the status 500.
         self.test.assertIn(r.status, (403, 500) if self.client.is_known else (400, 401, 500), r.body)
-        self.test.assertRegex(r.body, b"denied|user name is empty|invalid auth token|token is needed")
+        self.test.assertRegex(r.body, b"denied|user name is empty|invalid auth token")
         return None
 
     def some_keys(self):
