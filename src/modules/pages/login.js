@@ -252,29 +252,6 @@ function formWords() {
     ];
 }
 
-function drawForm() {
-    const [title, explanation, label] = formWords();
-
-    setText($('login-title'), title);
-    setText($('login-reason'), explanation);
-    Object.assign($('dismiss'), {textContent: label, hidden: label === ''});
-    $('login-fields').hidden = $('submit').hidden = formReason === 'offered' && !identity.can_log_in;
-    $('user-field').hidden = isView;
-    $('user').value = isView ? 'view' : (login?.user ?? '');
-    setText($('password-label'), isView ? 'Token' : 'Password');
-    $($('user').value === '' ? 'user' : 'password').focus();
-}
-
-/* The identity does not say which login is missing, but the refusal of a request for keys does. */
-async function checkForView() {
-    const answer = await fetchPlain('/', {headers: {Accept: 'application/x-ndjson', 'X-Limit': '1'}});
-
-    isView = answer.status === 401 && (await answer.text()).startsWith('this view needs the token');
-    if (isView && formReason !== null) {
-        drawForm();
-    }
-}
-
 function showForm(reason) {
     formReason = reason;
     document.body.dataset.login = reason ?? '';
@@ -287,6 +264,30 @@ function showForm(reason) {
         drawForm();
         checkForView().catch(() => {});
     }
+}
+
+/* Only a view has a shown moment in /times (time_view.js), and it needs no token for that page. We do not ask
+ * a node that refuses us, because a 401 can make the browser forget the password of a proxy. */
+async function checkForView() {
+    if (identity?.isAccepted || identity?.kind === 'token') {
+        isView = (await (await fetchPlain('/times', {})).json()).shown !== undefined;
+    }
+    if (isView && formReason !== null) {
+        drawForm();
+    }
+}
+
+function drawForm() {
+    const [title, explanation, label] = formWords();
+
+    setText($('login-title'), title);
+    setText($('login-reason'), explanation);
+    Object.assign($('dismiss'), {textContent: label, hidden: label === ''});
+    $('login-fields').hidden = $('submit').hidden = formReason === 'offered' && !identity.can_log_in;
+    $('user-field').hidden = isView;
+    $('user').value = isView ? 'view' : (login?.user ?? '');
+    setText($('password-label'), isView ? 'Token' : 'Password');
+    $($('user').value === '' ? 'user' : 'password').focus();
 }
 
 /* --- changing the login --- */
