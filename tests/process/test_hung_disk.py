@@ -5,6 +5,7 @@ import errno
 import http.client
 import json
 import os
+import pathlib
 import ssl
 
 from tests.lib.python.clock import TimedCluster
@@ -150,14 +151,17 @@ class HungDisk(WithShim):
 
     def test_certificate_on_a_hung_disk(self):
         """A named pipe without a writer simulates a file on a hung disk."""
-        with Cluster(1, certs="certs") as c:
-            path, new = c.flags["cert"], os.path.join(c.dir, "new")
-            make_certificates(new)
+        with Cluster(1, start=False) as c:
+            path = os.path.join(c.dir, "both.pem")
+            old, new = (write_certificate(os.path.join(c.dir, name)) for name in ("old", "new"))
+            os.rename(c.dir + "/old/both.pem", path)
+            c[1].start(cert=path, key=path)
+            c.wait_ready()
             os.mkfifo(path + ".pipe")
             os.rename(path + ".pipe", path)
 
             def find_reader():
-                self.assertEqual(c[1].get("/k").status, 404)
+                self.assertEqual(http(c[1].port, "GET", "/k", tls=old).status, 404)
                 try:
                     return os.open(path, os.O_WRONLY | os.O_NONBLOCK)
                 except OSError as e:
@@ -166,12 +170,19 @@ class HungDisk(WithShim):
 
             def has_new_certificate():
                 try:
-                    return http(c[1].port, "GET", "/k", tls=tls_context(c.certs, has_cert=False)).status == 404
+                    return http(c[1].port, "GET", "/k", tls=new).status == 404
                 except ssl.SSLError:
                     return False
 
             pipe = wait_for(find_reader, "the node to read its certificate")
-            for name in ("ca.pem", "node.key", "node.pem"):
-                os.rename(os.path.join(new, name), os.path.join(c.certs, name))
+            os.rename(c.dir + "/new/both.pem", path)
             os.close(pipe)  # the disk responds, and the file has new content by now
             wait_for(has_new_certificate, "the new certificate")
+
+
+def write_certificate(directory):
+    """Write a certificate of a new CA and its key into both.pem. Returns the TLS context of a client."""
+    make_certificates(directory)
+    text = "".join(pathlib.Path(directory, name).read_text() for name in ("node.pem", "node.key"))
+    pathlib.Path(directory, "both.pem").write_text(text)
+    return tls_context(directory, has_cert=False)

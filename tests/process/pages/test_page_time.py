@@ -158,7 +158,7 @@ class Stretch(Page):
         """Open the address of the page in another tab, as the receiver of a link does."""
         url = self.browser.run("location.href")
         self.browser.call("Page.close")
-        self.browser.new_tab()
+        self.new_tab()
         self.browser.open(url)
         return url
 

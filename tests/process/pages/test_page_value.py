@@ -148,7 +148,7 @@ class Value(Page):
         wait_for(lambda: len(self.versions()) == 5, "the new versions")
 
         # A moment shows all changes since then.
-        self.browser.new_tab()
+        self.new_tab()
         self.browser.open(
             "http://127.0.0.1:%d/#key=/k&at=%s"
             % (self.node.port, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second)))
