@@ -122,7 +122,7 @@ const char *pem_explain_mishap(struct bytes text)
     (void)snprintf(start, sizeof(start), "%.*s",
                    (int)min_size(text.len, sizeof(start)),
                    text.len == 0 ? "" : (const char *)text.data);
-    return start[0] != '-' && secrets_has_key(start)
+    return strchr(start, '-') == NULL && secrets_has_key(start)
                ? ": it seems to be in base64, so decode it with base64 -d"
                : "";
 }
