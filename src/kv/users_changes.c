@@ -505,12 +505,17 @@ static int record_secrets(struct users *u, const struct auth_change *c)
         assign_passwords(u, dropped.n > 0 ? dropped.ids[0] : r->trusted.ids[0]);
     }
     r->trusted = trusted;
-    if (dropped.n == 0) {
-        r->dropped = secrets_without(&r->dropped, &trusted);
-        return CHANGE_ADDS;
+    if (dropped.n > 0) {
+        r->dropped_at = u->revision + 1;
+    }
+    /* A member may still have an earlier secret in its file, so we remember
+     * those too, as far as there is room. */
+    struct secret_set earlier = secrets_without(&r->dropped, &trusted);
+
+    for (size_t i = 0; i < earlier.n; i++) {
+        (void)secret_set_add(&dropped, earlier.ids[i]);
     }
     r->dropped = dropped;
-    r->dropped_at = u->revision + 1;
     /* Clients that have done all steps must not see a write fail, so we let the
      * requests that are on their way finish. */
     return CHANGE_ADDS;
