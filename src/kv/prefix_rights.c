@@ -91,40 +91,47 @@ bool prefix_rights_nearest(const struct permission *p, struct buf *out)
     return true;
 }
 
-/* Return whether `role` gives exactly `right` both for the key `name` and for
- * the folder of that name. */
-static bool has_key_and_folder(const struct role *role, struct bytes name,
-                               uint64_t right)
+/* Return the permission of `role` for exactly this range, or NULL. */
+static const struct permission *find(const struct role *role, struct bytes key,
+                                     struct bytes end)
+{
+    bool is_there;
+    size_t pos = role_find_permission(
+        role, &(struct permission){.key = key, .end = end}, &is_there);
+
+    return is_there ? &role->permissions[pos] : NULL;
+}
+
+/* Return whether `p`, which is for one key, is the first half of a prefix such
+ * as /web. After --read /web --write /web/, the folder has the wider right. */
+static bool is_first_half(const struct role *role, const struct permission *p)
 {
     struct buf folder = {0};
     struct buf end = {0};
 
-    buf_append(&folder, name.data, name.len);
+    buf_append(&folder, p->key.data, p->key.len);
     buf_append_byte(&folder, '/');
-    const struct permission parts[] = {
-        {.key = name, .end = text_bytes("")},
-        {.key = buf_bytes(&folder),
-         .end = key_end_of_prefix(&end, buf_bytes(&folder))},
-    };
-    bool has_both = prefix_rights_can_type(name) && !ends_in_slash(name);
+    const struct permission *second = find(
+        role, buf_bytes(&folder), key_end_of_prefix(&end, buf_bytes(&folder)));
 
-    for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
-        bool is_there;
-        size_t pos = role_find_permission(role, &parts[i], &is_there);
-
-        has_both &= is_there && role->permissions[pos].right == right;
-    }
     buf_release(&folder);
     buf_release(&end);
-    return has_both;
+    return prefix_rights_can_type(p->key) && !ends_in_slash(p->key) &&
+           second != NULL &&
+           (second->right == p->right || second->right == PERMISSION_BOTH);
 }
 
 /* Return whether `p` is the half for the folder of a prefix such as /web. */
 static bool is_second_half(const struct role *role, const struct permission *p)
 {
-    return ends_in_slash(p->key) && is_for_prefix(p) &&
-           has_key_and_folder(role, (struct bytes){p->key.data, p->key.len - 1},
-                              p->right);
+    if (!ends_in_slash(p->key) || !is_for_prefix(p)) {
+        return false;
+    }
+    const struct permission *first =
+        find(role, (struct bytes){p->key.data, p->key.len - 1}, text_bytes(""));
+
+    return first != NULL && first->right == p->right &&
+           is_first_half(role, first);
 }
 
 void prefix_rights_each(const struct role *role, prefix_right_cb *cb, void *arg)
@@ -136,7 +143,7 @@ void prefix_rights_each(const struct role *role, prefix_right_cb *cb, void *arg)
 
         buf_reset(&prefix);
         if (p->right == PERMISSION_WRITE ||
-            (p->end.len == 0 && !has_key_and_folder(role, p->key, p->right)) ||
+            (p->end.len == 0 && !is_first_half(role, p)) ||
             !prefix_rights_nearest(p, &prefix)) {
             cb(arg, p, NULL);
         } else if (!is_second_half(role, p)) {
