@@ -54,15 +54,19 @@ static void remove_password(const struct removal *r, const struct user *user,
                             const struct user *later)
 {
     struct bytes name = user->base.name;
+    bool is_same = bytes_equal(user->password, later->password);
 
+    /* The restored state may not know which secret the password belongs to. */
     if (user->password.len == 0 ||
-        bytes_equal(user->password, later->password) ||
+        (is_same && user_has_working_password(r->later, later)) ||
         (r->spares_root && bytes_equal(name, ROOT))) {
         return;
     }
     if (change(r, (struct auth_change){.kind = AUTH_USER_PASSWORD,
                                        .name = name})) {
-        report(r, name, "a password, which was changed");
+        report(r, name,
+               is_same ? "a password, which has ended with its secret"
+                       : "a password, which was changed");
     }
 }
 

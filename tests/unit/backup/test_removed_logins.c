@@ -121,8 +121,7 @@ TEST(test_replaced_file)
 {
     change(later,
            (struct auth_change){.kind = AUTH_LOGINS_END, .name = T("anna")});
-    assert_string_equal(apply(false),
-                        "\n  anna: a file, until 1970-01-02T00:00:00Z");
+    assert_string_equal(apply(false), "\n  anna: the file 010000000000");
     assert_int_equal(find(restored, "anna")->n_certificates, 1);
     assert_int_equal(find(restored, "anna")->certificates[0].fingerprint[0], 2);
 }
@@ -137,6 +136,22 @@ TEST(test_changed_password_is_removed_and_not_copied)
     assert_string_equal(apply(false),
                         "\n  root: a password, which was changed");
     assert_int_equal(find(restored, "root")->password.len, 0);
+}
+
+/* The restored state is older than the record of secrets, so it would assign
+ * the password to the new secret. */
+TEST(test_password_of_a_dropped_secret)
+{
+    for (uint64_t id = 1; id <= 2; id++) {
+        change(later, (struct auth_change){.kind = AUTH_SECRETS,
+                                           .secrets = &id,
+                                           .n_secrets = 1});
+        assert_string_equal(
+            apply(true),
+            id == 1 ? ""
+                    : "\n  ben: a password, which has ended with its secret");
+    }
+    assert_int_equal(find(restored, "ben")->password.len, 0);
 }
 
 TEST(test_revoked_roles)
