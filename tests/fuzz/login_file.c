@@ -4,6 +4,7 @@
 #include "src/client/login_file.h"
 
 #include "src/base/text.h"
+#include "src/modules/tls/pem_text.h"
 #include "src/net/addr.h"
 #include "tests/fuzz/lib/fuzz.h"
 
@@ -13,6 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct errmsg em = {{0}};
     int rc = login_file_parse("file", (struct bytes){data, len}, &f, &em);
 
+    fuzz_use(text_bytes(pem_explain_mishap((struct bytes){data, len})));
     ASSERT(rc == 0 || em.text[0] != '\0');
     for (struct bytes rest = buf_bytes(&f.urls); rest.len > 0;) {
         struct addr addr;
