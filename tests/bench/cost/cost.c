@@ -277,7 +277,7 @@ int main(void)
     struct httpapi_options o = {.max_value_size = 1000};
     struct etcdapi *api;
 
-    assert_int_equal(access_new(NULL, false, NULL, &access, NULL), 0);
+    access = access_new(false, NULL);
     api = etcdapi_new(&(struct etcdapi_options){
         .access = access,
         .logins = {.now_s = now_s, .ttl_s = 300, .bcrypt_cost = 4},

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "src/base/alloc.h"
+#include "src/base/text.h"
 #include "tests/unit/tls/ports.h"
 
 #define OLD "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
@@ -165,6 +166,19 @@ static struct tls *open_user(struct port *p, int64_t from, int64_t to)
     return p->tls;
 }
 
+/* Save the CAs of a secret with these lines in the file `name`. */
+static void save_cas(const char *name, const char *lines)
+{
+    struct buf pem = {0};
+    struct secret *s;
+
+    assert_int_equal(secret_parse("lines", text_bytes(lines), &s, NULL), 0);
+    secret_put_cas(s, &pem);
+    (void)save(name, buf_cstr(&pem), 0600);
+    buf_release(&pem);
+    secret_free(s);
+}
+
 TEST(test_only_nodes_open_the_peer_port)
 {
     struct port p[4];
@@ -250,17 +264,86 @@ TEST(test_wrong_clock_locks_nobody_out)
     }
 }
 
-TEST(test_login_expires)
+/* A node with the secret goes by the cluster's record and time instead
+ * (tests/unit/auth/test_expiry.c). A port that has only the CA cannot. */
+TEST(test_login_expires_only_at_a_port_without_the_secret)
 {
-    struct port p[3];
+    struct port p[4];
 
     (void)save("secret", OLD, 0600);
     struct tls *clients = open_with(&p[0], CLIENT_PORT, "secret", now_s);
+    struct tls *early = open_user(&p[1], 2, 3);
+    struct tls *expired = open_user(&p[2], -3, -2);
 
-    assert_true(meet(clients, open_user(&p[1], 2, 3)).works);
-    assert_contains(meet(clients, open_user(&p[2], -3, -2)).server, "expired");
+    assert_true(meet(clients, early).works);
+    assert_true(meet(clients, expired).works);
+    tls_free(expired);
+
+    certs_make(&t.files, &(struct cert_spec){.name = "server", .by = "ca"});
+    assert_int_equal(open_port(&p[2], "shop", "ca", NULL), 0);
+    save_cas("cas.pem", OLD);
+    assert_int_equal(open_port(&p[3], "server", "cas", NULL), 0);
+    assert_contains(meet(p[3].tls, p[2].tls).server, "expired");
     for (size_t i = 0; i < ARRAY_LEN(p); i++) {
         tls_free(p[i].tls);
+    }
+}
+
+/* Open `p` as the holder of a file that the first of these lines has issued,
+ * and that has the chain of both. */
+static struct tls *open_chain(struct port *p, const char *lines,
+                              enum certified_kind kind)
+{
+    const struct secret_holder h = {
+        .kind = kind, .name = "shop", .end_s = SECRET_END_S};
+    uint8_t fingerprint[CERTIFIED_FINGERPRINT];
+    struct buf pem = {0};
+    struct secret *s;
+
+    assert_int_equal(secret_parse("lines", text_bytes(lines), &s, NULL), 0);
+    secret_issue(s, &h, &pem, fingerprint);
+    secret_put_chain(s, &pem);
+    (void)save("shop.pem", buf_cstr(&pem), 0600);
+    (void)save("shop.key", buf_cstr(&pem), 0600);
+    save_cas("cas.pem", lines);
+    assert_int_equal(open_port(p, "shop", "cas", NULL), 0);
+    buf_release(&pem);
+    secret_free(s);
+    return p->tls;
+}
+
+/* In the first step of a replacement, the new secret signs the CA of the old
+ * one. That certificate is in login files, so a thief may get it. */
+TEST(test_chain_gives_the_first_line_no_power)
+{
+    static const struct {
+        const char *lines; /* of the node */
+        bool works;
+    } cases[] = {
+        {OLD, true},
+        {OLD "\n" NEW, true},
+        {NEW "\n" OLD, true},
+        {NEW, false},
+    };
+    static const enum certified_kind kinds[] = {CERTIFIED_USER, CERTIFIED_ROOT,
+                                                CERTIFIED_NODE};
+
+    for_each_row (i, cases) {
+        for (size_t k = 0; k < ARRAY_LEN(kinds); k++) {
+            struct port p[2];
+
+            (void)save("secret", cases[i].lines, 0600);
+            struct meeting m =
+                meet(open_with(&p[0], CLIENT_PORT, "secret", now_s),
+                     open_chain(&p[1], OLD "\n" NEW, kinds[k]));
+
+            assert_int_equal(m.works, cases[i].works);
+            if (!m.works) {
+                assert_contains(m.server, "path length constraint exceeded");
+            }
+            tls_free(p[0].tls);
+            tls_free(p[1].tls);
+        }
     }
 }
 
@@ -323,6 +406,43 @@ TEST(test_connection_lasts_as_long_as_its_secret)
     assert_true(tls_conn_is_checked(anonymous));
     tls_conn_free(root);
     tls_conn_free(anonymous);
+    for (size_t i = 0; i < ARRAY_LEN(p); i++) {
+        tls_free(p[i].tls);
+    }
+}
+
+/* The file of this node still has the old secret, as its second line. */
+TEST(test_secret_that_the_cluster_has_dropped)
+{
+    const struct secret_set old = {{secret_id_of_name(text_bytes(OLD_CA))}, 1};
+    struct port p[5];
+
+    (void)save("both", NEW "\n" OLD, 0600);
+    (void)save("stolen", OLD "\n" NEW, 0600); /* trusts our certificate */
+    struct tls *clients = open_with(&p[0], CLIENT_PORT, "both", now_s);
+    struct tls *peers = open_with(&p[1], PEER_PORT, "both", now_s);
+    struct tls *new_root = open_with(&p[2], COMMAND, "both", NULL);
+    struct tls *old_root = open_with(&p[3], COMMAND, "stolen", NULL);
+    struct tls *old_node = open_with(&p[4], PEER_PORT, "stolen", now_s);
+    struct tls_conn *open = accept_from(clients, old_root);
+    struct certified *certified = tls_conn_certified(open);
+
+    assert_int_equal(certified->secret, old.ids[0]);
+    assert_true(meet(peers, old_node).works);
+    assert_true(tls_refuse_secrets(clients, &old));
+    assert_true(tls_refuse_secrets(peers, &old));
+    assert_false(tls_refuse_secrets(peers, &old));
+    assert_false(tls_conn_is_checked(open));
+    assert_false(tls_conn_check(open));
+    assert_false(meet(clients, old_root).works);
+    assert_false(meet(peers, old_node).works);
+    assert_false(meet(old_node, peers).works);
+    assert_true(meet(clients, new_root).works);
+
+    assert_true(tls_refuse_secrets(clients, &(struct secret_set){0}));
+    assert_true(meet(clients, old_root).works);
+    xfree(certified);
+    tls_conn_free(open);
     for (size_t i = 0; i < ARRAY_LEN(p); i++) {
         tls_free(p[i].tls);
     }

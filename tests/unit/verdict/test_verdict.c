@@ -153,14 +153,14 @@ static const struct row rows[] = {
      START},
     {"an added member has not started",
      {MISSES("connection") THIRD(LEARNER), FOLLOWS},
-     .page = ",\"protection\":\" --tokens FILE\"",
+     .page = ",\"protection\":\" --secret FILE\"",
      .severity = VERDICT_WARN,
      "Member 3 is down",
      STOPS,
      {UP_STAY, UP_STAY, "down"},
      START
      "raftexample --id 3 --cluster 3=http://m3:1,1=http://m1:1,2=http://m2:1 "
-     "--join --port PORT --data-dir DIR --tokens FILE\n"},
+     "--join --port PORT --data-dir DIR --secret FILE\n"},
     {"one answers only the leader",
      {LEADS, FOLLOWS},
      .severity = VERDICT_WARN,
