@@ -42,10 +42,6 @@ tls:
   # Require clients to have a certificate of ca.crt.
   clientCertificates: false
 
-tokens:
-  # A secret whose entry `tokens` is the file for --tokens.
-  secret: null
-
 archive:
   # Where to keep every change. Example: s3://backups/config
   url: null
@@ -57,9 +53,9 @@ archive:
 
 # Further flags, as variables. Example:
 #   RAFTEXAMPLE_HISTORY: 1h
-#   RAFTEXAMPLE_TOKEN:
+#   RAFTEXAMPLE_USER:
 #     valueFrom:
-#       secretKeyRef: {name: admin, key: token}
+#       secretKeyRef: {name: admin, key: login}
 env: {}
 
 # These lists are added to env, envFrom, volumeMounts and volumes of the pods.

@@ -313,8 +313,18 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: the last login of a user expires soon, or has just expired"
-          description: "The programs of that user are refused from then on. Find the user with raftexample rights, and give it a new login with raftexample user add NAME."
+          summary: "{{ $labels.instance }}: a login file expires soon, or has just expired"
+          description: "Programs with that file are refused from then on. raftexample status shows an administrator whose it is. Replace it with raftexample user add NAME, and then end it with raftexample user remove NAME --file ID."
+
+      # It takes time to hand out new logins, but the old secret works until the change is finished.
+      - alert: RaftexampleTwoSecrets
+        expr: raftexample_warning{job="raftexample", code="secret_changing"} == 1
+        for: 1d
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has had two secrets for a day"
+          description: "Finish replacing the secret, so that all members have the same single line. raftexample rights shows which logins still depend on the old one."
 
       # Most of these are normal while you change a setting on one machine after another.
       - alert: RaftexampleSettings

@@ -429,7 +429,22 @@ tests:
           - labels: ALERTS{alertname="RaftexampleLoginExpires", alertstate="firing", severity="warning", job="raftexample", instance="a", code="login_expires"}
             value: 1
 
-  - name: a member that has lacked the token file for an hour
+  - name: a change of the secret that nobody finishes
+    interval: 1m
+    input_series:
+      - series: raftexample_warning{job="raftexample", instance="a", code="secret_changing"}
+        values: 1x1500
+    promql_expr_test:
+      - expr: ALERTS{alertname="RaftexampleTwoSecrets", alertstate="firing"}
+        eval_time: 23h
+        exp_samples: []
+      - expr: ALERTS{alertname="RaftexampleTwoSecrets", alertstate="firing"}
+        eval_time: 25h
+        exp_samples:
+          - labels: ALERTS{alertname="RaftexampleTwoSecrets", alertstate="firing", severity="warning", job="raftexample", instance="a", code="secret_changing"}
+            value: 1
+
+  - name: a member that has lacked the list of revoked clients for an hour
     interval: 1m
     input_series:
       - *up

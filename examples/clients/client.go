@@ -78,9 +78,6 @@ func connect() (*clientv3.Client, error) {
 		urls = strings.Split(list, ",")
 	}
 	user, password, _ := strings.Cut(os.Getenv("RAFTEXAMPLE_USER"), ":")
-	if token := os.Getenv("RAFTEXAMPLE_TOKEN"); token != "" {
-		user, password = "token", token // Any name will do.
-	}
 	return retry(func(context.Context) (*clientv3.Client, error) {
 		return clientv3.New(clientv3.Config{
 			Endpoints: urls,

@@ -84,9 +84,7 @@ def connect(url: str) -> Etcd3Client:
     # Otherwise a variable such as REQUESTS_CA_BUNDLE would replace our CA.
     client.session.trust_env = False
     client.session.hooks["response"].append(check_status)
-    if token := os.getenv("RAFTEXAMPLE_TOKEN"):
-        client.session.headers["Authorization"] = "Bearer " + token
-    elif login := os.getenv("RAFTEXAMPLE_USER"):
+    if login := os.getenv("RAFTEXAMPLE_USER"):
         client.session.headers["Authorization"] = "Basic " + encode(login)
     # A node that is cut off from the others would just stay silent, so we ask it to end our
     # watch when it has no leader.

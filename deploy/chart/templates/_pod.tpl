@@ -39,9 +39,6 @@ secret: {{ quote . }}
 {{- with .Values.tls.secret }}
 tls: {{ quote . }}
 {{- end }}
-{{- with (.Values.tokens).secret }}
-tokens: {{ quote . }}
-{{- end }}
 {{- with (.Values.archive).keySecret }}
 archive-key: {{ quote . }}
 {{- end }}
@@ -99,14 +96,11 @@ RAFTEXAMPLE_CLIENT_KEY: /tls/tls.key
 {{- end }}
 {{- end }}
 
-{{- /* The variables for `secret`, `tokens` and `archive`. An empty leftover in `env` must
+{{- /* The variables for `secret` and `archive`. An empty leftover in `env` must
 not turn them off, and checks.yaml refuses any other entry for them. */}}
 {{- define "raftexample.protections" }}
 {{- if .Values.secret }}
 RAFTEXAMPLE_SECRET: /secret/cluster.secret
-{{- end }}
-{{- if (.Values.tokens).secret }}
-RAFTEXAMPLE_TOKENS: /tokens/tokens
 {{- end }}
 {{- with (.Values.archive).url }}
 RAFTEXAMPLE_ARCHIVE: {{ quote . }}

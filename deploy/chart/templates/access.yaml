@@ -3,7 +3,14 @@ upgrade must fail here, before it replaces a pod. We look at the variables that 
 really get, because `env` and `extraEnv` can add and remove some. Those of `envFrom` are
 hidden from us. */}}
 {{- $set := dict }}
+{{- $noTokens := "this release has no token file. Give each client a user first, or every client that can connect may do everything. Only then use --set tokens.secret=, or remove RAFTEXAMPLE_TOKENS. See CHANGELOG.md#replace-tokens" }}
+{{- if (.Values.tokens).secret }}
+  {{- fail $noTokens }}
+{{- end }}
 {{- range include "raftexample.env" . | fromYamlArray }}
+  {{- if eq .name "RAFTEXAMPLE_TOKENS" }}
+    {{- fail $noTokens }}
+  {{- end }}
   {{- if include "raftexample.isUnknown" (list $ .name) }}
     {{- fail (printf "%s is not a setting of this release, and the pods would not start with it: remove it, or use --set env.%s= (see CHANGELOG.md#remove-old-settings)" .name .name) }}
   {{- end }}
@@ -16,7 +23,7 @@ hidden from us. */}}
   {{- if not (and $set.PEER_CA (or $set.CERT $set.AUTO_TLS)) }}
     {{- fail "any pod could read and change all data. For a new cluster, put a file of `raftexample secret` into a Kubernetes secret, and use --set secret=NAME. To upgrade an open cluster, or behind a service mesh, use --set insecure=true. See docs/kubernetes.md and CHANGELOG.md#protect-open-ports" }}
   {{- end }}
-  {{- if not (or $set.CLIENT_CA $set.TOKENS) }}
-    {{- fail "clients have TLS, but no way to log in: set tls.clientCertificates=true or tokens.secret. To keep the cluster as it is, use --set insecure=true, with which its users still apply. See CHANGELOG.md#protect-open-ports" }}
+  {{- if not $set.CLIENT_CA }}
+    {{- fail "clients have TLS, but no way to log in: set tls.clientCertificates=true. To keep the cluster as it is, use --set insecure=true, with which its users still apply. See CHANGELOG.md#protect-open-ports" }}
   {{- end }}
 {{- end }}

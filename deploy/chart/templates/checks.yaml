@@ -20,7 +20,7 @@
 {{- end }}
 {{- range $variable, $_ := include "raftexample.protections" . | fromYaml }}
   {{- if get ($.Values.env | default dict) $variable }}
-    {{- fail (printf "env.%s is also set by secret, archive or tokens: remove it, or use --set env.%s=" $variable $variable) }}
+    {{- fail (printf "env.%s is also set by secret or archive: remove it, or use --set env.%s=" $variable $variable) }}
   {{- end }}
 {{- end }}
 
