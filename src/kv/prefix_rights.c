@@ -60,7 +60,7 @@ static bool is_for_all_keys(const struct permission *p)
     return key_is_open_end(p->end) && key_compare(p->key, LOWEST) <= 0;
 }
 
-static bool is_for_prefix(const struct permission *p)
+static bool is_range_of_prefix(const struct permission *p)
 {
     struct buf end = {0};
     bool is_equal = bytes_equal(key_end_of_prefix(&end, p->key), p->end);
@@ -81,7 +81,7 @@ bool prefix_rights_nearest(const struct permission *p, struct buf *out)
         return true;
     }
     if (!prefix_rights_can_type(p->key) ||
-        (p->end.len > 0 && !is_for_prefix(p))) {
+        (p->end.len > 0 && !is_range_of_prefix(p))) {
         return false;
     }
     buf_append(out, p->key.data, p->key.len);
@@ -92,8 +92,8 @@ bool prefix_rights_nearest(const struct permission *p, struct buf *out)
 }
 
 /* Return the permission of `role` for exactly this range, or NULL. */
-static const struct permission *find(const struct role *role, struct bytes key,
-                                     struct bytes end)
+static const struct permission *
+permission_for(const struct role *role, struct bytes key, struct bytes end)
 {
     bool is_there;
     size_t pos = role_find_permission(
@@ -111,7 +111,7 @@ static bool is_first_half(const struct role *role, const struct permission *p)
 
     buf_append(&folder, p->key.data, p->key.len);
     buf_append_byte(&folder, '/');
-    const struct permission *second = find(
+    const struct permission *second = permission_for(
         role, buf_bytes(&folder), key_end_of_prefix(&end, buf_bytes(&folder)));
 
     buf_release(&folder);
@@ -124,11 +124,11 @@ static bool is_first_half(const struct role *role, const struct permission *p)
 /* Return whether `p` is the half for the folder of a prefix such as /web. */
 static bool is_second_half(const struct role *role, const struct permission *p)
 {
-    if (!ends_in_slash(p->key) || !is_for_prefix(p)) {
+    if (!ends_in_slash(p->key) || !is_range_of_prefix(p)) {
         return false;
     }
-    const struct permission *first =
-        find(role, (struct bytes){p->key.data, p->key.len - 1}, text_bytes(""));
+    const struct permission *first = permission_for(
+        role, (struct bytes){p->key.data, p->key.len - 1}, text_bytes(""));
 
     return first != NULL && first->right == p->right &&
            is_first_half(role, first);
