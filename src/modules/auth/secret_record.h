@@ -9,6 +9,9 @@
  *    the passwords set with it  user_has_working_password
  *    all tokens                 the key that signs them is drawn again
  *
+ * A member that still signs with that secret is cut off from the others, so it
+ * learns nothing of this.
+ *
  * We only mark the secret, and delete nothing. So an operator who has dropped
  * it too early can put it back. */
 
