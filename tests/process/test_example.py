@@ -120,6 +120,7 @@ class Client(threading.Thread):
                 self.acked.append(line)
 
 
+@pytest.mark.unsanitized
 class Example(unittest.TestCase):
     def setUp(self):
         self.program = prepare()

@@ -5,6 +5,8 @@ the memory of a member, which the others must detect."""
 import re
 import unittest
 
+import pytest
+
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, command, etcdctl
 from tests.lib.python.waiting import wait_for
@@ -82,6 +84,7 @@ def flip_in_memory(pid, text):
     return n > 0
 
 
+@pytest.mark.unsanitized
 class Memory(unittest.TestCase):
     def test_changed_memory(self):
         value = "a value that stands for itself"
