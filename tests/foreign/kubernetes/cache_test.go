@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"context"
 	"fmt"
+	"path"
 	"testing"
 	"time"
 
@@ -45,21 +46,23 @@ func podAttributes(object runtime.Object) (labels.Set, fields.Set, error) {
 
 func nodeOf(object runtime.Object) string { return object.(*example.Pod).Spec.NodeName }
 
+// keyOf returns the key of a pod. Unlike storage.NamespaceKeyFunc, it accepts one without a name, which KeySchema stores.
+func keyOf(object runtime.Object) (string, error) {
+	pod := object.(*example.Pod)
+	return podPrefix + path.Join(pod.Namespace, pod.Name), nil
+}
+
 // newWatchCache returns a cache that has loaded its first list.
 func newWatchCache(t *testing.T, keys scope) *watchCache {
 	t.Helper()
 	s := newStore(t, "/registry", keys)
-	keyOf := storage.NamespaceKeyFunc
-	if keys == clusterScoped {
-		keyOf = storage.NoNamespaceKeyFunc
-	}
 	c, err := cacher.NewCacherFromConfig(cacher.Config{
 		Storage:             s,
 		Versioner:           s.Versioner(),
 		GroupResource:       podResource,
 		EventsHistoryWindow: cacher.DefaultEventFreshDuration,
 		ResourcePrefix:      podPrefix,
-		KeyFunc:             func(object runtime.Object) (string, error) { return keyOf(podPrefix, object) },
+		KeyFunc:             keyOf,
 		GetAttrsFunc:        podAttributes,
 		IndexerFuncs:        storage.IndexerFuncs{"spec.nodeName": nodeOf},
 		Indexers: &cache.Indexers{

@@ -3,6 +3,8 @@
 package programs
 
 import (
+	"cmp"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -11,14 +13,18 @@ import (
 	"github.com/seaweedfs/seaweedfs/weed/filer/store_test"
 )
 
-// settings reads settings from variables with the prefix WEED_.
-type settings struct{}
+// settings reads settings from variables with the prefix WEED_. The map has the defaults that the store sets.
+type settings map[string]string
 
-func (settings) GetString(key string) string    { return os.Getenv("WEED_" + strings.ToUpper(key)) }
+func (s settings) GetString(key string) string {
+	return cmp.Or(os.Getenv("WEED_"+strings.ToUpper(key)), s[key])
+}
+
 func (settings) GetBool(string) bool            { return false }
 func (settings) GetInt(string) int              { return 0 }
 func (settings) GetStringSlice(string) []string { return nil }
-func (settings) SetDefault(string, any)         {}
+
+func (s settings) SetDefault(key string, value any) { s[key] = fmt.Sprint(value) }
 
 func TestStore(t *testing.T) {
 	store := &etcd.EtcdStore{}
