@@ -1,5 +1,6 @@
 """Rows for the commands that start, show or change a cluster, and for the restart of a node."""
 
+import json
 import os
 
 from tests.bench.contenders import knows
@@ -196,6 +197,36 @@ def user_add_password(stage):
     assert "person" in users(stage)
 
 
+def change_rights(stage, verb, names):
+    for name in names:
+        stage.command("user", verb, name, "--read", "/app/", user="root")
+
+
+def n_rights(stage, name):
+    return len(stage.root.one("Auth/RoleGet", {1: b"user:" + name.encode()}).strings[2])
+
+
+@row("user grant", needs="grant")
+def user_grant(stage):
+    stage.main()
+    names = add_users(stage, "granted")
+    before = n_rights(stage, names[-1])
+    with stage.measured(REPEATS):
+        change_rights(stage, "grant", names)
+    assert n_rights(stage, names[-1]) > before
+
+
+@row("user revoke", needs="revoke")
+def user_revoke(stage):
+    stage.main()
+    names = add_users(stage, "revoked")
+    change_rights(stage, "grant", names)
+    before = n_rights(stage, names[-1])
+    with stage.measured(REPEATS):
+        change_rights(stage, "revoke", names)
+    assert n_rights(stage, names[-1]) < before
+
+
 @row("user remove", needs="user")
 def user_remove(stage):
     stage.main()
@@ -214,6 +245,23 @@ def user_remove_old(stage):
         for name in names:
             stage.command("user", "remove", name, "--old", user="root")
     assert set(names) <= users(stage)
+
+
+def files_of(stage, names):
+    """Return the user and the id of each login file of these users."""
+    listed = json.loads(stage.command("rights", "--json", user="root").output())["users"]
+    return [(user["name"], file["id"]) for user in listed if user["name"] in names for file in user["files"]]
+
+
+@row("user remove --file", needs="user remove --file")
+def user_remove_file(stage):
+    stage.main()
+    names = add_users(stage, "robbed")
+    files = files_of(stage, names)
+    with stage.measured(REPEATS):
+        for name, file in files:
+            stage.command("user", "remove", name, "--file", file, user="root")
+    assert len(files) == REPEATS and not files_of(stage, names)
 
 
 @row("rights")

@@ -145,11 +145,12 @@ def take_backup(stage):
     assert os.path.getsize(path) > stage.store.bytes // 3
 
 
-def make_member(stage, command, source):
+def make_member(stage, command, source, *flags):
     data = stage.new_path()
     stage.once(
         command,
         source,
+        *flags,
         "--id",
         1,
         "--cluster",
@@ -166,7 +167,7 @@ def make_member(stage, command, source):
 
 @row("restore", "small large random", etcd=True)
 def restore(stage):
-    make_member(stage, "restore", stage.keep(backup))
+    make_member(stage, "restore", stage.keep(backup), "--old-logins")
 
 
 @row("restore: an archive", "large random")

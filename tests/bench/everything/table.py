@@ -39,6 +39,7 @@ WITHOUT_ROW = {
     "MemberPromote": "the command `member promote` has a row",
     "MemberExpect": "the command `member replace` has a row",
     "LoginAdd": "the command `user add` has a row",
+    "LoginRemove": "the command `user remove --file` has a row",
     "Logout": "only a person on the web page sends it",
     "LoginsEnd": "the command `user remove --old` has a row",
 }

@@ -1,7 +1,7 @@
-"""Rows for many users, roles, rights and tokens."""
+"""Rows for many users, roles, rights and logins."""
 
 from tests.bench.calls import batches, end_of
-from tests.bench.growth.stage import permission, token_line
+from tests.bench.growth.stage import permission
 from tests.bench.growth.table import REPEATS, count_keys, key, row
 
 WITH_USERS = ("users", "election")
@@ -48,23 +48,29 @@ def users_that_log_in(stage, n):
     assert len({a.strings[2][0] for a in tokens}) == n
 
 
+def file_id(number):
+    """Return the beginning of a fingerprint, which tells the login files of a user apart."""
+    return b"%06d" % number
+
+
 def login(i, name, number):
     """Return a request that gives the user number i a certificate, and the right to its folder."""
     return {
         1: name,
         3: permission(name, folder(i))[2],
-        5: b"%016d%016d" % (i, number),
+        5: file_id(number) + b"%026d" % i,
         6: b"issuer",
         7: 1 + number,
         8: 2**40,
     }
 
 
-@row("secret", sends="LoginAdd LoginsEnd")
+@row("secret", sends="LoginAdd LoginRemove LoginsEnd")
 def logins_added_and_ended(stage, n):
     with stage.measured():
-        for number in range(2):
+        for number in range(3):
             stage.root.many("Auth/LoginAdd", (login(i, name, number) for i, name in enumerate(names(n))))
+        stage.root.many("Auth/LoginRemove", ({1: name, 2: file_id(0)} for name in names(n)))
         stage.root.many("Auth/LoginsEnd", ({1: name} for name in names(n)))
     assert set(names(n)) <= set(stage.root.one("Auth/UserList", {}).strings[2])
 
@@ -111,20 +117,13 @@ def rights_of_one_role(stage, n):
     assert len(roles[-1].strings[2]) >= n
 
 
-@row("tokens")
-def tokens_of_different_clients(stage, n):
-    tokens = [name.decode() for name in names(n)]
-    stage.write_tokens([token_line(token, "read,write", [b"/app/"]) for token in tokens])
-    stage.restart()
+@row("users", size=100)
+def tokens_of_different_users(stage, n):
+    logins = [{1: name, 2: b"password"} for name in names(n)]
+    stage.root.many("Auth/UserAdd", logins, at_once=10)
+    stage.root.many("Auth/UserGrantRole", ({1: name, 2: b"app"} for name in names(n)))
+    tokens = [a.strings[2][0].decode() for a in stage.root.many("Auth/Authenticate", logins, at_once=10)]
     with stage.measured():
-        for batch in batches(enumerate(tokens)):
+        for batch in batches(enumerate(tokens * REPEATS)):
             stage.etcd.finish([stage.etcd.start("KV/Put", {1: key(i)}, token) for i, token in batch])
-    assert count_keys(stage) == n
-
-
-@row("tokens")
-def rights_of_one_token(stage, n):
-    stage.write_tokens([token_line("app", "read,write", map(folder, range(n)))])
-    stage.restart()
-    with stage.measured():
-        write_in_folders(stage, n)
+    assert count_keys(stage) == n * REPEATS

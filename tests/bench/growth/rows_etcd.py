@@ -260,7 +260,7 @@ def keys_of_a_lease_renewed_and_revoked(stage, n):
     assert count_keys(stage) == 0
 
 
-@row("tokens", "users")
+@row("users")
 def keys_of_a_lease_of_another_client(stage, n):
     """This is the one row whose requests must be refused."""
     fill_lease(stage, n // 2)

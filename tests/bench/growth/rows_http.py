@@ -159,7 +159,7 @@ def http_keys_with_longer_names_undone(stage, n):
         assert n_lines(stage.http.one("POST", APP + b"key", headers)) == n
 
 
-@row("tokens", "users", sends="X-Undo-By Authorization")
+@row("users", sends="X-Undo-By Authorization")
 def http_changes_of_an_author_undone(stage, n):
     old = fill(stage, n)
     stage.etcd.many("KV/Put", ({1: key(i), 2: b"wrong"} for i in range(n)))

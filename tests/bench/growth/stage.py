@@ -1,8 +1,6 @@
 """The nodes on which one row runs at one size, and the clock of their processor time."""
 
 import contextlib
-import hashlib
-import os
 from typing import NamedTuple
 
 from tests.bench.calls import Grpc, Http, end_of
@@ -13,15 +11,14 @@ from tests.lib.python.waiting import wait_for
 
 
 class Setting(NamedTuple):
-    access: str | None  # "tokens", "users" or "secret"
+    access: str | None  # "users" or "secret"
     event: str | None  # "restart" or "election", which comes just before the measured requests
 
 
 USUAL_SETTINGS = {
     "open": Setting(None, None),
-    "tokens": Setting("tokens", None),
     "users": Setting("users", None),
-    "restart": Setting("tokens", "restart"),
+    "restart": Setting("users", "restart"),
     "election": Setting("users", "election"),
 }
 # Only the holder of the secret may add logins. In that setting, `root` is the only client.
@@ -41,11 +38,6 @@ FLAGS = {
 }
 
 READ_AND_WRITE = 2
-
-
-def token_line(token, rights, prefixes=()):
-    digest = hashlib.sha256(token.encode()).hexdigest()
-    return " ".join([f"{token}:{digest}", rights, *map(bytes.decode, prefixes)]) + "\n"
 
 
 def permission(role, prefix):
@@ -71,13 +63,8 @@ class Stage(contextlib.ExitStack):
             self.start_with_secret()
             return
         n_nodes = 3 if self.setting.event == "election" else 1
-        self.cluster = self.enter_context(Cluster(n_nodes, FLAGS, start=False))
+        self.cluster = self.enter_context(Cluster(n_nodes, FLAGS))
         self.callback(self.kill_nodes)
-        if self.setting.access == "tokens":
-            self.cluster.flags["tokens"] = os.path.join(self.cluster.dir, "tokens")
-            self.write_tokens([])
-            self.tokens = {"root": "root", "app": "app"}
-        self.cluster.start()
         self.cluster.wait_level(3)
         self.connect(self.cluster.wait_leader())
         if self.setting.access == "users":
@@ -94,15 +81,6 @@ class Stage(contextlib.ExitStack):
         for node in self.cluster.running():
             node.kill()
 
-    def write_tokens(self, lines):
-        """Write the file of tokens, with `lines` before those of our two clients."""
-        path = self.cluster.flags["tokens"]
-        with open(path + ".new", "w") as f:
-            f.writelines(
-                [*lines, token_line("root", "read,write,members,admin"), token_line("app", "read,write", PREFIXES)]
-            )
-        os.replace(path + ".new", path)
-
     def enable_users(self):
         for name in (b"root", b"app"):
             self.root.one("Auth/UserAdd", {1: name, 2: name})
@@ -110,8 +88,12 @@ class Stage(contextlib.ExitStack):
             self.root.one("Auth/UserGrantRole", {1: name, 2: name})
         self.root.many("Auth/RoleGrantPermission", (permission(b"app", p) for p in PREFIXES))
         self.root.one("Auth/AuthEnable", {})
+        self.log_in()
+
+    def log_in(self):
+        stranger = self.client(Grpc, None)
         for name in (b"root", b"app"):
-            answer = self.root.one("Auth/Authenticate", {1: name, 2: name})
+            answer = stranger.one("Auth/Authenticate", {1: name, 2: name})
             self.tokens[name.decode()] = answer.strings[2][0].decode()
         self.connect(self.leader)
 
@@ -125,12 +107,12 @@ class Stage(contextlib.ExitStack):
         self.root = self.client(Grpc, "root")
 
     def restart(self):
-        """Restart the only node. A backup makes it save a snapshot first."""
+        """Restart the only node, which ends the tokens. A backup makes it save a snapshot first."""
         self.root.many("Maintenance/Snapshot", [{}])
         self.leader.stop()
         self.leader.start()
         self.cluster.wait_ready()
-        self.connect(self.leader)
+        self.log_in()
 
     def elect(self):
         """Let another member lead."""
