@@ -110,7 +110,7 @@ class Guides(Guide):
     @follows("run.md", "Make a secret", "Start the nodes", "Connect", "Begin the cluster", "Give out logins")
     @follows("upgrade.md", "Rolling restart")
     @follows("backup.md", "Daily backups")
-    @follows("secure.md", "Refusals")
+    @follows("secure.md", "Refusals", "Change rights", "See who has access")
     def test_three_machines(self):
         self.set_up_three()
         self.give_out_logins()
@@ -126,6 +126,19 @@ class Guides(Guide):
             self.assertIn("shop may not", self.you.type(as_shop + forbidden, status=1))
         refusal = self.filled_in(*blocks("secure.md", "Refusals")).strip()
         self.assertIn(refusal, self.you.type(as_shop + "put /billing/vat 0", status=1))
+        self.change_rights()
+
+    def change_rights(self):
+        grant, revoke = self.filled_in(*blocks("secure.md", "Change rights")).splitlines()
+        (list_rights,) = blocks("secure.md", "See who has access")
+        read = "raftexample get /prices/tea --login shop.pem"
+        self.you.type("raftexample put /prices/tea 3")
+        self.you.type(grant)
+        self.you.type("$ %s\n3" % read)
+        self.assertIn("/prices/", self.you.type(list_rights))
+        self.you.type(revoke)
+        self.assertIn(grant.removesuffix("/"), self.you.type(read, status=1))
+        self.assertNotIn("/prices/", self.you.type(list_rights))
 
     @follows("backup.md", "Back up", "The archive", "Look before you restore")
     @follows("troubleshooting.md", "Keys are wrong", "All machines are lost")

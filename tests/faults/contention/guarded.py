@@ -1,4 +1,4 @@
-"""A cluster with TLS and tokens, and clients that can be cut off from it.
+"""A cluster with TLS and users, and clients that can be cut off from it.
 
 A command learns the URLs of all members by itself, so giving it the URL of a relay would
 not cut it off. We load the shim of tests/faults/torture into it instead, which redirects
@@ -7,12 +7,12 @@ each connection to a member through a relay.
 
 import collections
 import contextlib
-import hashlib
 import os
 import shutil
 import threading
 
 from tests.faults.torture.nodes import Control, TortureCluster
+from tests.lib.python import users
 from tests.lib.python.commands import command
 from tests.lib.python.compiling import preloaded_library, preloading
 from tests.lib.python.ports import free_port
@@ -23,9 +23,7 @@ from tests.lib.python.waiting import wait_for
 
 # The clients may use only the keys below PREFIX. The test itself may do everything.
 PREFIX = "/app/"
-CLIENT_TOKEN = "token-of-the-clients"
-ADMIN_TOKEN = "token-of-the-test"
-AS_ADMIN = {"Authorization": "Bearer " + ADMIN_TOKEN}
+AS_ADMIN = users.basic("root")
 
 # The timers that the program has without flags.
 USUAL_TIMERS = {"tick_ms": 100, "election_ticks": 10}
@@ -45,19 +43,18 @@ class GuardedCluster(TortureCluster):
     host = "127.0.0.1"  # in the URLs that clients are given
 
     def __init__(self, flags):
-        super().__init__(3, flags, certs="certs")
+        super().__init__(3, {"bcrypt_cost": 4, **flags}, certs="certs")
         self.clients = []
         self.n_cuts = collections.Counter()  # how many faults cut each link at the moment
         self.cuts_mutex = threading.Lock()
-        self.flags["tokens"] = self.path("tokens")
-        with open(self.flags["tokens"], "w") as f:
-            for token, rights in ((CLIENT_TOKEN, "read,write " + PREFIX), (ADMIN_TOKEN, "read,write,members,admin")):
-                print(hashlib.sha256(token.encode()).hexdigest(), rights, file=f)
 
     def __enter__(self):
         with contextlib.ExitStack() as on_failure:
             on_failure.push(self)
             self.start()
+            leader = self.wait_leader()
+            users.add_user(leader, "app", write=[PREFIX])
+            users.enable_users(leader)
             on_failure.pop_all()
         return self
 
@@ -99,9 +96,7 @@ class GuardedCluster(TortureCluster):
         return wait_for(attempt, "an answer to %s %s" % (method, key))
 
     def run_as_admin(self, *words):
-        command(
-            *words, env={"RAFTEXAMPLE_TOKEN": ADMIN_TOKEN, "RAFTEXAMPLE_CACERT": os.path.join(self.certs, "ca.pem")}
-        )
+        command(*words, env={**users.user_env("root"), "RAFTEXAMPLE_CACERT": os.path.join(self.certs, "ca.pem")})
 
     def prepare_restore(self):
         """Take a backup, and restore it into a spare directory for each node."""
@@ -109,8 +104,9 @@ class GuardedCluster(TortureCluster):
         members = ",".join("%d=%s" % (node.id, node.url) for node in self.nodes)
         self.run_as_admin("backup", "https://127.0.0.1:%d" % self.wait_leader().port, backup)
         for node in self.nodes:
+            spare = node.data + ".restored"
             self.run_as_admin(
-                "restore", backup, "--id", node.id, "--cluster", members, "--data-dir", node.data + ".restored"
+                "restore", backup, "--old-logins", "--id", node.id, "--cluster", members, "--data-dir", spare
             )
         os.remove(backup)
 
@@ -177,7 +173,7 @@ class Client(Process):
             "PATH": os.path.dirname(BINARY) + os.pathsep + os.environ["PATH"],
             "RAFTEXAMPLE_URL": client_urls(nodes),
             "RAFTEXAMPLE_CACERT": os.path.join(cluster.certs, "ca.pem"),
-            "RAFTEXAMPLE_TOKEN": CLIENT_TOKEN,
+            **users.user_env("app"),
         }
         cluster.clients.append(self)
 

@@ -56,51 +56,30 @@ class Secure(Guide):
         self.restart_one_at_a_time()
         self.assert_has_greeting()
 
-    def turn_on_tokens(self):
-        create, install, setting = blocks(PAGE, "Tokens")
-        self.you.type(create)
-        self.type_for_each(install)
-        self.restart_one_at_a_time(setting)
-
-    @follows("secure.md", "Tokens", "The token file")
-    def test_tokens(self):
+    @follows("secure.md", "Rights for certificates", "Change rights")
+    def test_rights_for_certificates(self):
         self.set_up_three_with_own_ca()
-        self.you.type("raftexample put '/my keys/a' 1")
-        self.turn_on_tokens()
+        for name in ("alice", "bob"):
+            self.you.type("raftexample-certificates certs --client " + name)
+        self.you.type("raftexample put /prices/tea 3")
+
+        def type_as(name, command, status=0):
+            files = f" --cert certs/{name}/client.pem --key certs/{name}/client.key"
+            return self.you.type("raftexample " + command + files, status=status)
+
+        type_as("bob", "get /greeting")
+        self.you.type(*blocks(PAGE, "Rights for certificates"))
+        type_as("bob", "get /greeting", status=1)
+        type_as("alice", "put /shop/title Welcome")
+        self.assertIn("alice may not read", type_as("alice", "get /prices/tea", status=1))
+        self.assert_has_greeting()
         self.you.type("grep -q hello " + self.make_daily_backup())
 
-        self.you.type("unset RAFTEXAMPLE_TOKEN")
-        as_deploy = "RAFTEXAMPLE_TOKEN=$(cat deploy.token) raftexample "
-        self.you.type(as_deploy + "put /web/title Welcome")
-        self.you.type("raftexample get /web/title", status=1)
-        self.you.type(as_deploy + "get /greeting", status=1)
-
-        (example,) = blocks(PAGE, "The token file")
-        digest = self.you.type("printf %s $(cat deploy.token) | sha256sum").split()[0]
-        self.you.write("tokens", self.filled_in(example, {"HASH": digest}))
-        self.type_for_each(blocks(PAGE, "Tokens")[1].splitlines()[0])
-        self.wait_until_succeeds(as_deploy + "get /greeting")
-        self.wait_until_succeeds("raftexample get '/my keys/a'")
-        self.you.type(as_deploy + "put /greeting changed", status=1)
-
-    @follows("secure.md", "From tokens to users")
-    def test_from_tokens_to_users(self):
-        self.set_up_three_with_own_ca()
-        self.turn_on_tokens()
-        change_settings, drop_login = blocks(PAGE, "From tokens to users")
-        create, install = blocks("run.md", "Make a secret")
-        self.you.type(create)
-        self.type_for_each(install)
-        self.type_on_all(change_settings)
-        self.type_on_all("systemctl restart raftexample")
-        self.you.type(drop_login)
-        self.connect()
-        self.you.type("raftexample status --wait")
-        self.you.type(blocks("run.md", "Give out logins")[0])
-        self.you.type("RAFTEXAMPLE_LOGIN=shop.pem raftexample put /shop/title Welcome")
-        with_token = "curl -s -o /dev/null -w %{http_code} --cacert ca.pem --oauth2-bearer $(cat admin.token) "
-        self.assertEqual(self.you.type(with_token + "https://10.0.0.1:12380/greeting"), "401")
-        self.you.type("grep -q hello " + self.make_daily_backup())
+        grant, revoke = self.filled_in(*blocks(PAGE, "Change rights"), {"shop": "alice"}).splitlines()
+        self.you.type(grant)
+        type_as("alice", "get /prices/tea")
+        self.you.type(revoke)
+        type_as("alice", "get /prices/tea", status=1)
 
     @follows("troubleshooting.md", "The root password is lost")
     def test_lost_root_password(self):

@@ -48,6 +48,9 @@ PROMETHEUS = (
     "[Service]\nWorkingDirectory={}\nExecStart=prometheus --config.file=prometheus.yml --storage.tsdb.path=series\n"
 )
 
+# We have no terminal at which a restore could ask about the logins of a backup.
+IN_A_SCRIPT = {"raftexample restore": "raftexample restore --old-logins"}
+
 # For each guide, the names of those that must come before it.
 GUIDES = {}
 
@@ -275,6 +278,20 @@ class Together(Company):
         self.you.type(end_old)
 
     @guide()
+    @follows("secure.md", "Change rights", "See who has access")
+    def change_rights(self):
+        grant, revoke = self.filled_in(*blocks("secure.md", "Change rights")).splitlines()
+        (list_rights,) = blocks("secure.md", "See who has access")
+        read = "raftexample get /prices/tea --login shop.pem"
+        self.you.type("raftexample put /prices/tea 3")
+        self.you.type(grant)
+        self.you.type(read)
+        self.assertIn("/prices/", self.you.type(list_rights))
+        self.you.type(revoke)
+        self.you.type(read, status=1)
+        self.assertNotIn("/prices/", self.you.type(list_rights))
+
+    @guide()
     @follows("secure.md", "Remove a user")
     def remove_user(self):
         """The shop's login has leaked, so the team gets a new one under the same name."""
@@ -305,23 +322,6 @@ class Together(Company):
         install(blocks("run.md", "Make a secret")[1])
         self.you.type("raftexample get /greeting --secret former.secret", status=1)
         self.you.type("raftexample put /billing/vat 19 --login old-billing.pem", status=1)
-
-    @guide()
-    @follows("secure.md", "Tokens")
-    def tokens(self):
-        """The page says that tokens are not for our cluster, and its first step stops a reader who has
-        overlooked that. Even if the nodes get the token file, they must not accept its tokens."""
-        create, install, setting = blocks("secure.md", "Tokens")
-        *steps, check = self.filled_in(create).splitlines()
-        self.you.type("\n".join(steps))
-        self.assertIn("does not accept the token", self.you.type(check, status=1))
-        self.you.type("unset RAFTEXAMPLE_TOKEN")
-
-        self.used.add(install.place)
-        self.type_for_each(install.splitlines()[0])  # without the line for the daily backups
-        self.restart_one_at_a_time(setting)
-        ask = 'curl -s -o /dev/null -w %{http_code} --cacert ca.pem -H "Authorization: Bearer $(cat admin.token)" '
-        self.type_for_each("$ %s https://10.0.0.1:12380/shop/title\n401" % ask)
 
     # --- members.md and sites.md ---
 
@@ -510,7 +510,7 @@ class Together(Company):
         with self.api_server_stopped():
             self.type_on_all(set_aside)
             self.you.type("scp cluster.backup 10.0.0.1:")
-            self.three[0].type(*blocks("backup.md", "Restore"))
+            self.three[0].type(*blocks("backup.md", "Restore"), IN_A_SCRIPT)
             self.type_on_all(start)
             self.you.type(wait)
 
@@ -548,7 +548,7 @@ class Together(Company):
                 computer.type("tar -xC /etc -f " + kept)
             self.type_on_all(set_aside)
             self.you.type("scp daily.backup 10.0.0.1:")
-            self.three[0].type(restore, {"s3://backups/config": "daily.backup"})
+            self.three[0].type(restore, {"s3://backups/config": "daily.backup", **IN_A_SCRIPT})
             self.type_on_all(start)
             self.you.type(wait)
 
@@ -651,7 +651,7 @@ class Together(Company):
             "RAFTEXAMPLE_PORT=12390\nRAFTEXAMPLE_IF_EMPTY=wait\n" % computer.address
         )
         self.you.type("scp daily.backup %s:cluster.backup" % computer.address)
-        computer.type(*blocks("backup.md", "Restore"))
+        computer.type(*blocks("backup.md", "Restore"), IN_A_SCRIPT)
         computer.type("systemctl start raftexample")
         self.wait_until_succeeds("raftexample put %s:12390 /trial 1" % computer.address)
         computer.type("cp settings /etc/default/raftexample && systemctl restart raftexample")

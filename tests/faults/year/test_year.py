@@ -189,9 +189,9 @@ class Year(unittest.TestCase):
         self.assertIn("mistake", self.command("changes", "/days/"))
         self.command("undo", "/days/", "--to", "1m", "--yes")
 
-    def restore(self, source):
+    def restore(self, source, *flags):
         with Cluster(1, start=False) as new:
-            self.command("restore", source, "--id", "1", "--cluster", new[1].url, "--data-dir", new.data)
+            self.command("restore", source, *flags, "--id", "1", "--cluster", new[1].url, "--data-dir", new.data)
             new.start()
             self.check_written(new[1])
 
@@ -214,7 +214,7 @@ class Year(unittest.TestCase):
         self.assertNotIn("certificate", self.command("status"))
         self.undo_a_mistake()
         self.command("backup", "year.backup")
-        self.restore("year.backup")
+        self.restore("year.backup", "--old-logins")
         self.maintain_the_members()
         for node in self.c.nodes:
             self.check_written(node)
