@@ -32,7 +32,7 @@ ACCEPTED = (
     GUIDE,
     GUIDE + " HOST=https://10.0.0.1:12380,http://127.0.0.1:12380",
     PEER_TLS + " HOST=127.0.0.1",
-    PEER_TLS + " AUTO_TLS=true TOKENS=tokens",
+    PEER_TLS + " AUTO_TLS=true CLIENT_CA=ca.pem",
     PLAIN + " INSECURE=true",
     PLAIN + " INSECURE=1",
     PLAIN + " SECRET=secret",
@@ -45,13 +45,12 @@ REFUSED = (
     PLAIN + " INSECURE=true INSECURE=",
     PLAIN + " HOST=127.0.0.1",
     PLAIN + " LISTEN_PEERS=:12379 HOST=127.0.0.1",
-    PLAIN + " TOKENS=tokens " + CLIENT_TLS,
+    PLAIN + " CLIENT_CA=ca.pem " + CLIENT_TLS,
     "ID=1 CLUSTER=1=http://10.0.0.1:12379",
     "MEMBERS=https://10.0.0.1:12379 PEER_AUTO_TLS=true HOST=127.0.0.1",
     "HOST=0.0.0.0",
     "HOST=::",
     "HOST=127.0.0.1,10.0.0.1:12380",
-    "HOST=0.0.0.0 TOKENS=tokens",
     "LISTEN_PEERS=0.0.0.0 HOST=127.0.0.1",
     PEER_TLS,
     PEER_TLS + " HOST=:12380",
@@ -60,6 +59,9 @@ REFUSED = (
     "ENV_FILE=login",
     "INSECURE=true TOKNES=tokens",
     "TOKNES=",
+    GUIDE + " TOKENS=tokens",
+    "INSECURE=true TOKENS=tokens",
+    "TOKENS=",
     "port=12380",
 )
 
@@ -79,11 +81,11 @@ class Preinst(unittest.TestCase):
         for command in ([ROOT + "/scripts/certificates", ".", "10.0.0.1", "localhost"], [BINARY, "secret", "secret"]):
             subprocess.run(command, cwd=cls.dir, check=True, capture_output=True)
 
-    def preinst(self, text):
+    def preinst(self, text, old_version="0.8.0"):
         """Return the exit status and the message of an upgrade with this file of settings."""
         (self.dir / "etc/default/raftexample").write_text(text)
         done = subprocess.run(
-            self.network.command("sh", "preinst", "upgrade", "0.8.0"),
+            self.network.command("sh", "preinst", "upgrade", old_version),
             cwd=self.dir,
             text=True,
             env={**os.environ, "DPKG_ROOT": str(self.dir)},
@@ -117,7 +119,13 @@ class Preinst(unittest.TestCase):
         """The program would start, but refuse every client."""
         status, message = self.preinst("RAFTEXAMPLE_HOST=10.0.0.1\nRAFTEXAMPLE_AUTO_TLS=true\n")
         self.assertEqual(status, 1)
-        self.assertIn("no certificates, tokens or users", message)
+        self.assertIn("no certificates or users", message)
+
+    def test_tokens_are_not_simply_to_be_removed(self):
+        status, message = self.preinst("RAFTEXAMPLE_TOKENS=tokens\n", "0.9.0")
+        self.assertEqual(status, 1)
+        self.assertIn("CHANGELOG.md#replace-tokens", message)
+        self.assertNotIn("remove it", message)
 
     def test_file_is_read_as_systemd_reads_it(self):
         open_port = "RAFTEXAMPLE_HOST=0.0.0.0\n"

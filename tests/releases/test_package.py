@@ -76,11 +76,11 @@ class Package(Releases):
             self.type("systemctl is-enabled raftexample || true", is_enabled)
             self.type("systemctl disable raftexample")
 
-    def assert_upgrade_is_stopped(self, advice):
+    def assert_upgrade_is_stopped(self, advice, version=OPEN):
         old = self.node()
         self.assertIn(advice, self.type("! dpkg -i %s.deb 2>&1" % PRESENT))
         self.assertEqual(self.node(), old)
-        self.type("dpkg-query -W -f '${Version} ${Status}' raftexample", OPEN + " install ok installed")
+        self.type("dpkg-query -W -f '${Version} ${Status}' raftexample", version + " install ok installed")
         wait_for(
             lambda: "=no" in self.type("systemctl show -p RefuseManualStop raftexample"), "a restart to be allowed"
         )
@@ -111,16 +111,26 @@ class Package(Releases):
         self.type("echo RAFTEXAMPLE_INSECURE=true >>/etc/default/etcd")
         self.install(PRESENT)
 
-    def test_node_that_has_only_users_is_upgraded(self):
-        """Its settings look as if clients had no way to log in."""
+    def test_node_with_tokens_keeps_running(self):
         self.run_last_release()
-        self.set_node("RAFTEXAMPLE_HOST=0.0.0.0", "RAFTEXAMPLE_AUTO_TLS=true", "RAFTEXAMPLE_INSECURE=true")
+        self.type("echo - read >/etc/raftexample/tokens")
+        self.drop_in("raftexample", "ExecStart=", "ExecStart=/usr/bin/raftexample --tokens /etc/raftexample/tokens")
+        self.type("systemctl restart raftexample")
+        self.assert_upgrade_is_stopped("CHANGELOG.md#replace-tokens", LAST)
+
+    def enable_users(self, scheme):
         for call, body in (
             ("user/add", '{"name":"root","password":"word"}'),
             ("user/grant", '{"user":"root","role":"root"}'),
             ("enable", "{}"),
         ):
-            self.type("curl -fk --retry 9 --retry-all-errors -d '%s' https://127.0.0.1:9121/v3/auth/%s" % (body, call))
+            self.type(f"curl -fk --retry 9 --retry-all-errors -d '{body}' {scheme}://127.0.0.1:9121/v3/auth/{call}")
+
+    def test_node_that_has_only_users_is_upgraded(self):
+        """Its settings look as if clients had no way to log in."""
+        self.run_last_release()
+        self.set_node("RAFTEXAMPLE_HOST=0.0.0.0", "RAFTEXAMPLE_AUTO_TLS=true", "RAFTEXAMPLE_INSECURE=true")
+        self.enable_users("https")
         self.set_node("RAFTEXAMPLE_INSECURE=false")
         self.install(PRESENT)
         self.assertEqual(self.state("raftexample"), "active")
@@ -229,16 +239,16 @@ class Package(Releases):
     def test_failure_names_the_file_for_the_login(self):
         """A login that is left over in the node's settings must not get in the way."""
         self.install(PRESENT)
-        self.type("echo $(printf secret | sha256sum | cut -c 1-64) admin >/etc/raftexample/tokens")
-        self.set_node("RAFTEXAMPLE_TOKENS=/etc/raftexample/tokens", "RAFTEXAMPLE_USER=joiner:word")
+        self.set_node("RAFTEXAMPLE_USER=joiner:word")
+        self.enable_users("http")
         self.type("! systemctl start " + SERVICE)
         wait_for(
             lambda: re.search(
-                r"RAFTEXAMPLE_TOKEN.*/etc/default/raftexample-backup", self.type("journalctl -u " + SERVICE), re.S
+                r"RAFTEXAMPLE_USER.*/etc/default/raftexample-backup", self.type("journalctl -u " + SERVICE), re.S
             ),
             "the advice",
         )
-        self.type("echo RAFTEXAMPLE_TOKEN=secret >>/etc/default/raftexample-backup")
+        self.type("echo RAFTEXAMPLE_USER=root:word >>/etc/default/raftexample-backup")
         self.back_up()
 
     def test_nothing_is_kept_in_a_folder_that_ends_with_the_service(self):

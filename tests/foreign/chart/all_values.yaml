@@ -4,15 +4,14 @@ clusterDomain: corp.example
 imagePullPolicy: Always
 imagePullSecrets: [{name: registry}]
 tls: {secret: my-tls, clientCertificates: true}
-tokens: {secret: my-tokens}
 archive: {url: "s3://backups/config", secret: my-bucket, keySecret: my-key}
 env:
   RAFTEXAMPLE_HOSTS: store.example
   RAFTEXAMPLE_MAX_DATA: 1000000000
   RAFTEXAMPLE_AUTO_MOVE_LEADER: false
-  RAFTEXAMPLE_TOKEN:
+  RAFTEXAMPLE_USER:
     valueFrom:
-      secretKeyRef: {name: admin, key: token}
+      secretKeyRef: {name: admin, key: login}
 extraEnv: [{name: RAFTEXAMPLE_CLIENT_URL, value: "https://store.example"}]
 envFrom: [{configMapRef: {name: settings}}]
 extraVolumes: [{name: cas, configMap: {name: cas}}]

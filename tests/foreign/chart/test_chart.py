@@ -16,6 +16,7 @@ CHART, MANIFEST = (os.path.join(ROOT, "deploy", name) for name in ("chart", "raf
 ALL_VALUES = "--values=" + os.path.join(ROOT, "tests/foreign/chart/all_values.yaml")
 SECRET = "--set=secret=raftexample"
 OLDEST_DEFAULTS = os.path.join(ROOT, "tests/foreign/chart/oldest_defaults.yaml")
+REPLACE_TOKENS = "CHANGELOG.md#replace-tokens"
 
 
 def prepare():
@@ -77,6 +78,11 @@ class Chart(unittest.TestCase):
                 run("helm", "template", NAME, CHART, choice, "--values=" + OLDEST_DEFAULTS),
             )
 
+    def test_defaults_of_the_release_with_tokens(self):
+        values = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "values.yaml")
+        values.write_text("tokens: {secret: null}\n")
+        self.assertEqual(Rendered(SECRET, f"--values={values}").objects, Rendered(SECRET).objects)
+
     def test_secret_is_mounted_but_never_made(self):
         rendered = Rendered(SECRET)
         self.assertEqual(rendered.env["RAFTEXAMPLE_SECRET"], "/secret/cluster.secret")
@@ -94,7 +100,6 @@ class Chart(unittest.TestCase):
     def test_pods_are_protected_or_insecure_on_request(self):
         for values, refusal in (
             ("replicas=3", "--set secret=NAME"),
-            ("tokens.secret=t", "--set secret=NAME"),
             ("env.RAFTEXAMPLE_INSECURE=false", "--set secret=NAME"),
             ("insecure=true,env.RAFTEXAMPLE_INSECURE=", "--set secret=NAME"),
             ("tls.secret=t", "no way to log in"),
@@ -105,7 +110,11 @@ class Chart(unittest.TestCase):
             ("env.RAFTEXAMPLE_SECRET=/mounted/elsewhere", None),
             ("secret=s,env.RAFTEXAMPLE_MEMBERS_FROM=", None),
             ("tls.secret=t,tls.clientCertificates=true", None),
-            ("tls.secret=t,tokens.secret=t", None),
+            ("tls.secret=t,tokens.secret=t", REPLACE_TOKENS),
+            ("secret=s,tokens.secret=t", REPLACE_TOKENS),
+            ("insecure=true,env.RAFTEXAMPLE_TOKENS=/mounted/elsewhere", REPLACE_TOKENS),
+            ("insecure=true,extraEnv[0].name=RAFTEXAMPLE_TOKENS,extraEnv[0].value=t", REPLACE_TOKENS),
+            ("tls.secret=t,tls.clientCertificates=true,tokens.secret=", None),
         ):
             with self.subTest(values):
                 output = run("helm", "template", NAME, CHART, "--set", values, status=1 if refusal else 0)
@@ -114,7 +123,7 @@ class Chart(unittest.TestCase):
     def test_variables(self):
         env = self.full.env
         self.assertEqual(len(env), len(self.full.container["env"]), "a variable is set twice")
-        self.assertEqual(env["RAFTEXAMPLE_TOKEN"], {"secretKeyRef": {"name": "admin", "key": "token"}})
+        self.assertEqual(env["RAFTEXAMPLE_USER"], {"secretKeyRef": {"name": "admin", "key": "login"}})
         self.assertEqual(env["RAFTEXAMPLE_MAX_DATA"], "1000000000")
         self.assertEqual(env["RAFTEXAMPLE_AUTO_MOVE_LEADER"], "false")
         self.assertEqual(env["RAFTEXAMPLE_CLIENT_URL"], "https://store.example")
@@ -128,13 +137,13 @@ class Chart(unittest.TestCase):
         )
 
     def test_leftovers_in_env_turn_nothing_off(self):
-        env = Rendered(ALL_VALUES, "--set=env.RAFTEXAMPLE_ARCHIVE=,env.RAFTEXAMPLE_TOKENS=null").env
+        env = Rendered(ALL_VALUES, "--set=env.RAFTEXAMPLE_ARCHIVE=,env.RAFTEXAMPLE_ARCHIVE_KEY=null").env
         self.assertEqual(env, self.full.env)
 
     def test_files_are_where_the_variables_point(self):
         volumes = {v["name"]: v for v in self.full.pod["volumes"]}
         mounted = {m["mountPath"]: volumes.get(m["name"]) for m in self.full.container["volumeMounts"]}
-        for variable, secret in (("KEY", "my-tls"), ("TOKENS", "my-tokens"), ("ARCHIVE_KEY", "my-key")):
+        for variable, secret in (("KEY", "my-tls"), ("ARCHIVE_KEY", "my-key")):
             directory = os.path.dirname(self.full.env["RAFTEXAMPLE_" + variable])
             self.assertEqual(mounted[directory]["secret"]["secretName"], secret)
         self.assertEqual(mounted["/cas"]["configMap"], {"name": "cas"})
