@@ -7,6 +7,9 @@ import unittest
 from tests.lib.python.settings import ROOT
 from tests.process import printed
 
+# No message names these steps any more, because a later release has removed their feature.
+OUTDATED = {("0.8", "check-token-prefixes")}
+
 
 def steps():
     """Return each step as the release that users come from, and its heading as links spell it."""
@@ -27,7 +30,7 @@ class Steps(unittest.TestCase):
     def test_program_and_changelog_have_the_same_steps(self):
         in_program = found_in(["src"], r'UPGRADE_STEP\("(.*?)", "(.*?)"\)')
         elsewhere = found_in(["debian", "docs"], r"(0\.\d+)\? See CHANGELOG\.md#([\w-]+)")
-        self.assertCountEqual(in_program | elsewhere, steps())
+        self.assertCountEqual([*in_program | elsewhere, *OUTDATED], steps())
 
     def test_no_two_steps_have_the_same_link(self):
         anchors = [anchor for _, anchor in steps()]

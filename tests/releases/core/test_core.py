@@ -46,7 +46,7 @@ class Core(unittest.TestCase):
     def test_a_module_that_is_missing_is_named(self):
         """A flag of a missing module must be refused, because it may protect the
         node."""
-        for args in (["--cert", "f"], ["--tokens=f"], ["backup", "http://127.0.0.1:1", "f"], ["etcd"]):
+        for args in (["--cert", "f"], ["--secret=f"], ["backup", "http://127.0.0.1:1", "f"], ["etcd"]):
             p = run(*args)
             self.assertEqual(p.returncode, 2, args)
             self.assertIn("in this build, which has no modules", p.stderr)

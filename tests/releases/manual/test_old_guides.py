@@ -22,7 +22,12 @@ FILES = {
 # These tests do what a step of the changelog forbids. They must fail there, and name this step.
 REFUSED = {
     "test_troubleshooting.test_two_histories": "give-trials-a-port",
+    "test_secure.test_tokens": "replace-tokens",
+    "test_secure.test_from_tokens_to_users": "replace-tokens",
 }
+
+# The old tests compare a message for people with that in secure.md, and its advice has changed.
+OLD_ADVICE, NEW_ADVICE = "to give the user this right", "to run raftexample user grant shop --write /billing/vat"
 
 LEFT_OUT = {
     "test_every_block_has_a_test",  # these four run no program
@@ -38,6 +43,8 @@ class Guides(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.tree = old_manual.unpack(cls)
+        page = pathlib.Path(cls.tree, "docs/secure.md")
+        page.write_text(page.read_text().replace(OLD_ADVICE, NEW_ADVICE))
         # Tests keep the libraries that they compile beside the program. Those of the old tests
         # have the same names as ours, so they must not get into our build directory.
         cls.program = os.path.join(cls.tree, "raftexample")
@@ -78,5 +85,6 @@ class Guides(unittest.TestCase):
 
     def test_refusals_name_their_step(self):
         for name, step in REFUSED.items():
-            done = self.run_old_tests("process", [name])
+            (folder,) = (folder for folder, files in FILES.items() if name.partition(".")[0] in files)
+            done = self.run_old_tests(folder, [name])
             self.assertTrue(done.returncode == 1 and "CHANGELOG.md#" + step in done.stdout, done.stdout)

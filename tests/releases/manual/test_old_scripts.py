@@ -39,10 +39,13 @@ await_node() { await curl -fk "${1:-$url}/health"; }
 call() { curl -sS --fail-with-body "$@"; }
 put() { call -X PUT -d "$2" "${@:3}" "$url$1"; }
 keys() { curl -sf -H 'Accept: application/x-ndjson' $url/ || :; }
-token() { echo "$1:$(printf %s $1 | sha256sum | cut -c 1-64) $2" >>etc/raftexample/tokens; }
 """
 
 ONE_NODE = "raftexample --port 12380 2>node.log & await_node; export RAFTEXAMPLE_URL=127.0.0.1:12380\n"
+ONE_NODE_WITH_SECRET = """
+raftexample secret cluster.secret; export RAFTEXAMPLE_SECRET=cluster.secret
+raftexample --port 12380 2>node.log & await_node https://127.0.0.1:12380; export RAFTEXAMPLE_URL=127.0.0.1:12380
+"""
 
 # The reports of these commands are meant for people, so their words may change.
 FOR_PEOPLE = re.compile(r"raftexample (import|status|backup) ")
@@ -349,20 +352,60 @@ class Nodes(Case):
             setup=":",
         )
 
-    def test_token_prefix(self):
-        setup = (
-            "token shop 'read,write /web /jobs*'\n"
-            + self.settings("TOKENS=etc/raftexample/tokens")
-            + "export RAFTEXAMPLE_TOKEN=shop\n"
-            + self.START
-            + "await_node"
+    def test_tokens(self):
+        """tests/releases/test_tokens.py follows this step."""
+        self.refused(
+            "replace-tokens",
+            self.START + "await_node",
+            "echo - read >etc/raftexample/tokens\n" + self.settings("TOKENS=etc/raftexample/tokens"),
         )
-        self.same("for key in /web /web/1 /webhooks /jobs2; do raftexample put $url $key 1 || echo $?; done", setup)
+
+
+class Logins(Case):
+    SHOP = ONE_NODE_WITH_SECRET + "raftexample put /prices/tea 3; raftexample user add shop --write /shop/\n"
+
+    def test_prefixes(self):
+        self.same(
+            "for key in /web /web/1 /webhooks /jobs2; do raftexample put $key 1 --login web.pem || echo $?; done",
+            ONE_NODE_WITH_SECRET + "raftexample user add web --write /web --write '/jobs*'",
+        )
+
+    def test_setup_is_repeated(self):
+        self.same(
+            "raftexample user add shop --write /shop/ >/dev/null; raftexample put /shop/a 1 --login shop.pem", self.SHOP
+        )
+
+    def test_further_rights(self):
+        use = " >/dev/null; raftexample get /prices/tea --login shop.pem"
+        self.refused(
+            "grant-rights",
+            "raftexample user add shop --write /shop/ --read /prices/" + use,
+            self.SHOP,
+            step_of_changelog("Grant rights").strip() + use,
+        )
+
+    def test_backup_with_logins(self):
+        setup = (
+            self.SHOP
+            + "raftexample put /shop/a 1; raftexample backup cluster.backup; kill $!; wait\n"
+            + "printf 'RAFTEXAMPLE_%s\\n' PORT=12380 MEMBERS=https://127.0.0.1:12379 DATA_DIR=new SECRET=cluster.secret "
+            + ">etc/default/raftexample"
+        )
+        use = " >/dev/null\n" + Nodes.START + "await raftexample health; raftexample get /shop/a --login shop.pem"
+        self.refused(
+            "confirm-logins",
+            "raftexample restore cluster.backup --env-file etc/default/raftexample" + use,
+            setup,
+            step_of_changelog("Confirm logins").strip() + use,
+        )
 
     def test_refused_stream_of_the_gateway(self):
-        setup = "token shop read\n" + self.settings("TOKENS=etc/raftexample/tokens") + self.START + "await_node"
+        setup = ONE_NODE + (
+            "for words in 'user add shop:word' 'user add root:word' 'user grant-role root root' 'auth enable'; do\n"
+            "etcdctl --endpoints=$url $words; done"
+        )
         self.same(
-            "curl -s -w '%{http_code}' -o body -H 'Authorization: Bearer shop' -d {} $url/v3/maintenance/snapshot\n"
+            "curl -s -w '%{http_code}' -o body -u shop:word -d {} $url/v3/maintenance/snapshot\n"
             "jq -c '[.code, (.message | type), has(\"error\")]' body",
             setup,
         )

@@ -98,7 +98,7 @@ class Systemd(Guide):
         self.destroy_data()
         self.bucket.objects.clear()
         self.you.type("scp daily.backup 10.0.0.1:")
-        self.restore("daily.backup", "in-the-backup")
+        self.restore("daily.backup --old-logins", "in-the-backup")
         self.assert_is_closed(self.three)
 
         self.write_greeting("after-the-restore")
