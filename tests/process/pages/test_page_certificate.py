@@ -1,6 +1,7 @@
 """A browser opens the page of the cluster in docs/run.md, which has a secret."""
 
 import re
+import shutil
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,6 +11,7 @@ from tests.lib.python import browser
 from tests.lib.python.waiting import wait_for
 from tests.process import printed
 from tests.process.guides import Guide, blocks, follows
+from tests.process.new_secret import NEW_LOGINS, replace_the_secret
 
 pytestmark = pytest.mark.slow
 
@@ -22,17 +24,17 @@ class WithSecret(Guide):
         with ThreadPoolExecutor(1, initializer=self.network.network.enter) as inside:
             return inside.submit(browser.Browser, profile=home).result()
 
-    @follows("run.md", "Open the web page")
-    def test_browser_logs_in_with_a_password(self):
-        self.set_up_three()
-        url = self.filled_in(re.search(r"open <(https://.*?)>", printed.page("docs/run.md"))[1])
+    def add_user(self):
+        """Give anna a new password, and let her browser trust the present CAs. Returns the password."""
         add_user, import_ca = blocks("run.md", "Open the web page")
         password = re.search(r"^password: (.*)", self.you.type(add_user), re.M)[1]
-        home = tempfile.mkdtemp(dir=self.dir)
-        self.you.type("export HOME=" + home)
         self.you.type(import_ca)
+        return password
 
-        with self.start_browser(home) as b:
+    def log_in(self, password):
+        url = self.filled_in(re.search(r"open <(https://.*?)>", printed.page("docs/run.md"))[1])
+        # The browser deletes its directory at the end.
+        with self.start_browser(shutil.copytree(self.home, tempfile.mkdtemp(dir=self.dir), dirs_exist_ok=True)) as b:
             b.leave("location = %r" % url)
             wait_for(lambda: b.run("document.querySelector('#login')?.hidden === false"), "the login")
             self.assertNotIn("greeting", b.run("document.body.innerText"))
@@ -42,3 +44,17 @@ class WithSecret(Guide):
             )
             b.follow("#submit")
             wait_for(lambda: "greeting" in b.run("document.body.innerText"), "the keys on the page")
+
+    @follows("run.md", "Open the web page")
+    @follows("secure.md", "Replace the secret")
+    def test_browser_logs_in_while_the_secret_is_replaced(self):
+        self.set_up_three()
+        self.give_out_logins()
+        self.home = tempfile.mkdtemp(dir=self.dir)
+        self.you.type("export HOME=" + self.home)
+        password = self.add_user()
+        self.log_in(password)
+        for step in replace_the_secret(self):
+            if step == NEW_LOGINS:
+                password = self.add_user()
+            self.log_in(password)

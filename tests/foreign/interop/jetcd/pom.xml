@@ -1,0 +1,20 @@
+<!-- This only fetches the libraries for Put.java. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>raftexample</groupId>
+  <artifactId>jetcd-test</artifactId>
+  <version>0</version>
+  <dependencies>
+    <dependency>
+      <groupId>io.etcd</groupId>
+      <artifactId>jetcd-core</artifactId>
+      <version>0.8.8</version>
+    </dependency>
+    <!-- jetcd asks for 4.5.32, which not every mirror of Maven Central has. -->
+    <dependency>
+      <groupId>io.vertx</groupId>
+      <artifactId>vertx-grpc</artifactId>
+      <version>4.5.38</version>
+    </dependency>
+  </dependencies>
+</project>
