@@ -248,7 +248,7 @@ class Backups(unittest.TestCase):
                 before = settings(server)
                 refusal = look(server)
                 ctl(server, "--user=root:x", "snapshot", "save", path)
-            status, said = restore_here(c, path)
+            status, said = restore_here(c, path, "--old-logins")
             self.assertEqual(status, 0, said)
             c.start()
             self.assertIn("authentication failed", look(c[1]))

@@ -4,14 +4,13 @@ test can act after a request has taken effect, and before the program gets the r
 
 import base64
 import contextlib
-import hashlib
 import os
 import sys
 import threading
 import time
 import unittest
 
-from tests.lib.python import cached, golang
+from tests.lib.python import cached, golang, users
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.processes import Process
 from tests.lib.python.proxy import Proxy
@@ -22,7 +21,7 @@ from tests.lib.python.waiting import wait_for
 
 EXAMPLES = os.path.join(ROOT, "examples", "clients")
 LOCK_TTL = 20  # as in the programs
-ADMIN = {"Authorization": "Basic " + base64.b64encode(b"root:root").decode()}
+ADMIN = users.basic("root")
 JOB = ["took the lock", "finished step 1", "finished step 2", "finished step 3", "released the lock"]
 
 
@@ -107,13 +106,12 @@ class Example:
 
     def setUp(self):
         self.cluster = self.enterContext(Cluster(3, {"tick_ms": 100, "election_ticks": 10}, start=False, certs="certs"))
-        tokens = os.path.join(self.cluster.dir, "tokens")
-        with open(tokens, "w", encoding="ascii") as f:
-            print(hashlib.sha256(b"root").hexdigest(), "read,write,members,admin", file=f)
-            print(hashlib.sha256(b"app-token").hexdigest(), "read,write /app/", file=f)
-        self.cluster.flags.update(tokens=tokens, client_ca=self.cluster.flags["peer_ca"])
+        self.cluster.flags.update(client_ca=self.cluster.flags["peer_ca"], bcrypt_cost=4)
         self.cluster.start()
-        self.login = {"RAFTEXAMPLE_TOKEN": "app-token"}
+        leader = self.cluster.wait_leader()
+        users.add_user(leader, "app", write=["/app/"], password="pass:word")
+        users.enable_users(leader)
+        self.login = {"RAFTEXAMPLE_USER": "app:pass:word"}
         self.relays = self.enterContext(Relays(self.cluster))
 
     def start_program(self, log="program.log"):
@@ -163,16 +161,7 @@ class Example:
         self.cluster.wait_caught_up()
         self.cluster.wait_leader().kill()
 
-    def use_a_user(self):
-        self.call("auth/role/add", name="app")
-        self.call("auth/role/grant", name="app", perm={"permType": "READWRITE", "key": b"/app/", "range_end": b"/app0"})
-        for name, password in (("root", "root"), ("app", "pass:word")):
-            self.call("auth/user/add", name=name, password=password)
-            self.call("auth/user/grant", user=name, role=name)
-        self.call("auth/enable")
-        self.login = {"RAFTEXAMPLE_USER": "app:pass:word"}
-
-    def lose_each_response(self):
+    def test_lost_responses(self):
         """After each write of the program, kill the leader and drop the response."""
         points = [
             lambda: self.find("/app/greeting"),
@@ -199,13 +188,6 @@ class Example:
         self.assertEqual(points, [])
         self.assertEqual(program.lines(), ["wrote the greeting", "this is run 1", *JOB, "the greeting is 'hello'"])
         self.assertEqual(self.counter(), 2)
-
-    def test_lost_responses_with_a_token(self):
-        self.lose_each_response()
-
-    def test_lost_responses_with_a_user(self):
-        self.use_a_user()
-        self.lose_each_response()
 
     def test_login_file_is_all_that_it_needs(self):
         with SecretCluster() as c:
@@ -362,8 +344,8 @@ class Example:
         program.wait_line("the greeting is 'after'")
         self.assertEqual(program.greetings(), ["hello", "before", "after"])
 
-    def test_wrong_token_ends_the_program(self):
-        self.login = {"RAFTEXAMPLE_TOKEN": "wrong"}
+    def test_wrong_password_ends_the_program(self):
+        self.login = {"RAFTEXAMPLE_USER": "app:wrong"}
         program = self.start_program()
         self.assertEqual(program.wait_exit(), 1)
         self.assertTrue(program.said("etcdserver: "))

@@ -24,6 +24,8 @@ STRICTER = {
         "allowed",
         "PermissionDenied: etcdserver: permission denied",
     ),
+    # Only a user who may write some key has a use for a lease.
+    ("a certificate of no user", "LeaseGrant"): ("allowed", "PermissionDenied: etcdserver: permission denied"),
     # We refuse a stranger's transaction before we have read it, because it can be large.
     ("nobody", "Txn empty"): ("allowed", "InvalidArgument: etcdserver: user name is empty"),
 }

@@ -149,7 +149,7 @@ class Node:
     def start_api_server(self):
         """It keeps its own objects in raftexample too, with the login of docs/kubernetes-store.md."""
         store = self.box.enter_context(SecretCluster(1))
-        added = store[1].run("user", "add", "kube-apiserver", "--admin", "--for", "365d")
+        added = store[1].run("user", "add", "kube-apiserver", "--admin")
         assert added.returncode == 0, added
         server = ApiServer(
             store,

@@ -183,7 +183,7 @@ class KubernetesPage(unittest.TestCase):
         source = re.search(r"replace\s+`-`\s+with\s+`(s3://\S+ --at) '[^']+'`", PAGE)[1]
         moment, at_moment = self.mark_moment()
         to_moment = [
-            command.replace("restore - ", f"restore {source} '{moment}' ").replace("<cluster.backup", "")
+            command.replace("restore - --old-logins ", f"restore {source} '{moment}' ").replace("<cluster.backup", "")
             for command in restore
         ]
         self.go_back("To an earlier moment", remove, start + to_moment, at_moment)
