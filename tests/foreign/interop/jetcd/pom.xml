@@ -10,11 +10,15 @@
       <artifactId>jetcd-core</artifactId>
       <version>0.8.8</version>
     </dependency>
-    <!-- jetcd asks for 4.5.32, which not every mirror of Maven Central has. -->
-    <dependency>
-      <groupId>io.vertx</groupId>
-      <artifactId>vertx-grpc</artifactId>
-      <version>4.5.38</version>
-    </dependency>
   </dependencies>
+  <dependencyManagement>
+    <dependencies>
+      <!-- jetcd asks for 4.5.32, which not every mirror of Maven Central has. -->
+      <dependency>
+        <groupId>io.vertx</groupId>
+        <artifactId>vertx-grpc</artifactId>
+        <version>4.5.38</version>
+      </dependency>
+    </dependencies>
+  </dependencyManagement>
 </project>
