@@ -19,13 +19,11 @@ def prepare():
 
 # The calls that etcd allows and we refuse, with both answers.
 STRICTER = {
-    # A lease can get a key before its end, and the members then check the user.
-    ("a certificate of no user", "LeaseRevoke no lease"): (
-        "allowed",
-        "PermissionDenied: etcdserver: permission denied",
-    ),
     # Only a user who may write some key has a use for a lease.
-    ("a certificate of no user", "LeaseGrant"): ("allowed", "PermissionDenied: etcdserver: permission denied"),
+    **{
+        ("a certificate of no user", call): ("allowed", "PermissionDenied: etcdserver: permission denied")
+        for call in ("LeaseGrant", "LeaseKeepAlive no lease", "LeaseKeepAlive without keys", "LeaseRevoke no lease")
+    },
     # We refuse a stranger's transaction before we have read it, because it can be large.
     ("nobody", "Txn empty"): ("allowed", "InvalidArgument: etcdserver: user name is empty"),
 }

@@ -388,7 +388,7 @@ class Logins(Case):
         setup = (
             self.SHOP
             + "raftexample put /shop/a 1; raftexample backup cluster.backup; kill $!; wait\n"
-            + "printf 'RAFTEXAMPLE_%s\\n' PORT=12380 MEMBERS=https://127.0.0.1:12379 DATA_DIR=new SECRET=cluster.secret "
+            + "printf 'RAFTEXAMPLE_%s\\n' PORT=12380 MEMBERS=https://127.0.0.1:12379 DATA_DIR=$PWD/new SECRET=$PWD/cluster.secret "
             + ">etc/default/raftexample"
         )
         use = " >/dev/null\n" + Nodes.START + "await raftexample health; raftexample get /shop/a --login shop.pem"

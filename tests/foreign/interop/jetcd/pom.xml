@@ -19,6 +19,14 @@
         <artifactId>vertx-grpc</artifactId>
         <version>4.5.38</version>
       </dependency>
+      <!-- Maven would mix the modules of Netty 4.1 and 4.2. -->
+      <dependency>
+        <groupId>io.netty</groupId>
+        <artifactId>netty-bom</artifactId>
+        <version>4.2.16.Final</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
     </dependencies>
   </dependencyManagement>
 </project>
