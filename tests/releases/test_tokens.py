@@ -9,6 +9,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.lib.python import users
+from tests.lib.python.commands import command
+from tests.lib.python.data_files import DUMP
 from tests.lib.python.raw_http import Conn, request_bytes
 from tests.lib.python.released import OLD, Releases, cluster_of
 from tests.lib.python.settings import BINARY
@@ -127,15 +129,58 @@ class ReplaceTokens(Guide):
         self.assertIn("deploy may not write", self.you.type(as_deploy + "/jobs/1 2", status=1))
 
 
+def give_tokens(c, **rights):
+    """Write a token file, in which each token is the same as its name."""
+    c.flags["tokens"] = path = pathlib.Path(c.dir, "tokens")
+    path.write_text("".join(f"{name}:{hashlib.sha256(name.encode()).hexdigest()} {rights[name]}\n" for name in rights))
+
+
+class OldLog(Releases):
+    def test_guards_and_denials_apply_as_before(self):
+        """A token's commands with a lease have a guard. If the lease has got a foreign key on their way, the
+        leader has replaced them with denials."""
+        root, app = users.basic("root", "root"), users.basic("app", "app")
+        with cluster_of(OLD) as c:
+            give_tokens(c, root="read,write,members,admin", app="read,write /app/")
+            c.start()
+            c.wait_level(3)
+            leader = c.wait_leader()
+            node = c.others(leader)[0]
+            node.call("lease/grant", root, ID=1, TTL=3600)
+            node.call("kv/put", app, key=b"/app/allowed", lease=1)
+
+            with node.conn() as first, node.conn() as second:
+                leader.pause()
+                first.send(request_bytes("POST", "/v3/kv/put", b'{"key":"L3ByaXZhdGU=","lease":1}', root))
+                node.status()  # so the node has read that request
+                second.send(request_bytes("POST", "/v3/lease/revoke", b'{"ID":1}', app))
+                node.status()
+                leader.resume()
+                self.assertEqual((first.response().status, second.response().status), (200, 403))
+            self.assertIn("permission_denied", command(node.wal_dir, program=DUMP))
+
+            def state(member, login=None):
+                found = member.call("kv/range", login, key=b"/", range_end=b"0")
+                return found["header"]["revision"], found["kvs"]
+
+            before = state(node, root)
+            self.assertEqual(len(before[1]), 2)
+            # Enabling users would take a snapshot, and nobody would read the log again.
+            del c.flags["tokens"]
+            for member in c.nodes:
+                member.kill()
+                member.binary = BINARY
+            c.start()
+            for member in c.nodes:
+                member.wait(lambda member=member: member.get("/private").status == 200, "the keys")
+                self.assertEqual(state(member), before)
+
+
 class SkippedStep(Releases):
     def test_member_refuses_clients_until_users_are_enabled(self):
-        as_admin = users.basic("root")
+        as_admin = users.basic("root", "root")
         with cluster_of(OLD, {"bcrypt_cost": 4}) as c:
-            tokens = pathlib.Path(c.dir, "tokens")
-            tokens.write_text(
-                "root:%s read,write,members,admin\n" % hashlib.sha256(users.PASSWORD.encode()).hexdigest()
-            )
-            c.flags["tokens"] = tokens
+            give_tokens(c, root="read,write,members,admin")
             c.start()
             self.assertEqual(c[1].put("/a", "private", headers=as_admin).status, 204)
             c.wait_caught_up()
@@ -159,6 +204,6 @@ class SkippedStep(Releases):
             wait_for(lambda: all("most other members" in text and STEP in text for text in refusals()), "the reason")
 
             old.login = as_admin
-            users.enable_users(old)
+            users.enable_users(old, "root")
             wait_for(lambda: upgraded.get("/a", headers=as_admin).body == b"private", "the member to serve")
             self.assertEqual((upgraded.get("/a").status, upgraded.get_local("/a").status), (401, 401))
