@@ -6,7 +6,6 @@ order, but each kind of step is in every run.
 
 import contextlib
 import copy
-import json
 import os
 import random
 import re
