@@ -39,7 +39,7 @@ USES_archive   := base proto os kv backup depot httpapi/pair_json.h
 USES_seats     := base proto os wal node kv machine net archive backup depot src/server/options.h
 USES_client    := base proto os kv net rpc tls httpapi/spellings.h \
                   httpapi/foreign_paths.h httpapi/log_position.h httpapi/page_paths.h \
-                  $(patsubst %,src/server/%.h,flag options text_file)
+                  $(patsubst %,src/server/%.h,flag options secrets text_file)
 USES_verdict   := base client src/os/time_text.h src/archive/survivor.h src/seats/list.h
 
 # Modules of the server.
