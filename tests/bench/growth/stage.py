@@ -1,6 +1,8 @@
-"""The nodes on which one row runs at one size, and the clock of their processor time."""
+"""The nodes on which one row runs at one size, and the measure of their work."""
 
 import contextlib
+import re
+import subprocess
 from typing import NamedTuple
 
 from tests.bench.calls import Grpc, Http, end_of
@@ -44,17 +46,56 @@ def permission(role, prefix):
     return {1: role, 2: {1: READ_AND_WRITE, 2: prefix, 3: end_of(prefix)}}
 
 
+class ProcessorTime:
+    """Measures the work of a node in milliseconds. That includes the kernel's, but depends on the caches."""
+
+    unit = "ms"
+
+    def prepare(self, node):
+        pass
+
+    def begin(self, node):
+        return self.read(node)
+
+    def read(self, node):
+        return 1000 * processor_s(node.proc.pid)
+
+
+class Instructions:
+    """Measures it in millions of instructions, by callgrind. That takes longer, but the machine has no say in it."""
+
+    unit = "M"
+
+    def prepare(self, node):
+        command = node.command
+        valgrind = ["valgrind", "-q", "--tool=callgrind", "--instr-atstart=no", "--callgrind-out-file=/dev/null"]
+        node.command = lambda **flags: [*valgrind, *command(**flags)]
+
+    def ask(self, node, *words):
+        command = ["vgdb", f"--pid={node.proc.pid}", *words]
+        return subprocess.run(command, capture_output=True, text=True, check=True, timeout=60).stdout
+
+    def begin(self, node):
+        self.ask(node, "instrumentation", "on")
+        return self.read(node)
+
+    def read(self, node):
+        counts = re.findall(r"^events-\d+: (\d+)", self.ask(node, "status", "internal"), re.MULTILINE)
+        return sum(map(int, counts)) / 1e6
+
+
 class Stage(contextlib.ExitStack):
     """A row prepares its data, and then sends its requests inside `with stage.measured()`.
 
     `etcd` and `http` are the ordinary client, and `root` may do everything. They get new
     connections at the start of the measurement, because the leader may have changed."""
 
-    def __init__(self, setting):
+    def __init__(self, setting, meter):
         super().__init__()
         self.setting = setting
+        self.meter = meter
         self.kinds = set()
-        self.cost_s = None
+        self.cost = None
         self.measured_kinds = set()
         self.tokens = {}
 
@@ -63,14 +104,18 @@ class Stage(contextlib.ExitStack):
             self.start_with_secret()
             return
         n_nodes = 3 if self.setting.event == "election" else 1
-        self.cluster = self.enter_context(Cluster(n_nodes, FLAGS))
+        self.cluster = self.enter_context(Cluster(n_nodes, FLAGS, start=False))
         self.callback(self.kill_nodes)
+        for node in self.cluster.nodes:
+            self.meter.prepare(node)
+        self.cluster.start()
         self.cluster.wait_level(3)
         self.connect(self.cluster.wait_leader())
         if self.setting.access == "users":
             self.enable_users()
 
     def start_with_secret(self):
+        assert isinstance(self.meter, ProcessorTime), "instructions cannot be counted in this setting"
         self.cluster = self.enter_context(SecretCluster(1, {"max_data": FLAGS["max_data"]}))
         self.callback(self.kill_nodes)
         self.leader = self.cluster.wait_leader()
@@ -123,15 +168,15 @@ class Stage(contextlib.ExitStack):
 
     @contextlib.contextmanager
     def measured(self):
-        """Measure the processor time of all nodes. It includes an election, but not a start,
+        """Measure the work of all nodes. It includes an election, but not a start,
         whose fixed costs would hide those of the requests."""
         if self.setting.event == "restart":
             self.restart()
         self.cluster.wait_caught_up()
         self.kinds.clear()
-        before = {node.proc.pid: processor_s(node.proc.pid) for node in self.cluster.nodes}
+        before = {node.proc.pid: self.meter.begin(node) for node in self.cluster.nodes}
         if self.setting.event == "election":
             self.elect()
         yield
-        self.cost_s = sum(processor_s(node.proc.pid) - before.get(node.proc.pid, 0) for node in self.cluster.nodes)
+        self.cost = sum(self.meter.read(node) - before.get(node.proc.pid, 0) for node in self.cluster.nodes)
         self.measured_kinds = set(self.kinds)
