@@ -82,7 +82,7 @@ class Volume(unittest.TestCase):
             self.assertEqual(node.said("disk is full"), [])
             node.kill()
             c.start()
-            self.assertEqual(node.get("/k9").body, value)
+            self.assertEqual(node.get("/k%d" % (i % 10)).body, value)
 
     def assert_blames_the_disk(self, node, code):
         (warning,) = node.status()["warning_details"]
