@@ -56,6 +56,9 @@ class InTransit(unittest.TestCase):
             ("no last line end", self.pem.rstrip().encode(), None),
             ("joined", " ".join(lines).encode(), "joined into one"),
             ("escaped", "\\n".join(lines).encode(), "joined into one"),
+            ("quoted", "".join(f"> {line}\n" for line in lines).encode(), "changed its lines"),
+            ("doubled line ends", "\n\n".join(lines).encode(), "changed its lines"),
+            ("no-break spaces", self.pem.replace(" ", "\xa0").encode(), "changed its lines"),
             ("base64", base64.encodebytes(self.pem.encode()), "base64 -d"),
         ):
             (self.dir / "copy.pem").write_bytes(content)

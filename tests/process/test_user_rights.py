@@ -5,9 +5,11 @@ import re
 import shlex
 import shutil
 import unittest
+from pathlib import Path
 
 from tests.lib.python.commands import client_url, etcdctl, run
 from tests.lib.python.replacing import ReplacingCluster
+from tests.lib.python.waiting import wait_for
 
 
 class UserRights(unittest.TestCase):
@@ -81,6 +83,33 @@ class UserRights(unittest.TestCase):
         self.command("put", "/web/1", "up", login="first.pem")
         self.assertEqual({(f["state"], f["expires"]) for f in self.user("web")["files"]}, {("valid", None)})
 
+    def test_output_says_what_has_become_of_earlier_logins(self):
+        def add(*flags):
+            return self.command("user", "add", "guest", *flags).stdout
+
+        self.assertNotRegex(add("--read", "/g/", "--for", "1h"), "older|earlier")
+        self.assertRegex(add(), "this one does not expire.*\nolder login files keep working")
+        self.assertNotIn("does not expire", add())
+        self.assertNotIn("earlier password", add("--password"))
+        self.assertIn("the earlier password of guest has ended", add("--password"))
+        self.assertIn("the password of guest keeps working", self.command("user", "remove", "guest", "--old").stdout)
+        self.command("user", "remove", "guest")
+        self.assertNotRegex(add("--read", "/g/"), "older|earlier")
+
+    def test_file_of_another_cluster_with_the_same_secret_is_kept(self):
+        self.command("user", "add", "kept", "--read", "/k/")
+        path = Path(self.c.dir, "kept.pem")
+        path.write_text(text := re.sub(r"(?m)^url: .*", "url: https://127.0.0.1:1", path.read_text()))
+        self.assertIn("none of this cluster's URLs", self.command("user", "add", "kept", status=1).stderr)
+        self.assertEqual((path.read_text(), len(self.user("kept")["files"])), (text, 1))
+
+    def test_old_files_are_not_ended_in_favour_of_an_expired_one(self):
+        self.command("user", "add", "svc", "--read", "/s/")
+        self.command("user", "add", "svc", "--for", "1s")
+        wait_for(lambda: self.user("svc")["files"][1]["state"] == "expired", "the end of the file")
+        self.assertIn("the newest file has ended", self.command("user", "remove", "svc", "--old", status=1).stderr)
+        self.assertEqual([f["state"] for f in self.user("svc")["files"]], ["valid", "expired"])
+
     # --- user grant and user revoke ---
 
     def test_administrator_needs_no_secret_and_sees_the_change(self):
@@ -136,6 +165,16 @@ class UserRights(unittest.TestCase):
                 said = self.command(*words, login="curious.pem", status=1).stderr
                 self.type(re.search(r"to run (raftexample user grant .*)", said)[1])
                 self.command(*words, login="curious.pem")
+
+    def test_refusal_of_a_lock_or_a_registration_prints_the_grant_that_helps(self):
+        for name, right in (("locker", "--write"), ("looker", "--read")):
+            with self.subTest(name):
+                self.command("user", "add", name, right, "/other/")
+                said = self.command("register", "/services/a", "x", login=f"{name}.pem", status=1).stderr
+                self.assertIn(f"raftexample user grant {name} --write /services/a\n", said)
+                said = self.command("lock", "/locks/a", "--", "true", login=f"{name}.pem", status=1).stderr
+                self.type(re.search(r"to run (raftexample user grant .*)", said)[1])
+                self.command("lock", "/locks/a", "--", "true", login=f"{name}.pem")
 
     # --- what a right includes ---
 

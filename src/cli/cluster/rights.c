@@ -106,3 +106,49 @@ void rights_put_expiring(const struct endpoint *to, struct buf *out)
     buf_append_str(out, n > 0 ? ")" : "");
     http_answer_release(&a);
 }
+
+static bool has_text(struct bytes object, const char *field, const char *text)
+{
+    struct buf value = {};
+    bool has = json_field_string(object, field, &value) &&
+               text_is(buf_bytes(&value), text);
+
+    buf_release(&value);
+    return has;
+}
+
+static void summarize_logins(struct bytes user, struct user_logins *out)
+{
+    struct bytes files = json_field(user, "files");
+    struct bytes password = json_field(user, "password");
+    struct bytes file;
+
+    out->exists = true;
+    out->has_password = has_text(password, "state", "valid") ||
+                        has_text(password, "state", "users_disabled");
+    while (json_field_take_item(&files, &file)) {
+        out->is_newest_valid = has_text(file, "state", "valid");
+        out->n_files++;
+        out->n_valid += out->is_newest_valid;
+        out->n_without_end += text_is(json_field(file, "expires"), "null");
+    }
+}
+
+int rights_read_logins(const struct endpoint *to, const char *name,
+                       struct user_logins *out, struct errmsg *em)
+{
+    struct http_answer a;
+    int rc = get_list(to, true, &a, em);
+    struct bytes users =
+        rc == 0 ? json_field(buf_bytes(&a.body), "users") : (struct bytes){};
+    struct bytes user;
+
+    *out = (struct user_logins){};
+    while (json_field_take_item(&users, &user)) {
+        if (has_text(user, "name", name)) {
+            summarize_logins(user, out);
+        }
+    }
+    http_answer_release(&a);
+    return rc;
+}

@@ -7,6 +7,7 @@
  * logins may do. */
 
 #include <ctype.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
@@ -16,6 +17,7 @@
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/base/upgrade_step.h"
+#include "src/cli/cluster/rights.h"
 #include "src/cli/cluster/user_calls.h"
 #include "src/cli/cluster/user_files.h"
 #include "src/cli/cluster/user_members.h"
@@ -42,6 +44,7 @@ struct adding {
     const char *name;
     struct user_rights named; /* by the flags */
     struct user_members members;
+    struct user_logins earlier;
     struct buf own_cas; /* CAs that do not come from the secret, in PEM form */
     struct buf request; /* AuthLoginAddRequest, in JSON */
     struct user_file ca;
@@ -261,6 +264,30 @@ static void put_login_head(const struct adding *a, struct buf *text)
     }
 }
 
+/* The trial of a backup has the secret of the original cluster, but its logins
+ * do not work there. So only the URLs tell whose file we would replace. */
+static int check_replaced_file(const struct adding *a, struct errmsg *em)
+{
+    struct login_file old;
+    bool is_ours =
+        login_file_read(a->own.path, &old, nullptr) < 0 || old.urls.len == 0;
+
+    for (struct bytes rest = buf_bytes(&old.urls); rest.len > 0;) {
+        struct bytes url = text_cut(&rest, ',');
+
+        for (size_t i = 0; i < a->members.urls.n; i++) {
+            is_ours |= text_is(url, a->members.urls.items[i]);
+        }
+    }
+    login_file_release(&old);
+    return is_ours ? 0
+                   : errmsg_text(em, -EEXIST,
+                                 "%s already exists, and has none of this "
+                                 "cluster's URLs: move it away, or run the "
+                                 "command in another directory",
+                                 a->own.path);
+}
+
 static int prepare_certificate(struct adding *a, struct errmsg *em)
 {
     uint64_t now_s = (uint64_t)time(NULL);
@@ -291,6 +318,9 @@ static int prepare_certificate(struct adding *a, struct errmsg *em)
     int rc =
         user_file_prepare(&a->own, path, buf_bytes(&text), secret_of(a), em);
 
+    if (rc == 0 && a->own.replaces) {
+        rc = check_replaced_file(a, em);
+    }
     buf_release(&pem);
     buf_release(&text);
     xfree(path);
@@ -358,6 +388,7 @@ static int prepare(struct adding *a, struct errmsg *em)
                            a->c->to.url);
     }
     rc = rc < 0 ? rc : check_rights(a, em);
+    rc = rc < 0 ? rc : rights_read_logins(&a->c->to, a->name, &a->earlier, em);
     rc = rc < 0 ? rc : collect_cas(a, em);
     if (rc < 0) {
         return rc;
@@ -411,6 +442,30 @@ static const char *verb_for(const struct user_file *f)
     return f->replaces ? "replaced" : "wrote";
 }
 
+static void report_earlier(const struct adding *a)
+{
+    const struct user_logins *earlier = &a->earlier;
+
+    if (a->c->password) {
+        if (earlier->has_password) {
+            (void)printf("the earlier password of %s has ended\n", a->name);
+        }
+        return;
+    }
+    if (a->end_s == SECRET_END_S && earlier->n_files > 0 &&
+        earlier->n_without_end == 0) {
+        (void)printf("unlike the earlier files, this one does not expire; if "
+                     "it should, remove it with raftexample user remove %s "
+                     "--file %s, and add --for\n",
+                     a->name, a->id.text);
+    }
+    if (earlier->n_valid > 0) {
+        (void)printf("older login files keep working; to end them, run "
+                     "raftexample user remove %s --old\n",
+                     a->name);
+    }
+}
+
 static void report(const struct adding *a)
 {
     const struct text_set *urls = &a->members.urls;
@@ -433,11 +488,7 @@ static void report(const struct adding *a)
         (void)printf("%s %s: the CA for other programs, such as curl\n",
                      verb_for(&a->ca), a->ca.path);
     }
-    if (!a->c->password && a->own.replaces) {
-        (void)printf("older login files keep working; to end them, run "
-                     "raftexample user remove %s --old\n",
-                     a->name);
-    }
+    report_earlier(a);
 }
 
 int user_add(const struct command_line *c, struct errmsg *em)

@@ -5,6 +5,7 @@
 #include "src/base/alloc.h"
 #include "src/base/endian.h"
 #include "src/base/text.h"
+#include "src/cli/cluster/rights.h"
 #include "src/cli/cluster/user_calls.h"
 #include "src/cli/cluster/user_members.h"
 #include "src/cli/commands.h"
@@ -43,6 +44,31 @@ static int remove_file(const struct command_line *c, enum refusal *why,
     return rc;
 }
 
+/* The cluster keeps the newest file whatever its state, so we look first. */
+static int remove_old_files(const struct command_line *c, enum refusal *why,
+                            struct errmsg *em)
+{
+    const char *name = c->words[1];
+    struct user_logins logins;
+    int rc = rights_read_logins(&c->to, name, &logins, em);
+
+    if (rc == 0 && logins.exists && !logins.is_newest_valid) {
+        return errmsg_text(em, ERR_REFUSED,
+                           "nothing was removed, because %s %s: issue a file "
+                           "with raftexample user add %s first, or end single "
+                           "files with --file ID",
+                           logins.n_files == 0
+                               ? "there is no login file of"
+                               : "the newest file has ended for",
+                           name, name);
+    }
+    rc = rc < 0 ? rc : user_post_name(c, "login/end", "name", name, why, em);
+    if (rc == 0 && logins.has_password) {
+        (void)printf("the password of %s keeps working\n", name);
+    }
+    return rc;
+}
+
 /* We delete the user's own role first, if it has one. If we are interrupted,
  * the user is left without rights, and the command can be repeated. */
 static int remove_user(const struct command_line *c, enum refusal *why,
@@ -65,7 +91,7 @@ static int remove_logins(const struct command_line *c, struct errmsg *em)
     if (c->file != NULL) {
         rc = remove_file(c, &why, em);
     } else if (c->old) {
-        rc = user_post_name(c, "login/end", "name", c->words[1], &why, em);
+        rc = remove_old_files(c, &why, em);
     } else {
         rc = remove_user(c, &why, em);
     }

@@ -118,7 +118,7 @@ static void put_later(const struct source *source, struct buf *out)
     if (later->n_revisions == 0) {
         buf_append_str(out, later->has_rest
                                 ? "\nall later changes are left out"
-                                : "\nthe archive has no newer changes: "
+                                : "\nthe archive has no newer changes of keys: "
                                   "any writes after this time are lost");
         return;
     }
@@ -204,7 +204,9 @@ static void put_logins(const struct source *s, struct buf *out)
 
     list_logins(s, &list);
     if (list.len > 0) {
-        buf_printf(out, "\nthese logins work again%s; newer ones do not:%s",
+        buf_printf(out,
+                   "\nthese logins work again under their secret%s; newer ones "
+                   "do not:%s",
                    s->is_backup || s->c->old_logins
                        ? ", even if they were removed later"
                        : "",

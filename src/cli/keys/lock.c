@@ -10,6 +10,7 @@
 #include "src/base/alloc.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/key_text.h"
+#include "src/cli/common/write_right.h"
 #include "src/cli/jobs/job.h"
 #include "src/client/cluster_lock.h"
 #include "src/client/error_text.h"
@@ -136,7 +137,7 @@ static int take_and_run(struct locking *l, struct errmsg *em)
         }
         return STATUS_TIMED_OUT;
     }
-    return rc < 0 ? rc : run_job(l, em);
+    return rc < 0 ? write_right_explain(l->c, rc, em) : run_job(l, em);
 }
 
 /* Returns an exit status or an error. */

@@ -19,6 +19,7 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/key_text.h"
+#include "src/cli/common/write_right.h"
 #include "src/cli/jobs/check.h"
 #include "src/client/error_text.h"
 #include "src/client/registration.h"
@@ -337,7 +338,7 @@ static int serve(struct service *s, struct errmsg *em)
     registration_release(&s->key);
     roaming_release(&s->cluster);
     job_release(&s->job);
-    return s->failure;
+    return write_right_explain(s->c, s->failure, em);
 }
 
 int register_run(const struct command_line *c, struct errmsg *em)

@@ -3,6 +3,8 @@
 #include "src/modules/auth/upkeep.h"
 
 #include "proto/command.h"
+#include "src/base/log.h"
+#include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/modules/auth/logins.h"
@@ -62,6 +64,14 @@ static void take_step_to_close(struct upkeep *k, const struct users *u)
             container_of(u->users.items[i], struct user, base);
 
         if (user->password.len > 0 && user->password_secret == 0) {
+            struct buf name = {};
+
+            text_put_shown(&name, user->base.name);
+            log_info(raftnode_logger(k->node),
+                     "removing the password of %s, because it was not set with "
+                     "the secret",
+                     buf_cstr(&name));
+            buf_release(&name);
             propose(k, (struct auth_change){.kind = AUTH_USER_PASSWORD,
                                             .name = user->base.name});
             return;

@@ -118,6 +118,12 @@ const char *pem_explain_mishap(struct bytes text)
             return ": its lines have been joined into one, so copy it again "
                    "with its line breaks";
         }
+        if (has_word(line, "-----BEGIN") &&
+            (!text_starts_with(text_trim(line), "-----BEGIN ") ||
+             text_starts_with(rest, "\n") || text_starts_with(rest, "\r\n"))) {
+            return ": a mail or chat program seems to have changed its lines, "
+                   "so send it as a file";
+        }
     }
     (void)snprintf(start, sizeof(start), "%.*s",
                    (int)min_size(text.len, sizeof(start)),
