@@ -183,8 +183,11 @@ class Life:
 
     def remove_old(self):
         name = self.some_user()
-        self.command("user", "remove", name, "--old")
-        del self.model.users[name].files[:-1]
+        files = self.model.users[name].files
+        keeps_valid_file = bool(files) and self.model.rights_of(files[-1]) is not None
+        self.command("user", "remove", name, "--old", status=0 if keeps_valid_file else 1)
+        if keeps_valid_file:
+            del files[:-1]
 
     def remove_user(self):
         name = self.some_user()

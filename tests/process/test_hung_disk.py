@@ -2,11 +2,11 @@
 another member becomes leader, and the node recovers without help."""
 
 import errno
-import http.client
 import json
 import os
 import pathlib
 import ssl
+from http.client import IncompleteRead
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
@@ -114,7 +114,7 @@ class HungDisk(WithShim):
                 with c.hurried():
                     self.assertEqual(waiter.begin(), 503)
                     watch.until(b"request timed out")
-                    self.assertRaises(http.client.IncompleteRead, events.answer.read, 500)
+                    self.assertRaises(IncompleteRead, events.answer.read, 500)
                     self.assertEqual(leader.put("/k", "new").status, 204)
                     self.assertIn(b"disk", node.http("POST", "/v3/kv/range", tickets).body)
             self.returns(c, node)

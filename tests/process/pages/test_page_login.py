@@ -13,7 +13,7 @@ from tests.lib.python.raw_http import http
 from tests.lib.python.users import enable_users
 from tests.lib.python.waiting import wait_for
 
-KEY, VALUE = "/anna/salary", "top-4711"
+KEY, VALUE = "/anna/salary", "top-qzxj"
 
 
 class LoggedOut(Page):
@@ -66,7 +66,7 @@ class Logins(LoggedOut):
             location.href, document.title, {...sessionStorage}, {...localStorage},
             [...document.body.children].filter((part) => !part.matches('script')).map((part) => part.outerHTML),
             [...document.querySelectorAll('input, textarea')].map((field) => field.value)])""")
-        self.assertNotRegex(held, "anna|salary|4711")
+        self.assertNotRegex(held, "anna|salary|qzxj")
 
     @on_both_clusters
     def test_second_login_sees_nothing_of_the_first(self):
@@ -75,7 +75,7 @@ class Logins(LoggedOut):
         self.wait_text("#lines", VALUE)
         self.click("#history")
         wait_for(lambda: self.is_shown("#value"), "the editor")
-        self.fill("#value", "draft-4711")
+        self.fill("#value", "draft-qzxj")
         self.fill("#search", "salary")
         self.click("#log-out")
         self.assertEqual(self.text("#log-out"), "Discard edits and log out")
@@ -134,7 +134,7 @@ class Logins(LoggedOut):
     def test_windows_share_the_login(self):
         self.open_as_anna()
         first = self.browser.session
-        self.fill("#value", "draft-4711")
+        self.fill("#value", "draft-qzxj")
         self.new_tab(is_logged_in=False)
         self.open("?cluster")
         self.wait_handed_over()
@@ -165,14 +165,14 @@ class Logins(LoggedOut):
     @pytest.mark.slow
     def test_ended_login_keeps_the_edit(self):
         self.open_as_anna()
-        self.fill("#value", "draft-4711")
+        self.fill("#value", "draft-qzxj")
         self.end_login_of_anna()
         self.click("#save")
         self.wait_form("Your login has ended")
-        self.assertNotRegex(self.browser.run("location.href + document.body.innerText"), "salary|4711")
+        self.assertNotRegex(self.browser.run("location.href + document.body.innerText"), "salary|qzxj")
         self.try_login("anna", "another")
         wait_for(lambda: self.is_shown("#value"), "the editor")
-        self.assertEqual(self.value(), "draft-4711")
+        self.assertEqual(self.value(), "draft-qzxj")
         self.assertEqual(self.browser.run("location.hash"), "#key=" + KEY)
         self.click("#save")
         self.wait_text("#message", "Saved.")
@@ -182,7 +182,7 @@ class Logins(LoggedOut):
     @on_both_clusters
     def test_somebody_else_after_an_ended_login(self):
         self.open_as_anna()
-        self.fill("#value", "draft-4711")
+        self.fill("#value", "draft-qzxj")
         self.end_login_of_anna()
         self.wait_form("Your login has ended")
         self.log_in("ben")
@@ -296,7 +296,7 @@ class Certificates(LoggedOut):
         self.log_in("ben")
         self.wait_identity("Logged in as ben")
         self.wait_rows("/ben/note")
-        self.assertNotRegex(self.browser.run("location.href + document.body.innerText") + self.value(), "salary|4711")
+        self.assertNotRegex(self.browser.run("location.href + document.body.innerText") + self.value(), "salary|qzxj")
         self.log_out()
         self.wait_identity("Logged in with the certificate root")
 
