@@ -30,6 +30,7 @@
 #define SEE_CHECK_WRITES        UPGRADE_STEP("0.8", "check-writes")
 #define SEE_CHECK_LOCKS         UPGRADE_STEP("0.8", "check-locks")
 #define SEE_CHECK_RECOVERIES    UPGRADE_STEP("0.8", "check-recoveries")
+#define SEE_SPLIT_LARGE_FOLDERS UPGRADE_STEP("0.9", "split-large-folders")
 #define SEE_GIVE_TIMES_A_ZONE   UPGRADE_STEP("0.9", "give-times-a-zone")
 #define SEE_CHECK_REDIRECTIONS  UPGRADE_STEP("0.9", "check-redirections")
 #define SEE_CHECK_PURPOSES      UPGRADE_STEP("0.9", "check-purposes")

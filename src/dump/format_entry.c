@@ -247,6 +247,20 @@ static void format_auth(struct out *o, const struct auth_change *c)
     out_maybe_number(o, "secrets", ", secrets ", c->n_secrets);
 }
 
+static void format_part(struct out *o, const struct command_part *p)
+{
+    struct txn t;
+
+    out_number(o, "number", " ", p->number);
+    out_id(o, "transaction", " of ", p->id);
+    out_maybe_number(o, "last", ", last ", p->is_last);
+    out_maybe_number(o, "cancels", ", cancels ", p->cancels);
+    if (p->txn.len > 0 && txn_decode(p->txn, &t) == 0) {
+        format_txn(o, &t);
+        txn_release(&t);
+    }
+}
+
 static void format_command_content(struct out *o, const struct command *c)
 {
     switch (c->kind) {
@@ -254,6 +268,9 @@ static void format_command_content(struct out *o, const struct command *c)
         break;
     case COMMAND_TXN:
         format_txn(o, &c->txn);
+        break;
+    case COMMAND_PART:
+        format_part(o, &c->part);
         break;
     case COMMAND_GRANT:
         out_id(o, "lease", " ", (uint64_t)c->grant.id);
@@ -379,6 +396,7 @@ static bool format_command(struct out *o, struct bytes data)
         [COMMAND_MAX_DATA] = "max_data",
         [COMMAND_AUTH] = "auth",
         [COMMAND_ALARM] = "alarm",
+        [COMMAND_PART] = "txn_part",
     };
     struct command c;
 

@@ -72,6 +72,7 @@ static int write_json(struct kv_view *v, kv_view_sink *sink, void *arg)
 enum section {
     SECTION_LEASE_TABLE, /* comes before the records, and is optional */
     SECTION_METADATA,    /* also includes the users */
+    SECTION_STAGED,
     SECTION_LEASES,
     SECTION_KEYS,
     SECTION_DELETIONS,
@@ -88,7 +89,8 @@ struct kv_encoder {
     struct tree_cursor ahead;          /* runs ahead of `cursor`, to prefetch */
     uint64_t change;                   /* number of the next change */
     const struct history_block *block; /* history block that we are in */
-    /* These three count the items that we have written so far. */
+    /* These four count the items that we have written so far. */
+    size_t n_staged;
     uint64_t n_leases;
     uint64_t n_keys;
     uint64_t n_deletions;
@@ -177,8 +179,17 @@ static bool write_lease_table(struct kv_encoder *e)
     return item != NULL;
 }
 
-/* The next four functions write one item of their section. They return false if
+/* The next five functions write one item of their section. They return false if
  * none is left. */
+
+static bool write_staged(struct kv_encoder *e)
+{
+    if (e->n_staged == e->view->staging.n) {
+        return false;
+    }
+    staging_write(&e->view->staging, e->n_staged++, &e->w);
+    return true;
+}
 
 static bool write_lease(struct kv_encoder *e)
 {
@@ -285,6 +296,8 @@ static bool continue_section(struct kv_encoder *e)
         write_metadata(e->view, &e->w);
         users_write(e->view->users, &e->w);
         return false;
+    case SECTION_STAGED:
+        return write_staged(e);
     case SECTION_LEASES:
         return write_lease(e);
     case SECTION_KEYS:

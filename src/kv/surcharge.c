@@ -31,6 +31,19 @@
 #define FREE_ELEMENTS 4
 #define FREE_PATHS    1
 
+/* A transaction may use extra memory up to 1/SURCHARGE_SHARE of the data limit.
+ * We always allow at least SURCHARGE_MIN. */
+#define SURCHARGE_SHARE 16
+#define SURCHARGE_MIN   (4 * MiB)
+
+uint64_t kv_surcharge_max(uint64_t max_data)
+{
+    if (max_data == 0) {
+        return UINT64_MAX;
+    }
+    return max_u64(max_data / SURCHARGE_SHARE, SURCHARGE_MIN);
+}
+
 /* Upper bounds on the work that a transaction does. */
 struct extent {
     uint64_t n_elements; /* conditions and operations, in both branches */

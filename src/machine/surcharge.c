@@ -16,19 +16,9 @@
 
 #include "src/machine/state.h"
 
-/* A transaction may use extra memory up to 1/SURCHARGE_SHARE of the data limit.
- * We always allow at least SURCHARGE_MIN. */
-#define SURCHARGE_SHARE 16
-#define SURCHARGE_MIN   (4 * MiB)
-
 static uint64_t surcharge_max(const struct kv_machine *m)
 {
-    uint64_t max_data = space_limit(m);
-
-    if (max_data == 0) {
-        return UINT64_MAX;
-    }
-    return max_u64(max_data / SURCHARGE_SHARE, SURCHARGE_MIN);
+    return kv_surcharge_max(space_limit(m));
 }
 
 uint64_t machine_txn_elements_max(const struct raftnode *rn)
@@ -40,14 +30,21 @@ static struct kv_surcharge weigh_entry(const struct kv_machine *m,
                                        const struct raft_entry *e,
                                        uint64_t backlog)
 {
+    enum command_kind kind = command_kind_of(raft_entry_data(e));
     struct kv_surcharge s = {0};
     struct command c;
 
-    if (command_kind_of(raft_entry_data(e)) == COMMAND_TXN &&
-        command_decode(raft_entry_data(e), &c) == 0) {
-        s = kvstore_surcharge(m->store, &c.txn, backlog);
-        command_release(&c);
+    if ((kind != COMMAND_TXN && kind != COMMAND_PART) ||
+        command_decode(raft_entry_data(e), &c) < 0) {
+        return s;
     }
+    if (kind == COMMAND_TXN) {
+        s = kvstore_surcharge(m->store, &c.txn, backlog);
+    } else if (c.part.is_last) {
+        /* Further parts may be in the backlog. */
+        s.bytes = kvstore_staged_weight(m->store, c.part.id) + backlog;
+    }
+    command_release(&c);
     return s;
 }
 
@@ -68,4 +65,19 @@ uint64_t surcharge_of_entry(void *machine, const struct raft_entry *e,
                             uint64_t backlog)
 {
     return weigh_entry(machine, e, backlog).bytes;
+}
+
+int surcharge_run_txn(struct kv_machine *m, size_t *items)
+{
+    struct running_command *r = &m->running;
+    int rc = kv_txn_go_on(r->txn, items);
+
+    if (rc <= 0) {
+        /* A transaction that needs a lot of memory should end the turn early,
+         * because we only free old versions between turns. So we count each KiB
+         * of that memory as one item. */
+        *items -= (size_t)min_u64(*items, r->surcharge / KiB);
+        m->report->surcharged += r->surcharge;
+    }
+    return rc;
 }

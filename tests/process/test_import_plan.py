@@ -111,6 +111,7 @@ class OneTransaction(WithRelay):
 
 
 class Parts(WithRelay):
+    has_pieces = False
     OLD, NEW = version("o" * 500, 30), version("n" * 500, 30)
 
     def setUp(self):

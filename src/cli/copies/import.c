@@ -247,11 +247,11 @@ static int make_parts(struct import *im, struct errmsg *em)
                     "overwritten without a comparison\n",
                     stderr);
     }
-    if (im->parts.n > 1) {
+    if (im->parts.list.n > 1) {
         (void)fprintf(stderr,
                       "warning: this import has %zu parts, so readers can see "
                       "a mix of old and new keys while it runs\n",
-                      im->parts.n);
+                      im->parts.list.n);
     }
     return 0;
 }
@@ -406,6 +406,7 @@ int import_run(const struct command_line *c, struct errmsg *em)
     }
     key_prefix_init(&im.from, c->from == NULL ? "" : c->from);
     import_plan_init(&im.plan, c);
+    im.plan.is_folder = im.is_folder;
     rc = run(&im, em);
     import_parts_release(&im.parts);
     import_plan_release(&im.plan);

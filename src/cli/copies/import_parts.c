@@ -6,11 +6,13 @@
 #include "src/cli/copies/import_parts.h"
 
 #include <inttypes.h>
+#include <uv.h>
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/size_text.h"
 #include "src/base/text.h"
+#include "src/base/upgrade_step.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/common/progress_line.h"
@@ -20,6 +22,7 @@
 #include "src/client/lease_calls.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/space.h"
+#include "src/kv/staging.h"
 
 #define CHECK_TARGET "/v3/kv/large-txn/check"
 
@@ -164,11 +167,37 @@ static void put_txn(struct encoder *e, const struct import_part *part)
     /* Without conditions, it is the branch "failure" that never runs. */
     buf_printf(e->b, "],\"%s\":[",
                e->is_rehearsal && e->n_conditions == 0 ? "failure" : "success");
-    for (size_t i = 0; i < part->n_keys; i++) {
-        buf_append_str(e->b, i == 0 ? "" : ",");
-        put_operation(e, part->keys[i]);
+    for (size_t i = 0, n_written = 0; i < part->n_keys; i++) {
+        if (part->keys[i]->action != IMPORT_KEEP) {
+            buf_append_str(e->b, n_written++ == 0 ? "" : ",");
+            put_operation(e, part->keys[i]);
+        }
     }
     buf_append_str(e->b, "]}");
+}
+
+static void begin_piece(const struct import_parts *parts, size_t number,
+                        struct buf *body)
+{
+    buf_printf(body, "{\"id\":\"%" PRIu64 "\",\"number\":\"%zu\",", parts->id,
+               number);
+}
+
+void import_parts_encode_piece(const struct import_parts *parts, size_t i,
+                               struct buf *body)
+{
+    begin_piece(parts, i, body);
+    buf_append_str(body, "\"txn\":");
+    put_txn(&(struct encoder){.plan = parts->plan, .b = body},
+            &parts->pieces.items[i]);
+    buf_append_byte(body, '}');
+}
+
+void import_parts_encode_cancel(const struct import_parts *parts,
+                                struct buf *body)
+{
+    begin_piece(parts, 0, body);
+    buf_append_str(body, "\"cancels\":true}");
 }
 
 int import_parts_encode(const struct import_parts *parts,
@@ -179,6 +208,11 @@ int import_parts_encode(const struct import_parts *parts,
     struct encoder e = {.plan = parts->plan, .b = body};
     int rc = 0;
 
+    if (parts->pieces.n > 0) {
+        begin_piece(parts, parts->pieces.n, body);
+        buf_append_str(body, "\"is_last\":true}");
+        return 0;
+    }
     for (size_t i = 0; i < part->n_keys && rc == 0; i++) {
         uint64_t ttl_s = part->keys[i]->ttl_s;
         struct granted_lease lease = {0};
@@ -199,6 +233,9 @@ int import_parts_encode(const struct import_parts *parts,
 
 const char *import_parts_target(const struct import_parts *parts)
 {
+    if (parts->pieces.n > 0) {
+        return "/v3/kv/txn-part";
+    }
     return parts->are_large ? "/v3/kv/large-txn" : "/v3/kv/txn";
 }
 
@@ -224,8 +261,7 @@ static int rehearse(const struct import_parts *parts,
 
     put_txn(&e, part);
     if (e.n_conditions + part->n_keys <= TXN_OPS_LIMIT) {
-        rc = post(parts,
-                  parts->are_large ? CHECK_TARGET : import_parts_target(parts),
+        rc = post(parts, parts->are_large ? CHECK_TARGET : "/v3/kv/txn",
                   buf_cstr(&body), em);
     }
     buf_release(&body);
@@ -245,28 +281,31 @@ static int fit_guards(const struct import_parts *parts,
     return rc;
 }
 
-/* Return the part that begins with the change `at`. It has at least one key.
- * *bytes receives its size. */
-static struct import_part next_part(const struct import_parts *parts, size_t at,
-                                    size_t bytes_max, size_t *bytes)
+static size_t size_of(const struct import_key *k)
 {
-    const struct import_plan *p = parts->plan;
+    size_t written = k->action == IMPORT_KEEP ? 0 : k->name.len + k->value.len;
+
+    return k->name.len + written + KEY_OVERHEAD;
+}
+
+/* Return a part with as many of the keys of `rest` as fit, but at least one.
+ * *bytes receives its size. */
+static struct import_part next_part(const struct import_parts *parts,
+                                    struct import_part rest, size_t bytes_max,
+                                    size_t *bytes)
+{
     size_t most = parts->are_large ? LARGE_PART_KEYS : TXN_OPS_MAX;
-    struct import_part part = {.keys = p->changes + at};
+    struct import_part part = {.keys = rest.keys, .guards = rest.guards};
 
     *bytes = 0;
-    while (part.n_keys < min_size(most, p->n_changes - at)) {
-        const struct import_key *k = part.keys[part.n_keys];
-        size_t size = 2 * k->name.len + k->value.len + KEY_OVERHEAD;
+    while (part.n_keys < min_size(most, rest.n_keys)) {
+        size_t size = size_of(part.keys[part.n_keys]);
 
         if (part.n_keys > 0 && *bytes + size > bytes_max) {
             break;
         }
         *bytes += size;
         part.n_keys++;
-    }
-    if (at == 0 && !p->is_blind) {
-        part.guards = part.n_keys == p->n_changes ? GUARDS_ALL : GUARDS_FOLDER;
     }
     return part;
 }
@@ -286,16 +325,25 @@ static int refuse_large_key(const struct import_plan *p,
     return ERR_TOO_LARGE;
 }
 
-static int divide(struct import_parts *parts, struct errmsg *em)
+static void add_part(struct import_part_list *list, struct import_part part)
+{
+    list->items = xgrow(list->items, &list->cap, list->n + 1, sizeof(part));
+    list->items[list->n++] = part;
+}
+
+/* Divide `whole` into requests that the member accepts. The first one gets its
+ * guards. */
+static int divide(const struct import_parts *parts, struct import_part whole,
+                  struct import_part_list *out, struct errmsg *em)
 {
     size_t bytes_max = VALUE_SIZE_DEFAULT;
 
-    for (size_t at = 0; at < parts->plan->n_changes;) {
+    for (struct import_part rest = whole; rest.n_keys > 0;) {
         size_t bytes;
-        struct import_part part = next_part(parts, at, bytes_max, &bytes);
+        struct import_part part = next_part(parts, rest, bytes_max, &bytes);
 
-        meter_count(&progress_line, "checking", at, parts->plan->n_changes,
-                    "keys");
+        meter_count(&progress_line, "checking", whole.n_keys - rest.n_keys,
+                    whole.n_keys, "keys");
         int rc = fit_guards(parts, &part, em);
 
         if (rc == ERR_TOO_LARGE && part.n_keys > 1) {
@@ -307,10 +355,9 @@ static int divide(struct import_parts *parts, struct errmsg *em)
                        ? refuse_large_key(parts->plan, part.keys[0], em)
                        : rc;
         }
-        parts->items =
-            xgrow(parts->items, &parts->cap, parts->n + 1, sizeof(part));
-        parts->items[parts->n++] = part;
-        at += part.n_keys;
+        add_part(out, part);
+        rest = (struct import_part){rest.keys + part.n_keys,
+                                    rest.n_keys - part.n_keys, GUARDS_NONE};
     }
     return 0;
 }
@@ -323,16 +370,31 @@ static uint64_t space_of(struct bytes name, struct bytes value, bool has_lease)
            (has_lease ? SPACE_PER_LEASE : 0);
 }
 
-/* Return the most by which the data will have grown after any part. */
+/* Staged pieces count as data until the last one arrives. */
+static uint64_t space_of_pieces(const struct import_part_list *pieces)
+{
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < pieces->n; i++) {
+        bytes += SPACE_PER_KEY;
+        for (size_t j = 0; j < pieces->items[i].n_keys; j++) {
+            bytes += size_of(pieces->items[i].keys[j]);
+        }
+    }
+    return bytes;
+}
+
+/* Return the most by which the data will have grown at any time. */
 static uint64_t peak_growth(const struct import_parts *parts)
 {
+    const struct import_part_list *list = &parts->list;
     uint64_t added = 0;
     uint64_t freed = 0;
-    uint64_t peak = 0;
+    uint64_t peak = space_of_pieces(&parts->pieces);
 
-    for (size_t i = 0; i < parts->n; i++) {
-        for (size_t j = 0; j < parts->items[i].n_keys; j++) {
-            const struct import_key *k = parts->items[i].keys[j];
+    for (size_t i = 0; i < list->n; i++) {
+        for (size_t j = 0; j < list->items[i].n_keys; j++) {
+            const struct import_key *k = list->items[i].keys[j];
 
             if (k->action == IMPORT_RENEW) {
                 continue;
@@ -384,6 +446,147 @@ static int check_room(const struct import_parts *parts, struct errmsg *em)
                        size_text_of(limit - min_u64(limit, used)).text);
 }
 
+/* --- choosing between one request, pieces and parts --- */
+
+/* Return all changes as one part. It has `guards`, unless we cannot read. */
+static struct import_part whole_of(const struct import_plan *p,
+                                   enum import_guards guards)
+{
+    return (struct import_part){p->changes, p->n_changes,
+                                p->is_blind ? GUARDS_NONE : guards};
+}
+
+/* Returns ERR_TOO_LARGE if the changes do not fit into one request. */
+static int make_one_request(struct import_parts *parts, struct errmsg *em)
+{
+    struct import_part whole = whole_of(parts->plan, GUARDS_ALL);
+    size_t bytes;
+    int rc = next_part(parts, whole, VALUE_SIZE_DEFAULT, &bytes).n_keys <
+                     whole.n_keys
+                 ? ERR_TOO_LARGE
+                 : fit_guards(parts, &whole, em);
+
+    if (rc == 0) {
+        add_part(&parts->list, whole);
+    }
+    return rc;
+}
+
+/* Return at least the weight that the pieces would have. Each key that we spare
+ * adds a condition to the guard of the folder. */
+static uint64_t weight_of(const struct import_plan *p, bool guards_kept_keys)
+{
+    uint64_t weight =
+        p->prune.n_spellings * (2 * KEY_SIZE_MAX + STAGED_ELEMENT_BYTES);
+
+    for (size_t i = 0; i < p->n_keys; i++) {
+        const struct import_key *k = p->keys[i];
+
+        if (k->action == IMPORT_SPARE) {
+            weight += 2 * k->name.len + KEY_OVERHEAD + STAGED_ELEMENT_BYTES;
+        } else if (k->action != IMPORT_KEEP) {
+            weight += size_of(k) + (uint64_t)2 * STAGED_ELEMENT_BYTES;
+        } else if (guards_kept_keys) {
+            weight += size_of(k) + STAGED_ELEMENT_BYTES;
+        }
+    }
+    return weight;
+}
+
+/* The lease of a key could end before the last piece has arrived. */
+static bool may_have_pieces(const struct import_parts *parts)
+{
+    const struct import_plan *p = parts->plan;
+
+    for (size_t i = 0; i < p->n_changes; i++) {
+        if (p->changes[i]->ttl_s > 0) {
+            return false;
+        }
+    }
+    return weight_of(p, false) <= parts->weight_max;
+}
+
+static int make_pieces(struct import_parts *parts, struct errmsg *em)
+{
+    const struct import_plan *p = parts->plan;
+    bool guards_kept_keys = weight_of(p, true) <= parts->weight_max;
+    struct import_part all = whole_of(p, GUARDS_FOLDER);
+    int rc =
+        uv_random(nullptr, nullptr, &parts->id, sizeof(parts->id), 0, nullptr);
+
+    if (rc < 0) {
+        return errmsg_set(em, rc, "make a random id");
+    }
+    parts->id |= 1;
+    parts->sorted = xcalloc(p->n_keys, sizeof(struct import_key *));
+    all.keys = parts->sorted;
+    all.n_keys = 0;
+    for (size_t i = 0; i < p->n_keys; i++) {
+        enum import_action action = p->keys[i]->action;
+
+        if (action == IMPORT_KEEP ? guards_kept_keys : action != IMPORT_SPARE) {
+            parts->sorted[all.n_keys++] = p->keys[i];
+        }
+    }
+    rc = divide(parts, all, &parts->pieces, em);
+    if (rc == 0) {
+        enum import_guards guards = parts->pieces.items[0].guards;
+        bool has_all = guards == GUARDS_FOLDER && guards_kept_keys;
+
+        add_part(&parts->list, whole_of(p, has_all ? GUARDS_ALL : guards));
+    }
+    return rc;
+}
+
+/* Machines would reload their programs with half of this folder. */
+static int refuse_large_folder(const struct import_parts *parts,
+                               struct errmsg *em)
+{
+    if (parts->weight_max == 0) {
+        return errmsg_text(
+            em, ERR_TOO_LARGE,
+            "changes of more than one request are only one revision with "
+            "release 0.10 on all members: finish the upgrade, or import the "
+            "subfolders one by one" SEE_SPLIT_LARGE_FOLDERS);
+    }
+    return errmsg_text(
+        em, ERR_TOO_LARGE,
+        "the changes of %zu keys need %s, but this cluster allows %s in one "
+        "revision: import the subfolders one by one%s" SEE_SPLIT_LARGE_FOLDERS,
+        parts->plan->n_changes,
+        size_text_of(weight_of(parts->plan, false)).text,
+        size_text_of(parts->weight_max).text,
+        parts->weight_max < STAGED_WEIGHT_MAX
+            ? ", or raise the data limit with more memory or disk space"
+            : "");
+}
+
+static int choose_parts(struct import_parts *parts, struct errmsg *em)
+{
+    const struct import_plan *p = parts->plan;
+    int rc = make_one_request(parts, em);
+
+    if (rc != ERR_TOO_LARGE) {
+        return rc < 0 ? rc : check_room(parts, em);
+    }
+    if (p->n_changes == 1) {
+        return refuse_large_key(p, p->changes[0], em);
+    }
+    if (may_have_pieces(parts)) {
+        rc = make_pieces(parts, em);
+        rc = rc < 0 ? rc : check_room(parts, em);
+        if (rc != ERR_NO_SPACE || p->is_folder) {
+            return rc;
+        }
+        parts->pieces.n = parts->list.n = 0; /* parts need less room */
+    } else if (p->is_folder &&
+               (parts->are_large || !real_etcd_is_at(&p->c->to))) {
+        return refuse_large_folder(parts, em);
+    }
+    rc = divide(parts, whole_of(p, GUARDS_FOLDER), &parts->list, em);
+    return rc < 0 ? rc : check_room(parts, em);
+}
+
 int import_parts_make(const struct import_plan *plan, struct import_parts *out,
                       struct errmsg *em)
 {
@@ -391,18 +594,24 @@ int import_parts_make(const struct import_plan *plan, struct import_parts *out,
     if (plan->n_changes == 0) {
         return 0;
     }
-    int rc = post(out, CHECK_TARGET, "{}", em);
+    Etcd__CheckLargeTxnResponse *r;
+    int rc = cluster_post(&plan->c->to, CHECK_TARGET, "{}",
+                          &etcd__check_large_txn_response__descriptor, &r, em);
 
+    out->are_large = rc == 0;
+    out->weight_max = rc == 0 ? r->weight_max : 0;
+    cluster_free(r);
     if (rc < 0 && rc != ERR_NOT_FOUND) {
         return rc;
     }
-    out->are_large = rc == 0;
-    rc = divide(out, em);
+    rc = choose_parts(out, em);
     progress_line_clear();
-    return rc < 0 ? rc : check_room(out, em);
+    return rc;
 }
 
 void import_parts_release(struct import_parts *parts)
 {
-    xfree(parts->items);
+    xfree(parts->list.items);
+    xfree(parts->pieces.items);
+    xfree(parts->sorted);
 }

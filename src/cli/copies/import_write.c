@@ -21,11 +21,10 @@
 #include "src/cli/common/interruption.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/common/undo_advice.h"
+#include "src/cli/copies/import_stage.h"
 #include "src/client/real_etcd.h"
 #include "src/client/roaming.h"
 #include "src/os/platform.h"
-
-#define REPEAT_MS 15000 /* for how long we try to get a part through */
 
 struct writer {
     const struct import_plan *plan;
@@ -128,14 +127,6 @@ static int find_lost_write(const struct writer *w, const struct endpoint *to,
 
 /* --- writing one part --- */
 
-/* Return whether the member has clearly refused a request. */
-static bool is_refusal(int rc)
-{
-    return rc == ERR_REFUSED || rc == ERR_AUTH_FAILED ||
-           rc == ERR_PERMISSION_DENIED || rc == ERR_TOO_LARGE ||
-           rc == ERR_NOT_FOUND || rc == ERR_CHANGED;
-}
-
 static int send_part(struct writer *w, const struct endpoint *to,
                      struct errmsg *em)
 {
@@ -153,7 +144,7 @@ static int send_part(struct writer *w, const struct endpoint *to,
     }
     http_answer_release(&a);
     if (rc < 0) {
-        w->is_uncertain |= !w->may_try_next && !is_refusal(rc);
+        w->is_uncertain |= !w->may_try_next && !import_is_refusal(rc);
         return rc;
     }
     uint64_t revision = r->header == NULL ? 0 : (uint64_t)r->header->revision;
@@ -180,12 +171,12 @@ static int attempt(void *writer, struct errmsg *em)
     if (w->body.len == 0) {
         rc = import_parts_encode(w->parts, w->part, to, &w->body, em);
     }
-    w->may_try_next = rc < 0 && !is_refusal(rc);
+    w->may_try_next = rc < 0 && !import_is_refusal(rc);
     w->result = rc < 0 ? rc : send_part(w, to, em);
     if (interruption_is_pending() && !w->is_uncertain) {
         return 0;
     }
-    bool is_final = is_refusal(w->result) || !w->can_repeat;
+    bool is_final = import_is_refusal(w->result) || !w->can_repeat;
 
     return is_final && !w->may_try_next ? 0 : w->result;
 }
@@ -195,10 +186,10 @@ static int write_part(struct writer *w, struct errmsg *em)
     if (interruption_is_pending()) {
         return errmsg_text(em, ERR_STOPPED, "interrupted");
     }
-    w->part = &w->parts->items[w->n_written];
+    w->part = &w->parts->list.items[w->n_written];
     buf_reset(&w->body);
-    int rc = roaming_repeat(&w->roaming, platform_uptime_ms() + REPEAT_MS,
-                            attempt, w, em);
+    int rc = roaming_repeat(
+        &w->roaming, platform_uptime_ms() + IMPORT_REPEAT_MS, attempt, w, em);
 
     rc = rc < 0 ? rc : w->result;
     if (rc == 0) {
@@ -326,9 +317,9 @@ static void print_undo(const struct writer *w)
 static int write_parts(struct writer *w, struct errmsg *em)
 {
     size_t n_changes = w->plan->n_changes;
-    int rc = 0;
+    int rc = import_stage(w->parts, &w->roaming, em);
 
-    while (rc == 0 && w->n_written < w->parts->n) {
+    while (rc == 0 && w->n_written < w->parts->list.n) {
         meter_count(&progress_line, "importing", w->n_keys, n_changes, "keys");
         rc = write_part(w, em);
     }
@@ -336,6 +327,7 @@ static int write_parts(struct writer *w, struct errmsg *em)
     if (rc == 0) {
         return 0;
     }
+    import_stage_cancel(w->parts, &w->roaming.to);
     if (w->is_uncertain) {
         return errmsg_prefix(em, rc,
                              "%zu of %zu changes were written, and %zu more "
@@ -353,7 +345,7 @@ static int write_parts(struct writer *w, struct errmsg *em)
  * ours. */
 static bool may_be_mixed(const struct writer *w)
 {
-    return !w->plan->is_blind && w->parts->items[0].guards != GUARDS_ALL &&
+    return !w->plan->is_blind && w->parts->list.items[0].guards != GUARDS_ALL &&
            revision_before(w) != w->plan->first_revision + w->n_written;
 }
 
@@ -386,14 +378,14 @@ int import_write(struct import_plan *plan, const struct import_parts *parts,
     const struct command_line *c = plan->c;
     struct writer w = {.plan = plan, .parts = parts};
 
-    if (parts->n == 0) {
+    if (parts->list.n == 0) {
         return 0;
     }
     roaming_init(&w.roaming, NULL, &c->to, c->urls, c->n_urls);
     w.roaming.to.limit = NULL; /* a large part may take long on a slow link */
     /* Without conditions, a repeated part could be applied twice. */
     w.can_repeat = !plan->is_blind;
-    w.revisions = xcalloc(parts->n, sizeof(*w.revisions));
+    w.revisions = xcalloc(parts->list.n, sizeof(*w.revisions));
     interruption_defer();
     int rc = write_parts(&w, em);
 

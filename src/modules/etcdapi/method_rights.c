@@ -229,12 +229,49 @@ static enum access_verdict of_txn(const struct rpc_call *rpc, struct bytes in)
     return v;
 }
 
+/* Check that the client may write some key. `action` is what it wants to do. */
+static enum access_verdict check_writer(const struct rpc_call *rpc,
+                                        const char *action)
+{
+    enum access_verdict v =
+        access_check_any(api_of(rpc)->o.access, &rpc->client, ACCESS_WRITE);
+
+    if (v != ACCESS_GRANTED) {
+        note_denial(
+            rpc, (struct access_wish){.right = ACCESS_WRITE, .action = action});
+    }
+    return v == ACCESS_NO_SUCH_USER ? ACCESS_DENIED : v;
+}
+
+/* Staged parts take room, even if they write nothing. So their sender must be
+ * allowed to write some key. */
+static enum access_verdict of_txn_part(const struct rpc_call *rpc,
+                                       struct bytes in)
+{
+    struct command_part part;
+
+    if (command_part_decode(in, &part) < 0) {
+        return ACCESS_GRANTED;
+    }
+    enum access_verdict v = of_txn(rpc, part.txn);
+
+    return v != ACCESS_GRANTED
+               ? v
+               : check_writer(
+                     rpc, "send large transactions without the right to write");
+}
+
 /* We check each watch by itself, and cancel only those that are not allowed
  * (see watch_refusal). But a client that we could not identify yet has to open
  * a new stream, because we identify it only once per stream. */
 static enum access_verdict of_watch(const struct rpc_call *rpc, struct bytes in)
 {
     (void)in;
+    if (access_has_viewer(api_of(rpc)->o.access)) {
+        /* Its token opens all keys or none. */
+        return access_check_any(api_of(rpc)->o.access, &rpc->client,
+                                ACCESS_READ);
+    }
     return rpc->client.user == ACCESS_USER_NOT_YET ? ACCESS_NOT_YET
                                                    : ACCESS_GRANTED;
 }
@@ -280,17 +317,8 @@ static enum access_verdict known(const struct rpc_call *rpc, struct bytes in)
 static enum access_verdict check_any_write(const struct rpc_call *rpc,
                                            struct bytes in)
 {
-    enum access_verdict v =
-        access_check_any(api_of(rpc)->o.access, &rpc->client, ACCESS_WRITE);
-
     (void)in;
-    if (v != ACCESS_GRANTED) {
-        note_denial(rpc,
-                    (struct access_wish){
-                        .right = ACCESS_WRITE,
-                        .action = "use leases without the right to write"});
-    }
-    return v == ACCESS_NO_SUCH_USER ? ACCESS_DENIED : v;
+    return check_writer(rpc, "use leases without the right to write");
 }
 
 /* The first two fields in a lease request. */
@@ -521,6 +549,7 @@ static const struct {
     {"Txn", of_txn, true, DOOR_LOGIN},
     {"LargeTxn", of_txn, true, DOOR_LOGIN},
     {"CheckLargeTxn", of_txn, true, DOOR_LOGIN},
+    {"TxnPart", of_txn_part, true, DOOR_LOGIN},
     {"Compact", root_only, true, DOOR_LOGIN},
     {"Watch", of_watch, true, DOOR_ANYONE},
     {"LeaseGrant", check_any_write, true, DOOR_LOGIN},

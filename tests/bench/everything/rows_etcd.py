@@ -115,6 +115,18 @@ def large_transaction(stage, api):
     assert stage.count(WORK) == 1000 * len(txns)
 
 
+@api_row("transaction of 1,000 keys in two parts", "large", writes=True, needs="user remove --file", sends="TxnPart")
+def transaction_in_parts(stage, api):
+    txns = [
+        {"2 success": sorted(txn["2 success"], key=lambda op: op["2 request_put"]["1 key"])}
+        for txn in transactions(stage, 1000)
+    ]
+    with stage.measured(len(txns), 1000 * len(txns) * stage.store.item_bytes, STORED):
+        api.many("KV/TxnPart", [{"1 id": i + 1, "3 txn": txn} for i, txn in enumerate(txns)])
+        api.many("KV/TxnPart", [{"1 id": i + 1, "2 number": 1, "4 is_last": True} for i in range(len(txns))])
+    assert stage.count(WORK) == 1000 * len(txns)
+
+
 @api_row("compact", "large", user="root", writes=True, sends="Compact")
 def compact(stage, api):
     stage.fill(WORK, stage.store.n // 4)

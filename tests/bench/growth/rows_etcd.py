@@ -154,6 +154,16 @@ def operations_of_an_import(stage, n):
     assert all(a.numbers[2] for a in answers)
 
 
+@row(sends="TxnPart")
+def parts_of_an_import(stage, n):
+    keys = sorted(key(i) for i in range(5 * n))
+    batches = [keys[at : at + 500] for at in range(0, len(keys), 500)]
+    parts = [{1: 7, 2: i, 3: {2: [put(k) for k in batch]}} for i, batch in enumerate(batches)]
+    with stage.measured():
+        answers = stage.etcd.many("KV/TxnPart", [*parts, {1: 7, 2: len(parts), 4: True}], at_once=1)
+    assert all(a.numbers[2] for a in answers)
+
+
 @row()
 def operations_that_read(stage, n):
     fill(stage, n)

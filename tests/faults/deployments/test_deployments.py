@@ -78,7 +78,7 @@ class Watcher(threading.Thread):
 
 class Deployments(unittest.TestCase):
     def setUp(self):
-        self.c = self.enterContext(SecretCluster())
+        self.c = self.enterContext(SecretCluster(3, {"max_value_size": "4KiB"}))  # so that imports have pieces
         wait_for(
             lambda: self.c.listed[0].run("user", "add", "deploy", "--write", "/config/").returncode == 0, "the login"
         )
@@ -153,6 +153,8 @@ class Deployments(unittest.TestCase):
 
 
 class LostCluster(WithRelay):
+    has_pieces = False
+
     def test_undo_after_an_unknown_outcome(self):
         """The only node dies after it has written the second part, and the import gives up."""
         self.start(max_value_size="1KiB")

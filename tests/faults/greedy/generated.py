@@ -137,6 +137,10 @@ VALUES: dict[str, Callable[[Draft, Field], int | str | bytes]] = {
     "CompactionRequest.revision": lambda d, _: d.store.revision,
     "Compare.version": lambda d, _: 1,
     "fingerprint": lambda d, _: d.random.randbytes(32),
+    "AuthLoginRemoveRequest.file": lambda d, _: d.random.randbytes(6),
+    # Each call begins a transaction, which nobody continues.
+    "TxnPartRequest.id": lambda d, _: d.random.getrandbits(62) + 1,
+    "TxnPartRequest.number": lambda d, _: d.pick("number", [0, 0, 1]),
     "issuer": lambda d, _: "raftexample 00000000",
     "issued": lambda d, _: 1,
     "AuthLoginAddRequest.end": lambda d, _: 2**32,
@@ -171,6 +175,7 @@ NEEDED = {
     "targetID",
     "peerURLs",
     "PutRequest.value",
+    "TxnPartRequest.id",
     "LockRequest.lease",
     "CampaignRequest.lease",
     "LeaderKey.lease",
@@ -216,7 +221,7 @@ def message_of(d: Draft, message: str, path: Path) -> Message:
     """Return a message in which `path` is set. Its repeated fields get all the operations."""
     if message == "TxnRequest":
         # A transaction runs only one branch, and its operations must not write the same key.
-        fields, extra = list(path[:1]), FAILING if path[0].name == "failure" else {}
+        fields, extra = list(path[:1]), FAILING if path and path[0].name == "failure" else {}
     else:
         fields, extra = fields_to_set(d, message, path), {}
     result = dict(extra)

@@ -13,6 +13,7 @@ from tests.lib.python.proxy import Proxy, passed_fields
 
 TTL = {"X-TTL": "1h"}
 WRITE = "/v3/kv/large-txn"
+PIECE = "/v3/kv/txn-part"
 
 
 def as_lines(objects):
@@ -71,13 +72,15 @@ class WithFolder(WithNode):
 
 
 class WithRelay(WithFolder):
+    has_pieces = True  # if not, the node seems to run release 0.9
+
     def deploy(self, pairs, before=lambda n: None, after=lambda n: None, status=0, is_old=False):
         """Import `pairs` into /app/, and return the command's stderr. We call `before` and `after`
-        with the number of each write. If `after` returns "lose", the command gets no response."""
+        with the number of each write or piece. If `after` returns "lose", the command gets no response."""
         numbers = itertools.count(1)
 
         def relay(request):
-            n = next(numbers) if request.path == WRITE else None
+            n = next(numbers) if request.path in (WRITE, PIECE) else None
             if n:
                 before(n)
             if is_old and request.path.startswith(WRITE):
@@ -85,6 +88,8 @@ class WithRelay(WithFolder):
             if self.node.is_running():
                 response = request.ask()
                 body = response.read()
+                if not self.has_pieces:
+                    body = body.replace(b'"weight_max"', b'"any_number"')
                 if not n or after(n) != "lose":
                     request.reply(response.status, body, passed_fields(response))
 

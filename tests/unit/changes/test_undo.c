@@ -475,7 +475,7 @@ TEST(test_undo_without_known_authors)
 
 /* --- more than one transaction --- */
 
-static void put_many(unsigned n)
+static void put_large_values(unsigned n)
 {
     static char value[900001];
     char key[20];
@@ -485,6 +485,47 @@ static void put_many(unsigned n)
         (void)snprintf(key, sizeof(key), "/p/%02u", i);
         put(key, value);
     }
+}
+
+/* With this data limit, ten values are too heavy for one transaction. */
+static void put_many(unsigned n)
+{
+    kvstore_set_max_data(machine_of(r->c->nodes[1].node)->store, 128 * MiB);
+    put_large_values(n);
+}
+
+TEST(test_staged_parts_are_one_revision)
+{
+    put_large_values(20);
+    delete_all("/p/", "/q"); /* revision 22 */
+    api_dial(&end, 1000);
+    api_send(&end, UNDO "X-Undo-To: 21\r\n" E);
+    assert_int_equal(kvstore_len(store_of()), 20);
+    read_all();
+    assert_int_equal(count("X-Revision: 23\r\nX-Parts: 1\r\n"), 1);
+    assert_int_equal(count("{\"revision\":"), 20);
+    assert_int_equal(count("\r\n0\r\n\r\n"), 1);
+    assert_int_equal(kvstore_revision(store_of()), 23);
+}
+
+/* Somebody writes a key whose part is staged already. */
+TEST(test_conflict_stages_all_parts_again)
+{
+    put_large_values(20);
+    delete_all("/p/", "/q"); /* revision 22 */
+    undo_half(UNDO "X-Undo-To: 21\r\n" E);
+    while (kvstore_data_bytes(store_of()) == 0) {
+        (void)httpapi_turn(r->api);
+        sim_settle(r->c);
+    }
+    assert_int_equal(kvstore_len(store_of()), 0);
+    put("/p/00", "theirs");
+    go_on();
+    read_all();
+    assert_int_equal(kvstore_revision(store_of()), 24);
+    assert_int_equal(kvstore_len(store_of()), 20);
+    assert_int_equal(count("{\"revision\":"), 20);
+    assert_int_equal(count("\"before\":\"theirs\""), 1);
 }
 
 /* Nine values of this size fit into one part. */
