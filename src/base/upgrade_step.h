@@ -38,5 +38,6 @@
 #define SEE_REPLACE_TOKENS      UPGRADE_STEP("0.9", "replace-tokens")
 #define SEE_GRANT_RIGHTS        UPGRADE_STEP("0.9", "grant-rights")
 #define SEE_CONFIRM_LOGINS      UPGRADE_STEP("0.9", "confirm-logins")
+#define SEE_CHECK_FOLDERS       UPGRADE_STEP("0.9", "check-folders")
 
 #endif /* SRC_BASE_UPGRADE_STEP_H */

@@ -12,6 +12,7 @@
 #include "src/cli/commands.h"
 #include "src/cli/common/change_line.h"
 #include "src/cli/common/key_prefix.h"
+#include "src/cli/common/key_text.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/copies/export_folder.h"
 #include "src/cli/copies/export_output.h"
@@ -19,8 +20,10 @@
 #include "src/os/private_stdout.h"
 
 /* Calls `cb` with a JSON line for each key that the command selects. All lines
- * are from one revision. */
-typedef int key_source(const struct command_line *c, history_line_cb *cb,
+ * are from one revision. A cluster refuses unless its history contains
+ * *position, which it then advances. */
+typedef int key_source(const struct command_line *c,
+                       struct log_position *position, history_line_cb *cb,
                        void *ctx, struct errmsg *em);
 
 /* --- reading the keys from a cluster --- */
@@ -110,23 +113,30 @@ static int list_remaining(const struct command_line *c, struct exporter *e,
 }
 
 /* Implements key_source. */
-static int list_cluster(const struct command_line *c, history_line_cb *cb,
+static int list_cluster(const struct command_line *c,
+                        struct log_position *position, history_line_cb *cb,
                         void *ctx, struct errmsg *em)
 {
     struct exporter e = {.cb = cb, .ctx = ctx};
-    struct log_position position = {}; /* ties e.at to one history */
     struct command_line line = *c;
     int rc = history_moment(&c->to, "--at", c->at, e.at, em);
 
     if (rc < 0) {
         return rc;
     }
-    line.to.position = &position;
+    line.to.position = position; /* also ties e.at to one history */
     do {
         rc = list_remaining(&line, &e, em);
     } while (rc < 0 && e.can_resume && !e.has_cb_failed);
     buf_release(&e.last);
     return rc;
+}
+
+/* Implements key_source. */
+static int list_archive(const struct command_line *c, struct log_position *,
+                        history_line_cb *cb, void *ctx, struct errmsg *em)
+{
+    return history_list_archive(c, cb, ctx, em);
 }
 
 /* --- printing the keys --- */
@@ -144,7 +154,8 @@ static int print_keys(const struct command_line *c, key_source *source,
     int rc = private_stdout_ensure(em);
 
     progress_line_yield_to_output();
-    rc = rc < 0 ? rc : source(c, print_line, &n_keys, em);
+    rc = rc < 0 ? rc
+                : source(c, &(struct log_position){}, print_line, &n_keys, em);
     progress_line_clear();
     rc = rc < 0 ? rc : export_output_finish(em);
     if (rc == 0) {
@@ -159,6 +170,7 @@ struct collector {
     struct key_prefix prefix;
     struct change_line line;
     struct folder_tree *tree;
+    struct buf leased; /* a line for each key that we leave out */
 };
 
 static int collect_line(void *collector, struct bytes line, struct errmsg *em)
@@ -174,13 +186,46 @@ static int collect_line(void *collector, struct bytes line, struct errmsg *em)
     struct bytes prefix = key_prefix_of(&k->prefix, buf_bytes(&l->key));
 
     /* The list for "/" also has the keys that do not begin with a slash. */
-    if (prefix.data != NULL) {
-        struct bytes name = {l->key.data + prefix.len, l->key.len - prefix.len};
+    if (prefix.data == nullptr) {
+        return 0;
+    }
+    struct bytes name = {l->key.data + prefix.len, l->key.len - prefix.len};
 
+    /* Locks and registrations come and go, and belong to no deployment. */
+    if (l->ttl > 0 || l->has_expired) {
+        buf_append_str(&k->leased, "no file, because it has a lease: ");
+        key_text_put(&k->leased, buf_bytes(&l->key));
+        buf_append_byte(&k->leased, '\n');
+    } else {
         folder_tree_add_key(k->tree, name, buf_bytes(&l->value));
         meter_count(&progress_line, "reading", k->tree->n_keys, 0, "keys");
     }
     return 0;
+}
+
+/* If we find no keys, either a deployment has deleted them, or this is not the
+ * cluster from which the files are. To find out, we ask again, with the
+ * position that the last export has saved. */
+static int collect(const struct command_line *c, key_source *source,
+                   struct export_folder *f, struct collector *k,
+                   struct errmsg *em)
+{
+    int rc = source(c, &f->position, collect_line, k, em);
+
+    if (rc < 0 || f->tree.n_keys > 0 || c->at != nullptr ||
+        f->position.epoch == 0 || f->tree.position.epoch == 0) {
+        return rc;
+    }
+    f->position = f->tree.position;
+    buf_reset(&k->leased);
+    rc = source(c, &f->position, collect_line, k, em);
+    f->is_same_history = rc == 0;
+    return rc == 0 ? 0
+                   : errmsg_prefix(em, rc,
+                                   "no key begins with %s, but the files in %s "
+                                   "stay, because this may not be the cluster "
+                                   "that they are from",
+                                   c->prefix, f->path);
 }
 
 static void print_result(const struct export_folder *f)
@@ -188,13 +233,6 @@ static void print_result(const struct export_folder *f)
     (void)printf("files in %s: %" PRIu64 " written, %" PRIu64
                  " deleted, %" PRIu64 " unchanged\n",
                  f->path, f->n_written, f->n_deleted, f->n_unchanged);
-    if (f->n_foreign > 0) {
-        (void)fprintf(stderr,
-                      "warning: no export has made %" PRIu64
-                      " of these files, so it will refuse to update them: "
-                      "move them away, and export again\n",
-                      f->n_foreign);
-    }
 }
 
 static int write_files(const struct command_line *c, key_source *source,
@@ -206,13 +244,15 @@ static int write_files(const struct command_line *c, key_source *source,
 
     key_prefix_init(&k.prefix, c->prefix);
     change_line_init(&k.line);
-    rc = rc < 0 ? rc : source(c, collect_line, &k, em);
+    rc = rc < 0 ? rc : collect(c, source, &f, &k, em);
     rc = rc < 0 ? rc : export_folder_write(&f, em);
     progress_line_clear();
+    (void)fputs(buf_cstr(&k.leased), stderr);
     (void)fputs(buf_cstr(&f.tree.problems), stderr);
     if (rc == 0) {
         print_result(&f);
     }
+    buf_release(&k.leased);
     change_line_release(&k.line);
     key_prefix_release(&k.prefix);
     export_folder_close(&f);
@@ -254,9 +294,9 @@ int export_run(const struct command_line *c, struct errmsg *em)
 int export_of_archive(const struct command_line *c, struct errmsg *em)
 {
     if (c->into != NULL) {
-        return write_folder(c, history_list_archive, em);
+        return write_folder(c, list_archive, em);
     }
-    int rc = print_keys(c, history_list_archive, em);
+    int rc = print_keys(c, list_archive, em);
 
     return export_output_is_closed() ? 0 : rc;
 }

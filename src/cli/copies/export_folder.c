@@ -1,217 +1,136 @@
 /* Makes a folder equal to a set of keys (see export_folder.h).
  *
  * 1. We compare each name with the disk, and refuse if anything is in the way
- *    that no export has made.
- * 2. We make the new and changed files and subfolders in FOLDER_STAGE, and sync
- *    them all at once. If the disk is full, we stop here, and nothing has
- *    changed.
- * 3. We add their names to FOLDER_LIST. So even after a crash, the list has
- *    every file that we have made.
+ *    that no export has made (export_compare.h).
+ * 2. We add the new names to FOLDER_LIST. So even after a crash, the list has
+ *    every file that we have made, and leads to every stage.
+ * 3. We make the new and changed files in stages, and sync them. If the disk is
+ *    full or rejects a name, we stop here, and no file has changed.
  * 4. We rename them into place, and delete our files whose keys are gone.
- * 5. We sync again, and take the deleted names off the list.
+ * 5. We sync the folders, and take the deleted names off the list.
  *
- * We never follow a link inside the folder. That is why we open each subfolder
- * by itself with openat, and do not use the vfs, which works with paths. */
+ * A stage is a subfolder FOLDER_STAGE in the folder to which a file belongs. So
+ * the file is on the right volume, and inherits that folder's default ACL. A
+ * new subfolder is staged with all its content, and moves into place as a
+ * whole. */
 
 #include "src/cli/copies/export_folder.h"
 
-#include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "src/base/alloc.h"
-#include "src/base/bounds.h"
-#include "src/base/crc32c.h"
 #include "src/base/text.h"
 #include "src/cli/common/progress_line.h"
+#include "src/cli/copies/export_compare.h"
+#include "src/cli/copies/export_disk.h"
 #include "src/cli/copies/folder_names.h"
 #include "src/os/platform.h"
 #include "src/os/vfs.h"
-
-#define OPEN_FOLDER (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
-
-/* The subfolder that we have opened last. The entries are sorted, so the next
- * one is usually in the same subfolder. To delete or replace a subfolder, we
- * open the one above it. So we never keep one that we have removed. */
-struct last_parent {
-    struct bytes name; /* with its slash; borrowed from an entry */
-    int fd;            /* or -1 */
-};
 
 /* The state of one call of export_folder_write. */
 struct writing {
     struct export_folder *f;
     struct folder_tree *tree;
     struct errmsg *em;
-    struct stat top; /* of the folder itself */
-    struct buf list; /* what FOLDER_LIST holds at the moment */
-    int stage;       /* FOLDER_STAGE, or -1 */
-    struct last_parent *last;
+    struct place place;  /* where the current entry belongs */
+    struct place staged; /* where it waits */
 };
 
-/* Where an entry is on the disk. */
-struct place {
-    int parent; /* the folder that holds it; borrowed until find_place */
-    char name[NAME_MAX + 1];
-};
+typedef int entry_step(struct writing *w, struct folder_entry *e);
 
-/* --- access to files --- */
-
-/* Turn the result of a system call into a result of ours. */
-static int result(int rc)
-{
-    return rc < 0 ? -errno : rc;
-}
-
-/* Like result(call), for a call that changes the disk. */
+/* Like disk_result(call), for a call that changes the disk. */
 #define CHANGE(w, call)                                                        \
     ((w)->f->before_change != NULL && (errno = -(w)->f->before_change()) != 0  \
          ? -errno                                                              \
-         : result(call))
+         : disk_result(call))
 
-static void close_if_open(int fd)
+/* Call `step` for the folder itself, and then for each entry. */
+static int for_each(struct writing *w, const char *title, entry_step *step)
 {
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-}
+    int rc = disk_report(w->f, step(w, &w->tree->top), "", w->em);
 
-/* If `rc` is an error, report it for the file `name`. Returns `rc`. */
-static int report(const struct writing *w, int rc, const char *name)
-{
-    struct buf shown = {0};
+    for (size_t i = 0; rc == 0 && i < w->tree->n; i++) {
+        struct folder_entry *e = w->tree->entries[i];
 
-    if (rc < 0) {
-        text_put_shown(&shown, text_bytes(name));
-        (void)errmsg_set(w->em, rc, "%s%s", w->f->path, buf_cstr(&shown));
-        buf_release(&shown);
+        meter_count(&progress_line, title, i, w->tree->n, "files");
+        rc = disk_report(w->f, step(w, e), e->name, w->em);
     }
     return rc;
 }
 
-/* Show that a step has got to the entry with the index `i`. */
-static void show_progress(const struct writing *w, const char *step, size_t i)
+/* --- stages --- */
+
+/* Delete `name` with all that it holds. */
+static int remove_all(const struct writing *w, int parent, const char *name)
 {
-    meter_count(&progress_line, step, i, w->tree->n, "files");
-}
-
-static void copy_name(char out[static NAME_MAX + 1], struct bytes name)
-{
-    ASSERT(name.len <= NAME_MAX);
-    memcpy(out, name.data, name.len);
-    out[name.len] = '\0';
-}
-
-/* Open the subfolder `path`, or the folder itself if `path` is empty. */
-static int open_subfolder(const struct writing *w, struct bytes path)
-{
-    int fd = result(fcntl(w->f->fd, F_DUPFD_CLOEXEC, 0));
-
-    while (fd >= 0 && path.len > 0) {
-        char name[NAME_MAX + 1];
-        int above = fd;
-
-        copy_name(name, text_cut(&path, '/'));
-        fd = result(openat(above, name, OPEN_FOLDER));
-        (void)close(above);
-    }
-    return fd;
-}
-
-/* Open the folder that holds `e`. Returns -ENOENT if one of the folders on the
- * way is missing, or is a file or a link. */
-static int find_place(const struct writing *w, const struct folder_entry *e,
-                      struct place *p)
-{
-    struct bytes name = {(const uint8_t *)e->name,
-                         strlen(e->name) - e->is_folder};
-    const uint8_t *slash = text_find_last(name, '/');
-    struct bytes parent = {name.data,
-                           slash == NULL ? 0 : (size_t)(slash - name.data) + 1};
-
-    if (w->last->fd < 0 || !bytes_equal(w->last->name, parent)) {
-        int fd = open_subfolder(w, parent);
-
-        if (fd < 0) {
-            return fd == -ENOTDIR || fd == -ELOOP ? -ENOENT : fd;
-        }
-        close_if_open(w->last->fd);
-        *w->last = (struct last_parent){parent, fd};
-    }
-    p->parent = w->last->fd;
-    copy_name(p->name,
-              (struct bytes){name.data + parent.len, name.len - parent.len});
-    return 0;
-}
-
-static int stat_place(const struct place *p, struct stat *st)
-{
-    return result(fstatat(p->parent, p->name, st, AT_SYMLINK_NOFOLLOW));
-}
-
-static int read_file(int parent, const char *name, struct buf *out)
-{
-    int fd = result(
-        openat(parent, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-    int n;
+    int fd = disk_result(openat(parent, name, DISK_OPEN_FOLDER));
+    struct buf names = {};
 
     if (fd < 0) {
-        return fd;
+        return fd == -ENOENT ? 0 : CHANGE(w, unlinkat(parent, name, 0));
     }
-    while ((n = result((int)read(fd, buf_reserve(out, 64 * KiB), 64 * KiB))) >
-           0) {
-        buf_commit(out, (size_t)n);
+    int rc = disk_read_names(fd, ".", &names);
+
+    for (struct bytes rest = buf_bytes(&names); rc == 0 && rest.len > 0;) {
+        rc = remove_all(w, fd, (const char *)text_cut(&rest, '\0').data);
     }
+    buf_release(&names);
     (void)close(fd);
-    return n;
+    return rc < 0 ? rc : CHANGE(w, unlinkat(parent, name, AT_REMOVEDIR));
 }
 
-/* Append the names in a subfolder to `out`, each followed by a 0 byte. */
-static int read_names(int parent, const char *name, struct buf *out)
+/* A stage may also be left over from a crash. */
+static int remove_stage(struct writing *w, struct folder_entry *e)
 {
-    int fd = openat(parent, name, OPEN_FOLDER);
-    DIR *d = fd < 0 ? NULL : fdopendir(fd);
-    const struct dirent *e;
-    int rc;
+    int fd =
+        e->is_folder ? disk_open_folder(w->f, text_bytes(e->name)) : -ENOENT;
+    int rc = fd < 0 ? fd : remove_all(w, fd, FOLDER_STAGE);
 
-    if (d == NULL) {
-        rc = -errno;
-        close_if_open(fd);
-        return rc;
+    place_release(&w->staged);
+    e->has_stage = false;
+    disk_close(fd);
+    return rc == -ENOENT ? 0 : rc;
+}
+
+/* Move w->staged to where `e` waits. We create the stage if it is missing. */
+static int find_staged(struct writing *w, const struct folder_entry *e)
+{
+    struct folder_entry *home = e->parent;
+    struct buf path = {};
+    int rc = 0;
+
+    while (home->is_missing) {
+        home = home->parent;
     }
-    for (errno = 0; (e = readdir(d)) != NULL; errno = 0) {
-        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0) {
-            buf_append(out, e->d_name, strlen(e->d_name) + 1);
-        }
+    buf_printf(&path, "%s" FOLDER_STAGE "/", home->name);
+    if (!home->has_stage) {
+        rc = place_find(&w->staged, w->f, buf_cstr(&path));
+        rc = rc < 0 ? rc
+                    : CHANGE(w, mkdirat(w->staged.parent, FOLDER_STAGE, 0700));
+        home->has_stage = rc == 0;
     }
-    rc = -errno;
-    (void)closedir(d);
+    buf_append_str(&path, e->name + strlen(home->name));
+    rc = rc < 0 ? rc : place_find(&w->staged, w->f, buf_cstr(&path));
+    buf_release(&path);
     return rc;
 }
 
-/* --- owners and modes --- */
+/* --- step 3: making the new files --- */
 
-/* We drop the bits setuid and setgid of a file, as a write to it would. */
-static struct file_access access_of(const struct stat *st)
+/* The new file `fd` will replace `e`. Give it the ACL and the other extended
+ * attributes that the operator has set. */
+static int keep_attributes(struct writing *w, const struct folder_entry *e,
+                           int fd)
 {
-    return (struct file_access){st->st_uid, st->st_gid,
-                                st->st_mode &
-                                    (S_ISDIR(st->st_mode) ? 07777 : 0777)};
-}
+    int rc = place_find(&w->place, w->f, e->name);
+    int old = rc < 0 ? rc
+                     : disk_result(openat(w->place.parent, w->place.name,
+                                          DISK_OPEN_FILE));
 
-/* Return the access to a new entry in a folder. A file may hold a password, so
- * it is never open to everybody. It belongs to the folder's owner, and the
- * folder's group can read it if it can read the folder. */
-static struct file_access access_inside(struct file_access folder,
-                                        bool is_folder)
-{
-    folder.mode = is_folder ? 0700 | (folder.mode & (S_ISGID | 0050))
-                            : 0600 | (folder.mode & 0040);
-    return folder;
+    rc = old < 0 ? old : CHANGE(w, platform_copy_attributes(old, fd));
+    disk_close(old);
+    return rc;
 }
 
 /* Only root can give a file away, so we set the owner if we can. If we cannot
@@ -225,335 +144,107 @@ static int set_access(int fd, struct file_access a)
     return fchmod(fd, a.mode);
 }
 
-/* --- step 1: comparing the names with the disk --- */
-
-static void add_problem(const struct writing *w, const struct folder_entry *e,
-                        const char *why)
+static int create_staged(const struct writing *w, bool is_folder)
 {
-    struct bytes name = text_bytes(e->name);
+    const struct place *p = &w->staged;
 
-    name.len -= e->is_folder;
-    folder_tree_add_problem(w->tree, w->f->path, name, why);
-}
-
-static bool has_kind(const struct folder_entry *e, const struct stat *st)
-{
-    return e->is_folder ? S_ISDIR(st->st_mode) : S_ISREG(st->st_mode);
-}
-
-/* Return whether a file is the one that a crashed export meant to write. */
-static bool is_as_planned(const struct folder_entry *e, const struct place *p,
-                          const struct stat *st)
-{
-    struct buf content = {0};
-    bool is_equal = (uint64_t)st->st_size == e->planned_size &&
-                    read_file(p->parent, p->name, &content) == 0 &&
-                    crc32c(0, content.data, content.len) == e->planned_crc;
-
-    buf_release(&content);
-    return is_equal;
-}
-
-/* Check that an entry of the list still exists. If somebody has replaced it,
- * for example by a link, it is no longer ours. */
-static int check_ours(const struct writing *w, struct folder_entry *e)
-{
-    struct place p;
-    struct stat st;
-    int rc = find_place(w, e, &p);
-
-    rc = rc < 0 ? rc : stat_place(&p, &st);
-    e->is_ours = rc == 0 && has_kind(e, &st) &&
-                 (!e->is_in_doubt || is_as_planned(e, &p, &st));
-    return rc == -ENOENT ? 0 : report(w, rc, e->name);
-}
-
-/* A key may turn from a file into a folder, or back. Return whether we may
- * delete the file or folder `name`, with all that it holds, and mark it as in
- * the way. `name` has no slash at its end. */
-static bool can_clear(const struct writing *w, struct buf *name)
-{
-    struct folder_entry *e = folder_tree_find(w->tree, buf_bytes(name));
-    struct buf names = {0};
-    struct place p;
-    bool ok;
-
-    if (e == NULL || !e->is_ours) {
-        buf_append_byte(name, '/');
-        e = folder_tree_find(w->tree, buf_bytes(name));
+    if (!is_folder) {
+        return CHANGE(w, openat(p->parent, p->name,
+                                O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     }
-    if (e == NULL || !e->is_ours) {
-        return false;
-    }
-    e->is_in_way = true;
-    if (!e->is_folder) {
-        return true;
-    }
-    ok = find_place(w, e, &p) == 0 && read_names(p.parent, p.name, &names) == 0;
-    for (struct bytes rest = buf_bytes(&names); ok && rest.len > 0;) {
-        struct bytes part = text_cut(&rest, '\0');
+    int rc = CHANGE(w, mkdirat(p->parent, p->name, 0700));
 
-        name->len = strlen(e->name);
-        buf_append(name, part.data, part.len);
-        ok = can_clear(w, name);
-    }
-    buf_release(&names);
-    return ok;
-}
-
-static bool has_value(const struct folder_entry *e, const struct place *p,
-                      const struct stat *st)
-{
-    struct buf content = {0};
-    bool is_equal =
-        (uint64_t)st->st_size == e->len &&
-        read_file(p->parent, p->name, &content) == 0 &&
-        bytes_equal(buf_bytes(&content), (struct bytes){e->value, e->len});
-
-    buf_release(&content);
-    return is_equal;
-}
-
-/* Decide about a wanted entry whose name exists on the disk. */
-static void compare_existing(const struct writing *w, struct folder_entry *e,
-                             const struct place *p, const struct stat *st)
-{
-    struct buf name = {0};
-    bool can_replace = e->is_ours;
-
-    if (has_kind(e, st)) {
-        e->access = access_of(st);
-        e->is_missing = !e->is_folder && !has_value(e, p, st);
-    } else {
-        buf_append(&name, e->name, strlen(e->name) - e->is_folder);
-        can_replace = can_clear(w, &name);
-        buf_release(&name);
-    }
-    if (e->is_missing && !can_replace) {
-        add_problem(w, e,
-                    S_ISDIR(st->st_mode)
-                        ? "a key needs the name of this folder, but not all of "
-                          "it is from an export: move it away"
-                        : "a key needs this name, but no export has made what "
-                          "is there: move it away");
-    } else if (!e->is_missing && !e->is_folder) {
-        w->f->n_unchanged++;
-        w->f->n_foreign += !e->is_ours;
-    }
-}
-
-/* Check that we will be able to rename `e` into the folder `parent`. */
-static void check_parent(const struct writing *w, const struct folder_entry *e,
-                         int parent)
-{
-    struct stat st;
-
-    if (faccessat(parent, ".", W_OK, 0) < 0) {
-        add_problem(w, e, err_str(-errno));
-    } else if (fstat(parent, &st) == 0 && st.st_dev != w->top.st_dev) {
-        add_problem(w, e,
-                    "it is on another volume: export that subfolder by itself");
-    }
-}
-
-static int compare_wanted(const struct writing *w, struct folder_entry *e)
-{
-    struct place p;
-    struct stat st;
-    int rc = find_place(w, e, &p);
-
-    e->is_missing = true;
-    e->access = access_inside(e->parent != NULL ? e->parent->access
-                                                : access_of(&w->top),
-                              e->is_folder);
-    rc = rc < 0 ? rc : stat_place(&p, &st);
-    if (rc == 0) {
-        compare_existing(w, e, &p, &st);
-    }
-    /* We find the place again, because compare_existing may have left it. */
-    if (e->is_missing && find_place(w, e, &p) == 0) {
-        check_parent(w, e, p.parent);
-    }
-    return rc == -ENOENT ? 0 : report(w, rc, e->name);
-}
-
-static int compare(struct writing *w)
-{
-    struct folder_tree *t = w->tree;
-    int rc = 0;
-
-    folder_tree_sort(t);
-    for (size_t i = 0; rc == 0 && i < t->n; i++) {
-        show_progress(w, "checking", i);
-        rc = t->entries[i]->is_ours ? check_ours(w, t->entries[i]) : 0;
-    }
-    for (size_t i = 0; rc == 0 && i < t->n; i++) {
-        show_progress(w, "comparing", i);
-        rc = t->entries[i]->is_wanted ? compare_wanted(w, t->entries[i]) : 0;
-    }
-    if (rc == 0 && t->problems.len > 0) {
-        return errmsg_text(w->em, ERR_REFUSED,
-                           "the files above cannot be written, so nothing was "
-                           "changed");
-    }
-    return rc;
-}
-
-/* --- steps 2, 3 and 5: the stage and the list --- */
-
-/* Delete FOLDER_STAGE, which may also be left over from a crash. */
-static int remove_stage(const struct writing *w)
-{
-    int stage = result(openat(w->f->fd, FOLDER_STAGE, OPEN_FOLDER));
-    struct buf names = {0};
-    int rc;
-
-    if (stage < 0) {
-        return stage == -ENOENT ? 0 : stage;
-    }
-    rc = read_names(stage, ".", &names);
-    for (struct bytes rest = buf_bytes(&names); rc == 0 && rest.len > 0;) {
-        const char *name = (const char *)text_cut(&rest, '\0').data;
-
-        rc = CHANGE(w, unlinkat(stage, name, 0));
-        if (rc == -EISDIR || rc == -EPERM) {
-            rc = CHANGE(w, unlinkat(stage, name, AT_REMOVEDIR));
-        }
-    }
-    buf_release(&names);
-    (void)close(stage);
     return rc < 0 ? rc
-                  : CHANGE(w, unlinkat(w->f->fd, FOLDER_STAGE, AT_REMOVEDIR));
+                  : disk_result(openat(p->parent, p->name, DISK_OPEN_FOLDER));
 }
 
-static int create_stage(struct writing *w)
+static int stage(struct writing *w, struct folder_entry *e)
 {
-    int rc = CHANGE(w, mkdirat(w->f->fd, FOLDER_STAGE, 0700));
-
-    if (rc == 0) {
-        w->stage = result(openat(w->f->fd, FOLDER_STAGE, OPEN_FOLDER));
-        rc = w->stage < 0 ? w->stage : 0;
+    if (!e->is_missing) {
+        return 0;
     }
-    return report(w, rc, FOLDER_STAGE);
-}
+    int rc = find_staged(w, e);
+    int fd = rc < 0 ? rc : create_staged(w, e->is_folder);
 
-static int stage_file(const struct writing *w, const char *name,
-                      struct bytes content, struct file_access access)
-{
-    int fd = CHANGE(w, openat(w->stage, name,
-                              O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-    int rc = 0;
-
+    if (fd == -EEXIST) {
+        folder_tree_add_problem(w->tree, w->f->path, text_bytes(e->name),
+                                "this volume cannot tell this name from that "
+                                "of another key: rename one of them");
+    }
     if (fd < 0) {
         return fd;
     }
-    alloc_announce(content.len);
-    for (size_t at = 0; rc >= 0 && at < content.len; at += (size_t)rc) {
-        rc = CHANGE(w, (int)write(fd, content.data + at, content.len - at));
+    alloc_announce(e->len);
+    for (size_t at = 0; rc >= 0 && at < e->len; at += (size_t)rc) {
+        rc = CHANGE(w, (int)write(fd, (char *)e->value + at, e->len - at));
     }
-    rc = rc < 0 ? rc : CHANGE(w, set_access(fd, access));
+    if (rc >= 0 && e->is_ours) {
+        rc = keep_attributes(w, e, fd);
+    }
+    rc = rc < 0 ? rc : CHANGE(w, set_access(fd, e->access));
+    platform_begin_write_out(fd, 0, e->len);
     return close(fd) < 0 && rc == 0 ? -errno : rc;
 }
 
-static int stage_folder(const struct writing *w, const char *name,
-                        struct file_access access)
+/* Sync and close `fd`, which may be an error instead. */
+static int sync_and_close(const struct writing *w, int fd)
 {
-    int rc = CHANGE(w, mkdirat(w->stage, name, 0700));
-    int fd = rc < 0 ? rc : result(openat(w->stage, name, OPEN_FOLDER));
+    int rc = fd < 0 ? fd : vfs_sync_result(CHANGE(w, platform_sync(fd)));
 
-    rc = fd < 0 ? fd : CHANGE(w, set_access(fd, access));
-    close_if_open(fd);
+    disk_close(fd);
     return rc;
 }
 
-/* In the stage, an entry is named after its index. */
-static const char *staged_name(size_t i, char out[static 21])
+/* We sync only after we have written all files. The disk has most of them by
+ * then, and one commit of its journal serves them all. */
+static int sync_staged(struct writing *w, struct folder_entry *e)
 {
-    (void)snprintf(out, 21, "%zu", i);
-    return out;
-}
-
-static int stage_missing(const struct writing *w)
-{
-    char name[21];
-    int rc = 0;
-
-    for (size_t i = 0; rc == 0 && i < w->tree->n; i++) {
-        const struct folder_entry *e = w->tree->entries[i];
-        struct bytes value = {e->value, e->len};
-
-        show_progress(w, "writing", i);
-        if (e->is_missing) {
-            rc = e->is_folder
-                     ? stage_folder(w, staged_name(i, name), e->access)
-                     : stage_file(w, staged_name(i, name), value, e->access);
-            (void)report(w, rc, e->name);
-        }
+    if (!e->is_missing) {
+        return 0;
     }
-    return rc;
-}
+    int rc = find_staged(w, e);
 
-/* Make all that we have written so far durable, and then replace the list if it
- * is out of date. See folder_tree_put_list for `has_missing`. */
-static int sync_and_save_list(struct writing *w, bool has_missing)
-{
-    struct file_access access = access_inside(access_of(&w->top), false);
-    struct buf list = {0};
-    int top = w->f->fd;
-
-    folder_tree_put_list(w->tree, has_missing, &list);
-    bool is_stale = !bytes_equal(buf_bytes(&list), buf_bytes(&w->list));
-    int rc = is_stale ? stage_file(w, "list", buf_bytes(&list), access) : 0;
-
-    rc = rc < 0 ? rc : vfs_sync_result(CHANGE(w, platform_sync_volume(top)));
-    if (rc == 0 && is_stale) {
-        rc = CHANGE(w, renameat(w->stage, "list", top, FOLDER_LIST));
-        rc = rc < 0 ? rc : vfs_sync_result(CHANGE(w, platform_sync(top)));
-    }
-    buf_release(&w->list);
-    w->list = list;
-    return report(w, rc, FOLDER_LIST);
+    return rc < 0 ? rc
+                  : sync_and_close(
+                        w, disk_result(openat(w->staged.parent, w->staged.name,
+                                              DISK_OPEN_FILE)));
 }
 
 /* --- step 4: changing the files --- */
 
-static int move_into_place(const struct writing *w, size_t i,
-                           const struct place *p)
+static int rename_staged(struct writing *w, const struct folder_entry *e,
+                         bool may_replace)
 {
-    struct folder_entry *e = w->tree->entries[i];
-    char name[21];
     struct stat st;
-    int rc;
+    int rc = find_staged(w, e);
 
-    /* Somebody may have created this file since step 1. On a volume that
-     * ignores case, that can even be ourselves, for another key. */
-    if (!e->is_ours && stat_place(p, &st) == 0) {
+    rc = rc < 0 ? rc : place_find(&w->place, w->f, e->name);
+    /* Somebody may have created this file since step 1. */
+    if (rc == 0 && !may_replace && place_stat(&w->place, &st) == 0) {
         return -EEXIST;
     }
-    rc =
-        CHANGE(w, renameat(w->stage, staged_name(i, name), p->parent, p->name));
-    if (rc == 0) {
-        e->is_ours = true;
-        w->f->n_written += !e->is_folder;
-    }
-    return rc;
+    e->parent->needs_sync = true;
+    return rc < 0 ? rc
+                  : CHANGE(w, renameat(w->staged.parent, w->staged.name,
+                                       w->place.parent, w->place.name));
 }
 
-static int add_missing(const struct writing *w)
+static int move_into_place(struct writing *w, struct folder_entry *e)
 {
-    int rc = 0;
+    if (!e->is_missing) {
+        return 0;
+    }
+    /* The content of a new subfolder has already moved with it. A name that we
+     * have cleared may still be in the kernel's cache under its new spelling.
+     */
+    int rc = e->parent->is_missing
+                 ? 0
+                 : rename_staged(w, e, e->is_ours || e->is_cleared);
 
-    for (size_t i = 0; rc == 0 && i < w->tree->n; i++) {
-        struct folder_entry *e = w->tree->entries[i];
-        struct place p;
-
-        show_progress(w, "moving into place", i);
-        if (!e->is_missing) {
-            continue;
-        }
-        rc = find_place(w, e, &p);
-        rc = rc < 0 ? rc : move_into_place(w, i, &p);
-        (void)report(w, rc, e->name);
+    if (rc == 0) {
+        e->is_ours = true;
+        e->was_executable = e->is_executable;
+        w->f->n_written += !e->is_folder;
     }
     return rc;
 }
@@ -563,26 +254,28 @@ static bool is_obsolete(const struct folder_entry *e)
     return e->is_ours && !e->is_wanted;
 }
 
-static int delete_entry(const struct writing *w, struct folder_entry *e)
+static int delete_entry(struct writing *w, struct folder_entry *e)
 {
     int flags = e->is_folder ? AT_REMOVEDIR : 0;
-    struct place p;
-    int rc = find_place(w, e, &p);
+    int rc = place_find(&w->place, w->f, e->name);
 
-    rc = rc < 0 ? rc : CHANGE(w, unlinkat(p.parent, p.name, flags));
-    if (rc == -ENOTEMPTY || rc == -EEXIST) {
-        return 0; /* our subfolder holds somebody else's files */
+    rc = rc < 0 ? rc
+                : CHANGE(w, unlinkat(w->place.parent, w->place.name, flags));
+    if (e->is_folder && (rc == -ENOTEMPTY || rc == -EEXIST || rc == -EBUSY)) {
+        return 0; /* it holds somebody else's files, or is a mount point */
     }
     if (rc < 0 && rc != -ENOENT) {
-        return report(w, rc, e->name);
+        return disk_report(w->f, rc, e->name, w->em);
     }
     e->is_ours = false;
+    e->needs_sync = false;
+    e->parent->needs_sync = true;
     w->f->n_deleted += !e->is_folder;
     return 0;
 }
 
 /* We go backwards, so that a subfolder comes after its content. */
-static int delete_obsolete(const struct writing *w, bool only_in_way)
+static int delete_obsolete(struct writing *w, bool only_in_way)
 {
     int rc = 0;
 
@@ -590,7 +283,8 @@ static int delete_obsolete(const struct writing *w, bool only_in_way)
         struct folder_entry *e = w->tree->entries[i - 1];
 
         if (is_obsolete(e) && (e->is_in_way || !only_in_way)) {
-            show_progress(w, "deleting", w->tree->n - i);
+            meter_count(&progress_line, "deleting", w->tree->n - i, w->tree->n,
+                        "files");
             rc = delete_entry(w, e);
         }
     }
@@ -599,61 +293,109 @@ static int delete_obsolete(const struct writing *w, bool only_in_way)
 
 /* We delete as late as we can, so that a renamed file is never missing under
  * both names. */
-static int change_files(const struct writing *w)
+static int change_files(struct writing *w)
 {
     int rc = delete_obsolete(w, true);
 
-    rc = rc < 0 ? rc : add_missing(w);
+    rc = rc < 0 ? rc : for_each(w, "moving into place", move_into_place);
     return rc < 0 ? rc : delete_obsolete(w, false);
+}
+
+/* --- steps 2 and 5: the list --- */
+
+static int sync_folder(struct writing *w, struct folder_entry *e)
+{
+    if (!e->needs_sync) {
+        return 0;
+    }
+    e->needs_sync = false;
+    return sync_and_close(w, disk_open_folder(w->f, text_bytes(e->name)));
+}
+
+static int replace_list(struct writing *w, const struct buf *list)
+{
+    char name[] = FOLDER_LIST;
+    struct folder_entry e = {
+        .name = name,
+        .value = list->data,
+        .len = list->len,
+        .parent = &w->tree->top,
+        .is_missing = true,
+        .access = disk_access_inside(w->tree->top.access, false),
+    };
+    int rc = stage(w, &e);
+
+    rc = rc < 0 ? rc : sync_staged(w, &e);
+    rc = rc < 0 ? rc : rename_staged(w, &e, true);
+    return rc < 0 ? rc : sync_folder(w, e.parent);
+}
+
+/* Replace the list if it is out of date. See folder_tree_put_list for
+ * `has_missing`. */
+static int save_list(struct writing *w, bool has_missing)
+{
+    struct buf list = {};
+
+    folder_tree_put_list(w->tree, has_missing, &list);
+    int rc = bytes_equal(buf_bytes(&list), buf_bytes(&w->f->list))
+                 ? 0
+                 : replace_list(w, &list);
+
+    buf_release(&w->f->list);
+    w->f->list = list;
+    return disk_report(w->f, rc, FOLDER_LIST, w->em);
 }
 
 /* --- the whole export --- */
 
-static bool has_work(const struct writing *w)
+static bool has_changes(const struct folder_tree *t)
 {
-    struct buf list = {0};
-    bool is_needed;
-
-    folder_tree_put_list(w->tree, false, &list);
-    is_needed = !bytes_equal(buf_bytes(&list), buf_bytes(&w->list));
-    buf_release(&list);
-    for (size_t i = 0; !is_needed && i < w->tree->n; i++) {
-        const struct folder_entry *e = w->tree->entries[i];
-
-        is_needed = e->is_missing || is_obsolete(e);
+    for (size_t i = 0; i < t->n; i++) {
+        if (t->entries[i]->is_missing || is_obsolete(t->entries[i])) {
+            return true;
+        }
     }
-    return is_needed;
+    return false;
 }
 
 /* Carry out steps 2 to 5. */
 static int update(struct writing *w)
 {
-    int rc = create_stage(w);
+    int rc = save_list(w, true);
 
-    rc = rc < 0 ? rc : stage_missing(w);
-    rc = rc < 0 ? rc : sync_and_save_list(w, true);
-    if (rc == 0) {
-        rc = change_files(w);
-        if (rc < 0) {
-            /* Keep the first error. But the list must not claim the names that
-             * we have failed to make. */
-            w->em = NULL;
-        }
-        int list_rc = sync_and_save_list(w, false);
-
-        rc = rc < 0 ? rc : list_rc;
+    if (rc < 0) {
+        return rc;
     }
-    close_if_open(w->stage);
-    /* If this fails, the next export removes the stage. */
-    (void)remove_stage(w);
-    return rc;
+    rc = for_each(w, "writing", stage);
+    rc = rc < 0 ? rc : for_each(w, "syncing", sync_staged);
+    rc = rc < 0 ? rc : change_files(w);
+    if (rc < 0) {
+        /* Keep the first error. But the list must not claim the names that we
+         * have failed to make. */
+        w->em = nullptr;
+    }
+    int end_rc = for_each(w, "cleaning up", remove_stage);
+
+    end_rc = end_rc < 0 ? end_rc : for_each(w, "syncing", sync_folder);
+    end_rc = end_rc < 0 ? end_rc : save_list(w, false);
+    return rc < 0 ? rc : end_rc;
 }
 
-/* The lock ends with our process, so a crash cannot leave it behind. */
+/* The lock ends with our process, so a crash cannot leave it behind. But an
+ * export that is suspended keeps it, and the log should tell that. */
 static int open_and_lock(struct export_folder *f)
 {
     f->fd = open(f->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return f->fd < 0 ? -errno : result(flock(f->fd, LOCK_EX));
+    int rc = f->fd < 0 ? -errno : disk_result(flock(f->fd, LOCK_EX | LOCK_NB));
+
+    if (rc == -EWOULDBLOCK) {
+        (void)fprintf(stderr,
+                      "waiting for another export, or another program that has "
+                      "locked %s, to end\n",
+                      f->path);
+        rc = disk_result(flock(f->fd, LOCK_EX));
+    }
+    return rc;
 }
 
 int export_folder_open(struct export_folder *f, const char *path,
@@ -665,21 +407,28 @@ int export_folder_open(struct export_folder *f, const char *path,
         .path = xasprintf("%s%s", path, text_ends_in(path, "/") ? "" : "/")};
     folder_tree_init(&f->tree, prefix);
     rc = open_and_lock(f);
-    return rc == 0 || rc == -ENOENT ? 0 : errmsg_set(em, rc, "%s", path);
+    if (rc < 0) {
+        return rc == -ENOENT ? 0 : errmsg_set(em, rc, "%s", path);
+    }
+    rc = disk_read_file(f->fd, FOLDER_LIST, &f->list);
+    f->tree.position =
+        folder_tree_listed_position(&f->tree, buf_bytes(&f->list));
+    return rc == -ENOENT ? 0 : disk_report(f, rc, FOLDER_LIST, em);
 }
 
 void export_folder_close(struct export_folder *f)
 {
-    close_if_open(f->fd);
+    disk_close(f->fd);
     folder_tree_release(&f->tree);
+    buf_release(&f->list);
     xfree(f->path);
 }
 
-/* We refuse to empty a folder. It is far more likely that the prefix is
- * mistyped, or that we have asked a new cluster or the wrong one. */
+/* We empty a folder only if its keys have been deleted. Otherwise the prefix is
+ * mistyped, or we have asked a new cluster or the wrong one. */
 static int check_keys(struct export_folder *f, struct errmsg *em)
 {
-    if (f->tree.n_keys == 0) {
+    if (f->tree.n_keys == 0 && !f->is_same_history) {
         return errmsg_text(em, ERR_NOT_FOUND,
                            "no key begins with %s, so nothing was changed: "
                            "check the prefix and the cluster, or delete the "
@@ -713,35 +462,41 @@ static int create_folder(struct export_folder *f, struct errmsg *em)
     return 0;
 }
 
-static int read_list(struct writing *w)
+static int take_list(struct export_folder *f, struct errmsg *em)
 {
-    int rc = read_file(w->f->fd, FOLDER_LIST, &w->list);
+    int rc = folder_tree_read_list(&f->tree, buf_bytes(&f->list), em);
 
-    if (rc < 0) {
-        return rc == -ENOENT ? 0 : report(w, rc, FOLDER_LIST);
-    }
-    rc = folder_tree_read_list(w->tree, buf_bytes(&w->list), w->em);
-    return rc < 0 ? errmsg_prefix(w->em, rc, "%s", w->f->path) : 0;
+    folder_tree_sort(&f->tree);
+    return rc < 0 ? errmsg_prefix(em, rc, "%s", f->path) : 0;
 }
 
 int export_folder_write(struct export_folder *f, struct errmsg *em)
 {
-    struct last_parent last = {.fd = -1};
-    struct writing w = {
-        .f = f, .tree = &f->tree, .em = em, .stage = -1, .last = &last};
+    struct writing w = {.f = f,
+                        .tree = &f->tree,
+                        .em = em,
+                        .place.parent = -1,
+                        .staged.parent = -1};
     int rc = check_keys(f, em);
 
     if (rc == 0 && f->fd < 0) {
         rc = create_folder(f, em);
     }
-    rc = rc < 0 ? rc : report(&w, result(fstat(f->fd, &w.top)), "");
-    rc = rc < 0 ? rc : read_list(&w);
-    rc = rc < 0 ? rc : compare(&w);
-    rc = rc < 0 ? rc : report(&w, remove_stage(&w), FOLDER_STAGE);
-    if (rc == 0 && has_work(&w)) {
+    rc = rc < 0 ? rc : take_list(f, em);
+    rc = rc < 0 ? rc : for_each(&w, "cleaning up", remove_stage);
+    rc = rc < 0 ? rc : export_compare(f, em);
+    if (rc == 0) {
+        /* The position moves with each write to the cluster. That alone is no
+         * reason to write the list. */
+        if (has_changes(&f->tree) ||
+            f->position.epoch != f->tree.position.epoch) {
+            f->tree.position = f->position;
+        }
         rc = update(&w);
+        /* If this fails, the next export removes the stage. */
+        (void)remove_stage(&w, &f->tree.top);
     }
-    close_if_open(last.fd);
-    buf_release(&w.list);
+    place_release(&w.place);
+    place_release(&w.staged);
     return rc;
 }

@@ -12,6 +12,14 @@ struct export_folder {
     char *path; /* ends in a slash; owned */
     int fd;     /* holds the lock; -1 if the folder does not exist yet */
     struct folder_tree tree; /* the caller adds the keys to this */
+    struct buf list;         /* what FOLDER_LIST holds at the moment */
+
+    /* The caller sets these, if it knows them. `position` is where the
+     * cluster's log was when it read the keys. `is_same_history` says that the
+     * keys are a later state of those in the folder, as tree.position has
+     * proved. */
+    struct log_position position;
+    bool is_same_history;
 
     /* If this is set, we call it before each change on the disk. Tests use it
      * to make that change fail with -errno, or to end the process there. */
@@ -21,8 +29,6 @@ struct export_folder {
     uint64_t n_written;
     uint64_t n_deleted;
     uint64_t n_unchanged;
-    /* Unchanged files that no export has made. We cannot update those later. */
-    uint64_t n_foreign;
 };
 
 /* Open and lock the folder `path`, if it exists. `prefix` is borrowed. Close
@@ -34,7 +40,7 @@ void export_folder_close(struct export_folder *f);
 /* Make the folder equal to the keys in f->tree, and create it if necessary.
  *
  * Errors after which no file has changed:
- *   ERR_NOT_FOUND  there are no keys
+ *   ERR_NOT_FOUND  there are no keys, and is_same_history is not set
  *   ERR_REFUSED    see f->tree.problems; or the folder is another prefix's
  *   ERR_DAMAGED    the list of files is damaged
  *   ERR_CHANGED    another export has created the folder, perhaps with newer

@@ -21,6 +21,16 @@ bool folder_name_is_reserved(struct bytes part)
     return false;
 }
 
+struct bytes folder_name_marked(struct bytes name)
+{
+    size_t len = name.len - min_size(name.len, strlen(FOLDER_MARK));
+    bool is_mark =
+        len > 0 &&
+        text_is((struct bytes){name.data + len, name.len - len}, FOLDER_MARK);
+
+    return (struct bytes){name.data, is_mark ? len : 0};
+}
+
 const char *folder_name_problem(struct bytes name)
 {
     if (name.len == 0 || name.data[name.len - 1] == '/') {
@@ -44,7 +54,7 @@ const char *folder_name_problem(struct bytes name)
         if (part.len > NAME_MAX) {
             return "a part of it is too long for a file name";
         }
-        if (folder_name_is_reserved(part)) {
+        if (folder_name_is_reserved(part) || folder_name_marked(part).len > 0) {
             return "the name is reserved for git or for the export itself";
         }
     }

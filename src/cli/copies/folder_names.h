@@ -11,8 +11,18 @@
 /* An export lists the files that it has made in this file. */
 #define FOLDER_LIST ".raftexample-files"
 
-/* An export writes files in this subfolder, before it moves them into place. */
+/* Each folder that an export changes has this subfolder for a while. The new
+ * files wait in it, until the export moves them into place. */
 #define FOLDER_STAGE ".raftexample-new"
+
+/* A key has no mode. So an executable file has a second key without a value,
+ * its "mark", whose name is that of the file with this ending. As an ordinary
+ * key, the mark follows its file through exports, undos and backups. */
+#define FOLDER_MARK ".raftexample-executable"
+
+/* If `name` is a mark, return the name of its file. Otherwise the result is
+ * empty. */
+struct bytes folder_name_marked(struct bytes name);
 
 /* Return whether `part`, one part of a path, belongs to git or to an export. We
  * neither import such files nor write keys to them. */

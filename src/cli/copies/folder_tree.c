@@ -18,7 +18,12 @@ static struct bytes name_of(const void *entry)
 
 void folder_tree_init(struct folder_tree *t, const char *prefix)
 {
-    *t = (struct folder_tree){.prefix = prefix};
+    static char no_name[] = "";
+
+    *t = (struct folder_tree){
+        .prefix = prefix,
+        .top = {.name = no_name, .is_folder = true, .is_on_disk = true},
+    };
     map_init(&t->by_name, name_of, platform_uptime_ms());
 }
 
@@ -40,15 +45,24 @@ struct folder_entry *folder_tree_find(const struct folder_tree *t,
     return map_find(&t->by_name, name);
 }
 
+/* Adding an entry also adds the subfolders above it. */
 static struct folder_entry *find_or_add(struct folder_tree *t,
                                         struct bytes name)
 {
-    struct folder_entry *e = folder_tree_find(t, name);
+    struct folder_entry *e =
+        name.len == 0 ? &t->top : folder_tree_find(t, name);
 
     if (e != NULL) {
         return e;
     }
+    const uint8_t *slash =
+        text_find_last((struct bytes){name.data, name.len - 1}, '/');
+
     e = xcalloc(1, sizeof(*e));
+    e->parent = find_or_add(
+        t,
+        (struct bytes){name.data,
+                       slash == nullptr ? 0 : (size_t)(slash - name.data) + 1});
     e->name = xasprintf("%.*s", (int)name.len, (const char *)name.data);
     e->is_folder = text_ends_in(e->name, "/");
     t->entries =
@@ -81,68 +95,89 @@ void folder_tree_add_problem(struct folder_tree *t, const char *before,
     buf_printf(&t->problems, ": %s\n", why);
 }
 
+/* Return why `name` can be neither a file nor, with its final slash, a folder.
+ */
+static const char *entry_problem(struct bytes name)
+{
+    if (name.len > 0 && name.data[name.len - 1] == '/') {
+        name.len--;
+    }
+    return folder_name_problem(name);
+}
+
 void folder_tree_add_key(struct folder_tree *t, struct bytes name,
                          struct bytes value)
 {
-    const char *why = folder_name_problem(name);
-    struct folder_entry *e = NULL;
+    struct bytes marked = folder_name_marked(name);
+
+    if (name.len == 0 && value.len == 0) {
+        return; /* Consul's key for the folder itself */
+    }
+    if (folder_name_problem(marked) == nullptr) {
+        find_or_add(t, marked)->is_executable = true;
+        return;
+    }
+    const char *why =
+        value.len == 0 ? entry_problem(name) : folder_name_problem(name);
+    struct folder_entry *e = why == nullptr ? find_or_add(t, name) : nullptr;
 
     t->n_keys++;
-    if (why == NULL && folder_tree_find(t, name) != NULL) {
+    if (e != nullptr && e->is_wanted && !e->is_folder) {
         why = "this key exists twice, with different escapes in its prefix";
     }
     if (why != NULL) {
         folder_tree_add_problem(t, t->prefix, name, why);
         return;
     }
-    for (size_t len = 1; len <= name.len; len++) {
-        if (len == name.len || name.data[len - 1] == '/') {
-            const struct folder_entry *parent = e;
+    if (!e->is_folder) {
+        e->value = xmemdup(value.data, value.len);
+        e->len = value.len;
+    }
+    for (; e != nullptr; e = e->parent) {
+        e->is_wanted = true;
+    }
+}
 
-            e = find_or_add(t, (struct bytes){name.data, len});
-            e->parent = parent;
-            e->is_wanted = true;
+/* Return the first key in the folder at index `i`, which may be the folder's
+ * own. The entries must be sorted. */
+static const struct folder_entry *example_in(const struct folder_tree *t,
+                                             size_t i)
+{
+    const struct folder_entry *e = t->entries[i];
+
+    while (e->is_folder && ++i < t->n &&
+           text_starts_with(name_of(t->entries[i]), e->name)) {
+        if (t->entries[i]->is_wanted) {
+            e = t->entries[i];
         }
     }
-    ASSERT(e != NULL);
-    e->value = xmemdup(value.data, value.len);
-    e->len = value.len;
+    return e;
 }
 
 void folder_tree_check(struct folder_tree *t)
 {
+    folder_tree_sort(t);
     for (size_t i = 0; i < t->n; i++) {
         const struct folder_entry *e = t->entries[i];
-        struct bytes as_file = name_of(e);
+        struct bytes name = name_of(e);
 
-        as_file.len--;
-        if (e->is_folder && folder_tree_find(t, as_file) != NULL) {
+        name.len--;
+        const struct folder_entry *file =
+            e->is_folder && e->is_wanted ? folder_tree_find(t, name) : nullptr;
+
+        if (file != nullptr && file->is_wanted) {
             struct buf why = {0};
-            size_t first = i;
 
-            /* We added the folder for the first file that follows it. */
-            while (t->entries[first]->is_folder) {
-                first++;
-            }
             buf_append_str(&why, "it is also a folder, with keys such as ");
             text_put_shown(&why, text_bytes(t->prefix));
-            text_put_shown(&why, name_of(t->entries[first]));
-            folder_tree_add_problem(t, t->prefix, as_file, buf_cstr(&why));
+            text_put_shown(&why, name_of(example_in(t, i)));
+            folder_tree_add_problem(t, t->prefix, name, buf_cstr(&why));
             buf_release(&why);
         }
     }
 }
 
 /* --- the list of what exports have made --- */
-
-/* We delete what the list names, so it gets the same checks as a key. */
-static bool is_valid_in_list(struct bytes name)
-{
-    if (name.len > 0 && name.data[name.len - 1] == '/') {
-        name.len--;
-    }
-    return folder_name_problem(name) == NULL;
-}
 
 static int refuse_prefix(const struct folder_tree *t, struct bytes listed,
                          struct errmsg *em)
@@ -164,7 +199,14 @@ static int refuse_prefix(const struct folder_tree *t, struct bytes listed,
 static bool take_listed(struct folder_tree *t, struct bytes name,
                         struct bytes rest)
 {
-    if (!is_valid_in_list(name)) {
+    struct bytes marked = folder_name_marked(name);
+
+    if (folder_name_problem(marked) == nullptr) {
+        find_or_add(t, marked)->was_executable = true;
+        return true;
+    }
+    /* We delete what the list names, so it gets the same checks as a key. */
+    if (entry_problem(name) != nullptr) {
         return false;
     }
     struct folder_entry *e = find_or_add(t, name);
@@ -174,6 +216,21 @@ static bool take_listed(struct folder_tree *t, struct bytes name,
     return !e->is_in_doubt ||
            (text_get_u64(text_cut(&rest, '\t'), UINT64_MAX, &e->planned_size) &&
             text_get_hex(rest, &e->planned_crc));
+}
+
+struct log_position folder_tree_listed_position(const struct folder_tree *t,
+                                                struct bytes list)
+{
+    struct bytes line = text_cut(&list, '\n');
+    struct log_position position = {};
+    struct buf prefix = {};
+
+    if (pair_json_get_key(&prefix, text_cut(&line, '\t')) &&
+        text_is(buf_bytes(&prefix), t->prefix)) {
+        (void)log_position_parse(line, &position);
+    }
+    buf_release(&prefix);
+    return position;
 }
 
 int folder_tree_read_list(struct folder_tree *t, struct bytes list,
@@ -211,7 +268,7 @@ void folder_tree_put_list(const struct folder_tree *t, bool has_missing,
                           struct buf *list)
 {
     put_name(list, t->prefix);
-    buf_append_byte(list, '\n');
+    buf_printf(list, "\t%s\n", log_position_print(t->position).text);
     for (size_t i = 0; i < t->n; i++) {
         const struct folder_entry *e = t->entries[i];
 
@@ -224,5 +281,12 @@ void folder_tree_put_list(const struct folder_tree *t, bool has_missing,
                        crc32c(0, e->value, e->len));
         }
         buf_append_byte(list, '\n');
+        if (e->was_executable || e->is_executable) {
+            char *mark = xasprintf("%s" FOLDER_MARK, e->name);
+
+            put_name(list, mark);
+            buf_append_byte(list, '\n');
+            xfree(mark);
+        }
     }
 }

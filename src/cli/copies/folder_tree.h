@@ -3,9 +3,10 @@
  * no I/O. export_folder.h compares the tree with the disk.
  *
  * An export remembers what it has made in the file FOLDER_LIST. That list has
- * the prefix in its first line, and then a line for each name:
+ * the prefix in its first line, with the position of the cluster's log after a
+ * tab. Then it has a line for each name, including marks (folder_names.h):
  *
- *   {"key":"/config/"}
+ *   {"key":"/config/"}	8410127-52
  *   {"key":"db/"}
  *   {"key":"db/port"}
  *
@@ -19,6 +20,7 @@
 
 #include <sys/types.h>
 
+#include "httpapi/log_position.h"
 #include "src/base/buf.h"
 #include "src/base/err.h"
 #include "src/base/map.h"
@@ -33,30 +35,42 @@ struct folder_entry {
     char *name;  /* a subfolder's name ends in a slash; owned */
     void *value; /* content of a wanted file; owned */
     size_t len;
-    /* The subfolder that holds a wanted entry, or NULL at the top. */
-    const struct folder_entry *parent;
+    struct folder_entry *parent; /* nullptr only for folder_tree.top */
     bool is_folder;
-    bool is_wanted; /* the keys need it */
-    bool is_ours;   /* an export has made it */
+    bool is_wanted;     /* the keys need it */
+    bool is_ours;       /* an export has made it, or taken it over */
+    bool is_executable; /* the keys have a mark for it */
+    /* The file may be executable because of an earlier mark. If it is so for
+     * another reason, that is the operator's choice, and we keep it. */
+    bool was_executable;
     /* The export that was about to make this file has crashed. The file is only
      * ours if it has this size and checksum. */
     bool is_in_doubt;
     uint64_t planned_size;
     uint64_t planned_crc;
 
-    /* export_folder.c fills in the rest. */
+    /* export_compare.c fills in these fields. */
+    bool is_on_disk; /* its folder has this name, in exactly this spelling */
+    ino_t inode;     /* if it is ours */
     bool is_missing; /* it is wanted, and we must write or create it */
     bool is_in_way;  /* it must go before a wanted entry can take its name */
+    bool is_cleared; /* it takes the name of an entry that is in the way */
     struct file_access access; /* what a wanted entry has, or will get */
+
+    /* export_folder.c keeps these for folders. */
+    bool has_stage;
+    bool needs_sync;
 };
 
 struct folder_tree {
-    const char *prefix; /* borrowed */
+    const char *prefix;      /* borrowed */
+    struct folder_entry top; /* the folder itself; not among the entries */
     struct folder_entry **entries;
     size_t n;
     size_t cap;
     struct map by_name;
     uint64_t n_keys;
+    struct log_position position; /* of the keys in the list, or zeros */
     struct buf problems; /* a line for each key that cannot be exported */
 };
 
@@ -64,7 +78,8 @@ void folder_tree_init(struct folder_tree *t, const char *prefix);
 void folder_tree_release(struct folder_tree *t);
 
 /* Add the key with this `name` behind the prefix, and the subfolders that it
- * needs. If it cannot be a file, we add a line to t->problems instead. */
+ * needs. If it cannot be a file, we add a line to t->problems instead. An empty
+ * key whose name ends in a slash is a folder, as in Consul. */
 void folder_tree_add_key(struct folder_tree *t, struct bytes name,
                          struct bytes value);
 
@@ -83,6 +98,11 @@ struct folder_entry *folder_tree_find(const struct folder_tree *t,
 
 /* Sort t->entries by name, so that each subfolder precedes its content. */
 void folder_tree_sort(struct folder_tree *t);
+
+/* Return the position that `list` has saved, or zeros if it has none for our
+ * prefix. */
+struct log_position folder_tree_listed_position(const struct folder_tree *t,
+                                                struct bytes list);
 
 /* Mark the names in `list` as ours. Returns ERR_REFUSED if the list is that of
  * another prefix, and ERR_DAMAGED if no export can have written it. */

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <uv.h>
 
@@ -18,9 +19,11 @@
 #include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/progress_line.h"
+#include "src/cli/copies/folder_tree.h"
 #include "src/cli/copies/import_file.h"
 #include "src/cli/copies/import_folder.h"
 #include "src/cli/copies/import_report.h"
+#include "src/cli/copies/import_secrets.h"
 #include "src/cli/copies/import_write.h"
 #include "src/cli/terminal.h"
 
@@ -29,7 +32,8 @@ struct import {
     bool is_stdin;
     bool is_folder;
     struct key_prefix from;
-    struct buf name; /* of the key that we are adding */
+    struct buf name;    /* of the key that we are adding */
+    struct buf refused; /* a line for each file that we must not import */
     struct import_notes notes;
     uint64_t n_expired;
     bool has_revisions; /* the input says when some key was exported */
@@ -39,23 +43,64 @@ struct import {
 
 /* --- reading the input --- */
 
-/* Add a key whose name is --to, if that is set, followed by `rest`. */
+static const char *target_of(const struct import *im)
+{
+    return im->c->target == nullptr ? "" : im->c->target;
+}
+
+/* Return the name that is --to, if that is set, followed by `rest` and `end`.
+ */
+static struct bytes name_for(struct import *im, struct bytes rest,
+                             const char *end)
+{
+    buf_reset(&im->name);
+    buf_append_str(&im->name, target_of(im));
+    buf_append(&im->name, rest.data, rest.len);
+    buf_append_str(&im->name, end);
+    return buf_bytes(&im->name);
+}
+
 static struct import_key *add_key(struct import *im, struct bytes rest,
                                   struct bytes value)
 {
-    buf_reset(&im->name);
-    buf_append_str(&im->name, im->c->target == NULL ? "" : im->c->target);
-    buf_append(&im->name, rest.data, rest.len);
     meter_count(&progress_line, "reading", im->plan.n_keys, 0, "keys");
-    return import_plan_add(&im->plan, buf_bytes(&im->name), value);
+    return import_plan_add(&im->plan, name_for(im, rest, ""), value);
 }
 
-/* Implements import_folder_cb. */
-static int take_file(void *import, struct bytes name, struct bytes content,
-                     struct errmsg *em)
+/* Return `key` as the name of a file in an export of the widest prefix. */
+static struct bytes as_file(struct bytes key)
 {
-    (void)em;
-    (void)add_key(import, name, content);
+    size_t skip = text_starts_with(key, "/");
+
+    return (struct bytes){key.data + skip, key.len - skip};
+}
+
+/* Implements import_folder_cb. We go on after a file that we refuse, so that
+ * the user learns of all such files at once. */
+static int take_file(void *import, const struct import_entry *e,
+                     struct errmsg *)
+{
+    struct import *im = import;
+    struct bytes key = name_for(im, e->name, "");
+
+    if (key.data[key.len - 1] == '/') {
+        buf_append(&im->plan.empty_folders, key.data, key.len);
+        buf_append_byte(&im->plan.empty_folders, 0);
+        return 0;
+    }
+    const char *why = folder_name_problem(as_file(key));
+
+    why = why != nullptr ? why : import_secrets_problem(e, &im->c->to);
+    if (why != nullptr) {
+        text_put_shown(&im->refused, e->name);
+        buf_printf(&im->refused, ": %s\n", why);
+        return 0;
+    }
+    (void)add_key(im, e->name, e->content);
+    if (e->is_executable) {
+        (void)import_plan_add(&im->plan, name_for(im, e->name, FOLDER_MARK),
+                              (struct bytes){});
+    }
     return 0;
 }
 
@@ -64,15 +109,21 @@ static int take_line(void *import, struct change_line *l, struct errmsg *em)
 {
     struct import *im = import;
     struct bytes from = key_prefix_of(&im->from, buf_bytes(&l->key));
+    struct bytes rest = {l->key.data + from.len, l->key.len - from.len};
 
     (void)em;
     if (from.data == NULL) {
         (void)snprintf(l->problem, sizeof(l->problem),
                        "its key does not begin with %s", im->c->from);
+    } else if (text_ends_in(target_of(im), "/") &&
+               text_starts_with(rest, "/") &&
+               (im->c->from == nullptr || !text_ends_in(im->c->from, "/"))) {
+        (void)snprintf(l->problem, sizeof(l->problem),
+                       "its key would get two slashes in a row: let --from end "
+                       "in a slash");
     } else if (l->has_expired) {
         im->n_expired++;
     } else {
-        struct bytes rest = {l->key.data + from.len, l->key.len - from.len};
         struct import_key *k = add_key(im, rest, buf_bytes(&l->value));
 
         k->ttl_s = l->ttl;
@@ -115,10 +166,61 @@ static int read_input(struct import *im, struct errmsg *em)
                  : read_file(im, em);
 
     progress_line_clear();
+    if (rc == 0 && im->refused.len > 0) {
+        (void)fputs(buf_cstr(&im->refused), stderr);
+        return errmsg_text(em, ERR_REFUSED,
+                           "the files above cannot be imported, so nothing was "
+                           "changed: move them out of %s" SEE_CHECK_FOLDERS,
+                           im->c->words[1]);
+    }
     return rc;
 }
 
 /* --- mistakes in the flags and in the input --- */
+
+static bool has_terminal(const struct import *im)
+{
+    return uv_guess_handle(im->is_stdin ? 2 : 0) == UV_TTY;
+}
+
+/* An empty variable in "/config/$team/" would give keys that no machine can
+ * write as files. */
+static int check_target(const struct import *im, struct errmsg *em)
+{
+    struct bytes folder = as_file(text_bytes(target_of(im)));
+
+    if (folder.len == 0 || !text_ends_in(target_of(im), "/")) {
+        return 0;
+    }
+    folder.len--;
+    const char *why = text_ends_in(target_of(im), "//")
+                          ? "it has two slashes in a row"
+                          : folder_name_problem(folder);
+
+    return why == nullptr
+               ? 0
+               : errmsg_text(
+                     em, ERR_USAGE,
+                     "--to %s cannot be a folder, because %s" SEE_CHECK_FOLDERS,
+                     target_of(im), why);
+}
+
+/* The same variable in "/$team" would delete the keys of all teams. So a slash
+ * alone is only enough if we are going to ask. */
+static int check_prune(const struct import *im, struct errmsg *em)
+{
+    const struct command_line *c = im->c;
+
+    if (c->prune.n == 0 || strcmp(c->prune.items[0], "/") != 0 ||
+        (has_terminal(im) && !c->yes)) {
+        return 0;
+    }
+    return errmsg_text(
+        em, ERR_USAGE,
+        "--prune / may come from an empty variable, so nothing was "
+        "changed: for one folder, write --prune /FOLDER/; for all "
+        "keys below /, write --prune '/*'" SEE_CHECK_FOLDERS);
+}
 
 static int check_flags(const struct import *im, struct errmsg *em)
 {
@@ -130,10 +232,8 @@ static int check_flags(const struct import *im, struct errmsg *em)
             "--prune can be set only once: name a folder that "
             "contains both, or run one import for each" SEE_CHECK_IMPORTS);
     }
-    if (!im->is_folder && (c->from == NULL) != (c->target == NULL)) {
-        return errmsg_text(em, ERR_USAGE,
-                           "--from and --to must be set together, unless you "
-                           "import a folder");
+    if (!im->is_folder && c->from != nullptr && c->target == nullptr) {
+        return errmsg_text(em, ERR_USAGE, "--from needs --to");
     }
     if (im->is_folder && (c->from != NULL || c->target == NULL ||
                           !text_ends_in(c->target, "/"))) {
@@ -142,7 +242,9 @@ static int check_flags(const struct import *im, struct errmsg *em)
                            "with a slash, such as /config/, and no --from",
                            c->words[1]);
     }
-    return 0;
+    int rc = check_target(im, em);
+
+    return rc < 0 ? rc : check_prune(im, em);
 }
 
 /* Refuse an input with which --prune would delete too much. */
@@ -215,6 +317,31 @@ static void print_notes(const struct import_notes *n)
     }
 }
 
+/* Consul lets a key have a value and also keys below it. That is fine for keys,
+ * but people who come from consul-template will want files. */
+static void warn_unless_files(const struct import *im)
+{
+    struct folder_tree t;
+    size_t skip = strlen(target_of(im));
+
+    folder_tree_init(&t, target_of(im));
+    for (size_t i = 0; i < im->plan.n_keys; i++) {
+        const struct import_key *k = im->plan.keys[i];
+
+        folder_tree_add_key(
+            &t, (struct bytes){k->name.data + skip, k->name.len - skip},
+            k->value);
+    }
+    folder_tree_check(&t);
+    if (t.problems.len > 0) {
+        (void)fprintf(
+            stderr,
+            "warning: export --into cannot write these keys as files:\n%s",
+            buf_cstr(&t.problems));
+    }
+    folder_tree_release(&t);
+}
+
 /* --- making and showing the plan --- */
 
 static int make_plan(struct import *im, struct errmsg *em)
@@ -226,6 +353,9 @@ static int make_plan(struct import *im, struct errmsg *em)
         return rc;
     }
     print_notes(&im->notes);
+    if (im->notes.is_consul && text_ends_in(target_of(im), "/")) {
+        warn_unless_files(im);
+    }
     rc = import_plan_compare(&im->plan, &im->c->to, em);
     if (rc < 0) {
         return errmsg_prefix(em, rc, "nothing was changed");
@@ -256,12 +386,14 @@ static int make_parts(struct import *im, struct errmsg *em)
     return 0;
 }
 
-static int show_changes(const struct import *im, bool has_reader,
+/* Values may be secret, and a file or a pipe often ends in a pipeline's log. */
+static int show_changes(const struct import *im, bool is_reviewed,
                         struct errmsg *em)
 {
-    enum import_view view = im->c->json  ? IMPORT_VIEW_JSON
-                            : has_reader ? IMPORT_VIEW_DIFF
-                                         : IMPORT_VIEW_NAMES;
+    enum import_view view = im->c->json ? IMPORT_VIEW_JSON
+                            : is_reviewed && isatty(STDOUT_FILENO)
+                                ? IMPORT_VIEW_DIFF
+                                : IMPORT_VIEW_NAMES;
 
     return import_report_changes(&im->plan, view, em);
 }
@@ -318,16 +450,15 @@ static void put_question(struct buf *b, const struct import *im)
 
 static int show_and_confirm(const struct import *im, struct errmsg *em)
 {
-    bool has_terminal = uv_guess_handle(im->is_stdin ? 2 : 0) == UV_TTY;
     struct buf question = {0};
 
     if (!im->c->yes) {
         put_question(&question, im);
     }
     bool must_ask = question.len > 0;
-    int rc = show_changes(im, must_ask && has_terminal, em);
+    int rc = show_changes(im, must_ask && has_terminal(im), em);
 
-    if (rc == 0 && must_ask && !has_terminal) {
+    if (rc == 0 && must_ask && !has_terminal(im)) {
         rc = errmsg_text(em, ERR_REFUSED,
                          "there is no terminal to ask for confirmation, so "
                          "nothing was changed: add --dry-run to see the "
@@ -344,8 +475,8 @@ static int show_and_confirm(const struct import *im, struct errmsg *em)
 
 static int carry_out(struct import *im, struct errmsg *em)
 {
-    size_t n_unchanged = 0;
     struct buf summary = {0};
+    struct buf changed = {};
     int rc = make_parts(im, em);
 
     rc = rc < 0 ? rc : show_and_confirm(im, em);
@@ -353,25 +484,16 @@ static int carry_out(struct import *im, struct errmsg *em)
         return rc;
     }
     /* We count before we write, because that can replace the plan. */
-    for (size_t i = 0; i < im->plan.n_keys; i++) {
-        const struct import_key *k = im->plan.keys[i];
-
-        n_unchanged += k->is_in_input && k->action == IMPORT_KEEP;
-    }
     import_report_result(&summary, &im->plan);
+    import_report_changed(&changed, &im->plan);
     rc = import_write(&im->plan, &im->parts, em);
-    if (rc < 0) {
-        buf_release(&summary);
-        return rc;
+    if (rc == 0) {
+        print_summary(im, &summary);
+        (void)fputs(buf_cstr(&changed), stderr);
     }
-    print_summary(im, &summary);
-    if (n_unchanged > 0) {
-        (void)fprintf(stderr,
-                      "%zu of them were unchanged, and were not written "
-                      "again\n",
-                      n_unchanged);
-    }
-    return 0;
+    buf_release(&summary);
+    buf_release(&changed);
+    return rc;
 }
 
 static int run(struct import *im, struct errmsg *em)
@@ -381,7 +503,7 @@ static int run(struct import *im, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    bool differs = import_plan_differs(&im->plan);
+    bool differs = im->plan.n_changes > 0;
 
     rc = im->c->dry_run ? run_dry(im, em) : carry_out(im, em);
     if (rc == 0 && im->c->exit_code && differs) {
@@ -406,10 +528,12 @@ int import_run(const struct command_line *c, struct errmsg *em)
     }
     key_prefix_init(&im.from, c->from == NULL ? "" : c->from);
     import_plan_init(&im.plan, c);
+    im.plan.is_folder = im.is_folder;
     rc = run(&im, em);
     import_parts_release(&im.parts);
     import_plan_release(&im.plan);
     key_prefix_release(&im.from);
     buf_release(&im.name);
+    buf_release(&im.refused);
     return rc;
 }

@@ -405,6 +405,7 @@ int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
     rc = rc < 0 ? rc : check_resemblance(&g);
     change_line_release(&g.line);
     buf_release(&utf8);
+    notes->is_consul = g.format == FORMAT_CONSUL;
     notes->lacks_values = g.format == FORMAT_ETCD && !g.has_values;
     return rc;
 }

@@ -21,6 +21,7 @@ typedef int import_key_cb(void *ctx, struct change_line *l, struct errmsg *em);
 
 /* Things in the input that we cannot import, and should warn about. */
 struct import_notes {
+    bool is_consul;
     uint64_t n_flags;  /* Consul keys with nonzero flags */
     uint64_t n_leases; /* etcd keys that had a lease */
     bool is_partial;   /* etcdctl has left out keys because of --limit */

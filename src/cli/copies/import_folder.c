@@ -92,7 +92,7 @@ static int check_link(struct walk *w)
 static int take_file(struct walk *w, const uv_stat_t *st)
 {
     const char *path = buf_cstr(&w->path);
-    const uint64_t facts[] = {st->st_ino, st->st_size,
+    const uint64_t facts[] = {st->st_ino, st->st_size, st->st_mode,
                               (uint64_t)st->st_mtim.tv_sec,
                               (uint64_t)st->st_mtim.tv_nsec};
     uint8_t *data;
@@ -110,8 +110,12 @@ static int take_file(struct walk *w, const uv_stat_t *st)
                     rc == ERR_TOO_LARGE ? "the file is too large for a value"
                                         : err_str(rc));
     }
-    rc = w->cb(w->ctx, text_bytes(path + w->name_at), (struct bytes){data, len},
-               w->em);
+    /* Like git, we go by the right of the file's owner. */
+    const struct import_entry e = {text_bytes(path + w->name_at),
+                                   {data, len},
+                                   (st->st_mode & S_IXUSR) != 0};
+
+    rc = w->cb(w->ctx, &e, w->em);
     xfree(data);
     return rc;
 }
@@ -137,6 +141,7 @@ static int take_folder(struct walk *w, const struct ancestor *self)
 {
     bool is_mount = is_kubernetes_mount(w);
     size_t len = w->path.len;
+    bool is_empty = true;
     struct vfs_names entries;
     int rc;
 
@@ -160,9 +165,16 @@ static int take_folder(struct walk *w, const struct ancestor *self)
             buf_append(&w->path, part.data, part.len);
             rc = take_entry(w, self);
             w->path.len = len;
+            is_empty = false;
         }
     }
     vfs_names_release(&entries);
+    if (is_empty && self->parent != nullptr && w->cb != nullptr) {
+        const struct import_entry e = {
+            .name = text_bytes(buf_cstr(&w->path) + w->name_at)};
+
+        rc = w->cb(w->ctx, &e, w->em);
+    }
     return rc;
 }
 

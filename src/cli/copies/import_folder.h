@@ -10,9 +10,17 @@
 
 #include "src/base/err.h"
 
-/* Called for each file. `name` is its path relative to the folder, such as
- * "db/port". The name and the content are borrowed for the call. */
-typedef int import_folder_cb(void *ctx, struct bytes name, struct bytes content,
+struct import_entry {
+    /* The path relative to the folder, such as "db/port". It ends in a slash
+     * for an empty subfolder. */
+    struct bytes name;
+    struct bytes content;
+    bool is_executable;
+};
+
+/* Called for each file and each empty subfolder. `e` is borrowed for the call.
+ */
+typedef int import_folder_cb(void *ctx, const struct import_entry *e,
                              struct errmsg *em);
 
 /* Call `cb` for each file in `dir` and its subfolders. The entries of each

@@ -334,9 +334,6 @@ static uint64_t peak_growth(const struct import_parts *parts)
         for (size_t j = 0; j < parts->items[i].n_keys; j++) {
             const struct import_key *k = parts->items[i].keys[j];
 
-            if (k->action == IMPORT_RENEW) {
-                continue;
-            }
             if (k->action != IMPORT_DELETE) {
                 added += space_of(k->name, k->value, k->ttl_s > 0);
             }

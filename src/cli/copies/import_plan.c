@@ -11,6 +11,7 @@
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/copies/import_lookup.h"
+#include "src/cli/copies/import_tree.h"
 #include "src/kv/kvstore.h"
 
 /* --- the list of keys --- */
@@ -41,6 +42,7 @@ void import_plan_release(struct import_plan *p)
     }
     xfree(p->keys);
     xfree(p->changes);
+    buf_release(&p->empty_folders);
     import_prune_release(&p->prune);
 }
 
@@ -62,6 +64,11 @@ struct import_key *import_plan_add(struct import_plan *p, struct bytes name,
         xgrow(p->keys, &p->cap, p->n_keys + 1, sizeof(struct import_key *));
     p->keys[p->n_keys++] = k;
     return k;
+}
+
+void import_plan_add_found(struct import_plan *p, struct bytes name)
+{
+    import_plan_add(p, name, (struct bytes){})->is_in_input = false;
 }
 
 /* Among keys with the same name, the one that counts sorts last. */
@@ -101,7 +108,7 @@ static void sort_and_drop_duplicates(struct import_plan *p)
             p->keys[n++] = p->keys[i];
         }
     }
-    p->n_keys = n;
+    p->n_keys = p->n_sorted = n;
 }
 
 /* --- comparing the input with the cluster --- */
@@ -109,7 +116,7 @@ static void sort_and_drop_duplicates(struct import_plan *p)
 /* Implements import_name_cb. */
 static void on_listed(void *plan, struct bytes name)
 {
-    import_plan_add(plan, name, (struct bytes){NULL, 0})->is_in_input = false;
+    import_plan_add_found(plan, name);
 }
 
 /* `now` is NULL if the key does not exist. */
@@ -120,23 +127,29 @@ static enum import_action action_for(const struct import_plan *p,
     if (now == NULL) {
         return k->is_in_input ? IMPORT_CREATE : IMPORT_KEEP;
     }
+    /* A key with a lease is often a lock or a registration. If we wrote it,
+     * even with the same value, its holder would lose it. */
+    if (now->lease != 0) {
+        return IMPORT_SPARE;
+    }
     if (!k->is_in_input) {
-        return now->lease != 0 ? IMPORT_SPARE : IMPORT_DELETE;
+        return import_prune_covers(&p->prune, k->name) ||
+                       import_tree_file_of(p, k) != nullptr
+                   ? IMPORT_DELETE
+                   : IMPORT_SPARE;
     }
     if (p->c->missing) {
         return IMPORT_SPARE;
     }
-    if (!bytes_equal(k->value, import_bytes_of(now->value)) ||
-        (k->ttl_s > 0) != (now->lease != 0)) {
-        return IMPORT_CHANGE;
-    }
-    return k->ttl_s > 0 ? IMPORT_RENEW : IMPORT_KEEP;
+    return k->has_other_value || k->ttl_s > 0 ? IMPORT_CHANGE : IMPORT_KEEP;
 }
 
 /* Implements import_found_cb. */
 static void on_found(void *plan, struct import_key *k,
                      const Etcd__KeyValue *now)
 {
+    k->has_other_value =
+        now != nullptr && !bytes_equal(k->value, import_bytes_of(now->value));
     k->action = action_for(plan, k, now);
     k->revision = now == NULL ? 0 : (uint64_t)now->mod_revision;
     k->has_lease = now != NULL && now->lease != 0;
@@ -148,21 +161,39 @@ static void on_found(void *plan, struct import_key *k,
     }
 }
 
+/* If we leave a file alone, we also leave its mode alone. A file sorts before
+ * its mark, so we already know its action. */
+static void follow_file(struct import_plan *p, struct import_key *mark)
+{
+    const struct import_key *file = import_tree_file_of(p, mark);
+
+    if (file != nullptr && file->action == IMPORT_SPARE) {
+        mark->action = IMPORT_SPARE;
+    } else if (file != nullptr && file->action == IMPORT_KEEP) {
+        p->n_modes +=
+            mark->action == IMPORT_CREATE || mark->action == IMPORT_DELETE;
+    }
+}
+
 static void list_changes(struct import_plan *p)
 {
     memset(p->counts, 0, sizeof(p->counts));
-    p->n_input = p->n_newer = p->n_changes = 0;
+    p->n_input = p->n_modes = p->n_newer = p->n_changes = 0;
     p->changes =
         xrealloc_array(p->changes, p->n_keys + 1, sizeof(struct import_key *));
     for (size_t i = 0; i < p->n_keys; i++) {
         struct import_key *k = p->keys[i];
 
         if (p->is_blind) {
-            k->action = IMPORT_OVERWRITE;
+            k->action = k->is_in_input ? IMPORT_OVERWRITE : IMPORT_DELETE;
         }
-        p->counts[k->action]++;
-        p->n_input += k->is_in_input;
-        p->n_newer += import_key_is_newer(k);
+        if (import_key_is_mark(p, k)) {
+            follow_file(p, k);
+        } else {
+            p->counts[k->action]++;
+            p->n_input += k->is_in_input;
+            p->n_newer += import_key_is_newer(k);
+        }
         if (k->is_in_input && k->action != IMPORT_KEEP &&
             k->action != IMPORT_SPARE) {
             p->changes[p->n_changes++] = k;
@@ -189,8 +220,13 @@ int import_plan_compare(struct import_plan *p, const struct endpoint *to,
                         struct errmsg *em)
 {
     struct import_lookup l = {.to = to, .ctx = p, .found_cb = on_found};
-    int rc = import_prune_list(&p->prune, &l, on_listed, em);
+    int rc = 0;
 
+    if (p->is_folder) {
+        sort_and_drop_duplicates(p);
+        rc = import_tree_list(p, &l, em);
+    }
+    rc = rc < 0 ? rc : import_prune_list(&p->prune, &l, on_listed, em);
     if (rc < 0) {
         return rc;
     }
@@ -206,28 +242,25 @@ int import_plan_compare(struct import_plan *p, const struct endpoint *to,
     return 0;
 }
 
-bool import_plan_differs(const struct import_plan *p)
-{
-    return p->n_changes > p->counts[IMPORT_RENEW];
-}
-
 /* --- mistakes in a plan --- */
 
-/* A key with a lease is often a lock or a registration. Without its lease, it
- * would stay for ever. */
+/* An export has the locks and registrations of its moment by accident, so we
+ * can skip them. But if somebody has written a file or a line for a key that
+ * has a lease, we must not report success without it. */
 static int check_lease(const struct import_key *k, struct errmsg *em)
 {
     struct buf shown = {0};
 
-    if (k->action != IMPORT_CHANGE || !k->has_lease || k->ttl_s > 0) {
+    if (!k->is_in_input || !k->has_lease ||
+        (k->ttl_s > 0 && (k->exported_at > 0 || !k->has_other_value))) {
         return 0;
     }
     key_text_put(&shown, k->name);
     (void)errmsg_text(
         em, ERR_REFUSED,
-        "%.200s would lose its lease and never expire, so "
-        "nothing was changed: leave it out, give it a \"ttl\", "
-        "or delete it first with raftexample del" SEE_CHECK_IMPORTS,
+        "%.200s would lose its lease, which belongs to its holder, so "
+        "nothing was changed: leave it out, or delete it first "
+        "with raftexample del" SEE_CHECK_FOLDERS,
         buf_cstr(&shown));
     buf_release(&shown);
     return ERR_REFUSED;
@@ -246,9 +279,13 @@ int import_plan_check(const struct import_plan *p, struct errmsg *em)
     for (size_t i = 0; i < p->n_changes && rc == 0; i++) {
         const struct import_key *k = p->changes[i];
 
-        rc = k->action == IMPORT_DELETE && is_whole_name
-                 ? import_prune_check_neighbour(&p->prune, k->name, em)
-                 : check_lease(k, em);
+        if (k->action == IMPORT_DELETE && is_whole_name &&
+            import_prune_covers(&p->prune, k->name)) {
+            rc = import_prune_check_neighbour(&p->prune, k->name, em);
+        }
     }
-    return rc;
+    for (size_t i = 0; i < p->n_keys && rc == 0 && !p->c->missing; i++) {
+        rc = check_lease(p->keys[i], em);
+    }
+    return rc == 0 && p->is_folder ? import_tree_check(p, em) : rc;
 }

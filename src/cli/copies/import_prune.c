@@ -13,7 +13,10 @@ void import_prune_init(struct import_prune *p, const char *typed,
     if (typed == NULL) {
         return;
     }
-    key_prefix_init(&p->prefix, typed);
+    if (strcmp(typed, "/*") == 0) {
+        p->typed = "/";
+    }
+    key_prefix_init(&p->prefix, p->typed);
     p->spellings[p->n_spellings++] = p->prefix.text;
     const struct aliases *aliases = p->prefix.aliases;
 

@@ -22,7 +22,8 @@ struct import_prune {
     size_t n_spellings;
 };
 
-/* `typed` may be NULL, and the prefix then covers no key. */
+/* `typed` may be NULL, and the prefix then covers no key. A slash and a star
+ * stand for the prefix "/". */
 void import_prune_init(struct import_prune *p, const char *typed,
                        const struct endpoint *to);
 void import_prune_release(struct import_prune *p);

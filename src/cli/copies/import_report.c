@@ -10,12 +10,14 @@
 #include "src/cli/common/change_line.h"
 #include "src/cli/common/change_text.h"
 #include "src/cli/common/key_text.h"
+#include "src/cli/copies/import_tree.h"
 
 /* --- the changes of a plan --- */
 
 static const char *const action_names[IMPORT_ACTIONS] = {
-    [IMPORT_CREATE] = "create",       [IMPORT_CHANGE] = "change",
-    [IMPORT_RENEW] = "renew",         [IMPORT_DELETE] = "delete",
+    [IMPORT_CREATE] = "create",
+    [IMPORT_CHANGE] = "change",
+    [IMPORT_DELETE] = "delete",
     [IMPORT_OVERWRITE] = "overwrite",
 };
 
@@ -67,9 +69,46 @@ static void put_json(struct buf *b, const struct import_key *k)
     buf_release(&line);
 }
 
-static int flush(struct buf *b, enum import_view view, struct errmsg *em)
+/* Show the change of a mark as one of its file's mode. That goes without saying
+ * if the file is deleted, and we cannot know of one if we may not read. */
+static void put_mode(struct buf *b, const struct import_plan *p,
+                     const struct import_key *mark)
 {
-    if (view != IMPORT_VIEW_NAMES) {
+    const struct import_key *file = import_tree_file_of(p, mark);
+
+    if (file != nullptr && (mark->is_in_input || !p->is_blind)) {
+        buf_append_str(b,
+                       mark->is_in_input ? "executable: " : "not executable: ");
+        key_text_put(b, file->name);
+        buf_append_byte(b, '\n');
+    }
+}
+
+static bool is_left_to_holder(const struct import_plan *p,
+                              const struct import_key *k)
+{
+    return k->has_lease &&
+           (k->is_in_input || import_prune_covers(&p->prune, k->name));
+}
+
+static void print_leased(const struct import_plan *p)
+{
+    struct buf b = {};
+
+    for (size_t i = 0; i < p->n_keys; i++) {
+        if (is_left_to_holder(p, p->keys[i])) {
+            buf_append_str(&b, "left alone, because it has a lease: ");
+            key_text_put(&b, p->keys[i]->name);
+            buf_append_byte(&b, '\n');
+        }
+    }
+    (void)fputs(buf_cstr(&b), stderr);
+    buf_release(&b);
+}
+
+static int flush(struct buf *b, bool is_for_stdout, struct errmsg *em)
+{
+    if (is_for_stdout) {
         return key_text_print(b, em);
     }
     (void)fputs(buf_cstr(b), stderr);
@@ -84,38 +123,60 @@ int import_report_changes(const struct import_plan *p, enum import_view view,
     int rc = 0;
 
     for (size_t i = 0; i < p->n_changes && rc == 0; i++) {
-        switch (view) {
-        case IMPORT_VIEW_DIFF:
-            put_diff(&b, p->changes[i]);
-            break;
-        case IMPORT_VIEW_NAMES:
-            put_name(&b, p->changes[i]);
-            break;
-        case IMPORT_VIEW_JSON:
-            put_json(&b, p->changes[i]);
-            break;
+        const struct import_key *k = p->changes[i];
+
+        if (view == IMPORT_VIEW_JSON) {
+            put_json(&b, k);
+        } else if (import_key_is_mark(p, k)) {
+            put_mode(&b, p, k);
+        } else if (view == IMPORT_VIEW_DIFF) {
+            put_diff(&b, k);
+        } else {
+            put_name(&b, k);
         }
         if (b.len >= 64 * KiB || i + 1 == p->n_changes) {
-            rc = flush(&b, view, em);
+            rc = flush(&b, view != IMPORT_VIEW_NAMES || p->c->dry_run, em);
         }
     }
     buf_release(&b);
+    (void)fflush(stdout);
+    print_leased(p);
     return rc;
 }
 
 /* --- the numbers of keys --- */
 
-/* Return how many keys of the input --missing leaves alone. */
-static size_t count_existing(const struct import_plan *p)
+/* Return how many keys of the input we write, or whose mode we change. */
+static size_t count_changed(const struct import_plan *p)
 {
-    return p->c->missing ? p->n_input - p->counts[IMPORT_CREATE] : 0;
+    return p->counts[IMPORT_CREATE] + p->counts[IMPORT_CHANGE] +
+           p->counts[IMPORT_OVERWRITE] + p->n_modes;
+}
+
+/* Return how many keys of the input we skip. Without --missing, these are keys
+ * with a lease, which count as unchanged if they have the right value. */
+static size_t count_skipped(const struct import_plan *p)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < p->n_keys; i++) {
+        const struct import_key *k = p->keys[i];
+
+        n += k->is_in_input && k->action == IMPORT_SPARE &&
+             !import_key_is_mark(p, k) && (p->c->missing || k->has_other_value);
+    }
+    return n;
 }
 
 static void put_deletions(struct buf *b, const struct import_plan *p,
                           const char *verb)
 {
-    size_t n_leased = p->counts[IMPORT_SPARE] - count_existing(p);
+    size_t n_leased = 0;
 
+    for (size_t i = 0; i < p->n_keys; i++) {
+        n_leased +=
+            !p->keys[i]->is_in_input && is_left_to_holder(p, p->keys[i]);
+    }
     if (p->prune.typed != NULL) {
         buf_printf(b, "%zu keys %s deleted\n", p->counts[IMPORT_DELETE], verb);
     }
@@ -127,26 +188,23 @@ static void put_deletions(struct buf *b, const struct import_plan *p,
 void import_report_forecast(struct buf *b, const struct import_plan *p)
 {
     size_t n_new = p->counts[IMPORT_CREATE];
-    size_t n_other = p->counts[IMPORT_CHANGE];
+    size_t n_set = p->n_input - count_skipped(p);
 
     if (p->c->missing) {
         buf_printf(b, "%zu keys would be set; %zu exist already\n", n_new,
-                   count_existing(p));
+                   count_skipped(p));
     } else {
         buf_printf(b,
-                   "%zu keys would be set: %zu new, %zu with another value, "
-                   "%zu unchanged\n",
-                   p->n_input, n_new, n_other, p->n_input - n_new - n_other);
+                   "%zu keys would be set: %zu new, %zu with another value, ",
+                   n_set, n_new, p->counts[IMPORT_CHANGE]);
+        if (p->n_modes > 0) {
+            buf_printf(b, "%zu with another mode, ", p->n_modes);
+        }
+        buf_printf(b, "%zu unchanged\n", n_set - count_changed(p));
     }
     if (p->n_newer > 0) {
         buf_printf(b, "%zu of them were written after the export\n",
                    p->n_newer);
-    }
-    if (p->counts[IMPORT_RENEW] > 0) {
-        buf_printf(b,
-                   "%zu of the unchanged keys would be written, because they "
-                   "have a TTL\n",
-                   p->counts[IMPORT_RENEW]);
     }
     put_deletions(b, p, "would be");
 }
@@ -155,10 +213,24 @@ void import_report_forecast(struct buf *b, const struct import_plan *p)
  * file. So we include unchanged keys in that count. */
 void import_report_result(struct buf *b, const struct import_plan *p)
 {
-    buf_printf(b, "%zu keys are set\n", p->n_input - count_existing(p));
+    size_t n_skipped = count_skipped(p);
+
+    buf_printf(b, "%zu keys are set\n", p->n_input - n_skipped);
     if (p->c->missing) {
-        buf_printf(b, "skipped, because they already exist: %zu\n",
-                   count_existing(p));
+        buf_printf(b, "skipped, because they already exist: %zu\n", n_skipped);
+    } else if (n_skipped > 0) {
+        buf_printf(b, "skipped, because they have a lease: %zu\n", n_skipped);
     }
     put_deletions(b, p, "are");
+}
+
+void import_report_changed(struct buf *b, const struct import_plan *p)
+{
+    size_t n_unchanged = p->n_input - count_skipped(p) - count_changed(p);
+
+    if (n_unchanged > 0) {
+        buf_printf(b,
+                   "%zu keys have changed, and %zu were already up to date\n",
+                   count_changed(p), n_unchanged);
+    }
 }

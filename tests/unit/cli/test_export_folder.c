@@ -68,13 +68,14 @@ static void write_file(const char *name, const char *content)
 }
 
 /* Append a file to `all`, and check that it is that of some version. */
-static int take_file(void *all, struct bytes name, struct bytes content,
-                     struct errmsg *em)
+static int take_file(void *all, const struct import_entry *e, struct errmsg *)
 {
-    char *pair = xasprintf(";%.*s=%.*s;", (int)name.len, name.data,
-                           (int)content.len, content.data);
+    if (e->name.data[e->name.len - 1] == '/') {
+        return 0;
+    }
+    char *pair = xasprintf(";%.*s=%.*s;", (int)e->name.len, e->name.data,
+                           (int)e->content.len, e->content.data);
 
-    (void)em;
     assert_non_null(strstr(";" OLD NEW THIRD USERS, pair));
     buf_append_str(all, pair + 1);
     xfree(pair);
@@ -106,7 +107,7 @@ static void check_next_export(void)
     vfs_names_release(&names);
 }
 
-/* Each export syncs its whole volume, so we prefer one in memory. */
+/* Each export syncs several times, so we prefer a volume in memory. */
 static void set_up(void **state)
 {
     vfs_dir_make_in_memory(dir, sizeof(dir));
@@ -197,12 +198,9 @@ TEST(test_list_cannot_name_files_outside)
     check_files(USERS);
 }
 
-static int change_folder(void *name, struct bytes read, struct bytes content,
-                         struct errmsg *em)
+static int change_folder(void *name, const struct import_entry *,
+                         struct errmsg *)
 {
-    (void)read;
-    (void)content;
-    (void)em;
     write_file(name, "longer");
     return 0;
 }
