@@ -1,44 +1,31 @@
 """`import DIR` and `export --into DIR` turn files into keys and back, and touch nothing else. The
 output of a failed export cannot be imported."""
 
+import fcntl
 import json
 import os
 import random
 import resource
+import select
 import shutil
 import signal
 import socket
+import struct
 import subprocess
 import tempfile
 import unittest
+from pathlib import Path
 
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, run, start_command
+from tests.lib.python.folders import LIST, read_files, read_tree, write_files
+from tests.lib.python.importing import TTL
 from tests.lib.python.keys import b64, delete_all, stored
+from tests.lib.python.namespaces import own_mounts
 from tests.lib.python.secret import SecretCluster
 from tests.lib.python.settings import BINARY, PATIENCE
+from tests.lib.python.small_volume import can_mount
 from tests.lib.python.waiting import wait_for
-
-LIST = ".raftexample-files"
-
-
-def write_files(folder, files):
-    for name, content in files.items():
-        path = os.path.join(os.fsencode(folder), os.fsencode(name))
-        os.makedirs(os.path.dirname(path), exist_ok=True)
-        with open(path, "wb") as f:
-            f.write(content)
-
-
-def read_files(folder):
-    """Return the content of each file by its relative name, without the list of an export."""
-    files = {}
-    for parent, _, names in os.walk(folder):
-        for name in names:
-            with open(os.path.join(parent, name), "rb") as f:
-                files[os.path.relpath(f.name, folder)] = f.read()
-    files.pop(LIST, None)
-    return files
 
 
 class WithFolder(unittest.TestCase):
@@ -50,7 +37,7 @@ class WithFolder(unittest.TestCase):
         cls.node, cls.url = c[1], client_url(c[1])
 
     def setUp(self):
-        # An export syncs the whole volume, which is slow while other tests write to it.
+        # An export syncs its files, which is slow while other tests write to the disk.
         self.top = self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm" if os.path.isdir("/dev/shm") else None))
         self.dir = os.path.join(self.top, "app")
         delete_all(self.node)
@@ -103,13 +90,12 @@ class Export(WithFolder):
 
     def test_other_files_stay(self):
         self.deploy({"db/ours": b"1"})
-        theirs = {"db/theirs": b"x", "equal": b"x"}
+        theirs = {"db/theirs": b"x", "other": b"x"}
         write_files(self.dir, theirs)
-        self.assertIn("no export has made 1 of", self.deploy({"equal": b"x"}).stderr)
-        for name in ("equal", "equal/below", "db", "db/theirs"):
+        for name in ("other", "other/below", "db", "db/theirs"):
             self.set_keys({"a": b"1", name: b"2"})
             self.assertIn("move it away", self.export(status=1).stderr)
-            self.assertEqual(read_files(self.dir), theirs)
+            self.assertEqual(read_files(self.dir), {"db/ours": b"1", **theirs})
         self.deploy({"a": b"1"})
         self.assertEqual(read_files(self.dir), {"a": b"1", **theirs})
 
@@ -155,9 +141,101 @@ class Export(WithFolder):
         self.assertIn("no key begins with /d/", self.export(prefix="/d/", status=1).stderr)
         self.assertIn("holds the files of /c/", self.export(prefix="/c/sub/", status=1).stderr)
         self.assertIn("such as /c/", self.export(prefix="/c", status=2).stderr)
-        delete_all(self.node)
-        self.assertEqual(self.export(status=1).stdout, "")
         self.assertEqual(read_files(self.dir), {"a": b"1", "sub/b": b"2"})
+
+    def test_only_the_same_cluster_can_empty_a_folder(self):
+        self.assertIn("no key begins with /c/", self.export(status=1).stderr)
+        self.deploy({"a": b"1", "sub/b": b"2"})
+        with Cluster(1) as other:
+            self.assertIn("may not be the cluster", self.export(source=client_url(other[1]), status=1).stderr)
+        self.export("--at", "1", status=1)
+        self.assertEqual(read_files(self.dir), {"a": b"1", "sub/b": b"2"})
+        delete_all(self.node)
+        self.node.put("/c/lock", b"me", headers=TTL)
+        for n_deleted in 2, 0:
+            r = self.export()
+            self.assertIn("%d deleted" % n_deleted, r.stdout)
+            self.assertIn("has a lease: /c/lock\n", r.stderr)
+            self.assertEqual(os.listdir(self.dir), [LIST])
+
+    def test_equal_files_are_taken_over(self):
+        files = {"a": b"1", "sub/b": b"1", "gone": b"1"}
+        write_files(self.dir, files)
+        os.chmod(self.path("a"), 0o755)
+        self.assertIn("1 written, 0 deleted, 2 unchanged", self.deploy(files).stdout)
+        self.deploy({"a": b"2", "sub": b"2"})
+        self.assertEqual(read_tree(self.dir), {"a": (b"2", False), "sub": (b"2", False)})
+
+    def test_only_the_right_to_execute_follows_the_keys(self):
+        self.deploy({"run": b"1"})
+        os.chmod(self.path("run"), 0o640)
+        for keys, mode in ({"run.raftexample-executable": b""}, 0o750), ({}, 0o640):
+            self.assertIn("1 written", self.deploy({"run": b"1", **keys}).stdout)
+            self.assertEqual(os.stat(self.path("run")).st_mode & 0o777, mode)
+
+    @unittest.skipUnless(hasattr(os, "setxattr"), "needs the ACLs of Linux")
+    def test_acls_and_attributes(self):
+        def acl(user):
+            """The owner may read and write, `user` may read, and the group may not."""
+            entries = (1, 6, -1), (2, 4, user), (4, 0, -1), (16, 4, -1), (32, 0, -1)
+            return struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *e) for e in entries)
+
+        def attributes(name):
+            return {a: os.getxattr(self.path(name), a) for a in os.listxattr(self.path(name))}
+
+        self.deploy({"sub/shared": b"1", "sub/plain": b"1"})
+        try:
+            os.setxattr(self.path("sub/shared"), "system.posix_acl_access", acl(4001))
+            os.setxattr(self.path("sub/shared"), "user.note", b"ours")
+        except OSError as e:
+            self.skipTest("this volume has no such attributes: %s" % e)
+        os.setxattr(self.path("sub"), "system.posix_acl_default", acl(4002))
+        before = attributes("sub/shared"), attributes("sub/plain")
+        self.deploy({"sub/shared": b"2", "sub/plain": b"2", "sub/new/file": b"2"})
+        self.assertEqual((attributes("sub/shared"), attributes("sub/plain")), before)
+        self.assertIn(struct.pack("<HHi", 2, 4, 4002), attributes("sub/new/file")["system.posix_acl_access"])
+
+    @unittest.skipUnless(os.getuid() == 0 and can_mount(), "needs the right to mount")
+    def test_bind_mounts(self):
+        write_files(self.top, {"host/file": b"1"})
+        self.deploy({"a": b"1", "sub/b": b"1", "z": b"1"})
+        with own_mounts():
+            os.mkdir(self.top + "/volume")
+            subprocess.run(["mount", "--bind", self.top + "/volume", self.path("sub")], check=True)
+            for files in {"a": b"2", "sub/b": b"2", "sub/c/d": b"2", "z": b"1"}, {"a": b"2", "z": b"1"}:
+                self.deploy(files)
+                self.assertEqual(read_files(self.dir), files)
+            subprocess.run(["mount", "--bind", self.top + "/host/file", self.path("z")], check=True)
+            for keys in {"a": b"3", "z": b"3"}, {"a": b"3"}:
+                self.set_keys(keys)
+                self.assertIn("z: it is a mount point", self.export(status=1).stderr)
+                self.assertEqual(read_files(self.dir), files)
+
+    def test_it_says_that_it_waits(self):
+        self.deploy({"a": b"1"})
+        fd = os.open(self.dir, os.O_RDONLY)
+        self.addCleanup(os.close, fd)
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        with start_command("export", self.url, "/c/", "--into", self.dir) as export:
+            try:
+                said = wait_for(lambda: select.select([export.stderr], [], [], 0)[0], "a message")[0].readline()
+                self.set_keys({"a": b"2"})
+            finally:
+                fcntl.flock(fd, fcntl.LOCK_UN)
+            self.assertEqual(export.wait(60 * PATIENCE), 0)
+        self.assertIn("waiting for another export", said)
+        self.assertEqual(read_files(self.dir), {"a": b"2"})
+
+    def test_whole_export_of_consul(self):
+        def load(keys):
+            text = json.dumps([{"key": k, "flags": 0, "value": b64(v)} for k, v in keys.items()])
+            return run("import", self.url, "-", "--to", "/c/", stdin=text, status=0).stderr
+
+        self.assertNotIn("warning", load({"app/": b"", "app/db/": b"", "app/db/port": b"1", "empty/": b"", "b": b""}))
+        self.export()
+        self.assertEqual(read_files(self.dir), {"app/db/port": b"1", "b": b""})
+        self.assertEqual(os.listdir(self.path("empty")), [])
+        self.assertIn("/c/x: it is also a folder, with keys such as /c/x/y", load({"x": b"1", "x/y": b"1"}))
 
     def test_earlier_states(self):
         old, new = {"a": b"\xff", "b/c/d": b""}, {"a/b": b"1", "b": b"2"}
@@ -247,6 +325,29 @@ class Import(WithFolder):
         self.load()
         self.assertCountEqual(stored(self.node), [b"/c/.env", b"/c/file", b"/c/folder/a", b"/c/sub/a"])
 
+    def test_names_that_cannot_be_files(self):
+        write_files(self.dir, {"a": b"1"})
+        for prefix in "/c//", "//", "/c//d/", "/c/../", "/c/.git/":
+            self.assertIn("cannot be a folder", run("import", self.url, self.dir, "--to", prefix, status=2).stderr)
+        line = '{"key":"/a","value":"1"}'
+        self.assertIn("two slashes", run("import", self.url, "-", "--to", "/c/", stdin=line, status=1).stderr)
+        write_files(self.dir, {"a.raftexample-executable": b""})
+        self.assertIn("a.raftexample-executable: the name is reserved", self.load(status=1).stderr)
+        self.assertEqual(stored(self.node), {})
+
+    def test_plan_speaks_of_modes_and_has_no_values(self):
+        self.set_keys({"env": b"old secret", "run": b"1", "stop": b"1", "stop.raftexample-executable": b""})
+        write_files(self.dir, {"env": b"new secret", "run": b"1", "stop": b"1"})
+        os.chmod(self.path("run"), 0o755)
+        self.assertEqual(
+            run("import", self.url, self.dir, "--to", "/c/", "--dry-run", status=0).stdout,
+            "change: /c/env\nexecutable: /c/run\nnot executable: /c/stop\n"
+            "3 keys would be set: 0 new, 1 with another value, 2 with another mode, 0 unchanged\n",
+        )
+        before = stored(self.node)
+        run("import", self.url, self.dir, "--to", "/c/", "--missing", status=0)
+        self.assertEqual(stored(self.node), before)
+
     def test_mount_of_kubernetes(self):
         write_files(self.dir, {"..2027_01_05/app.yaml": b"1"})
         os.symlink("..2027_01_05", self.path("..data"))
@@ -272,6 +373,35 @@ class Import(WithFolder):
         self.assertEqual(stored(self.node), {})
 
 
+@unittest.skipUnless(
+    os.getuid() == 0 and shutil.which("mount.exfat-fuse") and os.path.exists("/dev/fuse") and can_mount(),
+    "needs exfat-fuse, exfatprogs, and the right to mount",
+)
+class VolumeThatIgnoresCase(WithFolder):
+    def test_renames_and_twins(self):
+        def export(files, status=0):
+            self.set_keys(files)
+            return run("export", self.url, "/c/", "--into", self.dir, status=status).stderr
+
+        image = self.top + "/image"
+        os.mkdir(self.dir)
+        with open(image, "wb") as f:
+            f.truncate(8 << 20)
+        subprocess.run(["mkfs.exfat", image], check=True, capture_output=True)
+        with own_mounts():
+            if subprocess.run(["mount", "-t", "exfat-fuse", "-o", "loop", image, self.dir], check=False).returncode:
+                self.skipTest("this machine has no loop devices")
+            try:
+                for files in {"App": b"1", "Sub/a": b"1"}, {"app": b"1", "sub/a": b"1"}, {"APP/a": b"1", "sub/A": b"2"}:
+                    export(files)
+                    self.assertEqual(read_files(self.dir), files)
+                for twins in {"sub/a": b"2"}, {"x": b"1", "X": b"2"}:
+                    self.assertIn("cannot tell this name", export({**files, "APP/a": b"new", **twins}, status=1))
+                    self.assertEqual(read_files(self.dir), files)
+            finally:
+                subprocess.run(["umount", self.dir], check=True)
+
+
 def random_files(rng):
     """Names come from few pieces, so that they recur as files and as folders."""
     pieces = ["a", " ", "é", "e\u0301", "%", "%20", "%C3%A9", "?", "#", "\n", "\udcff", "\\", '"', "..x", "-"]
@@ -285,6 +415,19 @@ def random_files(rng):
 
 @unittest.skipUnless(os.uname().sysname == "Linux", "other systems do not keep every file name as it is")
 class RoundTrip(unittest.TestCase):
+    def check_credentials_are_refused(self, c, source, writer):
+        login = Path(c.dir, "app.pem").read_bytes()
+        refused = {"sub/notes": Path(c.secret.path).read_bytes(), "sub/tls.crt": login}
+        refused["other.secret"] = b"b" * 64 + b"\n"
+        key = login.split(b"-----BEGIN CERT")[0]
+        write_files(source, {**refused, "image.sha256": b"a" * 64 + b"\n", "tls.key": key})
+        for env in writer, None:
+            done = c.listed[0].run("import", source, "--to", "/config/", env=env)
+            self.assertEqual(done.returncode, 1)
+            self.assertCountEqual(
+                [line.split(":")[0] for line in done.stderr.decode().splitlines() if ": it is " in line], refused
+            )
+
     def test_random_folders_with_a_login_for_one_prefix(self):
         seed = int(os.environ.get("SEED", "1"))
         rng = random.Random(seed)
@@ -310,6 +453,7 @@ class RoundTrip(unittest.TestCase):
                     return False
 
             writer, reader, stranger = login("ci", "--write"), login("app", "--read"), login("gone", "--read")
+            self.check_credentials_are_refused(c, source, writer)
             for _ in range(15):
                 files = deploy()
                 done = node.run("export", "/config/", "--into", copy, env=reader)

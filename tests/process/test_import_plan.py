@@ -11,6 +11,7 @@ from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import run
 from tests.lib.python.importing import TTL, WRITE, WithFolder, WithRelay, as_lines, lines_of, undo, undo_commands
 from tests.lib.python.keys import b64
+from tests.lib.python.terminal import at_terminal
 from tests.lib.python.users import ALL_KEYS, add_user, enable_users, user_env
 
 
@@ -219,7 +220,8 @@ class Showing(WithFolder):
             return "".join("line %d: %s\n" % (i, value) for i in range(100)) + "x" * 300 + value + "\n"
 
         self.fill({**version("old", 100), "/text": text("old")})
-        said = self.load(lines_of({**version("new", 100), "/text": text("new")}), "--dry-run").stdout
+        self.save(lines_of({**version("new", 100), "/text": text("new")}))
+        said = at_terminal("import", self.url, self.path, "--dry-run")[1].decode()
         self.assertEqual(said.count("old -> new"), 100)
         for line in text("new").splitlines():
             self.assertIn("+ %s\n" % line, said)

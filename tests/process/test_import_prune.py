@@ -8,6 +8,7 @@ import unittest
 
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import run
+from tests.lib.python.folders import write_files
 from tests.lib.python.importing import TTL, WithFolder, as_lines, lines_of, undo, undo_commands
 from tests.lib.python.keys import b64, revision_of
 from tests.lib.python.terminal import answer
@@ -25,7 +26,7 @@ class Unchanged(WithFolder):
         for text, flags in ((lines_of(pairs), ["--yes"]), (run("export", self.url).stdout, [])):
             r = self.load(text, *flags)
             self.assertEqual(r.stdout, "10000 keys are set\n")
-            self.assertIn("10000 of them were unchanged", r.stderr)
+            self.assertIn("0 keys have changed, and 10000 were already up to date", r.stderr)
         r = self.prune(pairs, "/app/")
         self.assertEqual(r.stdout, "10000 keys are set\n0 keys are deleted\n")
         self.assertEqual(undo_commands(r.stderr), [])
@@ -36,7 +37,7 @@ class Unchanged(WithFolder):
         self.node.put("/keeps", b"1", headers=TTL)
         text = lines_of({"/same": "1", "/other": "1", "/empty": "", "/new": ""})
         text += as_lines({"key": key, "value": "1", "ttl": 3600} for key in ("/gains", "/keeps"))
-        self.assertIn("1 of the unchanged keys would be written", self.load(text, "--dry-run").stdout)
+        self.assertIn("left alone, because it has a lease: /keeps\n", self.load(text, "--dry-run").stderr)
         self.assertEqual(self.load(text).stdout, "6 keys are set\n")
         now = self.exported()
         self.assertEqual(
@@ -47,7 +48,7 @@ class Unchanged(WithFolder):
                 "/new": (1, False),
                 "/other": (2, False),
                 "/gains": (2, True),
-                "/keeps": (2, True),
+                "/keeps": (1, True),
             },
         )
 
@@ -56,6 +57,10 @@ class Unchanged(WithFolder):
         for value in ("me", "other"):
             for flag in ("--yes", "--dry-run"):
                 self.check_refused(lines_of({"/a": "1", "/lock": value}), "/lock would lose its lease", flag)
+        self.check_refused(as_lines([{"key": "/lock", "value": "other", "ttl": 5}]), "/lock would lose its lease")
+        before = self.exported()["/lock"]
+        self.assertIn("because they have a lease: 1", self.load(as_lines([{**before, "value": "earlier"}])).stdout)
+        self.assertEqual(self.exported()["/lock"]["revision"], before["revision"])
         self.load(lines_of({"/lock": "other"}), "--missing")
         self.assertIn("ttl", self.exported()["/lock"])
 
@@ -112,6 +117,13 @@ class Prune(WithFolder):
         self.assertIn("only once", self.load(good, "--prune", "/app/", "--prune", "/b/", "--yes", status=2).stderr)
         names = json.dumps({"header": {}, "kvs": [{"key": b64(b"/app/a"), "mod_revision": 2}]})
         self.check_refused(names, "--keys-only", "--prune", "/app/", "--yes")
+
+    def test_slash_alone(self):
+        self.fill({"/a": "1", "/b": "1"})
+        self.assertIn("--prune '/*'", self.prune({"/a": "1"}, "/", "--yes", status=2).stderr)
+        self.assertEqual(self.pairs(), {"/a": "1", "/b": "1"})
+        self.prune({"/a": "1"}, "/*", "--yes")
+        self.assertEqual(self.pairs(), {"/a": "1"})
 
     def test_failed_write_deletes_nothing(self):
         self.fill({"/app/old": "1"})
@@ -198,7 +210,7 @@ class Rights(unittest.TestCase):
             before = typed("export", *connection, "/app/").stdout
             prune = ("import", *connection, "-", "--yes", "--prune")
             text = lines_of({"/app/a": "1"})
-            for user, prefix in (("writer", "/app/"), ("deploy", "/")):
+            for user, prefix in (("writer", "/app/"), ("deploy", "/*")):
                 self.assertIn("could not be listed", typed(*prune, prefix, user=user, text=text, status=1).stderr)
             self.assertEqual(typed("export", *connection, "/app/").stdout, before)
 
@@ -206,3 +218,11 @@ class Rights(unittest.TestCase):
             self.assertEqual(typed("export", *connection, "/app/").stdout, before.splitlines(True)[0])
             undo(r.stderr, **user_env("deploy"))
             self.assertEqual(typed("ls", *connection, "/app/").stdout, "/app/a\n/app/b\n")
+
+            # A login that cannot see the old mode of a file still sets the new one.
+            folder = os.path.join(c.dir, "files")
+            write_files(folder, {"run": b"1"})
+            for mode in 0o755, 0o644:
+                os.chmod(folder + "/run", mode)
+                typed("import", *connection, folder, "--to", "/app/", user="writer")
+                self.assertEqual("executable" in typed("ls", *connection, "/app/").stdout, mode == 0o755)

@@ -181,7 +181,7 @@ class Losses(Locks):
         self.node.put("/b", "1")
         keys = set(stored(self.node)) - {b"/b"}
         command("undo", self.url, "/", "--to", "2", "--yes")
-        raw_command("import", self.url, "-", "--prune", "/", "--yes", stdin=b'{"key":"/a","value":"2"}\n')
+        raw_command("import", self.url, "-", "--prune", "/*", "--yes", stdin=b'{"key":"/a","value":"2"}\n')
         self.assertEqual(set(stored(self.node)), keys)
 
     def test_next_holder_waits_for_one_that_does_not_know_of_the_deletion(self):
