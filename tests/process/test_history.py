@@ -310,7 +310,7 @@ class Transfer(unittest.TestCase):
             now = {"/a": "2"}
             self.assertEqual(
                 command("import", url, path, "--dry-run"),
-                "newer: /a  2 -> 1\n/b  new: 1\n"
+                "newer: /a\ncreate: /b\n"
                 "2 keys would be set: 1 new, 1 with another value, 0 unchanged\n"
                 "1 of them were written after the export\n",
             )
