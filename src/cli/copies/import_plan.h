@@ -43,7 +43,6 @@ struct import_key {
 
 struct import_plan {
     const struct command_line *c;
-    bool is_folder; /* the input is a folder of files */
     struct import_prune prune;
     struct import_key **keys; /* sorted by name after import_plan_compare */
     size_t n_keys;
