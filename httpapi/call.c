@@ -9,7 +9,6 @@
 #include "httpapi/pair_json.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/machine/machine.h"
 #include "src/node/members/members.h"
 
@@ -316,14 +315,13 @@ static const char *explain_missing_key(const struct httpapi_call *call,
 static const char *explain_key_or_member(const struct httpapi_call *call,
                                          char why[MOMENT_ERROR_SIZE])
 {
-    (void)snprintf(why, MOMENT_ERROR_SIZE,
-                   "this could mean a key or a member, because keys here may "
-                   "be numbers, so nothing was deleted. For the key, run "
-                   "raftexample del URL %.*s. For the member, run raftexample "
-                   "member remove URL %" PRIu64
-                   ", or add the header X-Member: true" SEE_CHECK_WRITES,
-                   (int)call->key.len, (const char *)call->key.data,
-                   call->route.id);
+    (void)snprintf(
+        why, MOMENT_ERROR_SIZE,
+        "this could mean a key or a member, because keys here may "
+        "be numbers, so nothing was deleted. For the key, run "
+        "raftexample del URL %.*s. For the member, run raftexample "
+        "member remove URL %" PRIu64 ", or add the header X-Member: true",
+        (int)call->key.len, (const char *)call->key.data, call->route.id);
     return why;
 }
 

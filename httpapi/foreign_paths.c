@@ -4,7 +4,6 @@
 #include "httpapi/foreign_paths.h"
 
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 
 #define LEAVE_OUT "leave it out"
 #define USE_ETAG  "send the key's ETag in the header If-Match"
@@ -121,7 +120,7 @@ const char *foreign_api_explain(const struct foreign_option *o,
     (void)snprintf(out, FOREIGN_WHY_SIZE,
                    "the option %s of etcd's v2 API or Consul is not supported: "
                    "%s. If it is part of the key's name, use raftexample put, "
-                   "get or del" SEE_CHECK_WRITES,
+                   "get or del",
                    o->name, o->advice);
     return out;
 }

@@ -8,7 +8,6 @@
 
 #include "httpapi/routes.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 
 /* The kinds of requests. */
 enum {
@@ -175,16 +174,15 @@ bool api_headers_check(const struct http_head *h, const struct route *r,
         const struct header *row = find_header(&h->fields[i]);
 
         if (row != NULL && (row->kinds & kind) == 0) {
-            (void)snprintf(
-                why, API_HEADERS_WHY_SIZE,
-                "%s requires %s, so nothing was changed" SEE_CHECK_WRITES,
-                row->name, row->only_with);
+            (void)snprintf(why, API_HEADERS_WHY_SIZE,
+                           "%s requires %s, so nothing was changed", row->name,
+                           row->only_with);
             return false;
         }
         if (row != NULL && is_sent_twice(h, row)) {
             (void)snprintf(why, API_HEADERS_WHY_SIZE,
                            "%s must be sent only once, so nothing was "
-                           "changed" SEE_CHECK_WRITES,
+                           "changed",
                            row->name);
             return false;
         }

@@ -3,8 +3,6 @@
 
 #include "httpapi/routes.h"
 
-#include "src/base/upgrade_step.h"
-
 /* Each 503 has this field. It tells our commands that the response is not that
  * of a proxy, so that they may send a write to another member. */
 #define RETRY "Retry-After: 1\r\n"
@@ -310,22 +308,21 @@ struct route_answer route_refused(enum access_verdict v)
     }
     return (struct route_answer){
         .status = 401,
-        .text = v == ACCESS_NO_LOGINS ? ACCESS_NO_LOGINS_TEXT
-                : v == ACCESS_NO_USER
-                    ? "a user and a password are needed: send "
-                      "them with curl -u USER:PASSWORD, or send "
-                      "the header Authorization: Bearer TOKEN" SEE_LOG_IN
-                : v == ACCESS_STRANGER ? ACCESS_STRANGER_TEXT
-                : v == ACCESS_ENDED    ? ACCESS_ENDED_TEXT
-                : v == ACCESS_NO_SUCH_USER
-                    ? "there is no user with the name in this certificate"
-                : v == ACCESS_OUTDATED
-                    ? "users or roles have changed since this "
-                      "token was issued: log in again"
-                : v == ACCESS_WRONG_USER
-                    ? "the user or password is wrong, or the token has expired"
-                    : "this view needs the token that it has printed: send it "
-                      "as Authorization: Bearer TOKEN, or as the password of "
-                      "any user name",
+        .text =
+            v == ACCESS_NO_LOGINS  ? ACCESS_NO_LOGINS_TEXT
+            : v == ACCESS_NO_USER  ? "a user and a password are needed: send "
+                                     "them with curl -u USER:PASSWORD, or send "
+                                     "the header Authorization: Bearer TOKEN"
+            : v == ACCESS_STRANGER ? ACCESS_STRANGER_TEXT
+            : v == ACCESS_ENDED    ? ACCESS_ENDED_TEXT
+            : v == ACCESS_NO_SUCH_USER
+                ? "there is no user with the name in this certificate"
+            : v == ACCESS_OUTDATED ? "users or roles have changed since this "
+                                     "token was issued: log in again"
+            : v == ACCESS_WRONG_USER
+                ? "the user or password is wrong, or the token has expired"
+                : "this view needs the token that it has printed: send it "
+                  "as Authorization: Bearer TOKEN, or as the password of "
+                  "any user name",
     };
 }

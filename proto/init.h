@@ -10,7 +10,6 @@
 #define PROTO_INIT_H
 
 #include "src/base/common.h"
-#include "src/base/upgrade_step.h"
 
 #define INIT_TYPE "application/vnd.raftexample.init"
 
@@ -32,7 +31,7 @@ enum init_status {
 /* What nodes tell the operator while they wait for the request. */
 #define INIT_ADVICE                                                            \
     ": mount their volumes, or run raftexample init for a new "                \
-    "cluster" SEE_RUN_INIT
+    "cluster"
 #define INIT_ALL_EMPTY "all members are empty" INIT_ADVICE
 
 /* Return for how many ticks a permission lasts: for three election timeouts, so

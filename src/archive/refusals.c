@@ -7,7 +7,6 @@
 #include "src/archive/reading.h"
 #include "src/archive/spans.h"
 #include "src/base/alloc.h"
-#include "src/base/upgrade_step.h"
 
 /* We test at most this many suggestions, because each test takes as long as a
  * restore. */
@@ -348,11 +347,10 @@ int reading_refuse_lost(const struct reading *r, const struct run *run,
 static int refuse_list(const struct reading *r, struct errmsg *em)
 {
     const struct hole *hole = &r->hole;
-    int rc = errmsg_text(
-        em, ERR_NOT_FOUND,
-        "%s lacks changes after revision %" PRIu64
-        ", because files are damaged or missing" SEE_CHECK_RECOVERIES,
-        r->q->dir, hole->after);
+    int rc = errmsg_text(em, ERR_NOT_FOUND,
+                         "%s lacks changes after revision %" PRIu64
+                         ", because files are damaged or missing",
+                         r->q->dir, hole->after);
 
     if (hole->resumed != 0) {
         add_choice(
@@ -399,8 +397,7 @@ int reading_refuse_damage(const struct reading *r, struct errmsg *em)
     }
     return errmsg_text(em, ERR_NOT_FOUND,
                        "the last state in %s cannot be read, because files "
-                       "after revision %" PRIu64
-                       " are damaged or missing" SEE_CHECK_RECOVERIES,
+                       "after revision %" PRIu64 " are damaged or missing",
                        r->q->dir, out->revision);
 }
 

@@ -8,7 +8,6 @@
 #include "src/backup/local_host.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/node/roster.h"
 #include "src/node/storage/notes.h"
 #include "src/os/vfs.h"
@@ -175,7 +174,7 @@ static int refuse(const struct original *from, const struct options *o,
     (void)errmsg_add_advice(em, 0,
                             ": start a trial with another --port. To replace "
                             "that cluster, start it %.80s, or delete "
-                            "%.160s/" NOTE_CLIENTS SEE_GIVE_TRIALS_A_PORT,
+                            "%.160s/" NOTE_CLIENTS,
                             buf_cstr(&way), o->snap_dir);
     buf_release(&way);
     return ERR_INVALID;

@@ -8,7 +8,6 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/interruption.h"
 #include "src/cli/common/progress_line.h"
@@ -251,7 +250,8 @@ static void report_unknown(int argc, char *const *argv, bool is_group)
 
     if (strcmp(argv[1], "check-downgrade") == 0) {
         (void)fputs("raftexample: check-downgrade was removed: to go back, "
-                    "restore a backup" SEE_BACK_UP_FIRST "\n",
+                    "restore a backup"
+                    "\n",
                     stderr);
         return;
     }

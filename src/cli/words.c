@@ -8,7 +8,6 @@
 #include "src/backup/backup_state.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/os/vfs.h"
 
@@ -315,7 +314,7 @@ static int refuse_wrong_url(const struct form *f, const char *word,
                             struct errmsg *em)
 {
     return errmsg_text(
-        em, ERR_USAGE, "\"%s\" is %s: " COMMAND_URL_ADVICE SEE_GIVE_A_URL, word,
+        em, ERR_USAGE, "\"%s\" is %s: " COMMAND_URL_ADVICE, word,
         takes_archive(f)
             ? "neither a URL nor a directory with an archive, nor a backup"
             : "not a URL");
@@ -423,10 +422,9 @@ static int take_omitted_url(struct command_line *c, const struct form *f,
     if (n > 0 && takes_archive(f)) {
         return refuse_wrong_url(f, typed[0], em);
     }
-    return errmsg_text(
-        em, ERR_USAGE,
-        "URL is missing: " COMMAND_URL_ADVICE ". On a member, "
-        "--env-file /etc/default/raftexample is enough" SEE_GIVE_A_URL);
+    return errmsg_text(em, ERR_USAGE,
+                       "URL is missing: " COMMAND_URL_ADVICE ". On a member, "
+                       "--env-file /etc/default/raftexample is enough");
 }
 
 /* Work out the command's URL, and store it in c->words[0]. If the URL has a key

@@ -14,7 +14,6 @@
 #include <time.h>
 
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/client/follow.h"
 #include "src/client/lease_calls.h"
 #include "src/kv/lease_id.h"
@@ -396,10 +395,9 @@ static int refuse_data(const struct cluster_lock *l, struct errmsg *em)
     (void)errmsg_text(em, 0, "%s holds data that never expires",
                       buf_cstr(&name));
     buf_release(&name);
-    return errmsg_add_advice(
-        em, ERR_REFUSED,
-        ": give the lock another name, or delete the key "
-        "if it is a lock that was taken without a TTL" SEE_CHECK_LOCKS);
+    return errmsg_add_advice(em, ERR_REFUSED,
+                             ": give the lock another name, or delete the key "
+                             "if it is a lock that was taken without a TTL");
 }
 
 /* No key is in our way. Write NAME, unless an earlier job may still run. */

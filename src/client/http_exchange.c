@@ -8,7 +8,6 @@
 #include "src/base/bounds.h"
 #include "src/base/flag_names.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/client/connections.h"
 #include "src/client/line_splitter.h"
 #include "src/client/login_file.h"
@@ -212,7 +211,7 @@ static const char *find_remedy(int rc)
     switch (rc) {
     case ERR_TLS_NOT_USED:
         return "this port does not use TLS: use http:// instead of "
-               "https://" SEE_GIVE_A_URL;
+               "https://";
     case ERR_TLS_ALERT_NO_CERT:
         return "the server requires a certificate: set --cert and --key, or "
                "the variables RAFTEXAMPLE_CLIENT_CERT and "
@@ -398,11 +397,10 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
         return rc;
     }
     if (would_reveal_login(to, &addr)) {
-        return errmsg_text(
-            em, ERR_REFUSED,
-            "%s would get your login without encryption: to "
-            "allow that, give the command a URL with http://" SEE_GIVE_A_URL,
-            to->url);
+        return errmsg_text(em, ERR_REFUSED,
+                           "%s would get your login without encryption: to "
+                           "allow that, give the command a URL with http://",
+                           to->url);
     }
     /* A watch can run for longer than a certificate is valid, so pick up
      * renewed files. */

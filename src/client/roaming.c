@@ -11,7 +11,6 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/client/connections.h"
 #include "src/client/credentials.h"
 #include "src/client/error_text.h"
@@ -532,8 +531,7 @@ static void maybe_say_that_we_wait(struct roaming *r, uint64_t until_ms)
     }
     const char *awaited =
         t->weight == WEIGHT_REFUSAL ? "a new login" : "the cluster";
-    char *text = xasprintf("waiting for %s: %s%s", awaited, t->why.text,
-                           r->has_worked ? "" : SEE_CHECK_LOCKS);
+    char *text = xasprintf("waiting for %s: %s", awaited, t->why.text);
 
     say(r, text);
     xfree(text);

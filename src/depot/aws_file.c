@@ -7,7 +7,6 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/server/text_file.h"
 
 #define BLANKS   " \t"
@@ -27,12 +26,10 @@ int aws_setting_refuse(const struct aws_setting *s, const char *why,
                        struct errmsg *em)
 {
     if (s->path == NULL) {
-        return errmsg_text(em, ERR_INVALID, "%s %s" SEE_CHECK_AWS_PROFILES,
-                           s->key, why);
+        return errmsg_text(em, ERR_INVALID, "%s %s", s->key, why);
     }
-    return errmsg_text(
-        em, ERR_INVALID, "%s, line %zu: %s %s" SEE_CHECK_AWS_PROFILES, s->path,
-        s->line, s->key[0] == '\0' ? "this section" : s->key, why);
+    return errmsg_text(em, ERR_INVALID, "%s, line %zu: %s %s", s->path, s->line,
+                       s->key[0] == '\0' ? "this section" : s->key, why);
 }
 
 /* --- lines --- */
@@ -40,9 +37,8 @@ int aws_setting_refuse(const struct aws_setting *s, const char *why,
 static int refuse_line(const struct parser *p, const char *why,
                        struct errmsg *em)
 {
-    return errmsg_text(em, ERR_INVALID,
-                       "%s, line %zu: %s" SEE_CHECK_AWS_PROFILES, p->f->path,
-                       p->line, why);
+    return errmsg_text(em, ERR_INVALID, "%s, line %zu: %s", p->f->path, p->line,
+                       why);
 }
 
 static char *trim(char *text)

@@ -6,8 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "src/base/upgrade_step.h"
-
 int private_stdout_ensure(struct errmsg *em)
 {
     struct stat st;
@@ -23,6 +21,6 @@ int private_stdout_ensure(struct errmsg *em)
         em, rc,
         "stdout is a file that everybody can read, and its mode cannot be "
         "changed (%s): remove the file and run \"umask 077\" first, or write "
-        "\"| cat >FILE\" if everybody may read it" SEE_CHECK_REDIRECTIONS,
+        "\"| cat >FILE\" if everybody may read it",
         err_str(rc));
 }

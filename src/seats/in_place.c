@@ -13,7 +13,6 @@
 #include "src/archive/survivor.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/node/services.h"
 #include "src/seats/waiting_internal.h"
 
@@ -160,7 +159,6 @@ static bool check_rivals(struct waiting *w, enum seat_recover request,
     }
     if (c != NULL) {
         conflict_explain(&w->all, w->all.self, c, why);
-        buf_append_str(why, chooses(request) ? SEE_CHECK_RECOVERIES : "");
     }
     return c == NULL;
 }

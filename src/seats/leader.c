@@ -16,7 +16,6 @@
 #include "proto/hello.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/base/upgrade_step.h"
 #include "src/machine/epochs.h"
 #include "src/node/follower.h"
 #include "src/node/members/members.h"
@@ -550,7 +549,7 @@ static const char *refusal_of(const struct seat_leader *l,
     if (!is_listed && !may_be_guest && !is_of_member(l, asker->url)) {
         return "this node is not listed, and may not add a member: add it to "
                "the leader's --members, or run raftexample member "
-               "add" SEE_REMOVE_OLD_SETTINGS;
+               "add";
     }
     if (!is_listed && may_be_trial(rn) && !is_of_member(l, asker->url)) {
         return "it is a restored single node that does not list this one, so "

@@ -7,7 +7,6 @@
 #include "src/base/crc32c.h"
 #include "src/base/flag_names.h"
 #include "src/base/log.h"
-#include "src/base/upgrade_step.h"
 #include "src/node/members/members.h"
 #include "src/node/services.h"
 #include "src/seats/leader.h"
@@ -174,7 +173,7 @@ void waiting_report_progress(struct waiting *w)
         waiting_say(w, CAUSE_ABSENT,
                     "waiting for %s, which may have data: %s. Most machines in "
                     "--members have not joined this cluster. Start them, or "
-                    "take them off the list" SEE_SHORTEN_THE_LIST,
+                    "take them off the list",
                     unmet->name, contact_failure(unmet));
     } else if (raftnode_is_forming(w->rn) || (raftnode_is_learner(w->rn, id) &&
                                               !raftnode_is_copy(w->rn, id))) {

@@ -9,7 +9,6 @@
 #include "src/base/buf.h"
 #include "src/base/flag_names.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/node/peer_list.h"
 #include "src/node/storage/notes.h"
 #include "src/os/vfs.h"
@@ -88,7 +87,7 @@ static const char *const endings[] = {
     [SITUATION_FOUNDER_MISSING] =
         ": start all members. For a new, empty cluster without waiting, run "
         "raftexample init --force, which needs a majority, or start again with "
-        "empty directories and a shorter --cluster" SEE_RUN_INIT,
+        "empty directories and a shorter --cluster",
     [SITUATION_NO_PERMISSION] = INIT_ADVICE,
     [SITUATION_VOTER_WITHOUT_DATA] =
         ": check --data-dir and --wal-dir. If the data is lost, run "

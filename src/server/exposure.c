@@ -4,7 +4,6 @@
 #include "src/server/exposure.h"
 
 #include "src/base/flag_names.h"
-#include "src/base/upgrade_step.h"
 #include "src/net/bind_address.h"
 #include "src/server/module.h"
 
@@ -58,13 +57,13 @@ static int report_open_port(const struct options *o, const char *port,
             em, ERR_INVALID,
             ": protect it with --secret, which needs a build with modules, or "
             "set --insecure if the network keeps strangers "
-            "out" SEE_PROTECT_OPEN_PORTS);
+            "out");
     }
     (void)errmsg_add_advice(
         em, 0,
         ": protect it with %s (run raftexample secret FILE once, and give all "
         "members that file) or with %s. If the network keeps strangers out, "
-        "set %s instead" SEE_PROTECT_OPEN_PORTS,
+        "set %s instead",
         flag_names_in("--secret").text, flag_names_in(own_ca).text,
         o->is_etcd ? "RAFTEXAMPLE_INSECURE=true" : "--insecure");
     return ERR_INVALID;

@@ -16,7 +16,6 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/cluster/rights.h"
 #include "src/cli/cluster/user_calls.h"
 #include "src/cli/cluster/user_files.h"
@@ -214,7 +213,7 @@ static int check_rights(const struct adding *a, struct errmsg *em)
         rc = errmsg_text(em, ERR_REFUSED,
                          "nothing was changed, because all logins of a user "
                          "share its rights, and yours differ: run one of the "
-                         "choices above" SEE_GRANT_RIGHTS);
+                         "choices above");
     }
     user_rights_release(&held);
     return rc;

@@ -9,7 +9,6 @@
 
 #include "src/archive/survivor.h"
 #include "src/base/alloc.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/terminal.h"
@@ -121,7 +120,7 @@ static int check_encrypted(const struct source *s, struct errmsg *em)
         em, ERR_REFUSED,
         ", so anybody who can write to the bucket may have made it. If it is "
         "your own backup, download it, and restore from that "
-        "file" SEE_CHECK_RECOVERIES);
+        "file");
 }
 
 static void warn_of_backup(const struct source *s)

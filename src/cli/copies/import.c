@@ -16,7 +16,6 @@
 
 #include "src/base/bounds.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/copies/folder_tree.h"
@@ -170,7 +169,7 @@ static int read_input(struct import *im, struct errmsg *em)
         (void)fputs(buf_cstr(&im->refused), stderr);
         return errmsg_text(em, ERR_REFUSED,
                            "the files above cannot be imported, so nothing was "
-                           "changed: move them out of %s" SEE_CHECK_FOLDERS,
+                           "changed: move them out of %s",
                            im->c->words[1]);
     }
     return rc;
@@ -199,10 +198,9 @@ static int check_target(const struct import *im, struct errmsg *em)
 
     return why == nullptr
                ? 0
-               : errmsg_text(
-                     em, ERR_USAGE,
-                     "--to %s cannot be a folder, because %s" SEE_CHECK_FOLDERS,
-                     target_of(im), why);
+               : errmsg_text(em, ERR_USAGE,
+                             "--to %s cannot be a folder, because %s",
+                             target_of(im), why);
 }
 
 /* The same variable in "/$team" would delete the keys of all teams. So a slash
@@ -219,7 +217,7 @@ static int check_prune(const struct import *im, struct errmsg *em)
         em, ERR_USAGE,
         "--prune / may come from an empty variable, so nothing was "
         "changed: for one folder, write --prune /FOLDER/; for all "
-        "keys below /, write --prune '/*'" SEE_CHECK_FOLDERS);
+        "keys below /, write --prune '/*'");
 }
 
 static int check_flags(const struct import *im, struct errmsg *em)
@@ -227,10 +225,9 @@ static int check_flags(const struct import *im, struct errmsg *em)
     const struct command_line *c = im->c;
 
     if (c->prune.n > 1) {
-        return errmsg_text(
-            em, ERR_USAGE,
-            "--prune can be set only once: name a folder that "
-            "contains both, or run one import for each" SEE_CHECK_IMPORTS);
+        return errmsg_text(em, ERR_USAGE,
+                           "--prune can be set only once: name a folder that "
+                           "contains both, or run one import for each");
     }
     if (!im->is_folder && c->from != nullptr && c->target == nullptr) {
         return errmsg_text(em, ERR_USAGE, "--from needs --to");
@@ -283,11 +280,10 @@ static int check_for_pruning(const struct import *im, struct errmsg *em)
 static int check_input(const struct import *im, struct errmsg *em)
 {
     if (im->notes.lacks_values) {
-        return errmsg_text(
-            em, ERR_REFUSED,
-            "the file has no values: export the keys without "
-            "--keys-only; if they really are empty, write lines "
-            "such as {\"key\":\"/a\",\"value\":\"\"}" SEE_CHECK_IMPORTS);
+        return errmsg_text(em, ERR_REFUSED,
+                           "the file has no values: export the keys without "
+                           "--keys-only; if they really are empty, write lines "
+                           "such as {\"key\":\"/a\",\"value\":\"\"}");
     }
     /* Such keys are often locks, which nobody would ever release. */
     if (im->notes.n_leases > 0) {
@@ -296,7 +292,7 @@ static int check_input(const struct import *im, struct errmsg *em)
             "%" PRIu64 " keys had a lease, and would never expire, so nothing "
             "was changed. To leave them out, pass the output of etcdctl "
             "through jq 'del(.kvs[] | select(.lease))'. To make them "
-            "permanent, use jq 'del(.kvs[].lease)'" SEE_CHECK_IMPORTS,
+            "permanent, use jq 'del(.kvs[].lease)'",
             im->notes.n_leases);
     }
     return im->c->prune.n > 0 ? check_for_pruning(im, em) : 0;
@@ -462,7 +458,7 @@ static int show_and_confirm(const struct import *im, struct errmsg *em)
         rc = errmsg_text(em, ERR_REFUSED,
                          "there is no terminal to ask for confirmation, so "
                          "nothing was changed: add --dry-run to see the "
-                         "changes, or --yes to %s" SEE_CHECK_IMPORTS,
+                         "changes, or --yes to %s",
                          buf_cstr(&question));
     } else if (rc == 0 && must_ask && !terminal_confirm(buf_cstr(&question))) {
         rc = errmsg_text(em, ERR_REFUSED, "import cancelled: no keys were set");

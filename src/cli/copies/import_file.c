@@ -8,7 +8,6 @@
 
 #include "src/backup/packer.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/copies/export_output.h"
 #include "src/server/text_file.h"
 
@@ -133,7 +132,7 @@ static const char *decode_line(struct reading *g, const struct foreign *f)
     }
     if (f->is_response || (f->has_lease && !f->is_pair)) {
         return "\"lease\", \"header\" and \"kvs\" are only for the output of "
-               "etcdctl: to make a key expire, write \"ttl\"" SEE_CHECK_IMPORTS;
+               "etcdctl: to make a key expire, write \"ttl\"";
     }
     g->has_values |= l->has_value;
     if (f->is_pair) { /* etcd leaves out an empty value */
@@ -171,11 +170,11 @@ static const char *check_format(struct reading *g, const struct foreign *f)
     }
     if (format == FORMAT_ETCD || g->format == FORMAT_ETCD) {
         return "only some keys have the fields of etcdctl, which mean base64: "
-               "put each format into a file of its own" SEE_CHECK_IMPORTS;
+               "put each format into a file of its own";
     }
     return "only some keys have \"flags\", which means Consul's values in "
            "base64: add it to all keys, or put each format into a file of its "
-           "own" SEE_CHECK_IMPORTS;
+           "own";
 }
 
 /* `consul kv import` does not need the field "flags". Without it, such a file
@@ -234,7 +233,7 @@ static int take_object(struct reading *g, struct foreign *f, const uint8_t *at)
         rc = refuse(g, at, "unknown field ", buf_cstr(&f->unknown));
         (void)errmsg_add_advice(g->em, rc,
                                 ": a key has the fields \"key\", \"value\" and "
-                                "perhaps \"ttl\"" SEE_CHECK_IMPORTS);
+                                "perhaps \"ttl\"");
     } else if (f->is_response && !is_key && g->n_items == 0) {
         return f->kvs.len == 0 ? 0 : read_values(g, f->kvs);
     } else {
@@ -348,7 +347,7 @@ static int check_encoding(struct reading *g, struct buf *copy)
 
         if (!is_text(line)) {
             return refuse(g, line.data, "this is not text in UTF-8: ",
-                          "save the file in UTF-8" SEE_CHECK_IMPORTS);
+                          "save the file in UTF-8");
         }
     }
     ASSERT(rc == 0); /* or else the loop has found the zero byte */
@@ -374,11 +373,10 @@ static int check_resemblance(const struct reading *g)
     if (g->is_unlike_consul || g->encoded_text == NULL) {
         return 0;
     }
-    return refuse(
-        g, g->encoded_text,
-        "the values look like base64, as in a file for Consul: ",
-        "to decode them, import the output of jq 'map(.flags = 0)'; "
-        "to store them as they are, that of jq '.[]'" SEE_CHECK_IMPORTS);
+    return refuse(g, g->encoded_text,
+                  "the values look like base64, as in a file for Consul: ",
+                  "to decode them, import the output of jq 'map(.flags = 0)'; "
+                  "to store them as they are, that of jq '.[]'");
 }
 
 int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,

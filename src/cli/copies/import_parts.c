@@ -12,7 +12,6 @@
 #include "src/base/bounds.h"
 #include "src/base/size_text.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/common/progress_line.h"
@@ -544,12 +543,12 @@ static int refuse_large_folder(const struct import_parts *parts,
             em, ERR_TOO_LARGE,
             "changes of more than one request are only one revision with "
             "release 0.10 on all members: finish the upgrade, or import the "
-            "subfolders one by one" SEE_SPLIT_LARGE_FOLDERS);
+            "subfolders one by one");
     }
     return errmsg_text(
         em, ERR_TOO_LARGE,
         "the changes of %zu keys need %s, but this cluster allows %s in one "
-        "revision: import the subfolders one by one%s" SEE_SPLIT_LARGE_FOLDERS,
+        "revision: import the subfolders one by one%s",
         parts->plan->n_changes,
         size_text_of(weight_of(parts->plan, false)).text,
         size_text_of(parts->weight_max).text,

@@ -7,7 +7,6 @@
 #include "src/cli/copies/import_plan.h"
 
 #include "src/base/alloc.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/copies/import_lookup.h"
@@ -260,7 +259,7 @@ static int check_lease(const struct import_key *k, struct errmsg *em)
         em, ERR_REFUSED,
         "%.200s would lose its lease, which belongs to its holder, so "
         "nothing was changed: leave it out, or delete it first "
-        "with raftexample del" SEE_CHECK_FOLDERS,
+        "with raftexample del",
         buf_cstr(&shown));
     buf_release(&shown);
     return ERR_REFUSED;

@@ -3,7 +3,6 @@
 #include "src/cli/copies/import_tree.h"
 
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/copies/folder_names.h"
@@ -144,7 +143,7 @@ static int check_rival(const struct import_plan *p, const struct import_key *k,
         em, ERR_REFUSED,
         "%.300s cannot both be files, so nothing was changed: delete "
         "that key with raftexample del, or all keys that the "
-        "folder lacks with --prune %s" SEE_CHECK_FOLDERS,
+        "folder lacks with --prune %s",
         buf_cstr(&both), buf_cstr(&prefix));
     buf_release(&both);
     buf_release(&prefix);
@@ -171,7 +170,7 @@ static int check_empty_folder(const struct import_plan *p, struct bytes folder,
                 "the subfolder %.200s is empty, as a missing submodule "
                 "is, so nothing was changed: run git submodule "
                 "update --init --recursive, or remove the subfolder "
-                "to delete its keys" SEE_CHECK_FOLDERS,
+                "to delete its keys",
                 buf_cstr(&shown));
             buf_release(&shown);
             return ERR_REFUSED;

@@ -16,7 +16,6 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/interruption.h"
 #include "src/cli/common/progress_line.h"
@@ -198,7 +197,7 @@ static int write_part(struct writer *w, struct errmsg *em)
     } else if (rc == ERR_CHANGED) {
         (void)errmsg_text(em, rc,
                           "another client has changed the keys since the plan "
-                          "was made: repeat the import" SEE_CHECK_IMPORTS);
+                          "was made: repeat the import");
     }
     return rc;
 }

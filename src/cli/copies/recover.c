@@ -17,7 +17,6 @@
 #include "src/backup/new_cluster.h"
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/copies/metered_reads.h"
 #include "src/cli/copies/new_member.h"
@@ -122,7 +121,8 @@ static void note_uncommitted(const struct offline_state *s)
     if (s->n_uncommitted > 0) {
         (void)fputs("raftexample recover: the new member also has the last "
                     "entries of the old log, which may not have been "
-                    "committed" SEE_CHECK_RECOVERIES "\n",
+                    "committed"
+                    "\n",
                     stderr);
     }
 }
@@ -184,7 +184,9 @@ static void offer_salvage(const struct command_line *l, bool has_member,
     struct buf text = {0};
     struct errmsg why;
 
-    buf_printf(&text, "raftexample recover: %s" SEE_CHECK_RECOVERIES "\n",
+    buf_printf(&text,
+               "raftexample recover: %s"
+               "\n",
                em->text);
     em->text[0] = '\0';
     if (read_intact(old, &s, &why) < 0) {

@@ -13,7 +13,6 @@
 #include "src/backup/restore.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/common/source.h"
@@ -155,11 +154,9 @@ static void describe(const struct source *s, struct buf *out)
 static void put_removed(struct bytes removed, struct buf *out)
 {
     if (removed.len > 0) {
-        buf_append_str(
-            out,
-            "\nthese logins and rights were removed later, and "
-            "are left out; --old-logins would restore them" SEE_CHECK_RECOVERIES
-            ":");
+        buf_append_str(out, "\nthese logins and rights were removed later, and "
+                            "are left out; --old-logins would restore them"
+                            ":");
         buf_append(out, removed.data, removed.len);
     }
 }
@@ -242,7 +239,7 @@ static int confirm_logins(const struct source *s, struct errmsg *em)
         "nothing was restored. To bring back these logins, add "
         "--old-logins, and then remove those that must not work. To "
         "restore only the keys, add --without-users: a cluster "
-        "without --secret then needs no login" SEE_CONFIRM_LOGINS);
+        "without --secret then needs no login");
 }
 
 /* After a loss, people reach for the daily backup, and may forget that the

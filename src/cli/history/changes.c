@@ -12,7 +12,6 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/archive_moment.h"
 #include "src/cli/common/change_line.h"
@@ -514,8 +513,8 @@ static int list_from_oldest(const struct command_line *c, int rc,
     }
     (void)fprintf(stderr,
                   "%s\nlisting what is left, which begins after revision "
-                  "%" PRIu64 "%s\n",
-                  em->text, t.oldest, c->since == NULL ? "" : SEE_CHECK_READS);
+                  "%" PRIu64 "\n",
+                  em->text, t.oldest);
     (void)snprintf(period->since, sizeof(period->since), "%" PRIu64, t.oldest);
     rc = history_list(c, period, p, revision, em);
     if (rc == 0 && period->start.second == 0) {

@@ -1,7 +1,6 @@
 /* `raftexample undo` begins here. We look at --from to choose where the old
  * values come from (see undo.h). */
 
-#include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/source.h"
 #include "src/cli/history/archive_undo.h"
@@ -27,7 +26,7 @@ int undo_run(const struct command_line *c, struct errmsg *em)
     if (lacks_name(c)) {
         return errmsg_text(em, ERR_USAGE,
                            "the name is empty: give a key or a folder, or / "
-                           "as a separate word for all keys" SEE_CHECK_UNDOS);
+                           "as a separate word for all keys");
     }
     if (c->is_exact && c->is_prefix) {
         return errmsg_text(em, ERR_USAGE,

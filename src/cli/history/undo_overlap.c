@@ -7,7 +7,6 @@
 
 #include "httpapi/aliases.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/common/progress_line.h"
@@ -105,11 +104,10 @@ static int refuse(const struct overlap *o, struct errmsg *em)
         buf_printf(&others, " and %" PRIu64 " more", o->n_longer - 1);
     }
     print_choices(o);
-    int rc =
-        errmsg_text(em, ERR_REFUSED,
-                    "nothing was undone, because this name may or may not "
-                    "include %s: run one of the commands above" SEE_CHECK_UNDOS,
-                    buf_cstr(&others));
+    int rc = errmsg_text(em, ERR_REFUSED,
+                         "nothing was undone, because this name may or may not "
+                         "include %s: run one of the commands above",
+                         buf_cstr(&others));
 
     buf_release(&others);
     return rc;

@@ -11,7 +11,6 @@
 #include "src/base/bounds.h"
 #include "src/base/size_text.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/change_line.h"
 #include "src/cli/common/key_text.h"
@@ -437,7 +436,7 @@ static int read_stdin(struct buf *b, struct errmsg *em)
                       : errmsg_text(em, ERR_REFUSED,
                                     "the input is empty, so nothing was "
                                     "written: to write an empty value, give "
-                                    "\"\" after the key" SEE_CHECK_WRITES);
+                                    "\"\" after the key");
 }
 
 /* We are about to write the value "", which may be an unset variable in quotes.

@@ -3,7 +3,6 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/host/host.h"
 #include "src/lib/member/state.h"
 #include "src/net/bind_address.h"
@@ -183,12 +182,11 @@ static int check_protection(struct etcdraft_member *m, struct errmsg *em)
         m->listen.must_be_loopback = true;
         return 0;
     }
-    return errmsg_text(
-        em, ERR_INVALID,
-        "other machines can reach this member at %s, and could "
-        "change its state: set the options secret and tls, or "
-        "set insecure to 1 if you trust the network" SEE_PROTECT_OPEN_PORTS,
-        m->listen.host);
+    return errmsg_text(em, ERR_INVALID,
+                       "other machines can reach this member at %s, and could "
+                       "change its state: set the options secret and tls, or "
+                       "set insecure to 1 if you trust the network",
+                       m->listen.host);
 }
 
 /* --- the other options --- */

@@ -7,7 +7,6 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/flag_names.h"
-#include "src/base/upgrade_step.h"
 #include "src/base/warning.h"
 #include "src/modules/auth/access.h"
 #include "src/node/services.h"
@@ -116,8 +115,7 @@ static void explain_lack(struct peer_rules *p, unsigned kind)
             kinds[kind].name);
     }
     if (kind == HELLO_TOKENS) {
-        (void)errmsg_text(&p->remedy, 0,
-                          "enable users at another member" SEE_REPLACE_TOKENS);
+        (void)errmsg_text(&p->remedy, 0, "enable users at another member");
         return;
     }
     (void)errmsg_text(&p->remedy, 0,

@@ -10,7 +10,6 @@
 
 #include "proto/hello.h"
 #include "src/base/log.h"
-#include "src/base/upgrade_step.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/node_status.h"
 #include "src/node/peer_list.h"
@@ -165,9 +164,8 @@ static struct endpoint join_endpoint(const struct options *o)
         .url = o->join_url,
         .tls = o->client_tls,
         .ca_flag = "--client-ca",
-        .login_advice =
-            "add this node with raftexample member add, and start "
-            "it with the command that is printed" SEE_REMOVE_OLD_SETTINGS,
+        .login_advice = "add this node with raftexample member add, and start "
+                        "it with the command that is printed",
     };
 
     /* The secret makes us root, which our own certificate would not. */

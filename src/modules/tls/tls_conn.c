@@ -13,7 +13,6 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/base/upgrade_step.h"
 #include "src/modules/tls/cert_watch.h"
 #include "src/modules/tls/tls_files.h"
 #include "src/modules/tls/tls_internal.h"
@@ -152,18 +151,17 @@ static const char *find_unfit_extension(const struct tls_conn *c, X509 *cert,
 
     /* OpenSSL counts this extension as handled, but we ignore what it says. */
     if (at >= 0 && X509_EXTENSION_get_critical(X509_get_ext(cert, at)) == 1) {
-        return "its nsCertType is critical" SEE_CHECK_PURPOSES;
+        return "its nsCertType is critical";
     }
     /* In place of etcd, we must also keep out what etcd has kept out. */
     if (!c->t->o.is_etcd) {
         return nullptr;
     }
     if (c->url == nullptr && !tls_rules_allows(cert, TLS_AS_CLIENT)) {
-        return "it lacks the purpose clientAuth" SEE_CHECK_PURPOSES;
+        return "it lacks the purpose clientAuth";
     }
-    return is_leaf || tls_rules_is_ca(cert)
-               ? nullptr
-               : "this CA lacks basicConstraints" SEE_CHECK_PURPOSES;
+    return is_leaf || tls_rules_is_ca(cert) ? nullptr
+                                            : "this CA lacks basicConstraints";
 }
 
 /* Apply our own rules to the other end's certificate, which has a valid chain.
@@ -558,7 +556,7 @@ static const char *advice_for_failure(const struct tls_conn *c, int rc)
     if (c->url != NULL && http_filter_checks_hosts(&t->filter) &&
         has_objected(rc)) {
         return "if this machine is new, list it there, or add it as a "
-               "member" SEE_CHECK_CERTIFICATES;
+               "member";
     }
     if (t->secret == NULL || t->dials.cert != NULL) {
         return NULL;
