@@ -140,7 +140,7 @@ class Parts(WithRelay):
                 self.assertEqual(self.pairs(), {**self.OLD, key: "theirs"})
 
     def test_signals(self):
-        for number in (signal.SIGINT, signal.SIGTERM):
+        for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
             said = self.deploy(
                 self.NEW, status=-number, after=lambda n, number=number: n == 2 and self.process.send_signal(number)
             )

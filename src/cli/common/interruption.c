@@ -48,12 +48,15 @@ void interruption_end_by(int number)
 
 /* --- deferring --- */
 
+/* A second signal means that the user will not wait. SIGHUP does not mean that:
+ * a closed terminal sends it twice, and systemd can send it after SIGTERM. */
 static void take_note(int number)
 {
-    if (caught_signal != 0) {
+    if (caught_signal == 0) {
+        caught_signal = number;
+    } else if (number != SIGHUP) {
         interruption_end_by(number);
     }
-    caught_signal = number;
 }
 
 /* A shell only stops a loop or a script if the command was really killed by the
@@ -66,6 +69,7 @@ static void end_by_caught_signal(void)
 
 void interruption_defer(void)
 {
+    handle(SIGHUP, take_note);
     handle(SIGINT, take_note);
     handle(SIGTERM, take_note);
 }
@@ -77,6 +81,7 @@ bool interruption_is_pending(void)
 
 void interruption_allow(void)
 {
+    make_fatal(SIGHUP);
     make_fatal(SIGINT);
     make_fatal(SIGTERM);
     if (caught_signal != 0) {

@@ -5,8 +5,9 @@
  * ourselves. A command that handles a signal must end with interruption_end_by,
  * and never rely on SIG_DFL.
  *
- * A command can also finish a write after SIGINT or SIGTERM, so that it can
- * tell the user what it has written. A second signal then ends it at once. */
+ * A command can also finish a write after SIGHUP, SIGINT or SIGTERM, so that it
+ * can tell the user what it has written. A further SIGINT or SIGTERM then ends
+ * it at once. */
 
 #ifndef SRC_CLI_COMMON_INTERRUPTION_H
 #define SRC_CLI_COMMON_INTERRUPTION_H
@@ -22,7 +23,7 @@ void interruption_init(void);
  * may call this. */
 [[noreturn]] void interruption_end_by(int number);
 
-/* From now on, only take note of SIGINT and SIGTERM. */
+/* From now on, only take note of SIGHUP, SIGINT and SIGTERM. */
 void interruption_defer(void);
 
 /* Return whether a signal has arrived since interruption_defer. */
