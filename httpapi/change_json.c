@@ -4,6 +4,7 @@
 
 #include "httpapi/pair_json.h"
 #include "src/base/buf_inline.h"
+#include "src/kv/difference.h"
 #include "src/os/time_text.h"
 
 void change_json_put_time(struct buf *b, const struct revision_origin *o)
@@ -65,6 +66,8 @@ void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
     change_json_put_author(b, &origin);
     if (view == CHANGE_KEPT) {
         buf_append_str(b, ",\"kept\":true");
+        buf_append_str(b,
+                       kv_undo_leaves_to_holder(c) ? ",\"leased\":true" : "");
     }
     buf_inline_str(b, "}\n");
 }

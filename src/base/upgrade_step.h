@@ -38,5 +38,8 @@
 #define SEE_REPLACE_TOKENS      UPGRADE_STEP("0.9", "replace-tokens")
 #define SEE_GRANT_RIGHTS        UPGRADE_STEP("0.9", "grant-rights")
 #define SEE_CONFIRM_LOGINS      UPGRADE_STEP("0.9", "confirm-logins")
+#define SEE_SPELL_OUT_ALL_KEYS  UPGRADE_STEP("0.9", "spell-out-all-keys")
+#define SEE_KEEP_TTLS           UPGRADE_STEP("0.9", "keep-ttls")
+#define SEE_CONFIRM_DELETIONS   UPGRADE_STEP("0.9", "confirm-deletions")
 
 #endif /* SRC_BASE_UPGRADE_STEP_H */

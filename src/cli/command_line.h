@@ -119,6 +119,7 @@ struct command_line {
     bool json;
     bool follow;
     bool dry_run;
+    bool no_undo;
     bool yes;
     bool missing;
     bool copy;

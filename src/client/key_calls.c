@@ -5,6 +5,8 @@
 
 #include <inttypes.h>
 
+#include <uv.h>
+
 #include "httpapi/foreign_paths.h"
 #include "httpapi/page_paths.h"
 #include "httpapi/spellings.h"
@@ -13,6 +15,7 @@
 #include "src/client/real_etcd.h"
 #include "src/client/lease_calls.h"
 #include "src/kv/kvstore.h"
+#include "src/kv/lease_id.h"
 
 /* Longest key that we send as a URL path. A request line is limited to 8
  * KiB. */
@@ -295,6 +298,26 @@ static int send_change(const struct endpoint *to, struct buf *txn,
     return rc;
 }
 
+/* A TTL that we cannot send in X-TTL needs a lease. Its id begins with the
+ * letters "ttl", so that the next write can tell that nobody holds it. */
+static constexpr int64_t TTL_MARK = 0x74746c;
+static constexpr int TTL_MARK_SHIFT = 40;
+
+static int grant_ttl(const struct endpoint *to, uint64_t ttl_s,
+                     struct granted_lease *out, struct errmsg *em)
+{
+    uint64_t bits;
+    int rc = uv_random(nullptr, nullptr, &bits, sizeof(bits), 0, nullptr);
+
+    if (rc < 0) {
+        return errmsg_set(em, rc, "choose the id of a lease");
+    }
+    int64_t id =
+        TTL_MARK << TTL_MARK_SHIFT | (int64_t)(bits >> (64 - TTL_MARK_SHIFT));
+
+    return lease_call_grant_id(to, id, ttl_s, out, em);
+}
+
 /* Write or delete the key with exactly the name `key`. */
 static int write_exact(const struct endpoint *to, const struct key_write *w,
                        struct bytes key, struct key_change *out,
@@ -302,7 +325,7 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
 {
     struct granted_lease lease = {.id = w->lease};
     struct buf b = {0};
-    int rc = w->ttl_s > 0 ? lease_call_grant(to, w->ttl_s, &lease, em) : 0;
+    int rc = w->ttl_s > 0 ? grant_ttl(to, w->ttl_s, &lease, em) : 0;
 
     if (rc < 0) {
         return rc;
@@ -312,6 +335,9 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
         json_field_put_base64(&b, "{", "key", key);
         buf_printf(&b, ",\"target\":\"MOD\",\"mod_revision\":\"%" PRIu64 "\"}",
                    w->if_revision);
+    } else if (w->if_no_lease) {
+        json_field_put_base64(&b, "{", "key", key);
+        buf_append_str(&b, ",\"target\":\"LEASE\",\"lease\":\"0\"}");
     }
     if (w->is_deletion) {
         json_field_put_base64(&b, "],\"success\":[{\"requestDeleteRange\":{",
@@ -338,7 +364,8 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
 static bool should_try_path(const struct endpoint *to,
                             const struct key_write *w)
 {
-    return !w->is_deletion && w->lease == 0 && is_own_path(w->key) &&
+    return !w->is_deletion && w->lease == 0 && !w->if_no_lease &&
+           is_own_path(w->key) &&
            (w->value.len < LARGE_BODY_BYTES || !real_etcd_is_at(to));
 }
 
@@ -366,6 +393,76 @@ int key_write(const struct endpoint *to, const struct key_write *w,
     }
     cluster_free(found);
     return rc;
+}
+
+/* --- writing a key without harming its lease --- */
+
+/* How often we look at a key that other clients keep writing. */
+static constexpr int PUT_TRIES = 100;
+
+static enum key_lease lease_of(const Etcd__KeyValue *kv)
+{
+    if (kv->lease == 0) {
+        return KEY_FREE;
+    }
+    return lease_id_is_private(kv->lease, (uint64_t)kv->mod_revision) ||
+                   kv->lease >> TTL_MARK_SHIFT == TTL_MARK
+               ? KEY_EXPIRES
+               : KEY_HELD;
+}
+
+/* Look at the key's lease, and write the key on the condition that the lease is
+ * still the same. A PUT can only compare the revision, and that fails each time
+ * if another client writes the key without a pause. So if `is_busy` is set, we
+ * compare the lease itself where a transaction can do that. */
+static int try_put(const struct endpoint *to, struct key_write w, bool is_busy,
+                   struct key_change *out, struct errmsg *em)
+{
+    Etcd__RangeResponse *found;
+    int rc = key_get(to, w.key, &found, em);
+
+    if (cluster_may_answer_later(rc) || cluster_was_interrupted(rc) ||
+        rc == ERR_OVERLOADED) {
+        return errmsg_prefix(em, rc, "nothing was sent");
+    }
+    if (rc < 0) {
+        /* The cluster has no leases, or the client may write but not read. */
+        return key_write(to, &w, out, em);
+    }
+    enum key_lease lease =
+        found == nullptr ? KEY_FREE : lease_of(found->kvs[0]);
+    uint64_t revision =
+        found == nullptr ? 0 : (uint64_t)found->kvs[0]->mod_revision;
+
+    cluster_free(found);
+    if (w.has_condition && w.if_revision != revision) {
+        return ERR_CHANGED;
+    }
+    if (lease == KEY_HELD || (lease == KEY_EXPIRES && w.ttl_s == 0)) {
+        out->obstacle = lease;
+        return ERR_REFUSED;
+    }
+    w.if_no_lease =
+        is_busy && lease == KEY_FREE && w.value.len < LARGE_BODY_BYTES;
+    w.has_condition = !w.if_no_lease;
+    w.if_revision = revision;
+    return key_write(to, &w, out, em);
+}
+
+int key_put(const struct endpoint *to, const struct key_write *w,
+            struct key_change *out, struct errmsg *em)
+{
+    for (int i = 0; i < PUT_TRIES; i++) {
+        *out = (struct key_change){};
+        int rc = try_put(to, *w, i > 0, out, em);
+
+        if (rc != ERR_CHANGED || w->has_condition) {
+            return rc;
+        }
+    }
+    return errmsg_text(em, ERR_REFUSED,
+                       "other clients write this key all the time, so it was "
+                       "not changed: try again");
 }
 
 /* --- deleting all keys with a prefix --- */

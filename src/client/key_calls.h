@@ -35,18 +35,32 @@ struct key_write {
      * `if_revision`. A revision of 0 means that the key must not exist. */
     bool has_condition;
     uint64_t if_revision;
+    bool if_no_lease; /* write only if the key has no lease, or is missing */
+};
+
+enum key_lease {
+    KEY_FREE,    /* the key is missing, or has no lease */
+    KEY_EXPIRES, /* it was written with a TTL, which only a write renews */
+    KEY_HELD,    /* it has a lease that some client may be renewing */
 };
 
 struct key_change {
     uint64_t n_keys; /* number of keys that were written or deleted */
     /* Revision of the change, or 0 if the cluster does not use revisions. */
     uint64_t revision;
+    enum key_lease obstacle; /* KEY_FREE, unless key_put has refused */
 };
 
 /* Write or delete a key. If the condition is false, we return ERR_CHANGED and
  * leave it to the caller to set an error message. */
 MUST_CHECK int key_write(const struct endpoint *to, const struct key_write *w,
                          struct key_change *out, struct errmsg *em);
+
+/* Write a key like key_write, but never take it from the holder of a lease, and
+ * never make it permanent. In these cases we set out->obstacle and return
+ * ERR_REFUSED, and leave it to the caller to set an error message. */
+MUST_CHECK int key_put(const struct endpoint *to, const struct key_write *w,
+                       struct key_change *out, struct errmsg *em);
 
 /* Return whether a member may refuse a PUT to `path`, as it does for /health
  * and /a?ttl=10. Such a key has to be written through etcd's API. */

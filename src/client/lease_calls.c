@@ -10,13 +10,32 @@
 int lease_call_grant(const struct endpoint *to, uint64_t ttl_s,
                      struct granted_lease *out, struct errmsg *em)
 {
-    Etcd__LeaseGrantResponse *r;
-    char body[40];
+    return lease_call_grant_id(to, 0, ttl_s, out, em);
+}
 
-    (void)snprintf(body, sizeof(body), "{\"TTL\":\"%" PRIu64 "\"}", ttl_s);
-    int rc = cluster_post(to, "/v3/lease/grant", body,
-                          &etcd__lease_grant_response__descriptor, &r, em);
+int lease_call_grant_id(const struct endpoint *to, int64_t id, uint64_t ttl_s,
+                        struct granted_lease *out, struct errmsg *em)
+{
+    Etcd__LeaseGrantResponse *r = nullptr;
+    struct http_answer a;
+    char body[80];
 
+    (void)snprintf(body, sizeof(body),
+                   "{\"TTL\":\"%" PRIu64 "\",\"ID\":\"%" PRId64 "\"}", ttl_s,
+                   id);
+    int rc = lease_call_post(to, "/v3/lease/grant", body, &a, em);
+    bool is_repeated = rc < 0 && a.refusal == REFUSAL_LEASE_EXISTS;
+
+    if (rc == 0) {
+        rc = cluster_read_answer(to, buf_bytes(&a.body),
+                                 &etcd__lease_grant_response__descriptor, &r,
+                                 em);
+    }
+    http_answer_release(&a);
+    if (is_repeated) {
+        *out = (struct granted_lease){.id = id, .ttl_s = ttl_s};
+        return 0;
+    }
     if (rc < 0) {
         return rc;
     }

@@ -17,6 +17,13 @@ struct granted_lease {
 MUST_CHECK int lease_call_grant(const struct endpoint *to, uint64_t ttl_s,
                                 struct granted_lease *out, struct errmsg *em);
 
+/* Like lease_call_grant, but choose the id. With 0, the cluster chooses it.
+ * Other ids must be random. If such a lease exists already, we conclude that
+ * our own request has arrived twice, and succeed. */
+MUST_CHECK int lease_call_grant_id(const struct endpoint *to, int64_t id,
+                                   uint64_t ttl_s, struct granted_lease *out,
+                                   struct errmsg *em);
+
 /* Let the lease begin its TTL again. This creates no revision. */
 MUST_CHECK int lease_call_renew(const struct endpoint *to, int64_t id,
                                 struct errmsg *em);

@@ -80,12 +80,16 @@ bool prefix_rights_nearest(const struct permission *p, struct buf *out)
         buf_append_byte(out, '*');
         return true;
     }
+    /* Commands refuse a slash alone, so we add a star to the folder "/". The
+     * key "/" has no prefix that would not open all other keys, too. */
+    bool is_slash = text_is(p->key, "/");
+
     if (!prefix_rights_can_type(p->key) ||
-        (p->end.len > 0 && !is_range_of_prefix(p))) {
+        (p->end.len > 0 ? !is_range_of_prefix(p) : is_slash)) {
         return false;
     }
     buf_append(out, p->key.data, p->key.len);
-    if (p->end.len > 0 && !ends_in_slash(p->key)) {
+    if (p->end.len > 0 && (is_slash || !ends_in_slash(p->key))) {
         buf_append_byte(out, '*');
     }
     return true;

@@ -230,7 +230,7 @@ class Archive(unittest.TestCase):
             c[1].put("/b", b"worse")
             last = revision_of(c[1].put("/new", b"1"))
             c.hurry_until(lambda: c[1].status()["archive"].get("revision", 0) >= last, "the archive")
-            undo = ("undo", client_url(c[1]), "/", "--from", archive, "--to")
+            undo = ("undo", client_url(c[1]), "/*", "--from", archive, "--to")
             for moment in (lost, after_loss):
                 self.assertRegex(
                     command(*undo, moment, "--yes", status=1),
@@ -345,7 +345,7 @@ class Archive(unittest.TestCase):
                 c.hurry_until(lambda n=n: len(bases_in(archive)) > n, "a base")
                 c[1].put("/a", b"late")
                 wait_archived(c[1])
-                args = ("undo", client_url(c[1]), "/", "--from", archive, "--yes")
+                args = ("undo", client_url(c[1]), "/*", "--from", archive, "--yes")
                 said = command(*args, "--to", first - 1, status=1)
                 self.assertIn(
                     "does not have this moment with all values" if value == b"1" else "export it with --at", said

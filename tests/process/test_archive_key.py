@@ -170,7 +170,7 @@ class ArchiveKey(unittest.TestCase):
 
     def test_commands(self):
         member = ("--id", 1, "--cluster", self.c[1].url, "--data-dir", self.c.dir + "/new")
-        undo = ("undo", client_url(self.c[1]), "/", "--to", 1, "--dry-run", "--from")
+        undo = ("undo", client_url(self.c[1]), "/*", "--to", 1, "--dry-run", "--from")
         for args in (("export",), ("changes",), ("archive", "--verify"), ("restore", *member), undo):
             with self.subTest(args[0]):
                 args += (self.archive,)

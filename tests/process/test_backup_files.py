@@ -42,7 +42,7 @@ class BackupFiles(unittest.TestCase):
         )
         self.assertEqual(exported(source, *flags, **env), self.OLD)
         self.assertIn(
-            "nothing to undo", run("undo", self.url, "/", "--from", source, "--yes", *flags, status=0, env=env).stdout
+            "nothing to undo", run("undo", self.url, "/*", "--from", source, "--yes", *flags, status=0, env=env).stdout
         )
 
     def test_restore_prints_the_age(self):
@@ -70,7 +70,7 @@ class BackupFiles(unittest.TestCase):
         self.assertEqual(exported(self.backup, "/o", RAFTEXAMPLE_URL=DOWN), {"/other": "1"})
 
     def test_damage_and_other_moments_are_refused(self):
-        undo = ("undo", self.url, "/", "--yes", "--from", self.backup)
+        undo = ("undo", self.url, "/*", "--yes", "--from", self.backup)
         self.assertIn("leave out --to", run(*undo, "--to", "10m", status=1).stderr)
         self.assertIn("need an archive", run(*undo, "--by", "anna", status=2).stderr)
         self.assertIn("leave out --at", run("export", self.backup, "--at", "5", status=1).stderr)

@@ -182,7 +182,7 @@ class Buckets(unittest.TestCase):
             c.wait_ready()
             self.assertEqual(node.put("/a", "1").status, 204)
             wait_for(lambda: node.status()["archive"]["revision"] > 1, "the archive")
-            undo = start_command("undo", client_url(node), "/", "--to", 1, "--yes", "--from", "s3://b/p", env=late.env)
+            undo = start_command("undo", client_url(node), "/*", "--to", 1, "--yes", "--from", "s3://b/p", env=late.env)
             wait_for(lambda: undo.poll() is not None or len(late.requests) > 1, "a second listing")
             late.objects = self.bucket.objects
             finish(undo)

@@ -154,7 +154,7 @@ class Prefixes(WithArchive):
         self.assertEqual(changes[0].count("\n"), 5)
         self.assertEqual(*changes)
         undos = [
-            self.command("undo", self.url, "/", "--to", old, "--by", "anna", "--dry-run", "--json", *s).stdout
+            self.command("undo", self.url, "/*", "--to", old, "--by", "anna", "--dry-run", "--json", *s).stdout
             for s in self.undo_sources
         ]
         self.assertEqual(undos[0].count("\n"), 4)
@@ -218,7 +218,7 @@ class Typos(WithArchive):
                 (["config/"], 1, "use /config/"),
                 (["/confg/", "--by", "anna"], 1, "no key begins with /confg/"),
                 (["/config/", "--by", "ana"], 1, 'their authors are "anna", "ben"\n'),
-                (["/", "--by", "-"], 1, '"-" has not changed these keys'),
+                (["/*", "--by", "-"], 1, '"-" has not changed these keys'),
                 (["/first", "--by", "anna"], 1, "nor has anybody else"),
                 (["/first"], 0, "there is nothing to undo"),
                 (["/gone/"], 0, "there is nothing to undo"),
@@ -333,7 +333,7 @@ class Periods(WithArchive):
             (["changes", self.archive, "--since", 5, "--until", 4], "--until 4 is before --since 5"),
             (["changes", self.url, "--until", "10m\r\nX: y"], "--until"),
             (["changes", self.url, "--since", "yesterday"], "--since"),
-            (["undo", self.url, "/", "--to", "1m", "--until", "2m", "--yes"], "is before --to 1m"),
+            (["undo", self.url, "/*", "--to", "1m", "--until", "2m", "--yes"], "is before --to 1m"),
         ):
             with self.subTest(words):
                 r = self.command(*words)

@@ -6,6 +6,7 @@ scripts/lint/citations checks links."""
 import glob
 import os
 import re
+import shlex
 import unittest
 
 from tests.lib.python.cluster import Cluster
@@ -122,6 +123,10 @@ class Docs(unittest.TestCase):
             for command, shown in steps:
                 if "text/event-stream" in command:
                     command += " -m 2 || [ $? = 28 ]"
+                if " undo " in command:  # it shows values only on a terminal
+                    command = "NO_COLOR=1 script -qec %s /dev/null | tr -d '\\r'" % shlex.quote(
+                        command + " 2>/dev/null"
+                    )
                 if " status " in command:  # a follower may lack the last entry for a moment
                     wait_for(
                         lambda command=command, shown=shown: printed.fits(terminal.run(command)[1], shown), command

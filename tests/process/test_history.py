@@ -71,7 +71,7 @@ class Undo(unittest.TestCase):
             revision = revision_of(c[1])
             write_lines(path, {key: "new" for key in keys})
             command("import", url, path)
-            for prefix, n in (("app/with b", 1), ("/", 2)):
+            for prefix, n in (("app/with b", 1), ("/*", 2)):
                 self.assertIn("%d key" % n, command("undo", url, prefix, "--to", revision, "--prefix", "--yes"))
             lines = command("export", url).splitlines()
             self.assertEqual(
@@ -136,7 +136,7 @@ class Clock(unittest.TestCase):
         """Ages are subtracted from the time of the cluster, not of this machine."""
         command("changes", self.url, "--since", "10m")
         self.assertEqual(self.seen[-1]["X-Since"], "2001-09-09T01:36:40Z")
-        command("undo", self.url, "/", "--to", "1h", "--yes")
+        command("undo", self.url, "/*", "--to", "1h", "--yes")
         self.assertEqual(self.seen[-1]["X-Undo-To"], "2001-09-09T00:46:40Z")
         command("export", self.url, "--at", "2026-12-21T14:02Z")
         self.assertEqual(self.seen[-1]["X-Revision"], "2026-12-21T14:02:00Z")
@@ -146,7 +146,7 @@ class Clock(unittest.TestCase):
         for status in (None, 408, 429, 502, 503):
             with self.subTest(status):
                 self.failures = [status]
-                self.assertIn(self.url, command("undo", self.url, "/", "--to", "1h", "--yes", status=1))
+                self.assertIn(self.url, command("undo", self.url, "/*", "--to", "1h", "--yes", status=1))
         self.assertEqual(len(self.seen), n)
 
     def test_uncertain_time(self):
@@ -154,7 +154,7 @@ class Clock(unittest.TestCase):
             command("changes", self.url, "--since", "10m")
             self.assertEqual(self.seen[-1]["X-Since"], "2001-09-09T01:36:40Z")
             n = len(self.seen)
-            for args in (("undo", self.url, "/", "--to", "10m", "--yes"), ("export", self.url, "--at", "10m")):
+            for args in (("undo", self.url, "/*", "--to", "10m", "--yes"), ("export", self.url, "--at", "10m")):
                 self.assertIn("the clocks of the members differ", command(*args, status=1))
             self.assertEqual(len(self.seen), n)
 

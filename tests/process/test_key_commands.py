@@ -167,7 +167,7 @@ class OneMember(unittest.TestCase):
             self.assertIn(b"at revision %d\n" % revision, said)
             listed = self.node.get(quote(key), headers={"Accept": "application/x-ndjson"})
             self.assertEqual(json.loads(listed.body)["ttl"], 3600)
-            command("put", self.url, key, "3", "--if-revision", revision)
+            command("put", self.url, key, "3", "--if-revision", revision, "--ttl", "1h")
             for args in (("put", self.url, key, "4"), ("del", self.url, key)):
                 self.assertIn("does not have revision", command(*args, "--if-revision", revision, status=1))
             self.assertEqual(raw_command("get", self.url, key), b"3")
@@ -192,7 +192,7 @@ class OneMember(unittest.TestCase):
         self.assertIn(b"none were deleted", at_terminal(*args, answer=yes_after_a_write)[1])
         self.assertEqual(len(stored(self.node)), 6)
         self.assertIn(b"4 keys are deleted", at_terminal(*args, answer=lambda: b"y\n")[1])
-        self.assertIn(b"1 key is deleted", raw_command("del", self.url, "/", "--prefix", "--yes"))
+        self.assertIn(b"1 key is deleted", raw_command("del", self.url, "/*", "--prefix", "--yes"))
         self.assertEqual(list(stored(self.node)), [b"other"])
 
     def test_usage_errors(self):

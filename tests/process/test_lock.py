@@ -169,7 +169,7 @@ class Losses(Locks):
             lambda keys: raw_command("del", self.url, keys[1]),
             lambda keys: raw_command("del", self.url, "/l", "--prefix", "--yes"),
             lambda keys: self.node.call("lease/revoke", ID=self.lease_of(keys[0])),
-            lambda keys: raw_command("put", self.url, keys[0], "mine"),
+            lambda keys: self.node.call("kv/put", key=keys[0], value=b"mine"),
         ):
             holder = self.hold(self.DEAF)
             damage(sorted(stored(self.node)))
@@ -180,7 +180,7 @@ class Losses(Locks):
         self.hold()
         self.node.put("/b", "1")
         keys = set(stored(self.node)) - {b"/b"}
-        command("undo", self.url, "/", "--to", "2", "--yes")
+        command("undo", self.url, "/*", "--to", "2", "--yes")
         raw_command("import", self.url, "-", "--prune", "/", "--yes", stdin=b'{"key":"/a","value":"2"}\n')
         self.assertEqual(set(stored(self.node)), keys)
 
@@ -301,7 +301,7 @@ class FullStore(unittest.TestCase):
             command("lock", url, "/locks/other", "--at-least", "1h", "--", "true")
             self.assertIn(b"--at-least", c[1].get("/locks/other").body)
             self.assertEqual(c[1].put("/ttl", "x", headers={"X-TTL": "1h"}).status, 507)
-            command("lock", url, "/locks/cleanup", "--", BINARY, "del", url, "/f/", "--prefix", "--yes")
+            command("lock", url, "/locks/cleanup", "--", BINARY, "del", url, "/f/", "--prefix", "--yes", "--no-undo")
             self.assertEqual(c[1].put("/new", "x").status, 204)
 
 

@@ -168,7 +168,7 @@ class LostDisks(unittest.TestCase):
             wait_for(lambda: "/k" in command("changes", archive)[1], "the archive")
             self.assertIn(
                 "0 created and 1 deleted",
-                command("undo", "127.0.0.1:%d" % c[1].port, "/", "--to", "1", "--from", archive, "--dry-run")[1],
+                command("undo", "127.0.0.1:%d" % c[1].port, "/*", "--to", "1", "--from", archive, "--dry-run")[1],
             )
             wipe(c.nodes)
             self.assertIn('"kept"', command("export", archive, "/k")[1])

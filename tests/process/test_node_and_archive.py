@@ -98,7 +98,7 @@ class History(unittest.TestCase):
         for since, by in itertools.product(range(0, self.revision, 12), (None, *AUTHORS)):
             flags = ["--json"] + (["--by", by] if by else [])
             flags += rng.choice([[], ["--until", rng.randint(since + 1, self.revision)]])
-            undo = ["undo", self.url, "/", "--to", since, "--dry-run", *flags]
+            undo = ["undo", self.url, "/*", "--to", since, "--dry-run", *flags]
             with self.subTest("undo", since=since, flags=flags):
                 expected = self.lines(*undo)
                 n_undone += len(expected[1])
@@ -118,7 +118,7 @@ class History(unittest.TestCase):
             with self.subTest(moment, source=source):
                 self.assertIn(
                     "still to come",
-                    command("undo", self.url, "/", "--to", moment, "--yes", *source, env=BEN, status=1),
+                    command("undo", self.url, "/*", "--to", moment, "--yes", *source, env=BEN, status=1),
                 )
 
     def check_undo_with_leases(self, *source):
@@ -135,7 +135,7 @@ class History(unittest.TestCase):
         for key in ("/ended", "/reused"):
             self.call("ben", "lease/revoke", ID=leases[key])
         self.put("/reused", "new", self.grant(leases["/reused"]))
-        command("undo", self.url, "/", "--to", moment, "--yes", *source, env=BEN)
+        command("undo", self.url, "/*", "--to", moment, "--yes", *source, env=BEN)
         self.assertEqual(
             {key: self.get(key) for key in leases},
             {
@@ -173,6 +173,6 @@ class History(unittest.TestCase):
         lease = self.get("/large")[1]
         moment = self.revision
         self.put("/large", "new", lease)
-        said = command("undo", self.url, "/", "--to", moment, "--yes", "--from", self.archive, env=BEN, status=1)
+        said = command("undo", self.url, "/*", "--to", moment, "--yes", "--from", self.archive, env=BEN, status=1)
         self.assertRegex(said, "/large.*too large")
         self.assertEqual(self.get("/large"), ("new", lease))

@@ -117,7 +117,7 @@ static int check_arguments(const struct command_line *c, struct errmsg *em)
                            "a password does not expire: leave out --for, and "
                            "end it with raftexample user remove");
     }
-    return rc < 0 ? rc : user_rights_check_flags(c, em);
+    return rc < 0 ? rc : user_rights_check_flags(c, true, em);
 }
 
 /* --- the user's rights --- */

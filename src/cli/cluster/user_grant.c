@@ -242,7 +242,8 @@ static void print_rights(const char *title, const struct user_rights *r)
     buf_release(&line);
 }
 
-static int check_arguments(const struct command_line *c, struct errmsg *em)
+static int check_arguments(const struct command_line *c, bool adds,
+                           struct errmsg *em)
 {
     if (strcmp(c->words[1], ROOT_NAME) == 0) {
         return errmsg_text(em, ERR_USAGE, "root always has all rights");
@@ -252,7 +253,7 @@ static int check_arguments(const struct command_line *c, struct errmsg *em)
                            "name the rights with --read PREFIX, --write PREFIX "
                            "or --admin");
     }
-    return user_rights_check_flags(c, em);
+    return user_rights_check_flags(c, adds, em);
 }
 
 static void report(const struct change *ch, bool adds)
@@ -283,7 +284,7 @@ static int run_change(const struct command_line *c, bool adds,
 {
     struct change ch = {.c = c};
     struct user_members members = {0};
-    int rc = check_arguments(c, em);
+    int rc = check_arguments(c, adds, em);
 
     if (rc < 0) {
         return rc;

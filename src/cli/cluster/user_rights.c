@@ -5,7 +5,9 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
+#include "src/base/upgrade_step.h"
 #include "src/cli/cluster/user_calls.h"
+#include "src/cli/common/key_prefix.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
 #include "src/kv/prefix_rights.h"
@@ -41,12 +43,20 @@ void user_rights_release(struct user_rights *r)
 
 /* --- from the flags --- */
 
-static int check_prefixes(const struct prefix_list *list, struct errmsg *em)
+static int check_prefixes(const struct prefix_list *list, bool grants,
+                          struct errmsg *em)
 {
     for (size_t i = 0; i < list->n; i++) {
         const char *prefix = list->items[i];
         const char *star = strchr(prefix, '*');
 
+        if (grants && strcmp(prefix, "/") == 0) {
+            return errmsg_text(
+                em, ERR_USAGE,
+                "/ alone may come from an empty variable, so nothing was "
+                "granted: for all keys, write '" KEY_PREFIX_ALL
+                "'" SEE_SPELL_OUT_ALL_KEYS);
+        }
         if (star != NULL && star[1] != '\0') {
             return errmsg_text(em, ERR_USAGE,
                                "%s: a * can only be at the end of a prefix",
@@ -62,11 +72,12 @@ static int check_prefixes(const struct prefix_list *list, struct errmsg *em)
     return 0;
 }
 
-int user_rights_check_flags(const struct command_line *c, struct errmsg *em)
+int user_rights_check_flags(const struct command_line *c, bool grants,
+                            struct errmsg *em)
 {
-    int rc = check_prefixes(&c->reads, em);
+    int rc = check_prefixes(&c->reads, grants, em);
 
-    return rc < 0 ? rc : check_prefixes(&c->writes, em);
+    return rc < 0 ? rc : check_prefixes(&c->writes, grants, em);
 }
 
 void user_rights_of_flags(struct user_rights *r, const struct command_line *c)

@@ -21,7 +21,7 @@ struct user_rights {
 
 /* Return ERR_USAGE if the three flags are not valid. */
 MUST_CHECK int user_rights_check_flags(const struct command_line *c,
-                                       struct errmsg *em);
+                                       bool grants, struct errmsg *em);
 
 /* Make rights without any permission, or from the three flags. */
 void user_rights_init(struct user_rights *r, const struct command_line *c);

@@ -122,6 +122,8 @@ static void take_member(void *ctx, const struct json_member *m)
         l->is_expiry = text_is(m->value, "true");
     } else if (text_is(m->name, "kept")) {
         l->is_kept = text_is(m->value, "true");
+    } else if (text_is(m->name, "leased")) {
+        l->is_leased = text_is(m->value, "true");
     } else if (r->other != NULL) {
         r->other(r->ctx, m);
     }

@@ -23,6 +23,7 @@ struct change_line {
     bool has_base64; /* at least one field was base64-encoded */
     bool is_expiry;  /* the key was deleted because its lease expired */
     bool is_kept;    /* undo leaves this key unchanged */
+    bool is_leased;  /* the key has or had a lease */
     uint64_t revision;
     uint64_t version;
     uint64_t ttl;     /* in seconds, or 0 if there is none */

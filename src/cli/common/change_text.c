@@ -309,6 +309,11 @@ void change_text_put_kept(struct buf *b, const struct change_line *l)
 {
     buf_append_str(b, "kept: ");
     text_put_shown(b, buf_bytes(&l->key));
+    if (l->is_leased) {
+        buf_append_str(b, l->has_value ? " stays as it is" : " stays deleted");
+        buf_append_str(b, ", because it has or had a TTL or a lease\n");
+        return;
+    }
     buf_append_str(b, l->has_value ? " was written by " : " was deleted by ");
     text_put_shown(b, l->by.len == 0 ? text_bytes("-") : buf_bytes(&l->by));
     buf_append_str(b, " at ");
@@ -320,14 +325,30 @@ void change_text_put_kept(struct buf *b, const struct change_line *l)
     buf_append_byte(b, '\n');
 }
 
-void change_text_put(struct buf *b, const struct change_line *l,
-                     struct change_time *last)
+static void put_origin(struct buf *b, const struct change_line *l,
+                       struct change_time *last)
 {
     put_time(b, l, last);
     buf_append_str(b, "  ");
     put_author(b, l);
     buf_append_str(b, "  ");
+}
+
+void change_text_put(struct buf *b, const struct change_line *l,
+                     struct change_time *last)
+{
+    put_origin(b, l, last);
     change_text_put_key(b, l);
+}
+
+void change_text_put_without_values(struct buf *b, const struct change_line *l,
+                                    struct change_time *last)
+{
+    put_origin(b, l, last);
+    text_put_shown(b, buf_bytes(&l->key));
+    buf_append_str(b, !l->has_value    ? "  deleted\n"
+                      : !l->has_before ? "  new\n"
+                                       : "  changed\n");
 }
 
 void change_text_put_colored(struct buf *b, const struct change_line *l,

@@ -32,6 +32,11 @@ struct change_time {
 void change_text_put(struct buf *b, const struct change_line *l,
                      struct change_time *last);
 
+/* Like change_text_put, but say only whether the key is new, changed or
+ * deleted. */
+void change_text_put_without_values(struct buf *b, const struct change_line *l,
+                                    struct change_time *last);
+
 /* Like change_text_put, but with terminal colors. Deleted keys and lines are
  * red, and new ones are green. */
 void change_text_put_colored(struct buf *b, const struct change_line *l,

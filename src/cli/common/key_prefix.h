@@ -10,6 +10,13 @@
 
 #include "src/base/buf.h"
 
+/* In a script, a slash alone usually comes from an empty variable, as in
+ * "/$team". So del and undo need this word to act on all keys without asking.
+ * It is also how user add grants them. */
+#define KEY_PREFIX_ALL                                                         \
+    "/"                                                                        \
+    "*"
+
 struct key_prefix {
     struct bytes text;       /* borrowed */
     struct aliases *aliases; /* other encodings of `text`, or NULL if none */

@@ -6,6 +6,7 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
+#include "src/cli/common/key_prefix.h"
 #include "src/cli/common/key_text.h"
 
 void undo_advice_begin(struct buf *b, const struct command_line *c)
@@ -44,8 +45,9 @@ void undo_advice_put_key(struct buf *b, struct bytes key)
 
 void undo_advice_put_prefix(struct buf *b, struct bytes prefix)
 {
-    if (prefix.len == 0) {
-        prefix = text_bytes("/"); /* to `undo`, this means all keys */
+    if (prefix.len == 0 || text_is(prefix, "/")) {
+        text_put_shell_word(b, KEY_PREFIX_ALL);
+        return;
     }
     if (prefix.data[prefix.len - 1] != '/') {
         text_put_shell_word(b, "--prefix");

@@ -421,7 +421,7 @@ static int undo_key(struct archive_undo *u, struct changed_key *k,
 
     c.is_deletion = !kvstore_get_pair(u->state.store, key_of(k), &c.pair);
     c.pair.key = key_of(k);
-    int rc = ends_selected(k) && !c.is_deletion ? check_lease(u, v, em) : 0;
+    int rc = !c.is_deletion ? check_lease(u, v, em) : 0;
 
     c.before.ttl = v->ttl;
     enum kv_undo t = kv_undo_of(&c, !ends_selected(k));

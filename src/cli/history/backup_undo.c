@@ -5,8 +5,8 @@
  * the key still being as we listed it.
  *
  * The list does not show which lease a key has, so we cannot tell whether a
- * lock still has its old owner. We therefore don't touch keys that had a lease
- * in the backup. */
+ * lock still has its old owner. We therefore don't touch keys that have a
+ * lease, or that had one in the backup. */
 
 #include "src/cli/history/backup_undo.h"
 
@@ -156,7 +156,7 @@ static struct kv_change change_of(const struct backup_undo *u,
     };
 
     c.has_before = kvstore_get_pair(u->old, key_of(k), &c.before);
-    c.before.ttl = 0; /* makes kv_undo_of skip a key that had a lease */
+    c.before.ttl = 0; /* makes kv_undo_of keep a key that had a lease */
     return c;
 }
 
@@ -171,13 +171,15 @@ static int each_key(struct undo *undo, struct history_printer *p,
         const struct listed_key *k = u->keys[i];
         const struct import_condition when = {IMPORT_IF_EQUAL, k->revision};
         const struct kv_change c = change_of(u, k);
+        enum kv_undo t = kv_undo_of(&c, false);
 
-        if (kv_undo_of(&c, false) != KV_UNDO_RESTORE) {
+        if (t == KV_UNDO_IGNORE) {
             continue;
         }
-        rc = history_print_change(p, &c, (struct revision_origin){0},
-                                  CHANGE_UNDONE, em);
-        if (rc == 0 && b != NULL) {
+        rc = history_print_change(
+            p, &c, (struct revision_origin){0},
+            t == KV_UNDO_KEEP ? CHANGE_KEPT : CHANGE_UNDONE, em);
+        if (rc == 0 && b != NULL && t == KV_UNDO_RESTORE) {
             rc = import_batch_add(b, &p->line, when, (struct import_lease){0},
                                   em);
         }
@@ -222,10 +224,6 @@ static int announce(const struct source *s, struct errmsg *em)
     if (s->state.cluster[0] != '\0' &&
         !text_starts_with(text_bytes(s->state.cluster), id)) {
         buf_printf(&b, ", of another cluster (%s)", s->state.cluster);
-    }
-    if (kvstore_n_leases(s->state.store) > 0) {
-        buf_append_str(&b, "; keys that had a TTL or a lease then are "
-                           "left as they are");
     }
     (void)fprintf(stderr, "raftexample undo: %s\n", buf_cstr(&b));
     buf_release(&b);

@@ -25,6 +25,7 @@
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/survey.h"
+#include "src/kv/difference.h"
 #include "src/os/private_stdout.h"
 
 #define DAY       86400 /* seconds */
@@ -255,8 +256,13 @@ static void put_text(struct history_printer *p)
     if (p->n == 1 && p->heading != NULL) {
         buf_printf(&p->out, "%s\n", p->heading);
     }
-    (p->has_color ? change_text_put_colored
-                  : change_text_put)(&p->out, &p->line, &p->last_time);
+    if (p->hides_values) {
+        change_text_put_without_values(&p->out, &p->line, &p->last_time);
+    } else if (p->has_color) {
+        change_text_put_colored(&p->out, &p->line, &p->last_time);
+    } else {
+        change_text_put(&p->out, &p->line, &p->last_time);
+    }
 }
 
 /* Print p->out, and empty it. If we only show the first few lines, the progress
@@ -309,6 +315,7 @@ static void set_line(struct change_line *l, const struct kv_change *c,
     l->has_value = sides.after != NULL;
     l->is_expiry = origin.is_expiry && !l->has_value;
     l->is_kept = view == CHANGE_KEPT;
+    l->is_leased = l->is_kept && kv_undo_leaves_to_holder(c);
     buf_append(&l->key, c->pair.key.data, c->pair.key.len);
     buf_append(&l->by, origin.author.data, origin.author.len);
     if (sides.before != NULL) {

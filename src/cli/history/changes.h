@@ -105,15 +105,16 @@ struct history_printer {
      * response, and n_repeated is how many of them to skip. */
     uint64_t n_received;
     uint64_t n_repeated;
-    /* An undo leaves a key alone if its last change is not being undone. We
-     * count those keys in n_kept, and collect their text in `kept` to print at
-     * the end. We skip keys that were last written at or before revision
-     * `kept_after`. */
+    /* An undo leaves a key alone if its last change is not being undone, or
+     * because of its lease. We count those keys in n_kept, and collect their
+     * text in `kept` to print at the end. We skip keys that were last written
+     * at or before revision `kept_after`. */
     uint64_t n_kept;
     uint64_t kept_after;
     struct buf kept;
     bool is_json;
     bool has_color;
+    bool hides_values; /* in text; JSON always has them */
 };
 
 void history_printer_init(struct history_printer *p, bool is_json,

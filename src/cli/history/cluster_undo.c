@@ -62,6 +62,7 @@ static int request(struct undo *u, bool is_dry, struct history_printer *p,
     int rc;
 
     put_scope(&fields, u);
+    buf_append_str(&fields, "Prefer: list-leased\r\n");
     buf_append_str(&fields, is_dry ? "X-Dry-Run: true\r\n" : "");
     if (p->kept_after > 0) {
         buf_printf(&fields, "X-Revision: %" PRIu64 "\r\n", p->kept_after);

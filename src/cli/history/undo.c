@@ -183,6 +183,8 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
                          : c->json         ? UINT64_MAX
                                            : HISTORY_SHOWN_MAX);
     p.heading = "last changed         by      what the undo writes";
+    /* Values may be secret, and other output often ends up in a log. */
+    p.hides_values = uv_guess_handle(1) != UV_TTY;
     p.activity = is_dry ? "comparing" : "undoing";
     p.kept_after = step == CONFIRMED ? u->revision : 0;
     rc = u->request(u, is_dry, &p, em);

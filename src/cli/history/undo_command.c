@@ -1,8 +1,11 @@
 /* `raftexample undo` begins here. We look at --from to choose where the old
  * values come from (see undo.h). */
 
+#include <uv.h>
+
 #include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
+#include "src/cli/common/key_prefix.h"
 #include "src/cli/common/source.h"
 #include "src/cli/history/archive_undo.h"
 #include "src/cli/history/backup_undo.h"
@@ -20,27 +23,53 @@ static bool lacks_name(const struct command_line *c)
     return c->prefix[0] == '\0';
 }
 
-int undo_run(const struct command_line *c, struct errmsg *em)
+static int check_name(const struct command_line *c, struct errmsg *em)
 {
-    struct source s;
+    bool asks = !c->yes && uv_guess_handle(0) == UV_TTY;
 
     if (lacks_name(c)) {
         return errmsg_text(em, ERR_USAGE,
-                           "the name is empty: give a key or a folder, or / "
-                           "as a separate word for all keys" SEE_CHECK_UNDOS);
+                           "the name is empty: give a key or a folder, or "
+                           "'" KEY_PREFIX_ALL "' for all keys" SEE_CHECK_UNDOS);
+    }
+    if (strcmp(c->prefix, "/") == 0 && !c->is_exact && !c->dry_run && !asks) {
+        return errmsg_text(
+            em, ERR_USAGE,
+            "/ alone may come from an empty variable, so nothing was "
+            "undone: for all keys, write '" KEY_PREFIX_ALL
+            "'" SEE_SPELL_OUT_ALL_KEYS);
     }
     if (c->is_exact && c->is_prefix) {
         return errmsg_text(em, ERR_USAGE,
                            "--exact and --prefix contradict each other: leave "
                            "out one of the two");
     }
-    if (c->from == NULL) {
-        return undo_from_cluster(c, em);
-    }
+    return 0;
+}
+
+static int undo_from_source(const struct command_line *c, struct errmsg *em)
+{
+    struct source s;
+
     source_open(&s, c);
     int rc = s.is_backup ? undo_from_backup(&s, em)
                          : source_explain(&s, undo_from_archive(c, em), em);
 
     source_close(&s);
     return rc;
+}
+
+int undo_run(const struct command_line *c, struct errmsg *em)
+{
+    struct command_line plain = *c;
+    int rc = check_name(c, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (!c->is_exact && strcmp(c->prefix, KEY_PREFIX_ALL) == 0) {
+        plain.prefix = "/"; /* history_prefix takes this for all keys */
+    }
+    return c->from == nullptr ? undo_from_cluster(&plain, em)
+                              : undo_from_source(&plain, em);
 }

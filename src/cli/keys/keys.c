@@ -14,8 +14,11 @@
 #include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/change_line.h"
+#include "src/cli/common/interruption.h"
+#include "src/cli/common/key_prefix.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/common/undo_advice.h"
+#include "src/cli/keys/deletion_loss.h"
 #include "src/cli/terminal.h"
 #include "src/client/key_calls.h"
 #include "src/client/real_etcd.h"
@@ -28,6 +31,7 @@ struct key_command {
     struct buf out;    /* text for stdout */
     bool answer_is_no; /* a key is missing, or a condition is false */
     const char *loss;  /* message about destroyed data, or NULL */
+    bool is_for_good;  /* no undo can bring that data back */
     uint64_t revision; /* revision of our write, or 0 if not reported */
     /* The key's name as the cluster stores it, which may be percent-encoded
      * differently. It is empty unless we have looked it up. */
@@ -41,7 +45,8 @@ static void print_loss(const struct key_command *cmd)
 {
     struct buf b = {0};
 
-    if (cmd->revision == 0 || real_etcd_is_at(&cmd->c->to)) {
+    if (cmd->revision == 0 || cmd->is_for_good ||
+        real_etcd_is_at(&cmd->c->to)) {
         (void)fprintf(stderr, "%s: %s\n", cmd->shown, cmd->loss);
         return;
     }
@@ -76,10 +81,13 @@ static int run_key_command(const struct command_line *c,
     key_text_put(&shown, cmd.key);
     cmd.shown = buf_cstr(&shown);
     rc = run(&cmd, em);
+    bool has_loss = rc == 0 && cmd.loss != NULL;
+
     rc = rc < 0 ? rc : key_text_print(&cmd.out, em);
-    if (rc == 0 && cmd.loss != NULL) {
+    if (has_loss) {
         print_loss(&cmd);
     }
+    interruption_allow(); /* delete_keys has deferred the signals */
     buf_release(&key);
     buf_release(&shown);
     buf_release(&cmd.out);
@@ -387,13 +395,35 @@ static int begin_write(const struct key_command *cmd, struct key_write *w,
     return check_key(cmd, em);
 }
 
+static int refuse_lease(const struct key_command *cmd, enum key_lease lease,
+                        struct errmsg *em)
+{
+    if (lease == KEY_HELD) {
+        return errmsg_text(
+            em, ERR_REFUSED,
+            "%s has the lease of another client, such as a lock or a "
+            "registration, and was not "
+            "changed: stop that client, or delete the key first" SEE_KEEP_TTLS,
+            cmd->shown);
+    }
+    return errmsg_text(
+        em, ERR_REFUSED,
+        "%s has a TTL, and was not changed: add --ttl, or delete "
+        "the key first if it should stay for good" SEE_KEEP_TTLS,
+        cmd->shown);
+}
+
 static int finish_write(struct key_command *cmd, const struct key_write *w,
                         struct errmsg *em)
 {
     struct key_change change;
-    int rc = key_write(&cmd->c->to, w, &change, em);
+    int rc = w->is_deletion ? key_write(&cmd->c->to, w, &change, em)
+                            : key_put(&cmd->c->to, w, &change, em);
 
     cmd->revision = change.revision;
+    if (change.obstacle != KEY_FREE) {
+        return refuse_lease(cmd, change.obstacle, em);
+    }
     cmd->answer_is_no = rc == ERR_CHANGED;
     if (rc == ERR_CHANGED && w->if_revision == 0) {
         return errmsg_text(em, rc, "%s exists already, and was not changed",
@@ -481,6 +511,7 @@ static int put_key(struct key_command *cmd, struct errmsg *em)
     }
     if (rc == 0 && w.value.len == 0 && !cmd->c->if_missing) {
         cmd->loss = loss_by_empty_value(cmd);
+        cmd->is_for_good = w.ttl_s > 0; /* undo leaves such a key alone */
     }
     rc = rc < 0 ? rc : finish_write(cmd, &w, em);
     if (rc == 0 && cmd->key.data[0] != '/' && uv_guess_handle(2) == UV_TTY) {
@@ -513,6 +544,59 @@ static int delete_key(struct key_command *cmd, struct errmsg *em)
 
 /* --- deleting all keys with a prefix --- */
 
+/* Check the arguments, and replace KEY_PREFIX_ALL by the prefix that it stands
+ * for. */
+static int take_prefix(struct key_command *cmd, struct errmsg *em)
+{
+    const struct command_line *c = cmd->c;
+    bool asks = !c->yes && uv_guess_handle(0) == UV_TTY;
+
+    if (c->if_revision != 0) {
+        return errmsg_text(em, ERR_USAGE,
+                           "--if-revision works only for a single key");
+    }
+    if (text_is(cmd->key, "/") && !asks) {
+        return errmsg_text(
+            em, ERR_USAGE,
+            "/ alone may come from an empty variable, so nothing was "
+            "deleted: for all keys, write '" KEY_PREFIX_ALL
+            "'" SEE_SPELL_OUT_ALL_KEYS);
+    }
+    if (c->prefix != nullptr && strcmp(c->prefix, KEY_PREFIX_ALL) == 0) {
+        cmd->shown = "/";
+        cmd->key = text_bytes("/");
+    }
+    return check_key(cmd, em);
+}
+
+/* Tell the user what an undo of the deletion of `n` keys would not bring back.
+ * A script expects an undo, so we refuse if the keys are too large for one. */
+static int check_undo(struct key_command *cmd, uint64_t n, struct errmsg *em)
+{
+    struct deletion_loss loss;
+    int rc = deletion_loss_find(&cmd->c->to, cmd->key, &loss, em);
+    bool is_too_large = loss.bytes > loss.limit && loss.n_leased < n;
+
+    cmd->is_for_good = is_too_large || loss.n_leased >= n;
+    if (rc == 0 && is_too_large) {
+        (void)fprintf(
+            stderr,
+            "this deletion cannot be undone: the keys take %s, and the "
+            "history has room for %s\n",
+            size_text_of(loss.bytes).text, size_text_of(loss.limit).text);
+    } else if (rc == 0) {
+        deletion_loss_print_leased(&loss);
+    }
+    deletion_loss_release(&loss);
+    if (rc == 0 && is_too_large && cmd->c->yes) {
+        return errmsg_text(
+            em, ERR_REFUSED,
+            "no keys were deleted: export them if you may need "
+            "them, and then add --no-undo" SEE_CONFIRM_DELETIONS);
+    }
+    return rc;
+}
+
 static int confirm_deletion(const struct key_command *cmd, uint64_t n,
                             struct errmsg *em)
 {
@@ -538,18 +622,20 @@ static int delete_keys(struct key_command *cmd, struct errmsg *em)
     const struct command_line *c = cmd->c;
     struct key_change change;
     struct key_count count;
-    int rc = c->if_revision == 0
-                 ? check_key(cmd, em)
-                 : errmsg_text(em, ERR_USAGE,
-                               "--if-revision works only for a single key");
+    int rc = take_prefix(cmd, em);
 
     rc = rc < 0 ? rc : key_count(&c->to, cmd->key, &count, em);
     if (rc == 0 && count.n_keys == 0) {
         return report_missing(cmd, "that begins with ", em);
     }
+    cmd->is_for_good = c->no_undo;
+    if (rc == 0 && !c->no_undo) {
+        rc = check_undo(cmd, count.n_keys, em);
+    }
     if (rc == 0 && !c->yes) {
         rc = confirm_deletion(cmd, count.n_keys, em);
     }
+    interruption_defer(); /* until we have printed the undo */
     rc = rc < 0 ? rc
                 : key_delete_counted(&c->to, cmd->key, &count, !c->yes, &change,
                                      em);

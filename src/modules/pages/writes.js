@@ -118,7 +118,7 @@ async function requestUndo(area, selected, headers) {
 
     return {area, all: lines.map(changeOf), asOf, nParts: Number(answer.headers.get('X-Parts')) || 1};
 }
-const dryRun = (area, selected) => requestUndo(area, selected, {'X-Dry-Run': 'true'});
+const dryRun = (area, selected) => requestUndo(area, selected, {'X-Dry-Run': 'true', Prefer: 'list-leased'});
 
 const writesOf = ({all}) => all.filter(({isKept}) => !isKept);
 

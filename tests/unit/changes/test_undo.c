@@ -138,14 +138,12 @@ TEST(test_undo_and_leases)
            "{\"revision\":7,\"key\":\"/p/1\",\"before\":\"x\","
            "\"value\":\"a\",\"ttl\":70}\n"
            "{\"revision\":10,\"key\":\"/p/4\",\"before\":\"x\","
-           "\"value\":\"d\",\"ttl\":40}\n"
-           "{\"revision\":11,\"key\":\"/p/5\",\"before\":\"e\","
-           "\"value\":\"e\"}\n");
+           "\"value\":\"d\",\"ttl\":40}\n");
     expect_pair("/p/1", "a", 7);
     expect_pair("/p/2", NULL, 0); /* it was deleted with its lease */
     expect_pair("/p/3", "c", 9);
     expect_pair("/p/4", "d", id);
-    expect_pair("/p/5", "e", 0);
+    expect_pair("/p/5", "e", 9); /* it has a holder now */
 }
 
 /* Send an undo, and stop when the node has read the keys. */

@@ -129,8 +129,10 @@ static void draw_prefix(struct property *p, struct typed *out)
     size_t len = property_between(p, has_star ? 0 : 1, 3);
 
     draw_word(p, out->prefix, len);
-    /* A star after a slash adds nothing, so it does not come back. */
-    if (has_star && !text_ends_in(out->prefix, "/")) {
+    /* A star after a slash adds nothing, so it does not come back. A slash
+     * alone is the exception, because commands refuse it without a star. */
+    if (strcmp(out->prefix, "/") == 0 ||
+        (has_star && !text_ends_in(out->prefix, "/"))) {
         memcpy(out->prefix + len, "*", 2);
     }
     out->right = property_chance(p, 50) ? PERMISSION_READ : PERMISSION_BOTH;
