@@ -30,6 +30,9 @@ DNS_UNIT = Place("docs/services.md", "Find services through DNS", "unit")
 REGISTER_CONTAINER = Place("docs/services.md", "In a container", "container")
 RUN = [LEADER_UNIT, CRON_LINE, WATCH_UNIT, WATCH_CONTAINER, REGISTER_UNIT, NGINX_UNIT, DNS_UNIT, REGISTER_CONTAINER]
 
+# This replaces a line of WATCH_UNIT. tests/faults/together runs it.
+REPORT_LINE = Place("docs/config.md", "Know which commit is where", "unit")
+
 # These start nodes. test_guides.py knows which test follows them.
 OF_NODES = [
     Place("docs/from-etcd.md", "Replace etcd on its own machines", "unit"),

@@ -132,6 +132,19 @@ class Jobs(Guide):
         self.you.type(undo)
         self.wait_for_output(host, "$ cat /run/shop/loaded\nworkers: 8")
 
+    def report_commits(self):
+        """Follow the section on the first machine, after deploy_configuration."""
+        host = self.hosts[0]
+        rights, line, script, questions = blocks("config.md", "Know which commit is where")
+        unit = blocks("config.md", "Keep the files on a machine up to date")[1]
+        self.you.type(rights)
+        host.save_unit("shop-config", re.sub(r"ExecStart=.*\n.*\n", lambda _: self.filled_in(line), unit))
+        host.type("systemctl daemon-reload && systemctl restart shop-config")
+        self.you.write("deploy", self.filled_in(script, {" shop/app12": ""}))
+        self.you.type("git init -q infra && git -C infra -c user.name=A -c user.email=a@b commit -qm a --allow-empty")
+        self.you.type("echo 'workers: 8' >infra/config/shop/app.yaml && bash deploy")
+        self.assertIn(self.you.type("git -C infra rev-parse HEAD").strip(), self.you.type(questions))
+
     # --- services.md ---
 
     def feed_nginx(self):
@@ -147,13 +160,14 @@ class Jobs(Guide):
         balancer.type("systemctl start nginx")
         self.you.type(login)
         balancer.write("/etc/nginx/conf.d/web.conf", conf)
+        balancer.type("systemctl restart nginx")  # there is no list yet
         balancer.write("/usr/local/bin/update-web", script)
         balancer.save_unit("update-web", unit)
         balancer.type(start)
         self.wait_for_output(self.you, request)
 
         instance.type("systemctl stop web")
-        self.wait_for_output(balancer, "$ cat /etc/nginx/web.servers\nserver 127.0.0.1:1 down;")
+        self.wait_for_output(balancer, "test ! -s /etc/nginx/web.servers")
         instance.type("systemctl start web")
         self.wait_for_output(self.you, request)
 

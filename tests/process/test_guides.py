@@ -94,7 +94,7 @@ class EveryBlock(unittest.TestCase):
     def test_every_unit_cron_line_and_container_line_is_run(self):
         self.assertCountEqual(
             [place for place, _ in job_lines.found()],
-            job_lines.RUN + job_lines.OF_NODES,
+            [*job_lines.RUN, job_lines.REPORT_LINE, *job_lines.OF_NODES],
             "run the new lines in tests/faults/supervised",
         )
 

@@ -9,7 +9,7 @@ import time
 import unittest
 
 from tests.lib.python import rolling
-from tests.lib.python.ports import free_port, is_free
+from tests.lib.python.ports import free_port
 from tests.lib.python.raw_http import http
 from tests.lib.python.services_page import ServicesPage, blocks
 from tests.lib.python.waiting import wait_for
@@ -65,11 +65,12 @@ class Services(ServicesPage):
         return self.start(blocks("Register a service")[1], {"%H": str(number), "10.0.0.11:8080": "127.0.0.1:%d" % port})
 
     def start_balancer(self):
-        """nginx runs already, as after its installation, and the first reload brings in our file."""
+        """nginx starts with our file before there is a list, as after a reboot."""
         _, conf, script, watch, _, _ = blocks("Feed nginx")
         self.port = free_port()
-        self.nginx = self.start_nginx("balancer", "include web*.conf;")
         self.save("web.conf", conf, {"8000": "127.0.0.1:%d" % self.port})
+        self.nginx = self.start_nginx("balancer", "include web.conf;")
+        self.assertEqual(reached(self.port), 502)
         os.chmod(
             self.save(
                 "nginx",
@@ -79,7 +80,6 @@ class Services(ServicesPage):
         )
         os.chmod(self.save("update-web", script), 0o755)
         self.watch = self.start(watch)
-        self.watch.wait(lambda: not is_free(self.port), "the load balancer")
 
     def n_reloads(self):
         return len(self.nginx.said("(SIGHUP) received"))

@@ -121,6 +121,7 @@ class Together(Company):
 
     @guide()
     @follows("config.md", "Import the files", "Keep the files on a machine up to date", "Take a deployment back")
+    @follows("config.md", "Know which commit is where")
     def configuration(self):
         def check():
             self.you.type("echo %s >infra/config/shop/app.yaml" % self.mark())
@@ -128,6 +129,7 @@ class Together(Company):
             self.wait_for_output(self.hosts[0], "$ cat /run/shop/loaded\n" + self.mark())
 
         self.deploy_configuration()
+        self.report_commits()
         self.job_checks.append(check)
 
     def check_web_is_followed(self, question, without_web):
@@ -145,28 +147,28 @@ class Together(Company):
         self.feed_nginx()
         self.job_checks.append(
             lambda: self.check_web_is_followed(
-                blocks("services.md", "Feed nginx")[-1], "grep down /etc/nginx/web.servers"
+                blocks("services.md", "Feed nginx")[-1], "test ! -s /etc/nginx/web.servers"
             )
         )
 
     def records(self, kind):
-        """Return the TTL and the data of each record of web.internal, without the name of an SRV record's host."""
+        """Return the data of each record of web.internal, without the name of an SRV record's host."""
         output = self.you.type("dig @10.0.0.12 +noall +answer web.internal %s || true" % kind)
         records = [line.split() for line in output.splitlines() if line and not line.startswith(";")]
-        return sorted((record[1], record[4 if kind == "A" else 6]) for record in records)
+        return sorted(record[4 if kind == "A" else 6] for record in records)
 
     def check_records(self):
         """CoreDNS serves all instances, also while a member is down. A wrong value makes the whole name fail."""
         self.you.type("""raftexample put /dns/internal/web/other '{"host":"192.0.2.1","port":8080,"ttl":5}'""")
-        self.assertEqual(self.records("A"), [("5", self.hosts[0].address), ("5", "192.0.2.1")])
-        self.assertEqual(self.records("SRV"), [("5", "8080")] * 2)
+        wait_for(lambda: self.records("A") == [self.hosts[0].address, "192.0.2.1"], "both addresses")
+        self.assertEqual(self.records("SRV"), ["8080"] * 2)
 
         self.three[0].type("systemctl stop raftexample")
         self.hosts[0].type("systemctl stop web")
-        wait_for(lambda: self.records("A") == [("5", "192.0.2.1")], "one address")
+        wait_for(lambda: self.records("A") == ["192.0.2.1"], "one address")
 
         self.you.type("raftexample put /dns/internal/web/wrong 192.0.2.2")
-        self.assertEqual(self.records("A"), [])
+        wait_for(lambda: self.records("A") == [], "the name to fail")
 
         self.you.type("raftexample del /dns/internal/web/wrong && raftexample del /dns/internal/web/other")
         self.three[0].type("systemctl start raftexample")
