@@ -58,6 +58,13 @@ def changes_in_all(rows):
     return '"changes":%s}' % [sum(column) for column in zip(*rows, strict=True)]
 
 
+def without_undone_values(text):
+    """Remove the values from the report of an undo. Since 0.10, it shows them only on a terminal."""
+    return re.sub(
+        r"(?<=what the undo writes\n)(TIME .*\n)+", lambda lines: re.sub(r"( /\S+)  .*", r"\1", lines[0]), text
+    )
+
+
 def steady(text):
     """Remove what differs between any two runs."""
     text = re.sub(r"\d{4}-\d\d-\d\d[ T][\d:]{8}|\b1\d{9}\b", "TIME", text)
@@ -81,7 +88,7 @@ def run(program, setup, script):
         )
         assert os.path.exists(home + "/after"), "the setup has failed with %s:\n%s" % (program, done.stderr)
         before, after = (steady(pathlib.Path(home, name).read_text()) for name in ("before", "after"))
-        return Outcome(done.returncode, steady(done.stdout), done.stderr, before, after)
+        return Outcome(done.returncode, without_undone_values(steady(done.stdout)), done.stderr, before, after)
 
 
 def step_of_changelog(heading):
@@ -273,6 +280,16 @@ class Pipelines(Case):
         self.same("raftexample undo /prices/tea --exact --to 2 --yes >/dev/null", prices)
         self.same("raftexample undo /prices/tea --to 2 --yes || echo $?", prices)
         self.same("call -X POST -H 'X-Undo-To: 2' -H 'X-Longer-Names: true' $url/prices/tea", prices)
+
+    def test_slash_alone(self):
+        setup = ONE_NODE + "put /a 1; put /a 2\n"
+        for script in "raftexample del %s --prefix --yes", "raftexample undo %s --to 2 --yes":
+            self.refused("spell-out-all-keys", script % "/", setup, script % "'/*'")
+
+    def test_keys_with_a_ttl(self):
+        setup = ONE_NODE + "raftexample put /a 1 --ttl 1h\n"
+        self.same("raftexample put /a 2 --ttl 1h", setup)
+        self.refused("keep-ttls", "raftexample put /a 2", setup)
 
     def test_times_without_a_zone(self):
         setup = self.CONFIG + "sleep 1.1"
