@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.commands import client_url, run
-from tests.lib.python.importing import PIECE, TTL, WithFolder, WithRelay, undo
+from tests.lib.python.importing import PIECE, TTL, WithFolder, WithRelay, lines_of, undo, undo_commands
 from tests.lib.python.keys import b64
 from tests.lib.python.users import add_user, enable_users
 from tests.lib.python.waiting import wait_for
@@ -97,6 +97,13 @@ class Limit(WithFolder):
         )
         lines = "".join(json.dumps({"key": f"/app/{i}", "value": "y" * 1000000}) + "\n" for i in range(5))
         self.assertIn("this import has 5 parts", self.load(lines).stderr)
+
+    def test_no_undo_is_promised_beyond_the_history(self):
+        self.start(history_bytes="2MiB")
+        self.assertIn(" undo ", self.load(lines_of({"/app/a": "x" * 1100000})).stderr)
+        said = self.load(lines_of({"/app/a": "y"})).stderr
+        self.assertIn("so it cannot be undone", said)
+        self.assertEqual(undo_commands(said), [])
 
     def test_each_piece_needs_the_right_to_write_its_keys(self):
         writer, reader = add_user(self.node, "w", write=["/app/"]), add_user(self.node, "r", read=["/app/"])

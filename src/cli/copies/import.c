@@ -377,6 +377,11 @@ static int make_parts(struct import *im, struct errmsg *em)
                     "overwritten without a comparison\n",
                     stderr);
     }
+    if (im->plan.n_changes > 0 && !im->parts.is_undoable) {
+        (void)fputs("warning: the history has no room for all that this import "
+                    "replaces, so it cannot be undone\n",
+                    stderr);
+    }
     if (im->parts.list.n > 1) {
         (void)fprintf(stderr,
                       "warning: this import has %zu parts, so readers can see "

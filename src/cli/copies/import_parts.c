@@ -370,6 +370,16 @@ static uint64_t space_of(struct bytes name, struct bytes value, bool has_lease)
            (has_lease ? SPACE_PER_LEASE : 0);
 }
 
+static uint64_t space_of_old_values(const struct import_plan *p)
+{
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < p->n_changes; i++) {
+        bytes += space_of(p->changes[i]->name, p->changes[i]->before, false);
+    }
+    return bytes;
+}
+
 /* Staged pieces count as data until the last one arrives. */
 static uint64_t space_of_pieces(const struct import_part_list *pieces)
 {
@@ -597,6 +607,8 @@ int import_parts_make(const struct import_plan *plan, struct import_parts *out,
 
     out->are_large = rc == 0;
     out->weight_max = rc == 0 ? r->weight_max : 0;
+    out->is_undoable =
+        rc < 0 || r->undo_max == 0 || space_of_old_values(plan) < r->undo_max;
     cluster_free(r);
     if (rc < 0 && rc != ERR_NOT_FOUND) {
         return rc;

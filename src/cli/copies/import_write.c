@@ -287,7 +287,7 @@ static void print_undo(const struct writer *w)
     const struct import_plan *p = w->plan;
     bool has_open_end = w->is_uncertain && revision_before(w) > 0;
 
-    if ((w->n_written == 0 && !has_open_end) ||
+    if ((w->n_written == 0 && !has_open_end) || !w->parts->is_undoable ||
         (!w->parts->are_large && real_etcd_is_at(&p->c->to))) {
         return;
     }
