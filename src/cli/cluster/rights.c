@@ -150,5 +150,5 @@ int rights_read_logins(const struct endpoint *to, const char *name,
         }
     }
     http_answer_release(&a);
-    return rc;
+    return rc == ERR_NOT_FOUND ? 0 : rc; /* a member of 0.9 has no such list */
 }
