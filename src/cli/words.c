@@ -11,6 +11,7 @@
 #include "src/base/upgrade_step.h"
 #include "src/cli/commands.h"
 #include "src/os/vfs.h"
+#include "src/server/secrets.h"
 
 #define DIGITS  "0123456789"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -511,7 +512,8 @@ int words_assign(struct command_line *c, const char *const *typed, size_t n,
     for (; i < n; i++, n_set++) {
         if (n_set >= f.n) {
             return errmsg_text(em, ERR_USAGE, "%s: one argument too many",
-                               typed[i]);
+                               secrets_may_be_content(typed[i]) ? "..."
+                                                                : typed[i]);
         }
         rc = take_word(c, n_set, f.arguments[n_set].kind, typed[i], em);
         if (rc < 0) {

@@ -47,6 +47,12 @@ class InTransit(unittest.TestCase):
                 self.assertIn("not its content", said)
                 self.assertEqual([i for i in range(0, len(content) - 24, 12) if content[i : i + 24] in said], [])
 
+    def test_key_in_place_of_a_value_is_never_repeated(self):
+        key = self.pem[self.pem.index("-----BEGIN PRIVATE") :]
+        for words in ((key,), (key.replace("\n", " "),), ("one", " " + key)):
+            said = run("put", "127.0.0.1:1", "/k", *words, status=2).stderr
+            self.assertNotIn(key.splitlines()[1][-20:], said)
+
     def test_changed_file_works_or_the_message_names_the_change(self):
         lines = self.pem.splitlines()
         for what, content, cause in (

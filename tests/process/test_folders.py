@@ -418,6 +418,8 @@ class RoundTrip(unittest.TestCase):
     def check_credentials_are_refused(self, c, source, writer):
         login = Path(c.dir, "app.pem").read_bytes()
         refused = {"sub/notes": Path(c.secret.path).read_bytes(), "sub/tls.crt": login}
+        refused["app.env"] = b"SECRET=" + refused["sub/notes"]
+        refused["app.yaml"] = b"login: |\n" + b"".join(b"  " + line for line in login.splitlines(keepends=True))
         refused["other.secret"] = b"b" * 64 + b"\n"
         key = login.split(b"-----BEGIN CERT")[0]
         write_files(source, {**refused, "image.sha256": b"a" * 64 + b"\n", "tls.key": key})

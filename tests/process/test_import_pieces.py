@@ -105,6 +105,21 @@ class Limit(WithFolder):
         self.assertIn("so it cannot be undone", said)
         self.assertEqual(undo_commands(said), [])
 
+    def test_no_undo_is_promised_that_would_deploy_half_a_folder(self):
+        self.start(max_data="64MiB")
+        self.fill({f"/app/{i}": "x" * 900000 for i in range(5)})
+        Path(self.dir, "repo").mkdir()
+        Path(self.dir, "repo", "a").write_text("1")
+        said = run("import", self.url, self.dir + "/repo", "--to", "/app/", "--prune", "/app/", "--yes").stderr
+        self.assertIn("so it cannot be undone", said)
+        self.assertEqual((undo_commands(said), self.pairs()), ([], {"/app/a": "1"}))
+
+    def test_printed_undo_has_all_urls(self):
+        self.save(lines_of({"/a": "1"}))
+        self.assertIn(
+            f" undo {self.url},http://127.0.0.1:1 ", run("import", self.url + ",127.0.0.1:1", self.path).stderr
+        )
+
     def test_each_piece_needs_the_right_to_write_its_keys(self):
         writer, reader = add_user(self.node, "w", write=["/app/"]), add_user(self.node, "r", read=["/app/"])
         self.node.login = enable_users(self.node)

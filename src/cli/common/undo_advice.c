@@ -3,21 +3,32 @@
 
 #include "src/cli/common/undo_advice.h"
 
-#include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_prefix.h"
 #include "src/cli/common/key_text.h"
 
+static void put_member(struct buf *b, const char *url)
+{
+    buf_append(b, url, strlen(url) - strlen(endpoint_path(url)));
+}
+
 void undo_advice_begin(struct buf *b, const struct command_line *c)
 {
-    size_t len = strlen(c->to.url) - strlen(endpoint_path(c->to.url));
-    char *url = xasprintf("%.*s", (int)len, c->to.url);
+    struct buf urls = {};
 
+    /* An undo is for emergencies, so it must not depend on one member. */
+    put_member(&urls, c->to.url);
+    for (size_t i = 0; i < c->n_urls; i++) {
+        if (strcmp(c->urls[i], c->to.url) != 0) {
+            buf_append_byte(&urls, ',');
+            put_member(&urls, c->urls[i]);
+        }
+    }
     text_put_shell_word(b, c->argv[0]);
     text_put_shell_word(b, "undo");
-    text_put_shell_word(b, url);
-    xfree(url);
+    text_put_shell_word(b, buf_cstr(&urls));
+    buf_release(&urls);
     buf_append(b, c->typed_connection.data, c->typed_connection.len);
 }
 

@@ -378,9 +378,19 @@ static int make_parts(struct import *im, struct errmsg *em)
                     stderr);
     }
     if (im->plan.n_changes > 0 && !im->parts.is_undoable) {
-        (void)fputs("warning: the history has no room for all that this import "
-                    "replaces, so it cannot be undone\n",
+        (void)fputs("warning: this import replaces more than an undo can bring "
+                    "back, so it cannot be undone\n",
                     stderr);
+    }
+    for (size_t i = 0; i < im->plan.n_changes; i++) {
+        const struct import_key *k = im->plan.changes[i];
+
+        if (k->ttl_s > 0 && k->revision > 0) {
+            (void)fputs("warning: keys that exist get a TTL, and no undo takes "
+                        "it away again\n",
+                        stderr);
+            break;
+        }
     }
     if (im->parts.list.n > 1) {
         (void)fprintf(stderr,

@@ -370,14 +370,24 @@ static uint64_t space_of(struct bytes name, struct bytes value, bool has_lease)
            (has_lease ? SPACE_PER_LEASE : 0);
 }
 
-static uint64_t space_of_old_values(const struct import_plan *p)
+/* Return whether we can promise an undo. The history must have room for the old
+ * values, and machines must get the old files of a folder in one revision. */
+static bool can_be_undone(const struct import_plan *p,
+                          const Etcd__CheckLargeTxnResponse *limits)
 {
     uint64_t bytes = 0;
+    uint64_t weight = 0;
 
     for (size_t i = 0; i < p->n_changes; i++) {
-        bytes += space_of(p->changes[i]->name, p->changes[i]->before, false);
+        const struct import_key *k = p->changes[i];
+
+        bytes += space_of(k->name, k->before, false);
+        weight += 2 * (k->name.len + KEY_OVERHEAD + STAGED_ELEMENT_BYTES) +
+                  k->before.len;
     }
-    return bytes;
+    return (limits->undo_max == 0 || bytes < limits->undo_max) &&
+           (!p->is_folder || limits->weight_max == 0 ||
+            weight <= limits->weight_max);
 }
 
 /* Staged pieces count as data until the last one arrives. */
@@ -559,12 +569,13 @@ static int refuse_large_folder(const struct import_parts *parts,
     return errmsg_text(
         em, ERR_TOO_LARGE,
         "the changes of %zu keys need %s, but this cluster allows %s in one "
-        "revision: import the subfolders one by one%s" SEE_SPLIT_LARGE_FOLDERS,
+        "revision: import each subfolder as a revision of its "
+        "own%s" SEE_SPLIT_LARGE_FOLDERS,
         parts->plan->n_changes,
         size_text_of(weight_of(parts->plan, false)).text,
         size_text_of(parts->weight_max).text,
         parts->weight_max < STAGED_WEIGHT_MAX
-            ? ", or raise the data limit with more memory or disk space"
+            ? ", or give the nodes more memory, disk space or --max-data"
             : "");
 }
 
@@ -607,8 +618,7 @@ int import_parts_make(const struct import_plan *plan, struct import_parts *out,
 
     out->are_large = rc == 0;
     out->weight_max = rc == 0 ? r->weight_max : 0;
-    out->is_undoable =
-        rc < 0 || r->undo_max == 0 || space_of_old_values(plan) < r->undo_max;
+    out->is_undoable = rc < 0 || can_be_undone(plan, r);
     cluster_free(r);
     if (rc < 0 && rc != ERR_NOT_FOUND) {
         return rc;

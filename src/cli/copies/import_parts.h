@@ -39,7 +39,7 @@ struct import_parts {
      * release 0.8 lack them. */
     bool are_large;
     uint64_t weight_max; /* of a part in pieces; 0 if there can be none */
-    bool is_undoable;    /* the history has room for the old values */
+    bool is_undoable;    /* we can promise an undo */
     struct import_part_list list;
 
     /* These are only set if the one part in `list` has pieces. A piece may also

@@ -2,6 +2,8 @@
 
 #include "src/cli/copies/import_secrets.h"
 
+#include <ctype.h>
+
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
@@ -9,7 +11,6 @@
 #include "src/client/login_file.h"
 #include "src/modules/tls/secret.h"
 #include "src/os/vfs.h"
-#include "src/server/text_file.h"
 
 /* A secret's file is tiny. A larger file with such lines is a list of hashes.
  */
@@ -30,13 +31,22 @@ static bool is_login(struct bytes text)
 {
     constexpr char label[] = "PRIVATE KEY-----";
     struct pem_summary pem;
+    struct buf lines = {};
     bool has_our_ca = false;
 
     if (text.len == 0 ||
         memmem(text.data, text.len, label, strlen(label)) == nullptr) {
         return false;
     }
-    pem_summarize(text, &pem);
+    /* It may be indented, for example inside a file of YAML. */
+    while (text.len > 0) {
+        struct bytes line = text_trim(text_cut(&text, '\n'));
+
+        buf_append(&lines, line.data, line.len);
+        buf_append_byte(&lines, '\n');
+    }
+    pem_summarize(buf_bytes(&lines), &pem);
+    buf_release(&lines);
     for (struct bytes rest = buf_bytes(&pem.ca_names); rest.len > 0;) {
         has_our_ca |= is_our_ca(text_cut(&rest, '\n'));
     }
@@ -86,6 +96,21 @@ static bool trusts(const struct endpoint *to, const char *ca)
            (to->tls.ca != nullptr && file_has_ca(to->tls.ca, ca));
 }
 
+/* Remove the hex digits at the start of *text and the byte after them, and
+ * return these digits. So we also find a secret in a line such as SECRET=... */
+static struct bytes take_hex_digits(struct bytes *text)
+{
+    struct bytes word = {text->data, 0};
+
+    while (word.len < text->len && isxdigit(text->data[word.len])) {
+        word.len++;
+    }
+    size_t n = min_size(word.len + 1, text->len);
+
+    *text = (struct bytes){text->data + n, text->len - n};
+    return word;
+}
+
 /* A secret is 64 hex digits, just like a checksum or an application's own key.
  * We can tell that it is the cluster's by the CA that it stands for. For other
  * clusters, we have only the usual ending of the name. */
@@ -100,16 +125,11 @@ static bool is_secret(struct bytes name, struct bytes text,
     bool is_found = false;
 
     while (text.len > 0 && !is_found) {
-        struct bytes line = text_cut(&text, '\n');
+        struct bytes word = take_hex_digits(&text);
         struct secret *s = nullptr;
 
-        line = text_trim(text_cut(&line, '\r'));
-        if (text_starts_with(line, TEXT_FILE_MARK)) {
-            line.data += strlen(TEXT_FILE_MARK);
-            line.len -= strlen(TEXT_FILE_MARK);
-        }
-        is_found = line.len == (size_t)2 * SECRET_BYTES &&
-                   secret_parse("", line, &s, nullptr) == 0 &&
+        is_found = word.len == (size_t)2 * SECRET_BYTES &&
+                   secret_parse("", word, &s, nullptr) == 0 &&
                    (is_named || trusts(to, secret_ca_name(s, 0)));
         secret_free(s);
     }
