@@ -63,7 +63,7 @@ static void append(struct staging *s, struct staged_part *part)
 }
 
 /* Return the newest part of a transaction, or NULL if it has none. */
-static struct staged_part *find_newest(const struct staging *s, uint64_t id)
+static struct staged_part *newest_part(const struct staging *s, uint64_t id)
 {
     for (size_t i = s->n; i-- > 0;) {
         if (s->parts[i]->sender.id == id) {
@@ -175,7 +175,7 @@ static bool count_content(struct staged_part *part)
 static int add_part(struct kv_state *st, struct sender sender,
                     struct bytes content, const struct staged_part **out)
 {
-    struct staged_part *before = find_newest(&st->staging, sender.id);
+    struct staged_part *before = newest_part(&st->staging, sender.id);
 
     if (st->staging.n == STAGED_PARTS_MAX) {
         return ERR_TOO_LARGE;
@@ -222,7 +222,7 @@ static int stage_next(struct kvstore *s, const struct command *c)
 int kvstore_stage(struct kvstore *s, const struct command *c)
 {
     const struct command_part *p = &c->part;
-    const struct staged_part *newest = find_newest(&s->state->staging, p->id);
+    const struct staged_part *newest = newest_part(&s->state->staging, p->id);
     uint64_t n_staged = newest == nullptr ? 0 : newest->totals.n_parts;
 
     /* The leader cancels with a command that has no request id. */
@@ -246,7 +246,7 @@ int kvstore_stage(struct kvstore *s, const struct command *c)
 
 uint64_t kvstore_staged_weight(const struct kvstore *s, uint64_t id)
 {
-    const struct staged_part *newest = find_newest(&s->state->staging, id);
+    const struct staged_part *newest = newest_part(&s->state->staging, id);
 
     return newest == nullptr ? 0 : newest->totals.weight;
 }
