@@ -9,6 +9,7 @@
 #include "src/cli/commands.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <time.h>
 #include <uv.h>
 
@@ -17,18 +18,26 @@
 #include "src/backup/new_cluster.h"
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
+#include "src/base/text.h"
 #include "src/cli/common/progress_line.h"
-#include "src/cli/copies/metered_reads.h"
 #include "src/cli/copies/new_member.h"
-#include "src/cli/copies/salvage_report.h"
 #include "src/cli/copies/service_dirs.h"
 #include "src/cli/terminal.h"
 #include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
 #include "src/seats/directory.h"
+#include "src/server/options.h"
 #include "wal/wal.h"
 
 #define READING "reading the old directory"
+
+/* The directories of the member that we recover from. */
+struct old_member {
+    char *data_dir; /* the directory that contains the other two */
+    char *wal_dir;
+    char *snap_dir;
+    uint64_t id; /* 1 if it is unknown */
+};
 
 /* --- finding the member to recover from --- */
 
@@ -127,6 +136,203 @@ static void note_uncommitted(const struct offline_state *s)
     }
 }
 
+/* --- showing the progress of reading --- */
+
+/* The node's code for logs and snapshots reads large files, but has no meter of
+ * its own. So we give it a file system that counts the bytes. We replace only
+ * `open`, and wrap the files that it returns. They are read-only, so they need
+ * no functions that write. */
+
+struct metered_reads {
+    struct vfs fs; /* pass this to the code that reads */
+    struct vfs_ops ops;
+    const char *what;
+    uint64_t n_bytes; /* read so far */
+};
+
+struct metered_file {
+    struct vfs_file base;
+    struct vfs_file *real; /* owned */
+    struct metered_reads *reads;
+};
+
+static struct metered_file *metered_of(struct vfs_file *f)
+{
+    return container_of(f, struct metered_file, base);
+}
+
+static int close_file(struct vfs_file *f)
+{
+    int rc = vfs_close(metered_of(f)->real);
+
+    xfree(metered_of(f));
+    return rc;
+}
+
+static int64_t read_file(struct vfs_file *f, void *p, size_t len, uint64_t off)
+{
+    struct metered_reads *m = metered_of(f)->reads;
+    int64_t n = vfs_pread(metered_of(f)->real, p, len, off);
+
+    m->n_bytes += n > 0 ? (uint64_t)n : 0;
+    meter_bytes(&progress_line, m->what, m->n_bytes, 0);
+    return n;
+}
+
+static int64_t size_of_file(struct vfs_file *f)
+{
+    return vfs_size(metered_of(f)->real);
+}
+
+static bool is_locked(struct vfs_file *f)
+{
+    return vfs_is_locked(metered_of(f)->real);
+}
+
+static int open_file(struct vfs *fs, const char *path, int flags,
+                     struct vfs_file **out)
+{
+    static const struct vfs_file_ops ops = {.close = close_file,
+                                            .pread = read_file,
+                                            .size = size_of_file,
+                                            .is_locked = is_locked};
+    int rc = vfs_open(vfs_posix(), path, flags, out);
+
+    if (rc == 0 && flags == VFS_READ) {
+        struct metered_file *f = xmalloc(sizeof(*f));
+
+        *f = (struct metered_file){
+            {&ops}, *out, container_of(fs, struct metered_reads, fs)};
+        *out = &f->base;
+    }
+    return rc;
+}
+
+/* Make m->fs the real file system, but count all that is read from files that
+ * are opened read-only. The progress line shows that count after `what`. Do not
+ * move *m, and close the files before it goes away. */
+static void metered_reads_init(struct metered_reads *m, const char *what)
+{
+    *m = (struct metered_reads){
+        .fs.ops = &m->ops, .ops = *vfs_posix()->ops, .what = what};
+    m->ops.open = open_file;
+}
+
+/* --- messages about damaged files --- */
+
+/* We put both folders inside the old data directory. The service may not be
+ * able to write anywhere else, and a directory that we create there gets the
+ * right owner from its parent. */
+#define SAVED_FOLDER   "salvaged"
+#define DAMAGED_FOLDER "damaged"
+
+/* Append a description of what is lost after the state `saved`, and where the
+ * operator might still find it. */
+static void put_loss(const struct offline_state *saved, struct buf *out)
+{
+    uint64_t n = saved->loss.n_entries;
+
+    if (saved->loss.n_ambiguous > 0) {
+        buf_printf(out,
+                   "skipped: %" PRIu64
+                   " %s of the log that could be either a commit index or a "
+                   "damaged entry\n",
+                   saved->loss.n_ambiguous,
+                   saved->loss.n_ambiguous == 1 ? "record" : "records");
+    }
+    if (n == 0 && saved->loss.is_exact) {
+        buf_append_str(out, "lost: nothing, because all entries that are "
+                            "still needed are intact\n");
+        return;
+    }
+    if (n == 0) {
+        buf_append_str(out, "lost: all later writes, if there were any");
+    } else {
+        buf_printf(out,
+                   "lost: all later writes, which are in %s%" PRIu64
+                   " %s of the log",
+                   saved->loss.is_exact ? "" : "at least ", n,
+                   n == 1 ? "entry" : "entries");
+    }
+    if (!saved->loss.is_exact) {
+        buf_append_str(out, ". It is not known where the log ended");
+    }
+    buf_append_str(out, "\na backup or an archive may have more: if it "
+                        "is newer than the last write above, use "
+                        "raftexample restore instead\n");
+}
+
+static void put_proposed_flags(const struct old_member *old,
+                               const struct offline_state *saved,
+                               struct buf *out)
+{
+    const char *url = roster_url(&saved->roster, old->id);
+    char *cluster =
+        xasprintf("%" PRIu64 "=%s", old->id, url != NULL ? url : "PEER-URL");
+    char *dir = vfs_join(old->data_dir, SAVED_FOLDER);
+
+    buf_printf(out, " --id %" PRIu64 " --cluster", old->id);
+    text_put_shell_word(out, cluster);
+    buf_append_str(out, " --data-dir");
+    text_put_shell_word(out, dir);
+    xfree(dir);
+    xfree(cluster);
+}
+
+/* Append the command that salvages the intact data. If the operator gave the
+ * flags for a new member (`has_member`), we repeat that command with --salvage.
+ * Otherwise we propose a one-node cluster, in a folder next to the damaged
+ * files. */
+static void put_salvage_command(const struct command_line *typed,
+                                bool has_member, const struct old_member *old,
+                                const struct offline_state *saved,
+                                struct buf *out)
+{
+    buf_append_str(out, "  raftexample recover --salvage");
+    if (has_member) {
+        for (int i = 2; i < typed->argc; i++) {
+            text_put_shell_word(out, typed->argv[i]);
+        }
+    } else {
+        text_put_shell_word(out, typed->words[0]);
+        put_proposed_flags(old, saved, out);
+    }
+    buf_append_str(out, "\n");
+}
+
+/* Append a shell command that swaps the old member's files for the new ones. We
+ * do this only if the new member is in the folder that put_salvage_command
+ * proposes. */
+static void put_exchange(const struct old_member *old, const struct options *o,
+                         struct buf *out)
+{
+    const char *const old_dirs[] = {old->wal_dir, old->snap_dir};
+    char *saved = vfs_join(old->data_dir, SAVED_FOLDER);
+    char *damaged = vfs_join(old->data_dir, DAMAGED_FOLDER);
+
+    if (o->id == old->id && strcmp(o->data_dir, saved) == 0) {
+        buf_append_str(
+            out,
+            "to keep the settings of the old node, stop it, exchange the files "
+            "with this command, and start it again:\n  mkdir");
+        text_put_shell_word(out, damaged);
+        buf_append_str(out, " && mv");
+        for (size_t i = 0; i < ARRAY_LEN(old_dirs); i++) {
+            if (vfs_exists(vfs_posix(), old_dirs[i])) {
+                text_put_shell_word(out, old_dirs[i]);
+            }
+        }
+        text_put_shell_word(out, damaged);
+        buf_append_str(out, " && mv");
+        text_put_shell_word(out, o->wal_dir);
+        text_put_shell_word(out, o->snap_dir);
+        text_put_shell_word(out, old->data_dir);
+        buf_append_str(out, "\n");
+    }
+    xfree(damaged);
+    xfree(saved);
+}
+
 /* --- damaged files --- */
 
 /* A read error also counts as damage, because it may come from a bad sector. */
@@ -204,10 +410,10 @@ static void offer_salvage(const struct command_line *l, bool has_member,
                    " of the log\n",
                    kvstore_len(s.store), s.index);
         put_age(&s, archive, l->keys, &text);
-        salvage_put_loss(&s, &text);
+        put_loss(&s, &text);
         buf_append_str(&text, "to create a new cluster from the intact "
                               "part, without changing the old files:\n");
-        salvage_put_command(l, has_member, old, &s, &text);
+        put_salvage_command(l, has_member, old, &s, &text);
     }
     (void)fputs(buf_cstr(&text), stderr);
     buf_release(&text);
@@ -274,7 +480,7 @@ static int create_member(const struct command_line *l, const struct options *o,
      * the store's revision. */
     put_age(s, o->archive, l->keys, &text);
     if (l->salvage) {
-        salvage_put_loss(s, &text);
+        put_loss(s, &text);
     }
     new_cluster_set_parent(&c, &s->identity);
     rc = original_read(vfs_posix(), old->snap_dir, &s->roster, &c.original, em);
@@ -286,7 +492,7 @@ static int create_member(const struct command_line *l, const struct options *o,
     if (rc == 0) {
         note_uncommitted(s);
         new_cluster_report(&c, o);
-        salvage_put_exchange(old, o, &text);
+        put_exchange(old, o, &text);
         (void)fputs(buf_cstr(&text), stdout);
     }
     original_release(&c.original);

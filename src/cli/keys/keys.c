@@ -17,10 +17,11 @@
 #include "src/cli/common/key_prefix.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/common/undo_advice.h"
-#include "src/cli/keys/deletion_loss.h"
 #include "src/cli/terminal.h"
+#include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/real_etcd.h"
+#include "src/kv/space.h"
 
 /* The state of one command, which acts on a single key or on a prefix. */
 struct key_command {
@@ -567,12 +568,98 @@ static int take_prefix(struct key_command *cmd, struct errmsg *em)
     return check_key(cmd, em);
 }
 
+/* An undo cannot bring back everything after `del --prefix`. It leaves out the
+ * keys that had a lease. It also needs the deleted values, which the cluster
+ * drops within seconds if they exceed its history. To find out what would be
+ * lost, we list the keys with a search, which sends their sizes in place of
+ * their values. */
+
+struct deletion_loss {
+    uint64_t n_leased;
+    struct buf leased; /* a line for each of the first keys with a lease */
+    uint64_t bytes;    /* of all keys, counted as for --max-data */
+    uint64_t limit;    /* an undo can bring back this many bytes */
+};
+
+static constexpr uint64_t NAMED_MAX = 20;
+
+struct search {
+    struct deletion_loss *loss;
+    struct change_line line;
+};
+
+static int count_key(void *ctx, struct bytes text, struct errmsg *em)
+{
+    struct search *s = ctx;
+    struct deletion_loss *loss = s->loss;
+
+    if (!change_line_read(&s->line, text)) {
+        return errmsg_text(
+            em, ERR_MALFORMED,
+            "the response has a line that is not a key: " CLUSTER_OTHER_URL);
+    }
+    loss->bytes +=
+        SPACE_PER_KEY + s->line.key.len + json_field_u64(text, "size");
+    if (s->line.is_leased && ++loss->n_leased <= NAMED_MAX) {
+        buf_append_str(&loss->leased, "  ");
+        key_text_put(&loss->leased, buf_bytes(&s->line.key));
+        buf_append_byte(&loss->leased, '\n');
+    }
+    return 0;
+}
+
+/* Look at the keys that begin with `prefix`. A real etcd and members of 0.9
+ * tell us of no leases and no limit. Release out->leased in any case. */
+static int find_deletion_loss(const struct endpoint *to, struct bytes prefix,
+                              struct deletion_loss *out, struct errmsg *em)
+{
+    struct search s = {.loss = out};
+    const struct http_call call = {
+        .method = "GET",
+        .fields =
+            "Accept: application/x-ndjson\r\nX-Search: *\r\nX-Sizes: true\r\n",
+        .field = "X-Undo-Limit",
+        .success = SUCCESS_LIST,
+        .on_line = count_key,
+        .ctx = &s};
+    struct http_answer a;
+
+    *out = (struct deletion_loss){.limit = UINT64_MAX};
+    if (real_etcd_is_at(to)) {
+        return 0;
+    }
+    change_line_init(&s.line);
+    int rc = key_call_prefix(to, prefix, call, &a, em);
+
+    if (!text_get_u64(buf_bytes(&a.field), UINT64_MAX, &out->limit)) {
+        out->limit = UINT64_MAX;
+    }
+    http_answer_release(&a);
+    change_line_release(&s.line);
+    return rc;
+}
+
+/* Print to stderr which keys have a lease, if any do. */
+static void print_leased(const struct deletion_loss *loss)
+{
+    if (loss->n_leased == 0) {
+        return;
+    }
+    (void)fputs("undo does not bring back keys with a TTL or a lease:\n",
+                stderr);
+    (void)fwrite(loss->leased.data, 1, loss->leased.len, stderr);
+    if (loss->n_leased > NAMED_MAX) {
+        (void)fprintf(stderr, "  and %" PRIu64 " more\n",
+                      loss->n_leased - NAMED_MAX);
+    }
+}
+
 /* Tell the user what an undo of the deletion of `n` keys would not bring back.
  * A script expects an undo, so we refuse if the keys are too large for one. */
 static int check_undo(struct key_command *cmd, uint64_t n, struct errmsg *em)
 {
     struct deletion_loss loss;
-    int rc = deletion_loss_find(&cmd->c->to, cmd->key, &loss, em);
+    int rc = find_deletion_loss(&cmd->c->to, cmd->key, &loss, em);
     bool is_too_large = loss.bytes > loss.limit && loss.n_leased < n;
 
     cmd->is_for_good = is_too_large || loss.n_leased >= n;
@@ -583,9 +670,9 @@ static int check_undo(struct key_command *cmd, uint64_t n, struct errmsg *em)
             "history has room for %s\n",
             size_text_of(loss.bytes).text, size_text_of(loss.limit).text);
     } else if (rc == 0) {
-        deletion_loss_print_leased(&loss);
+        print_leased(&loss);
     }
-    deletion_loss_release(&loss);
+    buf_release(&loss.leased);
     if (rc == 0 && is_too_large && cmd->c->yes) {
         return errmsg_text(em, ERR_REFUSED,
                            "no keys were deleted: export them if you may need "
