@@ -8,7 +8,6 @@
 #include "src/base/size_text.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
-#include "src/machine/resize.h"
 #include "src/net/http.h"
 #include "src/node/policy/flow.h"
 #include "src/os/platform.h"
