@@ -5,7 +5,7 @@
  * objects, the first node in --members creates an empty cluster. Usually it
  * waits for `raftexample init` first (permission.c), because nodes whose
  * volumes are missing look just like new ones. With --if-empty restore, the
- * node with the newest archive restores it instead (restorer.h).
+ * node with the newest archive restores it instead.
  *
  * Reports arrive at different times, so one round of them does not prove that
  * all nodes were empty at the same moment. The founder therefore waits for a
@@ -15,7 +15,6 @@
 #include "src/base/alloc.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
-#include "src/seats/restorer.h"
 #include "src/seats/waiting_internal.h"
 
 /* Both are in election timeouts. We wait FOUND_TIMEOUTS before we ask the other
@@ -269,6 +268,119 @@ static void await_founder(struct waiting *w, const struct census *s,
     }
 }
 
+/* --- finding the newest archive --- */
+
+/* When all nodes are empty, we must choose which of them restores its archive.
+ * The choice matters because each machine may have its own archive directory,
+ * and a machine that was down lacks the latest writes. All nodes see the same
+ * reports, so they make the same choice.
+ *
+ * We compare the archives by their last revision. That works even across
+ * clusters, because a restored cluster continues at a higher revision.
+ *
+ * One archive may have a lower revision than another, but a clearly later time.
+ * Then a machine was rolled back, or the clusters are unrelated, and the
+ * operator has to choose. */
+
+/* Each field is NULL if there is no such node. We may only restore if `chosen`
+ * is set, and both `unknown` and `rival` are NULL. */
+struct restorer {
+    const struct contact *newest;  /* its archive has the highest revision */
+    const struct contact *chosen;  /* first node that can restore that state */
+    const struct contact *unknown; /* cannot tell what its archive holds */
+    /* Its archive ends at a lower revision than `newest`, but at a later
+     * time. */
+    const struct contact *rival;
+};
+
+/* The machines' clocks may differ, so we ignore differences of up to this many
+ * seconds. */
+#define TOLERANCE_S 5
+
+static bool is_listed_and_empty(const struct contact *c)
+{
+    return c->seat != NULL && c->r.state == SEAT_EMPTY;
+}
+
+static bool has_archived(const struct contact *c)
+{
+    return is_listed_and_empty(c) && c->r.archived.point.revision != 0;
+}
+
+static bool has_newer_archive(const struct contact *c,
+                              const struct contact *other)
+{
+    const struct archived_state *a = &c->r.archived;
+    const struct archived_state *b = &other->r.archived;
+
+    if (a->point.revision != b->point.revision) {
+        return a->point.revision > b->point.revision;
+    }
+    /* Changes to users do not raise the revision, so we break a tie by the
+     * time. */
+    if (a->until != b->until) {
+        return a->until > b->until;
+    }
+    return c->seat < other->seat;
+}
+
+static bool is_clearly_later(int64_t second, int64_t other)
+{
+    return other > 0 && second > other && second - other > TOLERANCE_S;
+}
+
+static const struct contact *find_newest(struct contacts *all)
+{
+    const struct contact *newest = NULL;
+
+    for_each_contact (c, all) {
+        if (!has_archived(c)) {
+            continue;
+        }
+        if (newest == NULL || has_newer_archive(c, newest)) {
+            newest = c;
+        }
+    }
+    return newest;
+}
+
+/* Compare the archive of `c` with the newest one, and update r->chosen or
+ * r->rival. Several nodes may have the newest state, for example if they share
+ * a bucket. We choose the first of them that is allowed to restore. */
+static void compare_with_newest(struct restorer *r, const struct contact *c)
+{
+    ASSERT(r->newest != NULL);
+    const struct archived_state *newest = &r->newest->r.archived;
+
+    if (!point_equal(c->r.archived.point, newest->point)) {
+        if (is_clearly_later(c->r.archived.until, newest->until)) {
+            r->rival = c;
+        }
+        return;
+    }
+    if (!c->r.restores || c->r.is_copy) {
+        return;
+    }
+    if (r->chosen == NULL || c->seat < r->chosen->seat) {
+        r->chosen = c;
+    }
+}
+
+static struct restorer find_restorer(struct contacts *all)
+{
+    struct restorer r = {.newest = find_newest(all)};
+
+    for_each_contact (c, all) {
+        if (is_listed_and_empty(c) && c->r.archived.is_unknown) {
+            r.unknown = c;
+        }
+        if (has_archived(c)) {
+            compare_with_newest(&r, c);
+        }
+    }
+    return r;
+}
+
 /* --- choosing the founder --- */
 
 static void explain_objection(struct waiting *w, const struct contact *c)
@@ -372,7 +484,7 @@ static bool goes_by_archives(const struct seat_report *first,
 
 void founding_decide(struct waiting *w, const struct census *s)
 {
-    struct restorer r = restorer_find(&w->all);
+    struct restorer r = find_restorer(&w->all);
 
     if (s->differs != NULL) {
         explain_other_list(w, s->differs);
