@@ -63,7 +63,7 @@ writeItem('sessionStorage', login);
 
 const loginFields = (token = login?.token) => (token === undefined ? {} : {Authorization: `Bearer ${token}`});
 
-/* Who the node takes us for (src/modules/auth/identity.h), or null until it has said so. */
+/* Who the node takes us for (src/modules/auth/module.c), or null until it has said so. */
 let identity = null;
 
 /* Whether the node is `raftexample view`, which has one token in place of users. Only the form needs to
