@@ -50,5 +50,13 @@ int kv_content_read(struct kv_content *c, struct bytes image, struct errmsg *em)
 
 int kvstore_restore(struct kvstore *s, struct bytes image, struct errmsg *em)
 {
-    return kvstore_restore_from(s, read_bytes, &image, em);
+    struct kv_content *c = kv_content_new(s);
+    int rc = kv_content_read(c, image, em);
+
+    if (rc < 0) {
+        kv_content_free(c);
+        return rc;
+    }
+    kvstore_adopt(s, c);
+    return 0;
 }

@@ -14,7 +14,8 @@ int kvstore_apply_txn(struct kvstore *s, struct txn *t, struct txn_result *out);
  * limit of `b` is too low. */
 MUST_CHECK int kvstore_snapshot(const struct kvstore *s, struct buf *b);
 
-/* Call kv_content_read_from or kvstore_restore_from with content in memory. */
+/* Call kv_content_read_from with content in memory. kvstore_restore then
+ * replaces the store's data with it. After an error, the store is unchanged. */
 MUST_CHECK int kv_content_read(struct kv_content *c, struct bytes image,
                                struct errmsg *em);
 MUST_CHECK int kvstore_restore(struct kvstore *s, struct bytes image,
