@@ -34,6 +34,19 @@ static void set_serial(X509 *x)
     BN_free(n);
 }
 
+uint64_t certificate_time_s(const ASN1_TIME *time)
+{
+    ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
+    int days = 0;
+    int seconds = 0;
+
+    ASSERT(epoch != NULL);
+    (void)ASN1_TIME_diff(&days, &seconds, epoch, time);
+    ASN1_TIME_free(epoch);
+    return days < 0 || seconds < 0 ? 0
+                                   : (uint64_t)days * DAY_S + (uint64_t)seconds;
+}
+
 /* We count in days, because a time_t of 32 bits ends in 2038. */
 static void set_time(ASN1_TIME *t, uint64_t s)
 {

@@ -9,8 +9,9 @@
 
 #include "src/base/buf.h"
 
-struct evp_pkey_st; /* EVP_PKEY */
-struct x509_st;     /* X509 */
+struct asn1_string_st; /* ASN1_TIME */
+struct evp_pkey_st;    /* EVP_PKEY */
+struct x509_st;        /* X509 */
 
 /* The longest common name, in bytes [RFC 5280 A.1]. */
 #define CERTIFICATE_NAME_MAX 64
@@ -47,5 +48,9 @@ struct x509_st *certificate_new(const struct certificate_spec *spec,
 /* Append a certificate or a private key to `out`, in PEM form. */
 void certificate_put(struct buf *out, const struct x509_st *cert);
 void certificate_put_key(struct buf *out, const struct evp_pkey_st *key);
+
+/* Return a time of a certificate or revocation list in seconds since 1970, or 0
+ * if it is earlier. */
+uint64_t certificate_time_s(const struct asn1_string_st *time);
 
 #endif /* SRC_MODULES_TLS_CERTIFICATE_H */

@@ -14,8 +14,6 @@
 #include "src/modules/tls/name_field.h"
 #include "src/server/secrets.h"
 
-#define DAY_S (UINT64_C(24) * 60 * 60)
-
 /* Append the common name, in a form that is safe to print. */
 static void put_name(struct buf *out, const X509 *cert)
 {
@@ -23,19 +21,6 @@ static void put_name(struct buf *out, const X509 *cert)
 
     name.len = min_size(name.len, CERTIFICATE_NAME_MAX);
     text_put_shown(out, name);
-}
-
-static uint64_t seconds_of(const ASN1_TIME *time)
-{
-    ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
-    int days = 0;
-    int seconds = 0;
-
-    ASSERT(epoch != NULL);
-    (void)ASN1_TIME_diff(&days, &seconds, epoch, time);
-    ASN1_TIME_free(epoch);
-    return days < 0 || seconds < 0 ? 0
-                                   : (uint64_t)days * DAY_S + (uint64_t)seconds;
 }
 
 static void add_certificate(struct pem_summary *s, const uint8_t *der, long len)
@@ -51,8 +36,8 @@ static void add_certificate(struct pem_summary *s, const uint8_t *der, long len)
         certificate_put(&s->cas, cert);
     } else if (s->holder.len == 0) {
         put_name(&s->holder, cert);
-        s->begin_s = seconds_of(X509_get0_notBefore(cert));
-        s->end_s = seconds_of(X509_get0_notAfter(cert));
+        s->begin_s = certificate_time_s(X509_get0_notBefore(cert));
+        s->end_s = certificate_time_s(X509_get0_notAfter(cert));
     }
     X509_free(cert);
 }
