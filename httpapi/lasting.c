@@ -61,17 +61,8 @@ void lasting_end_detached(struct httpapi_call *call, int rc)
                   call->lasting.peer,
                   call->lines->why != NULL ? call->lines->why : err_str(rc));
     }
-    lists_stop(call);
+    call_stop_list(call);
     call_free(call);
-}
-
-void lasting_release(struct httpapi_call *call)
-{
-    list_remove(&call->lasting.link);
-    xfree(call->lasting.peer);
-    xfree(call->lasting.certified);
-    call->lasting = (struct lasting){0};
-    list_init(&call->lasting.link);
 }
 
 static void tick_call(struct httpapi_call *call)

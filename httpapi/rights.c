@@ -7,8 +7,7 @@
 #include "src/kv/lease_rights.h"
 #include "src/machine/machine.h"
 
-/* Return whether the request is for all keys that begin with its path. */
-static bool is_for_prefix(const struct httpapi_call *call)
+bool call_is_for_prefix(const struct httpapi_call *call)
 {
     const struct route *r = &call->route;
 
@@ -39,8 +38,7 @@ static enum access_verdict check_name(const struct httpapi_call *call,
     return v;
 }
 
-/* Return whether the request is only for `key` and the folder of that name. */
-static bool is_for_name(const struct httpapi_call *call, struct bytes key)
+bool call_is_for_name(const struct httpapi_call *call, struct bytes key)
 {
     return call->lines != NULL && call->lines->is_of_name && key.len > 0 &&
            key.data[key.len - 1] != '/';
@@ -57,10 +55,10 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
     enum access_verdict v;
     struct buf b = {0};
 
-    if (is_for_name(call, key)) {
+    if (call_is_for_name(call, key)) {
         return check_name(call, right, key);
     }
-    if (is_for_prefix(call)) {
+    if (call_is_for_prefix(call)) {
         end = key_end_of_prefix(&b, key);
     }
     /* An empty X-Prefix selects all keys. That range starts at the smallest
@@ -71,15 +69,6 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
     v = gate->check(gate->access, &call->client, right, key, end);
     buf_release(&b);
     return v;
-}
-
-bool call_range_is_prefix(struct bytes from, struct bytes end)
-{
-    struct buf b = {0};
-    bool is_prefix = bytes_equal(key_end_of_prefix(&b, from), end);
-
-    buf_release(&b);
-    return is_prefix;
 }
 
 /* State for check_decoded, which looks through the client's grants for one that
@@ -130,7 +119,7 @@ static enum access_verdict check_decoded(const struct httpapi_call *call,
     const struct http_gate *gate = call->api->o.listener.gate;
     struct buf b = {0};
     struct grant_search s = {.key = spellings_decode(&b, buf_bytes(&call->key)),
-                             .is_for_prefix = is_for_prefix(call)};
+                             .is_for_prefix = call_is_for_prefix(call)};
     enum access_verdict v = check_spelling(call, right, s.key);
 
     if (v != ACCESS_GRANTED) {
@@ -217,29 +206,6 @@ bool call_may_see_page(const struct httpapi_call *call)
     return is_public_page(buf_bytes(&call->key)) ||
            http_gate_check_login(call->api->o.listener.gate, &call->client) ==
                ACCESS_GRANTED;
-}
-
-void call_refuse_client(struct httpapi_call *call, enum access_verdict v)
-{
-    const struct http_gate *gate = call->api->o.listener.gate;
-    struct access_wish wish = {.right = call->right,
-                               .key = buf_bytes(&call->key)};
-    struct route_answer a = route_refused(v);
-    struct buf end = {0};
-    struct buf why = {0};
-
-    if (is_for_prefix(call) && !is_for_name(call, wish.key)) {
-        wish.end = key_end_of_prefix(&end, wish.key);
-    }
-    if (gate->refuse != NULL) {
-        gate->refuse(gate->access, &call->client, v, &wish, &why);
-    }
-    if (why.len > 0) {
-        a.text = buf_cstr(&why);
-    }
-    call_refuse(call, &a);
-    buf_release(&why);
-    buf_release(&end);
 }
 
 bool call_is_allowed(struct httpapi_call *call)
