@@ -386,7 +386,7 @@ class Members(unittest.TestCase):
             c.wait_caught_up(c.running())
             writer.check(c.running())
             # Repeating the command is harmless.
-            self.assertIn("there is no member %d to remove" % old.id, command(*args))
+            self.assertIn("there is no old member %d to remove" % old.id, command(*args))
 
     def test_replace_a_copy(self):
         """The new member gets no vote either. A voter's replacement votes, even if it
@@ -478,7 +478,7 @@ class Members(unittest.TestCase):
             for proc in waiting.values():
                 self.addCleanup(proc.kill)
             for proc in waiting.values():
-                self.assertTrue(any(line.startswith("waiting") for line in proc.stdout))
+                self.assertTrue(any(line.startswith("waiting") for line in proc.stderr))
             for change, id in (("remove", 4), ("demote", 5), ("remove", 7)):
                 command("member", change, url, id)
             lost.kill()

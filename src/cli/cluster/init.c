@@ -6,11 +6,10 @@
  * succeeds each time that a script runs it. With --force, a person expects a
  * new cluster, so we fail at once if a member has data and does not serve. */
 
-#include <uv.h>
-
 #include "proto/init.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
+#include "src/client/await.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
 #include "src/client/health.h"
@@ -30,9 +29,6 @@ struct progress {
     struct endpoint to;
     bool is_permitted; /* a node has accepted our request */
     bool has_data;     /* the cluster existed before */
-    struct errmsg why; /* what we are waiting for */
-    uint64_t since_ms; /* when `why` last changed */
-    bool is_printed;
 };
 
 static bool is_transient(int rc)
@@ -83,25 +79,16 @@ static int permit(struct progress *p, struct errmsg *em)
     return rc;
 }
 
-static void show_reason(struct progress *p, const struct errmsg *why)
-{
-    uint64_t now_ms = platform_uptime_ms();
-
-    if (strcmp(why->text, p->why.text) != 0) {
-        p->why = *why;
-        p->since_ms = now_ms;
-        p->is_printed = false;
-    }
-    if (!p->is_printed && now_ms - p->since_ms >= QUIET_MS) {
-        p->is_printed = true;
-        error_text_print(p->to.long_text, "raftexample init", why->text);
-    }
-}
-
 int init_run(const struct command_line *c, struct errmsg *em)
 {
-    uint64_t end_ms = platform_uptime_ms() +
-                      (c->timeout_ms == 0 ? TIMEOUT_MS : c->timeout_ms);
+    struct await w = {
+        .title = "raftexample init",
+        .long_text = c->to.long_text,
+        .quiet_ms = QUIET_MS,
+        .until_ms = platform_uptime_ms() +
+                    (c->timeout_ms == 0 ? TIMEOUT_MS : c->timeout_ms),
+        .pause_max_ms = POLL_MS,
+    };
     struct progress p = {.to = c->to};
 
     p.to.login = NULL; /* an empty node has no users */
@@ -111,11 +98,9 @@ int init_run(const struct command_line *c, struct errmsg *em)
         if (rc < 0) {
             return rc;
         }
-        if (platform_uptime_ms() >= end_ms) {
+        if (!await_again(&w, ERR_PENDING, em)) {
             return give_up(&p, em);
         }
-        show_reason(&p, em);
-        uv_sleep(POLL_MS);
     }
     (void)puts(p.is_permitted && !p.has_data
                    ? "created a new cluster"

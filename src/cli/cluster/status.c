@@ -5,8 +5,6 @@
 
 #include <inttypes.h>
 
-#include <uv.h>
-
 #include "proto/init.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
@@ -16,17 +14,14 @@
 #include "src/cli/commands.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/terminal.h"
+#include "src/client/await.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
 #include "src/client/health.h"
+#include "src/os/platform.h"
 #include "src/os/time_text.h"
 #include "src/verdict/verdict.h"
 #include "src/verdict/verdict_json.h"
-
-/* The pause between polls with --wait. A restarted node is usually back within
- * moments, so we begin with short pauses, and let them grow by half. */
-#define PAUSE_MS_MIN 20
-#define PAUSE_MS_MAX 300
 
 /* Empty nodes wait for `raftexample init` for ever, so a script that lacks that
  * command would hang in --wait. We give up after this time, which is enough for
@@ -388,11 +383,15 @@ static bool awaits_init(const struct report *r)
 
 int status_run(const struct command_line *c, struct errmsg *em)
 {
-    uint64_t begin_ms = uv_hrtime() / 1000000;
-    uint64_t hopeful_ms = begin_ms; /* when waiting could last have helped */
+    struct await w = {
+        .title = "waiting",
+        .long_text = c->to.long_text,
+        .until_ms =
+            c->timeout_ms > 0 ? platform_uptime_ms() + c->timeout_ms : 0,
+        .patience_ms = INIT_PATIENCE_MS,
+    };
     struct report r = {.has_survey = false};
     struct errmsg last = {{0}};
-    unsigned pause_ms = PAUSE_MS_MIN;
     uint64_t id = 0;
     int rc;
 
@@ -400,7 +399,7 @@ int status_run(const struct command_line *c, struct errmsg *em)
         return errmsg_text(em, ERR_USAGE,
                            "--timeout limits --wait: add --wait");
     }
-    for (;;) {
+    do {
         rc = make_report(c, &r, em);
         if (rc == 0 && c->may_restart != NULL) {
             rc = member_find_id(&r.asked, c->may_restart, &id, em);
@@ -408,23 +407,8 @@ int status_run(const struct command_line *c, struct errmsg *em)
         } else if (rc == 0 && r.v.fault != NULL) {
             rc = errmsg_text(em, ERR_PENDING, "%s", r.v.fault);
         }
-        uint64_t now_ms = uv_hrtime() / 1000000;
-
-        if (!awaits_init(&r)) {
-            hopeful_ms = now_ms;
-        }
-        if (!c->wait || !may_change(rc) ||
-            now_ms - hopeful_ms >= INIT_PATIENCE_MS ||
-            (c->timeout_ms > 0 && now_ms - begin_ms >= c->timeout_ms)) {
-            break;
-        }
-        if (strcmp(em->text, last.text) != 0) {
-            last = *em;
-            error_text_print(c->to.long_text, "waiting", last.text);
-        }
-        uv_sleep(pause_ms);
-        pause_ms = (unsigned)min_u64(pause_ms + pause_ms / 2, PAUSE_MS_MAX);
-    }
+    } while (c->wait && may_change(rc) &&
+             await_again(&w, awaits_init(&r) ? rc : ERR_PENDING, em));
     if (r.has_survey && print_report(&r, c->json, &last) < 0 && rc == 0) {
         rc = errmsg_text(em, ERR_REFUSED, "%s", last.text);
     } else if (rc == 0 && id != 0 && !c->json) {

@@ -14,7 +14,6 @@
 #include "src/cli/commands.h"
 
 #include <inttypes.h>
-#include <uv.h>
 
 #include "src/backup/backup.h"
 #include "src/backup/backup_file.h"
@@ -24,6 +23,7 @@
 #include "src/base/text.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/copies/backup_target.h"
+#include "src/client/await.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
 #include "src/client/frame_splitter.h"
@@ -35,10 +35,9 @@
  * snapshot before it sends anything, and that can take a minute. */
 #define SILENCE_MS 90000
 
-/* A new cluster refuses backups until it has chosen its feature level. These
- * set how often we retry, and how long we wait between tries. */
-#define LEVEL_TRIES    15
-#define LEVEL_PAUSE_MS 200
+/* A new cluster refuses backups until it has chosen its feature level. We wait
+ * this long for that. */
+#define LEVEL_WAIT_MS 3000
 
 #define RESULT_MAX MiB /* maximum length of a frame or line */
 
@@ -280,15 +279,13 @@ static int finish_backup(struct backup *b, struct errmsg *em)
  * for a short time, until it has chosen its feature level. */
 static int receive_patiently(struct backup *b, struct errmsg *em)
 {
-    int rc = receive(b, em);
+    struct await w = {.patience_ms = LEVEL_WAIT_MS};
+    int rc;
 
-    for (int i = 0; i < LEVEL_TRIES && b->to.len == 0; i++) {
-        if (b->refusal != REFUSAL_LEVEL_PENDING) {
-            break;
-        }
-        uv_sleep(LEVEL_PAUSE_MS);
+    do {
         rc = receive(b, em);
-    }
+    } while (b->refusal == REFUSAL_LEVEL_PENDING && b->to.len == 0 &&
+             await_again(&w, rc, em));
     return rc;
 }
 

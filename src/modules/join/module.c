@@ -10,6 +10,7 @@
 
 #include "proto/hello.h"
 #include "src/base/log.h"
+#include "src/client/await.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/node_status.h"
 #include "src/node/peer_list.h"
@@ -186,12 +187,18 @@ static struct endpoint join_endpoint(const struct options *o)
 static int join_at_url(struct options *o, const struct logger *lg,
                        struct errmsg *em)
 {
-    bool is_logged = false;
+    struct await w = {};
     int rc;
 
     do {
         rc = add_self(o, join_endpoint(o), lg, em);
-    } while (cluster_await(rc, em, lg, &is_logged));
+        if (w.n_pauses == 0 && cluster_may_answer_later(rc)) {
+            log_info(lg,
+                     "waiting for the cluster: %s; if the cluster is new, "
+                     "start its first member without --join",
+                     em->text);
+        }
+    } while (cluster_may_answer_later(rc) && await_again(&w, rc, em));
     return rc;
 }
 

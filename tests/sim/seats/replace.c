@@ -1,6 +1,6 @@
 /* A scene (scenes.h) in which a machine dies, and the operator replaces it with
  * a machine at another URL. We send the same requests as `member replace`
- * (src/cli/cluster/replace_seat.c). */
+ * (src/cli/cluster/member_replace.c). */
 
 #include "tests/sim/seats/scenes.h"
 
