@@ -14,6 +14,7 @@
 #include "src/client/json_field.h"
 #include "src/client/real_etcd.h"
 #include "src/client/lease_calls.h"
+#include "src/client/txn_call.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/lease_id.h"
 
@@ -88,21 +89,6 @@ void key_put_name_for_curl(struct buf *b, struct bytes typed)
 
 /* --- reading keys --- */
 
-/* Append `before`, and then the JSON fields that select `key`. With
- * `is_prefix`, they select all keys that begin with it. */
-static void put_selection(struct buf *b, const char *before, struct bytes key,
-                          bool is_prefix)
-{
-    struct buf end = {0};
-
-    json_field_put_base64(b, before, "key", key);
-    if (is_prefix) {
-        json_field_put_base64(b, ",", "range_end",
-                              key_end_of_prefix(&end, key));
-    }
-    buf_release(&end);
-}
-
 /* Read the key s->items[i]. With `is_prefix`, count the keys that begin with it
  * instead. *out is NULL if nothing matches.
  *
@@ -112,17 +98,16 @@ static int read_spelling(const struct endpoint *to, const struct names *s,
                          size_t i, bool is_prefix, Etcd__RangeResponse **out,
                          struct errmsg *em)
 {
-    struct buf b = {0};
-    int rc;
+    struct txn_range range = {s->items[i], .count_only = is_prefix};
+    struct buf end = {};
 
-    put_selection(&b, is_prefix ? "{\"count_only\":true," : "{", s->items[i],
-                  is_prefix);
-    buf_append_byte(&b, '}');
-    rc = cluster_post(to, "/v3/kv/range", buf_cstr(&b),
-                      &etcd__range_response__descriptor, out, em);
-    buf_release(&b);
-    if (rc == 0 && (is_prefix ? (*out)->count == 0 || (*out)->header == NULL
-                              : (*out)->n_kvs == 0)) {
+    if (is_prefix) {
+        range.range_end = key_end_of_prefix(&end, range.key);
+    }
+    int rc = range_call(to, range, out, em);
+
+    buf_release(&end);
+    if (rc == 0 && (is_prefix ? (*out)->count == 0 : (*out)->n_kvs == 0)) {
         cluster_free(*out);
         *out = NULL;
     }
@@ -274,12 +259,11 @@ int key_write_to_path(const struct endpoint *to, const struct key_write *w,
 
 /* Send a transaction, and count the keys that it has changed. It must consist
  * only of puts or only of deletions. */
-static int send_change(const struct endpoint *to, struct buf *txn,
+static int send_change(const struct endpoint *to, const struct txn *t,
                        struct key_change *out, struct errmsg *em)
 {
     Etcd__TxnResponse *r;
-    int rc = cluster_post(to, "/v3/kv/txn", buf_cstr(txn),
-                          &etcd__txn_response__descriptor, &r, em);
+    int rc = txn_call(to, t, &r, em);
 
     if (rc < 0) {
         return note_outcome(rc, em);
@@ -292,7 +276,7 @@ static int send_change(const struct endpoint *to, struct buf *txn,
                            ? (uint64_t)op->response_delete_range->deleted
                            : 1;
     }
-    out->revision = r->header != NULL ? (uint64_t)r->header->revision : 0;
+    out->revision = (uint64_t)r->header->revision;
     rc = r->succeeded ? 0 : ERR_CHANGED;
     cluster_free(r);
     return rc;
@@ -324,34 +308,22 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
                        struct errmsg *em)
 {
     struct granted_lease lease = {.id = w->lease};
-    struct buf b = {0};
     int rc = w->ttl_s > 0 ? grant_ttl(to, w->ttl_s, &lease, em) : 0;
 
     if (rc < 0) {
         return rc;
     }
-    buf_append_str(&b, "{\"compare\":[");
-    if (w->has_condition) {
-        json_field_put_base64(&b, "{", "key", key);
-        buf_printf(&b, ",\"target\":\"MOD\",\"mod_revision\":\"%" PRIu64 "\"}",
-                   w->if_revision);
-    } else if (w->if_no_lease) {
-        json_field_put_base64(&b, "{", "key", key);
-        buf_append_str(&b, ",\"target\":\"LEASE\",\"lease\":\"0\"}");
-    }
-    if (w->is_deletion) {
-        json_field_put_base64(&b, "],\"success\":[{\"requestDeleteRange\":{",
-                              "key", key);
-    } else {
-        json_field_put_base64(&b, "],\"success\":[{\"requestPut\":{", "key",
-                              key);
-        json_field_put_base64(&b, ",", "value", w->value);
-        buf_printf(&b, ",\"lease\":\"%" PRId64 "\"", lease.id);
-    }
-    buf_append_str(&b, "}}]}");
-    rc = send_change(to, &b, out, em);
-    buf_release(&b);
-    return rc;
+    struct txn_compare condition =
+        w->has_condition
+            ? txn_if_revision(key, w->if_revision)
+            : (struct txn_compare){.key = key, .target = TXN_LEASE};
+    struct txn_op op = w->is_deletion ? txn_op_delete(key, (struct bytes){})
+                                      : txn_op_put(key, w->value, lease.id);
+    const struct txn t = {.compares = &condition,
+                          .n_compares = w->has_condition || w->if_no_lease,
+                          .success = {&op, 1}};
+
+    return send_change(to, &t, out, em);
 }
 
 /* Decide whether to try a plain PUT, which saves us a separate lease request if
@@ -385,7 +357,7 @@ int key_write(const struct endpoint *to, const struct key_write *w,
     }
     rc = note_unsent(key_get(to, key, &found, em), em);
     if (found != NULL) {
-        key = (struct bytes){found->kvs[0]->key.data, found->kvs[0]->key.len};
+        key = etcd_key(found->kvs[0]);
     }
     /* The client may be allowed to write a key that it cannot read. */
     if (rc == 0 || rc == ERR_PERMISSION_DENIED) {
@@ -510,32 +482,28 @@ int key_delete_counted(const struct endpoint *to, struct bytes prefix,
                        struct key_change *out, struct errmsg *em)
 {
     struct names s;
-    struct buf txn = {0};
-    struct buf ops = {0};
-    int rc;
+    struct txn_compare conditions[ARRAY_LEN(s.items)];
+    struct txn_op ops[ARRAY_LEN(s.items)];
+    struct buf ends[ARRAY_LEN(s.items)] = {};
+    size_t n = 0;
 
     *out = (struct key_change){0};
     names_init(&s, prefix);
-    buf_append_str(&txn, "{\"compare\":[");
     for (size_t i = 0; i < s.n; i++) {
-        if ((count->spellings >> i & 1) == 0) {
-            continue;
+        if ((count->spellings >> i & 1) != 0) {
+            struct bytes end = key_end_of_prefix(&ends[n], s.items[i]);
+
+            conditions[n] = txn_if_no_writes(s.items[i], end, count->revision);
+            ops[n++] = txn_op_delete(s.items[i], end);
         }
-        if (unless_changed) {
-            put_selection(&txn, ops.len == 0 ? "{" : ",{", s.items[i], true);
-            buf_printf(&txn,
-                       ",\"target\":\"MOD\",\"result\":\"LESS\","
-                       "\"mod_revision\":\"%" PRIu64 "\"}",
-                       count->revision + 1);
-        }
-        buf_append_str(&ops, ops.len == 0 ? "" : ",");
-        put_selection(&ops, "{\"requestDeleteRange\":{", s.items[i], true);
-        buf_append_str(&ops, "}}");
     }
-    buf_printf(&txn, "],\"success\":[%s]}", buf_cstr(&ops));
-    rc = send_change(to, &txn, out, em);
-    buf_release(&txn);
-    buf_release(&ops);
+    const struct txn t = {conditions, unless_changed ? n : 0,
+                          .success = {ops, n}};
+    int rc = send_change(to, &t, out, em);
+
+    for (size_t i = 0; i < n; i++) {
+        buf_release(&ends[i]);
+    }
     names_release(&s);
     return rc;
 }

@@ -16,23 +16,16 @@ int lease_call_grant(const struct endpoint *to, uint64_t ttl_s,
 int lease_call_grant_id(const struct endpoint *to, int64_t id, uint64_t ttl_s,
                         struct granted_lease *out, struct errmsg *em)
 {
-    Etcd__LeaseGrantResponse *r = nullptr;
-    struct http_answer a;
+    Etcd__LeaseGrantResponse *r;
     char body[80];
 
     (void)snprintf(body, sizeof(body),
                    "{\"TTL\":\"%" PRIu64 "\",\"ID\":\"%" PRId64 "\"}", ttl_s,
                    id);
-    int rc = lease_call_post(to, "/v3/lease/grant", body, &a, em);
-    bool is_repeated = rc < 0 && a.refusal == REFUSAL_LEASE_EXISTS;
+    int rc = cluster_post(to, "/v3/lease/grant", body,
+                          &etcd__lease_grant_response__descriptor, &r, em);
 
-    if (rc == 0) {
-        rc = cluster_read_answer(to, buf_bytes(&a.body),
-                                 &etcd__lease_grant_response__descriptor, &r,
-                                 em);
-    }
-    http_answer_release(&a);
-    if (is_repeated) {
+    if (rc == ERR_LEASE_EXISTS) {
         *out = (struct granted_lease){.id = id, .ttl_s = ttl_s};
         return 0;
     }
@@ -48,23 +41,15 @@ int lease_call_grant_id(const struct endpoint *to, int64_t id, uint64_t ttl_s,
     return rc;
 }
 
-int lease_call_post(const struct endpoint *to, const char *target,
-                    const char *body, struct http_answer *a, struct errmsg *em)
-{
-    const struct http_call call = {
-        .method = "POST", .target = target, .body = body};
-    int rc = cluster_call(to, &call, a, em);
-
-    return rc < 0 && a->refusal == REFUSAL_NO_LEASE ? ERR_LEASE_NOT_FOUND : rc;
-}
-
 static int post_id(const struct endpoint *to, const char *target, int64_t id,
                    struct http_answer *a, struct errmsg *em)
 {
     char body[40];
+    const struct http_call call = {
+        .method = "POST", .target = target, .body = body};
 
     (void)snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\"}", id);
-    return lease_call_post(to, target, body, a, em);
+    return cluster_call(to, &call, a, em);
 }
 
 /* A renewal is a stream, so even a failure can come with the status 200. */

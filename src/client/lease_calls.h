@@ -41,10 +41,4 @@ struct lease_times {
 MUST_CHECK int lease_call_times(const struct endpoint *to, int64_t id,
                                 struct lease_times *out, struct errmsg *em);
 
-/* POST the JSON `body` of a request that uses a lease, such as a transaction
- * that attaches a key to it. Release *a in any case. */
-MUST_CHECK int lease_call_post(const struct endpoint *to, const char *target,
-                               const char *body, struct http_answer *a,
-                               struct errmsg *em);
-
 #endif /* SRC_CLIENT_LEASE_CALLS_H */

@@ -1,4 +1,4 @@
-/* Speaks the JSON form of etcd's API, so that locks work on etcd too. */
+/* Speaks etcd's API, so that locks work on etcd too. */
 
 #include "src/client/lock_calls.h"
 
@@ -8,7 +8,7 @@
 #include "src/base/text.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
-#include "src/client/lease_calls.h"
+#include "src/client/txn_call.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/lease_id.h"
 
@@ -33,6 +33,7 @@ void lock_keys_init(struct lock_keys *k, struct bytes name)
     buf_append_byte(&k->queue, '/');
     (void)gethostname(host, sizeof(host) - 1);
     buf_printf(&k->owner, "%s," PROCESS "%ld", host, (long)getpid());
+    buf_printf(&k->reserver, "%s" RESERVED, buf_cstr(&k->owner));
 }
 
 void lock_keys_release(struct lock_keys *k)
@@ -41,6 +42,7 @@ void lock_keys_release(struct lock_keys *k)
     buf_release(&k->queue);
     buf_release(&k->ticket);
     buf_release(&k->owner);
+    buf_release(&k->reserver);
 }
 
 static void set_ticket(struct buf *ticket, const struct lock_keys *k,
@@ -66,7 +68,7 @@ enum writer {
 /* Tell from its value who has written a key. */
 static enum writer writer_of(const Etcd__KeyValue *kv)
 {
-    struct bytes rest = {kv->value.data, kv->value.len};
+    struct bytes rest = etcd_value(kv);
     uint64_t pid;
 
     (void)text_cut(&rest, ',');
@@ -111,96 +113,65 @@ enum {
     N_READS
 };
 
-static void put_reads(struct buf *b, const struct lock_keys *k)
+/* Return the condition that `key` exists, or that it does not. */
+static struct txn_compare if_exists(const struct buf *key, bool exists)
 {
-    struct buf end = {0};
-
-    json_field_put_base64(b, "{\"requestRange\":{", "key", buf_bytes(&k->name));
-    json_field_put_base64(b, "}},{\"requestRange\":{", "key",
-                          buf_bytes(&k->ticket));
-    json_field_put_base64(b, "}},{\"requestRange\":{", "key",
-                          buf_bytes(&k->queue));
-    json_field_put_base64(b, ",", "range_end",
-                          key_end_of_prefix(&end, buf_bytes(&k->queue)));
-    buf_printf(b, ",\"limit\":\"%d\"}}", QUEUE_MAX);
-    buf_release(&end);
+    return (struct txn_compare){.key = buf_bytes(key),
+                                .target = TXN_CREATE,
+                                .result = exists ? TXN_GREATER : TXN_EQUAL};
 }
 
-/* Append the condition that `key` exists, or that it does not. */
-static void put_condition(struct buf *b, const struct buf *key, bool exists)
-{
-    json_field_put_base64(b, "{", "key", buf_bytes(key));
-    buf_printf(b,
-               ",\"target\":\"CREATE\",\"result\":\"%s\","
-               "\"create_revision\":\"0\"}",
-               exists ? "GREATER" : "EQUAL");
-}
-
-/* Append a write of `key` with `lease`, which is one of our two leases. */
-static void put_write(struct buf *b, const struct lock_keys *k,
-                      const struct buf *key, int64_t lease)
-{
-    struct buf value = {0};
-
-    buf_append(&value, k->owner.data, k->owner.len);
-    buf_append_str(&value, lease == k->reservation ? RESERVED : "");
-    json_field_put_base64(b, "{\"requestPut\":{", "key", buf_bytes(key));
-    json_field_put_base64(b, ",", "value", buf_bytes(&value));
-    buf_printf(b, ",\"lease\":\"%" PRId64 "\"}}", lease);
-    buf_release(&value);
-}
-
-static void put_reservation(struct buf *b, const struct lock_keys *k)
-{
-    struct buf ticket = {0};
-
-    set_ticket(&ticket, k, k->reservation);
-    put_write(b, k, &ticket, k->reservation);
-    buf_release(&ticket);
-}
-
-static void put_transaction(struct buf *b, const struct lock_keys *k,
-                            enum lock_write write)
+static int write_and_read(const struct endpoint *to, const struct lock_keys *k,
+                          enum lock_write write, Etcd__TxnResponse **out,
+                          struct errmsg *em)
 {
     const struct buf *key = write == LOCK_WRITE_NAME ? &k->name : &k->ticket;
+    struct txn_compare conditions[2];
+    struct txn_op ops[2 + N_READS];
+    struct txn t = {.compares = conditions};
+    size_t n_writes = 0;
+    struct buf reserved = {};
+    struct buf end = {};
 
-    if (write == LOCK_WRITE_NOTHING) {
-        buf_append_str(b, "{\"success\":[");
-        put_reads(b, k);
-        buf_append_str(b, "]}");
-        return;
+    if (write != LOCK_WRITE_NOTHING) {
+        conditions[t.n_compares++] = if_exists(key, false);
+        ops[n_writes++] =
+            txn_op_put(buf_bytes(key), buf_bytes(&k->owner), k->lease);
     }
-    buf_append_str(b, "{\"compare\":[");
-    put_condition(b, key, false);
     if (write == LOCK_WRITE_NAME) {
-        buf_append_byte(b, ',');
-        put_condition(b, &k->ticket, true);
+        conditions[t.n_compares++] = if_exists(&k->ticket, true);
     }
-    buf_append_str(b, "],\"success\":[");
-    put_write(b, k, key, k->lease);
-    buf_append_byte(b, ',');
     if (write == LOCK_WRITE_NAME && k->reservation != 0) {
-        put_reservation(b, k);
-        buf_append_byte(b, ',');
+        set_ticket(&reserved, k, k->reservation);
+        ops[n_writes++] = txn_op_put(buf_bytes(&reserved),
+                                     buf_bytes(&k->reserver), k->reservation);
     }
-    put_reads(b, k);
-    buf_append_str(b, "],\"failure\":[");
-    put_reads(b, k);
-    buf_append_str(b, "]}");
+    struct txn_op *reads = ops + n_writes;
+
+    reads[READ_NAME] =
+        txn_op_get((struct txn_range){.key = buf_bytes(&k->name)});
+    reads[READ_TICKET] =
+        txn_op_get((struct txn_range){.key = buf_bytes(&k->ticket)});
+    reads[READ_QUEUE] = txn_op_get((struct txn_range){
+        .key = buf_bytes(&k->queue),
+        .range_end = key_end_of_prefix(&end, buf_bytes(&k->queue)),
+        .limit = QUEUE_MAX});
+    t.success = (struct txn_ops){ops, n_writes + N_READS};
+    t.failure = (struct txn_ops){reads, n_writes > 0 ? N_READS : 0};
+    int rc = txn_call(to, &t, out, em);
+
+    buf_release(&reserved);
+    buf_release(&end);
+    return rc;
 }
 
 /* --- understanding what we have read --- */
-
-static struct bytes key_of(const Etcd__KeyValue *kv)
-{
-    return (struct bytes){kv->key.data, kv->key.len};
-}
 
 /* Return whether a key below the name is somebody's ticket, which is named
  * after its lease. Other keys there are data, or belong to other locks. */
 static bool is_ticket(const struct lock_keys *k, const Etcd__KeyValue *kv)
 {
-    return bytes_equal(lease_id_queue_of(key_of(kv), kv->lease),
+    return bytes_equal(lease_id_queue_of(etcd_key(kv), kv->lease),
                        buf_bytes(&k->queue));
 }
 
@@ -269,16 +240,14 @@ static bool read_view(const struct lock_keys *k, const Etcd__TxnResponse *r,
 {
     const Etcd__RangeResponse *reads[N_READS];
 
-    if (r->header == NULL || r->n_responses < N_READS) {
+    if (r->n_responses < N_READS) {
         return false;
     }
     for (size_t i = 0; i < N_READS; i++) {
-        const Etcd__ResponseOp *op = r->responses[r->n_responses - N_READS + i];
-
-        if (op->response_case != ETCD__RESPONSE_OP__RESPONSE_RESPONSE_RANGE) {
+        reads[i] = txn_range_at(r, r->n_responses - N_READS + i);
+        if (reads[i] == nullptr) {
             return false;
         }
-        reads[i] = op->response_range;
     }
     view->revision = (uint64_t)r->header->revision;
     view->has_ticket = reads[READ_TICKET]->n_kvs > 0;
@@ -300,45 +269,34 @@ int lock_call_look(const struct endpoint *to, const struct lock_keys *k,
                    enum lock_write write, struct lock_view *view,
                    struct errmsg *em)
 {
-    Etcd__TxnResponse *r = NULL;
-    struct http_answer a;
-    struct buf txn = {0};
+    Etcd__TxnResponse *r;
+    int rc = write_and_read(to, k, write, &r, em);
 
-    put_transaction(&txn, k, write);
-    int rc = lease_call_post(to, "/v3/kv/txn", buf_cstr(&txn), &a, em);
-
-    if (rc == 0) {
-        rc = cluster_read_answer(to, buf_bytes(&a.body),
-                                 &etcd__txn_response__descriptor, &r, em);
-    }
     if (rc == 0 && !read_view(k, r, view)) {
         rc = errmsg_text(em, ERR_MALFORMED, CLUSTER_NOT_A_MEMBER, to->url);
     }
     cluster_free(r);
-    http_answer_release(&a);
-    buf_release(&txn);
     return rc;
 }
 
 int lock_call_hand_to_reservation(const struct endpoint *to,
                                   const struct lock_keys *k, struct errmsg *em)
 {
-    struct http_answer a;
+    Etcd__TxnResponse *r;
     struct buf ticket = {0};
-    struct buf txn = {0};
 
     set_ticket(&ticket, k, k->reservation);
-    json_field_put_base64(&txn, "{\"compare\":[{", "key", buf_bytes(&k->name));
-    buf_printf(&txn, ",\"target\":\"LEASE\",\"lease\":\"%" PRId64 "\"},",
-               k->lease);
-    put_condition(&txn, &ticket, true);
-    buf_append_str(&txn, "],\"success\":[");
-    put_write(&txn, k, &k->name, k->reservation);
-    buf_append_str(&txn, "]}");
-    int rc = lease_call_post(to, "/v3/kv/txn", buf_cstr(&txn), &a, em);
+    struct txn_compare conditions[] = {
+        {.key = buf_bytes(&k->name), .target = TXN_LEASE, .number = k->lease},
+        if_exists(&ticket, true),
+    };
+    struct txn_op put = txn_op_put(buf_bytes(&k->name), buf_bytes(&k->reserver),
+                                   k->reservation);
+    const struct txn t = {conditions, ARRAY_LEN(conditions),
+                          .success = {&put, 1}};
+    int rc = txn_call(to, &t, &r, em);
 
-    http_answer_release(&a);
-    buf_release(&txn);
+    cluster_free(r);
     buf_release(&ticket);
     return rc;
 }
@@ -375,12 +333,9 @@ static int read_old_name(const struct endpoint *to, const struct lock_keys *k,
                          struct errmsg *em)
 {
     Etcd__RangeResponse *r;
-    struct buf body = {0};
-
-    json_field_put_base64(&body, "{", "key", buf_bytes(&k->name));
-    buf_printf(&body, ",\"revision\":\"%" PRIu64 "\"}", revision);
-    int rc = cluster_post(to, "/v3/kv/range", buf_cstr(&body),
-                          &etcd__range_response__descriptor, &r, em);
+    const struct txn_range name = {buf_bytes(&k->name),
+                                   .revision = (int64_t)revision};
+    int rc = range_call(to, name, &r, em);
 
     if (rc == 0 && r->n_kvs > 0 && writer_of(r->kvs[0]) == WRITER_LOCK &&
         r->kvs[0]->lease != k->lease) {
@@ -388,7 +343,6 @@ static int read_old_name(const struct endpoint *to, const struct lock_keys *k,
         describe_writer(&out->owner, r->kvs[0]);
     }
     cluster_free(r);
-    buf_release(&body);
     return rc;
 }
 

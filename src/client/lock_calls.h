@@ -15,6 +15,7 @@ struct lock_keys {
     struct buf queue;    /* "NAME/", with which all tickets begin */
     struct buf ticket;   /* our own key in the queue, once we have a lease */
     struct buf owner;    /* the value of both keys: our machine and process */
+    struct buf reserver; /* their value if they belong to our reservation */
     int64_t lease;       /* 0 if we have none */
     int64_t reservation; /* the lease of our reservation, or 0 */
 };

@@ -6,6 +6,7 @@
 
 #include "src/client/key_calls.h"
 #include "src/client/lease_calls.h"
+#include "src/client/txn_call.h"
 #include "src/os/platform.h"
 
 /* While our watch is open, we read the key only this often. That is for a watch
@@ -47,7 +48,7 @@ static int repeat(struct registration *r, uint64_t until_ms,
 static bool has_our_value(const struct registration *r,
                           const Etcd__KeyValue *kv)
 {
-    return bytes_equal((struct bytes){kv->value.data, kv->value.len}, r->value);
+    return bytes_equal(etcd_value(kv), r->value);
 }
 
 /* `kv` is NULL if the key does not exist. */
@@ -86,14 +87,13 @@ static int look(struct registration *r, Etcd__RangeResponse **found,
         return rc;
     }
     const Etcd__KeyValue *kv = *found == NULL ? NULL : (*found)->kvs[0];
-    struct bytes name =
-        kv == NULL ? r->key : (struct bytes){kv->key.data, kv->key.len};
+    struct bytes name = kv == NULL ? r->key : etcd_key(kv);
 
     set_state(r, state_of(r, kv));
     r->looked_ms = platform_uptime_ms();
     buf_reset(&r->stored);
     buf_append(&r->stored, name.data, name.len);
-    if (kv != NULL && (*found)->header != NULL) {
+    if (kv != NULL) {
         r->revision = (uint64_t)(*found)->header->revision;
     }
     return 0;

@@ -18,8 +18,8 @@
 #include "src/cli/history/changes.h"
 #include "src/cli/history/line_blame.h"
 #include "src/cli/terminal.h"
-#include "src/client/json_field.h"
 #include "src/client/key_calls.h"
+#include "src/client/txn_call.h"
 #include "src/os/time_text.h"
 
 #define VERSIONS "10000"
@@ -136,21 +136,16 @@ static int read_value(const struct blame *b, size_t i, struct buf *out,
      * So we read each version at the last revision before it was replaced. */
     uint64_t revision = i == 0 ? b->revision : b->versions[i - 1].revision - 1;
     Etcd__RangeResponse *r;
-    struct buf body = {0};
-    int rc;
+    int rc = range_call(
+        &b->c->to, (struct txn_range){b->key, .revision = (int64_t)revision},
+        &r, em);
 
-    json_field_put_base64(&body, "{", "key", b->key);
-    buf_printf(&body, ",\"revision\":\"%" PRIu64 "\"}", revision);
-    rc = cluster_post(&b->c->to, "/v3/kv/range", buf_cstr(&body),
-                      &etcd__range_response__descriptor, &r, em);
     if (rc == 0 && r->n_kvs != 1) {
         rc = ERR_NOT_FOUND;
     } else if (rc == 0) {
-        line_blame_spread_json(
-            out, (struct bytes){r->kvs[0]->value.data, r->kvs[0]->value.len});
+        line_blame_spread_json(out, etcd_value(r->kvs[0]));
     }
     cluster_free(r);
-    buf_release(&body);
     return rc;
 }
 

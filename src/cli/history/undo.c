@@ -14,6 +14,7 @@
 #include "src/cli/local_time.h"
 #include "src/cli/terminal.h"
 #include "src/client/key_calls.h"
+#include "src/client/txn_call.h"
 
 bool undo_is_partial(const struct undo *u)
 {
@@ -134,9 +135,7 @@ static bool has_exact_key(const struct undo *u)
     if (key_get(&u->c->to, buf_bytes(&u->key), &r, &em) < 0) {
         return true;
     }
-    bool has_key =
-        r != NULL &&
-        undo_covers(u, (struct bytes){r->kvs[0]->key.data, r->kvs[0]->key.len});
+    bool has_key = r != NULL && undo_covers(u, etcd_key(r->kvs[0]));
 
     cluster_free(r);
     return has_key;
