@@ -200,7 +200,9 @@ static int note_outcome(int rc, struct errmsg *em)
                : note_unsent(rc, em);
 }
 
-bool key_path_may_be_refused(struct bytes path)
+/* Return whether a member may refuse a PUT to `path`, as it does for /health
+ * and /a?ttl=10. Such a key has to be written through etcd's API. */
+static bool may_be_refused(struct bytes path)
 {
     return text_starts_with(path, "/v1/") || text_starts_with(path, "/v2/") ||
            page_paths_may_include(path) ||
@@ -212,7 +214,7 @@ bool key_path_may_be_refused(struct bytes path)
 static bool is_own_path(struct bytes key)
 {
     bool is = text_starts_with(key, "/") && key.len <= PATH_BYTES_MAX &&
-              !key_path_may_be_refused(key);
+              !may_be_refused(key);
 
     for (size_t i = 0; i < key.len; i++) {
         uint8_t c = key.data[i];
@@ -222,8 +224,9 @@ static bool is_own_path(struct bytes key)
     return is;
 }
 
-int key_write_to_path(const struct endpoint *to, const struct key_write *w,
-                      struct key_change *out, struct errmsg *em)
+/* Write a value with a PUT to the path w->key. */
+static int write_to_path(const struct endpoint *to, const struct key_write *w,
+                         struct key_change *out, struct errmsg *em)
 {
     struct http_call call = {
         .method = "PUT",
@@ -350,7 +353,7 @@ int key_write(const struct endpoint *to, const struct key_write *w,
 
     *out = (struct key_change){0};
     if (should_try_path(to, w)) {
-        rc = key_write_to_path(to, w, out, em);
+        rc = write_to_path(to, w, out, em);
         return rc != ERR_CHANGED && real_etcd_has_refused(to, rc)
                    ? write_exact(to, w, key, out, em)
                    : rc;

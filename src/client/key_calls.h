@@ -62,15 +62,6 @@ MUST_CHECK int key_write(const struct endpoint *to, const struct key_write *w,
 MUST_CHECK int key_put(const struct endpoint *to, const struct key_write *w,
                        struct key_change *out, struct errmsg *em);
 
-/* Return whether a member may refuse a PUT to `path`, as it does for /health
- * and /a?ttl=10. Such a key has to be written through etcd's API. */
-bool key_path_may_be_refused(struct bytes path);
-
-/* Write a value like key_write, but with a PUT to the path w->key. */
-MUST_CHECK int key_write_to_path(const struct endpoint *to,
-                                 const struct key_write *w,
-                                 struct key_change *out, struct errmsg *em);
-
 struct key_count {
     uint64_t n_keys;
     uint64_t revision;  /* revision at which we counted */

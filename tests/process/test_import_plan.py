@@ -156,14 +156,14 @@ class Parts(WithRelay):
         self.assertEqual(self.pairs(), self.NEW)
 
     def test_member_without_large_transactions(self):
+        """We take such a server for etcd, which has no undo."""
         for ops in (1, 128):
             self.start(max_txn_ops=ops)
             self.fill(version("old", 140))
             said = self.deploy(version("new", 130), is_old=True)
             self.assertRegex(said, r"this import has \d+ parts")
             self.assertEqual(self.pairs(), version("new", 130))
-            undo(said)
-            self.assertEqual(self.pairs(), version("old", 140))
+            self.assertEqual(undo_commands(said), [])
 
 
 class Checks(WithFolder):

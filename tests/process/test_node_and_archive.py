@@ -167,12 +167,11 @@ class History(unittest.TestCase):
         self.check_undo_with_leases("--from", self.archive)
 
     def test_undo_of_a_leased_value_that_fills_a_request(self):
-        """Only a PUT could write this value, and the key would then never expire."""
+        """This value is too large for an ordinary transaction, but a PUT would take the key off its lease."""
         r = self.node.http("PUT", "/large", b"x" * (1536 << 10), headers={**basic("ben"), "X-TTL": "3600"})
         self.assertEqual(r.status, 204)
         lease = self.get("/large")[1]
         moment = self.revision
         self.put("/large", "new", lease)
-        said = command("undo", self.url, "/*", "--to", moment, "--yes", "--from", self.archive, env=BEN, status=1)
-        self.assertRegex(said, "/large.*too large")
-        self.assertEqual(self.get("/large"), ("new", lease))
+        command("undo", self.url, "/*", "--to", moment, "--yes", "--from", self.archive, env=BEN)
+        self.assertTrue(self.get("/large") == ("x" * (1536 << 10), lease))

@@ -3,7 +3,7 @@
  *
  *   1. Read the whole input, once (import_file.h, import_folder.h).
  *   2. Compare it with the cluster, which gives the plan (import_plan.h).
- *   3. Check that the cluster would accept the plan (import_parts.h).
+ *   3. Check that the cluster would accept the plan (bulk_parts.h).
  *   4. Show the plan (import_report.h), and ask if it destroys something.
  *   5. Carry out exactly that plan (import_write.h). */
 
@@ -37,7 +37,7 @@ struct import {
     uint64_t n_expired;
     bool has_revisions; /* the input says when some key was exported */
     struct import_plan plan;
-    struct import_parts parts;
+    struct bulk_parts parts;
 };
 
 /* --- reading the input --- */
@@ -59,8 +59,8 @@ static struct bytes name_for(struct import *im, struct bytes rest,
     return buf_bytes(&im->name);
 }
 
-static struct import_key *add_key(struct import *im, struct bytes rest,
-                                  struct bytes value)
+static struct bulk_key *add_key(struct import *im, struct bytes rest,
+                                struct bytes value)
 {
     meter_count(&progress_line, "reading", im->plan.n_keys, 0, "keys");
     return import_plan_add(&im->plan, name_for(im, rest, ""), value);
@@ -123,7 +123,7 @@ static int take_line(void *import, struct change_line *l, struct errmsg *em)
     } else if (l->has_expired) {
         im->n_expired++;
     } else {
-        struct import_key *k = add_key(im, rest, buf_bytes(&l->value));
+        struct bulk_key *k = add_key(im, rest, buf_bytes(&l->value));
 
         k->ttl_s = l->ttl;
         k->exported_at = l->revision;
@@ -322,7 +322,7 @@ static void warn_unless_files(const struct import *im)
 
     folder_tree_init(&t, target_of(im));
     for (size_t i = 0; i < im->plan.n_keys; i++) {
-        const struct import_key *k = im->plan.keys[i];
+        const struct bulk_key *k = im->plan.keys[i];
 
         folder_tree_add_key(
             &t, (struct bytes){k->name.data + skip, k->name.len - skip},
@@ -363,7 +363,7 @@ static int make_plan(struct import *im, struct errmsg *em)
  * it cannot keep. */
 static int make_parts(struct import *im, struct errmsg *em)
 {
-    int rc = import_parts_make(&im->plan, &im->parts, em);
+    int rc = bulk_parts_make(import_plan_to_bulk(&im->plan), &im->parts, em);
 
     if (rc < 0) {
         return errmsg_prefix(em, rc, "nothing was changed");
@@ -432,7 +432,7 @@ static int run_dry(struct import *im, struct errmsg *em)
 static void put_question(struct buf *b, const struct import *im)
 {
     const struct import_plan *p = &im->plan;
-    size_t n_deletions = p->counts[IMPORT_DELETE];
+    size_t n_deletions = p->counts[BULK_DELETE];
 
     if (p->is_blind && im->has_revisions) {
         buf_append_str(b, "overwrite keys that may be newer than the export");
@@ -531,7 +531,7 @@ int import_run(const struct command_line *c, struct errmsg *em)
     import_plan_init(&im.plan, c);
     im.plan.is_folder = im.is_folder;
     rc = run(&im, em);
-    import_parts_release(&im.parts);
+    bulk_parts_release(&im.parts);
     import_plan_release(&im.plan);
     key_prefix_release(&im.from);
     buf_release(&im.name);

@@ -2,14 +2,13 @@
  *
  * We do not read all keys at one revision, because the cluster might forget
  * that revision before we are done. If a key changes while we read, the
- * conditions of the write will notice (import_parts.h). */
+ * conditions of the write will notice (bulk_parts.h). */
 
 #include "src/cli/copies/import_plan.h"
 
 #include "src/base/alloc.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
-#include "src/cli/copies/import_lookup.h"
 #include "src/cli/copies/import_tree.h"
 #include "src/kv/kvstore.h"
 
@@ -22,13 +21,13 @@ void import_plan_init(struct import_plan *p, const struct command_line *c)
                       &c->to);
 }
 
-static void forget_before(struct import_key *k)
+static void forget_before(struct bulk_key *k)
 {
     xfree((void *)k->before.data);
     k->before = (struct bytes){NULL, 0};
 }
 
-static void free_key(struct import_key *k)
+static void free_key(struct bulk_key *k)
 {
     forget_before(k);
     xfree(k);
@@ -45,10 +44,10 @@ void import_plan_release(struct import_plan *p)
     import_prune_release(&p->prune);
 }
 
-struct import_key *import_plan_add(struct import_plan *p, struct bytes name,
-                                   struct bytes value)
+struct bulk_key *import_plan_add(struct import_plan *p, struct bytes name,
+                                 struct bytes value)
 {
-    struct import_key *k = xcalloc(1, sizeof(*k) + name.len + value.len);
+    struct bulk_key *k = xcalloc(1, sizeof(*k) + name.len + value.len);
 
     ASSERT(name.len > 0);
     memcpy(k->data, name.data, name.len);
@@ -59,8 +58,7 @@ struct import_key *import_plan_add(struct import_plan *p, struct bytes name,
     k->value = (struct bytes){k->data + name.len, value.len};
     k->position = p->n_added++;
     k->is_in_input = true;
-    p->keys =
-        xgrow(p->keys, &p->cap, p->n_keys + 1, sizeof(struct import_key *));
+    p->keys = xgrow(p->keys, &p->cap, p->n_keys + 1, sizeof(struct bulk_key *));
     p->keys[p->n_keys++] = k;
     return k;
 }
@@ -73,8 +71,8 @@ void import_plan_add_found(struct import_plan *p, struct bytes name)
 /* Among keys with the same name, the one that counts sorts last. */
 static int compare_keys(const void *a, const void *b)
 {
-    const struct import_key *left = *(struct import_key *const *)a;
-    const struct import_key *right = *(struct import_key *const *)b;
+    const struct bulk_key *left = *(struct bulk_key *const *)a;
+    const struct bulk_key *right = *(struct bulk_key *const *)b;
     int order = key_compare(left->name, right->name);
 
     if (order != 0) {
@@ -87,18 +85,13 @@ static int compare_keys(const void *a, const void *b)
            (left->position < right->position);
 }
 
-void import_keys_sort(struct import_key **keys, size_t n)
-{
-    if (n > 1) {
-        qsort(keys, n, sizeof(struct import_key *), compare_keys);
-    }
-}
-
 static void sort_and_drop_duplicates(struct import_plan *p)
 {
     size_t n = 0;
 
-    import_keys_sort(p->keys, p->n_keys);
+    if (p->n_keys > 1) {
+        qsort(p->keys, p->n_keys, sizeof(struct bulk_key *), compare_keys);
+    }
     for (size_t i = 0; i < p->n_keys; i++) {
         if (i + 1 < p->n_keys &&
             bytes_equal(p->keys[i]->name, p->keys[i + 1]->name)) {
@@ -112,49 +105,48 @@ static void sort_and_drop_duplicates(struct import_plan *p)
 
 /* --- comparing the input with the cluster --- */
 
-/* Implements import_name_cb. */
+/* Implements bulk_name_cb. */
 static void on_listed(void *plan, struct bytes name)
 {
     import_plan_add_found(plan, name);
 }
 
 /* `now` is NULL if the key does not exist. */
-static enum import_action action_for(const struct import_plan *p,
-                                     const struct import_key *k,
-                                     const Etcd__KeyValue *now)
+static enum bulk_action action_for(const struct import_plan *p,
+                                   const struct bulk_key *k,
+                                   const Etcd__KeyValue *now)
 {
     if (now == NULL) {
-        return k->is_in_input ? IMPORT_CREATE : IMPORT_KEEP;
+        return k->is_in_input ? BULK_CREATE : BULK_KEEP;
     }
     /* A key with a lease is often a lock or a registration. If we wrote it,
      * even with the same value, its holder would lose it. */
     if (now->lease != 0) {
-        return IMPORT_SPARE;
+        return BULK_SPARE;
     }
     if (!k->is_in_input) {
         return import_prune_covers(&p->prune, k->name) ||
                        import_tree_file_of(p, k) != nullptr
-                   ? IMPORT_DELETE
-                   : IMPORT_SPARE;
+                   ? BULK_DELETE
+                   : BULK_SPARE;
     }
     if (p->c->missing) {
-        return IMPORT_SPARE;
+        return BULK_SPARE;
     }
-    return k->has_other_value || k->ttl_s > 0 ? IMPORT_CHANGE : IMPORT_KEEP;
+    return k->has_other_value || k->ttl_s > 0 ? BULK_CHANGE : BULK_KEEP;
 }
 
-/* Implements import_found_cb. */
-static void on_found(void *plan, struct import_key *k,
-                     const Etcd__KeyValue *now)
+/* Implements bulk_found_cb. */
+static void on_found(void *plan, struct bulk_key *k, const Etcd__KeyValue *now)
 {
     k->has_other_value =
-        now != nullptr && !bytes_equal(k->value, import_bytes_of(now->value));
+        now != nullptr && !bytes_equal(k->value, etcd_value(now));
     k->action = action_for(plan, k, now);
     k->revision = now == NULL ? 0 : (uint64_t)now->mod_revision;
     k->has_lease = now != NULL && now->lease != 0;
     forget_before(k);
     if (now != NULL && now->value.len > 0 &&
-        (k->action == IMPORT_CHANGE || k->action == IMPORT_DELETE)) {
+        (k->action == BULK_CHANGE || k->action == BULK_DELETE)) {
         k->before = (struct bytes){xmemdup(now->value.data, now->value.len),
                                    now->value.len};
     }
@@ -162,15 +154,15 @@ static void on_found(void *plan, struct import_key *k,
 
 /* If we leave a file alone, we also leave its mode alone. A file sorts before
  * its mark, so we already know its action. */
-static void follow_file(struct import_plan *p, struct import_key *mark)
+static void follow_file(struct import_plan *p, struct bulk_key *mark)
 {
-    const struct import_key *file = import_tree_file_of(p, mark);
+    const struct bulk_key *file = import_tree_file_of(p, mark);
 
-    if (file != nullptr && file->action == IMPORT_SPARE) {
-        mark->action = IMPORT_SPARE;
-    } else if (file != nullptr && file->action == IMPORT_KEEP) {
+    if (file != nullptr && file->action == BULK_SPARE) {
+        mark->action = BULK_SPARE;
+    } else if (file != nullptr && file->action == BULK_KEEP) {
         p->n_modes +=
-            mark->action == IMPORT_CREATE || mark->action == IMPORT_DELETE;
+            mark->action == BULK_CREATE || mark->action == BULK_DELETE;
     }
 }
 
@@ -179,12 +171,12 @@ static void list_changes(struct import_plan *p)
     memset(p->counts, 0, sizeof(p->counts));
     p->n_input = p->n_modes = p->n_newer = p->n_changes = 0;
     p->changes =
-        xrealloc_array(p->changes, p->n_keys + 1, sizeof(struct import_key *));
+        xrealloc_array(p->changes, p->n_keys + 1, sizeof(struct bulk_key *));
     for (size_t i = 0; i < p->n_keys; i++) {
-        struct import_key *k = p->keys[i];
+        struct bulk_key *k = p->keys[i];
 
         if (p->is_blind) {
-            k->action = k->is_in_input ? IMPORT_OVERWRITE : IMPORT_DELETE;
+            k->action = k->is_in_input ? BULK_OVERWRITE : BULK_DELETE;
         }
         if (import_key_is_mark(p, k)) {
             follow_file(p, k);
@@ -193,13 +185,13 @@ static void list_changes(struct import_plan *p)
             p->n_input += k->is_in_input;
             p->n_newer += import_key_is_newer(k);
         }
-        if (k->is_in_input && k->action != IMPORT_KEEP &&
-            k->action != IMPORT_SPARE) {
+        if (k->is_in_input && k->action != BULK_KEEP &&
+            k->action != BULK_SPARE) {
             p->changes[p->n_changes++] = k;
         }
     }
     for (size_t i = 0; i < p->n_keys; i++) {
-        if (p->keys[i]->action == IMPORT_DELETE) {
+        if (p->keys[i]->action == BULK_DELETE) {
             p->changes[p->n_changes++] = p->keys[i];
         }
     }
@@ -218,7 +210,7 @@ static bool may_go_blind(const struct import_plan *p, int rc)
 int import_plan_compare(struct import_plan *p, const struct endpoint *to,
                         struct errmsg *em)
 {
-    struct import_lookup l = {.to = to, .ctx = p, .found_cb = on_found};
+    struct bulk_lookup l = {.to = to, .ctx = p, .found_cb = on_found};
     int rc = 0;
 
     if (p->is_folder) {
@@ -230,7 +222,7 @@ int import_plan_compare(struct import_plan *p, const struct endpoint *to,
         return rc;
     }
     sort_and_drop_duplicates(p);
-    rc = import_lookup_keys(&l, p->keys, p->n_keys, em);
+    rc = bulk_lookup_keys(&l, p->keys, p->n_keys, em);
     p->last_revision = l.last_revision;
     p->is_blind = may_go_blind(p, rc);
     p->first_revision = l.first_revision;
@@ -241,12 +233,29 @@ int import_plan_compare(struct import_plan *p, const struct endpoint *to,
     return 0;
 }
 
+struct bulk_plan import_plan_to_bulk(const struct import_plan *p)
+{
+    return (struct bulk_plan){
+        .c = p->c,
+        .keys = p->keys,
+        .n_keys = p->n_keys,
+        .changes = p->changes,
+        .n_changes = p->n_changes,
+        .folders = p->prune.spellings,
+        .n_folders = p->prune.n_spellings,
+        .needs_one_revision = p->is_folder,
+        .is_blind = p->is_blind,
+        .first_revision = p->first_revision,
+        .last_revision = p->last_revision,
+    };
+}
+
 /* --- mistakes in a plan --- */
 
 /* An export has the locks and registrations of its moment by accident, so we
  * can skip them. But if somebody has written a file or a line for a key that
  * has a lease, we must not report success without it. */
-static int check_lease(const struct import_key *k, struct errmsg *em)
+static int check_lease(const struct bulk_key *k, struct errmsg *em)
 {
     struct buf shown = {0};
 
@@ -276,9 +285,9 @@ int import_plan_check(const struct import_plan *p, struct errmsg *em)
             import_prune_is_whole_name(&p->prune, p->keys[i]->name);
     }
     for (size_t i = 0; i < p->n_changes && rc == 0; i++) {
-        const struct import_key *k = p->changes[i];
+        const struct bulk_key *k = p->changes[i];
 
-        if (k->action == IMPORT_DELETE && is_whole_name &&
+        if (k->action == BULK_DELETE && is_whole_name &&
             import_prune_covers(&p->prune, k->name)) {
             rc = import_prune_check_neighbour(&p->prune, k->name, em);
         }

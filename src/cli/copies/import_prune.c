@@ -56,13 +56,13 @@ bool import_prune_covers(const struct import_prune *p, struct bytes key)
     return matched_len(p, key) > 0;
 }
 
-int import_prune_list(struct import_prune *p, struct import_lookup *l,
-                      import_name_cb *cb, struct errmsg *em)
+int import_prune_list(struct import_prune *p, struct bulk_lookup *l,
+                      bulk_name_cb *cb, struct errmsg *em)
 {
     size_t n_readable = 0;
 
     for (size_t i = 0; i < p->n_spellings; i++) {
-        int rc = import_lookup_names(l, p->spellings[i], cb, em);
+        int rc = bulk_lookup_names(l, p->spellings[i], cb, em);
 
         if (rc == 0) {
             p->spellings[n_readable++] = p->spellings[i];

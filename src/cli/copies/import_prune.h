@@ -11,7 +11,7 @@
 
 #include "httpapi/aliases.h"
 #include "src/cli/common/key_prefix.h"
-#include "src/cli/copies/import_lookup.h"
+#include "src/cli/common/bulk_lookup.h"
 
 struct import_prune {
     const char *typed; /* the prefix, or NULL without --prune; borrowed */
@@ -32,9 +32,8 @@ bool import_prune_covers(const struct import_prune *p, struct bytes key);
 
 /* Call `cb` at least once for each key that the prefix covers. We drop the
  * other spellings if we may only read the one that the user typed. */
-MUST_CHECK int import_prune_list(struct import_prune *p,
-                                 struct import_lookup *l, import_name_cb *cb,
-                                 struct errmsg *em);
+MUST_CHECK int import_prune_list(struct import_prune *p, struct bulk_lookup *l,
+                                 bulk_name_cb *cb, struct errmsg *em);
 
 /* Return whether the prefix is `key` itself or one of its folders. With the
  * prefix /app, that is true for /app and /app/a, but not for /application. */

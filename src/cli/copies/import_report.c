@@ -14,14 +14,14 @@
 
 /* --- the changes of a plan --- */
 
-static const char *const action_names[IMPORT_ACTIONS] = {
-    [IMPORT_CREATE] = "create",
-    [IMPORT_CHANGE] = "change",
-    [IMPORT_DELETE] = "delete",
-    [IMPORT_OVERWRITE] = "overwrite",
+static const char *const action_names[BULK_ACTIONS] = {
+    [BULK_CREATE] = "create",
+    [BULK_CHANGE] = "change",
+    [BULK_DELETE] = "delete",
+    [BULK_OVERWRITE] = "overwrite",
 };
 
-static void put_name(struct buf *b, const struct import_key *k)
+static void put_name(struct buf *b, const struct bulk_key *k)
 {
     buf_append_str(b,
                    import_key_is_newer(k) ? "newer" : action_names[k->action]);
@@ -30,11 +30,11 @@ static void put_name(struct buf *b, const struct import_key *k)
     buf_append_byte(b, '\n');
 }
 
-static void put_diff(struct buf *b, const struct import_key *k)
+static void put_diff(struct buf *b, const struct bulk_key *k)
 {
     struct change_line l;
 
-    if (k->action != IMPORT_CREATE && k->action != IMPORT_CHANGE) {
+    if (k->action != BULK_CREATE && k->action != BULK_CHANGE) {
         put_name(b, k);
         return;
     }
@@ -43,22 +43,22 @@ static void put_diff(struct buf *b, const struct import_key *k)
     buf_append(&l.value, k->value.data, k->value.len);
     buf_append(&l.before, k->before.data, k->before.len);
     l.has_value = true;
-    l.has_before = k->action == IMPORT_CHANGE;
+    l.has_before = k->action == BULK_CHANGE;
     buf_append_str(b, import_key_is_newer(k) ? "newer: " : "");
     change_text_put_whole(b, &l);
     change_line_release(&l);
 }
 
-static void put_json(struct buf *b, const struct import_key *k)
+static void put_json(struct buf *b, const struct bulk_key *k)
 {
     struct buf line = {0};
 
     pair_json_put_member(&line, '{', "key", k->name);
     buf_printf(&line, ",\"action\":\"%s\"", action_names[k->action]);
-    if (k->action == IMPORT_CHANGE || k->action == IMPORT_DELETE) {
+    if (k->action == BULK_CHANGE || k->action == BULK_DELETE) {
         pair_json_put_member(&line, ',', "before", k->before);
     }
-    if (k->action != IMPORT_DELETE) {
+    if (k->action != BULK_DELETE) {
         pair_json_put_member(&line, ',', "value", k->value);
     }
     if (k->ttl_s > 0) {
@@ -72,9 +72,9 @@ static void put_json(struct buf *b, const struct import_key *k)
 /* Show the change of a mark as one of its file's mode. That goes without saying
  * if the file is deleted, and we cannot know of one if we may not read. */
 static void put_mode(struct buf *b, const struct import_plan *p,
-                     const struct import_key *mark)
+                     const struct bulk_key *mark)
 {
-    const struct import_key *file = import_tree_file_of(p, mark);
+    const struct bulk_key *file = import_tree_file_of(p, mark);
 
     if (file != nullptr && (mark->is_in_input || !p->is_blind)) {
         buf_append_str(b,
@@ -85,7 +85,7 @@ static void put_mode(struct buf *b, const struct import_plan *p,
 }
 
 static bool is_left_to_holder(const struct import_plan *p,
-                              const struct import_key *k)
+                              const struct bulk_key *k)
 {
     return k->has_lease &&
            (k->is_in_input || import_prune_covers(&p->prune, k->name));
@@ -123,7 +123,7 @@ int import_report_changes(const struct import_plan *p, enum import_view view,
     int rc = 0;
 
     for (size_t i = 0; i < p->n_changes && rc == 0; i++) {
-        const struct import_key *k = p->changes[i];
+        const struct bulk_key *k = p->changes[i];
 
         if (view == IMPORT_VIEW_JSON) {
             put_json(&b, k);
@@ -149,8 +149,8 @@ int import_report_changes(const struct import_plan *p, enum import_view view,
 /* Return how many keys of the input we write, or whose mode we change. */
 static size_t count_changed(const struct import_plan *p)
 {
-    return p->counts[IMPORT_CREATE] + p->counts[IMPORT_CHANGE] +
-           p->counts[IMPORT_OVERWRITE] + p->n_modes;
+    return p->counts[BULK_CREATE] + p->counts[BULK_CHANGE] +
+           p->counts[BULK_OVERWRITE] + p->n_modes;
 }
 
 /* Return how many keys of the input we skip. Without --missing, these are keys
@@ -160,9 +160,9 @@ static size_t count_skipped(const struct import_plan *p)
     size_t n = 0;
 
     for (size_t i = 0; i < p->n_keys; i++) {
-        const struct import_key *k = p->keys[i];
+        const struct bulk_key *k = p->keys[i];
 
-        n += k->is_in_input && k->action == IMPORT_SPARE &&
+        n += k->is_in_input && k->action == BULK_SPARE &&
              !import_key_is_mark(p, k) && (p->c->missing || k->has_other_value);
     }
     return n;
@@ -178,7 +178,7 @@ static void put_deletions(struct buf *b, const struct import_plan *p,
             !p->keys[i]->is_in_input && is_left_to_holder(p, p->keys[i]);
     }
     if (p->prune.typed != NULL) {
-        buf_printf(b, "%zu keys %s deleted\n", p->counts[IMPORT_DELETE], verb);
+        buf_printf(b, "%zu keys %s deleted\n", p->counts[BULK_DELETE], verb);
     }
     if (n_leased > 0) {
         buf_printf(b, "not deleted, because they have a TTL: %zu\n", n_leased);
@@ -187,7 +187,7 @@ static void put_deletions(struct buf *b, const struct import_plan *p,
 
 void import_report_forecast(struct buf *b, const struct import_plan *p)
 {
-    size_t n_new = p->counts[IMPORT_CREATE];
+    size_t n_new = p->counts[BULK_CREATE];
     size_t n_set = p->n_input - count_skipped(p);
 
     if (p->c->missing) {
@@ -196,7 +196,7 @@ void import_report_forecast(struct buf *b, const struct import_plan *p)
     } else {
         buf_printf(b,
                    "%zu keys would be set: %zu new, %zu with another value, ",
-                   n_set, n_new, p->counts[IMPORT_CHANGE]);
+                   n_set, n_new, p->counts[BULK_CHANGE]);
         if (p->n_modes > 0) {
             buf_printf(b, "%zu with another mode, ", p->n_modes);
         }

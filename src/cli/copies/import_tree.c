@@ -33,8 +33,8 @@ static bool is_below(const struct import_plan *p, size_t i, struct bytes folder)
     return i < p->n_sorted && key_begins_with(p->keys[i]->name, folder);
 }
 
-static const struct import_key *find_file(const struct import_plan *p,
-                                          struct bytes name)
+static const struct bulk_key *find_file(const struct import_plan *p,
+                                        struct bytes name)
 {
     size_t i = index_from(p, name);
 
@@ -44,8 +44,8 @@ static const struct import_key *find_file(const struct import_plan *p,
                : nullptr;
 }
 
-const struct import_key *import_tree_file_of(const struct import_plan *p,
-                                             const struct import_key *k)
+const struct bulk_key *import_tree_file_of(const struct import_plan *p,
+                                           const struct bulk_key *k)
 {
     return import_key_is_mark(p, k) ? find_file(p, folder_name_marked(k->name))
                                     : nullptr;
@@ -53,10 +53,10 @@ const struct import_key *import_tree_file_of(const struct import_plan *p,
 
 /* Return a file of the input that cannot exist beside the key `name`, because
  * one of the two needs the other's name as a folder. */
-static const struct import_key *find_rival(const struct import_plan *p,
-                                           struct bytes name)
+static const struct bulk_key *find_rival(const struct import_plan *p,
+                                         struct bytes name)
 {
-    const struct import_key *rival = nullptr;
+    const struct bulk_key *rival = nullptr;
     struct buf folder = {};
 
     for (size_t len = 1; len < name.len && rival == nullptr; len++) {
@@ -76,7 +76,7 @@ static const struct import_key *find_rival(const struct import_plan *p,
 
 /* --- the keys that are not in the input --- */
 
-/* Implements import_name_cb. */
+/* Implements bulk_name_cb. */
 static void on_listed(void *plan, struct bytes name)
 {
     if (find_file(plan, folder_name_marked(name)) != nullptr ||
@@ -91,7 +91,7 @@ static void add_all_marks(struct import_plan *p)
     struct buf mark = {};
 
     for (size_t i = 0; i < p->n_sorted; i++) {
-        const struct import_key *k = p->keys[i];
+        const struct bulk_key *k = p->keys[i];
 
         if (k->is_in_input && !import_key_is_mark(p, k)) {
             buf_reset(&mark);
@@ -103,7 +103,7 @@ static void add_all_marks(struct import_plan *p)
     buf_release(&mark);
 }
 
-int import_tree_list(struct import_plan *p, struct import_lookup *l,
+int import_tree_list(struct import_plan *p, struct bulk_lookup *l,
                      struct errmsg *em)
 {
     struct bytes target = text_bytes(p->c->target);
@@ -111,7 +111,7 @@ int import_tree_list(struct import_plan *p, struct import_lookup *l,
     if (import_prune_covers(&p->prune, target)) {
         return 0; /* all keys are listed anyway */
     }
-    int rc = import_lookup_names(l, target, on_listed, em);
+    int rc = bulk_lookup_names(l, target, on_listed, em);
 
     if (rc == ERR_PERMISSION_DENIED) {
         add_all_marks(p);
@@ -122,12 +122,12 @@ int import_tree_list(struct import_plan *p, struct import_lookup *l,
 
 /* --- mistakes --- */
 
-static int check_rival(const struct import_plan *p, const struct import_key *k,
+static int check_rival(const struct import_plan *p, const struct bulk_key *k,
                        struct errmsg *em)
 {
-    bool stays = !k->is_in_input && k->action == IMPORT_SPARE &&
-                 !k->has_lease && !import_key_is_mark(p, k);
-    const struct import_key *rival = stays ? find_rival(p, k->name) : nullptr;
+    bool stays = !k->is_in_input && k->action == BULK_SPARE && !k->has_lease &&
+                 !import_key_is_mark(p, k);
+    const struct bulk_key *rival = stays ? find_rival(p, k->name) : nullptr;
     struct buf both = {};
     struct buf prefix = {};
 
@@ -156,10 +156,10 @@ static int check_empty_folder(const struct import_plan *p, struct bytes folder,
                               struct errmsg *em)
 {
     for (size_t i = index_from(p, folder); is_below(p, i, folder); i++) {
-        const struct import_key *k = p->keys[i];
+        const struct bulk_key *k = p->keys[i];
         struct buf shown = {};
 
-        if (k->action == IMPORT_DELETE && !import_key_is_mark(p, k) &&
+        if (k->action == BULK_DELETE && !import_key_is_mark(p, k) &&
             k->name.data[k->name.len - 1] != '/') {
             size_t skip = strlen(p->c->target);
 

@@ -11,12 +11,12 @@
 #include "src/cli/copies/import_plan.h"
 
 /* Add these keys to the plan, whose keys must be sorted. */
-MUST_CHECK int import_tree_list(struct import_plan *p, struct import_lookup *l,
+MUST_CHECK int import_tree_list(struct import_plan *p, struct bulk_lookup *l,
                                 struct errmsg *em);
 
 /* If `k` is the mark of a file in the input, return that file's key. */
-const struct import_key *import_tree_file_of(const struct import_plan *p,
-                                             const struct import_key *k);
+const struct bulk_key *import_tree_file_of(const struct import_plan *p,
+                                           const struct bulk_key *k);
 
 /* Return ERR_REFUSED if a name would be both a file and a folder, or if the
  * plan deletes the keys of a subfolder that is empty in the input. */

@@ -3,17 +3,14 @@
 #ifndef SRC_CLI_COPIES_IMPORT_WRITE_H
 #define SRC_CLI_COPIES_IMPORT_WRITE_H
 
-#include "src/cli/copies/import_parts.h"
+#include "src/cli/common/bulk_parts.h"
+#include "src/cli/copies/import_plan.h"
 
-/* Write the parts of `plan` in their order, and stop at the first that fails.
- * If we have written anything, or may have, we print the commands that undo it
- * to stderr. Afterwards, `plan` may hold the result of another comparison.
- *
- * Returns ERR_CHANGED if another client has changed a key since the plan,
- * ERR_STOPPED after a signal, or an error of cluster_call. The message says how
- * much was written. */
+/* Write the parts of `plan`, and fail like bulk_write, with a message that says
+ * how much was written. If we have written anything, or may have, we print the
+ * commands that undo it to stderr. Afterwards, `plan` may hold the result of
+ * another comparison. */
 MUST_CHECK int import_write(struct import_plan *plan,
-                            const struct import_parts *parts,
-                            struct errmsg *em);
+                            const struct bulk_parts *parts, struct errmsg *em);
 
 #endif /* SRC_CLI_COPIES_IMPORT_WRITE_H */

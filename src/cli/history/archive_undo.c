@@ -17,13 +17,11 @@
 #include "src/base/map.h"
 #include "src/base/text.h"
 #include "src/cli/common/archive_moment.h"
-#include "src/cli/common/import_batch.h"
 #include "src/cli/history/undo.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/lease_calls.h"
-#include "src/kv/difference.h"
 #include "src/kv/lease_id.h"
 #include "src/kv/revision_times.h"
 
@@ -404,11 +402,10 @@ static int check_lease(const struct archive_undo *u, struct version *v,
     return rc;
 }
 
-/* Decide what the undo does with the key `k`, and print it. If the key must be
- * restored and `b` is not NULL, add the write to `b`. */
-static int undo_key(struct archive_undo *u, struct changed_key *k,
-                    struct history_printer *p, struct import_batch *b,
-                    struct errmsg *em)
+/* Describe the changes of `k` as a single one, and pass that to undo_plan_key.
+ */
+static int undo_key(struct archive_undo *u, struct changed_key *k, bool is_dry,
+                    struct history_printer *p, struct errmsg *em)
 {
     struct version *v = ends_selected(k) ? restored_version(k) : &k->then;
     const struct revision_origin origin = {.second = k->second,
@@ -424,34 +421,9 @@ static int undo_key(struct archive_undo *u, struct changed_key *k,
     int rc = !c.is_deletion ? check_lease(u, v, em) : 0;
 
     c.before.ttl = v->ttl;
-    enum kv_undo t = kv_undo_of(&c, !ends_selected(k));
-
-    if (rc == 0 && t != KV_UNDO_IGNORE) {
-        rc = history_print_change(
-            p, &c, origin, t == KV_UNDO_KEEP ? CHANGE_KEPT : CHANGE_UNDONE, em);
-    }
-    if (rc == 0 && b != NULL && t == KV_UNDO_RESTORE) {
-        struct import_condition when = {IMPORT_IF_EQUAL,
-                                        c.is_deletion ? 0 : k->revision};
-        struct import_lease lease = {v->lease,
-                                     v->lease == c.pair.numbers.lease};
-
-        rc = import_batch_add(b, &p->line, when, lease, em);
-    }
-    return rc;
-}
-
-/* Implements undo_keys_cb. */
-static int each_key(struct undo *undo, struct history_printer *p,
-                    struct import_batch *b, struct errmsg *em)
-{
-    struct archive_undo *u = container_of(undo, struct archive_undo, undo);
-    int rc = 0;
-
-    for (size_t i = 0; rc == 0 && i < u->n; i++) {
-        rc = u->keys[i]->has_selected ? undo_key(u, u->keys[i], p, b, em) : 0;
-    }
-    return rc;
+    return rc < 0 ? rc
+                  : undo_plan_key(&u->undo, &c, origin, !ends_selected(k),
+                                  is_dry, p, em);
 }
 
 /* Implements undo.request. */
@@ -461,11 +433,12 @@ static int request(struct undo *undo, bool is_dry, struct history_printer *p,
     struct archive_undo *u = container_of(undo, struct archive_undo, undo);
     int rc = u->state.store != NULL ? 0 : read_archive(u, em);
 
-    if (rc < 0 || is_dry) {
-        undo->revision = u->state.revision;
-        return rc < 0 ? rc : each_key(undo, p, NULL, em);
+    undo->revision = u->state.revision;
+    for (size_t i = 0; rc == 0 && i < u->n; i++) {
+        rc = u->keys[i]->has_selected ? undo_key(u, u->keys[i], is_dry, p, em)
+                                      : 0;
     }
-    return undo_write(undo, each_key, p, em);
+    return rc;
 }
 
 /* --- the command "undo" for archives --- */

@@ -20,7 +20,6 @@
 #include "src/cli/common/source.h"
 #include "src/cli/history/undo.h"
 #include "src/client/cluster_calls.h"
-#include "src/kv/difference.h"
 
 /* Placeholder lease id. The list shows that a key has a lease, but not its
  * id. */
@@ -160,33 +159,6 @@ static struct kv_change change_of(const struct backup_undo *u,
     return c;
 }
 
-/* Implements undo_keys_cb. */
-static int each_key(struct undo *undo, struct history_printer *p,
-                    struct import_batch *b, struct errmsg *em)
-{
-    struct backup_undo *u = container_of(undo, struct backup_undo, undo);
-    int rc = 0;
-
-    for (size_t i = 0; rc == 0 && i < u->n; i++) {
-        const struct listed_key *k = u->keys[i];
-        const struct import_condition when = {IMPORT_IF_EQUAL, k->revision};
-        const struct kv_change c = change_of(u, k);
-        enum kv_undo t = kv_undo_of(&c, false);
-
-        if (t == KV_UNDO_IGNORE) {
-            continue;
-        }
-        rc = history_print_change(
-            p, &c, (struct revision_origin){0},
-            t == KV_UNDO_KEEP ? CHANGE_KEPT : CHANGE_UNDONE, em);
-        if (rc == 0 && b != NULL && t == KV_UNDO_RESTORE) {
-            rc = import_batch_add(b, &p->line, when, (struct import_lease){0},
-                                  em);
-        }
-    }
-    return rc;
-}
-
 /* Implements undo.request. We list the keys only once, so that after asking for
  * confirmation we write exactly what the user has seen. */
 static int request(struct undo *undo, bool is_dry, struct history_printer *p,
@@ -195,12 +167,14 @@ static int request(struct undo *undo, bool is_dry, struct history_printer *p,
     struct backup_undo *u = container_of(undo, struct backup_undo, undo);
     int rc = u->is_listed ? 0 : list_keys(u, em);
 
-    if (rc < 0) {
-        return rc;
-    }
     undo->revision = u->revision;
-    return is_dry ? each_key(undo, p, NULL, em)
-                  : undo_write(undo, each_key, p, em);
+    for (size_t i = 0; rc == 0 && i < u->n; i++) {
+        const struct kv_change c = change_of(u, u->keys[i]);
+
+        rc = undo_plan_key(undo, &c, (struct revision_origin){}, false, is_dry,
+                           p, em);
+    }
+    return rc;
 }
 
 /* --- the command "undo" for backups --- */

@@ -7,14 +7,18 @@
 
 #include <uv.h>
 
+#include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
+#include "src/cli/common/bulk_lookup.h"
+#include "src/cli/common/bulk_write.h"
+#include "src/cli/common/interruption.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/history/undo_overlap.h"
 #include "src/cli/local_time.h"
 #include "src/cli/terminal.h"
 #include "src/client/key_calls.h"
-#include "src/client/txn_call.h"
+#include "src/kv/difference.h"
 
 bool undo_is_partial(const struct undo *u)
 {
@@ -32,21 +36,135 @@ struct bytes undo_common_prefix(const struct undo *u)
     return u->c->is_exact ? buf_bytes(&u->key) : key_prefix_common(&u->prefix);
 }
 
-int undo_write(struct undo *u, undo_keys_cb *each_key,
-               struct history_printer *p, struct errmsg *em)
+/* --- writing the old values of an archive or a backup ---
+ *
+ * We write all keys as one revision, on the condition that nobody has changed
+ * them since we saw them. Unlike an import, we do not give up if somebody has,
+ * because one busy key would then prevent every undo. We leave that key alone,
+ * and try again. If clients keep changing further keys, we take fewer keys at a
+ * time. */
+
+static constexpr int TRIES_WITH_ALL_KEYS = 3;
+
+int undo_plan_key(struct undo *u, const struct kv_change *c,
+                  struct revision_origin origin, bool ends_with_other,
+                  bool is_dry, struct history_printer *p, struct errmsg *em)
 {
-    struct import_batch b;
+    enum kv_undo t = kv_undo_of(c, ends_with_other);
 
-    import_batch_init(&b, &u->c->to);
-    int rc = each_key(u, p, &b, em);
-
-    rc = rc < 0 ? rc : import_batch_send(&b, em);
-    rc = rc < 0 ? rc : import_batch_check(&b, em);
-    u->revision = b.revision;
-    if (rc < 0 && (b.n_set > 0 || rc == ERR_STOPPED)) {
-        (void)errmsg_prefix(em, rc, "%" PRIu64 " keys were restored", b.n_set);
+    if (t == KV_UNDO_IGNORE) {
+        return 0;
     }
-    import_batch_release(&b);
+    if (t == KV_UNDO_RESTORE && !is_dry) {
+        const struct bulk_key k = {
+            .action = !c->has_before   ? BULK_DELETE
+                      : c->is_deletion ? BULK_CREATE
+                                       : BULK_CHANGE,
+            .name = c->pair.key,
+            .value = c->before.value,
+            .lease = c->before.numbers.lease,
+            .revision = c->is_deletion ? 0 : c->revision,
+            .before = c->pair.value,
+            .has_lease = c->pair.numbers.lease != 0,
+        };
+
+        u->writes = xgrow(u->writes, &u->writes_cap, u->n_writes + 1,
+                          sizeof(struct bulk_key *));
+        u->writes[u->n_writes++] = xmemdup(&k, sizeof(k));
+    }
+    return history_print_change(
+        p, c, origin, t == KV_UNDO_KEEP ? CHANGE_KEPT : CHANGE_UNDONE, em);
+}
+
+/* Implements bulk_found_cb. */
+static void spare_if_changed(void *, struct bulk_key *k,
+                             const Etcd__KeyValue *now)
+{
+    if (k->revision != (now == nullptr ? 0 : (uint64_t)now->mod_revision)) {
+        k->action = BULK_SPARE;
+    }
+}
+
+/* Remove the spared keys from u->writes, and return their number. */
+static size_t drop_spared(struct undo *u)
+{
+    size_t n_before = u->n_writes;
+
+    u->n_writes = 0;
+    for (size_t i = 0; i < n_before; i++) {
+        if (u->writes[i]->action == BULK_SPARE) {
+            xfree(u->writes[i]);
+        } else {
+            u->writes[u->n_writes++] = u->writes[i];
+        }
+    }
+    return n_before - u->n_writes;
+}
+
+/* Write the next `n` keys, except for those that others have changed. */
+static int write_next(struct undo *u, struct bulk_writer *w, size_t n,
+                      struct errmsg *em)
+{
+    struct bulk_key *const *keys = u->writes + w->n_keys;
+    struct bulk_lookup l = {
+        .to = &u->c->to, .skips_values = true, .found_cb = spare_if_changed};
+    struct bulk_parts parts;
+    int rc = bulk_lookup_keys(&l, keys, n, em);
+
+    if (rc < 0) {
+        return rc;
+    }
+    n -= drop_spared(u);
+    const struct bulk_plan plan = {.c = u->c,
+                                   .keys = keys,
+                                   .n_keys = n,
+                                   .changes = keys,
+                                   .n_changes = n,
+                                   .last_revision = l.last_revision};
+
+    rc = bulk_parts_make(plan, &parts, em);
+    rc = rc < 0 ? rc : bulk_write(w, &parts, em);
+    bulk_parts_release(&parts);
+    /* A key that comes and goes could pass each lookup, and fail each write. */
+    if (rc == ERR_CHANGED && n == 1) {
+        keys[0]->action = BULK_SPARE;
+    }
+    return rc;
+}
+
+/* Carry out u->writes, and set u->revision. */
+static int write_planned_keys(struct undo *u, struct errmsg *em)
+{
+    size_t n_planned = u->n_writes;
+    size_t most = n_planned;
+    int n_conflicts = 0;
+    struct bulk_writer w;
+    int rc = 0;
+
+    bulk_writer_init(&w, u->c);
+    interruption_defer();
+    while (rc == 0 && w.n_keys < u->n_writes) {
+        rc = write_next(u, &w, min_size(most, u->n_writes - w.n_keys), em);
+        if (rc == 0) {
+            most = min_size(2 * most, n_planned);
+        } else if (rc == ERR_CHANGED) {
+            most = ++n_conflicts < TRIES_WITH_ALL_KEYS ? most : (most + 1) / 2;
+            rc = 0;
+        }
+    }
+    interruption_allow();
+    if (rc == 0 && w.n_keys < n_planned) {
+        rc = errmsg_text(em, ERR_CHANGED,
+                         "%zu keys were changed by others during this command, "
+                         "and were not overwritten",
+                         n_planned - w.n_keys);
+    }
+    if (rc < 0) {
+        (void)bulk_writer_explain(&w, rc, n_planned, em);
+    } else {
+        u->revision = w.revisions[0];
+    }
+    bulk_writer_release(&w);
     return rc;
 }
 
@@ -188,6 +306,9 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
     p.kept_after = step == CONFIRMED ? u->revision : 0;
     rc = u->request(u, is_dry, &p, em);
     history_print_rest(&p);
+    if (rc == 0 && u->n_writes > 0) {
+        rc = write_planned_keys(u, em);
+    }
     if (rc == 0 && p.n == 0) {
         rc = check_for_typo(u, em);
         buf_append_str(&text, "there is nothing to undo");
@@ -266,6 +387,10 @@ int undo_execute(struct undo *u, struct errmsg *em)
     }
     u->takes_longer_names = u->c->is_prefix;
     rc = run_steps(u, em);
+    for (size_t i = 0; i < u->n_writes; i++) {
+        xfree(u->writes[i]);
+    }
+    xfree(u->writes);
     buf_release(&u->key);
     key_prefix_release(&u->prefix);
     return rc;

@@ -9,9 +9,10 @@
 #ifndef SRC_CLI_HISTORY_UNDO_H
 #define SRC_CLI_HISTORY_UNDO_H
 
-#include "src/cli/common/import_batch.h"
 #include "src/cli/common/key_prefix.h"
 #include "src/cli/history/changes.h"
+
+struct bulk_key;
 
 struct undo {
     const struct command_line *c;
@@ -34,9 +35,14 @@ struct undo {
      * a real run, it is the revision of the first write. */
     uint64_t revision;
 
-    /* Restore the keys, and print each of them with `p`. If `is_dry` is set,
-     * only print them. If p->kept_after is not 0, fail if a key has changed
-     * after that revision. */
+    /* The writes that undo_plan_key has collected, sorted by name. */
+    struct bulk_key **writes;
+    size_t n_writes;
+    size_t writes_cap;
+
+    /* Print each key to restore with `p`. Unless `is_dry` is set, also restore
+     * it, or leave that to undo_plan_key. If p->kept_after is not 0, do not
+     * overwrite a key that has changed after that revision. */
     int (*request)(struct undo *u, bool is_dry, struct history_printer *p,
                    struct errmsg *em);
 };
@@ -54,14 +60,14 @@ struct bytes undo_common_prefix(const struct undo *u);
 /* Run the command. The caller has set u->c and u->request. */
 MUST_CHECK int undo_execute(struct undo *u, struct errmsg *em);
 
-/* Goes through the keys to undo, and prints each of them with `p`. If `b` is
- * not NULL, it also adds their writes to `b`. */
-typedef int undo_keys_cb(struct undo *u, struct history_printer *p,
-                         struct import_batch *b, struct errmsg *em);
-
-/* Write the keys that `each_key` produces, and set u->revision. We use this for
- * archives and backups, where the command works out the old values itself. */
-MUST_CHECK int undo_write(struct undo *u, undo_keys_cb *each_key,
-                          struct history_printer *p, struct errmsg *em);
+/* With an archive or a backup, the command works out the old values itself.
+ * `request` then calls this for each changed key, in the order of their names.
+ * We print what the undo does with the key, and plan its write unless `is_dry`
+ * is set. `ends_with_other` is for kv_undo_of. The bytes in `c` must stay valid
+ * until undo_execute returns. */
+MUST_CHECK int undo_plan_key(struct undo *u, const struct kv_change *c,
+                             struct revision_origin origin,
+                             bool ends_with_other, bool is_dry,
+                             struct history_printer *p, struct errmsg *em);
 
 #endif /* SRC_CLI_HISTORY_UNDO_H */
