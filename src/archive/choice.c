@@ -158,7 +158,8 @@ char *run_history_path(const struct runs *all, const struct run *run)
  *   another folder        +------
  *
  * Only the missing files could show whether the other folder has the same
- * changes, or is a fork. So we use such a run only up to the turn. */
+ * changes, or is a fork. So the named folder does not select such a run, and
+ * the user has to name the other one. */
 
 /* Return whether `a` ends later than `b`, which lies in the same folder. */
 static bool ends_later(const struct run_file *a, const struct run_file *b)
@@ -184,79 +185,23 @@ static const struct run_file *last_named(const struct run *run)
     return last;
 }
 
-/* Return the file after which `run` turns off, or NULL if it does not. If two
- * processes have written the folder, both of their runs belong to it. */
-static const struct run_file *find_turn(const struct runs *all,
-                                        const struct run *run)
+/* Return whether `run` turns off. If two processes have written the folder,
+ * both of their runs belong to it. */
+static bool turns_off(const struct runs *all, const struct run *run)
 {
-    const struct run_file *turn = run->last->is_named ? NULL : last_named(run);
+    const struct run_file *own = last_named(run);
 
-    if (turn == NULL || turn->source->folder->has_two_writers) {
-        return NULL;
+    if (run->last->is_named || own->source->folder->has_two_writers) {
+        return false;
     }
-    for (const struct run *r = all->items; r < all->items + all->n; r++) {
-        const struct run_file *last = last_named(r);
+    for (size_t i = 0; i < all->n; i++) {
+        const struct run_file *last = last_named(&all->items[i]);
 
-        if (last != NULL && ends_later(last, turn)) {
-            return turn;
-        }
-    }
-    return NULL;
-}
-
-/* Return whether a named file shows the run's state at `second`, or later. A
- * base does not, because the cluster goes on while it is uploaded. */
-static bool is_named_until(const struct run *run, int64_t second)
-{
-    for (size_t i = 0; i < run->files.n; i++) {
-        const struct run_file *file = &run->files.items[i];
-
-        if (is_named(file) && !file->f.is_base && file->f.until >= second) {
+        if (last != NULL && ends_later(last, own)) {
             return true;
         }
     }
     return false;
-}
-
-/* Return whether the run has a named file that is later than every turn. */
-static bool is_after_turns(const struct runs *all, const struct run *run)
-{
-    for (const struct run *r = all->items; r < all->items + all->n; r++) {
-        const struct run_file *turn = find_turn(all, r);
-
-        if (turn != NULL && !ends_later(last_named(run), turn)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* Return whether the run stays with the named folder up to the moment q->at.
- * For the last state, we also skip the runs before a turn. Otherwise we could
- * fall back to one of them, although the folder has a newer state. */
-static bool stays_on_path(const struct choice *c, const struct run *run)
-{
-    const struct archive_moment *at = &c->q->at;
-
-    if (moment_is_last(at)) {
-        return is_after_turns(c->all, run);
-    }
-    const struct run_file *turn = find_turn(c->all, run);
-
-    if (turn == NULL) {
-        return true;
-    }
-    if (at->second != 0) {
-        return is_named_until(run, at->second);
-    }
-    return at->revision <= turn->f.to.revision;
-}
-
-struct point choice_stop(const struct choice *c, const struct run *run)
-{
-    const struct run_file *turn = find_turn(c->all, run);
-
-    return turn == NULL || c->has_own_point ? c->q->own.point : turn->f.to;
 }
 
 /* --- selecting by the members, or by a running cluster --- */
@@ -280,22 +225,6 @@ static bool may_be_of_members(const struct choice *c, const struct run *run)
         }
     }
     return !has_urls;
-}
-
-/* If an old cluster's files are in cold storage, we cannot read its URLs to
- * rule it out. We still drop it if another selected cluster has written a full
- * backup after it ended. */
-static bool still_matters(const struct choice *c, const struct run *run)
-{
-    for (size_t i = 0; run->last->folder->is_locked && i < c->selected.n; i++) {
-        const struct run *other = c->selected.items[i];
-
-        if (other->cluster_index != run->cluster_index && run->seen != 0 &&
-            other->last_base > run->seen) {
-            return false;
-        }
-    }
-    return true;
 }
 
 static bool has_own_id(const struct choice *c, const struct run *run)
@@ -334,26 +263,9 @@ static void select_own(struct choice *c)
     keep(c, &c->selected, may_get_own_point);
 }
 
-/* Return whether a selected run may descend from `run` through a cluster whose
- * headers we cannot read. We cannot prove such a link, but we cannot rule it
- * out either. */
-static bool may_be_ancestor(const struct choice *c, const struct run *run)
-{
-    for (size_t i = 0; i < c->selected.n; i++) {
-        const struct run *later = c->selected.items[i];
-
-        if (run_has_unknown_ancestors(c->all, later) &&
-            run_precedes(c->all, run, later)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Return whether the selected runs belong to unrelated clusters. We skip a run
- * if unreadable headers keep us from knowing its relatives. This is safe,
- * because query.c refuses to choose between several runs, unless they agree or
- * one of them is clearly the last. */
+ * if its headers are unreadable, as in cold storage. This is safe, because such
+ * a run still counts when we ask which runs cover the moment. */
 static bool has_strangers(const struct choice *c)
 {
     const struct run *known = NULL;
@@ -361,7 +273,7 @@ static bool has_strangers(const struct choice *c)
     for (size_t i = 0; i < c->selected.n; i++) {
         const struct run *run = c->selected.items[i];
 
-        if (run->last->folder->is_locked || may_be_ancestor(c, run)) {
+        if (run->last->folder->is_locked) {
             continue;
         }
         if (known != NULL && !run_same_family(c->all, known, run)) {
@@ -439,16 +351,17 @@ static void find_claims(struct choice *c, const struct run_set *from)
     run_set_release(&parents);
 }
 
-/* A trial is a restored cluster that nobody has written to (runs.h). We ignore
- * it if an ordinary run also covers the requested moment. */
-static bool counts(const struct choice *c, const struct run *run)
+const struct run *choice_latest(const struct choice *c)
 {
-    for (size_t i = 0; run->trial == RUN_TRIAL && i < c->claims.n; i++) {
-        if (c->claims.items[i]->trial != RUN_TRIAL) {
-            return false;
+    const struct run *latest = runs_latest(c->all, &c->claims);
+
+    for (size_t i = 0; latest != NULL && i < c->claims.n; i++) {
+        if (latest->may_be_trial &&
+            !run_same_cluster(latest, c->claims.items[i])) {
+            return NULL;
         }
     }
-    return true;
+    return latest;
 }
 
 void choice_init(struct choice *c, const struct runs *all,
@@ -456,14 +369,19 @@ void choice_init(struct choice *c, const struct runs *all,
 {
     *c = (struct choice){.all = all, .q = q};
     for (size_t i = 0; i < all->n; i++) {
-        if (is_on_path(all, &all->items[i])) {
-            run_set_add(&c->selected, &all->items[i]);
+        const struct run *run = &all->items[i];
+
+        if (!is_on_path(all, run)) {
+            continue;
+        }
+        if (turns_off(all, run)) {
+            c->has_dropped_run = true;
+        } else {
+            run_set_add(&c->selected, run);
         }
     }
-    keep(c, &c->selected, stays_on_path);
     if (q->is_member != NULL) {
         keep(c, &c->selected, may_be_of_members);
-        keep(c, &c->selected, still_matters);
     }
     if (q->own.cluster != NULL) {
         select_own(c);
@@ -472,12 +390,6 @@ void choice_init(struct choice *c, const struct runs *all,
                        (q->own.cluster == NULL || c->selected.n == 0);
     c->has_strangers = has_strangers(c);
     find_claims(c, &c->selected);
-    /* We never ignore a trial when members restore their own cluster. They may
-     * already have served its state, and must not go back on it. We also keep
-     * trials if the query asks for a revision. */
-    if (q->is_member == NULL && q->at.revision == 0) {
-        keep(c, &c->claims, counts);
-    }
 }
 
 void choice_release(struct choice *c)

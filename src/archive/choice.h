@@ -2,7 +2,9 @@
  * may answer a query. It does not replay them; query.c does that afterwards.
  *
  * We say that a run *claims* a moment if its file names cover that time or
- * revision. */
+ * revision. If exactly one run claims the moment, we read it. If several do, we
+ * do not choose, but list them for the user. Every run claims the last state,
+ * so there we take the one that has replaced all others (choice_latest). */
 
 #ifndef SRC_ARCHIVE_CHOICE_H
 #define SRC_ARCHIVE_CHOICE_H
@@ -21,6 +23,9 @@ struct choice {
     /* The selected runs belong to unrelated clusters, which were not restored
      * from a common original. */
     bool has_strangers;
+    /* The named folder has a gap, and we left out the run before it, because
+     * that one goes on in another folder, which may be a fork. */
+    bool has_dropped_run;
     /* The user may have meant the cluster that we could not list
      * (catalog.unread). */
     bool may_be_unread;
@@ -38,9 +43,10 @@ bool choice_is_claimed(const struct choice *c, const struct run *run);
  * time, or 0 if a newer run has taken over from `run`. */
 int64_t choice_now(const struct choice *c, const struct run *run);
 
-/* Return the point beyond which `run` must not be replayed for this query. Its
- * checksum is 0 if there is no such limit. */
-struct point choice_stop(const struct choice *c, const struct run *run);
+/* Return the run in c->claims that began after all others had ended. Returns
+ * NULL if the user has to choose. That is so if there is no such run, or if it
+ * may be only a trial, which replaces no other cluster. */
+const struct run *choice_latest(const struct choice *c);
 
 /* Return the shortest path that a user can give to select only `run`. The
  * caller frees it.

@@ -22,8 +22,7 @@ static uint64_t restored_from(const struct runs *all, const struct run *run,
 
 /* Return the revision at which the history that ends with `end` parted from the
  * chosen runs. Returns UINT64_MAX if it is their own history, and 0 if we need
- * not read it. That includes a trial restore, whose users nobody has changed.
- */
+ * not read it. */
 static uint64_t find_parting(const struct choice *c, const struct run *end)
 {
     uint64_t parted_at = 0;
@@ -36,7 +35,7 @@ static uint64_t find_parting(const struct choice *c, const struct run *end)
         }
         parted_at = max_u64(parted_at, restored_from(c->all, end, claim));
     }
-    return end->trial == RUN_TRIAL ? 0 : parted_at;
+    return parted_at;
 }
 
 /* Fail if the cluster of `end` goes on in files that we cannot decrypt or

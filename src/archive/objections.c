@@ -22,12 +22,7 @@ static bool shows_trial(const struct reading *r, const struct archive_file *f,
 {
     const struct head_parent *origin = run->origin;
 
-    /* When members restore their own cluster, we never dismiss it as a trial.
-     * They may already have served its state, and must not go back on it. */
-    if (r->q->is_member != NULL || origin == NULL) {
-        return false;
-    }
-    return archive_is_below(f->name, origin->cluster) &&
+    return origin != NULL && archive_is_below(f->name, origin->cluster) &&
            f->to.revision > origin->point.revision &&
            run_is_unwritten(r->all, run);
 }
@@ -63,7 +58,7 @@ static bool is_about_past(const struct reading *r, int64_t until)
     return at->revision != 0 || r->choice.has_own_point;
 }
 
-int reading_check_run(struct reading *r, const struct run *run,
+int reading_check_run(const struct reading *r, const struct run *run,
                       uint64_t revision, int64_t until, struct errmsg *em)
 {
     const struct catalog *c = r->all->catalog;
@@ -81,7 +76,6 @@ int reading_check_run(struct reading *r, const struct run *run,
     const struct catalog_file *plain = run_plain_end(r->all, run);
 
     if (plain != NULL && !(plain->is_named && c->is_path_specific)) {
-        replayer_release(&r->replay); /* the refusal needs that memory */
         return reading_refuse_plain(r, run, plain, em);
     }
     return 0;

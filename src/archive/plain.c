@@ -78,11 +78,8 @@ const struct catalog_file *run_plain_end(const struct runs *all,
 bool run_has_encrypted_successor(const struct runs *all, const struct run *run)
 {
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
-        /* The original cluster goes on beside a trial, and after it. */
-        bool is_later = run_precedes(all, run, r) ||
-                        (run->trial == RUN_TRIAL && run_descends(all, run, r));
-
-        if (r != run && is_later && run_plain_end(all, r) == NULL) {
+        if (r != run && run_precedes(all, run, r) &&
+            run_plain_end(all, r) == NULL) {
             return true;
         }
     }

@@ -2,9 +2,8 @@
  *
  * 1. List the files (catalog.h), and sort them into runs (runs.h).
  * 2. Select the runs that cover the requested moment (choice.h).
- * 3. If several do, decide between them. For the last state, we take the run
- *    that comes after all the others. For any other moment, they must all give
- *    the same state. If neither works, we refuse.
+ * 3. If several do, refuse, and list them. Only for the last state, we take the
+ *    run that has replaced all the others.
  * 4. Replay that run (replayer.h). */
 
 #include "src/archive/query.h"
@@ -55,7 +54,7 @@ static void find_later(const struct reading *r)
 
     leave_out(r, run, r->out->revision);
     for (const struct run *it = all->items; it < all->items + all->n; it++) {
-        if (it->trial != RUN_TRIAL && it->cluster_index != run->cluster_index &&
+        if (it->cluster_index != run->cluster_index &&
             run_descends(all, it, run)) {
             leave_out(r, it, it->first.revision);
         }
@@ -64,15 +63,6 @@ static void find_later(const struct reading *r)
         leave_out(r, parent, run->origin->point.revision);
     }
     r->out->later.has_rest = run_history_end(run)->has_rest;
-}
-
-static void note_run(const struct reading *r, const struct run *run,
-                     const char *text)
-{
-    char *path = run_path(r->all, run);
-
-    buf_printf(&r->out->notes, "%s %s\n", path, text);
-    xfree(path);
 }
 
 /* Report that the newest changes in the archive cannot be read. */
@@ -120,24 +110,16 @@ static bool may_be_filled(const struct reading *r)
  * the archive that may be newer. */
 static void note_newer(const struct reading *r)
 {
-    const struct run_set *selected = &r->choice.selected;
-    const struct run *run = r->replay.run;
-    const struct run *end = run_history_end(run);
+    const struct run *end = run_history_end(r->replay.run);
 
     if (lacks_end(r)) {
         note_damage(r);
     }
-    if (!run_set_has(selected, end)) {
-        note_run(r, end, "has later changes, after a gap");
-    }
-    for (size_t i = 0; i < selected->n; i++) {
-        if (selected->items[i]->trial == RUN_TRIAL &&
-            selected->items[i] != run &&
-            run_descends(r->all, selected->items[i], run)) {
-            note_run(r, selected->items[i],
-                     "was restored from an earlier state, has had no writes, "
-                     "and is not used");
-        }
+    if (!run_set_has(&r->choice.selected, end)) {
+        char *path = run_path(r->all, end);
+
+        buf_printf(&r->out->notes, "%s has later changes, after a gap\n", path);
+        xfree(path);
     }
 }
 
@@ -159,10 +141,6 @@ static void add_notes(const struct reading *r)
                    "state, which is right if the archive was working then\n",
                    time_text_print_in(p->until, r->q->zone, known),
                    time_text_print_in(p->at.second, r->q->zone, until));
-    }
-    if (p->at.second != 0 && p->run->trial == RUN_TRIAL) {
-        note_run(r, p->run,
-                 "was restored from an earlier state, and has had no writes");
     }
     if (!p->is_reached && moment_is_last(&p->at)) {
         note_newer(r);
@@ -216,23 +194,17 @@ static void take_state(struct reading *r)
 
 /* --- replaying the runs that cover the requested moment --- */
 
-/* Return the prefix to which we may limit a replay. We need all keys in two
- * cases. The old format has no checksums, so only the versions of keys show
- * whether a change is missing. And may_be_trial looks for a write to any
- * key. */
+/* Return the prefix to which we may limit a replay. The old format has no
+ * checksums, so only the versions of keys show whether a change is missing. We
+ * need all keys for that. */
 static struct bytes needed_prefix(const struct reading *r)
 {
     const struct catalog *c = r->all->catalog;
-    bool needs_all = false;
 
     for (size_t i = 0; i < c->n_folders; i++) {
-        needs_all |= c->folders[i].is_old;
-    }
-    for (size_t i = 0; i < r->all->n; i++) {
-        needs_all |= r->all->items[i].trial == RUN_MAYBE_TRIAL;
-    }
-    if (needs_all) {
-        return (struct bytes){0};
+        if (c->folders[i].is_old) {
+            return (struct bytes){0};
+        }
     }
     return r->q->prefix;
 }
@@ -244,7 +216,7 @@ static void prepare_replay(struct reading *r, const struct run *run)
                                   .run = run,
                                   .at = r->q->at,
                                   .prefix = needed_prefix(r),
-                                  .stop = choice_stop(&r->choice, run),
+                                  .stop = r->q->own.point,
                                   .now = choice_now(&r->choice, run),
                                   .notes = &r->out->notes};
 }
@@ -309,7 +281,6 @@ static int conclude(struct reading *r, enum replay_result result,
         return take_answer(r, em);
     case REPLAY_NO_BASE:
     case REPLAY_TOO_SHORT:
-        replayer_release(&r->replay);
         return reading_refuse_moment(r, em);
     case REPLAY_UNCERTAIN:
         return reading_refuse_doubt(r, &r->replay.doubt, em);
@@ -320,65 +291,6 @@ static int conclude(struct reading *r, enum replay_result result,
                            r->q->dir, r->replay.point.revision);
     }
     UNREACHABLE();
-}
-
-static int refuse_claims(struct reading *r, struct errmsg *em)
-{
-    replayer_release(&r->replay); /* there may be no memory for two stores */
-    return reading_refuse_choice(r, &r->choice.claims, em);
-}
-
-/* Replay every run that covers the requested moment. If they all arrive at the
- * same point, that is our answer. Otherwise we refuse, and let the user
- * choose. */
-static int read_agreed(struct reading *r, struct errmsg *em)
-{
-    const struct run_set *claims = &r->choice.claims;
-
-    ASSERT(claims->n > 0);
-    enum replay_result result = replay_run(r, claims->items[0]);
-    struct point point = r->replay.point;
-
-    for (size_t i = 1; i < claims->n; i++) {
-        const struct run *run = claims->items[i];
-        bool may_agree = result == REPLAY_DONE && point.sum != 0 &&
-                         run->cluster_index == claims->items[0]->cluster_index;
-
-        if (!may_agree || replay_run(r, run) != REPLAY_DONE ||
-            !point_equal(r->replay.point, point)) {
-            return refuse_claims(r, em);
-        }
-    }
-    return conclude(r, result, em);
-}
-
-static bool is_not_after(void *revision, const struct kv_pair *pair)
-{
-    return pair->numbers.mod <= *(const uint64_t *)revision;
-}
-
-/* Return whether the run that we replayed may be just a trial restore, so that
- * the user may want the original cluster instead. We get here unsure if some of
- * the run's files are missing. If the store has a key that was written after
- * the restore, we know that it is not a trial. */
-static bool may_be_trial(const struct reading *r)
-{
-    const struct run *run = r->replay.run;
-    bool has_rival = false;
-
-    for (size_t i = 0; i < r->choice.claims.n; i++) {
-        has_rival |= run_descends(r->all, run, r->choice.claims.items[i]);
-    }
-    if (run->trial != RUN_MAYBE_TRIAL || !has_rival ||
-        r->q->is_member != NULL) {
-        return false;
-    }
-    uint64_t restored = run->origin->point.revision;
-    struct bytes after = {0};
-
-    return !kvstore_list(r->replay.store, (struct bytes){0}, &after,
-                         kvstore_revision(r->replay.store), SIZE_MAX,
-                         is_not_after, &restored);
 }
 
 /* Return whether `later` builds on the last state of `run`. It does not if it
@@ -402,10 +314,10 @@ static int read_latest(struct reading *r, struct errmsg *em)
     enum replay_result result = REPLAY_NO_BASE;
 
     while (claims->n > 0) {
-        const struct run *run = runs_latest(r->all, claims);
+        const struct run *run = choice_latest(&r->choice);
 
         if (run == NULL) {
-            return refuse_claims(r, em);
+            return reading_refuse_choice(r, &r->choice.claims, em);
         }
         if (r->skipped != NULL && !leads_to(run, r->replay.run)) {
             break;
@@ -419,18 +331,15 @@ static int read_latest(struct reading *r, struct errmsg *em)
         }
         run_set_remove(claims, run);
     }
-    if (result == REPLAY_DONE && may_be_trial(r)) {
-        return refuse_claims(r, em);
-    }
     return conclude(r, result, em);
 }
 
 static int read_changes(struct reading *r, struct errmsg *em)
 {
-    const struct run *run = runs_latest(r->all, &r->choice.claims);
+    const struct run *run = choice_latest(&r->choice);
 
     if (run == NULL) {
-        return refuse_claims(r, em);
+        return reading_refuse_choice(r, &r->choice.claims, em);
     }
     /* We must check the run before we replay it, because we cannot take back
      * changes that we have passed to the callback. */
@@ -498,7 +407,10 @@ static int read_claims(struct reading *r, struct errmsg *em)
     if (moment_is_last(&r->q->at) || differ_in_steps(r)) {
         return read_latest(r, em);
     }
-    return read_agreed(r, em);
+    if (r->choice.claims.n > 1) {
+        return reading_refuse_choice(r, &r->choice.claims, em);
+    }
+    return conclude(r, replay_run(r, r->choice.claims.items[0]), em);
 }
 
 /* --- errors of the depot --- */
@@ -634,7 +546,6 @@ void archive_state_release(struct archive_state *s)
     for (size_t i = 0; i < s->n_choices; i++) {
         xfree(s->choices[i].dir);
         xfree(s->choices[i].text);
-        xfree(s->choices[i].refusal);
     }
     xfree(s->choices);
     *s = (struct archive_state){0};
@@ -659,11 +570,11 @@ bool archive_exists(struct vfs *fs, const char *dir)
 static int plan_latest(struct reading *r, struct archive_plan *out,
                        struct errmsg *em)
 {
-    const struct run *run = runs_latest(r->all, &r->choice.claims);
+    const struct run *run = choice_latest(&r->choice);
     struct archive_span span;
 
     if (run == NULL) {
-        return refuse_claims(r, em);
+        return reading_refuse_choice(r, &r->choice.claims, em);
     }
     int rc = reading_check_run(r, run, run->tip.revision, run->until, em);
 
@@ -702,6 +613,7 @@ static int plan(struct catalog *c, const struct archive_query *q,
     if (rc == 0) {
         rc = plan_latest(&r, out, em);
     }
+    out->is_ambiguous = refusal.is_ambiguous;
     archive_state_release(&refusal);
     choice_release(&r.choice);
     runs_release(&all);

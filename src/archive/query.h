@@ -77,9 +77,7 @@ struct archive_query {
     struct archive_own own;
     /* Set only for --if-empty restore, where members look for their own
      * cluster. We then consider a cluster only if this returns true for the
-     * peer URLs of one of its members. We also accept a restored cluster that
-     * nobody has written to, and may leave out the suggestions when we
-     * refuse. */
+     * peer URLs of one of its members. */
     bool (*is_member)(const void *members, const char *urls);
     const void *members;
     int64_t now;               /* the current time, or 0; see run_last_second */
@@ -88,14 +86,12 @@ struct archive_query {
 };
 
 /* When archive_read refuses a query, it suggests other queries that may work.
- * This is one such suggestion. */
+ * This is one such suggestion. We go by the names of the files, so it can still
+ * fail if one of them is damaged. */
 struct archive_choice {
     char *dir;                /* archive_query.dir to use instead; owned */
     struct archive_moment at; /* archive_query.at to use instead */
     char *text;               /* description for the user; owned */
-    /* Set if we tried this suggestion and it failed too. Holds the error
-     * message; owned. */
-    char *refusal;
 };
 
 /* Describes newer changes that are in the archive, but not in the state that we
@@ -152,6 +148,7 @@ struct archive_state {
     /* After ERR_NOT_FOUND, these are other queries that the user can try. */
     struct archive_choice *choices;
     size_t n_choices;
+    bool is_ambiguous; /* we refused because several timelines may be meant */
     /* We refused because the run ends with an unencrypted file, which may be
      * forged. The first entry in `choices` selects that run anyway. */
     bool is_plain;
@@ -178,12 +175,6 @@ MUST_CHECK int archive_read(const struct archive_query *q,
                             struct archive_state *out, struct errmsg *em);
 void archive_state_release(struct archive_state *s);
 
-/* Test the suggestions that a refused query has left in `s`, up to a limit. If
- * one fails too, we record why, and insert any further suggestions after it.
- * The query must have no callback. Frees s->store. */
-void archive_try_choices(const struct archive_query *refused,
-                         struct archive_state *s);
-
 /* Like archive_read, for a caller that has already found the runs in `all`.
  * Reads the last state of the runs in `history`, or the last one that can be
  * read, and then sets out->is_damaged. */
@@ -199,6 +190,9 @@ struct archive_plan {
     int64_t founded; /* when the cluster first appears in the archive, or 0 */
     struct point last;
     int64_t until; /* nothing changed until this time; 0 if unknown */
+    /* There is no plan, because several timelines may be meant. This is the
+     * only field that is valid after an error. */
+    bool is_ambiguous;
 };
 
 /* Work out which state archive_read would restore as the last one, without

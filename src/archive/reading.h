@@ -66,7 +66,7 @@ bool reading_add_hole(struct reading *r, uint64_t revision, int64_t until);
  * `revision` and the time `until`. We refuse if it ends with an unencrypted
  * file that may be forged, or if files that we cannot decrypt or list may hold
  * a newer state. */
-MUST_CHECK int reading_check_run(struct reading *r, const struct run *run,
+MUST_CHECK int reading_check_run(const struct reading *r, const struct run *run,
                                  uint64_t revision, int64_t until,
                                  struct errmsg *em);
 

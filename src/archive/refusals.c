@@ -1,6 +1,6 @@
 /* Builds the errors with which we refuse a query (see reading.h). Each error
  * comes with suggestions for other queries that may work, which the code calls
- * *choices*. */
+ * *choices*. We find them by the names of the files, and replay none. */
 
 #include <inttypes.h>
 
@@ -8,171 +8,49 @@
 #include "src/archive/spans.h"
 #include "src/base/alloc.h"
 
-/* We test at most this many suggestions, because each test takes as long as a
- * restore. */
-#define TRIES_MAX 16
-
-/* Add a suggestion to r->out->choices. Takes ownership of `dir` and `text`. */
+/* Add a suggestion to r->out->choices, unless it is already there. Takes
+ * ownership of `dir` and `text`. */
 static void add_choice(const struct reading *r, char *dir,
                        struct archive_moment at, char *text)
 {
     struct archive_state *out = r->out;
 
+    for (size_t i = 0; i < out->n_choices; i++) {
+        const struct archive_choice *c = &out->choices[i];
+
+        if (strcmp(c->dir, dir) == 0 && c->at.second == at.second &&
+            c->at.revision == at.revision) {
+            xfree(dir);
+            xfree(text);
+            return;
+        }
+    }
     out->choices =
         xrealloc_array(out->choices, out->n_choices + 1, sizeof(*out->choices));
     out->choices[out->n_choices++] =
         (struct archive_choice){.dir = dir, .at = at, .text = text};
 }
 
-/* Suggest repeating the query with the path `dir`, which selects only `run`. If
- * the query asks for a state, we replay the run to tell the user how many keys
- * it has. */
-static void offer_run(const struct reading *r, const struct run *run, char *dir)
+/* The path that we suggest for a run overrules the check for forged files
+ * (plain.c). Return the warning that the user then needs, or "". */
+static const char *plain_warning(const struct reading *r, const struct run *run)
+{
+    return run_plain_end(r->all, run) != NULL
+               ? " (not encrypted, so it may be forged)"
+               : "";
+}
+
+/* Suggest repeating the query with a path that selects only `run`. */
+static void offer_run(const struct reading *r, const struct run *run)
 {
     const struct archive_query *q = r->q;
-    struct replayer replay = {
-        .all = r->all, .run = run, .at = q->at, .now = q->now};
     struct buf text = {0};
 
     run_print(r->all, run, q->zone, &text);
-    if (q->cb == NULL && choice_is_claimed(&r->choice, run) &&
-        replayer_restore(&replay) == REPLAY_DONE) {
-        buf_printf(&text, ", %zu keys", kvstore_len(replay.store));
-    } else if (q->cb == NULL) {
-        buf_append_str(&text, ", without this moment");
-    }
-    add_choice(r, dir, q->cb == NULL ? q->at : q->since,
-               xstrdup(buf_cstr(&text)));
-    replayer_release(&replay);
+    add_choice(r, run_path(r->all, run), q->cb == NULL ? q->at : q->since,
+               xasprintf("%s%s", buf_cstr(&text), plain_warning(r, run)));
     buf_release(&text);
 }
-
-/* --- several runs --- */
-
-/* Return whether a restored cluster has taken over from `run`, and clients have
- * written to it. */
-static bool is_replaced(const struct runs *all, const struct run *run)
-{
-    for (const struct run *r = all->items; r < all->items + all->n; r++) {
-        if (r->trial == RUN_NO_TRIAL && r->next == NULL &&
-            r->cluster_index != run->cluster_index &&
-            run_descends(all, r, run) && run_precedes(all, run, r)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Return whether to suggest `run` to the user. If gaps split a history into
- * several runs, we suggest only the runs that cover the requested moment. If
- * none does, we suggest the last run. */
-static bool is_offered(const struct reading *r, const struct run_set *runs,
-                       const struct run *run)
-{
-    ASSERT(run != NULL);
-    if (!moment_is_last(&r->q->at)) {
-        for (const struct run *it = run; it != NULL; it = it->previous) {
-            if (choice_is_claimed(&r->choice, it)) {
-                return it == run;
-            }
-        }
-    }
-    if (r->choice.has_strangers && is_replaced(r->all, run)) {
-        return false;
-    }
-    return !run_set_has(runs, run->next);
-}
-
-/* Return whether at least one of the runs has a state that we can restore. */
-static bool have_states(const struct runs *all, const struct run_set *runs)
-{
-    struct archive_span span;
-
-    for (size_t i = 0; i < runs->n; i++) {
-        if (run_span(all, runs->items[i], &span)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-int reading_refuse_choice(const struct reading *r, const struct run_set *runs,
-                          struct errmsg *em)
-{
-    bool needs_state = r->q->cb == NULL;
-    size_t n = 0;
-
-    if (needs_state && !have_states(r->all, runs)) {
-        return reading_refuse_moment(r, em);
-    }
-    for (size_t i = 0; i < runs->n; i++) {
-        const struct run *run = runs->items[i];
-
-        if (!is_offered(r, runs, run)) {
-            continue;
-        }
-        n++;
-        /* A starting node does not print suggestions, so we only build them for
-         * commands. */
-        if (r->q->is_member == NULL) {
-            offer_run(r, run, run_path(r->all, run));
-        }
-    }
-    return errmsg_text(em, ERR_NOT_FOUND,
-                       "%s has %zu clusters or histories that may be meant",
-                       r->q->dir, n);
-}
-
-int reading_refuse_unread(const struct reading *r, struct errmsg *em)
-{
-    for (size_t i = 0; r->q->is_member == NULL && i < r->all->n; i++) {
-        const struct run *run = &r->all->items[i];
-
-        if (run->next == NULL) {
-            offer_run(r, run, run_history_path(r->all, run));
-        }
-    }
-    return errmsg_text(em, ERR_NOT_FOUND,
-                       "%s may be meant, and cannot be read: repeat this as a "
-                       "user who can, or name the directory of another cluster",
-                       r->all->catalog->unread);
-}
-
-int reading_refuse_plain(const struct reading *r, const struct run *run,
-                         const struct catalog_file *plain, struct errmsg *em)
-{
-    const struct run_set *claims = &r->choice.claims;
-    char *folder = catalog_path(r->all->catalog, plain->folder->name);
-
-    if (r->q->is_member == NULL) {
-        offer_run(r, run, run_path(r->all, run));
-    } else {
-        /* A starting node prints this suggestion in its error, but cannot
-         * afford the replay with which offer_run counts the keys. */
-        add_choice(r, run_path(r->all, run), r->q->at,
-                   xstrdup("the plain history"));
-    }
-    r->out->is_plain = true;
-    for (size_t i = 0; r->q->is_member == NULL && i < claims->n; i++) {
-        const struct run *other = claims->items[i];
-
-        if (other != run && run_plain_end(r->all, other) == NULL &&
-            !run_set_has(claims, other->next)) {
-            offer_run(r, other, run_path(r->all, other));
-        }
-    }
-    int rc =
-        errmsg_text(em, ERR_NOT_FOUND,
-                    "%s is not encrypted, so it may be forged. If a member "
-                    "without --archive-key wrote it, name this folder in "
-                    "place of the archive. Otherwise move it away",
-                    folder);
-
-    xfree(folder);
-    return rc;
-}
-
-/* --- a missing moment --- */
 
 /* Suggest reading `run` at `revision`. `what` describes that state to the
  * user. */
@@ -181,7 +59,32 @@ static void offer_state(const struct reading *r, const struct run *run,
 {
     add_choice(r, run_history_path(r->all, run),
                (struct archive_moment){.revision = revision},
-               xasprintf("%s, revision %" PRIu64, what, revision));
+               xasprintf("%s, revision %" PRIu64 "%s", what, revision,
+                         plain_warning(r, run)));
+}
+
+/* --- listing timelines --- */
+
+/* Return whether the query would work if it selected only `run`. A state needs
+ * a full backup to start from, while a list of changes does not. */
+static bool has_moment(const struct reading *r, const struct run *run)
+{
+    const struct archive_moment *at = &r->q->at;
+    struct archive_span span;
+
+    if (!choice_is_claimed(&r->choice, run)) {
+        return false;
+    }
+    if (r->q->cb != NULL) {
+        return true;
+    }
+    if (!run_span(r->all, run, &span)) {
+        return false;
+    }
+    if (at->second != 0) {
+        return span.from != 0 && span.from <= at->second;
+    }
+    return at->revision == 0 || span.first <= at->revision;
 }
 
 static bool ends_before(const struct run *run, const struct archive_moment *m)
@@ -222,73 +125,131 @@ static bool offer_nearest(const struct reading *r, const struct run *run)
     return oldest != NULL;
 }
 
-static void offer_origin(const struct reading *r, const struct run *run)
+/* Suggest how to read the requested moment from the timeline that ends with
+ * `end`. If it lacks that moment, suggest its nearest state. Set `has_failed`
+ * if the query has already failed on the runs that it selects. We then do not
+ * suggest the same again, whatever the names of their files promise. */
+static void offer_timeline(const struct reading *r, const struct run *end,
+                           bool has_failed)
 {
-    const struct run *parent = run_parent(r->all, run);
+    bool is_offered = false;
 
-    if (parent != NULL && run->origin->point.revision != 0) {
-        offer_state(r, parent, "the state from which this cluster was made",
-                    run->origin->point.revision);
-    }
-}
+    for (const struct run *run = end; run != NULL; run = run->previous) {
+        bool is_tried = has_failed && (run_set_has(&r->choice.selected, run) ||
+                                       run_set_has(&r->choice.claims, run));
 
-/* Suggest related runs that have the requested moment, but that lie outside the
- * path that the user gave. */
-static void offer_unselected(const struct reading *r)
-{
-    const struct choice *c = &r->choice;
-
-    for (size_t i = 0; c->selected.n > 0 && i < r->all->n; i++) {
-        const struct run *run = &r->all->items[i];
-        struct archive_span span;
-
-        if (!run_set_has(&c->selected, run) && !run_set_has(&c->claims, run) &&
-            run_same_family(r->all, run, c->selected.items[0]) &&
-            choice_is_claimed(c, run) && run_span(r->all, run, &span)) {
-            offer_run(r, run, run_path(r->all, run));
+        if (!is_tried && has_moment(r, run)) {
+            offer_run(r, run);
+            is_offered = true;
+        }
+        if (moment_is_last(&r->q->at)) {
+            break;
         }
     }
+    if (!is_offered && !offer_nearest(r, end)) {
+        char *path = run_history_path(r->all, end);
+
+        buf_printf(&r->out->notes,
+                   "%s cannot be restored without a backup of all keys\n",
+                   path);
+        xfree(path);
+    }
 }
 
-/* For each related history outside the path that the user gave, suggest the
- * state that is closest to the requested moment. */
-static void offer_other_histories(const struct reading *r)
+/* Return whether at least one of the runs has a state that we can restore. */
+static bool have_states(const struct runs *all, const struct run_set *runs)
+{
+    struct archive_span span;
+
+    for (size_t i = 0; i < runs->n; i++) {
+        if (run_span(all, runs->items[i], &span)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int reading_refuse_choice(const struct reading *r, const struct run_set *runs,
+                          struct errmsg *em)
+{
+    if (r->q->cb == NULL && !have_states(r->all, runs)) {
+        return reading_refuse_moment(r, em);
+    }
+    for (size_t i = 0; i < runs->n; i++) {
+        if (!run_set_has(runs, runs->items[i]->next)) {
+            offer_timeline(r, runs->items[i], false);
+        }
+    }
+    r->out->is_ambiguous = true;
+    return errmsg_text(em, ERR_NOT_FOUND,
+                       "%s has several timelines that may be meant", r->q->dir);
+}
+
+int reading_refuse_unread(const struct reading *r, struct errmsg *em)
+{
+    for (size_t i = 0; i < r->all->n; i++) {
+        if (r->all->items[i].next == NULL) {
+            offer_timeline(r, &r->all->items[i], false);
+        }
+    }
+    return errmsg_text(em, ERR_NOT_FOUND,
+                       "%s may be meant, and cannot be read: repeat this as a "
+                       "user who can, or name the directory of another cluster",
+                       r->all->catalog->unread);
+}
+
+int reading_refuse_plain(const struct reading *r, const struct run *run,
+                         const struct catalog_file *plain, struct errmsg *em)
+{
+    const struct run_set *claims = &r->choice.claims;
+    char *folder = catalog_path(r->all->catalog, plain->folder->name);
+
+    offer_run(r, run);
+    r->out->is_plain = true;
+    for (size_t i = 0; i < claims->n; i++) {
+        const struct run *other = claims->items[i];
+
+        if (run_plain_end(r->all, other) == NULL &&
+            !run_set_has(claims, other->next)) {
+            offer_timeline(r, other, false);
+        }
+    }
+    int rc =
+        errmsg_text(em, ERR_NOT_FOUND,
+                    "%s is not encrypted, so it may be forged. If a member "
+                    "without --archive-key wrote it, name this folder in "
+                    "place of the archive. Otherwise move it away",
+                    folder);
+
+    xfree(folder);
+    return rc;
+}
+
+/* --- a missing moment --- */
+
+/* List the timelines of the selected cluster and its relatives, even those
+ * outside the path that the user gave. One of them may have the moment. */
+static int refuse_moment(const struct reading *r, struct errmsg *em)
 {
     const struct run_set *selected = &r->choice.selected;
+    const char *has = have_states(r->all, selected) ? "only some revisions"
+                                                    : "no backup of all keys";
+    struct buf times = {0};
 
     for (size_t i = 0; selected->n > 0 && i < r->all->n; i++) {
         const struct run *run = &r->all->items[i];
 
-        if (run->next == NULL && !run_set_has(selected, run) &&
-            run_same_family(r->all, run, selected->items[0])) {
-            (void)offer_nearest(r, run);
+        if (run->next == NULL &&
+            (run_set_has(selected, run) ||
+             run_same_family(r->all, run, selected->items[0]))) {
+            offer_timeline(r, run, true);
         }
     }
-}
-
-static int refuse_moment(const struct reading *r, struct errmsg *em)
-{
-    const struct run_set *selected = &r->choice.selected;
-    const char *has = "no backup of all keys";
-    struct buf times = {0};
-
-    for (size_t i = 0; i < selected->n; i++) {
-        const struct run *run = selected->items[i];
-
-        if (run_set_has(selected, run->next)) {
-            continue;
-        }
-        if (offer_nearest(r, run)) {
-            has = "only some revisions";
-        } else {
-            offer_origin(r, run);
-        }
-    }
-    if (r->q->is_member == NULL) {
-        offer_unselected(r);
-        if (r->out->n_choices == 0) {
-            offer_other_histories(r);
-        }
+    if (r->choice.has_dropped_run) {
+        return errmsg_text(em, ERR_NOT_FOUND,
+                           "%s has a gap, so it does not show which timeline "
+                           "is meant",
+                           r->q->dir);
     }
     runs_print_spans(r->all, selected, r->q->zone, &times);
     (void)errmsg_text(em, 0, "%s does not have this moment; it has %s",
@@ -444,65 +405,4 @@ int reading_refuse_doubt(const struct reading *r, const struct doubt *d,
                        " is the state before these changes, and %" PRIu64
                        " the one after them",
                        why.text, revisions[0], revisions[1]);
-}
-
-/* --- testing the suggestions ---
- *
- * We base our suggestions on file names alone. To know whether one really
- * works, we have to read the files. */
-
-static bool has_choice(const struct archive_state *s,
-                       const struct archive_choice *c)
-{
-    bool has = false;
-
-    for (size_t i = 0; i < s->n_choices; i++) {
-        const struct archive_choice *own = &s->choices[i];
-
-        has |= strcmp(own->dir, c->dir) == 0 &&
-               own->at.second == c->at.second &&
-               own->at.revision == c->at.revision;
-    }
-    return has;
-}
-
-/* Move the suggestions in `from` to `s`, and insert them at the index `i`. We
- * skip any that `s` already has. */
-static void take_choices(struct archive_state *s, size_t i,
-                         struct archive_state *from)
-{
-    const size_t size = sizeof(*s->choices);
-
-    ASSERT(i <= s->n_choices);
-    for (size_t k = 0; k < from->n_choices; k++) {
-        if (!has_choice(s, &from->choices[k])) {
-            s->choices = xrealloc_array(s->choices, s->n_choices + 1, size);
-            memmove(s->choices + i + 1, s->choices + i,
-                    (s->n_choices - i) * size);
-            s->n_choices++;
-            s->choices[i++] = from->choices[k];
-            from->choices[k] = (struct archive_choice){0};
-        }
-    }
-}
-
-void archive_try_choices(const struct archive_query *refused,
-                         struct archive_state *s)
-{
-    struct archive_query q = *refused;
-
-    kvstore_free(s->store); /* there may be no memory for two */
-    s->store = NULL;
-    for (size_t i = 0; i < s->n_choices && i < TRIES_MAX; i++) {
-        struct archive_state other;
-        struct errmsg em;
-
-        q.dir = s->choices[i].dir;
-        q.at = s->choices[i].at;
-        if (archive_read(&q, &other, &em) < 0) {
-            s->choices[i].refusal = xstrdup(em.text);
-            take_choices(s, i + 1, &other);
-        }
-        archive_state_release(&other);
-    }
 }

@@ -154,26 +154,6 @@ bool run_same_family(const struct runs *all, const struct run *a,
     return id[0] != '\0' && strcmp(id, original_cluster(all, b)) == 0;
 }
 
-bool run_has_unknown_ancestors(const struct runs *all, const struct run *run)
-{
-    const struct catalog *c = all->catalog;
-    const char *oldest = original_cluster(all, run);
-    bool is_unreadable = catalog_hides_part_of(c, oldest);
-
-    for (size_t i = 0; i < c->n_folders; i++) {
-        const struct catalog_folder *folder = &c->folders[i];
-
-        if (strcmp(folder->head.cluster, oldest) != 0) {
-            continue;
-        }
-        if (folder->has_head) {
-            return false;
-        }
-        is_unreadable |= folder->is_locked;
-    }
-    return is_unreadable && run->origin != NULL;
-}
-
 /* --- times --- */
 
 void run_correct(const struct run *run, bool is_old, uint64_t revision,
@@ -509,17 +489,21 @@ static bool leaves_out_changes(const struct runs *all, const struct run *run)
     return false;
 }
 
-/* Search one file for a change that a client has made. Returns RUN_NO_TRIAL if
- * we find one, and RUN_MAYBE_TRIAL if we cannot read the file to the end. */
-static enum run_trial trial_by_file(struct catalog *c,
-                                    const struct run_file *file)
+/* The result of a search for a change that a client has made. */
+enum writes {
+    WRITES_NONE,
+    WRITES_UNKNOWN, /* we found none, but files are missing or unreadable */
+    WRITES_FOUND,
+};
+
+static enum writes search_file(struct catalog *c, const struct run_file *file)
 {
     bool has_write = false;
     struct file_lines lines;
     struct line l;
 
     if (point_equal(file->f.from, file->f.to)) {
-        return RUN_TRIAL; /* the name shows that it has no changes */
+        return WRITES_NONE; /* the name shows that it has no changes */
     }
     file_lines_open(&lines, c->depot, &file->f);
     while (!has_write && file_lines_next(&lines, &l)) {
@@ -530,38 +514,38 @@ static enum run_trial trial_by_file(struct catalog *c,
     catalog_close_file(c, file->source, &lines);
     catalog_note_doubt(c, lines.rc, file->source->is_locked);
     if (has_write) {
-        return RUN_NO_TRIAL;
+        return WRITES_FOUND;
     }
-    return lines.rc == ERR_EOF ? RUN_TRIAL : RUN_MAYBE_TRIAL;
+    return lines.rc == ERR_EOF ? WRITES_NONE : WRITES_UNKNOWN;
 }
 
 /* Search `run` and the runs before its gaps for a change that a client has
  * made. We start with the newest file, because old files are more likely to be
  * in cold storage. */
-static enum run_trial trial_by_history(struct catalog *c, const struct run *run)
+static enum writes search_history(struct catalog *c, const struct run *run)
 {
     bool is_whole = point_is_first(run->first) || legacy_is_whole(run);
 
     for (; run != NULL; run = run->previous) {
         for (size_t i = run->files.n; i-- > 0;) {
             const struct run_file *file = &run->files.items[i];
-            enum run_trial trial = trial_by_file(c, file);
+            enum writes writes = search_file(c, file);
 
-            if (trial == RUN_NO_TRIAL) {
-                return RUN_NO_TRIAL;
+            if (writes == WRITES_FOUND) {
+                return WRITES_FOUND;
             }
             if (file->source->is_locked || c->rc < 0) {
-                return RUN_MAYBE_TRIAL;
+                return WRITES_UNKNOWN;
             }
-            is_whole &= trial == RUN_TRIAL;
+            is_whole &= writes == WRITES_NONE;
         }
     }
-    return is_whole ? RUN_TRIAL : RUN_MAYBE_TRIAL;
+    return is_whole ? WRITES_NONE : WRITES_UNKNOWN;
 }
 
 bool run_is_unwritten(const struct runs *all, const struct run *run)
 {
-    return trial_by_history(all->catalog, run) == RUN_TRIAL;
+    return search_history(all->catalog, run) == WRITES_NONE;
 }
 
 /* --- all runs --- */
@@ -600,8 +584,7 @@ void runs_relate(struct runs *all)
         link_previous(all, run);
     }
     for (struct run *run = all->items; run < end; run++) {
-        if (run->next == NULL && leaves_out_changes(all, run)) {
-            run->trial = trial_by_history(all->catalog, run);
-        }
+        run->may_be_trial = run->next == NULL && leaves_out_changes(all, run) &&
+                            search_history(all->catalog, run) != WRITES_FOUND;
     }
 }

@@ -15,8 +15,9 @@
  *                 +------B        share the earlier files
  *
  * We never join runs. We only put them in order (run_precedes), and two forks
- * have no order. Runs that follow each other across gaps form a *history*.
- * Clusters that were restored from the same original form a *family* with it.
+ * have no order. Runs that follow each other across gaps form a *history*,
+ * which the manual and our messages call a timeline. Clusters that were
+ * restored from the same original form a *family* with it.
  *
  *   runs.c       finds the runs
  *   relations.c  works out their times, their order and their parents
@@ -50,15 +51,6 @@ struct run_files {
     size_t cap;
 };
 
-/* People often restore an earlier state just to look at it. We call a restored
- * cluster a *trial* if its parent has later changes, and no client has written
- * to it. */
-enum run_trial {
-    RUN_NO_TRIAL,
-    RUN_MAYBE_TRIAL, /* we found no writes, but some files are missing */
-    RUN_TRIAL,
-};
-
 struct run {
     struct run_files files; /* sorted by their first revision */
     struct point first;
@@ -79,7 +71,10 @@ struct run {
     const struct head_parent *origin;
     const struct run *previous; /* the run before a gap, or NULL */
     const struct run *next;     /* a run after a gap, or NULL */
-    enum run_trial trial;
+    /* People often restore an earlier state just to look at it, which we call a
+     * *trial*. This is set for the last run of a restored cluster if its parent
+     * has later changes, and we find no write of a client in its own files. */
+    bool may_be_trial;
 
     /* The clock corrections to apply: times[0] to new-format files, and
      * times[1] to old-format files. */
@@ -175,11 +170,6 @@ bool run_descends(const struct runs *all, const struct run *run,
 /* Return whether two runs go back to the same original cluster. */
 bool run_same_family(const struct runs *all, const struct run *a,
                      const struct run *b);
-
-/* Return whether the run descends from a cluster whose headers we cannot read.
- * We then cannot tell whether that cluster was itself restored from another
- * one. */
-bool run_has_unknown_ancestors(const struct runs *all, const struct run *run);
 
 /* Return whether `a` had ended when `b` began. */
 bool run_precedes(const struct runs *all, const struct run *a,

@@ -160,6 +160,10 @@ void run_print(const struct runs *all, const struct run *run,
     buf_printf(b, " from %s to %s, revision %" PRIu64,
                time_text_print_in(run->began, zone, from),
                time_text_print_in(end, zone, to), run->tip.revision);
+    if (run->may_be_trial) {
+        buf_append_str(b, ", restored from an earlier state, without writes "
+                          "in the archive since then");
+    }
     /* Forks of a cluster have the same name and members. So if the cluster has
      * other runs, we print the last change to tell them apart. */
     for (const struct run *r = all->items; r < all->items + all->n; r++) {

@@ -301,7 +301,7 @@ static const struct run *find_last(const struct loading *l,
     for (size_t i = l->all->n; i-- > 0;) {
         const struct run *child = &l->all->items[i];
 
-        if (run_begins_at_origin(child, false) && child->trial != RUN_TRIAL &&
+        if (run_begins_at_origin(child, false) && !child->may_be_trial &&
             child->origin->point.revision >= l->q->revision &&
             run_precedes(l->all, run, child) &&
             run_parent(l->all, child) == run &&

@@ -245,8 +245,8 @@ class Archive(unittest.TestCase):
             self.assertEqual(c[1].get("/new").status, 404)
 
     def test_trial_restore(self):
-        """Each restore says what it leaves out. A restored cluster is the newest history
-        only after a write."""
+        """Each restore says what it leaves out. A cluster from an earlier state replaces
+        the original only after a write. Until then, commands ask, and empty nodes wait."""
         with TimedCluster(1, start=False, back_s=3600) as c:
             archive = c.flags["archive"] = os.path.join(c.dir, "archive")
             c.start()
@@ -255,7 +255,8 @@ class Archive(unittest.TestCase):
                 c[1].put(key, b"late")
             wait_archived(c[1])
             self.assertEqual(c[1].stop(), 0)
-            for writes, keys in ((False, 3), (True, 2)):
+            (original,) = glob.glob(archive + "/*")
+            for writes in (False, True):
                 said = replace_data(c, archive, "--at", early)
                 self.assertRegex(said, r"as of \S+\+09:00, [\d.]+ \w+ ago")
                 self.assertIn("left out: 3 later revisions, the last one at 20", said)
@@ -268,9 +269,19 @@ class Archive(unittest.TestCase):
                     c[1].put("/new", b"")
                     wait_archived(c[1])
                 self.assertEqual(c[1].stop(), 0)
-                said = replace_data(c, archive)
-                self.assertIn("has %d keys" % keys, said)
-                self.assertEqual("left out: 3 later" in said, writes, said)
+                if not writes:
+                    self.check_question(c, archive, original)
+            said = replace_data(c, archive)
+            self.assertIn("has 2 keys", said)
+            self.assertIn("left out: 3 later", said)
+
+    def check_question(self, c, archive, original):
+        said = command("export", archive, status=1)
+        self.assertIn("several timelines that may be meant", said)
+        self.assertEqual(said.count("without writes"), 1, said)
+        first, trial = re.findall(r"^  \S+ export (.*)", said, re.M)
+        self.assertEqual(first, original)
+        self.assertEqual([command("export", path).count('"late"') for path in (first, trial)], [2, 0])
 
     def test_stop_right_after_the_start(self):
         """A node that needs several turns to read its log begins to archive only 100 ms after its start."""

@@ -100,10 +100,11 @@ class HandledArchive(unittest.TestCase):
         self.assertEqual((r.returncode, r.stdout), (1, '{"error":"this export has failed\n'))
         self.assertEqual(re.findall(r"--at (\d+)", r.stderr), [str(self.first)])
 
-    def test_no_command_is_suggested_that_meets_damage(self):
+    def test_a_suggested_command_that_meets_damage_suggests_the_next(self):
         os.truncate(self.file_with(self.last), 9)
         said = command("export", self.archive, "--at", self.last + 1, status=1)
-        self.assertIn("revision %d:\n  not possible: " % self.last, said)
+        self.assertEqual(re.findall(r"--at (\d+)", said), [str(self.last)])
+        said = command("export", self.archive, "--at", self.last, status=1)
         self.assertEqual(re.findall(r"--at (\d+)", said), [str(self.second)])
 
     def test_the_last_files_are_unpacked(self):

@@ -233,6 +233,6 @@ void place_check_spans(struct place *p);
 
 /* Check that a refusal of `folder` offers some state, if there is one. */
 void place_check_way_out(struct place *p, const char *folder,
-                         struct archive_state *refusal);
+                         const struct archive_state *refusal);
 
 #endif /* TESTS_SIM_PLACES_H */

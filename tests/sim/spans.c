@@ -97,20 +97,31 @@ void place_check_spans(struct place *p)
     catalog_release(&catalog);
 }
 
+/* Do what a person does after a refusal, and run the commands that it prints.
+ * One that meets a damaged file prints further ones, which we follow `depth`
+ * more times. Returns whether any of them gives a state. */
+static bool leads_to_state(struct place *p, const struct archive_state *refusal,
+                           int depth)
+{
+    bool does = false;
+
+    for (size_t i = 0; i < refusal->n_choices && !does; i++) {
+        const struct archive_choice *c = &refusal->choices[i];
+        struct archive_state got;
+
+        does = place_read_choice(p, c, &c->at, &got) == 0 ||
+               (depth > 0 && leads_to_state(p, &got, depth - 1));
+        archive_state_release(&got);
+    }
+    return does;
+}
+
 void place_check_way_out(struct place *p, const char *folder,
-                         struct archive_state *refusal)
+                         const struct archive_state *refusal)
 {
     struct archive_state last = {0};
-    bool has_way = false;
-    struct access a;
+    bool has_way = leads_to_state(p, refusal, 2);
 
-    access_init(&a, p);
-    archive_try_choices(
-        &(struct archive_query){.fs = &a.fs, .s3 = &a.s3, .keys = p->keys[0]},
-        refusal);
-    for (size_t i = 0; i < refusal->n_choices; i++) {
-        has_way |= refusal->choices[i].refusal == NULL;
-    }
     if (!has_way && place_read(p, &(struct archive_query){.dir = folder}, &last,
                                NULL) == 0) {
         checker_fail(p->checker, "I46",

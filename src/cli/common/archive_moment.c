@@ -137,11 +137,7 @@ int archive_moment_report(const struct command_line *c,
         const struct archive_choice *choice = &s->choices[i];
 
         buf_printf(&b, "%s:\n", choice->text);
-        if (choice->refusal != NULL) {
-            buf_printf(&b, "  not possible: %s\n", choice->refusal);
-        } else {
-            archive_moment_suggest(c, choice->dir, choice->at, 0, &b);
-        }
+        archive_moment_suggest(c, choice->dir, choice->at, 0, &b);
     }
     (void)fprintf(stderr, "raftexample %s: %s\n%s", c->command->name, em->text,
                   buf_cstr(&b));
@@ -160,9 +156,6 @@ int archive_moment_read(const struct command_line *c,
         archive_state_release(out);
         uv_sleep(FILL_MS);
         rc = archive_read(q, out, em);
-    }
-    if (rc < 0 && q->cb == NULL) {
-        archive_try_choices(q, out);
     }
     return archive_moment_report(c, out, rc, em);
 }

@@ -44,9 +44,8 @@ MUST_CHECK int archive_moment_report(const struct command_line *c,
                                      const struct archive_state *s, int rc,
                                      struct errmsg *em);
 
-/* Call archive_read and then archive_moment_report. If the read fails, we first
- * try out the alternatives, so that we only suggest commands that work. If a
- * member may be about to write missing changes, we wait for it once. */
+/* Call archive_read and then archive_moment_report. If a member may be about to
+ * write missing changes, we wait for it once. */
 MUST_CHECK int archive_moment_read(const struct command_line *c,
                                    const struct archive_query *q,
                                    struct archive_state *out,

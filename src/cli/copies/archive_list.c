@@ -59,8 +59,7 @@ static void put_text(struct buf *b, const struct entry *e)
     if (e->parent != NULL) {
         buf_printf(b, "  made from %s, began at %s%s\n", e->parent,
                    print_time(e->runs.items[0]->began, time),
-                   run->trial == RUN_TRIAL ? ", without writes since then"
-                                           : "");
+                   run->may_be_trial ? ", without writes since then" : "");
     }
     runs_print_spans(e->all, &e->runs, LOCAL, &times);
     if (times.len > 0) {
@@ -240,7 +239,7 @@ static void examine(struct entry *e, bool is_verified)
     e->is_plain = run_plain_end(e->all, e->end) != NULL;
     if (e->is_plain && !run_has_encrypted_successor(e->all, e->end)) {
         buf_append_str(&e->problems, "the last file is not encrypted, so "
-                                     "this history may be forged\n");
+                                     "this timeline may be forged\n");
     }
     for (size_t i = 0; i < e->runs.n; i++) {
         run_print_problems(e->runs.items[i], &e->problems);

@@ -1,8 +1,8 @@
 /* Checks regularly that the cluster could be restored from its archive. We call
  * this a *rehearsal*. We plan the same restore as `--if-empty restore` would,
- * and raise an alarm if it would be refused or would give a different state.
- * Planning reads only file names and headers. It runs on its own worker, so it
- * never delays an upload.
+ * and raise an alarm if it would be refused, would have to ask which timeline
+ * is meant, or would give a different state. Planning reads only file names and
+ * headers. It runs on its own worker, so it never delays an upload.
  *
  * A restore runs in a new process, which reads the key file again. So we
  * rehearse with the keys that are in the file now, not with the keys that the
@@ -174,6 +174,7 @@ static void begin_rehearsal(struct archive *a)
         }
     }
     r->durable = a->durable;
+    r->plan = (struct archive_plan){0};
     r->job.shelf.depot->list_max = (size_t)max_u64(
         a->feed.lines_max * FEEDS_PER_PLAN / FILE_BYTES, FILES_MIN);
     archive_begin_job(a, &r->job, plan_restore, on_planned);
@@ -201,7 +202,9 @@ static int check_plan(const struct archive *a, struct errmsg *why)
     const struct rehearsal *r = &a->rehearsal;
 
     if (r->job.rc < 0) {
-        return errmsg_text(why, r->job.rc, "be refused: %s", r->job.em.text);
+        return errmsg_text(why, r->job.rc, "%s: %s",
+                           r->plan.is_ambiguous ? "have to ask" : "be refused",
+                           r->job.em.text);
     }
     if (strcmp(r->plan.cluster, a->head.cluster) != 0) {
         return errmsg_text(why, ERR_CHANGED,
@@ -215,7 +218,7 @@ static int check_plan(const struct archive *a, struct errmsg *why)
     }
     if (is_foreign_point(a->o.node, r->plan.last)) {
         return errmsg_text(why, ERR_CHANGED,
-                           "bring revision %" PRIu64 " of another history, "
+                           "bring revision %" PRIu64 " of another timeline, "
                            "because a machine was copied or set back",
                            r->plan.last.revision);
     }
@@ -253,7 +256,7 @@ static void raise_alarm(struct archive *a, int rc, const struct errmsg *why)
     (void)errmsg_text(alarm, 0, "a restore would %s", why->text);
     (void)errmsg_add_advice(
         alarm, 0, ". %s: %s",
-        is_of_histories ? "Move the folders of other histories out of the "
+        is_of_histories ? "Move the folders of other timelines out of the "
                           "archive, or use a new one. To list them"
                         : "Let this node read the whole archive. To check it",
         buf_cstr(&command));

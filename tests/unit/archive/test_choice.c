@@ -27,6 +27,7 @@ static void expect_self_restore(const char *value)
 
     assert_int_equal(is_read, value != NULL);
     assert_int_equal(archive_plan(&q, &plan, &em), is_read ? 0 : ERR_NOT_FOUND);
+    assert_int_equal(plan.is_ambiguous, got.is_ambiguous);
     if (value != NULL) {
         expect_value(value);
         assert_string_equal(plan.cluster, got.cluster);
@@ -68,7 +69,7 @@ TEST(test_a_drill_with_other_urls_does_not_count)
     expect_self_restore("later");
 }
 
-TEST(test_an_old_drill_in_cold_storage_does_not_count)
+TEST(test_members_wait_beside_a_drill_whose_urls_are_in_cold_storage)
 {
     struct process *p = found_at(SHOP, our_url, "prod");
     struct process *drill = restore(BANK, p, 1000);
@@ -80,10 +81,13 @@ TEST(test_an_old_drill_in_cold_storage_does_not_count)
     freeze_until(50);
     expect_self_restore(NULL);
     write_base(p, 100);
-    expect_self_restore("prod");
+    expect_self_restore(NULL);
+    expect("ar/" SHOP, LAST, "prod");
 }
 
-TEST(test_the_restore_of_an_operator_is_never_taken_back)
+/* Members must neither bring back a trial, nor take back a real restore. Until
+ * the first write, nothing tells the two apart. */
+TEST(test_members_wait_until_an_earlier_state_has_had_a_write)
 {
     struct process *lost = found_at(SHOP, our_url, "good");
     struct process *p = restore(BANK, lost, 1000);
@@ -91,9 +95,13 @@ TEST(test_the_restore_of_an_operator_is_never_taken_back)
     put(lost, 20, "accident");
     finish(lost, 22);
     finish(p, 100);
-    expect_self_restore("good");
+    expect_self_restore(NULL);
+    assert_true(got.is_ambiguous);
+    put(p, 110, "in use");
+    finish(p, 120);
+    expect_self_restore("in use");
     finish(restore(OTHER, p, 2000), 200);
-    expect_self_restore("good");
+    expect_self_restore("in use");
     finish(lost, 300); /* the old cluster has run again */
     expect_self_restore(NULL);
 }
@@ -110,7 +118,9 @@ TEST(test_a_restore_without_a_state_is_not_taken_back)
     put(p, 90, "in use");
     finish(p, 100);
     expect_self_restore(NULL);
-    refuse("ar", LAST, 2);
+    refuse("ar", LAST, 1);
+    assert_contains(buf_cstr(&got.notes), "ar/" BANK " cannot be restored");
+    follow_choices();
 }
 
 TEST(test_members_wait_for_a_base_after_a_gap)

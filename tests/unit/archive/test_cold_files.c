@@ -90,7 +90,8 @@ TEST(test_new_files_with_a_lasting_error_give_no_older_state)
     }
 }
 
-TEST(test_an_unreadable_parent_does_not_estrange_the_grandparent)
+/* Nothing shows that the first and the last cluster are related. */
+TEST(test_an_unreadable_parent_leads_to_a_question)
 {
     struct process *p = restore(BANK, found(), 1000);
 
@@ -101,7 +102,8 @@ TEST(test_an_unreadable_parent_does_not_estrange_the_grandparent)
     put(p, 110, "3");
     finish(p, 120);
     spoil(15, 50, -EACCES);
-    expect("ar", LAST, "3");
+    refuse("ar", LAST, 2);
+    expect(p->dir, LAST, "3");
 }
 
 TEST(test_a_cold_file_hides_no_newer_fork)

@@ -149,7 +149,8 @@ TEST(test_a_folder_with_a_gap_is_not_continued_by_a_fork)
 
     write_base(p, 32);
     finish(p, 40);
-    expect(p->dir, 11, "1");
+    refuse(p->dir, 11, 2);
+    follow_choices();
     expect(p->dir, 35, "original");
     expect(p->dir, LAST, "original");
     assert_int_equal(read_query(q, LAST), ERR_NOT_FOUND);
@@ -162,7 +163,8 @@ TEST(test_a_folder_with_a_gap_is_not_continued_by_a_fork)
 
 TEST(test_a_folder_without_a_last_state_does_not_fall_back_to_a_fork)
 {
-    refuse(fork_before_gap()->dir, LAST, 2);
+    refuse(fork_before_gap()->dir, LAST, 1);
+    assert_contains(em.text, "has a gap");
     follow_choices();
 }
 
@@ -186,7 +188,7 @@ TEST(test_a_folder_with_a_gap_at_one_revision_is_not_continued_by_a_fork)
 }
 
 /* The copy has changed the key while the original was still quiet. */
-TEST(test_a_folder_with_a_gap_is_read_up_to_that_gap)
+TEST(test_a_folder_with_a_gap_gives_no_second_of_a_fork)
 {
     struct process *p = found();
     struct process *copy = start(SHOP, p);
@@ -199,5 +201,7 @@ TEST(test_a_folder_with_a_gap_is_read_up_to_that_gap)
     delete_last(p);
     put(p, 50, "original");
     finish(p, 51);
-    expect(p->dir, 30, "1");
+    refuse(p->dir, 30, 1);
+    assert_string_equal(got.choices[0].dir, copy->dir);
+    expect(copy->dir, 11, "1");
 }

@@ -113,7 +113,8 @@ TEST(test_a_file_of_a_fork_replaces_a_lost_one)
     expect(p->dir, 25, "2");
     expect(p->dir, LAST, "original");
     expect(copy->dir, LAST, "copy");
-    expect("ar", 25, "2");
+    refuse("ar", 25, 2);
+    follow_choices();
     refuse("ar", 35, 2);
 }
 
@@ -169,7 +170,9 @@ TEST(test_a_folder_before_a_fork_selects_neither)
     finish(again, 40);
     refuse(p->dir, LAST, 2);
     refuse(p->dir, 30, 2);
-    expect(p->dir, 11, "1");
+    refuse(p->dir, 11, 2);
+    follow_choices();
+    expect(copy->dir, 11, "1");
 }
 
 TEST(test_a_machine_that_was_set_back)
@@ -186,7 +189,8 @@ TEST(test_a_machine_that_was_set_back)
     follow_choices();
     refuse("ar", 30, 2);
     follow_choices();
-    expect("ar", 15, "1");
+    refuse("ar", 15, 2);
+    expect(p->dir, 15, "1");
     expect("ar", 101, "new");
     expect(back->dir, 30, "1");
 }
@@ -255,8 +259,10 @@ TEST(test_a_trial_is_not_the_newest_history)
     finish(p, 30);
     finish(trial, 100);
     finish(trial, 150);
-    expect("ar", LAST, "2");
-    assert_contains(buf_cstr(&got.notes), "has had no writes");
+    refuse("ar", LAST, 2);
+    assert_contains(got.choices[1].text, "without writes");
+    follow_choices();
+    expect("ar/" SHOP, LAST, "2");
     expect("ar", 120, "1");
     expect("ar/" BANK, LAST, "1");
     /* The second cluster has the same id, and is lost before its first base. */
@@ -280,12 +286,13 @@ TEST(test_a_trial_does_not_hide_a_change_of_users)
     change_user(p, 20, AUTH_USER_ADD);
     finish(p, 30);
     finish(trial, 100);
-    expect("ar", LAST, "1");
+    refuse("ar", LAST, 2);
+    expect("ar/" SHOP, LAST, "1");
     assert_int_equal(got.sum, p->at.sum);
 }
 
 /* A key of a restored cluster has ended in a gap. That may have been its lease,
- * or a client. Any other write shows that the cluster is no trial. */
+ * or a client. A write in its files shows that the cluster is no trial. */
 TEST(test_a_gap_leaves_open_whether_a_cluster_is_a_trial)
 {
     struct process *parent = found();
@@ -302,8 +309,6 @@ TEST(test_a_gap_leaves_open_whether_a_cluster_is_a_trial)
     refuse("ar", LAST, 2);
     follow_choices();
     put(p, 120, "3");
-    p = start(BANK, p);
-    write_base(p, 130);
     finish(p, 130);
     expect("ar", LAST, "3");
 }
@@ -325,8 +330,8 @@ TEST(test_a_gap_does_not_lead_to_the_parent)
     delete_last(p);
     p = start(BANK, p);
     finish(p, 50);
-    refuse(p->dir, 25, 3);
-    assert_string_equal(got.choices[2].dir, before_gap->dir);
+    refuse(p->dir, 25, 2);
+    assert_string_equal(got.choices[1].dir, before_gap->dir);
     follow_choices();
     expect(before_gap->dir, 25, "2");
     expect(p->dir, 11, "1");

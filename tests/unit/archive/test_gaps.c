@@ -196,6 +196,22 @@ static bool is_ambiguous(const struct coverage *c)
     return is;
 }
 
+/* Return whether the files lack an event after the state `i`, and then go on.
+ * Another folder that continues them before this gap may be that of a copy, so
+ * a reader may ask for its path. */
+static bool has_gap(const struct coverage *c, int i)
+{
+    bool lacks = false;
+
+    while (++i <= N_EVENTS) {
+        lacks |= !c->has_event[i];
+        if (lacks && (c->has_end[i] || c->has_start[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- reading --- */
 
 static struct archive_moment moment_of(int i)
@@ -217,7 +233,6 @@ static bool read_moment(struct property *p, const char *dir,
                   (int)at.revision, rc == 0 ? "read" : em.text);
     if (rc != 0) {
         PROPERTY_CHECK(p, rc == ERR_NOT_FOUND);
-        archive_try_choices(&q, &got);
     }
     return rc == 0;
 }
@@ -277,7 +292,7 @@ static void check(struct property *p, const char *dir, const struct coverage *c)
         if (read_moment(p, dir, moment_of(i))) {
             PROPERTY_CHECK(p, is_among(side, i, i));
         } else if (reaches(c, i) && (c->has_end[i] || c->has_event[i + 1])) {
-            PROPERTY_CHECK(p, is_ambiguous(c));
+            PROPERTY_CHECK(p, is_ambiguous(c) || (is_folder && has_gap(c, i)));
             PROPERTY_CHECK(p, offers(p, side, i));
         }
     }

@@ -383,7 +383,7 @@ TEST(test_a_machine_that_was_set_back_twice)
     expect("ar/" SHOP "/1", last, "4");
     expect("ar/" SHOP "/1-2", last, "x");
     expect("ar/" SHOP "/1-3", last, "y");
-    refuse("ar/" SHOP "/1-3", at_second(180), 2);
+    refuse("ar/" SHOP "/1-3", at_second(180), 3);
     expect("ar", at_second(25), "1");
     expect("ar/" SHOP "/1-3", (struct archive_moment){.revision = 2}, "1");
     assert_int_equal(
@@ -417,7 +417,8 @@ TEST(test_a_folder_whose_origin_is_unknown)
         }
         test_row("%s is %s", path, i < 2 ? "damaged" : "missing");
         expect("ar/" SHOP "/1", last, "2");
-        refuse("ar/" SHOP "/1", (struct archive_moment){.revision = 5}, 1);
+        refuse("ar/" SHOP "/1", (struct archive_moment){.revision = 5},
+               1 + i % 2);
         xfree(path);
     }
 }
@@ -435,9 +436,9 @@ TEST(test_a_machine_before_its_folder)
     expect("ar", at_second(350), "2");
     expect("ar/" SHOP "/1", at_second(350), "2");
     refuse("ar/" SHOP "/1-2", at_second(350), 2);
-    assert_string_equal(got.choices[0].dir, "ar/" SHOP "/1-2");
-    assert_int_equal(got.choices[0].at.revision, 2);
-    assert_string_equal(got.choices[1].dir, "ar/" SHOP "/1");
+    assert_string_equal(got.choices[0].dir, "ar/" SHOP "/1");
+    assert_string_equal(got.choices[1].dir, "ar/" SHOP "/1-2");
+    assert_int_equal(got.choices[1].at.revision, 2);
     expect("ar/" SHOP "/1-2", (struct archive_moment){.revision = 2}, "1");
 }
 
@@ -554,9 +555,9 @@ TEST(test_lost_soon_after_a_restore)
     assert_true(got.is_damaged);
     assert_string_equal(got.choices[0].dir, "ar/" SHOP);
     expect("ar/" SHOP, got.choices[0].at, "shop");
-    refuse("ar/" BANK, last, 2);
+    refuse("ar/" BANK, last, 1);
     assert_string_equal(got.choices[0].dir, "ar/" SHOP);
-    assert_int_equal(got.choices[0].at.revision, 2);
+    expect("ar/" SHOP, got.choices[0].at, "shop");
 }
 
 TEST(test_changes_are_missing)

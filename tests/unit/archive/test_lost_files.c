@@ -82,7 +82,7 @@ TEST(test_a_restored_state_is_not_offered_if_its_files_are_lost)
     finish(p, 22);
     write_base(p, 30);
     finish(p, 40);
-    refuse("ar/" BANK, 25, 1);
+    refuse("ar/" BANK, 25, 2);
     follow_choices();
     expect_spans("ar/" BANK, "31-40");
 }
@@ -122,7 +122,8 @@ TEST(test_a_quiet_copy_does_not_fill_a_gap_of_the_original)
         finish(copy, second + 2);
     }
     expect(copy->dir, 18, "1");
-    refuse("ar", 18, 2);
+    refuse("ar", 18, 1);
+    assert_true(got.is_ambiguous);
 }
 
 /* Nothing shows that the process after a gap is not that of a copy. */
@@ -141,8 +142,8 @@ TEST(test_a_folder_does_not_reach_across_a_gap)
     expect(p->dir, LAST, "1");
     assert_contains(buf_cstr(&got.notes), next->dir);
     assert_int_equal(got.later.n_revisions, 1);
-    refuse(next->dir, 5, 2);
-    assert_string_equal(got.choices[1].dir, p->dir);
+    refuse(next->dir, 5, 1);
+    assert_string_equal(got.choices[0].dir, p->dir);
 }
 
 /* The member that was cut off has the older base, at the same revision. */
@@ -197,7 +198,7 @@ TEST(test_an_uncertain_time_after_a_gap_begins_no_history)
     write_base(p, 58);
     finish(p, 70);
     expect("ar", 25, "1");
-    refuse("ar", 30, 2); /* both runs claim it */
+    refuse("ar", 30, 1); /* both runs claim it */
     expect(processes[0].dir, 30, "1");
     expect("ar", LAST, "2");
 }
@@ -236,7 +237,7 @@ TEST(test_another_process_has_a_step_before_a_gap)
     finish(second, 31);
     expect_damage("ar", "1");
     assert_true(has_anna());
-    refuse(second->dir, LAST, 2);
+    refuse(second->dir, LAST, 1);
     follow_choices();
 }
 

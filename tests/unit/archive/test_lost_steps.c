@@ -107,7 +107,7 @@ TEST(test_a_folder_gets_no_state_of_a_copy_across_a_gap)
     lose_step(p, 50, AUTH_USER_ADD);
     write_base(p, 52);
     finish(p, 60);
-    refuse(p->dir, 21, 2);
+    refuse(p->dir, 21, 1);
 }
 
 TEST(test_a_view_goes_on_after_a_lost_step)

@@ -220,9 +220,16 @@ TEST(test_an_ancestor_with_a_lost_key_is_not_needed)
     finish(p, 120);
     encrypt_folder(parent, KEY_B);
     encrypt_folder(p, KEY_A);
-    expect_keyed("ar", LAST, "2");
-    assert_int_equal(read_keyed((struct archive_query){.dir = "ar"}, 21),
+    /* Only its heads show that the first cluster is related to the last. */
+    assert_int_equal(read_keyed((struct archive_query){.dir = "ar"}, LAST),
+                     ERR_NOT_FOUND);
+    assert_int_equal(got.n_choices, 2);
+    char *offered = xstrdup(got.choices[1].dir);
+
+    expect_keyed(offered, LAST, "2");
+    assert_int_equal(read_keyed((struct archive_query){.dir = offered}, 21),
                      ERR_ARCHIVE_KEY);
+    xfree(offered);
 }
 
 TEST(test_a_child_with_an_unknown_key_gives_no_older_state)
@@ -258,7 +265,7 @@ TEST(test_a_fork_with_an_unknown_key_gives_no_older_state)
                      ERR_ARCHIVE_KEY);
 }
 
-/* With both keys, the trial would yield to the later write of its parent. */
+/* With both keys, we would see the later write of its parent, and ask. */
 TEST(test_a_trial_is_not_the_last_state_if_its_parent_is_hidden)
 {
     struct process *parent = found();

@@ -70,7 +70,7 @@ TEST(test_fork_raises_the_alarm_until_it_is_moved_away)
     char *lost = set_back();
 
     rehearse(1);
-    expect_alarm("a restore would be refused");
+    expect_alarm("a restore would have to ask");
     sim_vfs_move(r->disk, lost, "aside");
     xfree(lost);
     rehearse(1);
@@ -88,7 +88,7 @@ TEST(test_other_cluster_with_the_same_urls_raises_the_alarm)
 {
     archive_rig_set_back(r, sim_vfs_new());
     rehearse(1);
-    expect_alarm("a restore would be refused");
+    expect_alarm("a restore would have to ask");
 }
 
 static void run_with_little_memory(void *ctx, bool brief,
