@@ -1,12 +1,15 @@
-/* Declarations shared by the files that implement archive.h:
+/* Declarations shared by the files that implement archive.h. Each file calls
+ * only those below it:
  *
- *    archive.c            reports problems, runs jobs and writes changes
+ *    archive.c            starts the jobs that are due, and writes changes
  *    archive_listing.c    finds where to continue, and notices missing files
  *    archive_standby.c    decides which member uploads to a bucket
- *    archive_settings.c   checks that the members use the same key
- *    archive_parent.c     records which cluster ours was restored from
  *    archive_rehearsal.c  checks that a restore would give the latest state
  *    archive_chores.c     writes bases, joins small files and deletes old ones
+ *    archive_settings.c   checks that the members use the same key
+ *    archive_parent.c     records which cluster ours was restored from
+ *    archive_jobs.c       runs jobs, and keeps track of the files they write
+ *    archive_problems.c   records and reports problems
  */
 
 #ifndef SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H
@@ -38,13 +41,19 @@ static inline bool archive_is_barred(const struct archive *a)
     return a->encrypter != 0;
 }
 
-/* --- functions in archive.c --- */
+/* --- functions in archive_problems.c --- */
 
 /* Record a problem, or clear it if `em` is NULL. We log when a problem starts
  * and when it ends. `which` must be ARCHIVE_CHANGES, ARCHIVE_BASES or
  * ARCHIVE_LISTING. */
 void archive_report(struct archive *a, enum archive_trouble which,
                     const struct errmsg *em);
+
+/* Raise or clear the problems that come with time: a hanging job, late changes,
+ * a missing base, and a recently seen clone of this node. */
+void archive_note_problems(struct archive *a);
+
+/* --- functions in archive_jobs.c --- */
 
 /* Start a job: run `work` on the job's worker, and then `done` on the event
  * loop. Both get `a` as their argument. */
