@@ -350,8 +350,8 @@ static void make_up_parent(struct new_cluster *c, const struct options *o)
 }
 
 /* Record the old cluster's id in archive.json, where the archive module looks
- * for it (src/modules/archive/shelf.c). If we do not know the id, delete the
- * file. */
+ * for it (src/modules/archive/archive_io.c). If we do not know the id, delete
+ * the file. */
 static int note_parent(const struct new_cluster *c, const struct options *o,
                        struct errmsg *em)
 {

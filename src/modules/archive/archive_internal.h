@@ -1,15 +1,15 @@
 /* Declarations shared by the files that implement archive.h. Each file calls
  * only those below it:
  *
- *    archive.c            starts the jobs that are due, and writes changes
- *    archive_listing.c    finds where to continue, and notices missing files
- *    archive_standby.c    decides which member uploads to a bucket
- *    archive_rehearsal.c  checks that a restore would give the latest state
- *    archive_chores.c     writes bases, joins small files and deletes old ones
- *    archive_settings.c   checks that the members use the same key
- *    archive_parent.c     records which cluster ours was restored from
- *    archive_jobs.c       runs jobs, and keeps track of the files they write
- *    archive_problems.c   records and reports problems
+ *    archive.c              starts the jobs that are due, and writes changes
+ *    archive_listing.c      finds where to continue, and notices missing files
+ *    archive_standby.c      decides which member uploads to a bucket
+ *    archive_rehearsal.c    checks that a restore would give the latest state
+ *    archive_maintenance.c  writes bases, joins small files, deletes old ones
+ *    archive_settings.c     checks that the members use the same key
+ *    archive_parent.c       records which cluster ours was restored from
+ *    archive_jobs.c         runs jobs, and keeps track of the files they write
+ *    archive_problems.c     records and reports problems
  */
 
 #ifndef SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H
@@ -132,9 +132,9 @@ void archive_update_parent(struct archive *a);
 /* Begin a rehearsal if one is due, or check the result of the last one. */
 void archive_rehearse(struct archive *a);
 
-/* --- functions in archive_chores.c --- */
+/* --- functions in archive_maintenance.c --- */
 
-/* Start the most urgent chore that is due. a->chores must be idle. */
-void archive_maybe_do_chore(struct archive *a);
+/* Start the most urgent maintenance that is due. Its job must be idle. */
+void archive_maybe_maintain(struct archive *a);
 
 #endif /* SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H */

@@ -176,7 +176,7 @@ static int check_keys_in_use(const struct archive *a, struct archive_job *job)
         bool is_replaced = f->until < readable && f->until < began;
 
         if (f->size == ERR_ARCHIVE_KEY && is_fresh(a, f) && !is_replaced) {
-            rc = encryption_refuse_folder(job->shelf.depot, f->name, &job->em);
+            rc = encryption_refuse_folder(job->io.depot, f->name, &job->em);
         }
     }
     archive_files_release(&files);
@@ -426,7 +426,7 @@ static void check_keys(void *arg)
 {
     struct archive *a = arg;
 
-    a->changes.rc = shelf_check_keys(&a->changes.shelf, &a->changes.em);
+    a->changes.rc = archive_io_check_keys(&a->changes.io, &a->changes.em);
 }
 
 static void on_keys_checked(void *arg)
@@ -702,7 +702,7 @@ static void take_stock(struct archive *a)
             is_of_twin(a, &f)) {
             char *folder = folder_of(f.name);
 
-            shelf_take_stock(&a->changes.shelf, folder, &a->listing, i + 1);
+            archive_io_take_stock(&a->changes.io, folder, &a->listing, i + 1);
             xfree(folder);
             return;
         }
@@ -715,12 +715,12 @@ static void list_files(void *arg)
     struct archive_job *job = listing_job(a);
 
     job->rc =
-        a->has_notes ? 0 : shelf_read_notes(&job->shelf, &a->notes, &job->em);
+        a->has_notes ? 0 : archive_io_read_notes(&job->io, &a->notes, &job->em);
     if (job->rc == 0) {
-        job->rc = shelf_list(&job->shelf, &a->listing, &job->em);
+        job->rc = archive_io_list(&job->io, &a->listing, &job->em);
     }
     if (job->rc == 0 && a->is_placing && !a->is_bucket) {
-        job->rc = shelf_sync(&job->shelf, &a->listing, &job->em);
+        job->rc = archive_io_sync(&job->io, &a->listing, &job->em);
     }
     if (job->rc == 0 && !a->is_bucket && a->must_sweep) {
         take_stock(a);
@@ -767,8 +767,7 @@ static void end_listing(struct archive *a)
 
     job->is_busy = false;
     if (a->list_ms == UINT64_MAX) {
-        a->list_ms =
-            a->now_ms + interval * (1 + job->shelf.n_listed / LIST_FILES);
+        a->list_ms = a->now_ms + interval * (1 + job->io.n_listed / LIST_FILES);
     }
     if (job->rc == 0) {
         job->rc = check_keys_in_use(a, job);
@@ -788,7 +787,7 @@ static void end_listing(struct archive *a)
         }
         a->must_list = false;
         /* For a directory, the listing job has already deleted unfinished
-         * uploads. For a bucket, a chore does that later. */
+         * uploads. For a bucket, the maintenance does that later. */
         a->must_sweep &= a->is_bucket;
         a->needs_file |= archive_has(a, ARCHIVE_CHANGES);
         archive_report(a, ARCHIVE_LISTING, NULL);
@@ -838,7 +837,7 @@ static void begin_listing(struct archive *a, struct archive_job *job)
     a->list_ms = UINT64_MAX;
     a->announced = a->uploader_revision;
     a->list_second = archive_bound_of_now(a);
-    job->shelf.first_checked = lowest_own_number(a);
+    job->io.first_checked = lowest_own_number(a);
     archive_begin_job(a, job, list_files, on_listed);
 }
 

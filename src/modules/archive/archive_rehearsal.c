@@ -144,7 +144,7 @@ static void plan_restore(void *arg)
                                     .is_member = is_url_of_member,
                                     .members = &r->urls};
 
-    r->job.rc = archive_plan_in(r->job.shelf.depot, &q, &r->plan, &r->job.em);
+    r->job.rc = archive_plan_in(r->job.io.depot, &q, &r->plan, &r->job.em);
 }
 
 static void on_planned(void *arg)
@@ -175,7 +175,7 @@ static void begin_rehearsal(struct archive *a)
     }
     r->durable = a->durable;
     r->plan = (struct archive_plan){0};
-    r->job.shelf.depot->list_max = (size_t)max_u64(
+    r->job.io.depot->list_max = (size_t)max_u64(
         a->feed.lines_max * FEEDS_PER_PLAN / FILE_BYTES, FILES_MIN);
     archive_begin_job(a, &r->job, plan_restore, on_planned);
 }

@@ -73,7 +73,7 @@ static bool yields_to(const struct archive *a, uint64_t id,
                       const struct hello_upload *u)
 {
     return (id == raftnode_leader(a->o.node) || id < a->o.id) &&
-           u->revision >= a->took_over_at && !a->chores.is_busy &&
+           u->revision >= a->took_over_at && !a->maintenance.is_busy &&
            !a->is_ahead &&
            (a->draft == DRAFT_NONE ||
             (a->draft == DRAFT_COMPLETE &&

@@ -95,7 +95,7 @@ static void run_with_little_memory(void *ctx, bool brief,
                                    void (*work)(void *arg),
                                    void (*done)(void *arg), void *arg)
 {
-    struct depot *depot = r->a.rehearsal.job.shelf.depot;
+    struct depot *depot = r->a.rehearsal.job.io.depot;
 
     assert_int_not_equal(depot->list_max, 0);
     depot->list_max = 2;

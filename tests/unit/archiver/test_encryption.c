@@ -210,7 +210,7 @@ TEST(test_a_node_without_the_key_changes_nothing)
 
 TEST(test_a_failed_listing_does_not_pass_for_a_plain_archive)
 {
-    struct shelf s = {.cluster = "new", .fs = sim_vfs_base(r->disk)};
+    struct archive_io s = {.cluster = "new", .fs = sim_vfs_base(r->disk)};
     struct depot_listing l;
 
     assert_int_equal(
@@ -219,7 +219,7 @@ TEST(test_a_failed_listing_does_not_pass_for_a_plain_archive)
         sim_vfs_fail(
             r->disk,
             (struct sim_fault){.ops = SIM_CALL_LIST, .after = k, .rc = -EIO});
-        assert_true(shelf_list(&s, &l, NULL) < 0);
+        assert_true(archive_io_list(&s, &l, NULL) < 0);
         sim_vfs_heal(r->disk);
     }
     depot_close(s.depot);

@@ -1,10 +1,10 @@
-/* Reads and writes a node's archive files (see shelf.h).
+/* Reads and writes a node's archive files (see archive_io.h).
  *
  * To join files, we concatenate their gzip streams without decompressing them.
  * If the cluster's folder has vanished, we do not create it again, because its
  * disk or network share may just be unmounted. */
 
-#include "src/modules/archive/shelf.h"
+#include "src/modules/archive/archive_io.h"
 
 #include <errno.h>
 
@@ -20,10 +20,10 @@
 #include "src/archive/outline.h"
 
 #define NOTE_PLACE  "archive-place"  /* checksum of the path DIR/CLUSTER */
-#define NOTE_PASSED "archive-passed" /* shelf_notes.passed */
+#define NOTE_PASSED "archive-passed" /* archive_io_notes.passed */
 
 #define CHUNK_BYTES (256 * KiB)
-#define LAST_FILES  16 /* how many files shelf_take_stock verifies */
+#define LAST_FILES  16 /* how many files archive_io_take_stock verifies */
 
 /* Searching for expired files keeps all names in memory. If a bucket has more
  * files than this, we first check that it allows deletions at all. */
@@ -40,7 +40,7 @@
 
 /* --- state files, and checking the archive's folder --- */
 
-static uint64_t place_sum(const struct shelf *s)
+static uint64_t place_sum(const struct archive_io *s)
 {
     const char *dir = s->depot->location;
 
@@ -50,7 +50,7 @@ static uint64_t place_sum(const struct shelf *s)
 
 /* Release 0.5 recorded its archive folder in the file NOTE_PARENT. If that
  * folder is in our depot, set s->was_there. */
-static int read_old_place(struct shelf *s, struct errmsg *em)
+static int read_old_place(struct archive_io *s, struct errmsg *em)
 {
     char *path = vfs_join(s->data_dir, NOTE_PARENT);
     uint8_t *text;
@@ -84,22 +84,22 @@ static int note_newest(void *ctx, const char *name, int64_t size,
 
 /* Scan the names of all files, and set *out to the latest time in them, or
  * 0. */
-static int scan_all(const struct shelf *s, int64_t *out, struct errmsg *em)
+static int scan_all(const struct archive_io *s, int64_t *out, struct errmsg *em)
 {
     *out = 0;
     return depot_scan(s->depot,
                       &(struct depot_scan){"", note_newest, .ctx = out}, em);
 }
 
-static int64_t newest_time(const struct shelf *s)
+static int64_t newest_time(const struct archive_io *s)
 {
     int64_t newest;
 
     return scan_all(s, &newest, NULL) == 0 ? newest : 0;
 }
 
-int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
-                     struct errmsg *em)
+int archive_io_read_notes(struct archive_io *s, struct archive_io_notes *out,
+                          struct errmsg *em)
 {
     uint64_t place = 0;
     uint64_t passed = 0;
@@ -119,7 +119,7 @@ int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
 
 /* Fail if the cluster's folder used to exist in the directory, but is now
  * missing. */
-static int check_share(const struct shelf *s, struct errmsg *em)
+static int check_share(const struct archive_io *s, struct errmsg *em)
 {
     char *path = vfs_join(s->depot->location, s->cluster);
     enum vfs_kind kind;
@@ -143,7 +143,7 @@ static int check_share(const struct shelf *s, struct errmsg *em)
     return rc;
 }
 
-static int make_folder(struct shelf *s, struct errmsg *em)
+static int make_folder(struct archive_io *s, struct errmsg *em)
 {
     int rc = check_share(s, em);
 
@@ -158,7 +158,7 @@ static int make_folder(struct shelf *s, struct errmsg *em)
 /* Fail if we have no key but another cluster in the archive is encrypted,
  * because our cluster may have been restored from it. It is not an error if we
  * may not list the other clusters, or if the directory does not exist yet. */
-static int check_keys_of_others(const struct shelf *s, struct errmsg *em)
+static int check_keys_of_others(const struct archive_io *s, struct errmsg *em)
 {
     int64_t unused;
     int rc = scan_all(s, &unused, em);
@@ -166,7 +166,8 @@ static int check_keys_of_others(const struct shelf *s, struct errmsg *em)
     return rc == -EACCES || rc == -ENOENT ? 0 : rc;
 }
 
-int shelf_list(struct shelf *s, struct depot_listing *out, struct errmsg *em)
+int archive_io_list(struct archive_io *s, struct depot_listing *out,
+                    struct errmsg *em)
 {
     struct outline_exempt own = {s->folder, s->first_checked};
     int rc = depot_is_url(s->depot->location)
@@ -201,7 +202,7 @@ static int add_folder(void *ctx, const char *name, int64_t size,
 
 /* Append the subfolders of `folder` to `out`. This fails if one of them is
  * encrypted and we have no key. */
-static int list_folders(const struct shelf *s, const char *folder,
+static int list_folders(const struct archive_io *s, const char *folder,
                         struct depot_listing *out, struct errmsg *em)
 {
     struct depot_scan scan = {folder, add_folder, out, .is_shallow = true};
@@ -209,7 +210,7 @@ static int list_folders(const struct shelf *s, const char *folder,
     return depot_scan(s->depot, &scan, em);
 }
 
-int shelf_check_keys(const struct shelf *s, struct errmsg *em)
+int archive_io_check_keys(const struct archive_io *s, struct errmsg *em)
 {
     struct depot_listing clusters = {0};
     struct depot_listing folders = {0};
@@ -227,8 +228,8 @@ int shelf_check_keys(const struct shelf *s, struct errmsg *em)
     return rc;
 }
 
-int shelf_sync(const struct shelf *s, const struct depot_listing *l,
-               struct errmsg *em)
+int archive_io_sync(const struct archive_io *s, const struct depot_listing *l,
+                    struct errmsg *em)
 {
     const char *last = "";
     int rc = 0;
@@ -250,8 +251,8 @@ int shelf_sync(const struct shelf *s, const struct depot_listing *l,
     return rc;
 }
 
-void shelf_take_stock(const struct shelf *s, const char *folder,
-                      struct depot_listing *l, size_t end)
+void archive_io_take_stock(const struct archive_io *s, const char *folder,
+                           struct depot_listing *l, size_t end)
 {
     /* We ignore errors, because leftover uploads do no harm. */
     int ignored = depot_sweep(s->depot, folder, NULL);
@@ -275,7 +276,8 @@ void shelf_take_stock(const struct shelf *s, const char *folder,
 
 /* --- files of changes --- */
 
-void shelf_compress(const struct shelf *s, struct buf *body, struct bytes lines)
+void archive_io_compress(const struct archive_io *s, struct buf *body,
+                         struct bytes lines)
 {
     /* We normally compress less when we are behind, with two exceptions. For a
      * bucket, the bottleneck is the network. And a revision that spans several
@@ -304,7 +306,7 @@ void shelf_compress(const struct shelf *s, struct buf *body, struct bytes lines)
     buf_release(&text);
 }
 
-static struct depot_upload *create(const struct shelf *s,
+static struct depot_upload *create(const struct archive_io *s,
                                    const struct own_file *file)
 {
     char *name = archive_file_name(s->folder, &file->f);
@@ -325,8 +327,9 @@ static void append(struct depot_upload *u, struct own_file *file,
     }
 }
 
-static struct depot_upload *
-begin_changes(const struct shelf *s, struct own_file *file, struct bytes head)
+static struct depot_upload *begin_changes(const struct archive_io *s,
+                                          struct own_file *file,
+                                          struct bytes head)
 {
     struct depot_upload *u = create(s, file);
     struct buf member = {0};
@@ -339,8 +342,9 @@ begin_changes(const struct shelf *s, struct own_file *file, struct bytes head)
     return u;
 }
 
-int shelf_put_changes(struct shelf *s, struct own_file *file, struct bytes head,
-                      struct bytes body, struct errmsg *em)
+int archive_io_put_changes(struct archive_io *s, struct own_file *file,
+                           struct bytes head, struct bytes body,
+                           struct errmsg *em)
 {
     int rc = s->has_folder ? 0 : make_folder(s, em);
 
@@ -359,8 +363,8 @@ int shelf_put_changes(struct shelf *s, struct own_file *file, struct bytes head,
 
 /* Read a file into `b`, and check that its size and checksum match what we
  * wrote. */
-static int get_part(const struct shelf *s, struct own_file *part, struct buf *b,
-                    struct errmsg *em)
+static int get_part(const struct archive_io *s, struct own_file *part,
+                    struct buf *b, struct errmsg *em)
 {
     char *name = archive_file_name(s->folder, &part->f);
     int rc = depot_get(s->depot, name, b, em);
@@ -379,8 +383,9 @@ static int get_part(const struct shelf *s, struct own_file *part, struct buf *b,
     return rc;
 }
 
-int shelf_join(const struct shelf *s, struct own_file *file, struct bytes head,
-               struct own_file *parts, size_t n, struct errmsg *em)
+int archive_io_join(const struct archive_io *s, struct own_file *file,
+                    struct bytes head, struct own_file *parts, size_t n,
+                    struct errmsg *em)
 {
     struct depot_upload *u = begin_changes(s, file, head);
     int rc = 0;
@@ -436,8 +441,8 @@ static int put_backup(struct gzip_writer *gzip,
     return rc;
 }
 
-int shelf_put_base(const struct shelf *s, struct own_file *file,
-                   const struct raft_snapshot *snap, struct errmsg *em)
+int archive_io_put_base(const struct archive_io *s, struct own_file *file,
+                        const struct raft_snapshot *snap, struct errmsg *em)
 {
     struct depot_upload *u = create(s, file);
     struct gzip_writer gzip;
@@ -458,7 +463,7 @@ int shelf_put_base(const struct shelf *s, struct own_file *file,
 
 /* Test whether the depot allows deletions. We try it on `due`, a file that we
  * want to delete anyway. If `due` is NULL, we use a name that never exists. */
-static int try_deletion(const struct shelf *s, const struct own_file *due,
+static int try_deletion(const struct archive_io *s, const struct own_file *due,
                         struct errmsg *em)
 {
     char *name = due != NULL ? archive_file_name(s->folder, &due->f)
@@ -470,7 +475,8 @@ static int try_deletion(const struct shelf *s, const struct own_file *due,
 }
 
 /* Search for expired files. `due` is passed on to try_deletion. */
-static int find_expired(const struct shelf *s, const struct shelf_expiry *x,
+static int find_expired(const struct archive_io *s,
+                        const struct archive_io_expiry *x,
                         const struct own_file *due, struct expired_files *out,
                         struct errmsg *em)
 {
@@ -488,8 +494,9 @@ static int find_expired(const struct shelf *s, const struct shelf_expiry *x,
                                           x->now, out, em);
 }
 
-static int delete_listed(const struct shelf *s, const struct depot_listing *l,
-                         struct shelf_expiry *x, struct errmsg *em)
+static int delete_listed(const struct archive_io *s,
+                         const struct depot_listing *l,
+                         struct archive_io_expiry *x, struct errmsg *em)
 {
     int rc = 0;
 
@@ -500,8 +507,8 @@ static int delete_listed(const struct shelf *s, const struct depot_listing *l,
     return rc;
 }
 
-int shelf_delete(const struct shelf *s, const struct own_file *files, size_t n,
-                 struct shelf_expiry *x, struct errmsg *em)
+int archive_io_delete(const struct archive_io *s, const struct own_file *files,
+                      size_t n, struct archive_io_expiry *x, struct errmsg *em)
 {
     struct expired_files expired = {0};
     int rc = 0;

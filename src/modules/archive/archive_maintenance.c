@@ -1,6 +1,6 @@
-/* The archive's background work, which we call chores: writing bases (backups
- * of all keys), joining small files into larger ones, and deleting old files.
- * Chores have their own worker, and run one at a time. See archive.h. */
+/* The archive's maintenance: writing bases (backups of all keys), joining small
+ * files into larger ones, and deleting old files. These jobs have their own
+ * worker, and run one at a time. See archive.h. */
 
 #include "src/modules/archive/archive_internal.h"
 
@@ -35,9 +35,9 @@ static const uint64_t join_ms[] = {600000, 86400000};
 static void write_base(void *arg)
 {
     struct archive *a = arg;
-    struct archive_job *job = &a->chores;
+    struct archive_job *job = &a->maintenance;
 
-    job->rc = shelf_put_base(&job->shelf, &job->file, a->snap, &job->em);
+    job->rc = archive_io_put_base(&job->io, &job->file, a->snap, &job->em);
 }
 
 static void end_base(struct archive *a)
@@ -51,18 +51,18 @@ static void on_base(void *arg)
 {
     struct archive *a = arg;
 
-    a->chores.is_busy = a->is_writing_base = false;
+    a->maintenance.is_busy = a->is_writing_base = false;
     end_base(a);
     a->base_ms = a->now_ms + BASE_PAUSE_MS;
-    if (a->chores.rc == 0) {
+    if (a->maintenance.rc == 0) {
         archive_report(a, ARCHIVE_BASES, NULL);
-        archive_add_file(a, &a->chores.file, a->n_files);
+        archive_add_file(a, &a->maintenance.file, a->n_files);
         /* The next listing shows whether the base leads to the last change. */
         a->needs_base = false;
         a->base_listings = a->n_listings;
         a->list_ms = 0;
     } else if (!a->is_stopping) {
-        archive_report(a, ARCHIVE_BASES, &a->chores.em);
+        archive_report(a, ARCHIVE_BASES, &a->maintenance.em);
     }
 }
 
@@ -114,14 +114,14 @@ static void maybe_begin_base(struct archive *a)
     p = machine_snapshot_point(a->snap);
     if (written.revision > p.revision || point_equal(written, p) ||
         point_equal(written, machine_point(a->o.node))) {
-        a->chores.file =
+        a->maintenance.file =
             (struct own_file){.f = {.is_base = true,
                                     .from = p,
                                     .to = p,
                                     .until = archive_bound_of_now(a)}};
-        archive_name_file(a, &a->chores);
+        archive_name_file(a, &a->maintenance);
         a->is_writing_base = true;
-        archive_begin_job(a, &a->chores, write_base, on_base);
+        archive_begin_job(a, &a->maintenance, write_base, on_base);
     } else if (a->lacks_base && a->feed.whole > 0 && !a->changes.is_busy) {
         /* Write the waiting changes now. The base has to wait for them, and
          * without it a restore may be impossible. */
@@ -150,10 +150,10 @@ static void notice_corruption(struct archive *a)
 
 /* Log a failed join or deletion, and pause before the next attempt. No changes
  * are lost by such a failure, so archive_problem does not report it. */
-static void warn_of_chore(struct archive *a, const char *effect)
+static void warn_of_maintenance(struct archive *a, const char *effect)
 {
     if (!a->is_stopping && !a->is_append_only) {
-        log_warn(a->o.lg, "archive: %s: %s", a->chores.em.text, effect);
+        log_warn(a->o.lg, "archive: %s: %s", a->maintenance.em.text, effect);
     }
     a->tidy_ms = a->now_ms + TIDY_PAUSE_MS;
 }
@@ -167,10 +167,10 @@ static void add_part(struct archive *a, const struct own_file *part)
 static void join_parts(void *arg)
 {
     struct archive *a = arg;
-    struct archive_job *job = &a->chores;
+    struct archive_job *job = &a->maintenance;
 
-    job->rc = shelf_join(&job->shelf, &job->file, buf_bytes(&job->head),
-                         a->parts, a->n_parts, &job->em);
+    job->rc = archive_io_join(&job->io, &job->file, buf_bytes(&job->head),
+                              a->parts, a->n_parts, &job->em);
 }
 
 static void on_joined(void *arg)
@@ -178,24 +178,24 @@ static void on_joined(void *arg)
     struct archive *a = arg;
     size_t last = a->n_files;
 
-    a->chores.is_busy = false;
+    a->maintenance.is_busy = false;
     for (size_t i = 0; i < a->n_parts; i++) {
         for (size_t at = 0; at < a->n_files; at++) {
             struct own_file *own = &a->files[at];
 
             if (own->f.number == a->parts[i].f.number) {
                 own->f.size = a->parts[i].f.size; /* 0 if it is damaged */
-                if (a->chores.rc == 0) {
+                if (a->maintenance.rc == 0) {
                     own->delete_ms = a->now_ms + PARTS_MS;
                 }
                 last = at;
             }
         }
     }
-    if (a->chores.rc == 0) {
-        archive_add_file(a, &a->chores.file, last);
+    if (a->maintenance.rc == 0) {
+        archive_add_file(a, &a->maintenance.file, last);
     } else {
-        warn_of_chore(a, "small files are joined later");
+        warn_of_maintenance(a, "small files are joined later");
         a->list_ms = 0;
     }
 }
@@ -210,7 +210,7 @@ static bool is_joinable(const struct own_file *own)
  * that follow on from it. */
 static void collect_parts(struct archive *a, size_t first)
 {
-    struct own_file *whole = &a->chores.file;
+    struct own_file *whole = &a->maintenance.file;
 
     *whole = a->files[first];
     a->n_parts = 0;
@@ -243,8 +243,8 @@ static void maybe_join(struct archive *a)
             a->now_ms >= own->put_ms + join_ms[own->n_joins]) {
             collect_parts(a, i);
             if (a->n_parts > 1) {
-                archive_name_file(a, &a->chores);
-                archive_begin_job(a, &a->chores, join_parts, on_joined);
+                archive_name_file(a, &a->maintenance);
+                archive_begin_job(a, &a->maintenance, join_parts, on_joined);
                 return;
             }
             own->n_joins++;
@@ -263,17 +263,18 @@ static void delete_files(void *arg)
 {
     struct archive *a = arg;
 
-    a->chores.rc = shelf_delete(&a->chores.shelf, a->parts, a->n_parts,
-                                &a->expiry, &a->chores.em);
+    a->maintenance.rc =
+        archive_io_delete(&a->maintenance.io, a->parts, a->n_parts, &a->expiry,
+                          &a->maintenance.em);
 }
 
 static void on_deleted(void *arg)
 {
     struct archive *a = arg;
-    int rc = a->chores.rc;
+    int rc = a->maintenance.rc;
     size_t n = 0;
 
-    a->chores.is_busy = false;
+    a->maintenance.is_busy = false;
     if (a->expiry.n_deleted > 0) {
         log_info(
             a->o.lg,
@@ -282,9 +283,10 @@ static void on_deleted(void *arg)
             a->expiry.n_deleted, a->o.dir);
     }
     if (rc < 0) {
-        warn_of_chore(a, rc == -EACCES ? "files are neither deleted nor joined "
-                                         "while deleting is forbidden"
-                                       : "old files are deleted later");
+        warn_of_maintenance(a, rc == -EACCES
+                                   ? "files are neither deleted nor joined "
+                                     "while deleting is forbidden"
+                                   : "old files are deleted later");
     }
     if (a->expiry.leftovers_rc < 0 && !a->is_stopping && !a->is_append_only) {
         log_warn(a->o.lg,
@@ -296,7 +298,7 @@ static void on_deleted(void *arg)
         a->is_append_only = rc == -EACCES;
     }
     for (size_t i = 0; i < a->n_files; i++) {
-        if (rc < 0 || !is_due_at(&a->files[i], a->chores.began_ms)) {
+        if (rc < 0 || !is_due_at(&a->files[i], a->maintenance.began_ms)) {
             a->files[n++] = a->files[i];
         }
     }
@@ -314,7 +316,7 @@ static void plan_expiry(struct archive *a)
         a->now_ms + (a->o.keep_s == 0 || a->o.keep_s > PRUNE_MAX_MS / 100
                          ? PRUNE_MAX_MS
                          : max_u64(a->o.keep_s * 100, PRUNE_MIN_MS));
-    a->expiry = (struct shelf_expiry){
+    a->expiry = (struct archive_io_expiry){
         .passed = a->passed,
         /* If the disk is full, we may not have created our own folder yet. Then
          * we use the folder that we continued from. */
@@ -330,7 +332,8 @@ static void sweep(void *arg)
 {
     struct archive *a = arg;
 
-    a->chores.rc = depot_sweep(a->chores.shelf.depot, a->head.cluster, NULL);
+    a->maintenance.rc =
+        depot_sweep(a->maintenance.io.depot, a->head.cluster, NULL);
 }
 
 /* We ignore errors here, because leftover uploads only waste space. */
@@ -338,10 +341,10 @@ static void on_swept(void *arg)
 {
     struct archive *a = arg;
 
-    a->chores.is_busy = a->must_sweep = false;
+    a->maintenance.is_busy = a->must_sweep = false;
 }
 
-void archive_maybe_do_chore(struct archive *a)
+void archive_maybe_maintain(struct archive *a)
 {
     bool is_well = !archive_has(a, ARCHIVE_CHANGES);
     bool tidies = is_well && a->now_ms >= a->tidy_ms;
@@ -352,14 +355,14 @@ void archive_maybe_do_chore(struct archive *a)
     } else {
         end_base(a);
     }
-    if (a->chores.is_busy) {
+    if (a->maintenance.is_busy) {
         return;
     }
     if (a->must_sweep && is_well && !a->stands_by && !a->must_list) {
-        archive_begin_job(a, &a->chores, sweep, on_swept);
+        archive_begin_job(a, &a->maintenance, sweep, on_swept);
         return;
     }
-    a->expiry = (struct shelf_expiry){0};
+    a->expiry = (struct archive_io_expiry){0};
     if (a->has_notes && a->now_ms >= a->prune_ms &&
         (a->n_files > 0 || a->n_failures > 0 || a->stands_by)) {
         plan_expiry(a);
@@ -374,7 +377,7 @@ void archive_maybe_do_chore(struct archive *a)
         }
     }
     if (a->n_parts > 0 || a->expiry.passed != 0) {
-        archive_begin_job(a, &a->chores, delete_files, on_deleted);
+        archive_begin_job(a, &a->maintenance, delete_files, on_deleted);
     } else if (!a->is_append_only) {
         maybe_join(a);
     }

@@ -1,12 +1,12 @@
-/* A shelf does the I/O for archive.h. It reads and writes this process's files
- * in a depot (a directory or an S3 bucket). It also keeps a few small state
- * files in the data directory, which we call *notes*.
+/* The I/O for archive.h. These functions read and write this process's files in
+ * a depot (a directory or an S3 bucket). They also keep a few small state files
+ * in the data directory, which we call *notes*.
  *
  * All functions block, so they run on workers, and each worker has its own
- * shelf. They return 0, or an error code with a message in `em`. */
+ * struct archive_io. They return 0, or an error code with a message in `em`. */
 
-#ifndef SRC_MODULES_ARCHIVE_SHELF_H
-#define SRC_MODULES_ARCHIVE_SHELF_H
+#ifndef SRC_MODULES_ARCHIVE_ARCHIVE_IO_H
+#define SRC_MODULES_ARCHIVE_ARCHIVE_IO_H
 
 #include "src/archive/file_head.h"
 #include "src/archive/names.h"
@@ -16,7 +16,7 @@ struct raft_snapshot;
 
 #define NOTE_PARENT "archive.json" /* written by src/backup/new_cluster.c */
 
-struct shelf {
+struct archive_io {
     /* The depot and the strings below belong to struct archive. */
     struct depot *depot;
     const char *cluster;  /* the cluster id, which is also its folder name */
@@ -30,8 +30,8 @@ struct shelf {
     bool was_there;
     bool has_folder; /* we created `folder`, and no write has failed since */
     uint64_t first_checked; /* lowest file number in archive.files */
-    size_t n_listed;        /* number of files that shelf_list last found */
-    size_t backlog_percent; /* how full the feed was, for shelf_compress */
+    size_t n_listed; /* number of files that archive_io_list last found */
+    size_t backlog_percent; /* how full the feed was, for archive_io_compress */
 };
 
 /* A file that this process has written, or is going to write. */
@@ -46,66 +46,71 @@ struct own_file {
 };
 
 /* State that an earlier run of this node saved in the data directory. */
-struct shelf_notes {
+struct archive_io_notes {
     int64_t passed; /* saved value of archive.passed, or 0 if unknown */
 };
 
 /* Read our saved state from the data directory, and set s->was_there. If no
  * time was saved, we use the time of the newest file in the depot. */
-MUST_CHECK int shelf_read_notes(struct shelf *s, struct shelf_notes *out,
-                                struct errmsg *em);
+MUST_CHECK int archive_io_read_notes(struct archive_io *s,
+                                     struct archive_io_notes *out,
+                                     struct errmsg *em);
 
 /* List the cluster's files. Fails if the cluster's folder used to exist in the
  * directory and is now missing, or if the archive is encrypted and we have no
  * key. For a large bucket, consecutive files are merged into one entry
  * (src/archive/outline.h). */
-MUST_CHECK int shelf_list(struct shelf *s, struct depot_listing *out,
-                          struct errmsg *em);
+MUST_CHECK int archive_io_list(struct archive_io *s, struct depot_listing *out,
+                               struct errmsg *em);
 
 /* Return ERR_ARCHIVE_KEY if the bucket is encrypted and we have no key. This is
- * much quicker than shelf_list, because we only look at folder names. It takes
- * a single request, unless the cluster is new. */
-MUST_CHECK int shelf_check_keys(const struct shelf *s, struct errmsg *em);
+ * much quicker than archive_io_list, because we only look at folder names. It
+ * takes a single request, unless the cluster is new. */
+MUST_CHECK int archive_io_check_keys(const struct archive_io *s,
+                                     struct errmsg *em);
 
 /* Sync the folders that contain the listed files. The process that wrote them
  * may have been killed before it could do so. This is only for directories. */
-MUST_CHECK int shelf_sync(const struct shelf *s, const struct depot_listing *l,
-                          struct errmsg *em);
+MUST_CHECK int archive_io_sync(const struct archive_io *s,
+                               const struct depot_listing *l,
+                               struct errmsg *em);
 
 /* Clean up after an earlier process: delete its unfinished uploads in `folder`,
  * and verify the last few files of changes before index `end` in the listing.
  * If a file is damaged, we set its size in the listing to 0. */
-void shelf_take_stock(const struct shelf *s, const char *folder,
-                      struct depot_listing *l, size_t end);
+void archive_io_take_stock(const struct archive_io *s, const char *folder,
+                           struct depot_listing *l, size_t end);
 
 /* Convert `lines` (from line_pack) to JSON, compress them, and append the
  * result to `body`. */
-void shelf_compress(const struct shelf *s, struct buf *body,
-                    struct bytes lines);
+void archive_io_compress(const struct archive_io *s, struct buf *body,
+                         struct bytes lines);
 
 /* Write a file of changes. `head` is the header as text, and `body` is the
- * output of shelf_compress. We store the file's size, header size and checksum
- * in *file. */
-MUST_CHECK int shelf_put_changes(struct shelf *s, struct own_file *file,
-                                 struct bytes head, struct bytes body,
-                                 struct errmsg *em);
+ * output of archive_io_compress. We store the file's size, header size and
+ * checksum in *file. */
+MUST_CHECK int archive_io_put_changes(struct archive_io *s,
+                                      struct own_file *file, struct bytes head,
+                                      struct bytes body, struct errmsg *em);
 
 /* Join `n` consecutive files into one new file, and fill in *file as
- * shelf_put_changes does. If one of the parts is damaged, we set its size to 0
- * and return ERR_DAMAGED. */
-MUST_CHECK int shelf_join(const struct shelf *s, struct own_file *file,
-                          struct bytes head, struct own_file *parts, size_t n,
-                          struct errmsg *em);
+ * archive_io_put_changes does. If one of the parts is damaged, we set its size
+ * to 0 and return ERR_DAMAGED. */
+MUST_CHECK int archive_io_join(const struct archive_io *s,
+                               struct own_file *file, struct bytes head,
+                               struct own_file *parts, size_t n,
+                               struct errmsg *em);
 
 /* Write `snap` to the archive as a compressed backup file, and store its size
  * in *file. */
-MUST_CHECK int shelf_put_base(const struct shelf *s, struct own_file *file,
-                              const struct raft_snapshot *snap,
-                              struct errmsg *em);
+MUST_CHECK int archive_io_put_base(const struct archive_io *s,
+                                   struct own_file *file,
+                                   const struct raft_snapshot *snap,
+                                   struct errmsg *em);
 
 /* Parameters and results of a search for expired files (see
  * archive_expired_files). */
-struct shelf_expiry {
+struct archive_io_expiry {
     int64_t passed;     /* time to save in the notes; 0 to save nothing */
     const char *folder; /* if NULL, we save `passed` but do not search */
     uint64_t keep_s;
@@ -121,8 +126,9 @@ struct shelf_expiry {
 
 /* Delete `n` of our own files. Also search for expired files and delete them,
  * if `x` asks for that. */
-MUST_CHECK int shelf_delete(const struct shelf *s, const struct own_file *files,
-                            size_t n, struct shelf_expiry *x,
-                            struct errmsg *em);
+MUST_CHECK int archive_io_delete(const struct archive_io *s,
+                                 const struct own_file *files, size_t n,
+                                 struct archive_io_expiry *x,
+                                 struct errmsg *em);
 
-#endif /* SRC_MODULES_ARCHIVE_SHELF_H */
+#endif /* SRC_MODULES_ARCHIVE_ARCHIVE_IO_H */
