@@ -188,9 +188,6 @@ struct cli_command {
     /* Print the URL to stderr first, because the command deletes or restores
      * data. */
     bool names_cluster;
-    /* Refuse a member of an old release first, because it might misread the
-     * command's requests without reporting an error. */
-    bool checks_release;
     /* The command may run or wait for a long time, and needs little memory. We
      * do not guard that, because others in its container may grow meanwhile. */
     bool runs_for_long;

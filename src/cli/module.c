@@ -17,7 +17,6 @@
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
 #include "src/client/real_etcd.h"
-#include "src/client/survey.h"
 #include "src/os/memory_guard.h"
 #include "src/server/secrets.h"
 #include "src/server/typo.h"
@@ -103,10 +102,6 @@ static int run_with_url(struct command_line *line, struct errmsg *em)
                  ? member_find_id(&line->to, line->words[1], &line->ids[1], em)
                  : 0;
 
-    /* With --follow, a command waits for a member, and checks that one. */
-    if (rc == 0 && c->checks_release && !line->follow) {
-        rc = survey_check_release(&line->to, em);
-    }
     rc = rc < 0 ? rc : c->with_url(line, em);
     if (c->on_etcd != NULL && real_etcd_has_refused(&line->to, rc)) {
         return errmsg_text(em, ERR_REFUSED,

@@ -10,7 +10,6 @@
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/line_splitter.h"
-#include "src/client/survey.h"
 
 /* Our watches have a line at least every 15 s, even if no key changes. */
 #define PREFIX_SILENCE_MS 20000
@@ -92,11 +91,10 @@ static int try_revision(void *ctx, struct errmsg *em)
 {
     struct follow *f = ctx;
     struct endpoint to = f->cluster->to;
-    int rc = f->revision == 0 ? survey_check_release(&to, em) : 0;
 
     f->position = (struct log_position){};
     to.position = &f->position;
-    return rc < 0 ? rc : key_revision(&to, f->keys[0], &f->revision, em);
+    return key_revision(&to, f->keys[0], &f->revision, em);
 }
 
 int follow_prefix_from_now(struct follow *f, struct errmsg *em)

@@ -132,15 +132,6 @@ struct survey {
 MUST_CHECK int survey_take(const struct endpoint *to, uint64_t patience_ms,
                            struct survey *out, struct errmsg *em);
 
-/* Refuse a member whose release is too old. It would ignore the header fields
- * that it does not know, so we might list, export or undo the wrong keys.
- *
- * If the server does not tell us its release, we carry on, because the
- * command's own request will show what is wrong. We only give up if it does not
- * respond, so that the user does not wait for two timeouts. */
-MUST_CHECK int survey_check_release(const struct endpoint *to,
-                                    struct errmsg *em);
-
 /* Build a survey from `page`. We ignore any peer status that already appeared
  * in the earlier page `first`, which may be empty. Returns false if `page`
  * lacks the asked member's status. Release *out in either case. */

@@ -121,21 +121,3 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
     http_answer_release(&page);
     return rc;
 }
-
-int survey_check_release(const struct endpoint *to, struct errmsg *em)
-{
-    struct survey s;
-    struct errmsg why;
-    int rc = survey_take(to, 0, &s, &why);
-
-    if (rc == 0) {
-        rc = node_status_check_release(s.own, to->url, em);
-    } else if (rc == ERR_TIMED_OUT || rc == UV_ETIMEDOUT ||
-               rc == ERR_NOT_SENT) {
-        *em = why;
-    } else {
-        rc = 0;
-    }
-    survey_release(&s);
-    return rc;
-}

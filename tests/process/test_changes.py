@@ -381,8 +381,6 @@ class Follow(unittest.TestCase):
         def respond(request):
             if request.command != "GET":
                 request.reply(501)
-            elif "cluster+json" in request.headers.get("Accept", ""):
-                answer_as_member(request, 404, "there is no page with the release\n")
             elif not responses:
                 answer_as_member(request, 410, "the history does not go back to this moment\n")
             else:

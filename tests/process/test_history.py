@@ -122,8 +122,6 @@ class Clock(unittest.TestCase):
                 answer_as_member(request, status, "try later\n")
         elif request.path == "/times":
             answer_as_member(request, 200, json.dumps(dict(self.times, revision=1, oldest=0, rows=[[1, 2]])))
-        elif "cluster+json" in request.headers.get("Accept", ""):
-            answer_as_member(request, 404, "there is no page with the release\n")
         elif request.command == "GET" and request.headers["X-Revision"] == "10m":
             answer_as_member(request, 409, "a clock was wrong\n")
         elif request.path == "/debug/vars":  # a command that has failed checks whether this is etcd

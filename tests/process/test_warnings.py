@@ -149,36 +149,3 @@ class OtherNodes(unittest.TestCase):
         """A new node has none until it has applied the entries that add them."""
         url = self.serve([])
         self.assertIn("waiting: %s is starting" % url, command("status", url, "--wait", "--timeout", "2s", status=1))
-
-    def serve_release(self, version):
-        own = {
-            "id": 1,
-            "version": version,
-            "role": "leader",
-            "leader": 1,
-            "term": 2,
-            "healthy": True,
-            "members": [{"id": 1, "url": "http://127.0.0.1:1", "role": "voter"}],
-        }
-        return self.serve([{"id": "1", "status": json.dumps(own)}])
-
-    def test_release_before_0_8_is_refused(self):
-        """Such a member ignores what it does not know, so a command might get the wrong keys."""
-        url = self.serve_release("0.7.0")
-        for name, *words in (
-            ("ls",),
-            ("watch", "a"),
-            ("changes",),
-            ("blame", "/a"),
-            ("export",),
-            ("undo", "a", "--to", "5", "--yes"),
-            ("status", "--wait"),
-        ):
-            with self.subTest(name):
-                self.assertIn(url + " runs a release before 0.8", command(name, url, *words, status=1))
-
-    def test_later_releases_are_asked_for_their_keys(self):
-        """The fake node then fails, because it sends its page instead of a list."""
-        for version in ("0.8.0", "0.10.0", "1.0.0", "unknown"):
-            with self.subTest(version):
-                self.assertIn("is not from a member", command("ls", self.serve_release(version), status=1))

@@ -80,7 +80,6 @@ static int survey_any(const struct command_line *c, bool skips_silent,
             continue;
         }
         rc = survey_take(&to, SURVEY_MS, &s, em);
-        rc = rc < 0 ? rc : node_status_check_release(s.own, to.url, em);
         if (tells_more(r, &s, rc)) {
             survey_add_listed(&s, &r->s);
             survey_release(&r->s);

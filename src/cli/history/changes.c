@@ -23,7 +23,6 @@
 #include "src/client/follow.h"
 #include "src/client/json_field.h"
 #include "src/client/key_calls.h"
-#include "src/client/survey.h"
 #include "src/kv/difference.h"
 #include "src/os/private_stdout.h"
 
@@ -574,10 +573,9 @@ struct following {
 static int try_period(void *ctx, struct errmsg *em)
 {
     struct following *w = ctx;
-    int rc = survey_check_release(&w->cluster.to, em);
 
     w->at.to = w->cluster.to;
-    return rc < 0 ? rc : history_period(&w->at, &w->period, em);
+    return history_period(&w->at, &w->period, em);
 }
 
 /* Implements follow_source. We poll instead of using a watch, because watch
