@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/client/json_field.h"
 
 /* A waiting node can send a longer explanation than a struct errmsg holds. We
  * must not truncate it, because it may end with a command to run. So if a text

@@ -3,8 +3,8 @@
 
 #include "src/client/event_stream.h"
 
+#include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/client/json_field.h"
 
 /* Remove `name` from the front of *line, if it is there. */
 static bool take_name(struct bytes *line, const char *name)

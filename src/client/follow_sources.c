@@ -3,11 +3,11 @@
 
 #include <inttypes.h>
 
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/client/error_text.h"
 #include "src/client/event_stream.h"
 #include "src/client/follow.h"
-#include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/line_splitter.h"
 

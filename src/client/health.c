@@ -4,10 +4,10 @@
 
 #include "src/client/health.h"
 
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
-#include "src/client/json_field.h"
 #include "src/client/real_etcd.h"
 
 /* Extract the reason for a failed check from a /health or /livez response into

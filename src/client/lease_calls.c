@@ -4,8 +4,8 @@
 
 #include <inttypes.h>
 
+#include "src/base/json_field.h"
 #include "src/client/error_text.h"
-#include "src/client/json_field.h"
 
 int lease_call_grant(const struct endpoint *to, uint64_t ttl_s,
                      struct granted_lease *out, struct errmsg *em)

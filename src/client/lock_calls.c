@@ -5,8 +5,8 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/lease_calls.h"
 #include "src/kv/kvstore.h"

@@ -5,10 +5,10 @@
 #include <ctype.h>
 
 #include "src/base/json.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/client/error_text.h"
 #include "src/client/http_exchange.h"
-#include "src/client/json_field.h"
 
 int login_init(struct login *l, const char *user, const char *password,
                struct errmsg *em)

@@ -5,8 +5,8 @@
 
 #include "src/client/real_etcd.h"
 
+#include "src/base/json_field.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/json_field.h"
 
 bool real_etcd_is_at(const struct endpoint *to)
 {

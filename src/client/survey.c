@@ -7,8 +7,8 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/client/json_field.h"
 
 /* An object in the page's array "members". */
 struct page_item {

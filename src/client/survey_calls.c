@@ -5,9 +5,9 @@
 
 #include <uv.h>
 
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/json_field.h"
 #include "src/client/login.h"
 
 /* Our first request makes the member ask its peers, and nearby ones answer

@@ -8,8 +8,8 @@
 #include <inttypes.h>
 
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/client/json_field.h"
 #include "src/verdict/member_lists.h"
 
 /* The names of the nodes that one piece of advice is about. */

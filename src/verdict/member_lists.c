@@ -4,8 +4,8 @@
 #include "src/verdict/member_lists.h"
 
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/client/json_field.h"
 
 struct seat_list member_lists_read(const struct node_status *st)
 {

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 
 #include "src/archive/survivor.h"
-#include "src/client/json_field.h"
+#include "src/base/json_field.h"
 #include "src/os/time_text.h"
 
 /* A time that a member has reported. We compute its age with that member's

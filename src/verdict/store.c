@@ -5,8 +5,8 @@
 
 #include <inttypes.h>
 
+#include "src/base/json_field.h"
 #include "src/base/size_text.h"
-#include "src/client/json_field.h"
 
 #define FULL    "the store is full"
 #define REFUSED "Writes that add data are refused."

@@ -6,8 +6,8 @@
 
 #include "src/base/alloc.h"
 #include "src/base/json.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/client/json_field.h"
 #include "src/verdict/verdict.h"
 
 /* Append a comma, and a field whose value is a string. */

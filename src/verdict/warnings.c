@@ -5,8 +5,8 @@
 #include "src/verdict/parts.h"
 
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/client/json_field.h"
 #include "src/verdict/member_lists.h"
 
 /* --- the warnings that the members report --- */

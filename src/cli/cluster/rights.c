@@ -7,11 +7,11 @@
 #include <stdio.h>
 
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
 #include "src/cli/commands.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/json_field.h"
 #include "src/modules/tls/secret.h"
 #include "src/modules/tls/tls.h"
 #include "src/net/gate.h"

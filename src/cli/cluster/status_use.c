@@ -6,11 +6,11 @@
 
 #include <inttypes.h>
 
+#include "src/base/json_field.h"
 #include "src/base/size_text.h"
 #include "src/base/text.h"
 #include "src/cli/common/key_text.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/json_field.h"
 
 /* Return the JSON array of a member's clients, or an empty string if we don't
  * have it. For the member that we asked directly, the array is in its response

@@ -15,6 +15,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/cli/cluster/rights.h"
 #include "src/cli/cluster/user_calls.h"
@@ -24,7 +25,6 @@
 #include "src/cli/commands.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/json_field.h"
 #include "src/modules/tls/pem_text.h"
 #include "src/modules/tls/secret.h"
 #include "src/modules/tls/tls.h"

@@ -4,9 +4,9 @@
 
 #include "src/base/alloc.h"
 #include "src/base/json.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/json_field.h"
 
 int user_post(const struct command_line *c, const char *method,
               struct buf *body, enum refusal *why, struct errmsg *em)

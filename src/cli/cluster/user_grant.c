@@ -7,12 +7,12 @@
 #include <stdio.h>
 
 #include "src/base/json.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/cli/cluster/user_calls.h"
 #include "src/cli/cluster/user_members.h"
 #include "src/cli/cluster/user_rights.h"
 #include "src/cli/commands.h"
-#include "src/client/json_field.h"
 #include "src/kv/prefix_rights.h"
 
 struct change {

@@ -5,10 +5,10 @@
 #include <ctype.h>
 
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/json_field.h"
 #include "src/client/survey.h"
 
 #define AWAIT_MS 1000 /* for each member */

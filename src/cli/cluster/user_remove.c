@@ -4,12 +4,12 @@
 
 #include "src/base/alloc.h"
 #include "src/base/endian.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/cli/cluster/rights.h"
 #include "src/cli/cluster/user_calls.h"
 #include "src/cli/cluster/user_members.h"
 #include "src/cli/commands.h"
-#include "src/client/json_field.h"
 #include "src/kv/users.h"
 
 static bool parse_file_id(const char *text, uint8_t out[USER_FILE_ID_BYTES])

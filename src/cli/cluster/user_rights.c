@@ -4,11 +4,11 @@
 #include "src/cli/cluster/user_rights.h"
 
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/cli/cluster/user_calls.h"
 #include "src/cli/common/key_prefix.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/json_field.h"
 #include "src/kv/prefix_rights.h"
 
 static struct role *role_named(struct user_rights *r, const char *name)

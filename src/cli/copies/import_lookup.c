@@ -8,9 +8,9 @@
 #include <inttypes.h>
 
 #include "src/base/bounds.h"
+#include "src/base/json_field.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/copies/import_plan.h"
-#include "src/client/json_field.h"
 #include "src/kv/kvstore.h"
 
 /* The most that we ask for with one request. We estimate the bytes from the

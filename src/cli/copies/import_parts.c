@@ -10,12 +10,12 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
+#include "src/base/json_field.h"
 #include "src/base/size_text.h"
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/common/progress_line.h"
-#include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/real_etcd.h"
 #include "src/client/lease_calls.h"

@@ -14,13 +14,13 @@
 #include <uv.h>
 
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/map.h"
 #include "src/base/text.h"
 #include "src/cli/common/archive_moment.h"
 #include "src/cli/common/import_batch.h"
 #include "src/cli/history/undo.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/lease_calls.h"
 #include "src/kv/difference.h"

@@ -9,6 +9,7 @@
 #include "httpapi/change_json.h"
 #include "httpapi/pair_json.h"
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/change_text.h"
@@ -18,7 +19,6 @@
 #include "src/cli/history/changes.h"
 #include "src/cli/history/line_blame.h"
 #include "src/cli/terminal.h"
-#include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/os/time_text.h"
 

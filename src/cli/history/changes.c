@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/archive_moment.h"
@@ -21,7 +22,6 @@
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/follow.h"
-#include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/kv/difference.h"
 #include "src/os/private_stdout.h"

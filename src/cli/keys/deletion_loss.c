@@ -5,10 +5,10 @@
 
 #include <inttypes.h>
 
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/cli/common/change_line.h"
 #include "src/cli/common/key_text.h"
-#include "src/client/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/real_etcd.h"
 #include "src/kv/space.h"

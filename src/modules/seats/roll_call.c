@@ -14,7 +14,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/json.h"
-#include "src/client/json_field.h"
+#include "src/base/json_field.h"
 #include "src/node/services.h"
 #include "transport/transport.h"
 

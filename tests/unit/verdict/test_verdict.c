@@ -6,8 +6,8 @@
 #include "src/verdict/verdict.h"
 
 #include "src/base/json.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/client/json_field.h"
 #include "src/verdict/verdict_json.h"
 #include "tests/lib/test.h"
 

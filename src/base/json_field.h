@@ -4,8 +4,8 @@
  * missing or invalid value is empty, so you can nest lookups without checking
  * each one. */
 
-#ifndef SRC_CLIENT_JSON_FIELD_H
-#define SRC_CLIENT_JSON_FIELD_H
+#ifndef SRC_BASE_JSON_FIELD_H
+#define SRC_BASE_JSON_FIELD_H
 
 #include "src/base/buf.h"
 
@@ -65,4 +65,4 @@ bool json_field_take_item(struct bytes *array, struct bytes *out);
 void json_field_put_base64(struct buf *b, const char *before, const char *name,
                            struct bytes v);
 
-#endif /* SRC_CLIENT_JSON_FIELD_H */
+#endif /* SRC_BASE_JSON_FIELD_H */

@@ -1,7 +1,7 @@
 /* See json_field.h. We build no tree. Even an index has only the fields at the
  * top of its object. */
 
-#include "src/client/json_field.h"
+#include "src/base/json_field.h"
 
 #include "src/base/alloc.h"
 #include "src/base/json.h"
@@ -12,7 +12,7 @@ struct lookup {
     struct bytes value;
 };
 
-static int take_value(struct json_reader *r, struct bytes *out)
+static int take_json_text(struct json_reader *r, struct bytes *out)
 {
     int rc;
 
@@ -27,7 +27,7 @@ static int take_field(struct json_reader *r, void *ctx)
 {
     struct lookup *l = ctx;
 
-    return text_is(buf_bytes(&r->text), l->name) ? take_value(r, &l->value)
+    return text_is(buf_bytes(&r->text), l->name) ? take_json_text(r, &l->value)
                                                  : json_skip_value(r, NULL);
 }
 
@@ -124,13 +124,13 @@ struct json_index_entry {
     struct bytes value;
 };
 
-static int take_entry(struct json_reader *r, void *ctx)
+static int index_field(struct json_reader *r, void *ctx)
 {
     struct json_index *ix = ctx;
     struct json_index_entry e = {ix->names.len, r->text.len, {0}};
     int rc = buf_append(&ix->names, r->text.data, r->text.len);
 
-    rc = rc < 0 ? rc : take_value(r, &e.value);
+    rc = rc < 0 ? rc : take_json_text(r, &e.value);
     if (rc == 0) {
         ix->entries = xgrow(ix->entries, &ix->cap, ix->n + 1, sizeof(e));
         ix->entries[ix->n++] = e;
@@ -144,7 +144,7 @@ void json_index_read(struct bytes object, struct json_index *out)
 
     *out = (struct json_index){0};
     json_init(&r, object.len > 0 ? object : text_bytes(""), NULL);
-    if (json_take_items(&r, "{}", take_entry, out) != 0) {
+    if (json_take_items(&r, "{}", index_field, out) != 0) {
         json_index_release(out);
     }
     json_release(&r);
@@ -181,7 +181,8 @@ bool json_field_take_item(struct bytes *array, struct bytes *out)
     bool ok;
 
     json_init(&r, array->len > 0 ? *array : text_bytes(""), NULL);
-    ok = (json_take(&r, '[') || json_take(&r, ',')) && take_value(&r, out) == 0;
+    ok = (json_take(&r, '[') || json_take(&r, ',')) &&
+         take_json_text(&r, out) == 0;
     *array = (struct bytes){r.p, (size_t)(r.end - r.p)};
     json_release(&r);
     return ok;

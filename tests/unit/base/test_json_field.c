@@ -1,7 +1,7 @@
 /* Goal: an index finds exactly what json_field finds. Method: look up the same
  * names in both ways, in valid and in invalid objects. */
 
-#include "src/client/json_field.h"
+#include "src/base/json_field.h"
 
 #include "src/base/text.h"
 #include "tests/lib/test.h"
