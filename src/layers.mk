@@ -37,10 +37,10 @@ USES_depot     := base os net tls $(patsubst %,src/server/%.h,flag secrets text_
 USES_backup    := base proto os node kv machine net depot src/server/advice.h src/server/options.h
 USES_archive   := base proto os kv backup depot httpapi/pair_json.h
 USES_seats     := base proto os wal node kv machine net archive backup depot src/server/options.h
-USES_client    := base proto os kv net rpc tls httpapi/spellings.h \
+USES_client    := base proto os kv net rpc tls verdict httpapi/spellings.h \
                   httpapi/foreign_paths.h httpapi/log_position.h httpapi/page_paths.h \
                   $(patsubst %,src/server/%.h,flag options secrets text_file)
-USES_verdict   := base client src/os/time_text.h src/archive/survivor.h src/seats/list.h
+USES_verdict   := base src/net/addr.h src/os/time_text.h src/archive/survivor.h src/seats/list.h
 
 # Modules of the server.
 USES_tls       := base os net host server
@@ -51,7 +51,7 @@ USES_changes   := base proto node kv machine net httpapi server
 USES_pages     := base proto raft node kv machine net transport httpapi server verdict \
                   src/os/time_text.h src/modules/etcdapi/version.h
 USES_etcdflags := base proto os wal snap node kv machine net server backup client \
-                  src/modules/etcdapi/version.h
+                  src/modules/etcdapi/version.h src/verdict/node_status.h
 USES_archiver  := base proto os node kv machine host server archive backup depot
 USES_protection := base proto os node kv machine net host server
 USES_trial     := base proto os machine host server backup
@@ -59,7 +59,7 @@ USES_seating   := base os node net transport host server browser client init pag
                   src/backup/local_host.h src/depot/age_keys.h
 USES_init      := base proto node net transport server
 USES_compress  := base server
-USES_join      := base proto os wal node server client
+USES_join      := base proto os wal node server client src/verdict/node_status.h
 
 # The commands.
 USES_cli       := base proto os wal node kv net httpapi server archive backup client depot verdict \

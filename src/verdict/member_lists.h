@@ -1,12 +1,12 @@
 /* Each node has its own --members list, and the lists can differ, for example
  * after a machine was replaced. These functions compare the lists in a survey
- * (src/client/survey.h) with each other and with the cluster's actual
+ * (src/verdict/survey.h) with each other and with the cluster's actual
  * members. */
 
 #ifndef SRC_VERDICT_MEMBER_LISTS_H
 #define SRC_VERDICT_MEMBER_LISTS_H
 
-#include "src/client/survey.h"
+#include "src/verdict/survey.h"
 #include "src/seats/list.h"
 
 /* Return the --members list from a node's status. The caller must release it.

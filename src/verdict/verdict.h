@@ -2,7 +2,7 @@
  * how each member is doing, and what to do now. `raftexample status` and the
  * web pages only display it, so they cannot disagree.
  *
- * It is a pure function of a survey (src/client/survey.h), which has what one
+ * It is a pure function of a survey (src/verdict/survey.h), which has what one
  * node knows. The node computes it for its web pages (verdict_json.h). The
  * command computes it from the same page, so it also works with a node of an
  * earlier release.
@@ -12,7 +12,7 @@
 #ifndef SRC_VERDICT_VERDICT_H
 #define SRC_VERDICT_VERDICT_H
 
-#include "src/client/survey.h"
+#include "src/verdict/survey.h"
 
 enum verdict_severity {
     VERDICT_GOOD,

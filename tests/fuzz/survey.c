@@ -2,7 +2,7 @@
  * a terminal would execute, no safe restart without a leader, and no good
  * headline unless all members are up. Method: the input is the response. */
 
-#include "src/client/survey.h"
+#include "src/verdict/survey.h"
 
 #include "src/base/text.h"
 #include "src/verdict/verdict.h"

@@ -21,7 +21,7 @@
 #include "src/base/text.h"
 #include "src/cli/common/key_text.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/survey.h"
+#include "src/client/status_calls.h"
 
 #define POLL_MS 300
 

@@ -19,9 +19,10 @@
 
 #include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/verdict/member_lists.h"
 #include "src/cli/commands.h"
 #include "src/client/cluster_calls.h"
+#include "src/client/status_calls.h"
+#include "src/verdict/member_lists.h"
 
 #define POLL_MS  300
 #define RETRY_MS 60000 /* time limit while no leader responds */

@@ -1,6 +1,6 @@
 /* `raftexample status` shows whether the members are up, and which of them may
  * be restarted. It takes a survey, in which one member collects the status of
- * all the others (src/client/survey.h), and prints the verdict on it
+ * all the others (src/verdict/survey.h), and prints the verdict on it
  * (src/verdict/verdict.h). status_use.c adds who uses the store. */
 
 #include <inttypes.h>
@@ -19,6 +19,7 @@
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
 #include "src/client/health.h"
+#include "src/client/status_calls.h"
 #include "src/os/time_text.h"
 #include "src/verdict/verdict.h"
 #include "src/verdict/verdict_json.h"

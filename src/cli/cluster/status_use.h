@@ -3,7 +3,9 @@
 #ifndef SRC_CLI_CLUSTER_STATUS_USE_H
 #define SRC_CLI_CLUSTER_STATUS_USE_H
 
-#include "src/client/survey.h"
+#include "src/verdict/survey.h"
+
+struct endpoint;
 
 /* Append the largest prefixes, the number of leases, and each member's watches
  * and clients. The output is either tables, or JSON fields that each start with

@@ -9,7 +9,7 @@
 #include "src/base/text.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/survey.h"
+#include "src/client/status_calls.h"
 
 #define AWAIT_MS 1000 /* for each member */
 

@@ -11,7 +11,7 @@
 #include "proto/hello.h"
 #include "src/base/log.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/node_status.h"
+#include "src/client/status_calls.h"
 #include "src/node/peer_list.h"
 #include "src/os/vfs.h"
 #include "src/server/advice.h"

@@ -2,7 +2,7 @@
  * but keeps further details in separate objects that are keyed by member id. We
  * merge both into struct listed_member. */
 
-#include "src/client/node_status.h"
+#include "src/verdict/node_status.h"
 
 #include <inttypes.h>
 
@@ -52,7 +52,7 @@ static struct listed_member read_member(struct bytes item)
     return m;
 }
 
-void client_read_members(struct bytes json, struct node_status *out)
+void node_status_read_members(struct bytes json, struct node_status *out)
 {
     struct bytes item;
     size_t cap = 0;
@@ -97,14 +97,14 @@ struct bytes node_status_field(const struct node_status *st, const char *name)
     return json_index_find(&st->fields, name);
 }
 
-bool client_read_status(struct bytes json, struct node_status *out)
+bool node_status_read(struct bytes json, struct node_status *out)
 {
     struct buf copy = {0};
     struct json_index fields;
 
     buf_append(&copy, json.data, json.len);
     json_index_read(buf_bytes(&copy), &fields);
-    client_read_members(json_index_find(&fields, "members"), out);
+    node_status_read_members(json_index_find(&fields, "members"), out);
     out->json = copy;
     out->fields = fields;
     read_details(out);
@@ -125,21 +125,6 @@ bool client_read_status(struct bytes json, struct node_status *out)
     read_label(out->has_seat, node_status_field(out, "name"), out->id,
                out->label);
     return out->id != 0 && out->n_members > 0;
-}
-
-bool client_get_status(const struct endpoint *to, uint64_t silence_ms,
-                       struct node_status *out)
-{
-    const struct http_call c = {
-        .method = "GET", .target = "/status", .silence_ms = silence_ms};
-    struct http_answer a;
-    bool ok;
-
-    *out = (struct node_status){0};
-    ok = http_call(to, &c, &a, NULL) == 0 && a.status == 200 &&
-         client_read_status(buf_bytes(&a.body), out);
-    http_answer_release(&a);
-    return ok;
 }
 
 bool node_status_warns(const struct node_status *st, enum warning_code code)

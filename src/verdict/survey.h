@@ -12,10 +12,10 @@
  * peer's status only once it has changed. A fresh status always differs,
  * because it contains the uptime. */
 
-#ifndef SRC_CLIENT_SURVEY_H
-#define SRC_CLIENT_SURVEY_H
+#ifndef SRC_VERDICT_SURVEY_H
+#define SRC_VERDICT_SURVEY_H
 
-#include "src/client/node_status.h"
+#include "src/verdict/node_status.h"
 
 enum survey_state {
     SURVEY_UP,
@@ -114,23 +114,9 @@ struct survey {
     bool is_complete; /* we are not waiting for any more statuses */
 };
 
-/* The longest time that a survey can need. A member polls its peers at least
- * every second, and waits up to 2 s for their responses. */
-#define SURVEY_MS 3500
-
 /* A status is overdue at this age, because the next one should have come a
  * second ago. */
 #define SURVEY_OVERDUE_MS 2000
-
-/* Ask the member at `to`, and wait up to `patience_ms` for fresh statuses from
- * the others. If that is 0, only the roles are reliable. Release *out even
- * after an error.
- *
- * Returns ERR_PENDING if the member is still starting, and otherwise fails like
- * cluster_call. A node that is still waiting for the others in --members also
- * gives an error, but we fill in out->wait and out->listed. */
-MUST_CHECK int survey_take(const struct endpoint *to, uint64_t patience_ms,
-                           struct survey *out, struct errmsg *em);
 
 /* Build a survey from `page`. We ignore any peer status that already appeared
  * in the earlier page `first`, which may be empty. Returns false if `page`
@@ -149,4 +135,4 @@ void survey_add_listed(struct survey *s, const struct survey *other);
 
 void survey_release(struct survey *s);
 
-#endif /* SRC_CLIENT_SURVEY_H */
+#endif /* SRC_VERDICT_SURVEY_H */

@@ -1,7 +1,7 @@
 /* Works out the state of each member from a cluster page (see survey.h). This
  * code does no I/O. */
 
-#include "src/client/survey.h"
+#include "src/verdict/survey.h"
 
 #include <inttypes.h>
 
@@ -112,7 +112,7 @@ static void read_statuses(struct bytes first, const struct page *page,
             (void)json_value_string(json_index_find(&item->fields, "status"),
                                     &text);
         }
-        if (client_read_status(buf_bytes(&text), &st) && st.id == item->id) {
+        if (node_status_read(buf_bytes(&text), &st) && st.id == item->id) {
             s->statuses =
                 xgrow(s->statuses, &cap, s->n_statuses + 1, sizeof(st));
             s->statuses[s->n_statuses++] = st;

@@ -1,7 +1,8 @@
-/* Takes a survey by polling one member until it has a fresh status from all
- * others (see survey.h). survey_read evaluates each page from scratch. */
+/* Fetches a node's status (see status_calls.h). For a survey, we poll one
+ * member until it has a fresh status from all others. survey_read evaluates
+ * each page from scratch. */
 
-#include "src/client/survey.h"
+#include "src/client/status_calls.h"
 
 #include <uv.h>
 
@@ -14,6 +15,21 @@
  * within milliseconds. So we begin with a short pause, and then double it. */
 #define FIRST_POLL_MS 4
 #define POLL_MS       100
+
+bool client_get_status(const struct endpoint *to, uint64_t silence_ms,
+                       struct node_status *out)
+{
+    const struct http_call c = {
+        .method = "GET", .target = "/status", .silence_ms = silence_ms};
+    struct http_answer a;
+    bool ok;
+
+    *out = (struct node_status){0};
+    ok = http_call(to, &c, &a, NULL) == 0 && a.status == 200 &&
+         node_status_read(buf_bytes(&a.body), out);
+    http_answer_release(&a);
+    return ok;
+}
 
 /* Return whether a request with this result has a body worth parsing. A waiting
  * node sends its page with status 503. We also accept 404, so that we can tell

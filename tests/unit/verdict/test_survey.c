@@ -3,7 +3,7 @@
  * of a cluster with the leader 1 sends them, and texts that are no such page.
  */
 
-#include "src/client/survey.h"
+#include "src/verdict/survey.h"
 
 #include "src/base/json.h"
 #include "src/base/text.h"

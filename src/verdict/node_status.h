@@ -2,12 +2,13 @@
  * missing, we leave it 0 or empty. All strings are escaped, so that they are
  * safe to print on a terminal. */
 
-#ifndef SRC_CLIENT_NODE_STATUS_H
-#define SRC_CLIENT_NODE_STATUS_H
+#ifndef SRC_VERDICT_NODE_STATUS_H
+#define SRC_VERDICT_NODE_STATUS_H
 
+#include "src/base/err.h"
 #include "src/base/json_field.h"
 #include "src/base/warning.h"
-#include "src/client/http_call.h"
+#include "src/net/addr.h"
 
 /* A label is how we refer to a member in output. It is normally the id. With
  * --members, ids can change, so we use the name instead. */
@@ -71,17 +72,11 @@ struct bytes node_status_field(const struct node_status *st, const char *name);
 
 /* Parse the JSON from /status. Returns false if it is not a status. Release
  * *out in either case. */
-bool client_read_status(struct bytes json, struct node_status *out);
+bool node_status_read(struct bytes json, struct node_status *out);
 
 /* Parse the JSON from /members into out->members. The other fields stay empty.
  * The caller must release *out. */
-void client_read_members(struct bytes json, struct node_status *out);
-
-/* Fetch and parse /status from the peer port `to`. `silence_ms` is the timeout,
- * as in struct http_call. Returns false if the member does not respond, or has
- * no status yet. Release *out in either case. */
-bool client_get_status(const struct endpoint *to, uint64_t silence_ms,
-                       struct node_status *out);
+void node_status_read_members(struct bytes json, struct node_status *out);
 
 /* Return whether `st`, which may be NULL, has a warning of this kind. */
 bool node_status_warns(const struct node_status *st, enum warning_code code);
@@ -92,4 +87,4 @@ const struct listed_member *node_status_find(const struct node_status *st,
 
 void node_status_release(struct node_status *st);
 
-#endif /* SRC_CLIENT_NODE_STATUS_H */
+#endif /* SRC_VERDICT_NODE_STATUS_H */
