@@ -55,8 +55,8 @@ USES_etcdflags := base proto os wal snap node kv machine net server backup clien
 USES_archiver  := base proto os node kv machine host server archive backup depot
 USES_protection := base proto os node kv machine net host server
 USES_trial     := base proto os machine host server backup
-USES_seating   := base os node net transport host server browser client init pages rpc seats tls \
-                  src/backup/local_host.h src/depot/age_keys.h
+USES_seating   := base os net transport host server browser client init pages rpc seats tls \
+                  src/backup/local_host.h src/depot/age_keys.h src/verdict/survey.h
 USES_init      := base proto node net transport server
 USES_compress  := base server
 USES_join      := base proto os wal node server client src/verdict/node_status.h

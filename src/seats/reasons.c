@@ -7,6 +7,7 @@
 #include "src/base/crc32c.h"
 #include "src/base/flag_names.h"
 #include "src/base/log.h"
+#include "src/base/text.h"
 #include "src/node/members/members.h"
 #include "src/node/services.h"
 #include "src/seats/leader.h"
@@ -16,6 +17,12 @@
 /* Any wait is logged as a warning once it has lasted this many election
  * timeouts. */
 #define LASTING_TIMEOUTS 30
+
+/* For a status page, we ask a node at most this often. Otherwise a client that
+ * polls the page would never see all requests finished. */
+#define ASK_AGAIN_MS 500
+/* A client should not wait longer than this for a node that may be gone. */
+#define ANSWER_MS 1000
 
 static const struct {
     const char *word;
@@ -53,14 +60,16 @@ const char *waiting_cause_word(enum waiting_cause cause)
 void waiting_set_reason(struct waiting *w, enum waiting_cause cause,
                         const char *text)
 {
-    buf_reset(&w->reason);
-    buf_append_str(&w->reason, text);
+    xfree(w->self->reason);
+    xfree(w->self->cause);
+    w->self->reason = xstrdup(text);
+    w->self->cause = xstrdup(waiting_cause_word(cause));
     if (cause == CAUSE_NONE) {
         w->waits_since = w->all.now;
         w->n_logged = 0;
     }
     w->st.cause = cause;
-    w->st.reason = buf_cstr(&w->reason);
+    w->st.reason = w->self->reason;
 }
 
 /* Return whether two messages differ in anything but their numbers. A message
@@ -194,4 +203,31 @@ void waiting_report_progress(struct waiting *w)
                  w->all.self->name);
     }
     w->is_guest_logged = is_guest;
+}
+
+/* --- the reasons of other nodes --- */
+
+static bool is_connected_member(const struct waiting *w, const char *url)
+{
+    const struct seat *member = seat_list_find(&w->self->members, url);
+
+    return w->rn != NULL && member != NULL &&
+           raftnode_is_connected(w->rn, member->id);
+}
+
+const struct seat_report *waiting_report_of(struct waiting *w, const char *url,
+                                            bool *is_asking)
+{
+    struct contact *c = contacts_meet(&w->all, text_bytes(url));
+
+    if (c == NULL || c == w->all.self || is_connected_member(w, url)) {
+        return NULL;
+    }
+    if (c->asked_at == 0 ||
+        (w->all.now - c->asked_at) * w->cfg.tick_ms >= ASK_AGAIN_MS) {
+        contacts_ask(&w->all, c);
+    }
+    *is_asking |=
+        c->call != 0 && (w->all.now - c->asked_at) * w->cfg.tick_ms < ANSWER_MS;
+    return c->r.state != 0 ? &c->r : NULL;
 }

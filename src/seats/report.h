@@ -101,6 +101,11 @@ struct seat_report {
      * still running at the URL of the node that asked. */
     bool is_held;
     struct archived_state archived;
+    /* What the sender waits for, as in struct waiting_status, and the word for
+     * its cause. They are only shown to people. Both are "" if it does not
+     * wait. */
+    char *reason;
+    char *cause;
 };
 
 /* Return whether `text` may appear in a report. Control characters are not
@@ -110,7 +115,9 @@ bool seat_report_allows(const char *text);
 void seat_report_encode(const struct seat_report *r, struct buf *out);
 
 /* Decode a report. Returns ERR_MALFORMED if it is invalid, or if a string
- * contains control characters. In that case *out is all zero. */
+ * contains control characters. In that case *out is all zero. Only `reason` may
+ * have them, because it can quote any path, so escape it before you print it.
+ */
 MUST_CHECK int seat_report_decode(struct bytes in, struct seat_report *out);
 void seat_report_release(struct seat_report *r);
 

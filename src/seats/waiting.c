@@ -388,7 +388,6 @@ void waiting_free(struct waiting *w)
     contacts_release(&w->all);
     seat_leader_free(w->leader);
     seat_report_release(&w->reply);
-    buf_release(&w->reason);
     buf_release(&w->recovery.answer);
     xfree(w->recovery.marks);
     xfree(w->moved.items);

@@ -123,6 +123,16 @@ size_t waiting_vacant(const struct waiting *w);
  * another cluster. That node may not notice the problem itself. */
 void waiting_add_warnings(const struct waiting *w, struct warning_list *list);
 
+/* Return the latest report of the listed node at `url`, for a status page. It
+ * is valid until the next call on `w`. Returns NULL if that node does not
+ * answer, is this one, or is a connected member, whose status the page has
+ * anyway.
+ *
+ * If the report is not fresh, we ask for a new one. We set *is_asking while
+ * that is worth waiting for, and otherwise leave it alone. */
+const struct seat_report *waiting_report_of(struct waiting *w, const char *url,
+                                            bool *is_asking);
+
 /* Like seat_leader_arriving. Returns 0 if our node is not running. */
 size_t waiting_arriving(const struct waiting *w, const char *urls[MEMBERS_MAX]);
 

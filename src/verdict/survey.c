@@ -1,5 +1,5 @@
-/* Works out the state of each member from a cluster page (see survey.h). This
- * code does no I/O. */
+/* Collects the answers of the members, and works out the state of each (see
+ * survey.h). This code does no I/O. */
 
 #include "src/verdict/survey.h"
 
@@ -7,24 +7,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/base/json_field.h"
 #include "src/base/text.h"
-
-/* An object in the page's array "members". */
-struct page_item {
-    uint64_t id;
-    struct bytes text;
-    struct json_index fields;
-};
-
-/* A page and its items are long, because they contain whole statuses. So we
- * parse each of them once. */
-struct page {
-    struct json_index fields;
-    struct page_item *items; /* owned */
-    size_t n_items;
-    bool is_asking; /* the first answers of some members may still come */
-};
 
 const char *survey_role_word(const char *role)
 {
@@ -47,80 +30,39 @@ const char *survey_state_name(enum survey_state state)
     return names[state];
 }
 
-/* --- statuses in a page --- */
+/* --- the answers of the members --- */
 
-static struct bytes field_of(const struct page *page, const char *name)
+void survey_add_answer(struct survey *s, uint64_t id, struct bytes status,
+                       bool is_stale, struct survey_wait wait)
 {
-    return json_index_find(&page->fields, name);
-}
+    struct node_status st = {};
+    bool is_usable = !is_stale && node_status_read(status, &st) && st.id == id;
 
-static void read_page(struct bytes text, struct page *page)
-{
-    struct bytes item;
-    size_t cap = 0;
-
-    *page = (struct page){0};
-    json_index_read(text, &page->fields);
-    page->is_asking = text_is(field_of(page, "asking"), "true");
-    struct bytes items = field_of(page, "members");
-
-    while (page->n_items < MEMBERS_MAX && json_field_take_item(&items, &item)) {
-        struct page_item one = {.text = item};
-
-        json_index_read(item, &one.fields);
-        one.id = json_value_u64(json_index_find(&one.fields, "id"));
-        page->items = xgrow(page->items, &cap, page->n_items + 1, sizeof(one));
-        page->items[page->n_items++] = one;
+    if (is_usable) {
+        s->statuses =
+            xrealloc_array(s->statuses, s->n_statuses + 1, sizeof(st));
+        s->statuses[s->n_statuses++] = st;
+    } else {
+        node_status_release(&st);
     }
+    s->answers =
+        xrealloc_array(s->answers, s->n_answers + 1, sizeof(*s->answers));
+    s->answers[s->n_answers++] =
+        (struct survey_answer){id, status.len > 0 && !is_usable, wait};
 }
 
-static void release_page(struct page *page)
+/* Return the answer of member `id`. It is empty if the asked member does not
+ * know that member yet. */
+static struct survey_answer answer_of(const struct survey *s, uint64_t id)
 {
-    for (size_t i = 0; i < page->n_items; i++) {
-        json_index_release(&page->items[i].fields);
-    }
-    xfree(page->items);
-    json_index_release(&page->fields);
-}
+    static char no_reason[] = "";
 
-/* Return whether the status in `item`, which is that of the peer `id`, is too
- * old to rely on. */
-static bool is_stale(struct bytes first, struct bytes ages, struct bytes item,
-                     uint64_t id)
-{
-    char name[24];
-
-    (void)snprintf(name, sizeof(name), "%" PRIu64, id);
-    return json_field_u64(ages, name) >= SURVEY_OVERDUE_MS ||
-           memmem(first.data, first.len, item.data, item.len) != NULL;
-}
-
-static void read_statuses(struct bytes first, const struct page *page,
-                          struct survey *s)
-{
-    uint64_t own = json_value_u64(field_of(page, "id"));
-    struct bytes ages = field_of(page, "ages_ms");
-    struct buf text = {0};
-    size_t cap = 0;
-
-    for (size_t i = 0; i < page->n_items; i++) {
-        const struct page_item *item = &page->items[i];
-        struct node_status st;
-
-        buf_reset(&text);
-        if (item->id == own || !is_stale(first, ages, item->text, item->id)) {
-            (void)json_value_string(json_index_find(&item->fields, "status"),
-                                    &text);
-        }
-        if (node_status_read(buf_bytes(&text), &st) && st.id == item->id) {
-            s->statuses =
-                xgrow(s->statuses, &cap, s->n_statuses + 1, sizeof(st));
-            s->statuses[s->n_statuses++] = st;
-        } else {
-            node_status_release(&st);
+    for (size_t i = 0; i < s->n_answers; i++) {
+        if (s->answers[i].id == id) {
+            return s->answers[i];
         }
     }
-    buf_release(&text);
+    return (struct survey_answer){.wait.reason = no_reason};
 }
 
 /* Return the status for member `id`, or NULL. We ignore a status from a
@@ -174,35 +116,55 @@ static bool has_changed_since_leader(const struct survey *s)
 
 /* --- nodes that wait --- */
 
-static enum survey_cause read_cause(struct bytes word)
-{
-    static const char *const words[] = {
-        [SURVEY_FOR_SEAT] = "\"seat\"",
-        [SURVEY_FOR_DATA] = "\"data\"",
-        [SURVEY_FOR_LEADER] = "\"leader\"",
-        [SURVEY_FOR_VOTE] = "\"vote\"",
-    };
+static const char *const cause_words[] = {
+    [SURVEY_FOR_OTHER] = "",    [SURVEY_FOR_SEAT] = "seat",
+    [SURVEY_FOR_DATA] = "data", [SURVEY_FOR_LEADER] = "leader",
+    [SURVEY_FOR_VOTE] = "vote",
+};
 
-    for (size_t i = SURVEY_FOR_SEAT; i < ARRAY_LEN(words); i++) {
-        if (text_is(word, words[i])) {
-            return (enum survey_cause)i;
-        }
-    }
-    return SURVEY_FOR_OTHER;
+const char *survey_cause_word(enum survey_cause cause)
+{
+    return cause_words[cause];
 }
 
-/* `reason` is the name of the field that has the node's explanation. */
-static struct survey_wait read_wait(const struct json_index *ix,
+/* Return a copy of `text` that is safe to print on a terminal. */
+static char *copy_shown(const char *text)
+{
+    struct buf shown = {};
+
+    text_put_shown(&shown, text_bytes(text));
+    char *copy = xstrdup(buf_cstr(&shown));
+
+    buf_release(&shown);
+    return copy;
+}
+
+struct survey_wait survey_wait_of(const char *reason, const char *cause)
+{
+    struct survey_wait wait = {.reason = copy_shown(reason)};
+
+    for (size_t i = 0; i < ARRAY_LEN(cause_words); i++) {
+        if (strcmp(cause, cause_words[i]) == 0) {
+            wait.cause = (enum survey_cause)i;
+        }
+    }
+    return wait;
+}
+
+struct survey_wait survey_read_wait(const struct json_index *fields,
                                     const char *reason)
 {
-    uint64_t total = json_value_u64(json_index_find(ix, "transfer_bytes"));
-    uint64_t done = json_value_u64(json_index_find(ix, "transferred"));
+    uint64_t total = json_value_u64(json_index_find(fields, "transfer_bytes"));
+    uint64_t done = json_value_u64(json_index_find(fields, "transferred"));
+    char *text = json_value_text(json_index_find(fields, reason));
+    char cause[16];
 
-    return (struct survey_wait){
-        .reason = json_value_text(json_index_find(ix, reason)),
-        .cause = read_cause(json_index_find(ix, "cause")),
-        .progress = {min_u64(done, total), total},
-    };
+    json_value_shown(json_index_find(fields, "cause"), cause, sizeof(cause));
+    struct survey_wait wait = survey_wait_of(text, cause);
+
+    wait.progress = (struct survey_progress){min_u64(done, total), total};
+    xfree(text);
+    return wait;
 }
 
 static struct survey_wait copy_wait(struct survey_wait wait)
@@ -211,25 +173,26 @@ static struct survey_wait copy_wait(struct survey_wait wait)
     return wait;
 }
 
-static void add_listed(struct survey *s, struct survey_node node)
+void survey_add_node(struct survey *s, const char *name, const char *url,
+                     struct survey_wait wait)
 {
-    s->listed = xrealloc_array(s->listed, s->n_listed + 1, sizeof(node));
-    s->listed[s->n_listed++] = node;
+    s->listed = xrealloc_array(s->listed, s->n_listed + 1, sizeof(*s->listed));
+    s->listed[s->n_listed++] =
+        (struct survey_node){copy_shown(name), copy_shown(url), wait};
 }
 
-static void read_listed(struct bytes items, struct survey *s)
+/* Add the node in the JSON object `item` to s->listed. */
+static void read_node(struct bytes item, struct survey *s)
 {
-    struct bytes item;
+    char *name = json_field_text(item, "name");
+    char *url = json_field_text(item, "url");
+    struct json_index fields;
 
-    while (s->n_listed < MEMBERS_MAX && json_field_take_item(&items, &item)) {
-        struct json_index ix;
-
-        json_index_read(item, &ix);
-        add_listed(s, (struct survey_node){json_field_text(item, "name"),
-                                           json_field_text(item, "url"),
-                                           read_wait(&ix, "waits_for")});
-        json_index_release(&ix);
-    }
+    json_index_read(item, &fields);
+    survey_add_node(s, name, url, survey_read_wait(&fields, "waits_for"));
+    json_index_release(&fields);
+    xfree(name);
+    xfree(url);
 }
 
 static struct survey_node *find_listed(const struct survey *s, const char *url)
@@ -259,9 +222,7 @@ static void read_arriving(struct bytes items, struct survey *s)
         char *url = json_field_text(item, "url");
 
         if (find_listed(s, url) == NULL) {
-            add_listed(s, (struct survey_node){json_field_text(item, "name"),
-                                               xstrdup(url),
-                                               {.reason = xstrdup("")}});
+            read_node(item, s);
         }
         struct survey_wait *wait = &find_listed(s, url)->wait;
 
@@ -278,28 +239,12 @@ void survey_add_listed(struct survey *s, const struct survey *other)
         const struct survey_node *node = &other->listed[i];
 
         if (survey_find_listed(s, node->url) == NULL) {
-            add_listed(s, (struct survey_node){xstrdup(node->name),
-                                               xstrdup(node->url),
-                                               copy_wait(node->wait)});
+            survey_add_node(s, node->name, node->url, copy_wait(node->wait));
         }
     }
 }
 
 /* --- state of each member --- */
-
-/* Return the fields of the page's item for member `id`. They are empty if there
- * is no such item. */
-static const struct json_index *find_item(const struct page *page, uint64_t id)
-{
-    static const struct json_index none;
-
-    for (size_t i = 0; i < page->n_items; i++) {
-        if (page->items[i].id == id) {
-            return &page->items[i].fields;
-        }
-    }
-    return &none;
-}
 
 /* Return whether the member gets a vote as soon as it has caught up. */
 static bool is_new(const struct survey_member *m)
@@ -307,24 +252,23 @@ static bool is_new(const struct survey_member *m)
     return strcmp(m->role, "learner") == 0;
 }
 
-/* Return what the member says that it waits for. `item` is its object in the
- * page. */
+/* Return what the member says that it waits for. */
 static struct survey_wait wait_of(const struct survey *s,
-                                  const struct survey_member *m,
-                                  const struct json_index *item)
+                                  const struct survey_member *m)
 {
     const struct survey_node *node = survey_find_listed(s, m->listed.url);
+    struct survey_wait answered = answer_of(s, m->listed.id).wait;
 
     if (m->status != NULL) {
-        return read_wait(&m->status->fields, "waits_for");
+        return survey_read_wait(&m->status->fields, "waits_for");
     }
     /* The asked member may not have polled a node that has just started, or was
      * just added. It may still have heard from it as a node of --members. */
     if (node != NULL && (is_new(m) || node->wait.cause == SURVEY_FOR_SEAT) &&
-        json_index_find(item, "waits_for").len == 0) {
+        answered.reason[0] == '\0') {
         return copy_wait(node->wait);
     }
-    return read_wait(item, "waits_for");
+    return copy_wait(answered);
 }
 
 /* Return whether a member without a status is on its way to getting the data.
@@ -351,27 +295,16 @@ static bool is_joining(const struct survey *s, const struct survey_member *m)
                                  (here != NULL && here->is_connected)));
 }
 
-/* Return whether the page has a status of this member that we did not read,
- * because it is stale. */
-static bool has_stale_status(const struct survey *s, uint64_t id,
-                             const struct json_index *item)
-{
-    for (size_t i = 0; i < s->n_statuses; i++) {
-        if (s->statuses[i].id == id) {
-            return false;
-        }
-    }
-    return text_starts_with(json_index_find(item, "status"), "\"");
-}
-
 /* Return the state of a member for which we have no current status. */
-static enum survey_state state_of_silent(const struct survey_member *m,
-                                         bool has_old_status, bool is_asking)
+static enum survey_state state_of_silent(const struct survey *s,
+                                         const struct survey_member *m)
 {
+    bool is_stale = answer_of(s, m->listed.id).has_stale_status;
+
     if (m->wait.reason[0] != '\0') {
         return m->listed.is_behind ? SURVEY_CATCHING_UP : SURVEY_WAITING;
     }
-    if (is_asking || (has_old_status && !m->listed.is_cut_off)) {
+    if (s->is_asking || (is_stale && !m->listed.is_cut_off)) {
         return SURVEY_UNKNOWN;
     }
     if (m->listed.is_connected) {
@@ -423,12 +356,10 @@ static enum survey_state state_of_answering(const struct survey *s,
     return m->status->is_healthy ? SURVEY_UP : SURVEY_UNHEALTHY;
 }
 
-static void add_member(struct survey *s, const struct page *page,
-                       const struct listed_member *listed, uint64_t leader)
+static void add_member(struct survey *s, const struct listed_member *listed,
+                       uint64_t leader)
 {
     struct survey_member *m = &s->members[s->n_members++];
-    const struct json_index *item = find_item(page, listed->id);
-    bool is_old = has_stale_status(s, listed->id, item);
 
     m->listed = *listed;
     m->status = status_of(s, listed->id);
@@ -437,20 +368,19 @@ static void add_member(struct survey *s, const struct page *page,
               : listed->is_copy    ? "copy"
                                    : listed->role;
     m->is_corrupt = node_status_warns(m->status, WARNING_ALARM_CORRUPT);
-    m->wait = wait_of(s, m, item);
+    m->wait = wait_of(s, m);
     m->state = is_joining(s, m)    ? SURVEY_CATCHING_UP
-               : m->status == NULL ? state_of_silent(m, is_old, page->is_asking)
+               : m->status == NULL ? state_of_silent(s, m)
                                    : state_of_answering(s, m);
     s->n_voters += m->is_voter;
     s->spare += m->is_voter && m->state == SURVEY_UP;
     s->is_complete &=
-        m->status != NULL || (listed->is_cut_off && !page->is_asking);
+        m->status != NULL || (listed->is_cut_off && !s->is_asking);
 }
 
 /* Fill in s->members. We take the details of each from the leader if we can,
  * because only the leader knows who has caught up. */
-static void add_members(struct survey *s, const struct page *page,
-                        uint64_t leader)
+static void add_members(struct survey *s, uint64_t leader)
 {
     const struct node_status *newest =
         s->leader == NULL || s->is_changing ? s->own : s->leader;
@@ -461,7 +391,7 @@ static void add_members(struct survey *s, const struct page *page,
         const struct listed_member *better =
             s->is_changing ? node_status_find(s->leader, listed->id) : NULL;
 
-        add_member(s, page, better != NULL ? better : listed, leader);
+        add_member(s, better != NULL ? better : listed, leader);
     }
     s->spare -= s->n_voters / 2 + 1;
 }
@@ -500,16 +430,10 @@ static enum survey_restart restart_of(const struct survey *s,
 
 /* --- the whole survey --- */
 
-static bool evaluate(struct bytes first, const struct page *page,
-                     struct survey *s)
+bool survey_evaluate(struct survey *s, uint64_t own_id)
 {
-    *s = (struct survey){
-        .wait = read_wait(&page->fields, "message"),
-        .is_complete = !text_is(field_of(page, "asking_listed"), "true"),
-    };
-    read_listed(field_of(page, "listed"), s);
-    read_statuses(first, page, s);
-    s->own = status_of(s, json_value_u64(field_of(page, "id")));
+    s->is_complete = !s->is_asking_listed;
+    s->own = status_of(s, own_id);
     if (s->own == NULL) {
         return false;
     }
@@ -522,25 +446,11 @@ static bool evaluate(struct bytes first, const struct page *page,
     }
     s->is_changing = has_changed_since_leader(s);
     s->is_complete &= !s->is_changing;
-    if (field_of(page, "protection").len > 0) {
-        s->port_flags = json_value_text(field_of(page, "protection"));
-    }
-    add_members(s, page, leader);
+    add_members(s, leader);
     for (size_t i = 0; i < s->n_members; i++) {
         s->members[i].restart = restart_of(s, &s->members[i]);
     }
     return true;
-}
-
-bool survey_read(struct bytes first, struct bytes page, struct survey *s)
-{
-    struct page parsed;
-
-    read_page(page, &parsed);
-    bool has_own = evaluate(first, &parsed, s);
-
-    release_page(&parsed);
-    return has_own;
 }
 
 const struct survey_member *survey_find(const struct survey *s, uint64_t id)
@@ -558,6 +468,9 @@ void survey_release(struct survey *s)
     for (size_t i = 0; i < s->n_statuses; i++) {
         node_status_release(&s->statuses[i]);
     }
+    for (size_t i = 0; i < s->n_answers; i++) {
+        xfree(s->answers[i].wait.reason);
+    }
     for (size_t i = 0; i < s->n_members; i++) {
         xfree(s->members[i].wait.reason);
     }
@@ -570,6 +483,64 @@ void survey_release(struct survey *s)
     xfree(s->port_flags);
     xfree(s->listed);
     xfree(s->statuses);
+    xfree(s->answers);
     xfree(s->members);
     *s = (struct survey){0};
+}
+
+/* --- a survey from a cluster page --- */
+
+/* Add the answer in `item`, which is an object in the array "members" of
+ * `page`. */
+static void read_answer(struct bytes first, const struct json_index *page,
+                        struct bytes item, struct survey *s)
+{
+    struct json_index fields;
+    struct buf status = {};
+    char name[24];
+
+    json_index_read(item, &fields);
+    uint64_t id = json_value_u64(json_index_find(&fields, "id"));
+
+    (void)snprintf(name, sizeof(name), "%" PRIu64, id);
+    uint64_t age_ms = json_field_u64(json_index_find(page, "ages_ms"), name);
+    bool is_stale =
+        id != json_value_u64(json_index_find(page, "id")) &&
+        (age_ms >= SURVEY_OVERDUE_MS ||
+         memmem(first.data, first.len, item.data, item.len) != NULL);
+
+    (void)json_value_string(json_index_find(&fields, "status"), &status);
+    survey_add_answer(s, id, buf_bytes(&status), is_stale,
+                      survey_read_wait(&fields, "waits_for"));
+    buf_release(&status);
+    json_index_release(&fields);
+}
+
+bool survey_read(struct bytes first, struct bytes page, struct survey *s)
+{
+    struct json_index fields;
+    struct bytes item;
+
+    json_index_read(page, &fields);
+    struct bytes members = json_index_find(&fields, "members");
+    struct bytes listed = json_index_find(&fields, "listed");
+    struct bytes flags = json_index_find(&fields, "protection");
+    uint64_t own_id = json_value_u64(json_index_find(&fields, "id"));
+
+    *s = (struct survey){
+        .is_asking = text_is(json_index_find(&fields, "asking"), "true"),
+        .is_asking_listed =
+            text_is(json_index_find(&fields, "asking_listed"), "true"),
+        .wait = survey_read_wait(&fields, "message"),
+        .port_flags = flags.len > 0 ? json_value_text(flags) : NULL,
+    };
+    while (s->n_answers < MEMBERS_MAX &&
+           json_field_take_item(&members, &item)) {
+        read_answer(first, &fields, item, s);
+    }
+    while (s->n_listed < MEMBERS_MAX && json_field_take_item(&listed, &item)) {
+        read_node(item, s);
+    }
+    json_index_release(&fields);
+    return survey_evaluate(s, own_id);
 }

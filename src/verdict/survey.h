@@ -1,16 +1,14 @@
-/* A survey finds out the state of every member by asking just one of them, on
- * its client port.
+/* A survey is the state of every member, as far as one of them can tell.
  *
- * That member polls its peers for /status, and serves their latest responses in
- * one page (src/modules/pages/cluster_page.h). survey_read works out the state
- * of each member from that page. It does no I/O, so the node runs it too, for
- * its web pages (src/verdict/verdict.h).
+ * That member polls its peers for /status. For its own web pages, it adds their
+ * latest answers to a survey, and calls survey_evaluate. It also serves these
+ * answers in one page (src/modules/pages/cluster_page.h), from which a command
+ * gets the same survey with survey_read. Neither function does I/O.
  *
- * A status in the page may be stale: its member may have stopped a moment ago.
- * We never use one that the page shows to be overdue. A command can be
- * stricter, because it can wait. It keeps fetching the page, and trusts a
- * peer's status only once it has changed. A fresh status always differs,
- * because it contains the uptime. */
+ * A status may be stale: its member may have stopped a moment ago. We never use
+ * one that is overdue. A command can be stricter, because it can wait. It keeps
+ * fetching the page, and trusts a peer's status only once it has changed. A
+ * fresh status always differs, because it contains the uptime. */
 
 #ifndef SRC_VERDICT_SURVEY_H
 #define SRC_VERDICT_SURVEY_H
@@ -57,6 +55,25 @@ struct survey_wait {
     struct survey_progress progress;
 };
 
+/* Return the word for a cause, as in the metric raftexample_waiting. It is ""
+ * for SURVEY_FOR_OTHER. */
+const char *survey_cause_word(enum survey_cause cause);
+
+/* Make a wait from a node's explanation, and the word for its cause. */
+struct survey_wait survey_wait_of(const char *reason, const char *cause);
+
+/* Read a wait from the JSON object `fields`. `reason` is the name of the field
+ * that has the node's explanation. */
+struct survey_wait survey_read_wait(const struct json_index *fields,
+                                    const char *reason);
+
+/* What the asked member has heard from a member, apart from a usable status. */
+struct survey_answer {
+    uint64_t id;
+    bool has_stale_status;   /* it has sent one, but we do not rely on it */
+    struct survey_wait wait; /* what it has sent instead of a status */
+};
+
 enum survey_restart {
     SURVEY_RESTART_UNKNOWN,
     /* The leader considers a restart safe, and a majority of the voters would
@@ -91,26 +108,33 @@ struct survey_node {
 };
 
 struct survey {
+    /* What the asked node has heard. */
     struct node_status *statuses; /* one per member that responds; owned */
     size_t n_statuses;
-    /* The status of the member that we asked. If it is NULL, there are no
-     * members, and `wait` may say why. */
-    const struct node_status *own;
+    struct survey_answer *answers; /* one per member that it knows; owned */
+    size_t n_answers;
+    struct survey_node *listed; /* owned */
+    size_t n_listed;
+    bool is_asking; /* the first answers of some members may still come */
+    bool is_asking_listed; /* newer answers of listed nodes are on their way */
+    /* Why the asked node has no members to show, if it tells us. */
     struct survey_wait wait;
+    /* The flags that protect the ports of the asked member, each after a space.
+     * NULL if we do not know them; owned. */
+    char *port_flags;
+
+    /* What survey_evaluate concludes from that. `own` is the status of the
+     * asked member. If it is NULL, there are no members. */
+    const struct node_status *own;
     const struct node_status *leader; /* NULL if no leader responds */
     struct survey_member *members;    /* owned */
     size_t n_members;
-    struct survey_node *listed; /* owned */
-    size_t n_listed;
     int n_voters;
     /* How many more voters are up than a majority needs. Negative if there is
      * no majority. */
     int spare;
     /* The members have changed since the leader wrote its status. */
     bool is_changing;
-    /* The flags that protect the ports of the asked member, each after a space.
-     * NULL if the page does not tell us; owned. */
-    char *port_flags;
     bool is_complete; /* we are not waiting for any more statuses */
 };
 
@@ -118,9 +142,23 @@ struct survey {
  * second ago. */
 #define SURVEY_OVERDUE_MS 2000
 
-/* Build a survey from `page`. We ignore any peer status that already appeared
- * in the earlier page `first`, which may be empty. Returns false if `page`
- * lacks the asked member's status. Release *out in either case. */
+/* Add what the member `id` has answered. `status` is its /status, or empty if
+ * it has sent none. We take ownership of `wait`. */
+void survey_add_answer(struct survey *s, uint64_t id, struct bytes status,
+                       bool is_stale, struct survey_wait wait);
+
+/* Add a node to s->listed. We take ownership of `wait`. */
+void survey_add_node(struct survey *s, const char *name, const char *url,
+                     struct survey_wait wait);
+
+/* Work out the state of each member from the answers. `own_id` is the asked
+ * member. Returns false if we lack its status. */
+bool survey_evaluate(struct survey *s, uint64_t own_id);
+
+/* Build a survey from `page`, and evaluate it. We ignore any peer status that
+ * already appeared in the earlier page `first`, which may be empty. Returns
+ * false if `page` lacks the asked member's status. Release *out in either case.
+ */
 bool survey_read(struct bytes first, struct bytes page, struct survey *out);
 
 /* Return the member with this id, or NULL. */

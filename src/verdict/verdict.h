@@ -4,8 +4,8 @@
  *
  * It is a pure function of a survey (src/verdict/survey.h), which has what one
  * node knows. The node computes it for its web pages (verdict_json.h). The
- * command computes it from the same page, so it also works with a node of an
- * earlier release.
+ * command computes its own, because it insists on fresher answers, and must
+ * also work with a node of an earlier release.
  *
  * All texts are safe to print on a terminal. */
 
@@ -87,7 +87,7 @@ struct verdict {
     struct verdict_protection protection;
 };
 
-/* Judge `s`, which survey_read has filled in, even if that returned false.
+/* Judge `s`, which has no members if the asked node waits or is starting.
  * Commands that we suggest name the asked member by `url`. If that is NULL,
  * they use the client URL in its status. The caller releases *v. */
 void verdict_judge(const struct survey *s, const char *url, struct verdict *v);

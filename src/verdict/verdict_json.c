@@ -8,7 +8,6 @@
 #include "src/base/json.h"
 #include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/verdict/verdict.h"
 
 /* Append a comma, and a field whose value is a string. */
 static void put_string(struct buf *b, const char *name, struct bytes value)
@@ -45,8 +44,21 @@ static void put_own_words(struct buf *b, const struct node_status *st)
     xfree(url);
 }
 
-static void put_members(struct buf *b, const struct survey *s,
-                        const struct verdict *v, bool is_for_stranger)
+/* Append the field "name". A page shows it in place of the id, so every member
+ * needs one. A script has the id, and gets the member's --name if we know it.
+ */
+static void put_name(struct buf *b, const struct survey_member *m,
+                     enum verdict_reader reader)
+{
+    if (reader == VERDICT_FOR_SCRIPT && m->status != NULL) {
+        put_string(b, "name", text_bytes(m->status->name));
+    } else if (reader != VERDICT_FOR_SCRIPT || m->listed.is_named) {
+        put_string(b, "name", text_bytes(m->listed.label));
+    }
+}
+
+void verdict_put_members(struct buf *b, const struct survey *s,
+                         const struct verdict *v, enum verdict_reader reader)
 {
     static const char *const restarts[] = {
         [SURVEY_RESTART_UNKNOWN] = "null",
@@ -67,7 +79,7 @@ static void put_members(struct buf *b, const struct survey *s,
                    ",\"state\":\"%s\",\"safe_to_restart\":%s",
                    m->listed.id, is_self ? "true" : "false",
                    survey_state_name(m->state), restarts[m->restart]);
-        put_string(b, "name", text_bytes(m->listed.label));
+        put_name(b, m, reader);
         put_string(b, "role", text_bytes(m->role));
         put_string(b, "text", buf_bytes(&judged->text));
         put_string(b, "peer_url", text_bytes(m->listed.url));
@@ -77,7 +89,7 @@ static void put_members(struct buf *b, const struct survey *s,
         } else {
             buf_append_str(b, ",\"lag\":null");
         }
-        if (m->status != NULL && (is_self || !is_for_stranger)) {
+        if (m->status != NULL && (is_self || reader != VERDICT_FOR_STRANGER)) {
             put_own_words(b, m->status);
         }
         buf_append_byte(b, '}');
@@ -98,7 +110,7 @@ void verdict_put_advice(struct buf *b, const struct verdict *v)
 }
 
 static void put_warnings(struct buf *b, const struct verdict *v,
-                         bool is_for_stranger)
+                         enum verdict_reader reader)
 {
     const char *comma = "";
 
@@ -106,7 +118,7 @@ static void put_warnings(struct buf *b, const struct verdict *v,
     for (size_t i = 0; i < v->n_warnings; i++) {
         const struct verdict_warning *w = &v->warnings[i];
 
-        if (is_for_stranger && !w->is_own) {
+        if (reader == VERDICT_FOR_STRANGER && !w->is_own) {
             continue;
         }
         buf_printf(b, "%s{\"code\":\"%s\"", comma, w->code);
@@ -139,21 +151,20 @@ static void put_protection(struct buf *b, const struct verdict_protection *p)
     buf_append_byte(b, '}');
 }
 
-void verdict_put_json(struct buf *b, struct bytes page, bool is_for_stranger)
+void verdict_put_json(struct buf *b, const struct survey *s,
+                      enum verdict_reader reader)
 {
-    struct survey s;
     struct verdict v;
-    bool has_members = survey_read(text_bytes(""), page, &s);
 
-    verdict_judge(&s, NULL, &v);
+    verdict_judge(s, NULL, &v);
     begin_object(b, v.severity);
     put_string(b, "headline", buf_bytes(&v.headline));
     put_string(b, "detail", buf_bytes(&v.detail));
     put_progress(b, v.progress);
-    put_members(b, &s, &v, is_for_stranger);
+    verdict_put_members(b, s, &v, reader);
     verdict_put_advice(b, &v);
-    put_warnings(b, &v, is_for_stranger);
-    if (has_members) {
+    put_warnings(b, &v, reader);
+    if (s->own != NULL) {
         put_store(b, &v.store);
         put_protection(b, &v.protection);
     } else {
@@ -161,5 +172,4 @@ void verdict_put_json(struct buf *b, struct bytes page, bool is_for_stranger)
     }
     buf_append_byte(b, '}');
     verdict_release(&v);
-    survey_release(&s);
 }

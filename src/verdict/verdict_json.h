@@ -48,17 +48,24 @@
 #ifndef SRC_VERDICT_VERDICT_JSON_H
 #define SRC_VERDICT_VERDICT_JSON_H
 
-#include "src/base/buf.h"
+#include "src/verdict/verdict.h"
 
-struct verdict;
+enum verdict_reader {
+    VERDICT_FOR_PAGE,
+    /* A page whose reader could not ask the other members directly. We leave
+     * out what these say about themselves, such as their warnings and
+     * versions. */
+    VERDICT_FOR_STRANGER,
+    VERDICT_FOR_SCRIPT, /* raftexample status --json */
+};
 
-/* Judge the cluster page `page` (src/modules/pages/cluster_page.h), and append
- * the verdict to `b`, which must not contain `page`.
- *
- * If `is_for_stranger` is set, the reader could not ask the other members
- * directly. We then leave out what these say about themselves, such as their
- * warnings and versions. */
-void verdict_put_json(struct buf *b, struct bytes page, bool is_for_stranger);
+/* Judge `s`, and append the verdict to `b`. */
+void verdict_put_json(struct buf *b, const struct survey *s,
+                      enum verdict_reader reader);
+
+/* Append a comma and the field "members". `v` is the verdict on `s`. */
+void verdict_put_members(struct buf *b, const struct survey *s,
+                         const struct verdict *v, enum verdict_reader reader);
 
 /* Append a comma and the field "advice". */
 void verdict_put_advice(struct buf *b, const struct verdict *v);

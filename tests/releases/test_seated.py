@@ -60,6 +60,28 @@ class Seated(Releases):
                     wait_for_writes(c, writer)
             self.assertEqual([node.status()["id"] for node in c.nodes], ids)
 
+    def test_status_shows_waiting_nodes_of_both_releases(self):
+        """A node of release 0.9 has no reason in its report, but must not pass for one that serves."""
+        with SeatedCluster(3, FLAGS, start=False) as c:
+            old, new, _ = c.nodes
+            old.binary = OLD
+            for node in old, new:
+                node.start(wait=False)
+            for node, program in itertools.product((old, new), (OLD, BINARY)):
+
+                def shows_both(url="127.0.0.1:%d" % node.port, program=program):
+                    said = run("status", url, program=program).stdout
+                    return "All 2 nodes that answer are waiting" in said and said.count(" says: ") == 2
+
+                node.wait(shows_both, "%s to show both nodes at %s" % (program, node.name))
+
+    def test_status_of_a_mixed_cluster(self):
+        with cluster_under_load(OLD, BINARY, BINARY) as (c, _):
+            for node, program in itertools.product(c.nodes[:2], (OLD, BINARY)):
+                url = "127.0.0.1:%d" % node.port
+                said = run("status", url, "--wait", "--may-restart", "db3", program=program, status=0).stdout
+                self.assertIn("Member db3 may be restarted now.", said)
+
     def test_wiped_node_is_replaced_by_a_leader_of_another_release(self):
         for one, others in (BINARY, OLD), (OLD, BINARY):
             with self.subTest(one), cluster_under_load(one, others, others) as (c, writer):

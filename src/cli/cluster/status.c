@@ -120,28 +120,6 @@ static int make_report(const struct command_line *c, struct report *r,
 
 /* --- parts of both forms of the report --- */
 
-/* Format how many committed entries the member is behind the leader. Returns
- * `out`, or the string `unknown` if we cannot tell. */
-static const char *print_lag(const struct verdict_member *m,
-                             const char *unknown, char out[24])
-{
-    if (!m->has_lag) {
-        return unknown;
-    }
-    (void)snprintf(out, 24, "%" PRIu64, m->lag);
-    return out;
-}
-
-/* Return `yes`, `no` or `unknown`, depending on whether it is safe to restart
- * the member. */
-static const char *choose_safety(const struct survey_member *m, const char *yes,
-                                 const char *no, const char *unknown)
-{
-    return m->restart == SURVEY_RESTART_SAFE     ? yes
-           : m->restart == SURVEY_RESTART_UNSAFE ? no
-                                                 : unknown;
-}
-
 static void put_summary(struct buf *b, struct verdict *v)
 {
     buf_printf(b, "%s.%s%s", buf_cstr(&v->headline),
@@ -165,6 +143,11 @@ static void put_table(struct buf *b, const struct report *r)
         [VERDICT_BAD] = "\033[31m",
         [VERDICT_UNKNOWN] = "",
     };
+    static const char *const restarts[] = {
+        [SURVEY_RESTART_UNKNOWN] = "unknown",
+        [SURVEY_RESTART_SAFE] = "yes",
+        [SURVEY_RESTART_UNSAFE] = "no",
+    };
     bool has_color = terminal_has_color();
     const struct survey *s = &r->s;
     const char *title = s->own->has_seat ? "NAME" : "ID";
@@ -184,11 +167,12 @@ static void put_table(struct buf *b, const struct report *r)
         const struct verdict_member *judged = &r->v.members[i];
         const char *color = colors[judged->severity];
 
+        (void)snprintf(lag, sizeof(lag), "%" PRIu64, judged->lag);
         buf_printf(b, row, width, m->listed.label, survey_role_word(m->role),
                    has_color ? color : "", survey_state_name(m->state),
-                   has_color ? "\033[0m" : "", print_lag(judged, "-", lag),
+                   has_color ? "\033[0m" : "", judged->has_lag ? lag : "-",
                    m->status != NULL ? m->status->version : "-",
-                   choose_safety(m, "yes", "no", "unknown"), m->listed.url);
+                   restarts[m->restart], m->listed.url);
     }
 }
 
@@ -220,37 +204,6 @@ static void put_text(struct buf *b, struct report *r)
 }
 
 /* --- the report of --json --- */
-
-static void put_members(struct buf *b, const struct report *r)
-{
-    buf_append_str(b, ",\"members\":[");
-    for (size_t i = 0; i < r->s.n_members; i++) {
-        const struct survey_member *m = &r->s.members[i];
-        char lag[24];
-
-        buf_printf(b,
-                   "%s{\"id\":\"%" PRI_MEMBER "\",\"role\":", i == 0 ? "" : ",",
-                   m->listed.id);
-        (void)json_put_text(b, m->role);
-        buf_printf(b, ",\"state\":\"%s\",\"lag\":%s,\"safe_to_restart\":%s",
-                   survey_state_name(m->state),
-                   print_lag(&r->v.members[i], "null", lag),
-                   choose_safety(m, "true", "false", "null"));
-        if (m->status != NULL) {
-            buf_append_str(b, ",\"version\":");
-            (void)json_put_text(b, m->status->version);
-        }
-        if (m->status != NULL || m->listed.is_named) {
-            buf_append_str(b, ",\"name\":");
-            (void)json_put_text(b, m->status != NULL ? m->status->name
-                                                     : m->listed.label);
-        }
-        buf_append_str(b, ",\"peer_url\":");
-        (void)json_put_text(b, m->listed.url);
-        buf_append_byte(b, '}');
-    }
-    buf_append_byte(b, ']');
-}
 
 static void put_time(struct buf *b, const char *name, int64_t second)
 {
@@ -286,7 +239,7 @@ static void put_json(struct buf *b, struct report *r)
                verdict_severity_name(v->severity));
     put_summary(&line, v);
     (void)json_put_bytes(b, buf_bytes(&line));
-    put_members(b, r);
+    verdict_put_members(b, &r->s, v, VERDICT_FOR_SCRIPT);
     if (r->s.own != NULL) {
         put_protection(b, &v->protection);
         status_put_use(b, &r->s, &r->asked, true);

@@ -1,85 +1,112 @@
-/* Writes the cluster page (see cluster_page.h), from the latest answers that
- * the transport has got from our peers. */
+/* Takes this node's survey of its cluster, and writes the cluster page (see
+ * cluster_page.h). Both come from the latest answers that the transport has got
+ * from our peers. */
 
 #include "src/modules/pages/cluster_page.h"
 
 #include <inttypes.h>
 
+#include "src/base/alloc.h"
 #include "src/base/json.h"
-#include "src/base/text.h"
 #include "src/node/services.h"
 #include "src/verdict/verdict_json.h"
 #include "transport/transport.h"
 
-/* Pass on a field from the /status of a peer that is not ready yet. */
-static void put_wait(void *b, const struct json_member *m)
+/* Return the latest response of member `id` to GET /status. */
+static struct transport_page page_of(const struct cluster_sources *from,
+                                     uint64_t id)
 {
-    uint64_t n;
-
-    if (m->is_string &&
-        (text_is(m->name, "reason") || text_is(m->name, "cause"))) {
-        buf_append_str(b, text_is(m->name, "cause") ? ",\"cause\":"
-                                                    : ",\"waits_for\":");
-        (void)json_put_bytes(b, m->value);
-    } else if ((text_is(m->name, "transfer_bytes") ||
-                text_is(m->name, "transferred")) &&
-               text_get_u64(m->value, UINT64_MAX, &n)) {
-        buf_printf(b, ",\"%.*s\":%" PRIu64, (int)m->name.len,
-                   (const char *)m->name.data, n);
-    }
+    return id == from->o->id ? (struct transport_page){200, .body = from->own}
+                             : transport_peer_page(from->transport, id);
 }
 
-/* Append a peer's response as the value of `status`. If the peer is not ready
- * yet, we append null, and the fields that say why. */
-static void put_answer(struct buf *b, const struct transport_page *answer)
-{
-    if (answer->status == 200 && answer->body.len > 0) {
-        (void)json_put_bytes(b, answer->body);
-        return;
-    }
-    buf_append_str(b, "null");
-    size_t len = b->len;
+/* --- the survey --- */
 
-    if (answer->status == 503 && answer->body.len > 0 &&
-        json_read_members(answer->body, put_wait, b) < 0) {
-        b->len = len;
-    }
+/* A member responds with its status. If it is not ready yet, it responds with
+ * 503, and says what it waits for. */
+static void add_answer(struct survey *out, uint64_t id,
+                       struct transport_page page)
+{
+    struct bytes none = text_bytes("");
+    struct json_index fields;
+
+    json_index_read(page.status == 503 ? page.body : none, &fields);
+    survey_add_answer(out, id, page.status == 200 ? page.body : none,
+                      page.age_ms >= SURVEY_OVERDUE_MS,
+                      survey_read_wait(&fields, "reason"));
+    out->is_asking |= page.is_awaited;
+    json_index_release(&fields);
 }
 
-void cluster_page_begin(const struct options *o, const struct raftnode *rn,
-                        struct transport *t, struct bytes own, struct buf *b)
+void cluster_page_survey(const struct cluster_sources *from, struct survey *out)
 {
-    const struct roster *roster = raftnode_roster(rn);
-    struct buf ages = {0};
-    bool is_asking = false;
+    const struct roster *roster = raftnode_roster(from->node);
 
-    buf_printf(b, "{\"id\":\"%" PRIu64 "\",\"members\":[", o->id);
+    *out = (struct survey){.wait = survey_wait_of("", "")};
     for (size_t i = 0; i < roster_size(roster); i++) {
         uint64_t id = roster_at(roster, i).id;
-        struct transport_page answer =
-            id == o->id ? (struct transport_page){200, .body = own}
-                        : transport_peer_page(t, id);
 
-        buf_printf(b, "%s{\"id\":\"%" PRIu64 "\"", i == 0 ? "" : ",", id);
-        if (o->given.members != NULL) {
+        add_answer(out, id, page_of(from, id));
+    }
+    if (from->add_listed != NULL) {
+        from->add_listed(from->ctx, out);
+    }
+    (void)survey_evaluate(out, from->o->id);
+}
+
+/* --- the page --- */
+
+void cluster_page_put_wait(struct buf *b, const char *reason,
+                           const struct survey_wait *wait)
+{
+    buf_printf(b, "\"%s\":", reason);
+    (void)json_put_text(b, wait->reason);
+    buf_printf(b,
+               ",\"cause\":\"%s\",\"transfer_bytes\":%" PRIu64
+               ",\"transferred\":%" PRIu64,
+               survey_cause_word(wait->cause), wait->progress.total,
+               wait->progress.done);
+}
+
+static void put_members(struct buf *b, const struct cluster_sources *from,
+                        const struct survey *survey)
+{
+    struct buf ages = {};
+
+    buf_append_str(b, ",\"members\":[");
+    for (size_t i = 0; i < survey->n_answers; i++) {
+        const struct survey_answer *a = &survey->answers[i];
+        struct transport_page page = page_of(from, a->id);
+
+        buf_printf(b, "%s{\"id\":\"%" PRIu64 "\"", i == 0 ? "" : ",", a->id);
+        if (from->o->given.members != NULL) {
             buf_append_str(b, ",\"name\":");
-            (void)json_put_text(b, raftnode_name(rn, id).text);
+            (void)json_put_text(b, raftnode_name(from->node, a->id).text);
         }
         buf_append_str(b, ",\"status\":");
-        put_answer(b, &answer);
-        buf_append_byte(b, '}');
-        if (answer.status == 200 && id != o->id) {
-            buf_printf(&ages, "%s\"%" PRIu64 "\":%" PRIu64,
-                       ages.len > 0 ? "," : "", id, answer.age_ms);
+        if (page.status == 200 && page.body.len > 0) {
+            (void)json_put_bytes(b, page.body);
+        } else {
+            buf_append_str(b, "null");
         }
-        is_asking |= answer.is_awaited;
+        if (a->wait.reason[0] != '\0') {
+            buf_append_byte(b, ',');
+            cluster_page_put_wait(b, "waits_for", &a->wait);
+        }
+        buf_append_byte(b, '}');
+        if (page.status == 200 && a->id != from->o->id) {
+            buf_printf(&ages, "%s\"%" PRIu64 "\":%" PRIu64,
+                       ages.len > 0 ? "," : "", a->id, page.age_ms);
+        }
     }
     buf_printf(b, "],\"ages_ms\":{%s},\"asking\":%s", buf_cstr(&ages),
-               is_asking ? "true" : "false");
+               survey->is_asking ? "true" : "false");
     buf_release(&ages);
 }
 
-void cluster_page_put_flags(const struct options *o, struct buf *b)
+/* Return the flags that protect our ports, each after a space. The caller frees
+ * the result. */
+static char *port_flags_of(const struct options *o)
 {
     const struct {
         bool is_set;
@@ -96,22 +123,45 @@ void cluster_page_put_flags(const struct options *o, struct buf *b)
          " --cert FILE --key FILE"},
         {o->client_tls.ca != NULL, " --client-ca FILE"},
     };
+    struct buf b = {};
 
-    buf_append_str(b, ",\"protection\":\"");
     for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
-        buf_append_str(b, flags[i].is_set ? flags[i].text : "");
+        buf_append_str(&b, flags[i].is_set ? flags[i].text : "");
     }
-    buf_append_byte(b, '"');
+    char *text = xstrdup(buf_cstr(&b));
+
+    buf_release(&b);
+    return text;
 }
 
-void cluster_page_end(struct buf *b)
+void cluster_page_put_verdict(struct buf *b, const struct survey *survey)
 {
-    struct buf page = {0};
+    buf_append_str(b, ",\"listed\":[");
+    for (size_t i = 0; i < survey->n_listed; i++) {
+        const struct survey_node *node = &survey->listed[i];
 
-    buf_append(&page, b->data, b->len);
-    buf_append_byte(&page, '}');
-    buf_append_str(b, ",\"verdict\":");
-    verdict_put_json(b, buf_bytes(&page), false);
-    buf_append_str(b, "}\n");
-    buf_release(&page);
+        buf_append_str(b, i == 0 ? "{\"name\":" : ",{\"name\":");
+        (void)json_put_text(b, node->name);
+        buf_append_str(b, ",\"url\":");
+        (void)json_put_text(b, node->url);
+        buf_append_byte(b, ',');
+        cluster_page_put_wait(b, "waits_for", &node->wait);
+        buf_append_byte(b, '}');
+    }
+    buf_printf(b, "],\"asking_listed\":%s,\"verdict\":",
+               survey->is_asking_listed ? "true" : "false");
+    verdict_put_json(b, survey, VERDICT_FOR_PAGE);
+}
+
+void cluster_page_begin(const struct cluster_sources *from, struct buf *b)
+{
+    struct survey survey;
+
+    cluster_page_survey(from, &survey);
+    survey.port_flags = port_flags_of(from->o);
+    buf_printf(b, "{\"id\":\"%" PRIu64 "\",\"protection\":\"%s\"", from->o->id,
+               survey.port_flags);
+    put_members(b, from, &survey);
+    cluster_page_put_verdict(b, &survey);
+    survey_release(&survey);
 }

@@ -10,7 +10,7 @@
  * - TEXT is the member's /status page as a string, or null if it has not sent
  *   one. If a member is running but cannot take part yet, `waits_for` gives the
  *   reason, next to the `cause`, `transfer_bytes` and `transferred` of its
- *   /status.
+ *   /status. We leave `cause` empty unless it is one of enum survey_cause.
  * - `ages_ms` says how long ago we got each peer's status. It is not part of
  *   `members`, because commands take any change there for a new status.
  * - `asking` is true while we are still waiting for some members to respond.
@@ -19,9 +19,9 @@
  * - `minutes` comes from last_hours_put, and `events` from last_events_put.
  * - `verdict` is derived from the other fields (src/verdict/verdict_json.h).
  *
- * With --members, each member also has a `name`, and there are two more fields.
- * They describe this node, and any listed nodes that respond but are not
- * connected to it. `waits_for` may be empty here.
+ * With --members, each member also has a `name`, and `listed` is not empty. It
+ * describes this node, and any listed nodes that respond but are not connected
+ * to it. `waits_for` may be empty here.
  *
  *    "listed":[{"name":"db3","url":URL,"waits_for":TEXT,"cause":"seat"}],
  *    "asking_listed":false
@@ -32,22 +32,38 @@
 #ifndef SRC_MODULES_PAGES_CLUSTER_PAGE_H
 #define SRC_MODULES_PAGES_CLUSTER_PAGE_H
 
-#include "src/base/buf.h"
 #include "src/server/options.h"
+#include "src/verdict/survey.h"
 
 struct raftnode;
 struct transport;
 
-/* Append the opening brace, and the fields about the members. `own` is our own
- * /status. For a while after each call, we poll the peers for theirs. */
-void cluster_page_begin(const struct options *o, const struct raftnode *rn,
-                        struct transport *t, struct bytes own, struct buf *b);
+/* Where a node learns the state of its cluster. All of it is borrowed. */
+struct cluster_sources {
+    const struct options *o;
+    const struct raftnode *node;
+    struct transport *transport;
+    struct bytes own; /* our own /status */
+    /* Adds the nodes of --members to the survey. May be NULL. */
+    void (*add_listed)(void *ctx, struct survey *s);
+    void *ctx;
+};
 
-/* Append a comma and the field `protection`. */
-void cluster_page_put_flags(const struct options *o, struct buf *b);
+/* Take a survey of our cluster, which the caller releases. For a while after
+ * each call, we poll the peers for their /status. */
+void cluster_page_survey(const struct cluster_sources *from,
+                         struct survey *out);
 
-/* End the page that is in `b`, by appending its verdict and the closing
- * brace. */
-void cluster_page_end(struct buf *b);
+/* Take such a survey, and append the page. The caller adds `minutes`, `events`
+ * and the closing brace. */
+void cluster_page_begin(const struct cluster_sources *from, struct buf *b);
+
+/* Append the fields of `wait`, without a comma in front. `reason` is the name
+ * of the field for the node's explanation. */
+void cluster_page_put_wait(struct buf *b, const char *reason,
+                           const struct survey_wait *wait);
+
+/* Append `listed`, `asking_listed` and `verdict`, each after a comma. */
+void cluster_page_put_verdict(struct buf *b, const struct survey *survey);
 
 #endif /* SRC_MODULES_PAGES_CLUSTER_PAGE_H */

@@ -2,24 +2,23 @@
 
 #include "src/modules/pages/waiting_page.h"
 
-#include <inttypes.h>
-
-#include "src/base/json.h"
 #include "src/modules/pages/cluster_page.h"
 #include "src/modules/pages/pages.h"
 
 void waiting_page_put(const struct waiting_page *w, struct buf *b)
 {
-    buf_append_str(b, "{\"message\":");
-    (void)json_put_text(b, w->reason);
-    buf_printf(b,
-               ",\"cause\":\"%s\",\"transfer_bytes\":%" PRIu64
-               ",\"transferred\":%" PRIu64,
-               w->cause, w->transfers.bytes, w->transfers.done_bytes);
-    if (w->put_listed != NULL) {
-        w->put_listed(w->ctx, b);
+    struct survey survey = {.wait = survey_wait_of(w->reason, w->cause)};
+
+    survey.wait.progress =
+        (struct survey_progress){w->transfers.done_bytes, w->transfers.bytes};
+    if (w->add_listed != NULL) {
+        w->add_listed(w->ctx, &survey);
     }
-    cluster_page_end(b);
+    buf_append_byte(b, '{');
+    cluster_page_put_wait(b, "message", &survey.wait);
+    cluster_page_put_verdict(b, &survey);
+    buf_append_str(b, "}\n");
+    survey_release(&survey);
 }
 
 /* Append a web page. We add the reason for clients that run no scripts, because

@@ -4,10 +4,10 @@
  * status 503:
  *
  *    {"message":REASON,"cause":"vote","transfer_bytes":0,"transferred":0,
- *     "verdict":{...}}
+ *     "listed":[],"asking_listed":false,"verdict":{...}}
  *
  * The commands take the text of an error from `message`. A process that has not
- * started its node yet adds `listed` and `asking_listed`.
+ * started its node yet fills in `listed`.
  *
  * Such a node does not know the users, so it cannot check a login. That is why
  * this page has nothing about the members. */
@@ -18,16 +18,18 @@
 #include "src/net/http.h"
 #include "transport/transport.h"
 
+struct survey;
+
 struct waiting_page {
     const char *reason; /* borrowed */
     const char *cause;  /* as in the metric raftexample_waiting; borrowed */
     struct transport_transfers transfers;
-    /* Appends `listed` and `asking_listed`, each after a comma. May be NULL. */
-    void (*put_listed)(void *ctx, struct buf *b);
+    /* Adds the nodes of --members to the survey. May be NULL. */
+    void (*add_listed)(void *ctx, struct survey *s);
     void *ctx;
 };
 
-/* Write the JSON document to `b`, which must be empty. */
+/* Append the JSON document to `b`. */
 void waiting_page_put(const struct waiting_page *w, struct buf *b);
 
 /* If the request asks for the cluster page, the verdict or a web page, answer

@@ -26,10 +26,6 @@ struct call {
     struct seating *g;
     char url[ADDR_URL_MAX];
     uint64_t reuse_until_ms;
-    /* If `cb` is set, it gets the result. Otherwise we pass the result to
-     * waiting_answer. */
-    void (*cb)(void *ctx, int status, struct bytes body);
-    void *ctx;
     uint64_t id;
     uint64_t ticks_left;
     /* NULL if we could not send the request, or if its event loop is no longer
@@ -91,12 +87,8 @@ static void on_end(void *ctx, int rc, const char *why)
     struct call *c = ctx;
 
     list_remove(&c->link);
-    if (c->cb != NULL) {
-        c->cb(c->ctx, rc == 0 ? c->status : 0, buf_bytes(&c->body));
-    } else {
-        waiting_answer(c->g->waiting, c->id, buf_bytes(&c->body),
-                       failure_of(c, rc, why));
-    }
+    waiting_answer(c->g->waiting, c->id, buf_bytes(&c->body),
+                   failure_of(c, rc, why));
     if (rc == 0) {
         list_push_back(&c->g->idle_calls, &c->link);
     } else {
@@ -151,7 +143,6 @@ static struct call *send_request(struct seating *g, const char *url,
         c = new_call(g, url, ticks);
     }
     list_move_back(&g->calls, &c->link);
-    c->cb = NULL;
     c->ticks_left = ticks;
     c->status = 0;
     buf_reset(&c->body);
@@ -172,17 +163,6 @@ void calls_begin(void *ctx, uint64_t id, const char *from, const char *url,
 
     (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", from);
     send_request(g, url, &r, ticks)->id = id;
-}
-
-void calls_get(struct seating *g, const char *url, const char *target,
-               uint64_t ticks,
-               void (*cb)(void *ctx, int status, struct bytes body), void *ctx)
-{
-    struct http_request r = {.method = "GET", .target = target};
-    struct call *c = send_request(g, url, &r, ticks);
-
-    c->cb = cb;
-    c->ctx = ctx;
 }
 
 /* Close the idle connections that we may not use after `time_ms`. */

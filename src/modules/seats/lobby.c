@@ -16,6 +16,7 @@
 #include "src/rpc/gateway.h"
 #include "src/rpc/http2.h"
 #include "src/server/metric_text.h"
+#include "src/verdict/survey.h"
 #include "transport/headers.h"
 
 static void put_arriving(const struct seating *g, struct buf *body)
@@ -74,6 +75,39 @@ void seating_put_metrics(void *own, struct buf *body)
         metric_put_label(body, "name", g->list.items[i].name);
         buf_printf(body, "} %" PRIu64 "\n",
                    waiting_replacements(g->waiting, g->list.items[i].url));
+    }
+}
+
+/* The operator may be able to reach only one node. That node knows the state of
+ * its cluster's members, but this is not enough. A node with conflicting data
+ * is often not a member, and a process that is still waiting has no cluster. So
+ * we also pass on what the other nodes say in their reports. */
+void seating_add_listed(void *ctx, struct survey *s)
+{
+    const struct seating *g = ctx;
+
+    survey_add_node(s, seat_list_name(&g->list, g->url), g->url,
+                    survey_wait_of(g->status->reason,
+                                   waiting_cause_word(g->status->cause)));
+    /* While the data is loading, we run on a second thread, which must not send
+     * requests. */
+    for (size_t i = 0; i < g->list.n && g->net != NULL; i++) {
+        const struct seat *seat = &g->list.items[i];
+        const struct seat_report *r =
+            waiting_report_of(g->waiting, seat->url, &s->is_asking_listed);
+
+        if (r == NULL) {
+            continue;
+        }
+        /* The report of release 0.9 has no reason. Such a node must not pass
+         * for one that serves. */
+        const char *why =
+            r->reason[0] == '\0' && r->state != SEAT_RUNNING
+                ? "it waits, and raftexample status at its own URL shows why"
+                : r->reason;
+
+        survey_add_node(s, seat->name, seat->url,
+                        survey_wait_of(why, r->cause));
     }
 }
 
@@ -180,7 +214,7 @@ static bool take_page(struct seating *g, bool is_client_port,
     const struct waiting_page page = {
         .reason = g->status->reason,
         .cause = waiting_cause_word(g->status->cause),
-        .put_listed = roll_call_put,
+        .add_listed = seating_add_listed,
         .ctx = g,
     };
 

@@ -181,7 +181,6 @@ static int open_process(const struct options *o, const struct logger *lg,
     }
     list_init(&g.calls);
     list_init(&g.idle_calls);
-    roll_call_init(&g);
     (void)uv_async_init(&lobby.s.loop, &lobby.loaded, on_loaded);
     (void)uv_prepare_init(&lobby.s.loop, &lobby.flush);
     (void)uv_prepare_start(&lobby.flush, on_flush);
@@ -297,7 +296,7 @@ static int open_seat(struct server *s, void **own, struct errmsg *em)
         s->host.process = lobby.s.host.process;
         s->starts_over = true;
         s->seat = (struct server_seat){&g, calls_take, configure, on_opened,
-                                       roll_call_put};
+                                       seating_add_listed};
     }
     return 0;
 }

@@ -24,11 +24,7 @@
 #include "src/server/module.h"
 #include "src/server/options.h"
 
-struct roll_call {
-    struct roll_entry *entries; /* one for each URL in --members */
-    size_t n_awaited;           /* requests that have not finished yet */
-    uint64_t answered_ms;       /* when the last request finished */
-};
+struct survey;
 
 struct seating {
     const struct options *o;
@@ -43,8 +39,7 @@ struct seating {
     const struct raftnode *node; /* NULL outside the phase "running" */
     struct list calls;
     struct list idle_calls; /* finished, but their connections are open */
-    struct roll_call roll_call;
-    struct buf report;              /* our last response to /raft/seat */
+    struct buf report;      /* our last response to /raft/seat */
     struct http_listener *ports[3]; /* for members, clients and metrics */
     size_t n_ports;
     struct http2 *http2;
@@ -76,18 +71,9 @@ void calls_tick(struct seating *g);
 void calls_end_phase(struct seating *g);
 bool calls_take(void *ctx, struct http_exchange *x, const struct http_head *h);
 
-/* Send a GET for `target` to the peer port at `url`. We call `cb` exactly once,
- * and never before this function returns. It gets a status of 0 if no complete
- * response arrived. */
-void calls_get(struct seating *g, const char *url, const char *target,
-               uint64_t ticks,
-               void (*cb)(void *ctx, int status, struct bytes body), void *ctx);
-
-/* The cluster's status page (src/modules/pages/cluster_page.h) shows what each
- * node in --members is waiting for. roll_call_put appends the fields `listed`
- * and `asking_listed` for that. `ctx` is the struct seating. */
-void roll_call_init(struct seating *g);
-void roll_call_put(void *ctx, struct buf *b);
+/* Add what we and the other nodes in --members are waiting for to a survey
+ * (lobby.c). `ctx` is the struct seating. */
+void seating_add_listed(void *ctx, struct survey *s);
 
 /* Open and close the ports that we serve while no raft node runs (lobby.c).
  * Call lobby_close even if lobby_open fails. */

@@ -23,6 +23,49 @@ TEST(test_node_with_a_leader_asks_the_others_only_at_its_start)
     expect(WAITING_OPEN, "", "");
 }
 
+TEST(test_status_page_gets_fresh_reasons_of_other_nodes)
+{
+    bool is_asking = false;
+
+    start();
+    set_empty(1);
+    run(1);
+    assert_null(waiting_report_of(w, URL(2), &is_asking));
+    assert_null(waiting_report_of(w, URL(3), &is_asking));
+    assert_string_equal(waiting_report_of(w, URL(1), &is_asking)->reason, "");
+    assert_false(is_asking);
+    assert_int_equal(n_calls, 0);
+
+    /* The regular polls are now too rare to help. */
+    waiting_free(w);
+    w = NULL;
+    cfg.election_ticks = 1000;
+    start();
+    run(10);
+    others[1].reason = (char[]){"no room in /a\nb"};
+    others[1].cause = (char[]){"disk"};
+    assert_string_equal(waiting_report_of(w, URL(1), &is_asking)->reason, "");
+    assert_true(is_asking);
+    assert_int_equal(n_calls, 1);
+    answer(calls[--n_calls]);
+    is_asking = false;
+    const struct seat_report *r = waiting_report_of(w, URL(1), &is_asking);
+
+    assert_string_equal(r->reason, others[1].reason);
+    assert_string_equal(r->cause, "disk");
+    assert_false(is_asking);
+
+    /* A node that hangs does not keep the page incomplete. */
+    (void)waiting_report_of(w, URL(3), &is_asking);
+    assert_true(is_asking);
+    for (int i = 0; i < 10; i++) {
+        waiting_tick(w);
+    }
+    is_asking = false;
+    assert_null(waiting_report_of(w, URL(3), &is_asking));
+    assert_false(is_asking);
+}
+
 static bool serves(void)
 {
     const char *why;

@@ -484,6 +484,16 @@ static size_t count_items(struct bytes array)
     return n;
 }
 
+static void put_verdict(struct buf *b, struct bytes page,
+                        enum verdict_reader reader)
+{
+    struct survey s;
+
+    assert_true(survey_read(text_bytes(""), page, &s));
+    verdict_put_json(b, &s, reader);
+    survey_release(&s);
+}
+
 TEST(test_overdue_backup_marks_the_protection)
 {
     static const struct row both[] = {
@@ -496,7 +506,7 @@ TEST(test_overdue_backup_marks_the_protection)
         struct buf b = {};
 
         put_page(&page, &both[i]);
-        verdict_put_json(&b, buf_bytes(&page), false);
+        put_verdict(&b, buf_bytes(&page), VERDICT_FOR_PAGE);
         struct bytes protection = json_field(buf_bytes(&b), "protection");
 
         assert_true(text_is(json_field(protection, "severity"),
@@ -517,7 +527,8 @@ TEST(test_stranger_sees_nothing_that_other_members_say)
     for (int is_stranger = 0; is_stranger < 2; is_stranger++) {
         struct buf b = {0};
 
-        verdict_put_json(&b, buf_bytes(&page), is_stranger);
+        put_verdict(&b, buf_bytes(&page),
+                    is_stranger ? VERDICT_FOR_STRANGER : VERDICT_FOR_PAGE);
         assert_true(text_is(json_field(buf_bytes(&b), "severity"), "\"good\""));
         assert_int_equal(count_items(json_field(buf_bytes(&b), "members")), 3);
         assert_int_equal(count_items(json_field(buf_bytes(&b), "warnings")),
