@@ -19,7 +19,8 @@
  * could carry on with the old group. */
 #define ROLL_CALL_MS 3000
 
-#define CHECK_EVERY_MS 100
+/* We only need the head of a response, but have to accept its body. */
+#define ANSWER_MAX (64 * KiB)
 
 enum presence {
     PRESENCE_PENDING,
@@ -32,13 +33,11 @@ struct probe {
     const char *url;
     struct http_client *client;
     enum presence presence;
-    uint64_t waited_ms; /* time since connecting, without a response */
 };
 
 struct roll_call {
     const struct etcdraft_member *m;
     uv_loop_t loop;
-    uv_timer_t check;
     struct http_net *net;
     struct probe *probes;
     size_t n_probes;
@@ -65,40 +64,18 @@ static void on_response(void *probe, const struct http_head *head)
     }
 }
 
-static void on_body(void *probe, struct bytes data)
-{
-    (void)probe;
-    (void)data;
-}
-
-static void on_end(void *probe, int rc, const char *why)
+/* A timeout only shows that nobody is there if we could not even connect. */
+static void on_end(void *probe, const struct http_result *r)
 {
     struct probe *p = probe;
-    bool is_unreachable = rc == UV_ECONNREFUSED || rc == UV_EHOSTUNREACH ||
-                          rc == UV_EHOSTDOWN || rc == UV_ENETUNREACH ||
-                          rc == UV_EADDRNOTAVAIL || rc == ERR_TIMED_OUT ||
+    bool is_unreachable = r->rc == UV_ECONNREFUSED ||
+                          r->rc == UV_EHOSTUNREACH || r->rc == UV_EHOSTDOWN ||
+                          r->rc == UV_ENETUNREACH ||
+                          r->rc == UV_EADDRNOTAVAIL ||
+                          (r->rc == ERR_TIMED_OUT && !r->has_connected) ||
                           http_client_is_unresolved(p->client);
 
-    (void)why;
     conclude(p, is_unreachable ? PRESENCE_NONE : PRESENCE_UNCLEAR);
-}
-
-/* Time out the probes that have connected but get no response. The HTTP
- * client's own timeout only covers connecting. */
-static void on_check(uv_timer_t *timer)
-{
-    struct roll_call *c = timer->data;
-
-    for (size_t i = 0; i < c->n_probes; i++) {
-        struct probe *p = &c->probes[i];
-
-        if (!http_client_is_warming_up(p->client)) {
-            p->waited_ms += CHECK_EVERY_MS;
-        }
-        if (p->waited_ms >= ROLL_CALL_MS) {
-            conclude(p, PRESENCE_UNCLEAR);
-        }
-    }
 }
 
 static bool needs_probe(const struct roll_call *c, const char *url)
@@ -122,16 +99,18 @@ static void send_probe(struct http_client *client)
 
     hello_print(&(struct hello){.takes = CLUSTER_LEVEL_COMMANDS}, hello);
     char *fields = xasprintf(HELLO_FIELD ": %s\r\n", hello);
+    struct http_request r = {.method = "GET",
+                             .target = PATH_PROBING,
+                             .fields = fields,
+                             .read_timeout_ms = ROLL_CALL_MS};
 
-    http_client_request(client, &(struct http_request){.method = "GET",
-                                                       .target = PATH_PROBING,
-                                                       .fields = fields});
+    http_fetch(client, &r, ANSWER_MAX, on_end);
     xfree(fields);
 }
 
 static void maybe_send_probe(struct roll_call *c, const char *url)
 {
-    static const struct http_client_ops ops = {on_response, on_body, on_end};
+    static const struct http_client_ops ops = {.on_response = on_response};
     struct http_client_options o = {.connect_timeout_ms = ROLL_CALL_MS,
                                     .head_max = HTTP_HEADERS_MAX,
                                     .ops = &ops};
@@ -163,18 +142,6 @@ static const char *find_address(const struct roll_call *c,
         }
     }
     return NULL;
-}
-
-static void await_responses(struct roll_call *c)
-{
-    (void)uv_timer_init(&c->loop, &c->check);
-    c->check.data = c;
-    (void)uv_timer_start(&c->check, on_check, CHECK_EVERY_MS, CHECK_EVERY_MS);
-    while (find_address(c, PRESENCE_PENDING) != NULL) {
-        http_net_flush(c->net);
-        (void)uv_run(&c->loop, UV_RUN_ONCE);
-    }
-    uv_close((uv_handle_t *)&c->check, NULL);
 }
 
 static int check_responses(const struct roll_call *c, struct errmsg *em)
@@ -229,7 +196,10 @@ int member_check_others_are_down(void *member, const struct roster *logged,
     for (size_t i = 0; i < m->n_members; i++) {
         maybe_send_probe(&c, m->members[i].url);
     }
-    await_responses(&c);
+    while (find_address(&c, PRESENCE_PENDING) != NULL) {
+        http_net_flush(c.net);
+        (void)uv_run(&c.loop, UV_RUN_ONCE);
+    }
     rc = check_responses(&c, em);
     end_roll_call(&c);
     return rc;

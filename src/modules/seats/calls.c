@@ -31,49 +31,30 @@ struct call {
     /* NULL if we could not send the request, or if its event loop is no longer
      * in use. */
     struct http_client *client;
-    /* HTTP status. It is 0 until the response arrives, and if the body is too
-     * long. */
-    int status;
-    struct buf body;
 };
-
-static void on_response(void *ctx, const struct http_head *head)
-{
-    ((struct call *)ctx)->status = head->status;
-}
-
-static void on_body(void *ctx, struct bytes data)
-{
-    struct call *c = ctx;
-
-    if (buf_append(&c->body, data.data, data.len) < 0) {
-        c->status = 0;
-    }
-}
 
 /* Describe for the operator why a request failed. Returns NULL if it
  * succeeded. */
-static const char *failure_of(const struct call *c, int rc, const char *why)
+static const char *failure_of(const struct call *c, const struct http_result *r)
 {
-    if (rc == 0 && c->status == 200) {
+    if (r->status == 200) {
         return NULL;
     }
-    if (rc == 0) {
-        return refusal_of(buf_bytes(&c->body)) == REFUSAL_NEEDS_TLS
+    if (r->rc == 0) {
+        return refusal_of(r->body) == REFUSAL_NEEDS_TLS
                    ? "it uses TLS, but this node does not"
                    : "it does not run with --members";
     }
     if (c->client != NULL && http_client_is_unresolved(c->client)) {
         return "its name does not resolve";
     }
-    return rc == ERR_TIMED_OUT ? "it does not answer" : why;
+    return r->rc == ERR_TIMED_OUT ? "it does not answer" : r->why;
 }
 
 static void free_call(struct call *c)
 {
     list_remove(&c->link);
     http_client_close(c->client);
-    buf_release(&c->body);
     xfree(c);
 }
 
@@ -82,14 +63,13 @@ static uint64_t now_ms(void)
     return uv_hrtime() / 1000000;
 }
 
-static void on_end(void *ctx, int rc, const char *why)
+static void on_end(void *ctx, const struct http_result *r)
 {
     struct call *c = ctx;
 
     list_remove(&c->link);
-    waiting_answer(c->g->waiting, c->id, buf_bytes(&c->body),
-                   failure_of(c, rc, why));
-    if (rc == 0) {
+    waiting_answer(c->g->waiting, c->id, r->body, failure_of(c, r));
+    if (r->rc == 0) {
         list_push_back(&c->g->idle_calls, &c->link);
     } else {
         free_call(c);
@@ -110,16 +90,13 @@ static struct call *find_idle_call(struct seating *g, const char *url)
 
 static struct call *new_call(struct seating *g, const char *url, uint64_t ticks)
 {
-    static const struct http_client_ops ops = {on_response, on_body, on_end};
     struct call *c = xcalloc(1, sizeof(*c));
-    struct http_client_options co = {
-        .head_max = HTTP_HEADERS_MAX, .ops = &ops, .ctx = c};
+    struct http_client_options co = {.head_max = HTTP_HEADERS_MAX, .ctx = c};
 
     list_init(&c->link);
     c->g = g;
     (void)snprintf(c->url, sizeof(c->url), "%s", url);
     c->reuse_until_ms = now_ms() + REUSE_MS;
-    buf_init(&c->body, SEAT_REPORT_MAX);
     if (g->net != NULL &&
         addr_parse_url(text_bytes(url), &co.addr, NULL) == 0 &&
         !co.addr.is_unix) {
@@ -134,35 +111,26 @@ static struct call *new_call(struct seating *g, const char *url, uint64_t ticks)
 /* Send a request. The other node has `ticks` to accept the connection, and the
  * same time again to respond. If we cannot send the request at all, it fails at
  * the next tick. */
-static struct call *send_request(struct seating *g, const char *url,
-                                 const struct http_request *r, uint64_t ticks)
-{
-    struct call *c = find_idle_call(g, url);
-
-    if (c == NULL) {
-        c = new_call(g, url, ticks);
-    }
-    list_move_back(&g->calls, &c->link);
-    c->ticks_left = ticks;
-    c->status = 0;
-    buf_reset(&c->body);
-    if (c->client != NULL) {
-        http_client_request(c->client, r);
-    }
-    return c;
-}
-
 void calls_begin(void *ctx, uint64_t id, const char *from, const char *url,
                  struct bytes post, uint64_t ticks)
 {
     struct seating *g = ctx;
+    struct call *c = find_idle_call(g, url);
     char target[sizeof(SEAT_PATH "?from=") + ADDR_URL_MAX];
     struct http_request r = {.method = post.len > 0 ? "POST" : "GET",
                              .target = target,
                              .body = post};
 
     (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", from);
-    send_request(g, url, &r, ticks)->id = id;
+    if (c == NULL) {
+        c = new_call(g, url, ticks);
+    }
+    list_move_back(&g->calls, &c->link);
+    c->id = id;
+    c->ticks_left = ticks;
+    if (c->client != NULL) {
+        http_fetch(c->client, &r, SEAT_REPORT_MAX, on_end);
+    }
 }
 
 /* Close the idle connections that we may not use after `time_ms`. */
@@ -187,7 +155,7 @@ void calls_tick(struct seating *g)
             continue;
         }
         if (c->client == NULL || c->ticks_left-- <= 1) {
-            on_end(c, ERR_TIMED_OUT, err_str(ERR_TIMED_OUT));
+            on_end(c, &(struct http_result){.rc = ERR_TIMED_OUT});
         }
     }
 }
