@@ -5,7 +5,7 @@
 #include "src/client/txn_call.h"
 
 #include "src/base/text.h"
-#include "src/client/json_field.h"
+#include "src/base/json_field.h"
 
 /* --- the JSON form of requests --- */
 

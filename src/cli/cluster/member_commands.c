@@ -10,7 +10,7 @@
 #include "src/cli/common/key_text.h"
 #include "src/client/await.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/survey.h"
+#include "src/client/status_calls.h"
 
 /* `member promote` waits this long before it explains why it is waiting, or
  * gives up. Behind a load balancer, the first answers may come from a member

@@ -5,11 +5,11 @@
 #include <ctype.h>
 
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/json_field.h"
-#include "src/client/survey.h"
+#include "src/client/status_calls.h"
 
 #define AWAIT_MS 1000 /* for each member */
 

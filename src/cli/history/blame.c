@@ -9,6 +9,7 @@
 #include "httpapi/change_json.h"
 #include "httpapi/pair_json.h"
 #include "src/base/alloc.h"
+#include "src/base/json_field.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/change_text.h"

@@ -18,7 +18,7 @@
 #include "src/cli/common/key_text.h"
 #include "src/cli/common/undo_advice.h"
 #include "src/cli/terminal.h"
-#include "src/client/json_field.h"
+#include "src/base/json_field.h"
 #include "src/client/key_calls.h"
 #include "src/client/real_etcd.h"
 #include "src/kv/space.h"

@@ -12,7 +12,7 @@
 #include "src/base/log.h"
 #include "src/client/await.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/node_status.h"
+#include "src/client/status_calls.h"
 #include "src/node/peer_list.h"
 #include "src/os/vfs.h"
 #include "src/server/advice.h"
