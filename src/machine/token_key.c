@@ -5,17 +5,13 @@
 #include "src/base/text.h"
 #include "src/kv/users.h"
 #include "src/machine/state.h"
-#include "src/node/members/members.h"
 
 struct bytes machine_token_key(const struct raftnode *rn)
 {
     const struct kv_machine *m = machine_of(rn);
-    const struct users *u = kvstore_users(m->store);
 
-    if (m->has_token_key) {
-        return (struct bytes){m->token_key, sizeof(m->token_key)};
-    }
-    return u == NULL ? (struct bytes){NULL, 0} : u->secret;
+    return (struct bytes){m->token_key,
+                          m->has_token_key ? sizeof(m->token_key) : 0};
 }
 
 const struct logouts *machine_logouts(const struct raftnode *rn)
@@ -23,19 +19,11 @@ const struct logouts *machine_logouts(const struct raftnode *rn)
     return &machine_of(rn)->logouts;
 }
 
-bool machine_can_hide_token_key(const struct raftnode *rn)
-{
-    return members_run_release(rn, 9, NULL);
-}
-
-/* Only release 0.9 leaves enabled users without any key. So in that case we
- * need not wait to hear from members that have not started since a restore. */
 bool machine_needs_token_key(const struct raftnode *rn)
 {
     const struct kv_machine *m = machine_of(rn);
 
-    return kvstore_has_users_on(m->store) && !m->has_token_key &&
-           (machine_token_key(rn).len == 0 || machine_can_hide_token_key(rn));
+    return kvstore_has_users_on(m->store) && !m->has_token_key;
 }
 
 void token_key_set(struct kv_machine *m, struct bytes in)
@@ -69,7 +57,7 @@ void token_key_apply(struct kv_machine *m, const struct command *c)
 }
 
 /* All members must give the same answer. Snapshots keep logouts only with our
- * own key, so we ignore those of the key of 0.8, which is about to end. */
+ * own key, so we ignore those that a log has for the key in data of 0.8. */
 int token_key_check(const struct kv_machine *m, struct token_id token)
 {
     bool has_ended = token.made_s != 0 && m->has_token_key &&

@@ -6,8 +6,8 @@
  * (backup_read_snapshot). A restored cluster therefore has no key, and draws a
  * new one. So does a cluster that has dropped a secret.
  *
- * Release 0.8 keeps its key in the store, as users.secret. We use that one
- * until all members run 0.9, and then replace it. */
+ * Data of release 0.8 has a key in the store, as users.secret. We accept no
+ * token of that key, and delete it as soon as we have drawn our own. */
 
 #ifndef SRC_MACHINE_TOKEN_KEY_H
 #define SRC_MACHINE_TOKEN_KEY_H
@@ -24,9 +24,6 @@ struct bytes machine_token_key(const struct raftnode *rn);
 
 /* Return the tokens of this key with which users have logged out. */
 const struct logouts *machine_logouts(const struct raftnode *rn);
-
-/* Return whether all members can keep the key outside the store. */
-bool machine_can_hide_token_key(const struct raftnode *rn);
 
 /* Return whether somebody should propose an AUTH_TOKEN_KEY. */
 bool machine_needs_token_key(const struct raftnode *rn);

@@ -14,8 +14,6 @@
 
 #define NOTE_RULES "access-rules" /* holds a set of kinds */
 
-#define FIRST_RELEASE 9 /* the first release that announces its rules */
-
 /* Files reach the machines one after another, so we warn only about a
  * difference that has lasted this long. */
 #define PATIENCE_MS 10000
@@ -32,7 +30,6 @@ static const struct {
 /* What another member has told us last. */
 struct report {
     uint64_t id;
-    bool is_known; /* its release announces rules */
     struct hello_rules rules;
 };
 
@@ -80,14 +77,12 @@ static bool matters(const struct peer_rules *p, unsigned kind)
 
 static bool most_others_have(const struct peer_rules *p, unsigned kind)
 {
-    size_t n_known = 0;
     size_t n_with = 0;
 
     for (size_t i = 0; i < p->n_reports; i++) {
-        n_known += p->reports[i].is_known;
         n_with += p->reports[i].rules.sums[kind] != 0;
     }
-    return 2 * n_with > n_known;
+    return 2 * n_with > p->n_reports;
 }
 
 /* Return whether we have heard from half of the other members. We only know who
@@ -199,8 +194,7 @@ void peer_rules_hear(struct peer_rules *p, const struct hello *its)
     struct report *r = report_of(p, its->id);
 
     if (r != NULL) {
-        r->is_known = its->release >= FIRST_RELEASE;
-        r->rules = r->is_known ? its->rules : (struct hello_rules){0};
+        r->rules = its->rules;
         decide(p);
     }
 }
@@ -239,7 +233,7 @@ static bool find_difference(const struct peer_rules *p, struct errmsg *out)
     for (size_t i = 0; i < p->n_reports; i++) {
         const struct report *r = &p->reports[i];
 
-        if (!r->is_known || !raftnode_is_connected(p->o.node, r->id)) {
+        if (!raftnode_is_connected(p->o.node, r->id)) {
             continue;
         }
         if (trust_other_secrets(p->o.own, &r->rules)) {

@@ -9,8 +9,8 @@
  *    any other difference that lasts          warn
  *
  * "Most" means more than half of the members that have told us, including those
- * that have gone down since. Release 0.8 tells nothing. In a tie we serve, so
- * rules can be added or removed by restarting one member after another.
+ * that have gone down since. In a tie we serve, so rules can be added or
+ * removed by restarting one member after another.
  *
  * A member without data has nothing to give away before it hears from the
  * others. One with data has, so we keep a note of the kinds that the cluster

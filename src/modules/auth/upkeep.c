@@ -39,8 +39,6 @@ static void propose(struct upkeep *k, struct auth_change change)
     raftnode_submit(k->node, &k->req.base);
 }
 
-/* Only release 0.9 and later announce that they are closed, so such members can
- * also apply AUTH_CLOSE. */
 static bool are_all_closed(const struct raftnode *node)
 {
     const struct roster *members = raftnode_roster(node);

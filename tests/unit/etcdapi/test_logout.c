@@ -121,22 +121,3 @@ SLOW_PROPERTY(test_logouts_survive_accidents, 250)
         check_token(t.rig, &t.tokens[i]);
     }
 }
-
-/* Release 0.8 would stop at the entry, but 0.9 can apply it. */
-TEST(test_logout_waits_for_release_9)
-{
-    struct etcd_rig *rig = RIG(.n = N_MEMBERS);
-
-    turn_on(rig);
-    for (uint64_t release = 8; release <= 9; release++) {
-        rig->c->nodes[3].release = release;
-        rig_restart(rig, 3);
-        rig_run(rig, 5 * SIM_ELECTION_TICKS);
-        log_in(rig, 1, "ann", "word");
-        struct rig_call *logout = simple(rig, 1, "Logout");
-
-        rig_run(rig, 10);
-        assert_true(logout->is_over);
-        assert_int_equal(has_succeeded(logout), release == 9);
-    }
-}

@@ -16,7 +16,7 @@ TEST(test_release_of_a_hello)
         uint64_t release;
     } cases[] = {
         {"", 1},
-        {BEGIN "3 data=9 binds=1 users=1 named=4 keys=1 release=8", 8},
+        {BEGIN "3 data=9 binds=1 named=4 keys=1 release=9", 9},
         {BEGIN "3 data=9 binds=1 named=4 release=12", 12},
         /* Any release, before its node has started or after it has failed. */
         {BEGIN "0 client=http://a:1", 0},
