@@ -24,7 +24,6 @@ struct contact {
     /* Its latest report. All zero if it did not answer. */
     struct seat_report r;
     char failure[160]; /* why it did not answer */
-    bool is_too_old;   /* its last response came from a release before 0.8 */
     uint64_t call;     /* call number of the pending GET, or 0 */
     /* All three are ticks. We sent our latest GET at `asked_at`, and the GET
      * that produced `r` at `known_at`. A contact that is not in --members is

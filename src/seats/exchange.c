@@ -3,17 +3,13 @@
  * where the other files judge them. Only if a leader grants us a member id do
  * we act here, by creating the directories of that member. */
 
-#include "proto/hello.h"
 #include "src/base/alloc.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
 #include "src/seats/leader.h"
 #include "src/seats/waiting_internal.h"
 
-/* Why we ignore the report of a node, and why we give it no member id. */
-#define TOO_OLD "releases before 0.8 are refused: " HELLO_TOO_OLD_ADVICE
-
-static_assert(sizeof(TOO_OLD) <= sizeof((struct contact){0}.failure),
+static_assert(sizeof(SEAT_TOO_OLD) <= sizeof((struct contact){0}.failure),
               "advice is never cut");
 
 /* Return whether a new cluster may be created beside the data in `r`. */
@@ -143,16 +139,6 @@ static void take_report(struct waiting *w, struct contact *c,
     c->known_at = c->asked_at;
 }
 
-/* Warn when we first notice that `c` runs a release before 0.8. We may not be
- * waiting for that node, so no other message has to name it. */
-static void note_release(struct waiting *w, struct contact *c, bool is_too_old)
-{
-    if (is_too_old && !c->is_too_old) {
-        log_warn(w->cfg.lg, "%s runs an old release; " TOO_OLD, c->name);
-    }
-    c->is_too_old = is_too_old;
-}
-
 void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
                     const char *failure)
 {
@@ -166,11 +152,9 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
     /* Releases before 0.8 leave out fields that we decide by, so their data
      * could look like none. We treat such a node as if it had not answered. It
      * then counts as one that may have data. */
-    bool is_too_old = failure == NULL && !r.counts_writes;
-
-    if (is_too_old) {
+    if (failure == NULL && !r.counts_writes) {
         seat_report_release(&r);
-        failure = TOO_OLD;
+        failure = SEAT_TOO_OLD;
     }
     if (call == w->post) {
         take_reply(w, &r, failure);
@@ -178,7 +162,6 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
     }
     for_each_contact (c, &w->all) {
         if (c->call == call) {
-            note_release(w, c, is_too_old);
             take_report(w, c, &r, failure);
             return;
         }
@@ -222,7 +205,7 @@ int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
         return ERR_MALFORMED;
     }
     if (!r.counts_writes) {
-        (void)errmsg_text(&v.why, 0, TOO_OLD);
+        (void)errmsg_text(&v.why, 0, SEAT_TOO_OLD);
     } else if (w->phase == PHASE_LOADING || w->phase == PHASE_COMPARING) {
         (void)errmsg_text(&v.why, 0, "the leader has just started");
     } else if (w->phase == PHASE_SERVING && sides_is_stranger(&w->all, &r)) {

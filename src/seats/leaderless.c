@@ -287,11 +287,10 @@ static void explain_silent(struct waiting *w, const struct census *s,
 }
 
 /* Return whether our node runs, and too few voters answer. Those that do not
- * may well be running, so we must not ask the operator to start one of them.
- * A node of an old release is different, because we know what is wrong. */
+ * may well be running, so we must not ask the operator to start one of them. */
 static bool is_cut_off(const struct waiting *w, const struct census *s)
 {
-    return w->rn != NULL && s->silent != NULL && !s->silent->is_too_old &&
+    return w->rn != NULL && s->silent != NULL &&
            s->n_voters > 0 && 2 * s->n_with_data <= s->n_voters;
 }
 

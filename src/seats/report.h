@@ -11,11 +11,15 @@
 #define SRC_SEATS_REPORT_H
 
 #include "proto/cluster_identity.h"
+#include "proto/hello.h"
 #include "proto/lineage.h"
 #include "src/kv/point.h"
 #include "src/seats/list.h"
 
 #define SEAT_REPORT_MAX (1 << 20) /* maximum size of a report, in bytes */
+
+/* Why we neither ask a node for a member id, nor give it one. */
+#define SEAT_TOO_OLD "the release is too old: " HELLO_TOO_OLD_ADVICE
 
 enum seat_state {
     SEAT_EMPTY = 1, /* this process has never seen data */

@@ -12,6 +12,9 @@
 
 #define SEAT_PATH "/raft/seat"
 
+/* How a node of release 0.8 begins its response to GET /version. */
+#define VERSION_0_8 "{\"raftexample\":\"0.8."
+
 /* A poll has to reach whichever machine has the URL now, so it needs a new
  * connection. But a start brings many requests within moments, and their TLS
  * handshakes would take most of its time. So we reuse a connection until it is
@@ -39,6 +42,7 @@ struct call {
      * long. */
     int status;
     struct buf body;
+    struct buf post; /* what we send once we know the release, or empty */
 };
 
 static void on_response(void *ctx, const struct http_head *head)
@@ -59,6 +63,9 @@ static void on_body(void *ctx, struct bytes data)
  * succeeded. */
 static const char *failure_of(const struct call *c, int rc, const char *why)
 {
+    if (rc == 0 && c->post.len > 0) {
+        return SEAT_TOO_OLD; /* on_end has not sent it */
+    }
     if (rc == 0 && c->status == 200) {
         return NULL;
     }
@@ -78,6 +85,7 @@ static void free_call(struct call *c)
     list_remove(&c->link);
     http_client_close(c->client);
     buf_release(&c->body);
+    buf_release(&c->post);
     xfree(c);
 }
 
@@ -90,6 +98,16 @@ static void on_end(void *ctx, int rc, const char *why)
 {
     struct call *c = ctx;
 
+    if (rc == 0 && c->post.len > 0 &&
+        !text_starts_with(buf_bytes(&c->body), VERSION_0_8)) {
+        struct http_request r = {
+            .method = "POST", .target = SEAT_PATH, .body = buf_bytes(&c->post)};
+
+        http_client_request(c->client, &r);
+        buf_reset(&c->post);
+        buf_reset(&c->body);
+        return;
+    }
     list_remove(&c->link);
     if (c->cb != NULL) {
         c->cb(c->ctx, rc == 0 ? c->status : 0, buf_bytes(&c->body));
@@ -155,23 +173,28 @@ static struct call *send_request(struct seating *g, const char *url,
     c->ticks_left = ticks;
     c->status = 0;
     buf_reset(&c->body);
+    buf_reset(&c->post);
     if (c->client != NULL) {
         http_client_request(c->client, r);
     }
     return c;
 }
 
+/* With a POST we ask a leader for a member id, and then move our files away. We
+ * could not work with a leader of release 0.8, but its reports look like ours.
+ * So we first ask for its version, and on_end sends the POST. */
 void calls_begin(void *ctx, uint64_t id, const char *from, const char *url,
                  struct bytes post, uint64_t ticks)
 {
-    struct seating *g = ctx;
     char target[sizeof(SEAT_PATH "?from=") + ADDR_URL_MAX];
-    struct http_request r = {.method = post.len > 0 ? "POST" : "GET",
-                             .target = target,
-                             .body = post};
+    struct http_request r = {.method = "GET",
+                             .target = post.len > 0 ? "/version" : target};
 
     (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", from);
-    send_request(g, url, &r, ticks)->id = id;
+    struct call *c = send_request(ctx, url, &r, ticks);
+
+    c->id = id;
+    buf_append(&c->post, post.data, post.len);
 }
 
 void calls_get(struct seating *g, const char *url, const char *target,

@@ -441,15 +441,6 @@ TEST(test_id_from_an_old_leader_is_not_taken)
     expect(WAITING_CLOSE, "seat", HELLO_TOO_OLD_ADVICE);
 }
 
-TEST(test_old_nodes_are_no_lost_majority)
-{
-    start_running(false);
-    set_running(1, 0)->counts_writes = false;
-    set_running(3, 0)->counts_writes = false;
-    run(10 * TIMEOUT);
-    expect(WAITING_OPEN, "leader", HELLO_TOO_OLD_ADVICE);
-}
-
 TEST(test_old_node_is_refused_an_id)
 {
     struct buf request = {0};
@@ -467,22 +458,4 @@ TEST(test_old_node_is_refused_an_id)
     seat_report_release(&r);
     buf_release(&request);
     buf_release(&response);
-}
-
-static void count_advice(void *ctx, enum log_level level, const char *line)
-{
-    *(size_t *)ctx +=
-        level == LOG_WARN && strstr(line, HELLO_TOO_OLD_ADVICE) != NULL;
-}
-
-TEST(test_old_node_is_logged_once_although_we_wait_for_another)
-{
-    static size_t n_warnings;
-    static const struct logger lg = {.sink = count_advice, .ctx = &n_warnings};
-
-    cfg.lg = &lg;
-    set_empty(3)->counts_writes = false;
-    start();
-    expect_waiting("members", "waiting for db1");
-    assert_int_equal(n_warnings, 1);
 }
