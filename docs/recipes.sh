@@ -295,18 +295,3 @@ delete_below()
     done
     return 1
 }
-
-# --- functions that are now commands of raftexample ---
-
-# is_gone FUNCTION COMMAND: fail, and name the command that replaces the function.
-is_gone()
-{
-    echo "$1 is gone: use raftexample $2 (coming from 0.8? See CHANGELOG.md#check-locks)" >&2
-    return 1
-}
-
-with_lock() { is_gone with_lock lock; }
-while_leader() { is_gone while_leader lock; }
-on_change() { is_gone on_change watch; }
-register() { is_gone register register; }
-services() { is_gone services ls; }

@@ -127,7 +127,6 @@ struct command_line {
     bool verify;
     bool without_users;
     bool old_logins;
-    bool uncommitted;
     bool salvage;
     bool in_place;
     bool choose;

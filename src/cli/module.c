@@ -248,13 +248,6 @@ static void report_unknown(int argc, char *const *argv, bool is_group)
     char two[100];
     const char *meant;
 
-    if (strcmp(argv[1], "check-downgrade") == 0) {
-        (void)fputs("raftexample: check-downgrade was removed: to go back, "
-                    "restore a backup"
-                    "\n",
-                    stderr);
-        return;
-    }
     (void)snprintf(two, sizeof(two), "%s %s", argv[1], argc > 2 ? argv[2] : "");
     meant = is_group ? NULL : find_similar(argv[1]);
     meant = meant != NULL ? meant : find_similar(two);

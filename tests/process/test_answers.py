@@ -48,7 +48,7 @@ class Answers(unittest.TestCase):
                 with self.subTest(field, time=time, others=others):
                     answer = self.c[1].http(method, "/k", headers={field: time, **others})
                     self.assertEqual(answer.status, 400)
-                    self.assertIn(b"CHANGELOG.md#give-times-a-zone", answer.body)
+                    self.assertIn(b"such as 14:02Z or 2026-12-21T14:02+01:00", answer.body)
 
     def test_commands_send_the_zone_of_their_user(self):
         """The node has another zone than the user, and does not even know it."""

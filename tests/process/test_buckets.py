@@ -173,7 +173,6 @@ class Buckets(unittest.TestCase):
             node.signal(signal.SIGTERM)
             self.assertEqual(node.wait_exit(), 1)
             self.assertIn("s3://b/p may lack revisions 2 to 3: keep the data", node.log())
-            self.assertIn("CHANGELOG.md#check-recoveries", node.log())
 
     def test_undo_waits_for_the_first_file(self):
         """The command reads a bucket that gets the node's files only later."""

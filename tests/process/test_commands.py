@@ -220,9 +220,9 @@ class Backups(unittest.TestCase):
             self.assertGreater(revision(new[1], "/after"), last)
             # The member's files may not say that this last write is committed.
             self.assertEqual(new[1].get("/lease").status, 200)
-            # Scripts for release 0.8 ask for the whole log with a flag.
+            # Another survivor has the whole log, too.
             with Cluster(1, start=False) as whole:
-                make_members(["recover", "--uncommitted"], old[3].wal_dir, whole)
+                make_members(["recover"], old[3].wal_dir, whole)
                 whole.start()
                 check_all(whole[1], {**pairs, "/lease": b"x"})
 
@@ -714,7 +714,7 @@ class Usage(unittest.TestCase):
             (["restore", *ALONE], "FILE|ARCHIVE|- is missing"),
             (["restore", "x"], "--id and --cluster are missing"),
             (["recover", "x"], "recover old-data --id 1 --cluster 1=http://"),
-            (["restore", "x", *ALONE, "--uncommitted"], "no such flag"),
+            (["restore", "x", *ALONE, "--salvage"], "no such flag"),
         ):
             self.assertIn(says, command(*args, status=2))
         for args, says in (
@@ -731,7 +731,7 @@ class Usage(unittest.TestCase):
             (["member"], "  member list  "),
             (["member", "add"], "--cacert"),
             (["restore"], "--cluster"),
-            (["recover"], "--uncommitted"),
+            (["recover"], "--salvage"),
             (["recover"], "create a member of a new cluster after"),
         ):
             self.assertIn(says, command(*args, "--help"))

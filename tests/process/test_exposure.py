@@ -91,11 +91,10 @@ class Refusals(unittest.TestCase):
             with self.subTest(args):
                 self.assertIn("is not on loopback", self.refused(*args, before=with_hosts(str(hosts))))
 
-    def test_unknown_and_removed_variables(self):
+    def test_unknown_variables(self):
         for name, says in (
             ("RAFTEXAMPLE_SECRET_FILE", "did you mean RAFTEXAMPLE_SECRET?"),
             ("RAFTEXAMPLE_COLOR", "correct or remove this variable"),
-            ("RAFTEXAMPLE_MEMBERS_FROM", "was removed"),
         ):
             for args in ([], ["--members", "http://127.0.0.1:1"], ["etcd"]):
                 with self.subTest((name, args)):
@@ -103,7 +102,7 @@ class Refusals(unittest.TestCase):
 
     def test_token_file(self):
         """A node that ignored the setting would give every client all rights."""
-        advice = "was removed.*CHANGELOG.md#replace-tokens"
+        advice = "was removed.*give each client a user, and enable users"
         for args in ([], ["--members", "http://127.0.0.1:1"], ["etcd"]):
             with self.subTest(args):
                 if args != ["etcd"]:  # with etcd's flags, there was only the variable

@@ -17,10 +17,7 @@ from tests.lib.python.secret import SecretCluster
 from tests.lib.python.settings import BINARY
 from tests.lib.python.waiting import wait_for
 
-ALL_EMPTY = (
-    "all members are empty: mount their volumes, or run raftexample init for a new cluster "
-    "(coming from 0.8? See CHANGELOG.md#run-init)"
-)
+ALL_EMPTY = "all members are empty: mount their volumes, or run raftexample init for a new cluster"
 CREATED = "created a new cluster\n"
 EXISTS = "the cluster already exists, so nothing was changed\n"
 WAIT = {"if_empty": "wait"}

@@ -93,7 +93,7 @@ class Redirections(unittest.TestCase):
 
         for command in PRIVATE:
             with self.subTest(command):
-                self.assertIn("CHANGELOG.md#check-redirections", redirect(command, status=1))
+                self.assertIn('remove the file and run "umask 077" first', redirect(command, status=1))
                 self.shell("! grep -a -e db/ -e password -e snapshot out")
         self.shell("raftexample rights >out && ! grep anna out")
         for advice in {"umask": "077"}, {"to": "| cat >out"}:

@@ -55,7 +55,7 @@ class UserRights(unittest.TestCase):
             with self.subTest(meaning):
                 self.command("user", "add", name, *had.split())
                 said = self.command("user", "add", name, *named.split(), status=1).stderr
-                self.assertIn("CHANGELOG.md#grant-rights", said)
+                self.assertIn("choices above", said)
                 self.assertEqual((self.rights(name), len(self.user(name)["files"])), (had, 1))
                 for line in re.search(meaning + r":\n((?:  .*\n)+)", said)[1].splitlines():
                     self.type(line)

@@ -1,4 +1,4 @@
-"""Each step that a message names is a heading of the changelog (src/base/upgrade_step.h)."""
+"""A refusal says what to do now. It does not send its reader to the changelog."""
 
 import pathlib
 import re
@@ -7,37 +7,20 @@ import unittest
 from tests.lib.python.settings import ROOT
 from tests.process import printed
 
-# No message names these steps any more, because a later release has removed their feature.
-OUTDATED = {("0.8", "check-token-prefixes")}
+PRODUCT = ("src", "wal", "snap", "transport", "httpapi", "proto", "deploy", "debian/raftexample.*", "docs/recipes.sh")
 
 
-def steps():
-    """Return each step as the release that users come from, and its heading as links spell it."""
-    entries = re.findall(r"(?ms)^## 0\.(\d+)(.*?)(?=^## |\Z)", printed.page("CHANGELOG.md"))
-    return [
-        ("0.%d" % (int(minor) - 1), heading.lower().replace(" ", "-"))
-        for minor, entry in entries
-        for heading in re.findall(r"(?m)^#### (.*)", entry)
-    ]
-
-
-def found_in(folders, pattern):
-    paths = (path for folder in folders for path in pathlib.Path(ROOT, folder).rglob("*") if path.is_file())
-    return {found for path in paths for found in re.findall(pattern, path.read_text("latin-1"))}
+def files_of_product():
+    tops = (top for pattern in PRODUCT for top in pathlib.Path(ROOT).glob(pattern))
+    return [path for top in tops for path in (top, *top.rglob("*")) if path.is_file()]
 
 
 class Steps(unittest.TestCase):
-    def test_program_and_changelog_have_the_same_steps(self):
-        in_program = found_in(["src"], r'UPGRADE_STEP\("(.*?)", "(.*?)"\)')
-        elsewhere = found_in(["debian", "docs"], r"(0\.\d+)\? See CHANGELOG\.md#([\w-]+)")
-        self.assertCountEqual([*in_program | elsewhere, *OUTDATED], steps())
+    def test_no_message_names_the_changelog(self):
+        files = files_of_product()
+        self.assertIn(pathlib.Path(ROOT, "debian/raftexample.preinst"), files)
+        self.assertEqual([path for path in files if re.search(rb"CHANGELOG|coming from \d", path.read_bytes())], [])
 
     def test_no_two_steps_have_the_same_link(self):
-        anchors = [anchor for _, anchor in steps()]
-        self.assertCountEqual(anchors, set(anchors))
-
-    def test_package_and_chart_name_existing_steps(self):
-        for folder in "debian", "deploy":
-            named = found_in([folder], r"CHANGELOG\.md#([\w-]+)")
-            self.assertIn("protect-open-ports", named)
-            self.assertLessEqual(named, {anchor for _, anchor in steps()})
+        headings = re.findall(r"(?m)^#### (.*)", printed.page("CHANGELOG.md").lower())
+        self.assertCountEqual(headings, set(headings))

@@ -16,11 +16,12 @@ from tests.lib.python.waiting import wait_for
 from tests.process import printed
 
 LAST, PRESENT = "0.9", "0.10"  # the versions of our packages of both releases
-OPEN = "0.8"  # a version whose nodes did not check their ports
+TOO_OLD = "0.8"  # a version whose nodes we refuse as peers
 TIMER = "raftexample-backup.timer"
 SERVICE = "raftexample-backup.service"
 BACKUPS = "/var/lib/raftexample-backups"
-STEP = "CHANGELOG.md#check-the-services"
+NO_TMP = "cannot use /tmp or /var/tmp: name another folder"
+NO_START = "No node of raftexample starts"
 ENCRYPTED = "ageencryption.org"  # the letters at the start of a file of age
 
 
@@ -64,8 +65,8 @@ class Package(Releases):
                 self.type("systemctl is-enabled %s || true" % unit, "disabled")
 
     def test_only_a_new_installation_says_that_no_node_starts(self):
-        self.assertIn(STEP, self.type("dpkg -i %s.deb" % PRESENT))
-        self.assertNotIn(STEP, self.type("dpkg -i %s.deb" % PRESENT))
+        self.assertIn(NO_START, self.type("dpkg -i %s.deb" % PRESENT))
+        self.assertNotIn(NO_START, self.type("dpkg -i %s.deb" % PRESENT))
 
     def test_upgrade_leaves_the_node_enabled_or_running(self):
         self.run_last_release()
@@ -76,7 +77,7 @@ class Package(Releases):
             self.type("systemctl is-enabled raftexample || true", is_enabled)
             self.type("systemctl disable raftexample")
 
-    def assert_upgrade_is_stopped(self, advice, version=OPEN):
+    def assert_upgrade_is_stopped(self, advice, version=LAST):
         old = self.node()
         self.assertIn(advice, self.type("! dpkg -i %s.deb 2>&1" % PRESENT))
         self.assertEqual(self.node(), old)
@@ -94,21 +95,26 @@ class Package(Releases):
 
     def test_upgrade_checks_what_the_units_add(self):
         """tests/process/test_preinst.py has the settings that are in the file."""
-        packages.pack(OLD_COMMIT, OLD, OPEN, "%s/%s.deb" % (self.dir, OPEN))
-        self.run_last_release(OPEN)
-        self.drop_in("raftexample", "Environment=RAFTEXAMPLE_HOST=0.0.0.0")
-        self.assert_upgrade_is_stopped("RAFTEXAMPLE_INSECURE=true to /etc/default/raftexample")
+        self.run_last_release()
+        self.drop_in("raftexample", "Environment=RAFTEXAMPLE_COLOR=red")
+        self.assert_upgrade_is_stopped("RAFTEXAMPLE_COLOR")
         self.drop_in("raftexample", "ExecStart=", "ExecStart=/usr/bin/raftexample --members-from loopback")
         self.assert_upgrade_is_stopped("RAFTEXAMPLE_MEMBERS_FROM")
-        self.drop_in("raftexample")
+        self.drop_in("raftexample", "ExecStart=", "ExecStart=/usr/bin/raftexample --snapshot-count=5000 -port 9121")
+        self.install(PRESENT)
+
+    def test_node_that_is_too_old_is_only_upgraded_when_stopped(self):
+        packages.pack(OLD_COMMIT, OLD, TOO_OLD, "%s/%s.deb" % (self.dir, TOO_OLD))
+        self.run_last_release(TOO_OLD)
+        self.assert_upgrade_is_stopped("Upgrade to 0.9 first", TOO_OLD)
+        self.type("systemctl stop raftexample")
 
         self.type(
-            "printf '[Service]\\nEnvironmentFile=/etc/default/etcd\\nExecStart=/usr/bin/raftexample etcd\\n' "
-            ">/etc/systemd/system/etcd.service && systemctl daemon-reload"
+            "printf '[Service]\\nExecStart=/usr/bin/raftexample etcd --data-dir /var/lib/etcd\\n' "
+            ">/etc/systemd/system/etcd.service && systemctl daemon-reload && systemctl start etcd"
         )
-        self.type("echo ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 >/etc/default/etcd")
-        self.assert_upgrade_is_stopped("RAFTEXAMPLE_INSECURE=true to /etc/default/etcd")
-        self.type("echo RAFTEXAMPLE_INSECURE=true >>/etc/default/etcd")
+        self.assert_upgrade_is_stopped("etcd.service is too old", TOO_OLD)
+        self.type("systemctl stop etcd")
         self.install(PRESENT)
 
     def test_node_with_tokens_keeps_running(self):
@@ -116,7 +122,7 @@ class Package(Releases):
         self.type("echo - read >/etc/raftexample/tokens")
         self.drop_in("raftexample", "ExecStart=", "ExecStart=/usr/bin/raftexample --tokens /etc/raftexample/tokens")
         self.type("systemctl restart raftexample")
-        self.assert_upgrade_is_stopped("CHANGELOG.md#replace-tokens", LAST)
+        self.assert_upgrade_is_stopped("give each client a user, and enable users")
 
     def enable_users(self, scheme):
         for call, body in (
@@ -256,15 +262,15 @@ class Package(Releases):
         self.install(PRESENT)
         self.type("systemctl start raftexample && echo BACKUP_TO=/var/tmp >>/etc/default/raftexample-backup")
         self.type("! systemctl start " + SERVICE)
-        wait_for(lambda: STEP in self.type("journalctl -p err -u " + SERVICE), "the step")
-        self.assertNotIn(STEP, self.type("journalctl -u raftexample"))
+        wait_for(lambda: NO_TMP in self.type("journalctl -p err -u " + SERVICE), "the advice")
+        self.assertNotIn(NO_TMP, self.type("journalctl -u raftexample"))
         self.type("echo RAFTEXAMPLE_ARCHIVE=/tmp/archive >>/etc/default/raftexample")
         self.terminal.run("systemctl restart raftexample")
         wait_for(
             lambda: re.search("/tmp/archive.*Permission denied", self.type("journalctl -u raftexample"), re.I),
             "the error",
         )
-        self.assertIn(STEP, self.type("journalctl -p err -u raftexample"))
+        self.assertIn(NO_TMP, self.type("journalctl -p err -u raftexample"))
 
     def test_purge_deletes_the_settings_but_no_backup(self):
         self.install(PRESENT)

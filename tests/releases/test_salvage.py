@@ -16,7 +16,6 @@ def recover(log_dir, new_dir, *flags):
         "recover",
         log_dir,
         *flags,
-        "--uncommitted",
         "--id",
         "1",
         "--cluster",

@@ -20,7 +20,7 @@ from tests.process import printed
 from tests.process.guides import Guide
 from tests.releases.manual import old_manual
 
-STEP = "CHANGELOG.md#replace-tokens"
+ADVICE = "give each client a user, and enable users"
 
 
 class Deployer:
@@ -191,7 +191,7 @@ class SkippedStep(Releases):
             upgraded.binary = BINARY
             upgraded.start(wait=False)
             self.assertEqual(upgraded.wait_exit(), 2)
-            self.assertIn(STEP, upgraded.log())
+            self.assertIn(ADVICE, upgraded.log())
 
             def refusals():
                 """Each request must be refused from the first moment on. Returns the texts."""
@@ -201,7 +201,7 @@ class SkippedStep(Releases):
 
             del c.flags["tokens"]
             upgraded.start()
-            wait_for(lambda: all("most other members" in text and STEP in text for text in refusals()), "the reason")
+            wait_for(lambda: all("most other members" in text and ADVICE in text for text in refusals()), "the reason")
 
             old.login = as_admin
             users.enable_users(old, "root")

@@ -121,8 +121,7 @@ static void note_uncommitted(const struct offline_state *s)
     if (s->n_uncommitted > 0) {
         (void)fputs("raftexample recover: the new member also has the last "
                     "entries of the old log, which may not have been "
-                    "committed"
-                    "\n",
+                    "committed\n",
                     stderr);
     }
 }
@@ -184,10 +183,7 @@ static void offer_salvage(const struct command_line *l, bool has_member,
     struct buf text = {0};
     struct errmsg why;
 
-    buf_printf(&text,
-               "raftexample recover: %s"
-               "\n",
-               em->text);
+    buf_printf(&text, "raftexample recover: %s\n", em->text);
     em->text[0] = '\0';
     if (read_intact(old, &s, &why) < 0) {
         buf_printf(&text, "%s\n", why.text);

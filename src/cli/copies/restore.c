@@ -155,8 +155,7 @@ static void put_removed(struct bytes removed, struct buf *out)
 {
     if (removed.len > 0) {
         buf_append_str(out, "\nthese logins and rights were removed later, and "
-                            "are left out; --old-logins would restore them"
-                            ":");
+                            "are left out; --old-logins would restore them:");
         buf_append(out, removed.data, removed.len);
     }
 }

@@ -110,7 +110,9 @@ static void explain_lack(struct peer_rules *p, unsigned kind)
             kinds[kind].name);
     }
     if (kind == HELLO_TOKENS) {
-        (void)errmsg_text(&p->remedy, 0, "enable users at another member");
+        (void)errmsg_text(
+            &p->remedy, 0,
+            "give each client a user, and enable users at another member");
         return;
     }
     (void)errmsg_text(&p->remedy, 0,

@@ -151,17 +151,18 @@ static const char *find_unfit_extension(const struct tls_conn *c, X509 *cert,
 
     /* OpenSSL counts this extension as handled, but we ignore what it says. */
     if (at >= 0 && X509_EXTENSION_get_critical(X509_get_ext(cert, at)) == 1) {
-        return "its nsCertType is critical";
+        return "its nsCertType is critical (issue it again without that)";
     }
     /* In place of etcd, we must also keep out what etcd has kept out. */
     if (!c->t->o.is_etcd) {
         return nullptr;
     }
     if (c->url == nullptr && !tls_rules_allows(cert, TLS_AS_CLIENT)) {
-        return "it lacks the purpose clientAuth";
+        return "it lacks the purpose clientAuth (issue it again with that)";
     }
-    return is_leaf || tls_rules_is_ca(cert) ? nullptr
-                                            : "this CA lacks basicConstraints";
+    return is_leaf || tls_rules_is_ca(cert)
+               ? nullptr
+               : "this CA lacks basicConstraints (issue it again with them)";
 }
 
 /* Apply our own rules to the other end's certificate, which has a valid chain.

@@ -37,7 +37,7 @@ LEFT_OUT = {
             "Replacing the CA",
         ),
         ("troubleshooting.md", "The root password is lost"),
-        ("upgrade.md", "From 0.8"),
+        ("upgrade.md", "From 0.2 to 0.8"),
     ],
     "The cluster has only one or two machines.": [
         ("members.md", "Grow a single node"),

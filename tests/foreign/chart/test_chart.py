@@ -16,7 +16,7 @@ CHART, MANIFEST = (os.path.join(ROOT, "deploy", name) for name in ("chart", "raf
 ALL_VALUES = "--values=" + os.path.join(ROOT, "tests/foreign/chart/all_values.yaml")
 SECRET = "--set=secret=raftexample"
 OLDEST_DEFAULTS = os.path.join(ROOT, "tests/foreign/chart/oldest_defaults.yaml")
-REPLACE_TOKENS = "CHANGELOG.md#replace-tokens"
+REPLACE_TOKENS = "Give each client a user first"
 
 
 def prepare():

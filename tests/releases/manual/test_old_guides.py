@@ -19,11 +19,12 @@ FILES = {
     "faults/procedures": ["test_archives", "test_members_with_tls", "test_secure", "test_two_servers", "test_watching"],
 }
 
-# These tests do what a step of the changelog forbids. They must fail there, and name this step.
+# These tests do what a step of the changelog forbids. Each has the heading of that step, and the text of the
+# refusal with which it must fail.
 REFUSED = {
-    "test_troubleshooting.test_two_histories": "give-trials-a-port",
-    "test_secure.test_tokens": "replace-tokens",
-    "test_secure.test_from_tokens_to_users": "replace-tokens",
+    "test_troubleshooting.test_two_histories": ("Give trials a port", "start a trial with another --port"),
+    "test_secure.test_tokens": old_manual.TOKENS,
+    "test_secure.test_from_tokens_to_users": old_manual.TOKENS,
 }
 
 # The old tests compare a message for people with that in secure.md, and its advice has changed.
@@ -83,8 +84,9 @@ class Guides(unittest.TestCase):
     def test_procedures(self):
         self.check_folder("faults/procedures")
 
-    def test_refusals_name_their_step(self):
-        for name, step in REFUSED.items():
+    def test_refusals_have_a_step_and_say_what_to_do(self):
+        for name, (step, text) in REFUSED.items():
+            self.assertIn(step, old_manual.steps())
             (folder,) = (folder for folder, files in FILES.items() if name.partition(".")[0] in files)
             done = self.run_old_tests(folder, [name])
-            self.assertTrue(done.returncode == 1 and "CHANGELOG.md#" + step in done.stdout, done.stdout)
+            self.assertTrue(done.returncode == 1 and text in done.stdout, done.stdout)

@@ -1,4 +1,4 @@
-"""Scripts that follow the manual of the last release work as before, or fail and name a step of the changelog.
+"""Scripts that follow the manual of the last release work as before, or are refused and have a step in the changelog.
 
 We run each script with the program of that release, and with the present one. Then we compare the exit
 status, the output, and the keys that are left. The scripts come from the blocks of the old manual, or do
@@ -93,8 +93,7 @@ def run(program, setup, script):
 
 def step_of_changelog(heading):
     """Return the commands of a step, for a machine whose /etc is in the current directory."""
-    step = printed.page("CHANGELOG.md").split("\n#### %s\n" % heading)[1].split("\n###")[0]
-    (block,) = printed.blocks(step)
+    (block,) = printed.blocks(old_manual.steps()[heading])
     return block.replace("/etc/", "etc/")
 
 
@@ -133,13 +132,15 @@ class Case(unittest.TestCase):
         with self.subTest(script):
             self.assert_like(*self.run_both(setup, script))
 
-    def refused(self, step, script, setup=ONE_NODE, mended=None):
-        """Check that a script now fails, names the step, and changes no key. `mended` is the script after
-        that step, which must do what the script did with the last release."""
+    def refused(self, step, text, script, setup=ONE_NODE, mended=None):
+        """Check that a script now fails with this text, and changes no key. `step` is the heading under which
+        the changelog announces that. `mended` is the script after that step, which must do what the script did
+        with the last release."""
         with self.subTest(script):
+            self.assertIn(step, old_manual.steps())
             old, new = self.run_both(setup, script)
             self.assertNotEqual(new.status, 0, new.output)
-            self.assertIn("CHANGELOG.md#%s)" % step, new.output + new.errors)
+            self.assertIn(text, new.output + new.errors)
             self.assertEqual(new.keys, new.keys_before)
             if mended is not None:
                 self.assert_like(old, run(BINARY, setup, mended))
@@ -284,23 +285,24 @@ class Pipelines(Case):
     def test_slash_alone(self):
         setup = ONE_NODE + "put /a 1; put /a 2\n"
         for script in "raftexample del %s --prefix --yes", "raftexample undo %s --to 2 --yes":
-            self.refused("spell-out-all-keys", script % "/", setup, script % "'/*'")
+            self.refused("Spell out all keys", "for all keys, write '/*'", script % "/", setup, script % "'/*'")
 
     def test_keys_with_a_ttl(self):
         setup = ONE_NODE + "raftexample put /a 1 --ttl 1h\n"
         self.same("raftexample put /a 2 --ttl 1h", setup)
-        self.refused("keep-ttls", "raftexample put /a 2", setup)
+        self.refused("Keep TTLs", "has a TTL, and was not changed: add --ttl", "raftexample put /a 2", setup)
 
     def test_times_without_a_zone(self):
         setup = self.CONFIG + "sleep 1.1"
         now = "$(date '+%F %T')"
+        refusal = "Give times a zone", "a time with its zone, such as 14:02Z"
         self.refused(
-            "give-times-a-zone",
+            *refusal,
             'call -H "X-Revision: %s" $url/config/a' % now,
             setup,
             step_of_changelog("Give times a zone"),
         )
-        self.refused("give-times-a-zone", 'call -H "X-Since: %s" $url/config/' % now, setup)
+        self.refused(*refusal, 'call -H "X-Since: %s" $url/config/' % now, setup)
         self.same('raftexample export /config/ --at "%s"' % now, setup)
 
     def test_redirections(self):
@@ -308,7 +310,8 @@ class Pipelines(Case):
         setup = self.CONFIG + "rm config.jsonl; umask 022; touch config.jsonl; chown 65534 config.jsonl"
         show = "\nstat -c %a config.jsonl; cat config.jsonl"
         self.refused(
-            "check-redirections",
+            "Check redirections",
+            "stdout is a file that everybody can read, and its mode cannot be changed",
             "setpriv --bounding-set=-fowner raftexample export /config/ >config.jsonl" + show,
             setup,
             step_of_changelog("Check redirections") + show,
@@ -339,10 +342,10 @@ class Pipelines(Case):
             kill -STOP %2 %3; put /a 2 || :; kill -KILL %1 %2 %3; wait"""
         )
         recover = "raftexample recover raftexample-1 --id 1 --cluster 1=http://127.0.0.1:9021 --data-dir new >/dev/null"
-        self.same(
-            recover
-            + " --uncommitted\nraftexample --port 12380 --data-dir new & await_node; call $url/a; call -X DELETE $url/a",
-            setup,
+        use = "\nraftexample --port 12380 --data-dir new & await_node; call $url/a; call -X DELETE $url/a"
+        self.same(recover + use, setup)
+        self.refused(
+            "Drop a flag", "--uncommitted: no such flag", recover + " --uncommitted" + use, setup, recover + use
         )
 
 
@@ -372,7 +375,7 @@ class Nodes(Case):
     def test_tokens(self):
         """tests/releases/test_tokens.py follows this step."""
         self.refused(
-            "replace-tokens",
+            *old_manual.TOKENS,
             self.START + "await_node",
             "echo - read >etc/raftexample/tokens\n" + self.settings("TOKENS=etc/raftexample/tokens"),
         )
@@ -395,7 +398,8 @@ class Logins(Case):
     def test_further_rights(self):
         use = " >/dev/null; raftexample get /prices/tea --login shop.pem"
         self.refused(
-            "grant-rights",
+            "Grant rights",
+            "all logins of a user share its rights, and yours differ: run one of the choices above",
             "raftexample user add shop --write /shop/ --read /prices/" + use,
             self.SHOP,
             step_of_changelog("Grant rights").strip() + use,
@@ -410,7 +414,8 @@ class Logins(Case):
         )
         use = " >/dev/null\n" + Nodes.START + "await raftexample health; raftexample get /shop/a --login shop.pem"
         self.refused(
-            "confirm-logins",
+            "Confirm logins",
+            "To bring back these logins, add --old-logins",
             "raftexample restore cluster.backup --env-file etc/default/raftexample" + use,
             setup,
             step_of_changelog("Confirm logins").strip() + use,

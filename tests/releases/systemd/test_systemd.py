@@ -115,7 +115,7 @@ class Systemd(Guide):
         self.assertEqual(len(self.first.backups()), 1)
         self.you.type("grep -ac hello %s" % self.copy_next_backup(self.first))
 
-    @follows("upgrade.md", "From 0.8")
+    @follows("upgrade.md", "From 0.2 to 0.8")
     def test_open_cluster_is_upgraded_and_closed(self):
         self.set_up_old_cluster(has_secret=False)
         self.start_writer("http")
@@ -193,7 +193,7 @@ class Systemd(Guide):
             self.you.type(create)
             self.type_for_each(copy)
         else:
-            (insecure,) = blocks("upgrade.md", "From 0.8")
+            (insecure,) = blocks("upgrade.md", "From 0.2 to 0.8")
             settings = "".join(settings.splitlines(keepends=True)[:2]).replace("https", "http") + self.filled_in(
                 insecure
             )

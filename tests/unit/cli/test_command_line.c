@@ -323,14 +323,14 @@ static int parse_member(const char *line, struct typed *t, struct options *o)
 TEST(test_member_lines_in_any_order)
 {
     static const char *const cases[] = {
-        "recover dir --id 2 " MEMBERS " --uncommitted",
-        "recover --uncommitted dir --id 2 " MEMBERS,
-        "recover -uncommitted --id 2 " MEMBERS " --data-dir d dir",
-        "recover " MEMBERS " --moved --uncommitted --id=2 --join dir",
-        "recover " MEMBERS " --join http://a:1 dir --uncommitted --id=2",
-        "recover " MEMBERS " --uncommitted --id=2 --auto-tls dir",
+        "recover dir --id 2 " MEMBERS " --salvage",
+        "recover --salvage dir --id 2 " MEMBERS,
+        "recover -salvage --id 2 " MEMBERS " --data-dir d dir",
+        "recover " MEMBERS " --moved --salvage --id=2 --join dir",
+        "recover " MEMBERS " --join http://a:1 dir --salvage --id=2",
+        "recover " MEMBERS " --salvage --id=2 --auto-tls dir",
         "RAFTEXAMPLE_ID=2 RAFTEXAMPLE_CLUSTER=http://a:1,http://b:1 recover "
-        "--uncommitted dir",
+        "--salvage dir",
     };
 
     for_each_row (i, cases) {
@@ -341,7 +341,7 @@ TEST(test_member_lines_in_any_order)
             fail_msg("%s: %s", cases[i], t.em.text);
         }
         assert_string_equal(t.c.words[0], "dir");
-        assert_true(t.c.uncommitted);
+        assert_true(t.c.salvage);
         assert_int_equal(o.id, 2);
         assert_int_equal(o.n_cluster, 2);
         options_release(&o);
