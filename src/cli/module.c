@@ -140,16 +140,6 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
     return line->n_urls > 0 ? run_with_url(line, em) : c->without_url(line, em);
 }
 
-static void print_warnings(const struct buf *lines)
-{
-    for (struct bytes rest = buf_bytes(lines); rest.len > 0;) {
-        struct bytes line = text_cut(&rest, '\n');
-
-        log_warn(&command_logger, "%.*s", (int)line.len,
-                 (const char *)line.data);
-    }
-}
-
 static int exit_status(int rc)
 {
     switch (rc) {
@@ -183,7 +173,6 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     if (c->prepare != NULL) {
         c->prepare(&line);
     }
-    print_warnings(&line.credentials.env_file.warnings);
     rc = rc < 0 ? ERR_USAGE : env_file_export(&line.credentials.env_file, &em);
     rc = rc < 0 ? rc : run_parsed(&line, &em);
     progress_line_clear();

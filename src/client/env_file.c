@@ -1,6 +1,4 @@
-/* Parses --env-file (see env_file.h). We may have to parse the file once just
- * to learn which kind it is. A pipe cannot be read twice, so we load the whole
- * file into memory first. */
+/* Reads --env-file (see env_file.h). */
 
 #include "src/client/env_file.h"
 
@@ -17,9 +15,6 @@
 
 #define FILE_MAX (64 * KiB)
 #define PREFIX   "RAFTEXAMPLE_"
-#define BLANKS   " \t"
-#define NAME_CHARACTERS                                                        \
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
 
 const char *const client_variables[CLIENT_N_VARIABLES] = {
     [CLIENT_URL] = PREFIX "URL",
@@ -34,109 +29,7 @@ const char *const client_variables[CLIENT_N_VARIABLES] = {
     [CLIENT_ARCHIVE_KEY] = PREFIX "ARCHIVE_KEY",
 };
 
-/* --- values in a client's file --- */
-
-/* Remove blanks from both ends of a text. */
-static char *trim(char *text)
-{
-    size_t len;
-
-    text += strspn(text, BLANKS);
-    len = strlen(text);
-    while (len > 0 && strchr(BLANKS, text[len - 1]) != NULL) {
-        text[--len] = '\0';
-    }
-    return text;
-}
-
-/* Remove a comment, which begins with a # after a blank, and trim the rest. */
-static char *cut_comment(char *text)
-{
-    for (char *at = text; *at != '\0'; at++) {
-        if (strchr(BLANKS, *at) != NULL && at[1] == '#') {
-            *at = '\0';
-            break;
-        }
-    }
-    return trim(text);
-}
-
-/* `text` starts with a quote. Return the string up to the closing quote.
- * Returns NULL if that is missing, or if anything but a comment follows it. */
-static char *unquote(char *text)
-{
-    char *end = strchr(text + 1, text[0]);
-
-    if (end == NULL || *cut_comment(end + 1) != '\0') {
-        return NULL;
-    }
-    *end = '\0';
-    return text + 1;
-}
-
-/* Parse the value after an equals sign. Returns NULL if shells and other
- * programs would read it differently.
- *
- * Passwords often contain a $, so if `is_login` is set, we take it literally.
- * At worst, the login fails. */
-static char *read_value(char *text, bool is_login)
-{
-    char *first = text + strspn(text, BLANKS);
-    char *value;
-
-    if (*first == '\'') {
-        return unquote(first);
-    }
-    if (*first == '"') {
-        value = unquote(first);
-        return value != NULL && strpbrk(value, is_login ? "\\" : "\\$`") == NULL
-                   ? value
-                   : NULL;
-    }
-    value = cut_comment(text);
-
-    bool has_syntax = strpbrk(value, is_login ? "'\"\\" : "'\"\\$`;") != NULL;
-    bool has_second_variable =
-        strchr(value + strcspn(value, BLANKS), '=') != NULL;
-
-    return has_syntax || has_second_variable ? NULL : value;
-}
-
-/* --- lines of a client's file --- */
-
-/* Return whether a line might set a variable that our commands use. If not, as
- * with PATH=$PATH:/opt, it does not matter whether we can parse the value. */
-static bool affects_commands(const char *line)
-{
-    static const char *const prefixes[] = {
-        PREFIX,   "AWS_",       "SSL_CERT_",   "TZ",
-        "TMPDIR", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"};
-
-    while (*line != '\0') {
-        for (size_t i = 0; i < ARRAY_LEN(prefixes); i++) {
-            if (strncasecmp(line, prefixes[i], strlen(prefixes[i])) == 0) {
-                return true;
-            }
-        }
-        line += strcspn(line, BLANKS ";");
-        line += strspn(line, BLANKS ";");
-    }
-    return false;
-}
-
-/* Parse the variable name before an equals sign, skipping any "export". Returns
- * NULL if the name is invalid. */
-static char *read_name(char *text)
-{
-    char *name = trim(text);
-    struct bytes first_word = {(uint8_t *)name, strcspn(name, BLANKS)};
-
-    if (text_is(first_word, "export")) {
-        name = trim(name + first_word.len);
-    }
-    return *name != '\0' && name[strspn(name, NAME_CHARACTERS)] == '\0' ? name
-                                                                        : NULL;
-}
+/* --- variables --- */
 
 /* Return the index of `name` in client_variables, or CLIENT_N_VARIABLES. */
 static size_t find_variable(const char *name)
@@ -147,93 +40,6 @@ static size_t find_variable(const char *name)
         i++;
     }
     return i;
-}
-
-/* Read a line that is neither empty nor a comment. Error messages do not
- * contain the line, because it can have a password. */
-static int read_line(struct env_file *f, char *line, const char *path,
-                     size_t number, struct errmsg *em)
-{
-    bool is_needed = affects_commands(line);
-    const char *name = read_name(strsep(&line, "="));
-
-    if (name == NULL || line == NULL) {
-        return errmsg_text(em, ERR_INVALID,
-                           "%s: line %zu is not of the form NAME=VALUE", path,
-                           number);
-    }
-    size_t i = find_variable(name);
-    bool is_login =
-        i == CLIENT_USER || i == CLIENT_PASSWORD || i == CLIENT_TOKEN;
-    const char *value = read_value(line, is_login);
-
-    if (i == CLIENT_N_VARIABLES &&
-        strncasecmp(name, PREFIX, strlen(PREFIX)) == 0) {
-        return errmsg_text(em, ERR_INVALID,
-                           "%s: line %zu: commands have no variable %s", path,
-                           number, name);
-    }
-    if (value == NULL && is_needed) {
-        return errmsg_text(em, ERR_INVALID,
-                           "%s: line %zu: write the value of %s in single "
-                           "quotes, with one variable on each line; nothing in "
-                           "a value is expanded",
-                           path, number, name);
-    }
-    if (i < CLIENT_N_VARIABLES) {
-        f->values[i] = value;
-    } else if (value != NULL) {
-        buf_append(&f->others, name, strlen(name) + 1);
-        buf_append(&f->others, value, strlen(value) + 1);
-    }
-    return 0;
-}
-
-/* --- a client's file --- */
-
-static int check_mode(const char *path, mode_t mode, struct errmsg *em)
-{
-    struct statvfs fs;
-
-    /* We accept a private file, and also a read-only one. Kubernetes and Docker
-     * make secrets readable for everybody in the container, either with mode
-     * 444 or on a read-only file system. */
-    if ((mode & (S_IRWXG | S_IRWXO)) == 0 ||
-        (mode & (S_IWUSR | S_IWGRP | S_IWOTH)) == 0 ||
-        (statvfs(path, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0)) {
-        return 0;
-    }
-    return errmsg_text(em, ERR_INVALID,
-                       "%s can have a password, but other users may open "
-                       "it: run chmod 600 %s",
-                       path, path);
-}
-
-int env_file_parse(struct env_file *f, const char *path, struct errmsg *em)
-{
-    struct bytes rest = buf_bytes(&f->text);
-    int rc = 0;
-
-    for (size_t number = 1; rest.len > 0 && rc == 0; number++) {
-        char *line = (char *)f->text.data + (f->text.len - rest.len);
-        size_t len = text_cut(&rest, '\n').len;
-
-        line[len] = '\0';
-        line = trim(line);
-        if (*line != '\0' && *line != '#' && *line != ';') {
-            rc = read_line(f, line, path, number, em);
-        }
-    }
-    return rc;
-}
-
-/* --- a node's settings --- */
-
-/* Remove the first string from a list of 0-terminated strings, and return
- * it. */
-static const char *take_text(struct bytes *list)
-{
-    return (const char *)text_cut(list, '\0').data;
 }
 
 static bool is_only_of_nodes(const char *name)
@@ -249,6 +55,61 @@ static bool is_only_of_nodes(const char *name)
     return false;
 }
 
+/* Remove the first string from a list of 0-terminated strings, and return
+ * it. */
+static const char *take_text(struct bytes *list)
+{
+    return (const char *)text_cut(list, '\0').data;
+}
+
+const char *env_file_get(const struct env_file *f, const char *name)
+{
+    const char *found = NULL;
+
+    for (struct bytes rest = buf_bytes(&f->pairs); rest.len > 0;) {
+        bool is_match = strcmp(take_text(&rest), name) == 0;
+        const char *value = take_text(&rest);
+
+        found = is_match ? value : found;
+    }
+    return found;
+}
+
+/* Parse `text` into f->pairs. */
+static int parse(struct env_file *f, struct buf *text, const char *path,
+                 enum env_file_kind kind, struct errmsg *em)
+{
+    bool has_mark = text_starts_with(buf_bytes(text), TEXT_FILE_MARK);
+    int rc = text_file_to_utf8(path, text, em);
+    struct systemd_env e = {.rest = buf_bytes(text)};
+    bool is_strict = kind != ENV_FILE_OF_RUNNING_NODE;
+
+    while (rc == 0 && systemd_env_next(&e)) {
+        const char *name = buf_cstr(&e.name);
+        /* systemd skips such a line. If we took a node's variable from it, we
+         * might restore into a directory that the service does not use. */
+        bool is_skipped = e.is_exported || (has_mark && e.line == 1);
+
+        if (is_strict && e.doubt != nullptr) {
+            rc = errmsg_text(em, ERR_INVALID, "%s: line %zu %s", path, e.line,
+                             e.doubt);
+        } else if (is_strict && is_skipped && is_only_of_nodes(name)) {
+            rc = errmsg_text(
+                em, ERR_INVALID,
+                "%s: line %zu sets %s, but systemd ignores it: remove %s", path,
+                e.line, name,
+                e.is_exported ? "\"export\"" : "the file's byte order mark");
+        } else if (is_strict || (!is_skipped && e.name.len > 0)) {
+            buf_append(&f->pairs, name, e.name.len + 1);
+            buf_append(&f->pairs, buf_cstr(&e.value), e.value.len + 1);
+        }
+    }
+    systemd_env_release(&e);
+    return rc;
+}
+
+/* --- a node's settings --- */
+
 static bool locates_node(const char *name)
 {
     return strcmp(name, PREFIX "MEMBERS") == 0 ||
@@ -258,23 +119,28 @@ static bool locates_node(const char *name)
            strcmp(name, ENV_FILE_DATA_DIR) == 0;
 }
 
-static bool has_variable(struct bytes pairs, bool (*matches)(const char *name))
+/* Return the first name that matches, or NULL. */
+static const char *find_name(struct bytes pairs,
+                             bool (*matches)(const char *name))
 {
-    bool found = false;
+    while (pairs.len > 0) {
+        const char *name = take_text(&pairs);
 
-    while (pairs.len > 0 && !found) {
-        found = matches(take_text(&pairs));
+        if (matches(name)) {
+            return name;
+        }
         (void)take_text(&pairs);
     }
-    return found;
+    return nullptr;
 }
 
 static bool are_settings(struct bytes pairs, enum env_file_kind kind)
 {
     if (kind == ENV_FILE_OF_CLIENT) {
-        return has_variable(pairs, locates_node);
+        return find_name(pairs, locates_node) != nullptr;
     }
-    return kind != ENV_FILE_OF_EITHER || has_variable(pairs, is_only_of_nodes);
+    return kind != ENV_FILE_OF_EITHER ||
+           find_name(pairs, is_only_of_nodes) != nullptr;
 }
 
 static bool is_relative_path(const char *name, const char *value)
@@ -289,41 +155,24 @@ static bool is_relative_path(const char *name, const char *value)
     return is_path && value[0] != '\0' && value[0] != '/';
 }
 
-/* Copy a node's settings into `f`. The service resolves relative paths in its
- * working directory, but a command can run anywhere, so we make those paths
- * absolute. */
-static void take_settings(struct env_file *f, const struct systemd_env *e)
+/* The service resolves relative paths in its working directory, but a command
+ * can run anywhere, so we make those paths absolute. */
+static void resolve_paths(struct env_file *f)
 {
-    for (struct bytes rest = buf_bytes(&e->pairs); rest.len > 0;) {
+    struct buf resolved = {};
+
+    for (struct bytes rest = buf_bytes(&f->pairs); rest.len > 0;) {
         const char *name = take_text(&rest);
         const char *value = take_text(&rest);
 
-        buf_append(&f->others, name, strlen(name) + 1);
+        buf_append(&resolved, name, strlen(name) + 1);
         if (is_relative_path(name, value)) {
-            buf_append_str(&f->others, ENV_FILE_SERVICE_DIR "/");
+            buf_append_str(&resolved, ENV_FILE_SERVICE_DIR "/");
         }
-        buf_append(&f->others, value, strlen(value) + 1);
+        buf_append(&resolved, value, strlen(value) + 1);
     }
-    for (size_t i = 0; i < CLIENT_N_VARIABLES; i++) {
-        f->values[i] = env_file_get(f, client_variables[i]);
-    }
-    buf_append(&f->warnings, e->warnings.data, e->warnings.len);
-}
-
-/* Decide whether f->text holds a node's settings, and record that in
- * f->is_of_node. If it does, parse it. */
-static int maybe_read_settings(struct env_file *f, const char *path,
-                               enum env_file_kind kind, struct errmsg *em)
-{
-    struct systemd_env e;
-    int rc = systemd_env_parse(path, buf_bytes(&f->text), &e, em);
-
-    f->is_of_node = are_settings(buf_bytes(&e.pairs), kind);
-    if (f->is_of_node) {
-        take_settings(f, &e);
-    }
-    systemd_env_release(&e);
-    return f->is_of_node ? rc : 0;
+    buf_release(&f->pairs);
+    f->pairs = resolved;
 }
 
 /* The operator's shell may have AWS_ variables that the service never sees.
@@ -350,6 +199,32 @@ static void unset_rivals(const struct env_file *f)
     }
 }
 
+/* --- a client's file --- */
+
+static int check_mode(const char *path, mode_t mode, struct errmsg *em)
+{
+    struct statvfs fs;
+
+    /* We accept a private file, and also a read-only one. Kubernetes and Docker
+     * make secrets readable for everybody in the container, either with mode
+     * 444 or on a read-only file system. */
+    if ((mode & (S_IRWXG | S_IRWXO)) == 0 ||
+        (mode & (S_IWUSR | S_IWGRP | S_IWOTH)) == 0 ||
+        (statvfs(path, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0)) {
+        return 0;
+    }
+    return errmsg_text(em, ERR_INVALID,
+                       "%s can have a password, but other users may open "
+                       "it: run chmod 600 %s",
+                       path, path);
+}
+
+static bool is_unknown(const char *name)
+{
+    return strncasecmp(name, PREFIX, strlen(PREFIX)) == 0 &&
+           find_variable(name) == CLIENT_N_VARIABLES;
+}
+
 /* --- both kinds --- */
 
 /* Return whether a text has only white space, or a byte order mark. */
@@ -361,16 +236,6 @@ static bool has_no_words(struct bytes text)
         }
     }
     return true;
-}
-
-static bool sets_variables(const struct env_file *f)
-{
-    for (size_t i = 0; i < CLIENT_N_VARIABLES; i++) {
-        if (f->values[i] != NULL) {
-            return true;
-        }
-    }
-    return f->others.len > 0;
 }
 
 /* An empty file often means that the program that should have filled it has
@@ -387,6 +252,7 @@ static int refuse_empty(const char *path, struct errmsg *em)
 int env_file_read(const char *path, enum env_file_kind kind,
                   struct env_file *out, struct errmsg *em)
 {
+    struct buf text = {};
     struct stat st;
 
     *out = (struct env_file){0};
@@ -396,40 +262,40 @@ int env_file_read(const char *path, enum env_file_kind kind,
     if (!S_ISREG(st.st_mode) && !S_ISFIFO(st.st_mode)) {
         return errmsg_text(em, ERR_INVALID, "%s is not a regular file", path);
     }
-    int rc = text_file_read_raw(path, FILE_MAX, &out->text, em);
+    int rc = text_file_read_raw(path, FILE_MAX, &text, em);
 
     if (rc == 0 && kind != ENV_FILE_OF_RUNNING_NODE &&
-        has_no_words(buf_bytes(&out->text))) {
-        return refuse_empty(path, em);
+        has_no_words(buf_bytes(&text))) {
+        rc = refuse_empty(path, em);
     }
-    if (rc == 0) {
-        rc = maybe_read_settings(out, path, kind, em);
-    }
-    if (rc < 0 || out->is_of_node) {
+    rc = rc < 0 ? rc : parse(out, &text, path, kind, em);
+    buf_release(&text);
+    if (rc < 0) {
         return rc;
     }
-    rc = check_mode(path, st.st_mode, em);
-    rc = rc < 0 ? rc : text_file_decode(path, &out->text, em);
-    rc = rc < 0 ? rc : env_file_parse(out, path, em);
-    return rc < 0 || sets_variables(out) ? rc : refuse_empty(path, em);
-}
-
-const char *env_file_get(const struct env_file *f, const char *name)
-{
-    const char *found = NULL;
-
-    for (struct bytes rest = buf_bytes(&f->others); rest.len > 0;) {
-        bool is_match = strcmp(take_text(&rest), name) == 0;
-        const char *value = take_text(&rest);
-
-        found = is_match ? value : found;
+    out->is_of_node = are_settings(buf_bytes(&out->pairs), kind);
+    if (out->is_of_node) {
+        resolve_paths(out);
     }
-    return found;
+    for (size_t i = 0; i < CLIENT_N_VARIABLES; i++) {
+        out->values[i] = env_file_get(out, client_variables[i]);
+    }
+    if (out->is_of_node) {
+        return 0;
+    }
+    const char *unknown = find_name(buf_bytes(&out->pairs), is_unknown);
+
+    if (unknown != nullptr) {
+        return errmsg_text(em, ERR_INVALID, "%s: commands have no variable %s",
+                           path, unknown);
+    }
+    return out->pairs.len == 0 ? refuse_empty(path, em)
+                               : check_mode(path, st.st_mode, em);
 }
 
 int env_file_export(const struct env_file *f, struct errmsg *em)
 {
-    struct bytes rest = buf_bytes(&f->others);
+    struct bytes rest = buf_bytes(&f->pairs);
 
     if (f->is_of_node) {
         unset_rivals(f);
@@ -437,8 +303,10 @@ int env_file_export(const struct env_file *f, struct errmsg *em)
     while (rest.len > 0) {
         const char *name = take_text(&rest);
         const char *value = take_text(&rest);
+        bool is_private =
+            !f->is_of_node && find_variable(name) < CLIENT_N_VARIABLES;
 
-        if (setenv(name, value, 1) < 0) {
+        if (!is_private && setenv(name, value, 1) < 0) {
             return errmsg_set(em, -errno, "set %s", name);
         }
     }
@@ -448,7 +316,5 @@ int env_file_export(const struct env_file *f, struct errmsg *em)
 
 void env_file_release(struct env_file *f)
 {
-    buf_release(&f->text);
-    buf_release(&f->others);
-    buf_release(&f->warnings);
+    buf_release(&f->pairs);
 }

@@ -1,21 +1,16 @@
-/* Lists the environment variables that commands read, and parses --env-file,
- * which can supply them from a file. There are two kinds of such files. In
- * both, we expand nothing, and the last line for a variable wins.
- *
- * A client's file is written for our commands:
+/* Lists the environment variables that commands read, and reads --env-file,
+ * which can supply them from a file:
  *
  *   # comment
  *   RAFTEXAMPLE_USER=root:secret
  *   export RAFTEXAMPLE_CACERT='/etc/my ca.pem'
- *   AWS_REGION="eu-west-1" # comment
  *
- * People also give this file to shells and to Docker, which read some lines in
- * different ways. We refuse such a line if it may affect our commands, and skip
- * it otherwise.
+ * Every file has the syntax of systemd, and we refuse a line that may have been
+ * meant otherwise (systemd_env.h). The last line for a variable wins.
  *
- * A node's settings, such as /etc/default/raftexample, are written for systemd.
- * We must get the same values as the service, so we read every line as systemd
- * does (systemd_env.h). */
+ * The file is either a client's, or it has the settings of a node, as
+ * /etc/default/raftexample does. Those also tell a command how to reach that
+ * node, and where its directories are. */
 
 #ifndef SRC_CLIENT_ENV_FILE_H
 #define SRC_CLIENT_ENV_FILE_H
@@ -53,7 +48,9 @@ enum env_file_kind {
      * variable of nodes, such as RAFTEXAMPLE_CERT. */
     ENV_FILE_OF_CLIENT,
     ENV_FILE_OF_NODE,
-    /* Like ENV_FILE_OF_NODE, but the file may be empty. */
+    /* Like ENV_FILE_OF_NODE, but the file may be empty, and we refuse no line.
+     * The service has already taken it as systemd does, and its daily backups
+     * must go on. */
     ENV_FILE_OF_RUNNING_NODE,
     /* Decide by the content. If the file sets a variable that only nodes read,
      * we treat it as a node's settings. */
@@ -62,15 +59,11 @@ enum env_file_kind {
 
 struct env_file {
     bool is_of_node;
-    struct buf text;
-    /* The variables for env_file_export, as names and values that each end with
-     * a 0 byte. For a client's file, this excludes the variables in
-     * `values`. */
-    struct buf others;
+    /* All variables, as names and values that each end with a 0 byte. */
+    struct buf pairs;
     /* The value of each client variable, or NULL if it is not set. The strings
-     * point into `text` or `others`. */
+     * point into `pairs`. */
     const char *values[CLIENT_N_VARIABLES];
-    struct buf warnings; /* warnings to print, one per line */
 };
 
 /* Read the file at `path`, which may be a pipe. Release *out even after an
@@ -83,16 +76,12 @@ struct env_file {
 MUST_CHECK int env_file_read(const char *path, enum env_file_kind kind,
                              struct env_file *out, struct errmsg *em);
 
-/* Return the value of a variable in f->others, or NULL. */
+/* Return the value of a variable, or NULL. */
 const char *env_file_get(const struct env_file *f, const char *name);
 
-/* Parse f->text as a client's file. Every line must end with '\n'. `path` is
- * only used in error messages. */
-MUST_CHECK int env_file_parse(struct env_file *f, const char *path,
-                              struct errmsg *em);
-
-/* Put the variables in f->others, such as TZ and AWS_REGION, into our
- * environment. Call this before starting any threads. Returns 0 or -errno. */
+/* Put the variables, such as TZ and AWS_REGION, into our environment. A
+ * client's credentials stay out of it. Call this before starting any threads.
+ * Returns 0 or -errno. */
 MUST_CHECK int env_file_export(const struct env_file *f, struct errmsg *em);
 
 void env_file_release(struct env_file *f);

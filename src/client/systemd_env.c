@@ -9,63 +9,69 @@
 #include "src/base/text.h"
 
 /* A carriage return ends a line, too, so CRLF needs no special treatment. */
-#define LINE_ENDS     "\r\n"
-#define BLANKS        " \t"
-#define COMMENT_MARKS "#;"
-#define UTF8_BOM      "\xef\xbb\xbf"
-#define DIGITS        "0123456789"
+#define LINE_ENDS "\r\n"
+#define BLANKS    " \t"
+#define DIGITS    "0123456789"
 #define NAME_CHARACTERS                                                        \
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_" DIGITS
 
-struct reader {
-    const char *path;
-    struct bytes rest;
-    size_t line; /* the line number that we are at */
-    struct systemd_env *out;
-    int rc; /* the first error; we keep parsing after it */
-    struct errmsg *em;
-};
+#define EXPANSION                                                              \
+    "has a $, ` or ~ that only a shell would expand: write the value itself, " \
+    "in single quotes"
+#define COMMENT                                                                \
+    "has a comment behind its value, which systemd would take as a part of "   \
+    "it: move the comment to a line of its own"
+#define QUOTES                                                                 \
+    "has quotes that systemd and shells read differently: put the whole "      \
+    "value into one pair of quotes"
+#define SECOND_VARIABLE                                                        \
+    "may go on with another variable: write one on each line, or put the "     \
+    "value in single quotes"
 
 /* --- characters --- */
 
 static bool is_one_of(uint8_t c, const char *set)
 {
-    return c != '\0' && strchr(set, c) != NULL;
+    return c != '\0' && strchr(set, c) != nullptr;
 }
 
-static bool is_at(const struct reader *r, const char *set)
+static bool is_at(const struct systemd_env *e, const char *set)
 {
-    return r->rest.len > 0 && is_one_of(r->rest.data[0], set);
+    return e->rest.len > 0 && is_one_of(e->rest.data[0], set);
 }
 
-static bool is_at_line_end(const struct reader *r)
+static bool is_at_line_end(const struct systemd_env *e)
 {
-    return r->rest.len == 0 || is_at(r, LINE_ENDS);
+    return e->rest.len == 0 || is_at(e, LINE_ENDS);
 }
 
-static uint8_t take(struct reader *r)
+static uint8_t take(struct systemd_env *e)
 {
-    ASSERT(r->rest.len > 0);
-    uint8_t c = r->rest.data[0];
+    ASSERT(e->rest.len > 0);
+    uint8_t c = e->rest.data[0];
 
-    r->rest.data++;
-    r->rest.len--;
-    r->line += c == '\n';
+    e->rest.data++;
+    e->rest.len--;
+    e->n_breaks += c == '\n';
     return c;
 }
 
-static void skip(struct reader *r, const char *set)
+/* Returns whether there was anything to skip. */
+static bool skip(struct systemd_env *e, const char *set)
 {
-    while (is_at(r, set)) {
-        (void)take(r);
+    size_t len = e->rest.len;
+
+    while (is_at(e, set)) {
+        (void)take(e);
     }
+    return e->rest.len < len;
 }
 
-static void refuse(struct reader *r, size_t line, const char *why)
+/* We keep only the first doubt, because later ones often follow from it. */
+static void doubt_if(struct systemd_env *e, bool condition, const char *why)
 {
-    if (r->rc == 0) {
-        r->rc = errmsg_text(r->em, ERR_INVALID, "%s: line %zu %s", r->path,
-                            line, why);
+    if (condition && e->doubt == nullptr) {
+        e->doubt = why;
     }
 }
 
@@ -73,184 +79,145 @@ static void refuse(struct reader *r, size_t line, const char *why)
 
 /* Read the text after an opening quote. If the closing quote is missing,
  * systemd takes the rest of the file. */
-static void read_quoted(struct reader *r, uint8_t quote, struct buf *value)
+static void read_quoted(struct systemd_env *e, uint8_t quote)
 {
-    while (r->rest.len > 0) {
-        uint8_t c = take(r);
+    while (e->rest.len > 0) {
+        uint8_t c = take(e);
 
         if (c == quote) {
             return;
         }
+        doubt_if(e, quote == '"' && is_one_of(c, "$`"), EXPANSION);
         if (c != '\\' || quote == '\'') {
-            buf_append_byte(value, c);
-        } else if (is_at(r, "\"\\`$")) {
-            buf_append_byte(value, take(r));
-        } else if (is_at(r, "\n")) {
-            (void)take(r);
-        } else if (r->rest.len > 0) {
-            buf_append_byte(value, '\\');
+            buf_append_byte(&e->value, c);
+        } else if (is_at(e, "\"\\`$")) {
+            buf_append_byte(&e->value, take(e));
+        } else if (is_at(e, "\n")) {
+            (void)take(e);
+        } else if (e->rest.len > 0) {
+            buf_append_byte(&e->value, '\\');
         }
     }
+    doubt_if(e, true, QUOTES);
 }
 
 /* Read unquoted text up to the end of the line. We drop trailing blanks, unless
- * they are escaped or followed by a backslash. */
-static void read_unquoted(struct reader *r, struct buf *value)
+ * they are escaped or followed by a backslash.
+ *
+ * A shell would end the value at a blank, and run the rest as a command. Nobody
+ * means that, so we only doubt a further word that has an equals sign. Even
+ * that is fine after a comma, as in a list of named members. */
+static void read_unquoted(struct systemd_env *e)
 {
-    size_t kept = value->len;
+    size_t kept = e->value.len;
+    bool is_second_word = false;
 
-    while (!is_at_line_end(r)) {
-        uint8_t c = take(r);
+    while (!is_at_line_end(e)) {
+        uint8_t c = take(e);
 
+        doubt_if(e, is_one_of(c, "$`"), EXPANSION);
+        doubt_if(e, is_one_of(c, "'\""), QUOTES);
+        doubt_if(e, c == ';' || (c == '=' && is_second_word), SECOND_VARIABLE);
         if (c != '\\') {
-            buf_append_byte(value, c);
-        } else if (is_at(r, LINE_ENDS)) {
-            (void)take(r);
-        } else if (r->rest.len > 0) {
-            buf_append_byte(value, take(r));
+            buf_append_byte(&e->value, c);
+        } else if (is_at(e, LINE_ENDS)) {
+            (void)take(e);
+        } else if (e->rest.len > 0) {
+            buf_append_byte(&e->value, take(e));
         }
-        if (!is_one_of(c, BLANKS)) {
-            kept = value->len;
+        if (is_one_of(c, BLANKS)) {
+            doubt_if(e, is_at(e, "#"), COMMENT);
+            is_second_word |= kept > 0 && e->value.data[kept - 1] != ',';
+        } else {
+            kept = e->value.len;
         }
     }
-    value->len = kept;
+    e->value.len = kept;
 }
 
-static void read_value(struct reader *r, struct buf *value)
+static void read_value(struct systemd_env *e)
 {
-    skip(r, BLANKS);
-    while (is_at(r, "'\"")) {
-        read_quoted(r, take(r), value);
-        skip(r, BLANKS);
+    doubt_if(e, skip(e, BLANKS) && is_at(e, "#"), COMMENT);
+    doubt_if(e, is_at(e, "~"), EXPANSION);
+    while (is_at(e, "'\"")) {
+        read_quoted(e, take(e));
+        if (skip(e, BLANKS) && !is_at_line_end(e)) {
+            doubt_if(e, true, is_at(e, "#") ? COMMENT : QUOTES);
+        }
     }
-    read_unquoted(r, value);
+    read_unquoted(e);
+    doubt_if(e, !text_is_utf8(buf_bytes(&e->value)),
+             "is not in UTF-8, so systemd rejects the file: save it in UTF-8");
 }
 
 /* --- lines --- */
 
-/* Peek at the next line, including its continuation lines, and return whether
- * it would set a variable. */
-static bool is_before_assignment(struct reader r)
+/* Skip empty lines and comments. Returns whether we stop right behind a comment
+ * that ends with a backslash. */
+static bool skip_comments(struct systemd_env *e)
 {
-    (void)take(&r);
-    skip(&r, BLANKS);
-    if (is_at(&r, COMMENT_MARKS)) {
+    size_t continued = SIZE_MAX; /* such a comment, in terms of n_breaks */
+
+    (void)skip(e, BLANKS LINE_ENDS);
+    while (is_at(e, "#;")) {
+        bool is_escaped = false;
+
+        while (!is_at_line_end(e)) {
+            is_escaped = take(e) == '\\' && !is_escaped;
+        }
+        continued = is_escaped ? e->n_breaks + 1 : SIZE_MAX;
+        (void)skip(e, BLANKS LINE_ENDS);
+    }
+    return continued == e->n_breaks;
+}
+
+/* Read a name, and the blanks behind it. */
+static void read_name(struct systemd_env *e)
+{
+    buf_reset(&e->name);
+    while (is_at(e, NAME_CHARACTERS) &&
+           (e->name.len > 0 || !is_at(e, DIGITS))) {
+        buf_append_byte(&e->name, take(e));
+    }
+    (void)skip(e, BLANKS);
+}
+
+bool systemd_env_next(struct systemd_env *e)
+{
+    e->doubt = nullptr;
+    doubt_if(e, skip_comments(e),
+             "follows a comment that ends with a backslash, so systemd before "
+             "release 254 ignores it: remove the backslash, or put a # before "
+             "this line");
+    if (e->rest.len == 0) {
         return false;
     }
-    while (!is_at_line_end(&r) && !is_at(&r, "=")) {
-        if (take(&r) == '\\' && is_at(&r, LINE_ENDS)) {
-            (void)take(&r);
-        }
+    e->line = e->n_breaks + 1;
+    read_name(e);
+    e->is_exported = text_is(buf_bytes(&e->name), "export") && !is_at(e, "=");
+    if (e->is_exported) {
+        read_name(e);
     }
-    return is_at(&r, "=");
-}
+    bool is_assignment = e->name.len > 0 && is_at(e, "=");
 
-/* Skip a comment line. If it ends with a backslash, systemd 253 and earlier
- * treat the next line as a comment, too. We do not know which release runs the
- * service, so we refuse the file if that line would set a variable. */
-static void skip_comment(struct reader *r)
-{
-    bool is_escaped = false;
-
-    while (!is_at_line_end(r)) {
-        is_escaped = take(r) == '\\' && !is_escaped;
+    if (!is_assignment) {
+        doubt_if(e, true, "is not of the form NAME=VALUE");
+        buf_reset(&e->name);
     }
-    if (is_escaped && r->rest.len > 0 && is_before_assignment(*r)) {
-        refuse(r, r->line,
-               "is a comment that ends with a backslash, so systemd before "
-               "release 254 ignores the next line: remove the backslash, or "
-               "put a # before the next line");
+    /* Even after an invalid name, a value can continue on the next line. */
+    while (!is_at_line_end(e) && !is_at(e, "=")) {
+        (void)take(e);
     }
-}
-
-static bool is_name(const char *text)
-{
-    return text[0] != '\0' && !is_one_of((uint8_t)text[0], DIGITS) &&
-           text[strspn(text, NAME_CHARACTERS)] == '\0';
-}
-
-/* systemd skips a line that starts with `export` or with a byte order mark. We
- * skip it too, but we warn if it was meant to set one of our variables. */
-static void warn_of_bad_name(struct reader *r, size_t line, const char *name)
-{
-    bool has_mark = text_starts_with(text_bytes(name), UTF8_BOM);
-
-    if (has_mark && is_one_of((uint8_t)name[strlen(UTF8_BOM)], COMMENT_MARKS)) {
-        return;
+    buf_reset(&e->value);
+    if (is_at(e, "=")) {
+        (void)take(e);
+        read_value(e);
     }
-    if (strstr(name, "RAFTEXAMPLE_") != NULL || strstr(name, "AWS_") != NULL) {
-        buf_printf(&r->out->warnings,
-                   "%s: line %zu is ignored, as it is by systemd: %s\n",
-                   r->path, line,
-                   has_mark ? "save the file without a byte order mark"
-                            : "write NAME=VALUE, without \"export\"");
-    }
-}
-
-static void add_pair(struct reader *r, size_t line, struct buf *name,
-                     struct buf *value)
-{
-    if (!text_is_utf8(buf_bytes(name)) || !text_is_utf8(buf_bytes(value))) {
-        refuse(r, line,
-               "is not in UTF-8, so systemd rejects the file: save it in "
-               "UTF-8");
-    } else if (!is_name(buf_cstr(name))) {
-        warn_of_bad_name(r, line, buf_cstr(name));
-    } else {
-        buf_append(&r->out->pairs, buf_cstr(name), name->len + 1);
-        buf_append(&r->out->pairs, buf_cstr(value), value->len + 1);
-    }
-}
-
-/* Parse a NAME=VALUE line. We ignore a line without an equals sign. */
-static void read_assignment(struct reader *r)
-{
-    size_t line = r->line;
-    struct buf name = {0};
-    struct buf value = {0};
-
-    do {
-        buf_append_byte(&name, take(r));
-    } while (!is_at_line_end(r) && !is_at(r, "="));
-    if (is_at(r, "=")) {
-        (void)take(r);
-        while (is_one_of(name.data[name.len - 1], BLANKS)) {
-            name.len--;
-        }
-        read_value(r, &value);
-        add_pair(r, line, &name, &value);
-    }
-    buf_release(&name);
-    buf_release(&value);
-}
-
-int systemd_env_parse(const char *path, struct bytes text,
-                      struct systemd_env *out, struct errmsg *em)
-{
-    struct reader r = {
-        .path = path, .rest = text, .line = 1, .out = out, .em = em};
-
-    *out = (struct systemd_env){0};
-    if (text_find(text, '\0') != NULL) {
-        return errmsg_text(em, ERR_INVALID,
-                           "%s has a byte that is 0, so systemd rejects the "
-                           "file: save it in UTF-8",
-                           path);
-    }
-    skip(&r, BLANKS LINE_ENDS);
-    while (r.rest.len > 0) {
-        if (is_at(&r, COMMENT_MARKS)) {
-            skip_comment(&r);
-        } else {
-            read_assignment(&r);
-        }
-        skip(&r, BLANKS LINE_ENDS);
-    }
-    return r.rc;
+    return true;
 }
 
 void systemd_env_release(struct systemd_env *e)
 {
-    buf_release(&e->pairs);
-    buf_release(&e->warnings);
+    buf_release(&e->name);
+    buf_release(&e->value);
 }

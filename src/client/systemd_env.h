@@ -1,40 +1,47 @@
 /* Reads a file of variables the way systemd reads an EnvironmentFile
- * [systemd.exec(5)]. A command that uses the settings of a service must get
- * the same values as the service, and systemd differs from a shell:
+ * [systemd.exec(5)], because a command that uses the settings of a service must
+ * get the same values as the service. As in a shell, quoted text can span
+ * lines, a backslash escapes the next character, and a backslash at the end of
+ * a line continues the value.
  *
- *   A=one # two    the value is "one # two": only whole lines are comments
- *   A=it's         quotes count only at the beginning of a value
- *   A=$HOME        nothing is expanded
- *   export A=1     the line is ignored, because "export A" is not a name
+ * People also give such files to shells, which read some lines in another way:
  *
- * As in a shell, quoted text can span lines, a backslash escapes the next
- * character, and a backslash at the end of a line continues the value.
+ *   A=one # two    for systemd, only whole lines are comments
+ *   A=it's         its quotes count only at the beginning of a value
+ *   A=$HOME        it expands nothing
+ *   A=1 B=2        it finds only one variable on each line
  *
- * Counterpart: systemd src/basic/env-file.c. */
+ * We cannot know which meaning the author had in mind, so we report a doubt.
+ *
+ * Counterpart: systemd src/basic/env-file.c.
+ * Differs: we accept "export" before a name, where systemd skips the line. */
 
 #ifndef SRC_CLIENT_SYSTEMD_ENV_H
 #define SRC_CLIENT_SYSTEMD_ENV_H
 
 #include "src/base/buf.h"
-#include "src/base/err.h"
 
+/* Set `rest` to the file's text, which must have no 0 byte, and clear all other
+ * fields. */
 struct systemd_env {
-    /* The names and values in the order of the file, each followed by a 0 byte.
-     * If a name occurs twice, its last value counts. */
-    struct buf pairs;
-    /* One warning line for each assignment that systemd ignores, although it
-     * was probably meant for us. We omit the values, because they can be
-     * secret. */
-    struct buf warnings;
+    struct bytes rest;
+    size_t n_breaks; /* line breaks that we have passed */
+
+    /* These describe the assignment that systemd_env_next has found. */
+    size_t line;
+    struct buf name; /* empty if the line is no assignment */
+    struct buf value;
+    bool is_exported;
+    /* What is wrong or ambiguous, and how to mend it, or nullptr. The text
+     * follows the words "line 7", and never has the value, which can be a
+     * password. */
+    const char *doubt;
 };
 
-/* Parse the content of a file. `path` is only used in messages.
- *
- * Returns ERR_INVALID if systemd would reject the file, or if different systemd
- * releases would read it differently. Even then, *out holds the assignments
- * that we found, so always release it. */
-MUST_CHECK int systemd_env_parse(const char *path, struct bytes text,
-                                 struct systemd_env *out, struct errmsg *em);
+/* Read the next line that is neither empty nor a comment. Returns false at the
+ * end of the text. */
+bool systemd_env_next(struct systemd_env *e);
+
 void systemd_env_release(struct systemd_env *e);
 
 #endif /* SRC_CLIENT_SYSTEMD_ENV_H */

@@ -49,7 +49,7 @@ class Settings(unittest.TestCase):
         path = self.settings(
             "".join('%s="%s"\r\n' % pair for pair in bucket.env.items() if pair[1])
             + "RAFTEXAMPLE_MEMBERS=a=https://127.0.0.1:1,\\\n  b=https://127.0.0.1:2\n"
-            "RAFTEXAMPLE_NAME = b\nexport RAFTEXAMPLE_NAME=a\n"
+            "RAFTEXAMPLE_NAME = b\n"
             "RAFTEXAMPLE_DATA_DIR='%s'\nRAFTEXAMPLE_WAL_DIR=%s/log\n" % (self.data, self.c.dir)
         )
         said = run(
@@ -64,9 +64,15 @@ class Settings(unittest.TestCase):
                 "RAFTEXAMPLE_DATA_DIR": self.c.dir + "/other",
             },
         )
-        self.assertRegex(said.stderr, r"\A.*line \d+ is ignored, as it is by systemd.*\n\Z")
+        self.assertEqual(said.stderr, "")
         self.assert_member("https://127.0.0.1:2", self.data)
         self.assertTrue(os.listdir(self.c.dir + "/log/raftexample-1"))
+
+    def test_line_that_the_service_ignores_is_refused(self):
+        path = self.settings("export RAFTEXAMPLE_DATA_DIR='%s'\n" % self.data)
+        said = run("restore", self.backup, "--env-file", path, "--data-dir", self.data, status=2).stderr
+        self.assertIn('sets RAFTEXAMPLE_DATA_DIR, but systemd ignores it: remove "export"', said)
+        self.assertFalse(os.path.exists(self.data))
 
     def test_machine_finds_itself(self):
         members = ("--members", "http://192.0.2.1:1,http://127.0.0.1:2", "--data-dir", self.data)

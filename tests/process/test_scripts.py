@@ -29,7 +29,7 @@ class Scripts(unittest.TestCase):
     def env_file(self, **variables):
         path = os.path.join(self.c.dir, "my env")
         with open(path, "w", encoding="utf-8-sig") as f:
-            f.writelines('export %s="%s" # note\r\n' % pair for pair in variables.items())
+            f.writelines('export %s="%s"\r\n' % pair for pair in variables.items())
         os.chmod(path, 0o600)
         return path
 

@@ -223,6 +223,12 @@ class Jobs(Case):
         setup = ONE_NODE + "put /a 1; (umask 077; echo RAFTEXAMPLE_URL=$url >login); unset RAFTEXAMPLE_URL"
         self.same("OWN=mine raftexample lock /l --env-file login -- printenv OWN", setup)
 
+    def test_lines_of_the_env_file(self):
+        """The old man page allows export, quotes and a comment."""
+        setup = ONE_NODE + "put /a 1; unset RAFTEXAMPLE_URL; umask 077"
+        script = """printf 'export RAFTEXAMPLE_URL="%%s"%s# ours\\n' $url >login; raftexample get /a --env-file login"""
+        self.refused("Quote values", "move the comment to a line of its own", script % " ", setup, script % "\\n")
+
     def test_watch_sees_a_new_value_with_a_ttl(self):
         """The old manual promises a run after each change. A write that only renews a key is none."""
         self.same(

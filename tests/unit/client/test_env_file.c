@@ -45,7 +45,7 @@ TEST(test_values)
     assert_int_equal(read_once("# comment\n"
                                "; comment\n"
                                "\n"
-                               "BACKUP_FROM=\"http://a:1\" 'b'\n"
+                               "BACKUP_FROM=http://a:1 b\n"
                                "RAFTEXAMPLE_USER='a:\"\\ b'\r\n"
                                " RAFTEXAMPLE_CACERT = \"/my ca.pem\" \n"
                                "RAFTEXAMPLE_TOKEN=\n"
@@ -76,12 +76,13 @@ TEST(test_spellings_of_a_line)
     static const char *const cases[][2] = {
         {"export RAFTEXAMPLE_USER=a", "a"},
         {"\xef\xbb\xbf export\tRAFTEXAMPLE_USER=\"a\"\r\n", "a"},
-        {"RAFTEXAMPLE_USER=a # Ann's, b=c", "a"},
-        {"RAFTEXAMPLE_USER='a # b' # 'c'", "a # b"},
+        {"RAFTEXAMPLE_USER='a # b'", "a # b"},
         {"RAFTEXAMPLE_USER=\"a'b\"", "a'b"},
-        {"RAFTEXAMPLE_USER=#a$b; c", "#a$b; c"},
-        {"RAFTEXAMPLE_USER= # nobody", ""},
-        {"RAFTEXAMPLE_USER=b\nPATH=$PATH:/opt\nRAFTEXAMPLE_USER=a", "a"},
+        {"RAFTEXAMPLE_USER='#a$b; c'", "#a$b; c"},
+        {"RAFTEXAMPLE_USER=b\nRAFTEXAMPLE_USER=a", "a"},
+        /* The other lines of the file make no difference. */
+        {"RAFTEXAMPLE_PORT=1\nexport RAFTEXAMPLE_USER=a\\\nb", "ab"},
+        {"TZ=UTC\nexport RAFTEXAMPLE_USER=a\\\nb", "ab"},
     };
     struct env_file f;
 
@@ -123,14 +124,11 @@ TEST(test_refused_files)
         {"set RAFTEXAMPLE_URL=secret", 0600, "line 1 is not of the form"},
         {"$env:RAFTEXAMPLE_URL=secret", 0600, "line 1 is not of the form"},
         {"raftexample_url=secret", 0600, "no variable raftexample_url"},
-        {"export A=1 RAFTEXAMPLE_URL=secret", 0600, "one variable on each"},
-        {"A=1;RAFTEXAMPLE_URL=secret", 0600, "one variable on each"},
-        {"AWS_PROFILE=\"$secret\"", 0600, "nothing in a value is expanded"},
-        {"TZ='secret", 0600, "in single quotes"},
         {"RAFTEXAMPLE_PASWORD=secret", 0600, "no variable RAFTEXAMPLE_PASWORD"},
-        {"RAFTEXAMPLE_USER=a:secret\\", 0600, "in single quotes"},
-        {"RAFTEXAMPLE_USER='a:'secret", 0600, "in single quotes"},
-        {"RAFTEXAMPLE_USER=\"a:\\secret\"", 0600, "in single quotes"},
+        {"RAFTEXAMPLE_USER=a:secret # Ann", 0600, "line 1 has a comment"},
+        {"RAFTEXAMPLE_PORT=1\nA=secret # Ann", 0600, "line 2 has a comment"},
+        {"export RAFTEXAMPLE_PORT=1", 0600, "remove \"export\""},
+        {"\xef\xbb\xbfRAFTEXAMPLE_PORT=1", 0600, "byte order mark"},
     };
     struct env_file f;
     struct errmsg em = {{0}};
@@ -174,6 +172,37 @@ TEST(test_settings_without_variables)
         env_file_release(&f);
         assert_int_equal(unlink(file.path), 0);
     }
+}
+
+/* The daily backups need the values that the service has, whatever the operator
+ * has meant. */
+TEST(test_settings_of_a_running_node_are_taken_as_they_are)
+{
+    struct test_file file = make("\xef\xbb\xbf"
+                                 "A=1\nB=$2 # two\nexport B=3\nnonsense\nC=4",
+                                 0640);
+    struct env_file f;
+
+    assert_int_equal(
+        env_file_read(file.path, ENV_FILE_OF_RUNNING_NODE, &f, NULL), 0);
+    assert_null(env_file_get(&f, "A"));
+    assert_string_equal(env_file_get(&f, "B"), "$2 # two");
+    assert_string_equal(env_file_get(&f, "C"), "4");
+    env_file_release(&f);
+    assert_int_equal(unlink(file.path), 0);
+}
+
+TEST(test_credentials_of_a_client_stay_out_of_the_environment)
+{
+    struct env_file f;
+
+    assert_int_equal(unsetenv("RAFTEXAMPLE_TOKEN"), 0);
+    assert_int_equal(read_once("RAFTEXAMPLE_TOKEN=t\nOWN=1", 0600, &f, NULL),
+                     0);
+    assert_int_equal(env_file_export(&f, NULL), 0);
+    assert_null(getenv("RAFTEXAMPLE_TOKEN"));
+    assert_string_equal(getenv("OWN"), "1");
+    env_file_release(&f);
 }
 
 /* --- the choice between flags, the file, and the environment --- */
