@@ -4,6 +4,8 @@ last release. No acknowledged write may be lost."""
 import contextlib
 import itertools
 import os
+import pathlib
+import re
 
 from tests.lib.python.commands import run
 from tests.lib.python.ports import free_port
@@ -64,6 +66,27 @@ class Seated(Releases):
         for one, others in (BINARY, OLD), (OLD, BINARY):
             with self.subTest(one), cluster_under_load(one, others, others) as (c, writer):
                 self.heal(c, writer, c.nodes[0], one)
+
+    def test_leader_that_is_too_old_is_not_joined(self):
+        """We cannot afford to build release 0.8, so we change the version that the last release reports."""
+        with SeatedCluster(3, FLAGS, start=False) as c:
+            too_old = pathlib.Path(c.dir, "too-old")
+            program = pathlib.Path(OLD).read_bytes()
+            too_old.write_bytes(
+                re.sub(rb'(?<={"raftexample":")[\d.]+', lambda old: b"0.8.".ljust(len(old[0]), b"0"), program)
+            )
+            too_old.chmod(0o700)
+            for node in c.nodes:
+                node.binary = str(too_old)
+            c.start()
+            wiped, *others = c.nodes
+            ids = [node.id for node in c.nodes]
+            wiped.wipe()
+            wiped.binary = BINARY
+            wiped.start(wait=False)
+            c.wait_reason(wiped, "upgrade to 0.9 first, node by node, or stop all nodes and start the new release")
+            self.assertCountEqual([member["id"] for member in others[0].status()["members"]], ids)
+            self.assertEqual(list(pathlib.Path(wiped.data).glob("raftexample-*")), [])
 
     def heal(self, c, writer, node, program):
         """Wipe a node, and let it return with this program."""
