@@ -375,6 +375,15 @@ static int prepare_ca(struct adding *a, struct errmsg *em)
 
 /* --- the command --- */
 
+/* We need the user's earlier logins only for our report. A member of 0.9 cannot
+ * list them, and we then report none. */
+static int read_earlier(struct adding *a, struct errmsg *em)
+{
+    int rc = rights_read_logins(&a->c->to, a->name, &a->earlier, em);
+
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
 /* Build the request, and write the files under temporary names. */
 static int prepare(struct adding *a, struct errmsg *em)
 {
@@ -387,7 +396,7 @@ static int prepare(struct adding *a, struct errmsg *em)
                            a->c->to.url);
     }
     rc = rc < 0 ? rc : check_rights(a, em);
-    rc = rc < 0 ? rc : rights_read_logins(&a->c->to, a->name, &a->earlier, em);
+    rc = rc < 0 ? rc : read_earlier(a, em);
     rc = rc < 0 ? rc : collect_cas(a, em);
     if (rc < 0) {
         return rc;
