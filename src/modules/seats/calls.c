@@ -12,6 +12,9 @@
 
 #define SEAT_PATH "/raft/seat"
 
+/* How a node of release 0.8 begins its response to GET /version. */
+#define VERSION_0_8 "{\"raftexample\":\"0.8."
+
 /* A poll has to reach whichever machine has the URL now, so it needs a new
  * connection. But a start brings many requests within moments, and their TLS
  * handshakes would take most of its time. So we reuse a connection until it is
@@ -31,12 +34,16 @@ struct call {
     /* NULL if we could not send the request, or if its event loop is no longer
      * in use. */
     struct http_client *client;
+    struct buf post; /* what we send once we know the release, or empty */
 };
 
 /* Describe for the operator why a request failed. Returns NULL if it
  * succeeded. */
 static const char *failure_of(const struct call *c, const struct http_result *r)
 {
+    if (r->rc == 0 && c->post.len > 0) {
+        return SEAT_TOO_OLD; /* on_end has not sent it */
+    }
     if (r->status == 200) {
         return NULL;
     }
@@ -55,6 +62,7 @@ static void free_call(struct call *c)
 {
     list_remove(&c->link);
     http_client_close(c->client);
+    buf_release(&c->post);
     xfree(c);
 }
 
@@ -67,6 +75,15 @@ static void on_end(void *ctx, const struct http_result *r)
 {
     struct call *c = ctx;
 
+    if (r->rc == 0 && c->post.len > 0 &&
+        !text_starts_with(r->body, VERSION_0_8)) {
+        struct http_request post = {
+            .method = "POST", .target = SEAT_PATH, .body = buf_bytes(&c->post)};
+
+        http_fetch(c->client, &post, SEAT_REPORT_MAX, on_end);
+        buf_reset(&c->post);
+        return;
+    }
     list_remove(&c->link);
     waiting_answer(c->g->waiting, c->id, r->body, failure_of(c, r));
     if (r->rc == 0) {
@@ -110,16 +127,19 @@ static struct call *new_call(struct seating *g, const char *url, uint64_t ticks)
 
 /* Send a request. The other node has `ticks` to accept the connection, and the
  * same time again to respond. If we cannot send the request at all, it fails at
- * the next tick. */
+ * the next tick.
+ *
+ * With a POST we ask a leader for a member id, and then move our files away. We
+ * could not work with a leader of release 0.8, but its reports look like ours.
+ * So we first ask for its version, and on_end sends the POST. */
 void calls_begin(void *ctx, uint64_t id, const char *from, const char *url,
                  struct bytes post, uint64_t ticks)
 {
     struct seating *g = ctx;
     struct call *c = find_idle_call(g, url);
     char target[sizeof(SEAT_PATH "?from=") + ADDR_URL_MAX];
-    struct http_request r = {.method = post.len > 0 ? "POST" : "GET",
-                             .target = target,
-                             .body = post};
+    struct http_request r = {.method = "GET",
+                             .target = post.len > 0 ? "/version" : target};
 
     (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", from);
     if (c == NULL) {
@@ -128,6 +148,8 @@ void calls_begin(void *ctx, uint64_t id, const char *from, const char *url,
     list_move_back(&g->calls, &c->link);
     c->id = id;
     c->ticks_left = ticks;
+    buf_reset(&c->post);
+    buf_append(&c->post, post.data, post.len);
     if (c->client != NULL) {
         http_fetch(c->client, &r, SEAT_REPORT_MAX, on_end);
     }
