@@ -290,8 +290,8 @@ static void explain_silent(struct waiting *w, const struct census *s,
  * may well be running, so we must not ask the operator to start one of them. */
 static bool is_cut_off(const struct waiting *w, const struct census *s)
 {
-    return w->rn != NULL && s->silent != NULL &&
-           s->n_voters > 0 && 2 * s->n_with_data <= s->n_voters;
+    return w->rn != NULL && s->silent != NULL && s->n_voters > 0 &&
+           2 * s->n_with_data <= s->n_voters;
 }
 
 static void explain_away(struct waiting *w)
