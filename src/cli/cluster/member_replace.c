@@ -35,6 +35,7 @@
 #include "src/cli/commands.h"
 #include "src/client/await.h"
 #include "src/client/cluster_calls.h"
+#include "src/client/status_calls.h"
 
 #define RETRY_MS 60000 /* time limit while no leader responds */
 #define QUIET_MS 1000  /* we say nothing of a wait that is shorter */
@@ -340,7 +341,7 @@ static int check_successor(const struct replacement *r, struct errmsg *em)
 
 /* Tell the cluster to accept the new machine's certificate, which it otherwise
  * refuses if that comes from an operator's CA. We ignore errors, because we
- * repeat this, and because release 0.8 neither knows nor needs the call. */
+ * repeat this. */
 static void announce(const struct replacement *r)
 {
     Etcd__AuthResponse *answer;
