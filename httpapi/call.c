@@ -144,10 +144,10 @@ void call_free_unused(struct httpapi *api)
     struct list *it;
 
     while ((it = list_pop_front(&api->free_calls)) != NULL) {
-        struct httpapi_call *call = container_of(it, struct httpapi_call, link);
+        AUTO_FREE struct httpapi_call *call =
+            container_of(it, struct httpapi_call, link);
 
         release_buffers(call);
-        xfree(call);
     }
 }
 
@@ -227,11 +227,9 @@ struct bytes call_folder_of(const struct httpapi_call *call, struct bytes key)
 
 bool call_range_is_prefix(struct bytes from, struct bytes end)
 {
-    struct buf b = {0};
-    bool is_prefix = bytes_equal(key_end_of_prefix(&b, from), end);
+    AUTO_BUF b = {0};
 
-    buf_release(&b);
-    return is_prefix;
+    return bytes_equal(key_end_of_prefix(&b, from), end);
 }
 
 void call_keep_body(struct httpapi_call *call, struct bytes body)

@@ -67,11 +67,9 @@ static bool ends_with_prefix(struct bytes prefix, struct bytes end)
 
 static bool is_encoded(struct bytes path)
 {
-    struct buf b = {0};
-    bool has_escapes = spellings_decode(&b, path).len < path.len;
+    AUTO_BUF b = {0};
 
-    buf_release(&b);
-    return has_escapes;
+    return spellings_decode(&b, path).len < path.len;
 }
 
 /* Return whether the range [from, end) includes any keys that begin with
@@ -159,8 +157,8 @@ static void read_range(struct ways *w, struct bytes path, struct bytes from,
 
     for (size_t i = 0; i < call_n_spellings(w->call); i++) {
         struct bytes other = call_spelling(w->call, i);
-        struct buf first = {0};
-        struct buf last = {0};
+        AUTO_BUF first = {0};
+        AUTO_BUF last = {0};
 
         read_names(
             w, other,
@@ -168,8 +166,6 @@ static void read_range(struct ways *w, struct bytes path, struct bytes from,
                                         : other,
             key_begins_with(end, path) ? move_key(&last, end, path, other)
                                        : open);
-        buf_release(&first);
-        buf_release(&last);
     }
 }
 
@@ -239,7 +235,7 @@ int partial_list_add(struct httpapi_call *call)
 {
     const struct http_gate *gate = call->api->o.listener.gate;
     struct ways w = {.call = call, .last = buf_bytes(&call->after)};
-    struct buf last = {0};
+    AUTO_BUF last = {0};
 
     if (call_folder_of(call, w.last).len > 0) {
         w.last = call_folder_of(call, w.last);
@@ -252,7 +248,6 @@ int partial_list_add(struct httpapi_call *call)
     buf_append(&last, w.last.data, w.last.len);
     buf_reset(&call->after);
     buf_append(&call->after, last.data, last.len);
-    buf_release(&last);
     xfree(w.items);
     return w.rc < 0 ? w.rc : w.has_more;
 }

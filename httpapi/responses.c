@@ -122,8 +122,8 @@ void call_refuse_client(struct httpapi_call *call, enum access_verdict v)
     struct access_wish wish = {.right = call->right,
                                .key = buf_bytes(&call->key)};
     struct route_answer a = route_refused(v);
-    struct buf end = {0};
-    struct buf why = {0};
+    AUTO_BUF end = {0};
+    AUTO_BUF why = {0};
 
     if (call_is_for_prefix(call) && !call_is_for_name(call, wish.key)) {
         wish.end = key_end_of_prefix(&end, wish.key);
@@ -135,8 +135,6 @@ void call_refuse_client(struct httpapi_call *call, enum access_verdict v)
         a.text = buf_cstr(&why);
     }
     call_refuse(call, &a);
-    buf_release(&why);
-    buf_release(&end);
 }
 
 /* Apply the If-Match and If-None-Match headers of a GET, and return the
@@ -158,7 +156,7 @@ bool call_answer_with_page(struct httpapi_call *call)
     const struct httpapi_options *o = &call->api->o;
     struct http_exchange *x = call->x;
     struct http_response r = {.status = 0};
-    struct buf body = {0};
+    AUTO_BUF body = {0};
 
     if (o->page == NULL || call->route.op != ROUTE_GET ||
         route_is_of_past(&call->route) || !call_may_see_page(call)) {
@@ -170,7 +168,6 @@ bool call_answer_with_page(struct httpapi_call *call)
         call_free(call);
         http_respond(x, &r);
     }
-    buf_release(&body);
     return r.status != 0;
 }
 

@@ -24,8 +24,8 @@ static enum access_verdict check_name(const struct httpapi_call *call,
     const struct http_gate *gate = call->api->o.listener.gate;
     enum access_verdict v = gate->check(gate->access, &call->client, right,
                                         name, (struct bytes){0});
-    struct buf folder = {0};
-    struct buf end = {0};
+    AUTO_BUF folder = {0};
+    AUTO_BUF end = {0};
 
     if (v == ACCESS_GRANTED) {
         buf_append(&folder, name.data, name.len);
@@ -33,8 +33,6 @@ static enum access_verdict check_name(const struct httpapi_call *call,
         v = gate->check(gate->access, &call->client, right, buf_bytes(&folder),
                         key_end_of_prefix(&end, buf_bytes(&folder)));
     }
-    buf_release(&folder);
-    buf_release(&end);
     return v;
 }
 
@@ -53,7 +51,7 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
     const struct http_gate *gate = call->api->o.listener.gate;
     struct bytes end = {0};
     enum access_verdict v;
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     if (call_is_for_name(call, key)) {
         return check_name(call, right, key);
@@ -67,7 +65,6 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
         key = (struct bytes){(const uint8_t *)"", 1};
     }
     v = gate->check(gate->access, &call->client, right, key, end);
-    buf_release(&b);
     return v;
 }
 
@@ -92,8 +89,8 @@ static bool is_within(const struct grant_search *s, struct bytes from,
 static void match_grant(void *arg, struct bytes from, struct bytes end)
 {
     struct grant_search *s = arg;
-    struct buf from_buf = {0};
-    struct buf end_buf = {0};
+    AUTO_BUF from_buf = {0};
+    AUTO_BUF end_buf = {0};
     struct bytes first = spellings_decode(&from_buf, from);
 
     /* If the grant is for a prefix, we only compare with its start. Its end may
@@ -103,8 +100,6 @@ static void match_grant(void *arg, struct bytes from, struct bytes end)
     } else {
         s->is_found |= is_within(s, first, spellings_decode(&end_buf, end));
     }
-    buf_release(&from_buf);
-    buf_release(&end_buf);
 }
 
 /* Check that the client has `right` on the path after percent-decoding it. If a
@@ -117,7 +112,7 @@ static enum access_verdict check_decoded(const struct httpapi_call *call,
                                          enum access_right right)
 {
     const struct http_gate *gate = call->api->o.listener.gate;
-    struct buf b = {0};
+    AUTO_BUF b = {0};
     struct grant_search s = {.key = spellings_decode(&b, buf_bytes(&call->key)),
                              .is_for_prefix = call_is_for_prefix(call)};
     enum access_verdict v = check_spelling(call, right, s.key);
@@ -125,7 +120,6 @@ static enum access_verdict check_decoded(const struct httpapi_call *call,
     if (v != ACCESS_GRANTED) {
         gate->each_grant(gate->access, &call->client, right, match_grant, &s);
     }
-    buf_release(&b);
     return s.is_found ? ACCESS_GRANTED : v;
 }
 

@@ -321,20 +321,19 @@ static int read_file(struct reader *r, uint64_t seq, struct vfs_file *file)
     if (size <= 0) {
         return (int)size;
     }
-    uint8_t *data = xmalloc((size_t)size);
+    AUTO_FREE uint8_t *data = xmalloc((size_t)size);
     int rc = read_good_pages(file, data, (size_t)size);
 
     if (rc == 0) {
         read_frames(r, seq, (struct bytes){data, (size_t)size});
     }
-    xfree(data);
     return rc;
 }
 
 static int search_segment(struct reader *r, struct vfs *fs, const char *dir,
                           struct segment_name name, struct errmsg *em)
 {
-    char *path = segment_path(dir, name);
+    AUTO_FREE char *path = segment_path(dir, name);
     struct vfs_file *file;
     int rc = vfs_open(fs, path, VFS_READ, &file);
 
@@ -344,9 +343,7 @@ static int search_segment(struct reader *r, struct vfs *fs, const char *dir,
     }
     /* If an I/O error stops us from even opening the file, we treat it as
      * empty. */
-    rc = rc < 0 && rc != -EIO ? errmsg_set(em, rc, "read %s", path) : 0;
-    xfree(path);
-    return rc;
+    return rc < 0 && rc != -EIO ? errmsg_set(em, rc, "read %s", path) : 0;
 }
 
 int remains_read(struct vfs *fs, const char *dir,

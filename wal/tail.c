@@ -234,8 +234,7 @@ static int add_segment(struct wal *w, const struct buf *head)
 
 int tail_next_segment(struct wal *w)
 {
-    struct buf head = {0};
-    int rc;
+    AUTO_BUF head = {0};
 
     ASSERT(w->group.len == 0);
     record_append_seal(&head, &w->chain);
@@ -243,7 +242,5 @@ int tail_next_segment(struct wal *w)
     if (!hard_state_is_empty(&w->state)) {
         tail_append_state(w, &head);
     }
-    rc = add_segment(w, &head);
-    buf_release(&head);
-    return rc;
+    return add_segment(w, &head);
 }

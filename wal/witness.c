@@ -116,7 +116,7 @@ int witness_read(const char *dir, struct vfs_file *lock, struct witness *out,
 int witness_peek(struct vfs *fs, const char *dir, struct witness *out,
                  struct errmsg *em)
 {
-    char *path = vfs_join(dir, WAL_LOCK_NAME);
+    AUTO_FREE char *path = vfs_join(dir, WAL_LOCK_NAME);
     struct vfs_file *lock;
     int rc = vfs_open(fs, path, VFS_READ, &lock);
 
@@ -127,7 +127,6 @@ int witness_peek(struct vfs *fs, const char *dir, struct witness *out,
     } else {
         rc = rc == -ENOENT ? 0 : errmsg_set(em, rc, "read %s", path);
     }
-    xfree(path);
     return rc;
 }
 

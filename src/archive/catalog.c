@@ -51,14 +51,13 @@ static int read_through(struct depot *d, const char *name)
     if (rc < 0) {
         return rc;
     }
-    uint8_t *piece = xmalloc(PIECE_BYTES);
+    AUTO_FREE uint8_t *piece = xmalloc(PIECE_BYTES);
     uint64_t at = 0;
     int64_t n;
 
     while ((n = vfs_pread(file, piece, PIECE_BYTES, at)) > 0) {
         at += (uint64_t)n;
     }
-    xfree(piece);
     (void)vfs_close(file);
     return (int)n;
 }
@@ -76,13 +75,11 @@ static int end_scan(void *ctx, const char *name, int64_t size,
 /* Return whether we can still list the folder that contains the file `name`. */
 static bool is_reachable(struct depot *d, const char *name)
 {
-    char *folder = xasprintf("%.*s", (int)archive_folder_len(name), name);
+    AUTO_FREE char *folder =
+        xasprintf("%.*s", (int)archive_folder_len(name), name);
     struct depot_scan scan = {.folder = folder, .visit = end_scan};
     struct errmsg em;
-    bool is = depot_scan(d, &scan, &em) == ERR_EOF;
-
-    xfree(folder);
-    return is;
+    return depot_scan(d, &scan, &em) == ERR_EOF;
 }
 
 /* Reading the file `name` has failed with `rc`. Return whether this file will
@@ -157,7 +154,7 @@ int catalog_read_base(struct catalog *c, const struct catalog_file *base,
 {
     ASSERT(base->f.is_base);
     ASSERT(kvstore_len(store) == 0);
-    char *path = catalog_path(c, base->f.name);
+    AUTO_FREE char *path = catalog_path(c, base->f.name);
     struct vfs_file *file;
     int rc = depot_read(c->depot, base->f.name, &file, em);
 
@@ -175,7 +172,6 @@ int catalog_read_base(struct catalog *c, const struct catalog_file *base,
                          kvstore_revision(store));
     }
     (void)catalog_note_error(c, base->f.name, rc, em);
-    xfree(path);
     return rc;
 }
 
@@ -299,7 +295,7 @@ static bool are_in_one_folder(const char *a, const char *b)
 static void note_forbidden(struct catalog *c, const struct depot_entry *e,
                            const char *named)
 {
-    char *path = catalog_path(c, e->name);
+    AUTO_FREE char *path = catalog_path(c, e->name);
 
     buf_printf(&c->notes, "%s cannot be read: %s\n", path,
                err_str((int)e->size));
@@ -308,7 +304,6 @@ static void note_forbidden(struct catalog *c, const struct depot_entry *e,
          archive_is_below(named, e->name))) {
         c->unread = xstrdup(path);
     }
-    xfree(path);
 }
 
 static int add_listing(struct catalog *c, const char *top, const char *named,
@@ -479,14 +474,15 @@ int catalog_open(struct vfs *fs, const struct s3_system *s3,
                  const struct age_keys *keys, const char *dir,
                  struct catalog *out, struct errmsg *em)
 {
-    char *path = keyed_other_path(keys, dir);
+    AUTO_FREE char *path = keyed_other_path(keys, dir);
 
     for (size_t n = strlen(path); n > 1 && path[n - 1] == '/'; n--) {
         path[n - 1] = '\0';
     }
     size_t at = find_name_in(path);
-    char *top = at == 0 && path[0] != '\0' ? xstrdup(".")
-                                           : xasprintf("%.*s", (int)at, path);
+    AUTO_FREE char *top = at == 0 && path[0] != '\0'
+                              ? xstrdup(".")
+                              : xasprintf("%.*s", (int)at, path);
 
     *out = (struct catalog){0};
     int rc = archive_depot_open(top, fs, s3, keys, &out->depot, em);
@@ -495,8 +491,6 @@ int catalog_open(struct vfs *fs, const struct s3_system *s3,
         out->owns_depot = true;
         rc = list_clusters(out, path + at, CATALOG_LINEAGE, em);
     }
-    xfree(top);
-    xfree(path);
     return rc;
 }
 

@@ -221,8 +221,8 @@ static void note_restore(const struct change_list *list)
     const struct run *run = w->replay.run;
     struct point origin = run->origin->point;
     bool must_meet = r->q->skips_lost && origin.revision != 0;
-    char *path = run_history_path(r->all, run);
-    char *parent = run_history_path(r->all, w->left);
+    AUTO_FREE char *path = run_history_path(r->all, run);
+    AUTO_FREE char *parent = run_history_path(r->all, w->left);
     char began[TIME_TEXT_ZONE_SIZE];
 
     if (w->left_at.revision < origin.revision ||
@@ -235,8 +235,6 @@ static void note_restore(const struct change_list *list)
         note_late_beginning(list);
         add_gap(list);
     }
-    xfree(parent);
-    xfree(path);
 }
 
 /* Return the revision that `run` had at the moment `at`. If we cannot rebuild
@@ -245,13 +243,13 @@ static void note_restore(const struct change_list *list)
 static uint64_t revision_at(const struct runs *all, const struct run *run,
                             struct archive_moment at)
 {
+    AUTO(replayer_release)
     struct replayer then = {.all = all, .run = run, .at = at};
     uint64_t revision = run_history_end(run)->tip.revision;
 
     if (replayer_restore(&then) == REPLAY_DONE) {
         revision = then.point.revision;
     }
-    replayer_release(&then);
     return revision;
 }
 

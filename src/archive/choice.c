@@ -89,17 +89,15 @@ static char *cluster_path(const struct runs *all, const struct run *run)
 {
     const struct catalog *c = all->catalog;
     const char *folder = run->last->folder->name;
-    char *name = xasprintf("%.*s", (int)archive_folder_len(folder), folder);
+    AUTO_FREE char *name =
+        xasprintf("%.*s", (int)archive_folder_len(folder), folder);
     bool is_alone = true;
 
     for (size_t i = 0; i < c->n_folders; i++) {
         is_alone &= c->folders[i].cluster_index == run->cluster_index ||
                     !archive_is_below(c->folders[i].name, name);
     }
-    char *path = is_alone ? catalog_path(c, name) : NULL;
-
-    xfree(name);
-    return path;
+    return is_alone ? catalog_path(c, name) : NULL;
 }
 
 char *run_path(const struct runs *all, const struct run *run)
@@ -329,7 +327,7 @@ static bool is_before_restore(const struct run *run,
 static void find_claims(struct choice *c, const struct run_set *from)
 {
     const struct runs *all = c->all;
-    struct run_set parents = {0};
+    AUTO(run_set_release) struct run_set parents = {0};
 
     for (size_t i = 0; i < from->n; i++) {
         if (choice_is_claimed(c, from->items[i])) {
@@ -348,7 +346,6 @@ static void find_claims(struct choice *c, const struct run_set *from)
     if (parents.n > 0) {
         find_claims(c, &parents);
     }
-    run_set_release(&parents);
 }
 
 const struct run *choice_latest(const struct choice *c)

@@ -32,11 +32,9 @@ static const struct age_keys *keys_of(struct depot *d)
  * folder's name, and that folder may be the depot itself. */
 static char *other_path(struct depot *d, const char *name)
 {
-    char *path = xasprintf("%s/%s", d->location, name);
-    char *other = keyed_other_path(keys_of(d), path);
+    AUTO_FREE char *path = xasprintf("%s/%s", d->location, name);
 
-    xfree(path);
-    return other;
+    return keyed_other_path(keys_of(d), path);
 }
 
 static const char *name_in(const struct depot *d, const char *path)
@@ -46,32 +44,25 @@ static const char *name_in(const struct depot *d, const char *path)
 
 char *encryption_other_name(struct depot *d, const char *name)
 {
-    char *path = other_path(d, name);
-    char *other = xstrdup(name_in(d, path));
+    AUTO_FREE char *path = other_path(d, name);
 
-    xfree(path);
-    return other;
+    return xstrdup(name_in(d, path));
 }
 
 bool encryption_is_bypassed(struct depot *d, const char *name)
 {
-    char *path = xasprintf("%s/%s", d->location, name);
-    bool is = keys_of(d) != NULL && !keyed_is_encrypted(path);
+    AUTO_FREE char *path = xasprintf("%s/%s", d->location, name);
 
-    xfree(path);
-    return is;
+    return keys_of(d) != NULL && !keyed_is_encrypted(path);
 }
 
 int encryption_refuse_folder(struct depot *d, const char *name,
                              struct errmsg *em)
 {
-    char *path = xasprintf("%s/%s", d->location, name);
+    AUTO_FREE char *path = xasprintf("%s/%s", d->location, name);
 
     path[archive_folder_len(path)] = '\0';
-    int rc = age_keys_refuse(keys_of(d), path, em);
-
-    xfree(path);
-    return rc;
+    return age_keys_refuse(keys_of(d), path, em);
 }
 
 /* --- writing a file --- */
@@ -97,7 +88,7 @@ static struct depot_upload *create_upload(struct depot *d, const char *name)
 {
     const struct age_keys *keys = keys_of(d);
     struct upload *u = xcalloc(1, sizeof(*u));
-    char *path = other_path(d, name);
+    AUTO_FREE char *path = other_path(d, name);
 
     u->inner = depot_create(d->inner, name_in(d, path));
     if (keys != NULL) {
@@ -108,7 +99,6 @@ static struct depot_upload *create_upload(struct depot *d, const char *name)
         u->outer.rc = append_upload(
             &u->outer, (struct bytes){label.bytes, sizeof(label.bytes)});
     }
-    xfree(path);
     return &u->outer;
 }
 
@@ -127,13 +117,12 @@ static int commit_upload(struct depot_upload *outer)
 
 static void release_upload(struct depot_upload *outer)
 {
-    struct upload *u = container_of(outer, struct upload, outer);
+    AUTO_FREE struct upload *u = container_of(outer, struct upload, outer);
 
     if (u->inner != NULL) {
         depot_abandon(u->inner);
     }
     age_writer_free(u->age);
-    xfree(u);
 }
 
 /* --- reading a file --- */
@@ -167,15 +156,12 @@ static int64_t size_of_download(struct vfs_file *outer)
 
 static int close_download(struct vfs_file *outer)
 {
-    struct download *f = container_of(outer, struct download, outer);
+    AUTO_FREE struct download *f = container_of(outer, struct download, outer);
 
     if (f->content != f->stored) {
         (void)vfs_close(f->content);
     }
-    int rc = vfs_close(f->stored);
-
-    xfree(f);
-    return rc;
+    return vfs_close(f->stored);
 }
 
 /* Open the decrypted view f->content, and read its first bytes into *label. If
@@ -306,13 +292,13 @@ static int open_download(struct depot *d, const char *name,
 static void read_stored_ahead(struct depot *d, const char *const *names,
                               size_t n)
 {
+    AUTO(vfs_names_release)
     struct vfs_names stored = {xcalloc(n + 1, sizeof(char *)), n};
 
     for (size_t i = 0; i < n; i++) {
         stored.names[i] = encryption_other_name(d, names[i]);
     }
     depot_read_ahead(d->inner, (const char *const *)stored.names, n);
-    vfs_names_release(&stored);
 }
 
 /* --- listing and deleting files --- */
@@ -334,11 +320,10 @@ static bool has_added_suffix(const char *name)
     if (!text_ends_in(name, ".age")) {
         return false;
     }
-    char *stem = xasprintf("%.*s", (int)(strlen(name) - strlen(".age")), name);
-    bool has = parse_own(stem, &f);
+    AUTO_FREE char *stem =
+        xasprintf("%.*s", (int)(strlen(name) - strlen(".age")), name);
 
-    xfree(stem);
-    return has;
+    return parse_own(stem, &f);
 }
 
 /* Given the stored size of an encrypted file, return the size of its content.
@@ -353,7 +338,7 @@ static int64_t ordinary_size(int64_t stored)
 static int make_ordinary(struct depot *d, struct depot_entry *e,
                          struct errmsg *em)
 {
-    char *path = other_path(d, e->name);
+    AUTO_FREE char *path = other_path(d, e->name);
     struct archive_file f;
     int rc = 0;
 
@@ -375,7 +360,6 @@ static int make_ordinary(struct depot *d, struct depot_entry *e,
             rc = encryption_refuse_folder(d, e->name, em);
         }
     }
-    xfree(path);
     return rc;
 }
 
@@ -410,11 +394,9 @@ static int scan_ordinary(struct depot *d, const struct depot_scan *scan,
 
 static int remove_stored(struct depot *d, const char *name, struct errmsg *em)
 {
-    char *stored = encryption_other_name(d, name);
-    int rc = depot_delete(d->inner, stored, em);
+    AUTO_FREE char *stored = encryption_other_name(d, name);
 
-    xfree(stored);
-    return rc;
+    return depot_delete(d->inner, stored, em);
 }
 
 /* --- the depot --- */

@@ -93,7 +93,7 @@ static bool *find_files_before(const struct run *run,
                                const struct archive_file *base)
 {
     bool *is_before = xcalloc(run->files.n, sizeof(*is_before));
-    struct point *todo = xcalloc(run->files.n, sizeof(*todo));
+    AUTO_FREE struct point *todo = xcalloc(run->files.n, sizeof(*todo));
     size_t n_todo = 0;
 
     ASSERT(base->is_base);
@@ -124,7 +124,6 @@ static bool *find_files_before(const struct run *run,
             }
         }
     }
-    xfree(todo);
     return is_before;
 }
 
@@ -221,7 +220,7 @@ static int64_t end_of(const struct run *run)
 
 static void judge_run(const struct ageing *a, const struct run *run)
 {
-    bool *is_before_start = NULL;
+    AUTO_FREE bool *is_before_start = NULL;
 
     for (size_t i = 0; i < run->files.n; i++) {
         const struct run_file *base = &run->files.items[i];
@@ -248,7 +247,6 @@ static void judge_run(const struct ageing *a, const struct run *run)
     bool goes = run != a->own && has_expired(a, last, end_of(run));
 
     pass_verdict(a, last, goes ? VERDICT_GOES : VERDICT_STAYS);
-    xfree(is_before_start);
 }
 
 static bool is_of_lineage(const struct ageing *a, const struct run *run)
@@ -425,7 +423,7 @@ static void list_expired_files(const struct ageing *a, enum verdict verdict,
                                struct depot_listing *out)
 {
     const struct catalog *c = a->all->catalog;
-    bool *is_left = xcalloc(c->n_folders, sizeof(*is_left));
+    AUTO_FREE bool *is_left = xcalloc(c->n_folders, sizeof(*is_left));
     struct run_files expired = {0};
 
     for (size_t i = 0; i < c->n_files; i++) {
@@ -448,7 +446,6 @@ static void list_expired_files(const struct ageing *a, enum verdict verdict,
         }
     }
     xfree(expired.items);
-    xfree(is_left);
 }
 
 /* Find the run that this process is writing. Returns NULL if we cannot be sure,
@@ -495,8 +492,8 @@ int archive_expired_files(struct depot *d, const char *folder, uint64_t keep_s,
                           int64_t now, struct expired_files *out,
                           struct errmsg *em)
 {
-    struct catalog catalog;
-    struct runs all = {0};
+    AUTO(catalog_release) struct catalog catalog = {0};
+    AUTO(runs_release) struct runs all = {0};
     struct ageing a = {.all = &all, .keep_s = keep_s, .now = now};
     int rc = open_catalog(d, folder, &catalog, em);
 
@@ -515,8 +512,6 @@ int archive_expired_files(struct depot *d, const char *folder, uint64_t keep_s,
         list_expired_files(&a, VERDICT_GOES_AS_LEFTOVER, &out->leftovers);
         xfree(a.verdicts);
     }
-    runs_release(&all);
-    catalog_release(&catalog);
     return rc;
 }
 

@@ -268,14 +268,11 @@ static int head_object(struct json_reader *r, void *ctx)
 
 static bool head_document(struct bytes text, json_item_fn *take, void *ctx)
 {
-    struct json_reader r;
+    AUTO(json_release) struct json_reader r = {0};
     struct errmsg unused;
 
     json_init(&r, text, &unused);
-    bool ok = take(&r, ctx) == 0 && json_take_end(&r) == 0;
-
-    json_release(&r);
-    return ok;
+    return take(&r, ctx) == 0 && json_take_end(&r) == 0;
 }
 
 bool file_head_is(struct bytes line)

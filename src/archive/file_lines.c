@@ -64,7 +64,7 @@ static void end_file(struct file_lines *l, int rc)
     if (rc == ERR_EOF && !l->f->is_old && !point_equal(l->at, l->f->to)) {
         rc = l->at.revision == l->f->to.revision ? ERR_CHANGED : ERR_TORN;
     }
-    char *name = encryption_other_name(l->depot, l->f->name);
+    AUTO_FREE char *name = encryption_other_name(l->depot, l->f->name);
 
     if (is_about_content(rc)) {
         l->rc = errmsg_text(
@@ -74,7 +74,6 @@ static void end_file(struct file_lines *l, int rc)
     } else {
         l->rc = depot_read_failed(l->depot, name, rc, &l->why);
     }
-    xfree(name);
 }
 
 static bool next_text(struct file_lines *l, struct bytes *out)
@@ -173,7 +172,7 @@ static uint64_t find_stream(struct vfs_file *file, uint64_t end)
     /* Our gzip headers start like this: magic number, deflate, no flags, and no
      * timestamp. */
     static const uint8_t start[] = {0x1f, 0x8b, 8, 0, 0, 0, 0, 0};
-    uint8_t *chunk = xmalloc(SEARCH_BYTES + sizeof(start));
+    AUTO_FREE uint8_t *chunk = xmalloc(SEARCH_BYTES + sizeof(start));
     uint64_t found = 0;
 
     while (found == 0 && end > 0) {
@@ -189,7 +188,6 @@ static uint64_t find_stream(struct vfs_file *file, uint64_t end)
         }
         end = at;
     }
-    xfree(chunk);
     return found;
 }
 

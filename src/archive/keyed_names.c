@@ -35,11 +35,10 @@ static void sign(const struct age_key *key, const char *purpose,
 {
     struct bytes folder = {(const uint8_t *)path, archive_folder_len(path)};
     const char *slash = (const char *)text_find_last(folder, '/');
-    char *text = xasprintf("raftexample %s %s", purpose,
-                           slash == NULL ? path : slash + 1);
+    AUTO_FREE char *text = xasprintf("raftexample %s %s", purpose,
+                                     slash == NULL ? path : slash + 1);
 
     age_hmac((struct bytes){key->secret, AGE_KEY_BYTES}, text_bytes(text), out);
-    xfree(text);
 }
 
 /* --- folders --- */
@@ -109,19 +108,15 @@ char *keyed_other_path(const struct age_keys *keys, const char *path)
     struct archive_file blank = f;
 
     blank.from.sum = blank.to.sum = 0;
-    char *folder = xasprintf("%.*s", (int)archive_folder_len(path), path);
-    char *blank_path = archive_file_name(folder, &blank);
+    AUTO_FREE char *folder =
+        xasprintf("%.*s", (int)archive_folder_len(path), path);
+    AUTO_FREE char *blank_path = archive_file_name(folder, &blank);
     bool has_usual_digits = strlen(blank_path) == strlen(path);
 
     sign(key, "mask", blank_path, mask);
     f.from.sum ^= get_be(mask, 8);
     f.to.sum ^= get_be(mask + 8, 8);
-    char *other =
-        has_usual_digits ? archive_file_name(folder, &f) : xstrdup(path);
-
-    xfree(blank_path);
-    xfree(folder);
-    return other;
+    return has_usual_digits ? archive_file_name(folder, &f) : xstrdup(path);
 }
 
 struct file_label keyed_label(const struct age_key *key, const char *path)

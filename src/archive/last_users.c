@@ -60,8 +60,8 @@ static int add_end(const struct choice *c, const struct run *end,
                    struct errmsg *em)
 {
     struct archive_query last = *c->q;
-    struct run_set history = {0};
-    struct archive_state state;
+    AUTO(run_set_release) struct run_set history = {0};
+    AUTO(archive_state_release) struct archive_state state = {0};
 
     last.at = (struct archive_moment){0};
     for (const struct run *run = end; run != NULL; run = run->previous) {
@@ -75,8 +75,6 @@ static int add_end(const struct choice *c, const struct run *end,
             .revision = min_u64(parted_at, state.revision)};
         kvstore_save_users(state.store, &out->ends[out->n++].users);
     }
-    archive_state_release(&state);
-    run_set_release(&history);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -84,7 +82,7 @@ static int read_ends(struct catalog *catalog, const struct archive_query *q,
                      struct last_users *out, struct errmsg *em)
 {
     struct choice choice;
-    struct runs all;
+    AUTO(runs_release) struct runs all = {0};
     int rc = 0;
 
     runs_find(catalog, &all);
@@ -99,14 +97,13 @@ static int read_ends(struct catalog *catalog, const struct archive_query *q,
         }
     }
     choice_release(&choice);
-    runs_release(&all);
     return rc;
 }
 
 static int read_once(const struct archive_query *q, struct last_users *out,
                      bool *is_stale, struct errmsg *em)
 {
-    struct catalog catalog;
+    AUTO(catalog_release) struct catalog catalog = {0};
     int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, em);
 
     *out = (struct last_users){0};
@@ -115,7 +112,6 @@ static int read_once(const struct archive_query *q, struct last_users *out,
         rc = read_ends(&catalog, q, out, em);
     }
     *is_stale = catalog.has_missed;
-    catalog_release(&catalog);
     return rc;
 }
 

@@ -22,7 +22,8 @@ bool legacy_same_point(struct point a, struct point b)
 static int get_old_file(struct catalog *c, struct catalog_folder *f,
                         const char *name, struct buf *out)
 {
-    char *whole = f->name[0] == '\0' ? xstrdup(name) : vfs_join(f->name, name);
+    AUTO_FREE char *whole =
+        f->name[0] == '\0' ? xstrdup(name) : vfs_join(f->name, name);
     struct errmsg em;
 
     buf_reset(out);
@@ -34,14 +35,13 @@ static int get_old_file(struct catalog *c, struct catalog_folder *f,
         catalog_note_doubt(c, rc, is_locked);
         f->is_locked |= is_locked && !f->has_head;
     }
-    xfree(whole);
     return rc;
 }
 
 void legacy_read_head(struct catalog *c, struct catalog_folder *f)
 {
     struct corrections *times = &f->head.corrections;
-    struct buf text;
+    AUTO_BUF text = {0};
 
     buf_init(&text, OLD_FILE_MAX);
     int rc = get_old_file(c, f, "about.json", &text);
@@ -49,10 +49,9 @@ void legacy_read_head(struct catalog *c, struct catalog_folder *f)
     f->has_head = rc == 0 && file_head_parse(buf_bytes(&text), &f->head);
     /* A missing about.json is not damage, because release 0.4 wrote none. */
     if (!f->has_head && !f->is_locked && rc != -ENOENT) {
-        char *path = catalog_path(c, f->name);
+        AUTO_FREE char *path = catalog_path(c, f->name);
 
         buf_printf(&c->notes, "%s/about.json is damaged\n", path);
-        xfree(path);
     }
     rc = get_old_file(c, f, "times.json", &text);
     for (struct bytes in = buf_bytes(&text); rc == 0 && in.len > 0;) {
@@ -67,7 +66,6 @@ void legacy_read_head(struct catalog *c, struct catalog_folder *f)
         times->items[0] = (struct time_correction){.revision = CORRECTION_OPEN,
                                                    .until = UINT32_MAX};
     }
-    buf_release(&text);
 }
 
 void legacy_measure_files(struct catalog *c)

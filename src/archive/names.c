@@ -284,9 +284,10 @@ static bool has_base_within(const struct archive_files *sorted,
 
 bool archive_files_have_base(const struct archive_files *files, struct point p)
 {
+    AUTO(archive_files_release)
     struct archive_files sorted = {xcalloc(files->n + 1, sizeof(*files->items)),
                                    0};
-    struct point *todo = xcalloc(files->n + 1, sizeof(*todo));
+    AUTO_FREE struct point *todo = xcalloc(files->n + 1, sizeof(*todo));
     size_t n_todo = 0;
     bool has = false;
 
@@ -312,7 +313,5 @@ bool archive_files_have_base(const struct archive_files *files, struct point p)
             }
         }
     }
-    xfree(todo);
-    archive_files_release(&sorted);
     return has;
 }

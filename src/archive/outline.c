@@ -36,7 +36,7 @@ static void merge(struct depot_listing *l, size_t lo, size_t hi)
     (void)archive_file_parse(l->items[hi - 1].name, &last);
     whole.to = last.to;
     whole.until = last.until;
-    char *folder =
+    AUTO_FREE char *folder =
         xasprintf("%.*s", (int)archive_folder_len(whole.name), whole.name);
     struct depot_entry merged = {archive_file_name(folder, &whole), 0};
 
@@ -47,7 +47,6 @@ static void merge(struct depot_listing *l, size_t lo, size_t hi)
     l->items[lo] = merged;
     memmove(l->items + lo + 1, l->items + hi, (l->n - hi) * sizeof(*l->items));
     l->n -= hi - lo - 1;
-    xfree(folder);
 }
 
 static void end_block(struct outline *o)

@@ -116,10 +116,9 @@ static void note_newer(const struct reading *r)
         note_damage(r);
     }
     if (!run_set_has(&r->choice.selected, end)) {
-        char *path = run_path(r->all, end);
+        AUTO_FREE char *path = run_path(r->all, end);
 
         buf_printf(&r->out->notes, "%s has later changes, after a gap\n", path);
-        xfree(path);
     }
 }
 
@@ -484,7 +483,7 @@ static int answer(struct reading *r, struct errmsg *em)
 static int read_once(const struct archive_query *q, struct archive_state *out,
                      bool *is_stale, struct errmsg *em)
 {
-    struct catalog catalog;
+    AUTO(catalog_release) struct catalog catalog = {0};
     struct runs all;
     struct reading r = {.q = q, .all = &all, .out = out};
     int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, em);
@@ -498,7 +497,6 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
         runs_release(&all);
     }
     *is_stale = catalog.has_missed && !r.has_passed;
-    catalog_release(&catalog);
     return rc;
 }
 
@@ -553,7 +551,7 @@ void archive_state_release(struct archive_state *s)
 
 bool archive_exists(struct vfs *fs, const char *dir)
 {
-    struct catalog all;
+    AUTO(catalog_release) struct catalog all = {0};
     struct errmsg em;
     int rc = catalog_open(fs, NULL, NULL, dir, &all, &em);
     bool exists = rc == -EACCES || rc == ERR_ARCHIVE_KEY || all.unread != NULL;
@@ -561,7 +559,6 @@ bool archive_exists(struct vfs *fs, const char *dir)
     for (size_t i = 0; i < all.n_folders; i++) {
         exists |= all.folders[i].is_named;
     }
-    catalog_release(&all);
     return exists;
 }
 
@@ -626,25 +623,23 @@ static int plan(struct catalog *c, const struct archive_query *q,
 int archive_plan(const struct archive_query *q, struct archive_plan *out,
                  struct errmsg *em)
 {
-    struct catalog catalog;
+    AUTO(catalog_release) struct catalog catalog = {0};
     int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, em);
 
     if (rc == 0) {
         rc = plan(&catalog, q, out, em);
     }
-    catalog_release(&catalog);
     return rc;
 }
 
 int archive_plan_in(struct depot *d, const struct archive_query *q,
                     struct archive_plan *out, struct errmsg *em)
 {
-    struct catalog catalog;
+    AUTO(catalog_release) struct catalog catalog = {0};
     int rc = catalog_open_in(d, "", CATALOG_ALL, &catalog, em);
 
     if (rc == 0) {
         rc = plan(&catalog, q, out, em);
     }
-    catalog_release(&catalog);
     return rc;
 }

@@ -44,12 +44,11 @@ static const char *plain_warning(const struct reading *r, const struct run *run)
 static void offer_run(const struct reading *r, const struct run *run)
 {
     const struct archive_query *q = r->q;
-    struct buf text = {0};
+    AUTO_BUF text = {0};
 
     run_print(r->all, run, q->zone, &text);
     add_choice(r, run_path(r->all, run), q->cb == NULL ? q->at : q->since,
                xasprintf("%s%s", buf_cstr(&text), plain_warning(r, run)));
-    buf_release(&text);
 }
 
 /* Suggest reading `run` at `revision`. `what` describes that state to the
@@ -147,12 +146,11 @@ static void offer_timeline(const struct reading *r, const struct run *end,
         }
     }
     if (!is_offered && !offer_nearest(r, end)) {
-        char *path = run_history_path(r->all, end);
+        AUTO_FREE char *path = run_history_path(r->all, end);
 
         buf_printf(&r->out->notes,
                    "%s cannot be restored without a backup of all keys\n",
                    path);
-        xfree(path);
     }
 }
 
@@ -202,7 +200,7 @@ int reading_refuse_plain(const struct reading *r, const struct run *run,
                          const struct catalog_file *plain, struct errmsg *em)
 {
     const struct run_set *claims = &r->choice.claims;
-    char *folder = catalog_path(r->all->catalog, plain->folder->name);
+    AUTO_FREE char *folder = catalog_path(r->all->catalog, plain->folder->name);
 
     offer_run(r, run);
     r->out->is_plain = true;
@@ -214,15 +212,11 @@ int reading_refuse_plain(const struct reading *r, const struct run *run,
             offer_timeline(r, other, false);
         }
     }
-    int rc =
-        errmsg_text(em, ERR_NOT_FOUND,
-                    "%s is not encrypted, so it may be forged. If a member "
-                    "without --archive-key wrote it, name this folder in "
-                    "place of the archive. Otherwise move it away",
-                    folder);
-
-    xfree(folder);
-    return rc;
+    return errmsg_text(em, ERR_NOT_FOUND,
+                       "%s is not encrypted, so it may be forged. If a member "
+                       "without --archive-key wrote it, name this folder in "
+                       "place of the archive. Otherwise move it away",
+                       folder);
 }
 
 /* --- a missing moment --- */
@@ -265,7 +259,7 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
     }
     /* The replay may have found damaged files, which can split a run. So we
      * work out the runs again before we suggest anything. */
-    struct runs all;
+    AUTO(runs_release) struct runs all = {0};
     struct reading again = {.q = r->q, .all = &all, .out = r->out};
 
     runs_find(r->all->catalog, &all);
@@ -273,7 +267,6 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
     int rc = refuse_moment(&again, em);
 
     choice_release(&again.choice);
-    runs_release(&all);
     return rc;
 }
 

@@ -359,7 +359,7 @@ const struct run *runs_latest(const struct runs *all, const struct run_set *set)
 
 static void link_previous(struct runs *all, struct run *run)
 {
-    struct run_set earlier = {0};
+    AUTO(run_set_release) struct run_set earlier = {0};
 
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
         if (run_same_cluster(r, run)) {
@@ -373,7 +373,6 @@ static void link_previous(struct runs *all, struct run *run)
     if (run->previous != NULL) {
         all->items[run->previous - all->items].next = run;
     }
-    run_set_release(&earlier);
 }
 
 const struct run *run_history_end(const struct run *run)
@@ -431,7 +430,7 @@ bool run_is_parent(const struct runs *all, const struct run *parent,
 
 const struct run *run_parent(const struct runs *all, const struct run *run)
 {
-    struct run_set may = {0};
+    AUTO(run_set_release) struct run_set may = {0};
     const struct run *parent = NULL;
 
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
@@ -449,7 +448,6 @@ const struct run *run_parent(const struct runs *all, const struct run *run)
     if (parent == NULL) {
         parent = runs_latest(all, &may);
     }
-    run_set_release(&may);
     return parent;
 }
 

@@ -142,6 +142,7 @@ static bool load_from_parent(struct replayer *r)
 {
     ASSERT(r->run->origin != NULL);
     struct point origin = r->run->origin->point;
+    AUTO(replayer_release)
     struct replayer parent = {.all = r->all,
                               .run = run_parent(r->all, r->run),
                               .at.revision = origin.revision,
@@ -156,7 +157,6 @@ static bool load_from_parent(struct replayer *r)
         r->playback.has_guessed = parent.lacks_ttl;
         parent.store = NULL;
     }
-    replayer_release(&parent);
     return is_found;
 }
 
@@ -192,13 +192,10 @@ void replayer_begin_partial(struct replayer *r)
 /* Return whether the line `l` has the same users that the store already has. */
 static bool keeps_users(const struct replayer *r, const struct line *l)
 {
-    struct buf users = {0};
+    AUTO_BUF users = {0};
 
     kvstore_save_users(r->store, &users);
-    bool keeps = bytes_equal(buf_bytes(&users), l->users);
-
-    buf_release(&users);
-    return keeps;
+    return bytes_equal(buf_bytes(&users), l->users);
 }
 
 /* Apply a line that moves the history forward: a change to a key, or a change

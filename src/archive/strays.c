@@ -12,12 +12,11 @@
 static bool parse_unpacked(const struct depot_listing *l, size_t i,
                            struct archive_file *out)
 {
-    char *packed = xasprintf("%s.gz", l->items[i].name);
+    AUTO_FREE char *packed = xasprintf("%s.gz", l->items[i].name);
     bool is = archive_file_parse(packed, out) &&
               (i + 1 == l->n || strcmp(l->items[i + 1].name, packed) != 0);
 
     out->name = l->items[i].name;
-    xfree(packed);
     return is;
 }
 
@@ -26,18 +25,16 @@ static bool parse_unpacked(const struct depot_listing *l, size_t i,
  * done so. */
 static void note_inner_archive(struct catalog *c, const char *name)
 {
-    char *path = catalog_path(c, name);
+    AUTO_FREE char *path = catalog_path(c, name);
 
     for (int i = 0; i <= ARCHIVE_FOLDERS_MAX; i++) {
         path[archive_folder_len(path)] = '\0';
     }
-    char *note = xasprintf("there is an archive in %s\n", path);
+    AUTO_FREE char *note = xasprintf("there is an archive in %s\n", path);
 
     if (!text_ends_in(buf_cstr(&c->notes), note)) {
         buf_append_str(&c->notes, note);
     }
-    xfree(note);
-    xfree(path);
 }
 
 void catalog_find_strays(struct catalog *c, const char *named)
@@ -60,12 +57,11 @@ void catalog_find_strays(struct catalog *c, const char *named)
         }
     }
     if (found->n > 0) {
-        char *path = catalog_path(c, found->items[0].name);
+        AUTO_FREE char *path = catalog_path(c, found->items[0].name);
 
         buf_printf(&c->notes,
                    "%s was unpacked, and is not read: run gzip on it%s\n", path,
                    found->n > 1 ? " and on all such files" : "");
-        xfree(path);
     }
 }
 

@@ -58,7 +58,7 @@ void survivor_find_archived(struct vfs *fs, const char *archive,
                             struct archived_end *out)
 {
     char id[CLUSTER_ID_TEXT_SIZE];
-    struct catalog all;
+    AUTO(catalog_release) struct catalog all = {0};
     struct errmsg em;
     uint64_t revision = 0;
     int rc = catalog_open(fs, NULL, keys, archive, &all, &em);
@@ -83,7 +83,6 @@ void survivor_find_archived(struct vfs *fs, const char *archive,
         (void)errmsg_text(&out->why, 0,
                           "it has no readable files of this cluster");
     }
-    catalog_release(&all);
 }
 
 void survivor_describe(struct last_write last, int64_t now, const char *archive,

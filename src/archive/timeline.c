@@ -173,15 +173,13 @@ static void note_lost(struct loading *l, const struct run *parent,
     if (restored == 0 || run_history_end(parent)->tip.revision <= restored) {
         return;
     }
-    char *from = run_history_path(l->all, parent);
-    char *to = run_history_path(l->all, child);
+    AUTO_FREE char *from = run_history_path(l->all, parent);
+    AUTO_FREE char *to = run_history_path(l->all, child);
 
     buf_printf(&l->out->notes,
                "the changes in %s after revision %" PRIu64
                " are left out, because %s continues from this revision\n",
                from, restored, to);
-    xfree(from);
-    xfree(to);
 }
 
 static void begin_leg(struct loading *l)
@@ -257,13 +255,10 @@ static void load_legs(struct loading *l, const struct run *shown)
 static bool has_path(const struct runs *all, const struct run *run,
                      const char *path)
 {
-    char *own = run_path(all, run);
-    char *history = run_history_path(all, run);
-    bool has = strcmp(own, path) == 0 || strcmp(history, path) == 0;
+    AUTO_FREE char *own = run_path(all, run);
+    AUTO_FREE char *history = run_history_path(all, run);
 
-    xfree(own);
-    xfree(history);
-    return has;
+    return strcmp(own, path) == 0 || strcmp(history, path) == 0;
 }
 
 /* Find the run that contains the requested state, or return NULL. We prefer the
@@ -342,7 +337,7 @@ static void load(struct loading *l)
 
 void timeline_read(const struct timeline_query *q, struct timeline *out)
 {
-    struct catalog catalog;
+    AUTO(catalog_release) struct catalog catalog = {0};
     struct runs all;
     struct errmsg em;
     int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, &em);
@@ -358,5 +353,4 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
     if (rc < 0 && strstr(buf_cstr(&out->notes), em.text) == NULL) {
         buf_printf(&out->notes, "%s\n", em.text);
     }
-    catalog_release(&catalog);
 }

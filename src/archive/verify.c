@@ -52,31 +52,27 @@ static void compare_with_past(const struct runs *all, const struct run *run,
                               const struct kvstore *store)
 {
     struct point point = base->f.to;
+    AUTO(replayer_release)
     struct replayer past = {
         .all = all, .run = run, .at.revision = point.revision, .stop = point};
-    struct buf key = {0};
+    AUTO_BUF key = {0};
 
     if (replayer_restore(&past) == REPLAY_DONE &&
         point_equal(past.point, point) &&
         (find_difference(past.store, store, &key) ||
          find_difference(store, past.store, &key))) {
-        char *path = catalog_path(all->catalog, base->f.name);
-        char *earlier = past.base == NULL
-                            ? xstrdup("earlier files")
-                            : catalog_path(all->catalog, past.base->f.name);
-        char *text =
+        AUTO_FREE char *path = catalog_path(all->catalog, base->f.name);
+        AUTO_FREE char *earlier =
+            past.base == NULL ? xstrdup("earlier files")
+                              : catalog_path(all->catalog, past.base->f.name);
+        AUTO_FREE char *text =
             xasprintf("%s and %s disagree about the key %s, which suggests "
                       "damaged memory. Check it with export --at %" PRIu64
                       ", and move the wrong base out of the archive",
                       path, earlier, buf_cstr(&key), point.revision);
 
         catalog_note_problem(base, text);
-        xfree(text);
-        xfree(earlier);
-        xfree(path);
     }
-    buf_release(&key);
-    replayer_release(&past);
 }
 
 static void note_result(struct catalog_file *file, int rc,

@@ -125,7 +125,7 @@ static int hash_up_to(struct pass *p, uint64_t end)
     if (p->hash == NULL || p->n_hashed >= end) {
         return 0;
     }
-    uint8_t *chunk = xmalloc(CHUNK_BYTES);
+    AUTO_FREE uint8_t *chunk = xmalloc(CHUNK_BYTES);
     int rc = 0;
 
     while (rc == 0 && p->n_hashed < end) {
@@ -133,7 +133,6 @@ static int hash_up_to(struct pass *p, uint64_t end)
 
         rc = read_at(p, chunk, n, p->n_hashed);
     }
-    xfree(chunk);
     return rc;
 }
 
@@ -372,14 +371,13 @@ static int check_database(struct pass *p, struct errmsg *em)
 {
     static const char *const buckets[] = {"key",  "lease",     "meta",
                                           "auth", "authRoles", "authUsers"};
-    struct bolt_reader r;
+    AUTO(bolt_reader_release) struct bolt_reader r = {0};
     int rc = bolt_reader_open(&r, &p->base, p->b->len, em);
 
     for (size_t i = 0; i < ARRAY_LEN(buckets) && rc == 0; i++) {
         rc = bolt_reader_each(&r, buckets[i], skip_entry, NULL);
         rc = rc == ERR_NOT_FOUND && i > 0 ? 0 : rc;
     }
-    bolt_reader_release(&r);
     return rc == ERR_NOT_FOUND
                ? errmsg_text(em, ERR_DAMAGED, "the database has no keys")
                : rc;

@@ -42,8 +42,8 @@ struct layers {
 static int open_scratch(const char *scratch_dir, struct vfs_file **out,
                         struct errmsg *em)
 {
-    char *dir = xstrdup(scratch_dir);
-    char *part;
+    AUTO_FREE char *dir = xstrdup(scratch_dir);
+    AUTO_FREE char *part = NULL;
 
     while (!vfs_exists(vfs_posix(), dir)) {
         char *parent = vfs_parent(dir);
@@ -56,15 +56,13 @@ static int open_scratch(const char *scratch_dir, struct vfs_file **out,
     if (rc == 0) {
         (void)vfs_unlink(vfs_posix(), part);
     }
-    xfree(part);
-    xfree(dir);
     return rc;
 }
 
 static int copy(FILE *in, struct vfs_file *file, const struct meter *meter,
                 struct errmsg *em)
 {
-    uint8_t *bytes = xmalloc(COPY_BYTES);
+    AUTO_FREE uint8_t *bytes = xmalloc(COPY_BYTES);
     uint64_t at = 0;
     size_t n;
     int rc = 0;
@@ -77,7 +75,6 @@ static int copy(FILE *in, struct vfs_file *file, const struct meter *meter,
     if (rc == 0 && ferror(in)) {
         rc = -errno;
     }
-    xfree(bytes);
     return rc < 0 ? errmsg_set(em, rc, "copy the backup") : 0;
 }
 
@@ -160,8 +157,8 @@ static int open_backup(const struct backup_query *q, struct vfs_file **out,
 static int copy_unpacked(struct vfs_file *from, struct vfs_file *to,
                          const struct meter *meter)
 {
-    uint8_t *bytes = xmalloc(COPY_BYTES);
-    struct gzip_reader gzip;
+    AUTO_FREE uint8_t *bytes = xmalloc(COPY_BYTES);
+    AUTO(gzip_reader_release) struct gzip_reader gzip = {0};
     int64_t n = 1;
     bool is_between = false;
     int rc = 0;
@@ -173,8 +170,6 @@ static int copy_unpacked(struct vfs_file *from, struct vfs_file *to,
         rc = n <= 0 ? (int)n : vfs_pwrite(to, bytes, (size_t)n, at);
         meter_bytes(meter, "unpacking the backup", at, 0);
     }
-    gzip_reader_release(&gzip);
-    xfree(bytes);
     return rc == ERR_EOF || (rc == ERR_DAMAGED && is_between) ? 0 : rc;
 }
 

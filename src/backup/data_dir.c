@@ -37,16 +37,14 @@ int data_dir_find(struct vfs *fs, const char *dir, uint64_t *id,
 
 int data_dir_clear(struct vfs *fs, const char *dir, struct errmsg *em)
 {
-    struct vfs_names names;
+    AUTO(vfs_names_release) struct vfs_names names = {0};
     int rc = vfs_list_sorted(fs, dir, &names);
 
     for (size_t i = 0; i < names.n && rc == 0; i++) {
-        char *path = vfs_join(dir, names.names[i]);
+        AUTO_FREE char *path = vfs_join(dir, names.names[i]);
 
         rc = vfs_unlink(fs, path);
-        xfree(path);
     }
-    vfs_names_release(&names);
     return rc < 0 && rc != -ENOENT
                ? errmsg_set(em, rc, "delete the files in %s", dir)
                : 0;

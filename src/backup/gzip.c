@@ -193,10 +193,9 @@ struct view {
 
 static int view_close(struct vfs_file *f)
 {
-    struct view *v = (struct view *)f;
+    AUTO_FREE struct view *v = (struct view *)f;
 
     gzip_reader_release(&v->r);
-    xfree(v);
     return 0;
 }
 
@@ -223,7 +222,7 @@ static int64_t read_on(struct view *v, uint8_t *p, size_t len)
  * so for an earlier offset we start over from the beginning. */
 static int64_t skip_to(struct view *v, uint64_t off)
 {
-    uint8_t *skipped = xmalloc(CHUNK_BYTES);
+    AUTO_FREE uint8_t *skipped = xmalloc(CHUNK_BYTES);
     int64_t n = 1;
 
     if (off < v->pos) {
@@ -236,7 +235,6 @@ static int64_t skip_to(struct view *v, uint64_t off)
     while (v->pos < off && n > 0) {
         n = read_on(v, skipped, (size_t)min_u64(off - v->pos, CHUNK_BYTES));
     }
-    xfree(skipped);
     return n;
 }
 

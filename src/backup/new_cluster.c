@@ -340,13 +340,12 @@ static int write_state(const struct new_cluster *c, const struct options *o,
  * about them. */
 static void make_up_parent(struct new_cluster *c, const struct options *o)
 {
-    char *origin =
+    AUTO_FREE char *origin =
         xasprintf("%" PRIu64 " %" PRIu64 " %" PRIu64 " %s", c->index, c->term,
                   kvstore_revision(c->store), o->cluster[0].url);
     struct cluster_identity parent = new_cluster_identity(origin);
 
     new_cluster_set_parent(c, &parent);
-    xfree(origin);
 }
 
 /* Record the old cluster's id in archive.json, where the archive module looks
@@ -356,8 +355,8 @@ static int note_parent(const struct new_cluster *c, const struct options *o,
                        struct errmsg *em)
 {
     const struct new_cluster_parent *p = &c->parent;
-    char *path = vfs_join(o->snap_dir, "archive.json");
-    char *text =
+    AUTO_FREE char *path = vfs_join(o->snap_dir, "archive.json");
+    AUTO_FREE char *text =
         xasprintf("{\"parent\":{\"cluster\":\"%s\",\"revision\":%" PRIu64
                   ",\"sum\":\"%016" PRIx64 "\"}}\n",
                   p->cluster, kvstore_revision(c->store), p->sum);
@@ -366,10 +365,7 @@ static int note_parent(const struct new_cluster *c, const struct options *o,
     if (p->cluster[0] != '\0' && (rc == 0 || rc == -ENOENT)) {
         rc = note_write_text(c->fs, path, text, true);
     }
-    rc = rc < 0 && rc != -ENOENT ? errmsg_set(em, rc, "write %s", path) : 0;
-    xfree(text);
-    xfree(path);
-    return rc;
+    return rc < 0 && rc != -ENOENT ? errmsg_set(em, rc, "write %s", path) : 0;
 }
 
 static int open_disk(const struct new_cluster *c, const struct options *o,

@@ -49,14 +49,13 @@ static void delete_left(const char *dir, int64_t now)
         return;
     }
     for (size_t i = 0; i < names.n; i++) {
-        char *path = vfs_join(dir, names.names[i]);
+        AUTO_FREE char *path = vfs_join(dir, names.names[i]);
         int64_t at;
 
         if (is_part(names.names[i]) && written_at(path, &at) &&
             (at < now - LEFT_S || at > now + LEFT_S)) {
             (void)vfs_unlink(vfs_posix(), path);
         }
-        xfree(path);
     }
     vfs_names_release(&names);
 }
@@ -90,7 +89,7 @@ int part_file_open(const char *dir, char **path, struct vfs_file **file,
 int part_file_copy(struct vfs_file *from, struct vfs_file *to,
                    const struct meter *meter)
 {
-    uint8_t *bytes = xmalloc(MiB);
+    AUTO_FREE uint8_t *bytes = xmalloc(MiB);
     uint64_t at = 0;
     int64_t n;
     int rc = 0;
@@ -100,6 +99,5 @@ int part_file_copy(struct vfs_file *from, struct vfs_file *to,
         rc = n < 0 ? (int)n : vfs_pwrite(to, bytes, (size_t)n, at);
         at += (uint64_t)n;
     }
-    xfree(bytes);
     return rc;
 }

@@ -28,15 +28,12 @@ void original_add_member(struct bytes client_urls, struct buf *out)
 
 char *original_list_clients(const struct roster *r)
 {
-    struct buf list = {};
+    AUTO_BUF list = {};
 
     for (size_t i = 0; i < roster_size(r); i++) {
         original_add_member(text_bytes(roster_at(r, i).client_urls), &list);
     }
-    char *text = list.len > 0 ? xstrdup(buf_cstr(&list)) : nullptr;
-
-    buf_release(&list);
-    return text;
+    return list.len > 0 ? xstrdup(buf_cstr(&list)) : nullptr;
 }
 
 /* --- the files --- */
@@ -65,19 +62,16 @@ static int read_line(struct vfs *fs, const char *dir, const char *name,
 static int write_line(struct vfs *fs, const char *dir, const char *name,
                       const char *line, struct errmsg *em)
 {
-    char *path = vfs_join(dir, name);
+    AUTO_FREE char *path = vfs_join(dir, name);
     int rc = vfs_unlink(fs, path);
 
     rc = rc == -ENOENT ? 0 : rc;
     if (rc == 0 && line != nullptr) {
-        char *text = xasprintf("%s\n", line);
+        AUTO_FREE char *text = xasprintf("%s\n", line);
 
         rc = note_write_text(fs, path, text, true);
-        xfree(text);
     }
-    rc = rc < 0 ? errmsg_set(em, rc, "write %s", path) : 0;
-    xfree(path);
-    return rc;
+    return rc < 0 ? errmsg_set(em, rc, "write %s", path) : 0;
 }
 
 int original_read(struct vfs *fs, const char *snap_dir,
@@ -158,7 +152,7 @@ static bool leads_here(const struct addr *url, const struct options *o)
 static int refuse(const struct original *from, const struct options *o,
                   struct bytes url, struct errmsg *em)
 {
-    struct buf way = {};
+    AUTO_BUF way = {};
 
     if (from->name == nullptr || from->name[0] == '\0') {
         buf_append_str(&way, "without --cluster-name");
@@ -176,7 +170,6 @@ static int refuse(const struct original *from, const struct options *o,
                             "that cluster, start it %.80s, or delete "
                             "%.160s/" NOTE_CLIENTS,
                             buf_cstr(&way), o->snap_dir);
-    buf_release(&way);
     return ERR_INVALID;
 }
 

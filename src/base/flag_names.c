@@ -15,7 +15,7 @@ void flag_names_set(flag_renamer *fn)
 
 int flag_names_format(char *out, size_t size, const char *fmt, va_list ap)
 {
-    char *renamed = NULL;
+    AUTO_FREE char *renamed = NULL;
     int len;
 
     if (renamer != NULL) {
@@ -23,7 +23,6 @@ int flag_names_format(char *out, size_t size, const char *fmt, va_list ap)
         fmt = renamed;
     }
     len = vsnprintf(out, size, fmt, ap);
-    xfree(renamed);
     return len;
 }
 
@@ -42,11 +41,10 @@ char *flag_names_vasprintf(const char *fmt, va_list ap)
 
 struct errmsg flag_names_in(const char *text)
 {
-    char *renamed = renamer != NULL ? renamer(text) : NULL;
+    AUTO_FREE char *renamed = renamer != NULL ? renamer(text) : NULL;
     struct errmsg out;
 
     (void)snprintf(out.text, sizeof(out.text), "%s",
                    renamed != NULL ? renamed : text);
-    xfree(renamed);
     return out;
 }

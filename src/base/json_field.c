@@ -84,36 +84,30 @@ uint64_t json_value_u64(struct bytes value)
 
 bool json_value_string(struct bytes value, struct buf *out)
 {
-    struct json_reader r;
+    AUTO(json_release) struct json_reader r = {0};
     bool ok;
 
     json_init(&r, value, NULL);
     ok = json_take_string(&r) == 0 &&
          buf_append(out, r.text.data, r.text.len) == 0;
-    json_release(&r);
     return ok;
 }
 
 char *json_value_text(struct bytes value)
 {
-    struct buf text = {0};
-    struct buf shown = {0};
+    AUTO_BUF text = {0};
+    AUTO_BUF shown = {0};
 
     (void)json_value_string(value, &text);
     text_put_shown(&shown, buf_bytes(&text));
-    char *copy = xstrdup(buf_cstr(&shown));
-
-    buf_release(&text);
-    buf_release(&shown);
-    return copy;
+    return xstrdup(buf_cstr(&shown));
 }
 
 void json_value_shown(struct bytes value, char *out, size_t size)
 {
-    char *text = json_value_text(value);
+    AUTO_FREE char *text = json_value_text(value);
 
     (void)snprintf(out, size, "%s", text);
-    xfree(text);
 }
 
 /* --- indexes --- */
@@ -140,14 +134,13 @@ static int index_field(struct json_reader *r, void *ctx)
 
 void json_index_read(struct bytes object, struct json_index *out)
 {
-    struct json_reader r;
+    AUTO(json_release) struct json_reader r = {0};
 
     *out = (struct json_index){0};
     json_init(&r, object.len > 0 ? object : text_bytes(""), NULL);
     if (json_take_items(&r, "{}", index_field, out) != 0) {
         json_index_release(out);
     }
-    json_release(&r);
 }
 
 /* We search backwards, because the last of several equal names counts. */
@@ -177,14 +170,13 @@ void json_index_release(struct json_index *ix)
 
 bool json_field_take_item(struct bytes *array, struct bytes *out)
 {
-    struct json_reader r;
+    AUTO(json_release) struct json_reader r = {0};
     bool ok;
 
     json_init(&r, array->len > 0 ? *array : text_bytes(""), NULL);
     ok = (json_take(&r, '[') || json_take(&r, ',')) &&
          take_json_text(&r, out) == 0;
     *array = (struct bytes){r.p, (size_t)(r.end - r.p)};
-    json_release(&r);
     return ok;
 }
 

@@ -233,11 +233,10 @@ void warning_log(const struct warning *w, const struct logger *lg)
         [WARNING_ALSO_PLANNED] = LOG_INFO,
         [WARNING_GRAVE] = LOG_ERROR,
     };
-    struct buf line = {0};
+    AUTO_BUF line = {0};
 
     log_at(lg, levels[warning_kind_of(w->code)->weight], "%s",
            warning_put(w, &line));
-    buf_release(&line);
 }
 
 void warning_keep_first(struct warning_list *list, enum warning_code code,

@@ -86,11 +86,10 @@ static void add_tls_files(struct tls_files *tls, const struct tls_files *node)
 int local_node_locate(struct local_node *n, struct tls_files *tls,
                       struct errmsg *em)
 {
-    struct options o;
+    AUTO(options_release) struct options o = {0};
     int rc = parse_settings(n, &o, em);
 
     if (rc < 0) {
-        options_release(&o);
         return errmsg_prefix(em, rc, "the node's settings");
     }
     /* We connect to the URL that the node advertises rather than to its listen
@@ -100,7 +99,6 @@ int local_node_locate(struct local_node *n, struct tls_files *tls,
     if (o.client_urls[0].is_tls) {
         add_tls_files(tls, &o.client_tls);
     }
-    options_release(&o);
     return 0;
 }
 

@@ -158,13 +158,13 @@ static const char *implied_scheme(const struct command_line *c,
                                   const char *address)
 {
     const struct tls_files *tls = &c->to.tls;
-    char *url = xasprintf("http://%.*s", (int)strcspn(address, "/,"), address);
+    AUTO_FREE char *url =
+        xasprintf("http://%.*s", (int)strcspn(address, "/,"), address);
     struct addr a;
     bool is_local = addr_parse_typed_url(text_bytes(url), &a, NULL) == 0 &&
                     addr_is_loopback(&a);
     bool has_tls = tls->secret != NULL || tls->ca != NULL || tls->cert != NULL;
 
-    xfree(url);
     return is_local && !has_tls ? "http://" : "https://";
 }
 
@@ -261,8 +261,8 @@ static void put_choice(struct buf *b, const struct command_line *c,
 static int refuse_ambiguous(const struct command_line *c, const char *word,
                             bool is_path, struct errmsg *em)
 {
-    char *url = xasprintf("%s%s", implied_scheme(c, word), word);
-    struct buf b = {0};
+    AUTO_FREE char *url = xasprintf("%s%s", implied_scheme(c, word), word);
+    AUTO_BUF b = {0};
 
     buf_append_str(&b, "for keys of that URL:\n ");
     put_choice(&b, c, word, c->credentials.url, word);
@@ -272,8 +272,6 @@ static int refuse_ambiguous(const struct command_line *c, const char *word,
                       "\"%s\" has two meanings, because RAFTEXAMPLE_URL is "
                       "set\n%s",
                       word, buf_cstr(&b));
-    buf_release(&b);
-    xfree(url);
     return ERR_USAGE;
 }
 
@@ -348,17 +346,15 @@ static bool may_be_missing_archive(const char *word)
     if (slash == NULL) {
         return true;
     }
-    char *top = xasprintf("%.*s", (int)(slash - word), word);
-    bool exists = vfs_stat(vfs_posix(), top, &kind) == 0 && kind == VFS_DIR;
+    AUTO_FREE char *top = xasprintf("%.*s", (int)(slash - word), word);
 
-    xfree(top);
-    return exists;
+    return vfs_stat(vfs_posix(), top, &kind) == 0 && kind == VFS_DIR;
 }
 
 static int refuse_missing_archive(const struct command_line *c,
                                   const char *word, struct errmsg *em)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     put_choice(&b, c, word, c->node.url, word);
     (void)errmsg_text(
@@ -366,7 +362,6 @@ static int refuse_missing_archive(const struct command_line *c,
         "\"%s\" is neither a URL nor a directory with an "
         "archive, nor a backup\nfor keys of the node on this machine:\n  %s",
         word, buf_cstr(&b));
-    buf_release(&b);
     return ERR_USAGE;
 }
 

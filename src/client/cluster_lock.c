@@ -389,12 +389,11 @@ static int wait_after_restore(struct cluster_lock *l, struct errmsg *em)
 
 static int refuse_data(const struct cluster_lock *l, struct errmsg *em)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {0};
 
     text_put_shown(&name, buf_bytes(&l->keys.name));
     (void)errmsg_text(em, 0, "%s holds data that never expires",
                       buf_cstr(&name));
-    buf_release(&name);
     return errmsg_add_advice(em, ERR_REFUSED,
                              ": give the lock another name, or delete the key "
                              "if it is a lock that was taken without a TTL");

@@ -81,7 +81,7 @@ static int parse(struct env_file *f, struct buf *text, const char *path,
 {
     bool has_mark = text_starts_with(buf_bytes(text), TEXT_FILE_MARK);
     int rc = text_file_to_utf8(path, text, em);
-    struct systemd_env e = {.rest = buf_bytes(text)};
+    AUTO(systemd_env_release) struct systemd_env e = {.rest = buf_bytes(text)};
     bool is_strict = kind != ENV_FILE_OF_RUNNING_NODE;
 
     while (rc == 0 && systemd_env_next(&e)) {
@@ -104,7 +104,6 @@ static int parse(struct env_file *f, struct buf *text, const char *path,
             buf_append(&f->pairs, buf_cstr(&e.value), e.value.len + 1);
         }
     }
-    systemd_env_release(&e);
     return rc;
 }
 

@@ -29,7 +29,7 @@ char *error_text_of(struct bytes body)
         return text;
     }
     struct bytes line = text_cut(&body, '\n');
-    struct buf shown = {0};
+    AUTO_BUF shown = {0};
 
     /* A proxy may send a whole web page in one line. */
     if (text_starts_with(line, "<")) {
@@ -38,13 +38,12 @@ char *error_text_of(struct bytes body)
     text_put_shown(&shown, line);
     xfree(text);
     text = xstrdup(buf_cstr(&shown));
-    buf_release(&shown);
     return text;
 }
 
 struct errmsg error_text_quote(struct buf *long_text, struct bytes body)
 {
-    char *text = json_field_text(body, "refusal");
+    AUTO_FREE char *text = json_field_text(body, "refusal");
 
     if (*text == '\0') {
         xfree(text);
@@ -58,7 +57,6 @@ struct errmsg error_text_quote(struct buf *long_text, struct bytes body)
         buf_append_str(long_text, text);
     }
     (void)errmsg_text(&quote, 0, "%s", is_long ? LONG_TEXT : text);
-    xfree(text);
     return quote;
 }
 

@@ -17,14 +17,13 @@ static bool find_reason(const struct endpoint *to, struct buf *body,
 {
     static const char failed[] = " failed: ";
     const char *at = strstr(buf_cstr(body), failed);
-    struct buf reason = {0};
+    AUTO_BUF reason = {0};
 
     (void)json_field_string(buf_bytes(body), "reason", &reason);
     if (reason.len == 0 && at != NULL) {
         buf_append_str(&reason, at + strlen(failed));
     }
     *why = error_text_quote(to->long_text, text_bytes(buf_cstr(&reason)));
-    buf_release(&reason);
     return why->text[0] != '\0';
 }
 
@@ -35,7 +34,7 @@ static int check_within(const struct endpoint *to, bool alive,
     struct http_call c = {.method = "GET",
                           .target = alive ? "/livez" : "/health",
                           .silence_ms = silence_ms};
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     struct errmsg why;
     int status;
     int rc;
@@ -59,7 +58,6 @@ static int check_within(const struct endpoint *to, bool alive,
                                status,
                                status == 404 ? ": it is not a member" : "");
     }
-    http_answer_release(&a);
     return rc;
 }
 
@@ -147,7 +145,7 @@ int health_print_own(const struct options *o, bool alive, struct errmsg *em)
     bool has_metrics = addr_is_set(&o->metrics_addr);
     struct addr a = has_metrics ? o->metrics_addr : o->client_addr;
     char url[ADDR_URL_MAX];
-    struct buf long_text = {0};
+    AUTO_BUF long_text = {0};
     struct endpoint to = {.url = url,
                           .tls = client_files(&o->client_tls),
                           .ca_flag = "--cacert",
@@ -164,6 +162,5 @@ int health_print_own(const struct options *o, bool alive, struct errmsg *em)
         error_text_print(to.long_text, "raftexample health", em->text);
         em->text[0] = '\0';
     }
-    buf_release(&long_text);
     return rc;
 }

@@ -269,7 +269,7 @@ static void send_request(struct running_call *r, const struct addr *addr,
     const char *body = r->c->body == NULL ? "" : r->c->body;
     size_t len = r->c->body_len > 0 ? r->c->body_len : strlen(body);
     uint64_t silence_ms = r->c->silence_ms == 0 ? SILENCE_MS : r->c->silence_ms;
-    struct buf fields = {0};
+    AUTO_BUF fields = {0};
 
     connection_aim(r->conn,
                    &(struct http_client_options){
@@ -296,7 +296,6 @@ static void send_request(struct running_call *r, const struct addr *addr,
                             .has_body = r->c->body != NULL,
                             .read_timeout_ms = silence_ms,
                         });
-    buf_release(&fields);
 }
 
 static int run_request(struct running_call *r, const struct addr *addr,

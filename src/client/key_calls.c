@@ -78,13 +78,12 @@ static void names_release(struct names *s)
 
 void key_put_name_for_curl(struct buf *b, struct bytes typed)
 {
-    struct names s;
+    AUTO(names_release) struct names s = {0};
 
     names_init(&s, typed);
     struct bytes name = s.all.n > 0 ? s.all.items[s.all.plain] : typed;
 
     buf_append(b, name.data, name.len);
-    names_release(&s);
 }
 
 /* --- reading keys --- */
@@ -117,7 +116,7 @@ static int read_spelling(const struct endpoint *to, const struct names *s,
 int key_get(const struct endpoint *to, struct bytes key,
             Etcd__RangeResponse **out, struct errmsg *em)
 {
-    struct names s;
+    AUTO(names_release) struct names s = {0};
     int rc = 0;
 
     *out = NULL;
@@ -125,7 +124,6 @@ int key_get(const struct endpoint *to, struct bytes key,
     for (size_t i = 0; i < s.n && rc == 0 && *out == NULL; i++) {
         rc = read_spelling(to, &s, i, false, out, em);
     }
-    names_release(&s);
     return rc;
 }
 
@@ -139,9 +137,8 @@ int key_call_prefix(const struct endpoint *to, struct bytes prefix,
                     struct http_call call, struct http_answer *a,
                     struct errmsg *em)
 {
-    struct names s;
-    struct buf fields = {0};
-    int rc;
+    AUTO(names_release) struct names s = {0};
+    AUTO_BUF fields = {0};
 
     names_init(&s, prefix);
     buf_append_str(&fields, call.fields);
@@ -150,10 +147,7 @@ int key_call_prefix(const struct endpoint *to, struct bytes prefix,
     }
     call.target = s.has_path ? buf_cstr(&s.path) : "/";
     call.fields = buf_cstr(&fields);
-    rc = cluster_call(to, &call, a, em);
-    buf_release(&fields);
-    names_release(&s);
-    return rc;
+    return cluster_call(to, &call, a, em);
 }
 
 int key_revision(const struct endpoint *to, struct bytes prefix,
@@ -163,14 +157,13 @@ int key_revision(const struct endpoint *to, struct bytes prefix,
         .method = "GET",
         .fields = "Accept: application/x-ndjson\r\nX-Limit: 1\r\n",
         .field = "X-Revision"};
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     int rc = key_call_prefix(to, prefix, call, &a, em);
 
     if (rc == 0 && !text_get_u64(buf_bytes(&a.field), INT64_MAX, revision)) {
         rc = errmsg_text(em, ERR_MALFORMED,
                          "%s did not send keys; " CLUSTER_OTHER_URL, to->url);
     }
-    http_answer_release(&a);
     return rc;
 }
 
@@ -457,7 +450,7 @@ static bool is_included(const struct names *s, size_t i)
 int key_count(const struct endpoint *to, struct bytes prefix,
               struct key_count *out, struct errmsg *em)
 {
-    struct names s;
+    AUTO(names_release) struct names s = {0};
     int rc = 0;
 
     *out = (struct key_count){.revision = UINT64_MAX};
@@ -476,7 +469,6 @@ int key_count(const struct endpoint *to, struct bytes prefix,
         }
         cluster_free(r);
     }
-    names_release(&s);
     return rc;
 }
 
@@ -484,7 +476,7 @@ int key_delete_counted(const struct endpoint *to, struct bytes prefix,
                        const struct key_count *count, bool unless_changed,
                        struct key_change *out, struct errmsg *em)
 {
-    struct names s;
+    AUTO(names_release) struct names s = {0};
     struct txn_compare conditions[ARRAY_LEN(s.items)];
     struct txn_op ops[ARRAY_LEN(s.items)];
     struct buf ends[ARRAY_LEN(s.items)] = {};
@@ -507,6 +499,5 @@ int key_delete_counted(const struct endpoint *to, struct bytes prefix,
     for (size_t i = 0; i < n; i++) {
         buf_release(&ends[i]);
     }
-    names_release(&s);
     return rc;
 }

@@ -71,23 +71,20 @@ static int judge_renewal(const struct endpoint *to, struct bytes response,
 
 int lease_call_renew(const struct endpoint *to, int64_t id, struct errmsg *em)
 {
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     int rc = post_id(to, "/v3/lease/keepalive", id, &a, em);
 
     if (rc == 0) {
         rc = judge_renewal(to, buf_bytes(&a.body), em);
     }
-    http_answer_release(&a);
     return rc;
 }
 
 int lease_call_revoke(const struct endpoint *to, int64_t id, struct errmsg *em)
 {
-    struct http_answer a;
-    int rc = post_id(to, "/v3/lease/revoke", id, &a, em);
+    AUTO(http_answer_release) struct http_answer a = {0};
 
-    http_answer_release(&a);
-    return rc;
+    return post_id(to, "/v3/lease/revoke", id, &a, em);
 }
 
 int lease_call_times(const struct endpoint *to, int64_t id,

@@ -130,8 +130,8 @@ static int write_and_read(const struct endpoint *to, const struct lock_keys *k,
     struct txn_op ops[2 + N_READS];
     struct txn t = {.compares = conditions};
     size_t n_writes = 0;
-    struct buf reserved = {};
-    struct buf end = {};
+    AUTO_BUF reserved = {};
+    AUTO_BUF end = {};
 
     if (write != LOCK_WRITE_NOTHING) {
         conditions[t.n_compares++] = if_exists(key, false);
@@ -158,11 +158,7 @@ static int write_and_read(const struct endpoint *to, const struct lock_keys *k,
         .limit = QUEUE_MAX});
     t.success = (struct txn_ops){ops, n_writes + N_READS};
     t.failure = (struct txn_ops){reads, n_writes > 0 ? N_READS : 0};
-    int rc = txn_call(to, &t, out, em);
-
-    buf_release(&reserved);
-    buf_release(&end);
-    return rc;
+    return txn_call(to, &t, out, em);
 }
 
 /* --- understanding what we have read --- */
@@ -283,7 +279,7 @@ int lock_call_hand_to_reservation(const struct endpoint *to,
                                   const struct lock_keys *k, struct errmsg *em)
 {
     Etcd__TxnResponse *r;
-    struct buf ticket = {0};
+    AUTO_BUF ticket = {0};
 
     set_ticket(&ticket, k, k->reservation);
     struct txn_compare conditions[] = {
@@ -297,7 +293,6 @@ int lock_call_hand_to_reservation(const struct endpoint *to,
     int rc = txn_call(to, &t, &r, em);
 
     cluster_free(r);
-    buf_release(&ticket);
     return rc;
 }
 
@@ -309,7 +304,7 @@ static int find_deletion(const struct endpoint *to, const struct lock_keys *k,
                          uint64_t *revision, struct errmsg *em)
 {
     struct http_answer a;
-    struct buf fields = {0};
+    AUTO_BUF fields = {0};
 
     buf_append_str(&fields, "Accept: application/x-ndjson\r\n"
                             "X-Versions: 1\r\n");
@@ -323,7 +318,6 @@ static int find_deletion(const struct endpoint *to, const struct lock_keys *k,
 
     *revision = is_deleted ? json_field_u64(newest, "revision") : 0;
     http_answer_release(&a);
-    buf_release(&fields);
     return rc;
 }
 

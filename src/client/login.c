@@ -85,7 +85,7 @@ int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)
 {
     struct http_call c = {.method = "POST", .target = "/v3/auth/authenticate"};
     struct http_answer a;
-    struct buf body = {0};
+    AUTO_BUF body = {0};
     int rc;
 
     if (l->token.len > 0 || l->is_off) {
@@ -103,7 +103,6 @@ int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)
                              : process_refusal(l, to, &a, em);
     }
     http_answer_release(&a);
-    buf_release(&body);
     return rc;
 }
 

@@ -80,7 +80,7 @@ int login_file_parse(const char *path, struct bytes text,
 
 int login_file_read(const char *path, struct login_file *out, struct errmsg *em)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {0};
     struct stat st;
     int rc;
 
@@ -103,9 +103,7 @@ int login_file_read(const char *path, struct login_file *out, struct errmsg *em)
                            path);
     }
     rc = text_file_read(path, FILE_MAX, &text, em);
-    rc = rc < 0 ? rc : login_file_parse(path, buf_bytes(&text), out, em);
-    buf_release(&text);
-    return rc;
+    return rc < 0 ? rc : login_file_parse(path, buf_bytes(&text), out, em);
 }
 
 void login_file_release(struct login_file *f)

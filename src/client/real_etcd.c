@@ -12,17 +12,13 @@ bool real_etcd_is_at(const struct endpoint *to)
 {
     const struct http_call c = {.method = "GET", .target = "/debug/vars"};
     struct endpoint anonymous = *to;
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     struct errmsg ignored;
 
     anonymous.login = NULL;
-    bool is_etcd = http_call(&anonymous, &c, &a, &ignored) == 0 &&
-                   a.status == 200 &&
-                   json_field(buf_bytes(&a.body), "memstats").len > 0 &&
-                   json_field(buf_bytes(&a.body), "raft.status").len > 0;
-
-    http_answer_release(&a);
-    return is_etcd;
+    return http_call(&anonymous, &c, &a, &ignored) == 0 && a.status == 200 &&
+           json_field(buf_bytes(&a.body), "memstats").len > 0 &&
+           json_field(buf_bytes(&a.body), "raft.status").len > 0;
 }
 
 bool real_etcd_has_refused(const struct endpoint *to, int rc)

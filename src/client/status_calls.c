@@ -21,13 +21,12 @@ bool client_get_status(const struct endpoint *to, uint64_t silence_ms,
 {
     const struct http_call c = {
         .method = "GET", .target = "/status", .silence_ms = silence_ms};
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     bool ok;
 
     *out = (struct node_status){0};
     ok = http_call(to, &c, &a, NULL) == 0 && a.status == 200 &&
          node_status_read(buf_bytes(&a.body), out);
-    http_answer_release(&a);
     return ok;
 }
 
@@ -48,8 +47,8 @@ static int fetch_with_password(const struct endpoint *to,
                                struct errmsg *em)
 {
     struct http_call c = {.method = "GET", .target = "/"};
-    struct buf both = {0};
-    struct buf fields = {0};
+    AUTO_BUF both = {0};
+    AUTO_BUF fields = {0};
 
     buf_append(&both, login->user.data, login->user.len);
     buf_append_byte(&both, ':');
@@ -66,8 +65,6 @@ static int fetch_with_password(const struct endpoint *to,
             "%s does not accept the user and password in RAFTEXAMPLE_USER",
             to->url);
     }
-    buf_release(&both);
-    buf_release(&fields);
     return rc;
 }
 
@@ -94,7 +91,7 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
                 struct survey *out, struct errmsg *em)
 {
     struct http_answer first;
-    struct http_answer page = {0};
+    AUTO(http_answer_release) struct http_answer page = {0};
     struct bytes latest;
     uint64_t waited_ms = 0;
     uint64_t pause_ms = FIRST_POLL_MS;
@@ -134,6 +131,5 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
         latest = buf_bytes(&page.body);
     }
     http_answer_release(&first);
-    http_answer_release(&page);
     return rc;
 }

@@ -86,7 +86,7 @@ bool url_ring_has_given(const struct url_ring *ring, struct bytes list)
 
 void url_ring_set_given(struct url_ring *ring, struct bytes list)
 {
-    struct url_ring old = *ring;
+    AUTO(url_ring_release) struct url_ring old = *ring;
 
     ASSERT(list.len > 0);
     *ring =
@@ -98,7 +98,6 @@ void url_ring_set_given(struct url_ring *ring, struct bytes list)
     for (size_t i = old.n_given; i < old.n; i++) {
         add(ring, text_bytes(old.urls[i]));
     }
-    url_ring_release(&old);
 }
 
 static void add_member(struct url_ring *ring, const Etcd__Member *m)

@@ -83,7 +83,7 @@ void age_hkdf(struct bytes secret, struct bytes salt, const char *info,
 {
     static const uint8_t zeros[AGE_KEY_BYTES];
     uint8_t extracted[AGE_KEY_BYTES];
-    struct buf block = {0};
+    AUTO_BUF block = {0};
 
     age_hmac(salt.len > 0 ? salt : (struct bytes){zeros, sizeof(zeros)}, secret,
              extracted);
@@ -91,7 +91,6 @@ void age_hkdf(struct bytes secret, struct bytes salt, const char *info,
     buf_append_byte(&block, 1);
     age_hmac((struct bytes){extracted, sizeof(extracted)}, buf_bytes(&block),
              out);
-    buf_release(&block);
 }
 
 void age_encrypt(const uint8_t key[AGE_KEY_BYTES],

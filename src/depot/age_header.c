@@ -126,7 +126,7 @@ static bool take_whole_line(struct bytes *in, struct bytes *line)
  * compare. */
 static bool decode(struct bytes text, uint8_t *out, size_t len)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {0};
     bool is_valid = text_get_base64(&b, text) && b.len == len && len > 0;
 
     if (is_valid) {
@@ -135,7 +135,6 @@ static bool decode(struct bytes text, uint8_t *out, size_t len)
         put_unpadded(&b, out, len);
         is_valid = text_is(text, buf_cstr(&b));
     }
-    buf_release(&b);
     return is_valid;
 }
 

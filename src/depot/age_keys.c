@@ -334,7 +334,7 @@ static int read_file(const char *path, bool accepts_public,
     if (file == NULL) {
         return errmsg_set(em, -errno, "--archive-key %s", path);
     }
-    uint8_t *text = xmalloc(FILE_MAX);
+    AUTO_FREE uint8_t *text = xmalloc(FILE_MAX);
     size_t len = fread(text, 1, FILE_MAX, file);
     int rc;
 
@@ -351,7 +351,6 @@ static int read_file(const char *path, bool accepts_public,
     }
     (void)fclose(file);
     OPENSSL_cleanse(text, len);
-    xfree(text);
     return rc;
 }
 

@@ -45,14 +45,12 @@ static bool take_word(const char **text, struct buf *out)
 static bool is_section_of(const char *section, const char *kind,
                           const char *name)
 {
-    struct buf word = {0};
-    bool is = text_starts_with(text_bytes(section), kind) &&
-              take_word(&section, &word) && take_word(&section, &word) &&
-              section[strspn(section, " \t")] == '\0' &&
-              text_is(buf_bytes(&word), name);
+    AUTO_BUF word = {0};
 
-    buf_release(&word);
-    return is;
+    return text_starts_with(text_bytes(section), kind) &&
+           take_word(&section, &word) && take_word(&section, &word) &&
+           section[strspn(section, " \t")] == '\0' &&
+           text_is(buf_bytes(&word), name);
 }
 
 /* Return whether the CLI reads this section of `f` for the profile `name`. */

@@ -43,11 +43,9 @@ int depot_open_parent(const char *url, struct depot **out, const char **name,
     const char *slash = strrchr(strstr(url, "://") + 3, '/');
 
     *name = slash == NULL ? url + strlen(url) : slash + 1;
-    char *parent = xasprintf("%.*s", (int)(*name - url), url);
-    int rc = depot_open(parent, vfs_posix(), NULL, out, em);
+    AUTO_FREE char *parent = xasprintf("%.*s", (int)(*name - url), url);
 
-    xfree(parent);
-    return rc;
+    return depot_open(parent, vfs_posix(), NULL, out, em);
 }
 
 void depot_close(struct depot *d)

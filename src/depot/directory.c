@@ -51,7 +51,7 @@ static int make_path(struct depot *d, const char *path, bool is_list)
     bool is_inside = strlen(path) > strlen(d->location);
     enum vfs_kind kind;
     int rc = vfs_stat(fs_of(d), path, &kind);
-    char *parent = vfs_parent(path);
+    AUTO_FREE char *parent = vfs_parent(path);
 
     if ((rc == -ENOENT || (rc == 0 && is_inside)) &&
         strcmp(parent, path) != 0) {
@@ -74,18 +74,15 @@ static int make_path(struct depot *d, const char *path, bool is_list)
     } else if (rc == 0) {
         rc = vfs_sync_found(fs_of(d), path);
     }
-    xfree(parent);
     return rc;
 }
 
 static int make_folder(struct depot *d, const char *folder, struct errmsg *em)
 {
-    char *path = path_of(d, folder);
+    AUTO_FREE char *path = path_of(d, folder);
     int rc = make_path(d, path, false);
 
-    rc = rc < 0 ? errmsg_set(em, rc, "make directory %s", path) : 0;
-    xfree(path);
-    return rc;
+    return rc < 0 ? errmsg_set(em, rc, "make directory %s", path) : 0;
 }
 
 static int part_result(struct part *p, int rc, const char *action)
@@ -176,7 +173,7 @@ static int commit_part(struct depot_upload *u)
 
 static void release_part(struct depot_upload *u)
 {
-    struct part *p = container_of(u, struct part, upload);
+    AUTO_FREE struct part *p = container_of(u, struct part, upload);
 
     (void)vfs_close(p->file);
     if (u->rc < 0) {
@@ -184,7 +181,6 @@ static void release_part(struct depot_upload *u)
     }
     xfree(p->path);
     xfree(p->part_path);
-    xfree(p);
 }
 
 /* --- reading, listing and deleting files --- */
@@ -192,12 +188,10 @@ static void release_part(struct depot_upload *u)
 static int open_file(struct depot *d, const char *name, struct vfs_file **out,
                      struct errmsg *em)
 {
-    char *path = path_of(d, name);
+    AUTO_FREE char *path = path_of(d, name);
     int rc = vfs_open(fs_of(d), path, VFS_READ, out);
 
-    rc = rc < 0 ? errmsg_set(em, rc, "open %s", path) : 0;
-    xfree(path);
-    return rc;
+    return rc < 0 ? errmsg_set(em, rc, "open %s", path) : 0;
 }
 
 struct walk {
@@ -212,8 +206,8 @@ struct walk {
 static int visit(const struct walk *w, const char *name, size_t depth)
 {
     struct vfs *fs = fs_of(w->depot);
-    char *path = path_of(w->depot, name);
-    struct vfs_names names = {0};
+    AUTO_FREE char *path = path_of(w->depot, name);
+    AUTO(vfs_names_release) struct vfs_names names = {0};
     enum vfs_kind kind = VFS_OTHER;
     int64_t size = vfs_stat(fs, path, &kind);
     int rc = depot_check(w->depot, w->em);
@@ -236,15 +230,13 @@ static int visit(const struct walk *w, const char *name, size_t depth)
         rc = errmsg_set(w->em, (int)size, "read %s", path);
     }
     for (size_t i = 0; rc == 0 && i < names.n; i++) {
-        char *inner = name[0] == '\0' ? xstrdup(names.names[i])
-                                      : vfs_join(name, names.names[i]);
+        AUTO_FREE char *inner = name[0] == '\0'
+                                    ? xstrdup(names.names[i])
+                                    : vfs_join(name, names.names[i]);
 
         rc =
             strcmp(inner, VFS_LOST_FOUND) == 0 ? 0 : visit(w, inner, depth + 1);
-        xfree(inner);
     }
-    vfs_names_release(&names);
-    xfree(path);
     return rc;
 }
 
@@ -268,7 +260,7 @@ static int scan_files(struct depot *d, const struct depot_scan *scan,
 
 static int remove_file(struct depot *d, const char *name, struct errmsg *em)
 {
-    char *path = path_of(d, name);
+    AUTO_FREE char *path = path_of(d, name);
     int rc = vfs_unlink(fs_of(d), path);
 
     rc = rc < 0 && rc != -ENOENT ? errmsg_set(em, rc, "delete %s", path) : 0;
@@ -278,13 +270,12 @@ static int remove_file(struct depot *d, const char *name, struct errmsg *em)
             (void)vfs_rmdir(fs_of(d), path); /* fails unless it is empty */
         }
     }
-    xfree(path);
     return rc;
 }
 
 static int sweep_parts(struct depot *d, const char *folder, struct errmsg *em)
 {
-    struct depot_listing parts = {0};
+    AUTO(depot_listing_release) struct depot_listing parts = {0};
     int rc = visit(&(struct walk){d, true, &parts, em}, folder, 0);
 
     for (size_t i = 0; rc == 0 && i < parts.n; i++) {
@@ -292,7 +283,6 @@ static int sweep_parts(struct depot *d, const char *folder, struct errmsg *em)
             rc = remove_file(d, parts.items[i].name, em);
         }
     }
-    depot_listing_release(&parts);
     return rc;
 }
 

@@ -63,7 +63,7 @@ static int visit_entered(struct pages *p, char *key, size_t len,
 
 static int visit_object(struct pages *p, struct bytes item, struct errmsg *em)
 {
-    char *key = s3_xml_key(item, "Key", p->has_escapes);
+    AUTO_FREE char *key = s3_xml_key(item, "Key", p->has_escapes);
     const char *slash = strchr(key + strnlen(key, strlen(p->prefix)), '/');
     uint64_t size;
     int rc;
@@ -77,7 +77,6 @@ static int visit_object(struct pages *p, struct bytes item, struct errmsg *em)
     } else {
         rc = refuse_page(p, em);
     }
-    xfree(key);
     return rc;
 }
 
@@ -133,10 +132,9 @@ static int visit_page(struct pages *p, struct errmsg *em)
     rest = p->scan->is_shallow ? xml : text_bytes("");
     while (rc == 0 &&
            (item = s3_xml_next(&rest, "CommonPrefixes")).data != NULL) {
-        char *folder = s3_xml_key(item, "Prefix", p->has_escapes);
+        AUTO_FREE char *folder = s3_xml_key(item, "Prefix", p->has_escapes);
 
         rc = visit_key(p, folder, 0, em);
-        xfree(folder);
     }
     xfree(p->token);
     p->token = s3_xml_text(xml, "NextContinuationToken");
@@ -145,7 +143,7 @@ static int visit_page(struct pages *p, struct errmsg *em)
 
 static int request_page(const struct pages *p, struct errmsg *em)
 {
-    struct buf query = {0};
+    AUTO_BUF query = {0};
 
     if (p->token[0] != '\0' && p->entered == NULL) {
         s3_escape(&query, "continuation-token=", p->token, "");
@@ -162,10 +160,7 @@ static int request_page(const struct pages *p, struct errmsg *em)
     }
     struct s3_request r = {"GET", .query = buf_cstr(&query),
                            .end = "</ListBucketResult>"};
-    int rc = s3_call(p->s, r, em);
-
-    buf_release(&query);
-    return rc;
+    return s3_call(p->s, r, em);
 }
 
 /* A broken server could send us round in circles. To detect that, we remember
@@ -175,7 +170,7 @@ static int scan_objects(struct depot *d, const struct depot_scan *scan,
                         struct errmsg *em)
 {
     struct pages p = {s3_of(d), scan, .token = xstrdup("")};
-    char *earlier = xstrdup("");
+    AUTO_FREE char *earlier = xstrdup("");
     int rc = 1;
 
     p.prefix = xasprintf("%s%s%s", p.s->prefix, scan->folder,
@@ -191,7 +186,6 @@ static int scan_objects(struct depot *d, const struct depot_scan *scan,
             earlier = xstrdup(p.token);
         }
     }
-    xfree(earlier);
     xfree(p.prefix);
     xfree(p.token);
     xfree(p.entered);
@@ -207,7 +201,7 @@ static int delete_object(struct depot *d, const char *name, struct errmsg *em)
 
 static void close_bucket(struct depot *d)
 {
-    struct s3 *s = s3_of(d);
+    AUTO_FREE struct s3 *s = s3_of(d);
 
     s3_read_ahead(d, NULL, 0);
     s3_http_close(&s->system);
@@ -219,7 +213,6 @@ static void close_bucket(struct depot *d)
     xfree(s->bucket.path);
     xfree(s->sts.path);
     xfree(s->ca_file);
-    xfree(s);
 }
 
 int s3_open(const char *url, struct vfs *fs, const struct s3_system *system,

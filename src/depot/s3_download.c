@@ -189,11 +189,10 @@ static int64_t download_size(struct vfs_file *file)
 
 static int close_download(struct vfs_file *file)
 {
-    struct download *f = container_of(file, struct download, file);
+    AUTO_FREE struct download *f = container_of(file, struct download, file);
 
     buf_release(&f->part);
     xfree(f->name);
-    xfree(f);
     return 0;
 }
 

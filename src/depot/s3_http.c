@@ -161,7 +161,7 @@ static int set_proxy(struct http_client_options *o, struct errmsg *em)
     struct bytes url = o->addr.is_tls
                            ? proxy_variable("https_proxy", "HTTPS_PROXY")
                            : proxy_variable("http_proxy", "HTTP_PROXY");
-    struct buf field = {0};
+    AUTO_BUF field = {0};
 
     if (url.len == 0 || is_direct(&o->addr)) {
         return 0;
@@ -172,18 +172,15 @@ static int set_proxy(struct http_client_options *o, struct errmsg *em)
     bool is_http = !depot_is_url((const char *)url.data);
     struct bytes user =
         text_find(url, '@') != NULL ? text_cut(&url, '@') : text_bytes("");
-    char *plain = xasprintf("http://%.*s", (int)url.len, url.data);
+    AUTO_FREE char *plain = xasprintf("http://%.*s", (int)url.len, url.data);
     bool is_valid = is_http && s3_parse_url(text_bytes(plain), &o->proxy, &url);
-    char *login = xasprintf("%.*s", (int)user.len, user.data);
+    AUTO_FREE char *login = xasprintf("%.*s", (int)user.len, user.data);
     size_t login_len = s3_unescape(login);
 
     text_put_base64(&field, (struct bytes){(const uint8_t *)login, login_len});
     is_valid &= field.len < sizeof(o->proxy_login);
     (void)snprintf(o->proxy_login, sizeof(o->proxy_login), "%s",
                    buf_cstr(&field));
-    buf_release(&field);
-    xfree(login);
-    xfree(plain);
     return is_valid
                ? 0
                : errmsg_text(em, ERR_INVALID,
@@ -357,7 +354,8 @@ struct s3_system s3_http_open(struct s3 *s)
 
 void s3_http_close(const struct s3_system *system)
 {
-    struct s3_http *h = system->exchange == exchange ? system->ctx : NULL;
+    AUTO_FREE struct s3_http *h =
+        system->exchange == exchange ? system->ctx : NULL;
 
     if (h != NULL && h->net != NULL) {
         for (size_t i = 0; i < S3_PARALLEL_MAX; i++) {
@@ -371,5 +369,4 @@ void s3_http_close(const struct s3_system *system)
         (void)uv_loop_close(&h->loop);
         tls_free(h->tls);
     }
-    xfree(h);
 }

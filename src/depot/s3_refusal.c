@@ -77,7 +77,7 @@ static const struct refusal known[] = {
 /* Find the row for the error document `xml`. Returns NULL if there is none. */
 static const struct refusal *find_known(struct bytes xml, const char *code)
 {
-    char *message = s3_xml_text(xml, "Message");
+    AUTO_FREE char *message = s3_xml_text(xml, "Message");
     const struct refusal *found = NULL;
 
     for (size_t i = 0; found == NULL && i < ARRAY_LEN(known); i++) {
@@ -89,7 +89,6 @@ static const struct refusal *find_known(struct bytes xml, const char *code)
             found = row;
         }
     }
-    xfree(message);
     return found;
 }
 
@@ -125,7 +124,7 @@ static const char *advise_on_status(int status, const char *code)
 static void put_quoted(const struct s3 *s, const char *before, const char *tag,
                        struct buf *out)
 {
-    char *text = s3_xml_text(buf_bytes(&s->x.answer), tag);
+    AUTO_FREE char *text = s3_xml_text(buf_bytes(&s->x.answer), tag);
     const char *secrets[] = {s->keys.secret, s->keys.token};
 
     for (size_t i = 0; i < ARRAY_LEN(secrets); i++) {
@@ -144,7 +143,6 @@ static void put_quoted(const struct s3 *s, const char *before, const char *tag,
         buf_append_str(out, before);
         text_put_shown(out, word.len > WORD_MAX ? text_bytes("...") : word);
     }
-    xfree(text);
 }
 
 /* If we have asked in the wrong region, the response names the right one.
@@ -168,14 +166,14 @@ static struct bytes find_other_region(const struct s3 *s)
 int s3_explain_refusal(const struct s3 *s, struct errmsg *em)
 {
     struct bytes xml = buf_bytes(&s->x.answer);
-    char *code = s3_xml_text(xml, "Code");
+    AUTO_FREE char *code = s3_xml_text(xml, "Code");
     const struct refusal *row = find_known(xml, code);
     int status = s->x.status;
     int rc = row != NULL ? row->rc : error_of_status(status);
     const char *advice =
         row != NULL ? row->advice : advise_on_status(status, code);
     struct bytes region = find_other_region(s);
-    struct buf text = {0};
+    AUTO_BUF text = {0};
 
     buf_printf(&text, "%s responds %d", s->x.to.host, status);
     put_quoted(s, " ", "Code", &text);
@@ -190,8 +188,6 @@ int s3_explain_refusal(const struct s3 *s, struct errmsg *em)
         buf_printf(&text, ": %s", advice);
     }
     errmsg_text(em, rc, "%s", buf_cstr(&text));
-    buf_release(&text);
-    xfree(code);
     return rc;
 }
 

@@ -81,16 +81,12 @@ int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
 static int try_request(struct s3 *s, const struct s3_request *r,
                        struct errmsg *em)
 {
-    struct buf target = {0};
-    struct buf fields = {0};
+    AUTO_BUF target = {0};
+    AUTO_BUF fields = {0};
     struct s3_exchange x = {.status = 0};
 
     s3_compose(s, r, &target, &fields, &x);
-    int rc = s3_send(s, x, r->end, em);
-
-    buf_release(&target);
-    buf_release(&fields);
-    return rc;
+    return s3_send(s, x, r->end, em);
 }
 
 void s3_try_all(struct s3 *s, const struct s3_request *requests, size_t n,

@@ -75,11 +75,11 @@ static int read_file(const struct s3 *s, const char *path_variable,
                      const char *name, struct aws_file *out, struct errmsg *em)
 {
     const char *given = variable(s, path_variable);
-    char *path =
+    AUTO_FREE char *path =
         given != NULL
             ? xstrdup(given)
             : xasprintf("%s/.aws/%s", either(variable(s, "HOME"), ""), name);
-    uint8_t *data = NULL;
+    AUTO_FREE uint8_t *data = NULL;
     size_t len = 0;
     enum vfs_kind kind;
     int rc = vfs_read_file(s->fs, path, MiB, &data, &len, em);
@@ -97,8 +97,6 @@ static int read_file(const struct s3 *s, const char *path_variable,
          * like a missing file. */
         rc = aws_file_parse(path, (struct bytes){data, len}, out, em);
     }
-    xfree(data);
-    xfree(path);
     return rc;
 }
 
@@ -253,7 +251,7 @@ static int is_in_host(const struct s3 *s, const struct aws_profile *p,
                       const char *bucket, bool is_amazon, struct errmsg *em)
 {
     struct aws_setting given = aws_profile_get_s3(p, "addressing_style");
-    char *style;
+    AUTO_FREE char *style = NULL;
 
     if (given.value == NULL) {
         given = aws_profile_get(p, "addressing_style");
@@ -264,7 +262,6 @@ static int is_in_host(const struct s3 *s, const struct aws_profile *p,
                   ? strcmp(style, "virtual") == 0
                   : is_amazon && bucket[strspn(bucket, NAME_CHARS)] == '\0';
 
-    xfree(style);
     return rc < 0 ? rc : is;
 }
 
@@ -296,7 +293,7 @@ static int set_endpoint(const struct s3 *s, const struct aws_profile *p,
 {
     bool is_s3 = bucket[0] != '\0';
     struct aws_setting given;
-    char *url = NULL;
+    AUTO_FREE char *url = NULL;
     int rc = find_endpoint(s, p, is_s3, &given, em);
 
     rc = rc < 0 ? rc : copy_value(given, &url, em);
@@ -313,7 +310,6 @@ static int set_endpoint(const struct s3 *s, const struct aws_profile *p,
         rc = aws_setting_refuse(
             &given, "is not a URL of the form https://HOST[:PORT]", em);
     }
-    xfree(url);
     return rc < 0 ? rc : 0;
 }
 
@@ -372,7 +368,7 @@ int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
                            "keys and endpoint with variables such as "
                            "AWS_ACCESS_KEY_ID and AWS_ENDPOINT_URL");
     }
-    char *bucket = xasprintf("%.*s", len, name);
+    AUTO_FREE char *bucket = xasprintf("%.*s", len, name);
     int rc = read_profile(s, &profile, em);
     struct aws_setting ca =
         variable_or(s, "AWS_CA_BUNDLE", aws_profile_get(&profile, "ca_bundle"));
@@ -384,7 +380,6 @@ int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
         rc = set_login(s, &profile, em);
     }
     aws_profile_release(&profile);
-    xfree(bucket);
     return rc;
 }
 
@@ -439,7 +434,7 @@ typedef int login_fn(struct s3 *s, struct errmsg *em);
 /* Log in with a web identity [AWS STS, AssumeRoleWithWebIdentity]. */
 static int assume_role(struct s3 *s, struct errmsg *em)
 {
-    struct buf body = {0};
+    AUTO_BUF body = {0};
     const char *session = variable(s, "AWS_ROLE_SESSION_NAME");
     char *token;
     int rc = read_token(s, TOKEN_FILE, &token, em);
@@ -447,7 +442,7 @@ static int assume_role(struct s3 *s, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    char *target = xasprintf("%s/", s->sts.path);
+    AUTO_FREE char *target = xasprintf("%s/", s->sts.path);
 
     buf_append_str(&body,
                    "Action=AssumeRoleWithWebIdentity&Version=2011-06-15");
@@ -468,8 +463,6 @@ static int assume_role(struct s3 *s, struct errmsg *em)
 
         rc = take_keys(s, k, em);
     }
-    buf_release(&body);
-    xfree(target);
     xfree(token);
     return rc < 0 ? errmsg_prefix(em, rc, "log in with " TOKEN_FILE) : RENEW_S;
 }
@@ -546,21 +539,18 @@ static int call_agent(struct s3 *s, const char *token, struct errmsg *em)
     if (token != NULL && strpbrk(token, "\r\n") != NULL) {
         return errmsg_text(em, -EACCES, "the token has more than one line");
     }
-    char *fields =
+    AUTO_FREE char *fields =
         token == NULL ? xstrdup("") : xasprintf("Authorization: %s\r\n", token);
 
     x.target = path.len == 0 ? "/" : (const char *)path.data;
     x.fields = fields;
-    int rc = s3_transmit(s, x, em);
-
-    xfree(fields);
-    return rc;
+    return s3_transmit(s, x, em);
 }
 
 /* Log in at the agent [AWS SDKs and Tools, Container credential provider]. */
 static int log_in_at_agent(struct s3 *s, struct errmsg *em)
 {
-    char *token;
+    AUTO_FREE char *token = NULL;
     int rc = 0;
 
     if (variable(s, AGENT_TOKEN_FILE) != NULL) {
@@ -570,7 +560,6 @@ static int log_in_at_agent(struct s3 *s, struct errmsg *em)
     }
     rc = rc < 0 ? rc : call_agent(s, token, em);
     rc = rc < 0 ? rc : take_agent_keys(s, em);
-    xfree(token);
     return rc < 0 ? errmsg_prefix(em, rc, "log in at " AGENT_URI) : rc;
 }
 

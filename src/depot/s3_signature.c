@@ -35,7 +35,7 @@ static void print_sha256(struct bytes v, char out[HEX_SIZE])
 static void print_signature(const struct s3 *s, const char *scope,
                             const char *text, char out[HEX_SIZE])
 {
-    char *secret = xasprintf("AWS4%s", s->keys.secret);
+    AUTO_FREE char *secret = xasprintf("AWS4%s", s->keys.secret);
     struct bytes key = text_bytes(secret);
     uint8_t derived[SHA256_DIGEST_LENGTH];
     uint8_t hash[SHA256_DIGEST_LENGTH];
@@ -50,7 +50,6 @@ static void print_signature(const struct s3 *s, const char *scope,
     (void)HMAC(EVP_sha256(), key.data, (int)key.len, (const uint8_t *)text,
                strlen(text), hash, NULL);
     s3_print_hex((struct bytes){hash, sizeof(hash)}, out);
-    xfree(secret);
 }
 
 /* Sign the canonical request, and append the Authorization header. `names`
@@ -63,9 +62,9 @@ static void put_authorization(const struct s3 *s, struct bytes canonical,
     char signature[HEX_SIZE];
 
     print_sha256(canonical, hash);
-    char *scope =
+    AUTO_FREE char *scope =
         xasprintf("%.*s/%s/s3/aws4_request", DAY_LEN, timestamp, s->region);
-    char *text =
+    AUTO_FREE char *text =
         xasprintf("AWS4-HMAC-SHA256\n%s\n%s\n%s", timestamp, scope, hash);
 
     print_signature(s, scope, text, signature);
@@ -73,8 +72,6 @@ static void put_authorization(const struct s3 *s, struct bytes canonical,
                "Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, "
                "SignedHeaders=%s, Signature=%s\r\n",
                s->keys.id, scope, names, signature);
-    xfree(scope);
-    xfree(text);
 }
 
 static void put_path(const struct s3 *s, const char *name, struct buf *out)

@@ -71,7 +71,7 @@ enum owner {
  * hashes the parts' MD5s again, and appends the number of parts. */
 static void print_etag(const struct s3_upload *u, char out[ETAG_SIZE])
 {
-    struct buf md5 = {0};
+    AUTO_BUF md5 = {0};
 
     if (u->n_parts == 0) {
         s3_print_hex(buf_bytes(&u->digests), out);
@@ -81,7 +81,6 @@ static void print_etag(const struct s3_upload *u, char out[ETAG_SIZE])
     s3_print_hex(buf_bytes(&md5), out);
     (void)snprintf(out + strlen(out), ETAG_SIZE - strlen(out), "-%u",
                    u->n_parts);
-    buf_release(&md5);
 }
 
 /* Check whether the bucket lists our file with the ETag that we expect. This
@@ -110,17 +109,12 @@ static bool is_listed(struct s3_upload *u)
     struct bytes xml = buf_bytes(&s->x.answer);
     bool has_escapes = s3_has_escaped_keys(xml);
     struct bytes item = s3_xml_next(&xml, "Contents");
-    char *our_key = xasprintf("%s%s", s->prefix, u->name);
-    char *key = s3_xml_key(item, "Key", has_escapes);
-    char *etag = s3_xml_text(item, "ETag");
+    AUTO_FREE char *our_key = xasprintf("%s%s", s->prefix, u->name);
+    AUTO_FREE char *key = s3_xml_key(item, "Key", has_escapes);
+    AUTO_FREE char *etag = s3_xml_text(item, "ETag");
 
     print_etag(u, expected);
-    bool is_ours = strcmp(key, our_key) == 0 && strstr(etag, expected) != NULL;
-
-    xfree(our_key);
-    xfree(key);
-    xfree(etag);
-    return is_ours;
+    return strcmp(key, our_key) == 0 && strstr(etag, expected) != NULL;
 }
 
 /* Download `file`, and compare each part's MD5 with what we sent. The caller
@@ -128,8 +122,8 @@ static bool is_listed(struct s3_upload *u)
 static enum owner compare_content(struct s3_upload *u, struct vfs_file *file)
 {
     size_t part_bytes = u->s->system.part_bytes;
-    uint8_t *part = xmalloc(part_bytes);
-    struct buf digests = {0};
+    AUTO_FREE uint8_t *part = xmalloc(part_bytes);
+    AUTO_BUF digests = {0};
     enum owner owner = OWNER_UNKNOWN;
 
     for (uint64_t at = 0; digests.len < u->digests.len; at += part_bytes) {
@@ -144,8 +138,6 @@ static enum owner compare_content(struct s3_upload *u, struct vfs_file *file)
                     ? OWNER_US
                     : OWNER_OTHER;
     }
-    buf_release(&digests);
-    xfree(part);
     return owner;
 }
 
@@ -237,7 +229,7 @@ struct depot_upload *s3_upload_create(struct depot *d, const char *name)
 /* Send the request `r` with u->part as its body. */
 static int put_body(struct s3_upload *u, struct s3_request r)
 {
-    struct buf base64 = {0};
+    AUTO_BUF base64 = {0};
 
     r.body = buf_bytes(&u->part);
     if (put_md5(&u->digests, r.body)) {
@@ -246,10 +238,7 @@ static int put_body(struct s3_upload *u, struct s3_request r)
         text_put_base64(&base64, (struct bytes){md5, MD5_BYTES});
         r.content_md5 = buf_cstr(&base64);
     }
-    int rc = s3_call(u->s, r, &u->upload.why);
-
-    buf_release(&base64);
-    return rc;
+    return s3_call(u->s, r, &u->upload.why);
 }
 
 static int begin_parts(struct s3_upload *u)
@@ -273,7 +262,7 @@ static int begin_parts(struct s3_upload *u)
 
 static int send_part(struct s3_upload *u)
 {
-    struct buf query = {0};
+    AUTO_BUF query = {0};
     int rc = u->id == NULL ? begin_parts(u) : 0;
 
     if (rc < 0) {
@@ -289,7 +278,6 @@ static int send_part(struct s3_upload *u)
                "<Part><PartNumber>%u</PartNumber><ETag>%.*s</ETag></Part>",
                u->n_parts, (int)etag.len, etag.data);
     buf_reset(&u->part);
-    buf_release(&query);
     return rc;
 }
 
@@ -307,7 +295,7 @@ int s3_upload_append(struct depot_upload *upload, struct bytes piece)
 
 static int complete_parts(struct s3_upload *u)
 {
-    struct buf query = {0};
+    AUTO_BUF query = {0};
 
     s3_escape(&query, "uploadId=", u->id, "");
     buf_append_str(&u->completion, "</CompleteMultipartUpload>");
@@ -317,10 +305,7 @@ static int complete_parts(struct s3_upload *u)
                            .end = "</CompleteMultipartUploadResult>",
                            .body = buf_bytes(&u->completion),
                            .keeps_existing = u->upload.keeps_existing};
-    int rc = s3_call(u->s, r, &u->upload.why);
-
-    buf_release(&query);
-    return rc;
+    return s3_call(u->s, r, &u->upload.why);
 }
 
 int s3_upload_commit(struct depot_upload *upload)
@@ -362,7 +347,7 @@ static int abort_upload(struct s3 *s, const char *name, const char *id,
 
 void s3_upload_release(struct depot_upload *upload)
 {
-    struct s3_upload *u = upload_of(upload);
+    AUTO_FREE struct s3_upload *u = upload_of(upload);
 
     if (upload->rc < 0 && u->id != NULL) {
         /* If this fails too, depot_sweep aborts the upload later. */
@@ -373,7 +358,6 @@ void s3_upload_release(struct depot_upload *upload)
     buf_release(&u->digests);
     xfree(u->id);
     xfree(u->name);
-    xfree(u);
 }
 
 /* S3 lists at most 1,000 unfinished uploads at a time. If there are more, the
@@ -381,8 +365,9 @@ void s3_upload_release(struct depot_upload *upload)
 int s3_sweep(struct depot *d, const char *folder, struct errmsg *em)
 {
     struct s3 *s = s3_of(d);
-    char *prefix = xasprintf("%s%s%s", s->prefix, folder, *folder ? "/" : "");
-    struct buf query = {0};
+    AUTO_FREE char *prefix =
+        xasprintf("%s%s%s", s->prefix, folder, *folder ? "/" : "");
+    AUTO_BUF query = {0};
     struct bytes xml;
     struct bytes item;
 
@@ -390,12 +375,12 @@ int s3_sweep(struct depot *d, const char *folder, struct errmsg *em)
     buf_append_str(&query, "&uploads=");
     int rc =
         s3_call(s, (struct s3_request){"GET", .query = buf_cstr(&query)}, em);
-    uint8_t *listing = buf_detach(&s->x.answer, &xml.len);
+    AUTO_FREE uint8_t *listing = buf_detach(&s->x.answer, &xml.len);
 
     xml.data = listing;
     while (rc == 0 && (item = s3_xml_next(&xml, "Upload")).data != NULL) {
-        char *key = s3_xml_text(item, "Key");
-        char *id = s3_xml_text(item, "UploadId");
+        AUTO_FREE char *key = s3_xml_text(item, "Key");
+        AUTO_FREE char *id = s3_xml_text(item, "UploadId");
 
         /* A store may list uploads outside our prefix, and we must not abort
          * those. Nor is an upload ours if its name has a line break. */
@@ -403,11 +388,6 @@ int s3_sweep(struct depot *d, const char *folder, struct errmsg *em)
             strpbrk(key, "\r\n") == NULL) {
             rc = abort_upload(s, key + strlen(s->prefix), id, em);
         }
-        xfree(key);
-        xfree(id);
     }
-    buf_release(&query);
-    xfree(listing);
-    xfree(prefix);
     return rc;
 }

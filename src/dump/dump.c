@@ -335,7 +335,7 @@ static void print_start(struct dump *d, const struct replay *log)
  * directory that does not exist. */
 static void dump_member(struct dump *d, const char *wal, const char *snap)
 {
-    struct recovery rec = {0};
+    AUTO(recovery_release) struct recovery rec = {0};
     int rc = ERR_WAL_NOT_FOUND;
 
     format_member(&d->out, wal, snap);
@@ -349,7 +349,6 @@ static void dump_member(struct dump *d, const char *wal, const char *snap)
     if (rc == 0) {
         print_start(d, &rec.replay);
     }
-    recovery_release(&rec);
 }
 
 /* --- finding the members in a directory --- */
@@ -357,11 +356,10 @@ static void dump_member(struct dump *d, const char *wal, const char *snap)
 /* Dump the member whose log directory is `wal`, which may be missing. */
 static void dump_pair_of_dirs(struct dump *d, const char *wal)
 {
-    char *snap = xasprintf("%s" SNAP_DIR, wal);
+    AUTO_FREE char *snap = xasprintf("%s" SNAP_DIR, wal);
 
     dump_member(d, vfs_exists(d->o->fs, wal) ? wal : NULL,
                 vfs_exists(d->o->fs, snap) ? snap : NULL);
-    xfree(snap);
 }
 
 /* Return whether the first `len` bytes of `name` have the form "raftexample-N",
@@ -442,7 +440,7 @@ int dump_run(const struct dump_options *o, struct errmsg *em)
         .em = em,
     };
     size_t len = strlen(o->path);
-    char *path;
+    AUTO_FREE char *path = NULL;
     int rc;
 
     while (len > 1 && o->path[len - 1] == '/') {
@@ -454,7 +452,6 @@ int dump_run(const struct dump_options *o, struct errmsg *em)
     rc = dump_path(&d, path);
     buf_release(&d.out.line);
     xfree(d.whole);
-    xfree(path);
     return rc;
 }
 

@@ -87,7 +87,7 @@ static struct result *result_for(struct kv_state *st, const struct lease *lease,
                                  const struct key_test *t)
 {
     struct lease_rights *l = &st->leases.rights;
-    struct buf id = {0};
+    AUTO_BUF id = {0};
     struct result *r;
 
     if (l->bytes > BYTES_MIN + BYTES_PER_KEY * st->keys.len) {
@@ -101,7 +101,6 @@ static struct result *result_for(struct kv_state *st, const struct lease *lease,
         set_bytes(l, &r->id, buf_bytes(&id));
         (void)map_put(&l->results, r);
     }
-    buf_release(&id);
     return r;
 }
 

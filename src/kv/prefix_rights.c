@@ -13,20 +13,19 @@ static const struct bytes LOWEST = {(const uint8_t *)"", 1};
 static void add_all_below(struct users *u, struct role *role,
                           struct bytes prefix, enum permission_right right)
 {
-    struct buf end = {0};
+    AUTO_BUF end = {0};
 
     users_widen_role(u, role,
                      &(struct permission){prefix.len == 0 ? LOWEST : prefix,
                                           key_end_of_prefix(&end, prefix),
                                           right});
-    buf_release(&end);
 }
 
 void prefix_rights_add(struct users *u, struct role *role, const char *prefix,
                        enum permission_right right)
 {
     struct bytes key = text_bytes(prefix);
-    struct buf folder = {0};
+    AUTO_BUF folder = {0};
 
     if (text_ends_in(prefix, "*")) {
         add_all_below(u, role, (struct bytes){key.data, key.len - 1}, right);
@@ -38,7 +37,6 @@ void prefix_rights_add(struct users *u, struct role *role, const char *prefix,
         buf_printf(&folder, "%s/", prefix);
         add_all_below(u, role, buf_bytes(&folder), right);
     }
-    buf_release(&folder);
 }
 
 /* --- from permissions to prefixes --- */
@@ -62,11 +60,9 @@ static bool is_for_all_keys(const struct permission *p)
 
 static bool is_range_of_prefix(const struct permission *p)
 {
-    struct buf end = {0};
-    bool is_equal = bytes_equal(key_end_of_prefix(&end, p->key), p->end);
+    AUTO_BUF end = {0};
 
-    buf_release(&end);
-    return is_equal;
+    return bytes_equal(key_end_of_prefix(&end, p->key), p->end);
 }
 
 static bool ends_in_slash(struct bytes key)
@@ -140,7 +136,7 @@ static bool is_second_half(const struct role *role, const struct permission *p)
 
 void prefix_rights_each(const struct role *role, prefix_right_cb *cb, void *arg)
 {
-    struct buf prefix = {0};
+    AUTO_BUF prefix = {0};
 
     for (size_t i = 0; i < role->n; i++) {
         const struct permission *p = &role->permissions[i];
@@ -154,7 +150,6 @@ void prefix_rights_each(const struct role *role, prefix_right_cb *cb, void *arg)
             cb(arg, p, buf_cstr(&prefix));
         }
     }
-    buf_release(&prefix);
 }
 
 void prefix_rights_put_flag(struct buf *b, uint64_t right, const char *prefix)

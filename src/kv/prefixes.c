@@ -64,7 +64,7 @@ static size_t keys_of_sample(const struct tree_node *root, size_t at, size_t n,
     struct bytes last = item_key(tree_item_at(root, at + n - 1));
     size_t len = subfolder_len(first, 0);
     unsigned depth = 0;
-    struct buf end = {0};
+    AUTO_BUF end = {0};
 
     for (; len > 0 && key_begins_with(last, first_bytes(first, len)); depth++) {
         len = subfolder_len(first, len);
@@ -76,7 +76,6 @@ static size_t keys_of_sample(const struct tree_node *root, size_t at, size_t n,
     n = tree_count_below(root,
                          key_end_of_prefix(&end, first_bytes(first, len))) -
         at;
-    buf_release(&end);
     return n;
 }
 

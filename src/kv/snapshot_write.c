@@ -42,7 +42,7 @@ static int write_json(struct kv_view *v, kv_view_sink *sink, void *arg)
 {
     struct tree_cursor c;
     const struct item *item;
-    struct buf piece = {0};
+    AUTO_BUF piece = {0};
     const char *before = "{";
     int rc = 0;
 
@@ -62,7 +62,6 @@ static int write_json(struct kv_view *v, kv_view_sink *sink, void *arg)
         buf_append_str(&piece, *before == '{' ? "{}" : "}");
         rc = pass_piece(v, &piece, sink, arg);
     }
-    buf_release(&piece);
     return rc;
 }
 
@@ -157,7 +156,7 @@ uint64_t kv_view_add_lease_table(struct kv_view *view, uint64_t since)
 static bool write_lease_table(struct kv_encoder *e)
 {
     const struct item *item = NULL;
-    struct buf piece = {0};
+    AUTO_BUF piece = {0};
 
     if (e->table_len == 0) {
         buf_append(&piece, LEASE_TABLE_HEAD, LEASE_TABLE_HEAD_SIZE);
@@ -175,7 +174,6 @@ static bool write_lease_table(struct kv_encoder *e)
         e->w.rc = e->w.sink(e->w.arg, buf_bytes(&piece));
         e->table_len += piece.len;
     }
-    buf_release(&piece);
     return item != NULL;
 }
 

@@ -95,9 +95,7 @@ static struct staging take_parts(struct kv_state *st, uint64_t id)
 
 static void drop_parts(struct kv_state *st, uint64_t id)
 {
-    struct staging dropped = take_parts(st, id);
-
-    staging_release(&dropped);
+    AUTO(staging_release) struct staging dropped = take_parts(st, id);
 }
 
 void staging_drop_all(struct kv_state *st)
@@ -286,7 +284,7 @@ bool joined_txn_go_on(struct joined_txn *j, size_t *n)
 {
     while (j->n_decoded < j->staging.n && *n > 0) {
         const struct staged_part *part = j->staging.parts[j->n_decoded++];
-        struct txn t;
+        AUTO(txn_release) struct txn t = {0};
         int rc = txn_decode(content_of(part), &t);
 
         ASSERT(rc == 0); /* count_content has decoded it before */
@@ -297,7 +295,6 @@ bool joined_txn_go_on(struct joined_txn *j, size_t *n)
             j->txn.success.items[j->txn.success.n++] = t.success.items[i];
         }
         *n -= min_size(*n, t.n_compares + t.success.n);
-        txn_release(&t);
     }
     return j->n_decoded == j->staging.n;
 }

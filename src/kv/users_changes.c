@@ -284,7 +284,7 @@ static struct bytes name_of_own_role(struct buf *b, struct bytes user)
 static bool replace_rights(struct users *u, struct user *user,
                            const struct auth_change *c)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {0};
     const struct auth_change own = {.name = name_of_own_role(&name, c->name)};
     bool has_lost = false;
 
@@ -300,7 +300,6 @@ static bool replace_rights(struct users *u, struct user *user,
     } else {
         has_lost |= users_remove_role_of(u, user, ROOT);
     }
-    buf_release(&name);
     return has_lost;
 }
 
@@ -373,7 +372,7 @@ static bool keeps_rights(const struct users *u, const struct user *user,
     if (c->n_permissions == 0 && !c->is_admin) {
         return true;
     }
-    struct buf b = {0};
+    AUTO_BUF b = {0};
     struct bytes name = name_of_own_role(&b, c->name);
     struct users *scratch = users_new();
 
@@ -387,7 +386,6 @@ static bool keeps_rights(const struct users *u, const struct user *user,
                                               : NULL);
 
     users_unref(scratch);
-    buf_release(&b);
     return is_same;
 }
 

@@ -57,7 +57,7 @@ static void warn_of_unlisted(const struct raftnode *rn,
                              struct warning_list *list)
 {
     uint64_t absent = find_absent_voter(rn);
-    struct buf remedy = {0};
+    AUTO_BUF remedy = {0};
 
     if (absent == 0 || copy.url == NULL ||
         !raftnode_is_connected(rn, copy.id)) {
@@ -78,7 +78,6 @@ static void warn_of_unlisted(const struct raftnode *rn,
                             "that waits for a vote",
                             raftnode_name(rn, absent).text,
                             raftnode_name(rn, copy.id).text);
-    buf_release(&remedy);
 }
 
 void member_warnings_add(const struct raftnode *rn, struct warning_list *list)

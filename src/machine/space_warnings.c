@@ -148,7 +148,7 @@ void space_add_warnings(const struct raftnode *rn, struct warning_list *list)
 
 void machine_explain_space(const struct raftnode *rn, char out[SPACE_TEXT_MAX])
 {
-    struct warning_list list = {0};
+    AUTO(warning_list_release) struct warning_list list = {0};
     struct machine_data d;
 
     /* The client needs a reason, even if no warning applies at this moment. */
@@ -165,5 +165,4 @@ void machine_explain_space(const struct raftnode *rn, char out[SPACE_TEXT_MAX])
     ASSERT(list.n > 0);
     (void)snprintf(out, SPACE_TEXT_MAX, "%s; %s", list.items[0].cause,
                    list.items[0].remedy);
-    warning_list_release(&list);
 }

@@ -122,7 +122,7 @@ void steps_add(struct kv_machine *m, uint64_t seed, bool has_time)
 {
     const struct revision_times *o = &m->times.origins;
     struct step_keeper *k = &m->steps;
-    struct buf users = {0};
+    AUTO_BUF users = {0};
 
     steps_count(m);
     if (k->point.sum == 0 && seed == 0) {
@@ -142,7 +142,6 @@ void steps_add(struct kv_machine *m, uint64_t seed, bool has_time)
         k->point.sum = s.sum;
         append_step(k, s);
     }
-    buf_release(&users);
 }
 
 /* --- proposing a seed --- */

@@ -38,7 +38,7 @@ static void select_largest(struct http_client_use *all, size_t n, bool by_bytes)
 
 void http_clients_count(const struct http_listener *l, struct http_clients *out)
 {
-    struct http_client_use *all = xcalloc(l->n_conns, sizeof(*all));
+    AUTO_FREE struct http_client_use *all = xcalloc(l->n_conns, sizeof(*all));
     struct map by_host;
     size_t n = 0;
 
@@ -70,5 +70,4 @@ void http_clients_count(const struct http_listener *l, struct http_clients *out)
         select_largest(all + i, n - i, i >= HTTP_TOP_CLIENTS);
         out->top[i] = all[i];
     }
-    xfree(all);
 }

@@ -132,12 +132,11 @@ static bool report_finished_jobs(struct job_pool *p)
 
 static void free_pool(uv_handle_t *wake)
 {
-    struct job_pool *p = wake->data;
+    AUTO_FREE struct job_pool *p = wake->data;
 
     uv_cond_destroy(&p->changed);
     uv_mutex_destroy(&p->lock);
     xfree(p->threads);
-    xfree(p);
 }
 
 /* If there are no jobs left, stop keeping the loop alive. If job_pool_close has

@@ -59,10 +59,9 @@ static uint64_t precise_ms(void)
 static void forget_names_from(struct known_name **at)
 {
     while (*at != NULL) {
-        struct known_name *name = *at;
+        AUTO_FREE struct known_name *name = *at;
 
         *at = name->older;
-        xfree(name);
     }
 }
 

@@ -93,11 +93,9 @@ int vfs_sync_names(struct vfs *fs, const char *dir, struct errmsg *em)
 
 int vfs_sync_parent(struct vfs *fs, const char *path, struct errmsg *em)
 {
-    char *parent = vfs_parent(path);
-    int rc = vfs_sync_names(fs, parent, em);
+    AUTO_FREE char *parent = vfs_parent(path);
 
-    xfree(parent);
-    return rc;
+    return vfs_sync_names(fs, parent, em);
 }
 
 int vfs_sync_found(struct vfs *fs, const char *path)
@@ -208,9 +206,7 @@ bool vfs_takes_memory(struct vfs *fs, const char *path)
     if (vfs_exists(fs, path)) {
         return vfs_space(fs, path, &space) && space.takes_memory;
     }
-    char *parent = vfs_parent(path);
-    bool takes = strcmp(parent, path) != 0 && vfs_takes_memory(fs, parent);
+    AUTO_FREE char *parent = vfs_parent(path);
 
-    xfree(parent);
-    return takes;
+    return strcmp(parent, path) != 0 && vfs_takes_memory(fs, parent);
 }

@@ -312,14 +312,13 @@ static void free_call(struct gateway_call *gc)
 
 static void respond_with_message(struct gateway_call *gc)
 {
-    struct buf fields = {};
+    AUTO_BUF fields = {};
 
     if (gc->call.put_http_fields != nullptr) {
         gc->call.put_http_fields(&gc->call, &fields);
     }
     respond(gc->x, 200, fields.len > 0 ? buf_cstr(&fields) : nullptr,
             buf_bytes(&gc->out));
-    buf_release(&fields);
 }
 
 static void gateway_end_call(struct rpc_call *call, enum rpc_status status,
@@ -366,7 +365,7 @@ int gateway_receive(struct rpc_call *call, struct bytes text,
                     const bool *is_over, struct errmsg *em)
 {
     const struct rpc_method *m = call->method;
-    struct buf message = {0};
+    AUTO_BUF message = {0};
     int rc = 0;
 
     if (!rpc_admit_size(call, text.len)) {
@@ -386,7 +385,6 @@ int gateway_receive(struct rpc_call *call, struct bytes text,
             rpc_receive(call, buf_bytes(&message)); /* may set *is_over */
         }
     }
-    buf_release(&message);
     return rc;
 }
 
@@ -433,12 +431,11 @@ static void run_call(struct gateway_call *gc, struct bytes body)
 static void gateway_resume(struct rpc_call *call)
 {
     struct gateway_call *gc = gateway_of_call(call);
-    struct buf body = gc->held; /* run_call may free `gc` */
+    AUTO_BUF body = gc->held; /* run_call may free `gc` */
 
     gc->held = (struct buf){0};
     count_call(gc);
     run_call(gc, buf_bytes(&body));
-    buf_release(&body);
 }
 
 static void gateway_on_complete(void *ctx, struct http_exchange *x,
@@ -570,11 +567,10 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
     ASSERT(gateway_serves(head));
     m = gateway_find_method(services, head, &service);
     if (m == NULL) {
-        struct buf b = {0};
+        AUTO_BUF b = {0};
 
         put_error(&b, RPC_NOT_FOUND, "Not Found", NULL);
         respond(x, 404, nullptr, buf_bytes(&b));
-        buf_release(&b);
         return;
     }
     gc = xcalloc(1, sizeof(*gc));

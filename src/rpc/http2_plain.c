@@ -179,14 +179,13 @@ static void page_on_room(struct http2_stream *st)
 
 static void page_on_close(struct http2_stream *st)
 {
-    struct page *p = page_of_stream(st);
+    AUTO_FREE struct page *p = page_of_stream(st);
 
     if (p->c != NULL) {
         p->c->carrier_ctx = NULL;
         http_conn_close(p->c);
     }
     http2_stream_release(st);
-    xfree(p);
 }
 
 static const struct http2_stream_ops page_stream_ops = {
@@ -242,7 +241,7 @@ static void page_write_head(const struct http2_head *h, struct buf *out)
 static void page_refuse(struct page *p, const char *status, const char *text)
 {
     struct bytes method = http2_field(&p->st.s->head, ":method");
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     buf_printf(&b,
                "HTTP/1.1 %s\r\n"
@@ -250,7 +249,6 @@ static void page_refuse(struct page *p, const char *status, const char *text)
                "Content-Length: %zu\r\n\r\n%s",
                status, strlen(text), text_alike(method, "head") ? "" : text);
     page_on_output(p, buf_bytes(&b));
-    buf_release(&b);
 }
 
 void page_begin(struct http2_session *s, int32_t id)
@@ -277,10 +275,10 @@ void page_begin(struct http2_session *s, int32_t id)
         return;
     }
     if (services->elsewhere != NULL && !services->is_waiting) {
-        char *text = xasprintf("%s\n", services->elsewhere(services->ctx));
+        AUTO_FREE char *text =
+            xasprintf("%s\n", services->elsewhere(services->ctx));
 
         page_refuse(p, "404 Not Found", text);
-        xfree(text);
         return;
     }
     p->c = http_conn_carry(s->c, p->st.announced, &page_carrier_ops, p);

@@ -374,11 +374,10 @@ static void put_enum(struct json_writer *w, const ProtobufCEnumDescriptor *d,
 
 static void put_text(struct json_writer *w, struct bytes text)
 {
-    struct buf scratch = {0}; /* stays empty unless we are measuring */
+    AUTO_BUF scratch = {0}; /* stays empty unless we are measuring */
 
     (void)json_put_bytes(w->out != NULL ? w->out : &scratch, text);
     w->measured += scratch.len;
-    buf_release(&scratch);
 }
 
 /* Write a value that is neither a message nor bytes. */
@@ -566,10 +565,9 @@ void json_end(struct json_writer *w)
 void json_abandon(struct json_writer *w)
 {
     while (w->message.inner != NULL) {
-        struct json_level *l = w->message.inner;
+        AUTO_FREE struct json_level *l = w->message.inner;
 
         w->message.inner = l->inner;
-        xfree(l);
     }
     w->in = NULL;
 }

@@ -537,7 +537,7 @@ static bool write_fields(const struct http_head *h, struct buf *out)
     static const char guid[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
     struct bytes key = http_head_field(h, "Sec-WebSocket-Key");
     uint8_t hash[20] = {0};
-    struct buf b = {0};
+    AUTO_BUF b = {0};
     bool ok;
 
     ok = text_get_base64(&b, key) && b.len == 16;
@@ -552,7 +552,6 @@ static bool write_fields(const struct http_head *h, struct buf *out)
     if (token_of(h).data != http_head_field(h, "Authorization").data) {
         buf_append_str(out, "Sec-WebSocket-Protocol: Bearer\r\n");
     }
-    buf_release(&b);
     return ok;
 }
 
@@ -611,7 +610,7 @@ bool websocket_take(const struct rpc_services *services,
 {
     struct rpc_call call = {
         .services = services, .carrier = &carrier, .began_ns = uv_hrtime()};
-    struct buf fields = {0};
+    AUTO_BUF fields = {0};
 
     if (!text_is(head->method, "GET") || head->minor == 0 ||
         !http_head_has_element(head, "Upgrade", "websocket") ||
@@ -630,6 +629,5 @@ bool websocket_take(const struct rpc_services *services,
     } else if (!is_foreign_page(x, head)) {
         open_websocket(&call, x, head, buf_cstr(&fields));
     }
-    buf_release(&fields);
     return true;
 }

@@ -128,7 +128,7 @@ static bool may_pass(int rc)
 
 static void refuse_restore(struct archive_search *s, int rc, const char *why)
 {
-    struct buf command = {0};
+    AUTO_BUF command = {0};
 
     ASSERT(rc < 0);
     if (may_pass(rc)) {
@@ -140,7 +140,6 @@ static void refuse_restore(struct archive_search *s, int rc, const char *why)
             "the archive %s is not restored: %s. Choose a state with "
             "raftexample archive, stop this node, and run %s",
             s->archive, why, buf_cstr(&command));
-    buf_release(&command);
 }
 
 /* Refuse to restore the files in the folder `path`, because they are not
@@ -148,7 +147,7 @@ static void refuse_restore(struct archive_search *s, int rc, const char *why)
  * could have forged them, so the operator has to decide. */
 static void refuse_plain(struct archive_search *s, const char *path)
 {
-    struct buf command = {0};
+    AUTO_BUF command = {0};
 
     put_command(&command, path, s->url, s->keys);
     explain(s,
@@ -156,7 +155,6 @@ static void refuse_plain(struct archive_search *s, const char *path)
             "may be forged. Unless a member wrote them, move them "
             "away. To restore them, stop this node, and run %s",
             buf_cstr(&command));
-    buf_release(&command);
 }
 
 /* --- finding the last state --- */

@@ -75,12 +75,11 @@ void contacts_init(struct contacts *all, const struct waiting_config *cfg)
 
 static void drop_contact(struct contact **at)
 {
-    struct contact *c = *at;
+    AUTO_FREE struct contact *c = *at;
 
     *at = c->next;
     seat_report_release(&c->r);
     seat_report_release(&c->kept);
-    xfree(c);
 }
 
 void contacts_release(struct contacts *all)

@@ -65,7 +65,7 @@ int seat_dir_remove(struct vfs *fs, const char *dir, struct errmsg *em)
  * Anything that we cannot read counts as 0. */
 static uint64_t size_of(struct vfs *fs, const char *path)
 {
-    struct vfs_names names;
+    AUTO(vfs_names_release) struct vfs_names names = {0};
     struct vfs_file *file = NULL;
     uint64_t sum = 0;
 
@@ -79,7 +79,6 @@ static uint64_t size_of(struct vfs *fs, const char *path)
     for (size_t i = 0; i < names.n; i++) {
         sum += size_of(fs, PATH(path, names.names[i]));
     }
-    vfs_names_release(&names);
     return sum;
 }
 

@@ -34,7 +34,7 @@ static int write_note(struct vfs *fs, const char *dir, const char *name,
 int seat_note_write(struct vfs *fs, const char *snap_dir, struct seat_note note,
                     struct errmsg *em)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     buf_printf(&b, "%s %016" PRIx64 " %016" PRIx64, note.url,
                get_be(note.cluster->id, 8), get_be(note.cluster->id + 8, 8));
@@ -43,10 +43,7 @@ int seat_note_write(struct vfs *fs, const char *snap_dir, struct seat_note note,
                    note.members[i].url);
     }
     buf_printf(&b, "\n%08" PRIx32 "\n", crc32c(0, b.data, b.len));
-    int rc = write_note(fs, snap_dir, "seat", buf_cstr(&b), em);
-
-    buf_release(&b);
-    return rc;
+    return write_note(fs, snap_dir, "seat", buf_cstr(&b), em);
 }
 
 /* The file has one line of content, followed by a line with its checksum.

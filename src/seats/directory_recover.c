@@ -41,14 +41,13 @@ enum seat_recover seat_dir_request(struct seat_dir *d)
 
 void seat_dir_answer(struct seat_dir *d, bool is_done, const char *text)
 {
-    char *line = xasprintf(
+    AUTO_FREE char *line = xasprintf(
         "%c%s", is_done ? SEAT_RECOVER_DONE : SEAT_RECOVER_REFUSED, text);
 
     if (vfs_pwrite(d->files[SEAT_REQUEST], line, strlen(line), 0) < 0) {
         log_warn(d->cfg.lg, "the answer to recover cannot be written: %s",
                  text);
     }
-    xfree(line);
 }
 
 /* --- the new cluster --- */
@@ -85,7 +84,7 @@ static int write_recovered(struct seat_dir *d, struct rewrite *r,
                            const struct mark *seen, size_t n_seen,
                            struct errmsg *em)
 {
-    struct mark *marks = xcalloc(n_seen + 1, sizeof(*marks));
+    AUTO_FREE struct mark *marks = xcalloc(n_seen + 1, sizeof(*marks));
     struct new_cluster c = {
         .stage = CLUSTER_FORMED,
         .id_end = get_be(d->cluster.id, 8),
@@ -94,7 +93,7 @@ static int write_recovered(struct seat_dir *d, struct rewrite *r,
     };
     /* An interrupted attempt may have written the new cluster already. */
     bool is_new = !cluster_identity_same_id(&r->found.identity, &d->cluster);
-    struct buf removed = {0};
+    AUTO_BUF removed = {0};
 
     for (size_t i = 0; i < n_seen; i++) {
         marks[i] = seen[i];
@@ -103,11 +102,7 @@ static int write_recovered(struct seat_dir *d, struct rewrite *r,
     put_old_members(&r->found.roster, &removed);
     c.attributes = buf_bytes(&removed);
     seat_dir_set_system(d, &c);
-    int rc = rewrite_finish(r, c, is_new ? NULL : &d->cluster, em);
-
-    buf_release(&removed);
-    xfree(marks);
-    return rc;
+    return rewrite_finish(r, c, is_new ? NULL : &d->cluster, em);
 }
 
 /* --- the steps --- */

@@ -402,18 +402,17 @@ static void explain_no_permission(struct waiting *w)
 
 static void explain_other_list(struct waiting *w, const struct contact *c)
 {
-    struct buf list = {0};
+    AUTO_BUF list = {0};
 
     seat_list_print(&c->r.list, &list);
     waiting_say(w, CAUSE_LISTS,
                 "%s has another --members or --cluster-name: %s", c->name,
                 buf_cstr(&list));
-    buf_release(&list);
 }
 
 static void explain_rival(struct waiting *w, const struct restorer *r)
 {
-    struct buf commands = {0};
+    AUTO_BUF commands = {0};
 
     archive_search_put_command(&commands, r->newest->url, w->cfg.archive_keys);
     buf_append_str(&commands, ", or ");
@@ -423,13 +422,12 @@ static void explain_rival(struct waiting *w, const struct restorer *r)
                 "different histories. Compare them with raftexample archive, "
                 "stop one of these nodes, and run there %s",
                 r->newest->name, r->rival->name, buf_cstr(&commands));
-    buf_release(&commands);
 }
 
 static void explain_unable(struct waiting *w, const struct contact *newest,
                            const struct contact *founder)
 {
-    struct buf command = {0};
+    AUTO_BUF command = {0};
 
     archive_search_put_command(&command, founder->url, w->cfg.archive_keys);
     waiting_say(w, CAUSE_ARCHIVE,
@@ -437,7 +435,6 @@ static void explain_unable(struct waiting *w, const struct contact *newest,
                 "--copy or lacks --if-empty restore. Copy its archive to %s, "
                 "stop that node, and run there %s",
                 newest->name, founder->name, buf_cstr(&command));
-    buf_release(&command);
 }
 
 static void decide_restore(struct waiting *w, const struct census *s,

@@ -301,7 +301,7 @@ void in_place_decide(struct waiting *w, enum seat_recover request)
     uint64_t waited_ms =
         (w->all.now - w->recovery.requested_at) * w->cfg.tick_ms;
     struct census s = census_count_own(&w->all);
-    struct buf why = {0};
+    AUTO_BUF why = {0};
 
     ASSERT(w->recovery.requested_at != 0);
     if (!check_request(w, &s, request, &why)) {
@@ -313,7 +313,6 @@ void in_place_decide(struct waiting *w, enum seat_recover request)
         waiting_say(w, CAUSE_DATA, "recovering the cluster from this member");
         waiting_enter(w, PHASE_RECOVERING);
     }
-    buf_release(&why);
 }
 
 /* --- the recovery --- */

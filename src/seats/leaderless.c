@@ -161,7 +161,7 @@ static void put_cause_of_recovery(const struct waiting *w,
 static void advise_recovery(struct waiting *w, const struct census *s)
 {
     const struct contact *survivor = s->best;
-    struct buf text = {0};
+    AUTO_BUF text = {0};
 
     ASSERT(survivor != NULL);
     /* Mention the problem with our own files first, because repairing them may
@@ -181,7 +181,6 @@ static void advise_recovery(struct waiting *w, const struct census *s)
         buf_append_str(&text, survivor != s->best ? " --choose" : "");
     }
     waiting_say(w, CAUSE_RECOVER, "%s", buf_cstr(&text));
-    buf_release(&text);
 }
 
 /* We are about to join the history of `line`. Return whether keeping ours
@@ -239,7 +238,7 @@ static void explain_no_data(struct waiting *w, const struct census *s,
                             const char *own)
 {
     if (s->unseated != NULL) {
-        struct buf command = {};
+        AUTO_BUF command = {};
 
         in_place_put_command(&s->unseated->r, &command);
         waiting_say(w, CAUSE_RECOVER,
@@ -247,9 +246,8 @@ static void explain_no_data(struct waiting *w, const struct census *s,
                     "machine its own address and volume again, or run on %s: "
                     "%s --choose%s",
                     s->unseated->name, buf_cstr(&command), own);
-        buf_release(&command);
     } else if (s->used != NULL) {
-        struct buf command = {};
+        AUTO_BUF command = {};
 
         in_place_put_recover(&s->used->r, &command);
         waiting_say(w, CAUSE_DISK,
@@ -258,7 +256,6 @@ static void explain_no_data(struct waiting *w, const struct census *s,
                     "saved, restore a backup or an archive, or move them away "
                     "for an empty cluster, and restart it%s",
                     s->used->name, buf_cstr(&command), own);
-        buf_release(&command);
     } else {
         waiting_say(w, CAUSE_LEADER, "waiting for a leader%s", own);
     }
@@ -268,7 +265,7 @@ static void explain_no_data(struct waiting *w, const struct census *s,
 static void explain_silent(struct waiting *w, const struct census *s,
                            const char *own)
 {
-    struct buf others = {0};
+    AUTO_BUF others = {0};
 
     for_each_contact (c, &w->all) {
         if (c != s->silent && c->seat != NULL && c->r.state == 0) {
@@ -283,7 +280,6 @@ static void explain_silent(struct waiting *w, const struct census *s,
     waiting_say(w, s->best != NULL ? CAUSE_LEADER : CAUSE_MEMBERS,
                 "waiting for %s, which may have data: %s%s%s", s->silent->name,
                 s->silent->failure, buf_cstr(&others), own);
-    buf_release(&others);
 }
 
 /* Return whether our node runs, and too few voters answer. Those that do not
@@ -296,14 +292,13 @@ static bool is_cut_off(const struct waiting *w, const struct census *s)
 
 static void explain_away(struct waiting *w)
 {
-    struct buf command = {};
+    AUTO_BUF command = {};
 
     in_place_put_command(w->self, &command);
     waiting_say(w, CAUSE_LEADER,
                 "%s. A move needs the data of most members, and none at the "
                 "URL of another. If the others are lost, run %s --choose",
                 w->problem.text, buf_cstr(&command));
-    buf_release(&command);
 }
 
 static bool has_data(const struct census *s)

@@ -324,7 +324,7 @@ static void explain_single_node(const struct options *o, int rc,
 static void explain_damaged_log(const struct options *o, int rc,
                                 struct errmsg *em)
 {
-    struct buf dir = {0};
+    AUTO_BUF dir = {0};
 
     text_put_shell_word(&dir, o->data_dir != NULL ? o->data_dir : "DATA-DIR");
     (void)errmsg_add_advice(
@@ -334,7 +334,6 @@ static void explain_damaged_log(const struct options *o, int rc,
         replace_command(o),
         o->given.wal_dir != NULL ? "move the log into --data-dir, and " : "",
         dir.len < ARGUMENT_MAX ? buf_cstr(&dir) : "DATA-DIR");
-    buf_release(&dir);
 }
 
 /* Add advice for a founder that has found a member with data. */

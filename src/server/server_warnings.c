@@ -58,12 +58,11 @@ static void put_use(struct server *s, struct buf *out)
  * be part of a warning, which anybody may read. */
 static void log_use(struct server *s)
 {
-    struct buf use = {0};
+    AUTO_BUF use = {0};
 
     put_use(s, &use);
     log_info(s->lg, "the store has %zu keys%s",
              kvstore_len(machine_store(s->host.node)), buf_cstr(&use));
-    buf_release(&use);
 }
 
 static bool is_about_store(uint64_t kinds)

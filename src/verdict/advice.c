@@ -37,6 +37,7 @@ static void add_absent_nodes(const struct survey *s, struct names *names)
     if (member_lists_count_vacant(s) == 0) {
         return;
     }
+    AUTO(seat_list_release)
     struct seat_list list = member_lists_read(s->leader);
 
     for (size_t i = 0; i < list.n; i++) {
@@ -45,7 +46,6 @@ static void add_absent_nodes(const struct survey *s, struct names *names)
             add_name(names, list.items[i].name);
         }
     }
-    seat_list_release(&list);
 }
 
 static void advise_start(const struct survey *s, struct verdict *v)
@@ -105,7 +105,7 @@ static void advise_first_start(const struct survey *s,
                                const struct survey_member *m, struct verdict *v)
 {
     struct verdict_advice *a = verdict_add_advice(v);
-    struct buf cluster = {0};
+    AUTO_BUF cluster = {0};
 
     buf_printf(&cluster, "%" PRI_MEMBER "=%s", m->listed.id, m->listed.url);
     for (size_t i = 0; i < s->n_members; i++) {
@@ -125,7 +125,6 @@ static void advise_first_start(const struct survey *s,
     text_put_shell_word(&a->command, buf_cstr(&cluster));
     buf_printf(&a->command, " --join --port PORT --data-dir DIR%s",
                s->port_flags != NULL ? s->port_flags : "");
-    buf_release(&cluster);
 }
 
 /* --- changes of the members --- */
@@ -200,7 +199,7 @@ static char *choose_url(const struct survey *s, const char *url)
 static void advise_changes(const struct survey *s, const char *asked,
                            struct verdict *v)
 {
-    char *url = choose_url(s, asked);
+    AUTO_FREE char *url = choose_url(s, asked);
 
     for (size_t i = 0; i < s->n_members; i++) {
         const struct survey_member *m = &s->members[i];
@@ -215,7 +214,6 @@ static void advise_changes(const struct survey *s, const char *asked,
             advise_replacement(s, url, m, v);
         }
     }
-    xfree(url);
 }
 
 /* --- all advice --- */

@@ -10,8 +10,8 @@
 struct seat_list member_lists_read(const struct node_status *st)
 {
     struct seat_list list = {0};
-    struct buf text = {0};
-    struct buf shown = {0};
+    AUTO_BUF text = {0};
+    AUTO_BUF shown = {0};
 
     if (st != NULL && json_value_string(node_status_field(st, "list"), &text)) {
         text_put_shown(&shown, buf_bytes(&text));
@@ -19,8 +19,6 @@ struct seat_list member_lists_read(const struct node_status *st)
             ASSERT(list.n == 0);
         }
     }
-    buf_release(&text);
-    buf_release(&shown);
     return list;
 }
 
@@ -60,12 +58,10 @@ static bool is_successor(const struct survey *s, const struct survey_member *m,
     if (seat_list_find(list, m->listed.url) != NULL || !has_outsider(s, list)) {
         return false;
     }
-    struct seat_list own = member_lists_read(m->status);
-    bool is_current =
-        seat_list_find(&own, m->listed.url) != NULL && !has_outsider(s, &own);
+    AUTO(seat_list_release) struct seat_list own = member_lists_read(m->status);
 
-    seat_list_release(&own);
-    return is_current;
+    return seat_list_find(&own, m->listed.url) != NULL &&
+           !has_outsider(s, &own);
 }
 
 /* Return the index of a member that has replaced one of the nodes in `list`, or
@@ -83,6 +79,7 @@ static size_t find_successor(const struct survey *s,
 
 uint64_t member_lists_count_vacant(const struct survey *s)
 {
+    AUTO(seat_list_release)
     struct seat_list list = member_lists_read(s->leader);
     uint64_t n = s->leader == NULL ? 0 : s->leader->vacant;
 
@@ -93,7 +90,6 @@ uint64_t member_lists_count_vacant(const struct survey *s)
             n -= !m->is_guest && seat_list_find(&list, m->url) == NULL;
         }
     }
-    seat_list_release(&list);
     return n;
 }
 
@@ -144,7 +140,7 @@ static void put_group(struct buf *b, const struct survey *s,
 
 void member_lists_put_warnings(struct buf *b, const struct survey *s)
 {
-    struct seat_list *lists = xcalloc(s->n_members, sizeof(*lists));
+    AUTO_FREE struct seat_list *lists = xcalloc(s->n_members, sizeof(*lists));
     size_t n_kinds = 0;
 
     for (size_t i = 0; i < s->n_members; i++) {
@@ -163,5 +159,4 @@ void member_lists_put_warnings(struct buf *b, const struct survey *s)
     for (size_t i = 0; i < s->n_members; i++) {
         seat_list_release(&lists[i]);
     }
-    xfree(lists);
 }

@@ -31,7 +31,7 @@ static bool is_true(const struct json_index *ix, const char *name)
 
 static struct listed_member read_member(struct bytes item)
 {
-    struct json_index ix;
+    AUTO(json_index_release) struct json_index ix = {0};
 
     json_index_read(item, &ix);
     struct bytes name = json_index_find(&ix, "name");
@@ -48,7 +48,6 @@ static struct listed_member read_member(struct bytes item)
     read_label(m.is_named, name, m.id, m.label);
     READ_TEXT(json_index_find(&ix, "url"), m.url);
     READ_TEXT(json_index_find(&ix, "role"), m.role);
-    json_index_release(&ix);
     return m;
 }
 

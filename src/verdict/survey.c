@@ -130,13 +130,10 @@ const char *survey_cause_word(enum survey_cause cause)
 /* Return a copy of `text` that is safe to print on a terminal. */
 static char *copy_shown(const char *text)
 {
-    struct buf shown = {};
+    AUTO_BUF shown = {};
 
     text_put_shown(&shown, text_bytes(text));
-    char *copy = xstrdup(buf_cstr(&shown));
-
-    buf_release(&shown);
-    return copy;
+    return xstrdup(buf_cstr(&shown));
 }
 
 struct survey_wait survey_wait_of(const char *reason, const char *cause)
@@ -156,14 +153,13 @@ struct survey_wait survey_read_wait(const struct json_index *fields,
 {
     uint64_t total = json_value_u64(json_index_find(fields, "transfer_bytes"));
     uint64_t done = json_value_u64(json_index_find(fields, "transferred"));
-    char *text = json_value_text(json_index_find(fields, reason));
+    AUTO_FREE char *text = json_value_text(json_index_find(fields, reason));
     char cause[16];
 
     json_value_shown(json_index_find(fields, "cause"), cause, sizeof(cause));
     struct survey_wait wait = survey_wait_of(text, cause);
 
     wait.progress = (struct survey_progress){min_u64(done, total), total};
-    xfree(text);
     return wait;
 }
 
@@ -184,15 +180,12 @@ void survey_add_node(struct survey *s, const char *name, const char *url,
 /* Add the node in the JSON object `item` to s->listed. */
 static void read_node(struct bytes item, struct survey *s)
 {
-    char *name = json_field_text(item, "name");
-    char *url = json_field_text(item, "url");
-    struct json_index fields;
+    AUTO_FREE char *name = json_field_text(item, "name");
+    AUTO_FREE char *url = json_field_text(item, "url");
+    AUTO(json_index_release) struct json_index fields = {0};
 
     json_index_read(item, &fields);
     survey_add_node(s, name, url, survey_read_wait(&fields, "waits_for"));
-    json_index_release(&fields);
-    xfree(name);
-    xfree(url);
 }
 
 static struct survey_node *find_listed(const struct survey *s, const char *url)
@@ -219,7 +212,7 @@ static void read_arriving(struct bytes items, struct survey *s)
     struct bytes item;
 
     while (s->n_listed < MEMBERS_MAX && json_field_take_item(&items, &item)) {
-        char *url = json_field_text(item, "url");
+        AUTO_FREE char *url = json_field_text(item, "url");
 
         if (find_listed(s, url) == NULL) {
             read_node(item, s);
@@ -229,7 +222,6 @@ static void read_arriving(struct bytes items, struct survey *s)
         if (wait->reason[0] == '\0') {
             wait->cause = SURVEY_FOR_SEAT;
         }
-        xfree(url);
     }
 }
 
@@ -495,8 +487,8 @@ void survey_release(struct survey *s)
 static void read_answer(struct bytes first, const struct json_index *page,
                         struct bytes item, struct survey *s)
 {
-    struct json_index fields;
-    struct buf status = {};
+    AUTO(json_index_release) struct json_index fields = {0};
+    AUTO_BUF status = {};
     char name[24];
 
     json_index_read(item, &fields);
@@ -512,8 +504,6 @@ static void read_answer(struct bytes first, const struct json_index *page,
     (void)json_value_string(json_index_find(&fields, "status"), &status);
     survey_add_answer(s, id, buf_bytes(&status), is_stale,
                       survey_read_wait(&fields, "waits_for"));
-    buf_release(&status);
-    json_index_release(&fields);
 }
 
 bool survey_read(struct bytes first, struct bytes page, struct survey *s)

@@ -35,13 +35,12 @@ static void put_progress(struct buf *b, struct survey_progress p)
 /* Append the fields that only the member itself can tell us. */
 static void put_own_words(struct buf *b, const struct node_status *st)
 {
-    char *url = json_value_text(node_status_field(st, "client_url"));
+    AUTO_FREE char *url = json_value_text(node_status_field(st, "client_url"));
 
     put_string(b, "version", text_bytes(st->version));
     if (url[0] != '\0') {
         put_string(b, "client_url", text_bytes(url));
     }
-    xfree(url);
 }
 
 /* Append the field "name". A page shows it in place of the id, so every member
@@ -154,7 +153,7 @@ static void put_protection(struct buf *b, const struct verdict_protection *p)
 void verdict_put_json(struct buf *b, const struct survey *s,
                       enum verdict_reader reader)
 {
-    struct verdict v;
+    AUTO(verdict_release) struct verdict v = {0};
 
     verdict_judge(s, NULL, &v);
     begin_object(b, v.severity);
@@ -171,5 +170,4 @@ void verdict_put_json(struct buf *b, const struct survey *s,
         buf_append_str(b, ",\"store\":null,\"protection\":null");
     }
     buf_append_byte(b, '}');
-    verdict_release(&v);
 }

@@ -61,10 +61,9 @@ static bool needs_majority(enum warning_code code)
 
 static void put_field(struct buf *b, struct bytes object, const char *name)
 {
-    char *text = json_field_text(object, name);
+    AUTO_FREE char *text = json_field_text(object, name);
 
     buf_append_str(b, text);
-    xfree(text);
 }
 
 /* Pass on a warning of the member at `index`. If several members report the
@@ -123,7 +122,7 @@ static bool has_news(const struct survey_wait *wait, bool is_fetching)
 
 static void warn_of_members(const struct survey *s, struct verdict *v)
 {
-    struct bytes *reported = xcalloc(s->n_members, sizeof(*reported));
+    AUTO_FREE struct bytes *reported = xcalloc(s->n_members, sizeof(*reported));
 
     for (size_t i = 0; i < s->n_members; i++) {
         reported[i] = warnings_of(&s->members[i]);
@@ -148,7 +147,6 @@ static void warn_of_members(const struct survey *s, struct verdict *v)
             warn_of(s, m, "says: ", m->wait.reason, v);
         }
     }
-    xfree(reported);
 }
 
 /* A cluster also has two voters while the third is being replaced. And the
@@ -168,7 +166,7 @@ static void warn_of_two_voters(const struct survey *s, struct verdict *v)
 
 static void warn_of_lists(const struct survey *s, struct verdict *v)
 {
-    struct buf lines = {0};
+    AUTO_BUF lines = {0};
 
     /* If a new machine is waiting to replace a voter, the --members lists are
      * expected to differ. Restarting a voter would then stop all writes, and
@@ -182,7 +180,6 @@ static void warn_of_lists(const struct survey *s, struct verdict *v)
 
         buf_append(&verdict_add_warning(v)->text, line.data, line.len);
     }
-    buf_release(&lines);
 }
 
 /* Pass on why the nodes of --members wait, unless we have done so for them as

@@ -124,15 +124,13 @@ static size_t read_member(char *text)
 
 static int check_own(int argc, char *const *argv, bool alive, struct errmsg *em)
 {
-    struct options o;
-    int rc = options_parse(argc, argv, options_environment, NULL, &o, em) ==
-                         OPTIONS_RUN &&
-                     (o.given.members == NULL || modules_check(&o, em) == 0)
-                 ? health_print_own(&o, alive, em)
-                 : ERR_USAGE;
+    AUTO(options_release) struct options o = {0};
 
-    options_release(&o);
-    return rc;
+    return options_parse(argc, argv, options_environment, NULL, &o, em) ==
+                       OPTIONS_RUN &&
+                   (o.given.members == NULL || modules_check(&o, em) == 0)
+               ? health_print_own(&o, alive, em)
+               : ERR_USAGE;
 }
 
 static bool is_name(const char *path, const char *name)
@@ -166,22 +164,19 @@ static int check_first_process(bool alive, struct errmsg *em)
 {
     static char words[][12] = {"raftexample", "etcd", "health", "--alive"};
     char *args[ARGS_MAX + 1] = {words[0], words[1], words[2], words[3]};
-    char *text = xcalloc(1, TEXT_MAX + 1);
+    AUTO_FREE char *text = xcalloc(1, TEXT_MAX + 1);
     const char *end = text + read_member(text);
     bool is_etcd = false;
     char *at = skip_program(text, end, &is_etcd);
     /* For etcd-style flags, we run the "etcd health" command from the etcdflags
      * module. It parses them and calls health_print_own. */
     int n = is_etcd ? 3 + alive : 1;
-    int rc;
 
     for (; at < end && n < ARGS_MAX; at += strlen(at) + 1) {
         args[n++] = at;
     }
     args[n] = NULL;
-    rc = is_etcd ? modules_run(n, args) : check_own(n, args, alive, em);
-    xfree(text);
-    return rc;
+    return is_etcd ? modules_run(n, args) : check_own(n, args, alive, em);
 }
 
 int health_here(const struct command_line *c, struct errmsg *em)
@@ -200,11 +195,9 @@ static bool has_url_of_image(const struct command_line *c)
         strcmp(c->credentials.url, URL_OF_IMAGE) != 0) {
         return false;
     }
-    char *text = xcalloc(1, TEXT_MAX + 1);
-    bool has_member = find_member(1, 0, text) != 0;
+    AUTO_FREE char *text = xcalloc(1, TEXT_MAX + 1);
 
-    xfree(text);
-    return has_member;
+    return find_member(1, 0, text) != 0;
 }
 
 int health_run(const struct command_line *c, struct errmsg *em)

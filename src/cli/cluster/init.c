@@ -55,7 +55,7 @@ static int permit(struct progress *p, struct errmsg *em)
                                    .body = "",
                                    .fields = fields,
                                    .field = "Content-Type"};
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     struct errmsg why;
     int rc = cluster_call(&p->to, &call, &a, &why);
     bool is_understood = text_is(buf_bytes(&a.field), INIT_TYPE);
@@ -75,7 +75,6 @@ static int permit(struct progress *p, struct errmsg *em)
         *em = why;
         rc = !is_understood && is_transient(rc) ? 0 : rc;
     }
-    http_answer_release(&a);
     return rc;
 }
 

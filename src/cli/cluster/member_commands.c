@@ -109,8 +109,8 @@ static int print_list(const struct command_line *c,
                       const Etcd__MemberListResponse *list, uint64_t leader,
                       struct errmsg *em)
 {
-    struct survey s;
-    struct buf b = {0};
+    AUTO(survey_release) struct survey s = {0};
+    AUTO_BUF b = {0};
     int rc = survey_take(&c->to, SURVEY_MS, &s, NULL);
     bool has_seats = rc == 0 && s.own->has_seat;
 
@@ -142,10 +142,7 @@ static int print_list(const struct command_line *c,
                        m->name[0] != '\0' ? m->name : NULL,
                    });
     }
-    rc = key_text_print(&b, em);
-    buf_release(&b);
-    survey_release(&s);
-    return rc;
+    return key_text_print(&b, em);
 }
 
 int member_list(const struct command_line *c, struct errmsg *em)
@@ -284,7 +281,7 @@ int member_remove(const struct command_line *c, struct errmsg *em)
 static int check_vote(const struct command_line *c, struct errmsg *em)
 {
     const char *name = c->words[1];
-    struct survey s;
+    AUTO(survey_release) struct survey s = {0};
     int rc = survey_take(&c->to, 0, &s, em);
     const struct survey_member *m = survey_find(&s, c->ids[1]);
 
@@ -300,7 +297,6 @@ static int check_vote(const struct command_line *c, struct errmsg *em)
             em, ERR_CHANGED, "member %s was %s in the meantime", name,
             m != NULL && m->listed.is_copy ? "demoted" : "removed");
     }
-    survey_release(&s);
     return rc;
 }
 

@@ -125,13 +125,13 @@ static int find_members(struct replacement *r, struct errmsg *em)
 /* Return whether the --members list on `m` includes a node with this name. */
 static bool lists_name(const struct survey_member *m, const char *name)
 {
+    AUTO(seat_list_release)
     struct seat_list list = member_lists_read(m->status);
     bool found = false;
 
     for (size_t i = 0; i < list.n; i++) {
         found |= strcmp(list.items[i].name, name) == 0;
     }
-    seat_list_release(&list);
     return found;
 }
 
@@ -139,12 +139,10 @@ static bool lists_name(const struct survey_member *m, const char *name)
  * out the old member. */
 static bool was_started_as_successor(const struct replacement *r)
 {
+    AUTO(seat_list_release)
     struct seat_list list = member_lists_read(r->successor->status);
-    bool lacks_old =
-        list.n > 0 && seat_list_find(&list, r->old->listed.url) == NULL;
 
-    seat_list_release(&list);
-    return lacks_old;
+    return list.n > 0 && seat_list_find(&list, r->old->listed.url) == NULL;
 }
 
 /* --- checks before the first change --- */
@@ -280,7 +278,7 @@ static void print_cluster(const struct replacement *r)
 
 static void print_result(const struct replacement *r)
 {
-    struct buf lists = {0};
+    AUTO_BUF lists = {0};
 
     (void)printf("member %s %s\n", r->successor->listed.label,
                  r->successor->is_voter ? "votes"
@@ -291,7 +289,6 @@ static void print_result(const struct replacement *r)
     }
     member_lists_put_warnings(&lists, &r->s);
     (void)fputs(buf_cstr(&lists), stdout);
-    buf_release(&lists);
 }
 
 /* --- steps of both forms --- */
@@ -345,7 +342,7 @@ static int check_successor(const struct replacement *r, struct errmsg *em)
 static void announce(const struct replacement *r)
 {
     Etcd__AuthResponse *answer;
-    struct buf body = {0};
+    AUTO_BUF body = {0};
     struct errmsg ignored;
 
     buf_append_str(&body, "{\"peerURLs\":[");
@@ -356,7 +353,6 @@ static void announce(const struct replacement *r)
                      &ignored) == 0) {
         cluster_free(answer);
     }
-    buf_release(&body);
 }
 
 static int step_with_names(const struct replacement *r, struct errmsg *em)

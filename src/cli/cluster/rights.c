@@ -54,7 +54,7 @@ static int get_list(const struct endpoint *to, bool as_json,
 
 int rights_run(const struct command_line *c, struct errmsg *em)
 {
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     int rc = get_list(&c->to, c->json, &a, em);
 
     if (rc == 0) {
@@ -63,23 +63,20 @@ int rights_run(const struct command_line *c, struct errmsg *em)
     if (rc == 0 && !c->json) {
         print_signers(&c->to);
     }
-    http_answer_release(&a);
     return rc;
 }
 
 static void put_file(struct buf *out, struct bytes user, struct bytes file)
 {
-    char *name = json_field_text(user, "name");
-    char *id = json_field_text(file, "id");
+    AUTO_FREE char *name = json_field_text(user, "name");
+    AUTO_FREE char *id = json_field_text(file, "id");
 
     buf_printf(out, "file %s of %s", id, name);
-    xfree(name);
-    xfree(id);
 }
 
 void rights_put_expiring(const struct endpoint *to, struct buf *out)
 {
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     struct errmsg em;
     struct bytes users = {0};
     struct bytes user;
@@ -104,17 +101,14 @@ void rights_put_expiring(const struct endpoint *to, struct buf *out)
         buf_printf(out, ", and %zu more", n - NAMED_MAX);
     }
     buf_append_str(out, n > 0 ? ")" : "");
-    http_answer_release(&a);
 }
 
 static bool has_text(struct bytes object, const char *field, const char *text)
 {
-    struct buf value = {};
-    bool has = json_field_string(object, field, &value) &&
-               text_is(buf_bytes(&value), text);
+    AUTO_BUF value = {};
 
-    buf_release(&value);
-    return has;
+    return json_field_string(object, field, &value) &&
+           text_is(buf_bytes(&value), text);
 }
 
 static void summarize_logins(struct bytes user, struct user_logins *out)
@@ -137,7 +131,7 @@ static void summarize_logins(struct bytes user, struct user_logins *out)
 int rights_read_logins(const struct endpoint *to, const char *name,
                        struct user_logins *out, struct errmsg *em)
 {
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     int rc = get_list(to, true, &a, em);
     struct bytes users =
         rc == 0 ? json_field(buf_bytes(&a.body), "users") : (struct bytes){};
@@ -149,6 +143,5 @@ int rights_read_logins(const struct endpoint *to, const char *name,
             summarize_logins(user, out);
         }
     }
-    http_answer_release(&a);
     return rc == ERR_NOT_FOUND ? 0 : rc; /* a member of 0.9 has no such list */
 }

@@ -13,14 +13,13 @@
 /* Write a new secret to `file`, and close it. */
 static int fill(struct vfs_file *file)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {0};
 
     secret_generate(&line);
     int rc = vfs_pwrite(file, line.data, line.len, 0);
 
     rc = rc < 0 ? rc : vfs_datasync(file);
     (void)vfs_close(file);
-    buf_release(&line);
     return rc;
 }
 
@@ -55,7 +54,7 @@ static int create(struct vfs *fs, const char *path, struct errmsg *em)
 int secret_run(const struct command_line *c, struct errmsg *em)
 {
     const char *path = c->words[0];
-    struct buf word = {0};
+    AUTO_BUF word = {0};
 
     if (strcmp(path, "-") == 0) {
         return errmsg_text(em, ERR_USAGE,
@@ -74,6 +73,5 @@ int secret_run(const struct command_line *c, struct errmsg *em)
                  "FILE\n"
                  "for your own commands: export RAFTEXAMPLE_SECRET=%s\n",
                  path, buf_cstr(&word));
-    buf_release(&word);
     return 0;
 }

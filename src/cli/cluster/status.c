@@ -227,7 +227,7 @@ static void put_protection(struct buf *b, const struct verdict_protection *p)
 static void put_json(struct buf *b, struct report *r)
 {
     struct verdict *v = &r->v;
-    struct buf line = {0};
+    AUTO_BUF line = {0};
 
     buf_printf(b, "{\"ok\":%s,\"severity\":\"%s\",\"summary\":",
                v->fault == NULL ? "true" : "false",
@@ -249,7 +249,6 @@ static void put_json(struct buf *b, struct report *r)
     buf_append_byte(b, ']');
     verdict_put_advice(b, v);
     buf_append_str(b, "}\n");
-    buf_release(&line);
 }
 
 /* The warnings of members are public, so they name no users. */
@@ -267,8 +266,7 @@ static void name_expiring_logins(struct report *r)
 
 static int print_report(struct report *r, bool is_json, struct errmsg *em)
 {
-    struct buf b = {0};
-    int rc;
+    AUTO_BUF b = {0};
 
     name_expiring_logins(r);
     if (is_json) {
@@ -276,9 +274,7 @@ static int print_report(struct report *r, bool is_json, struct errmsg *em)
     } else {
         put_text(&b, r);
     }
-    rc = key_text_print(&b, em);
-    buf_release(&b);
-    return rc;
+    return key_text_print(&b, em);
 }
 
 /* --- the answer for scripts --- */

@@ -25,8 +25,8 @@ static void put_prefixes(struct buf *b, struct bytes names, uint64_t total)
 {
     struct bytes items = json_field(names, "prefixes");
     struct bytes item;
-    struct buf name = {0};
-    struct buf base64 = {0};
+    AUTO_BUF name = {0};
+    AUTO_BUF base64 = {0};
 
     for (bool is_first = true; json_field_take_item(&items, &item);
          is_first = false) {
@@ -50,8 +50,6 @@ static void put_prefixes(struct buf *b, struct bytes names, uint64_t total)
         key_text_put(b, buf_bytes(&name));
         buf_append_byte(b, '\n');
     }
-    buf_release(&name);
-    buf_release(&base64);
 }
 
 static void put_clients(struct buf *b, const struct node_status *st,
@@ -159,7 +157,7 @@ void status_put_use(struct buf *b, const struct survey *s,
                   "X-Consistency: local\r\n",
     };
     struct endpoint asked = *to;
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     struct errmsg why;
 
     if (s->leader == NULL) {
@@ -171,5 +169,4 @@ void status_put_use(struct buf *b, const struct survey *s,
     } else {
         put_tables(b, s, buf_bytes(&a.body), rc < 0 ? why.text : NULL);
     }
-    http_answer_release(&a);
 }

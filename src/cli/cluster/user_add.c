@@ -178,11 +178,12 @@ static void put_add(struct buf *b, const struct adding *a, const char *name)
 static void print_choices(const struct adding *a,
                           const struct user_rights *held)
 {
-    char *other_name = xasprintf("%.*s-2", SECRET_NAME_MAX - 2, a->name);
+    AUTO_FREE char *other_name =
+        xasprintf("%.*s-2", SECRET_NAME_MAX - 2, a->name);
     struct user_rights none;
-    struct buf grant = {0};
-    struct buf revoke = {0};
-    struct buf b = {0};
+    AUTO_BUF grant = {0};
+    AUTO_BUF revoke = {0};
+    AUTO_BUF b = {0};
 
     user_rights_init(&none, a->c);
     put_change(&grant, a, "grant", &a->named, &none);
@@ -201,17 +202,13 @@ static void print_choices(const struct adding *a,
     user_rights_put_flags(&b, &a->named, &none);
     (void)fprintf(stderr, "%s\n", buf_cstr(&b));
     user_rights_release(&none);
-    buf_release(&grant);
-    buf_release(&revoke);
-    buf_release(&b);
-    xfree(other_name);
 }
 
 /* The cluster refuses other rights, too, but cannot offer the choices. */
 static int check_rights(const struct adding *a, struct errmsg *em)
 {
     bool has_rights = user_rights_has_any(&a->named);
-    struct user_rights held;
+    AUTO(user_rights_release) struct user_rights held = {0};
     int rc = user_rights_read(&held, a->c, em);
 
     if (rc == 0 && !held.exists && !has_rights) {
@@ -228,7 +225,6 @@ static int check_rights(const struct adding *a, struct errmsg *em)
                          "share its rights, and yours differ: run one of the "
                          "choices above");
     }
-    user_rights_release(&held);
     return rc;
 }
 
@@ -264,11 +260,11 @@ static bool has_other_ca(const struct pem_summary *old,
 
     for (struct bytes rest = buf_bytes(&old->ca_names); rest.len > 0;) {
         struct bytes line = text_cut(&rest, '\n');
-        char *name = xasprintf("%.*s", (int)line.len, (const char *)line.data);
+        AUTO_FREE char *name =
+            xasprintf("%.*s", (int)line.len, (const char *)line.data);
 
         found |= !pem_summary_has_ca(new, name) &&
                  !text_starts_with(line, "raftexample ");
-        xfree(name);
     }
     return found;
 }
@@ -280,7 +276,7 @@ static void compare_with_old_file(struct user_file *f,
                                   const struct secret *s)
 {
     struct pem_summary old;
-    struct buf text = {0};
+    AUTO_BUF text = {0};
     bool is_read = text_file_read_raw(f->path, FILE_MAX, &text, NULL) == 0;
 
     pem_summarize(buf_bytes(&text), &old);
@@ -292,7 +288,6 @@ static void compare_with_old_file(struct user_file *f,
         f->replaces && strcmp(f->path, USER_FILE_CA) == 0 &&
         bytes_equal(buf_bytes(&old.ca_names), buf_bytes(&new->ca_names));
     pem_summary_release(&old);
-    buf_release(&text);
 }
 
 static int check_place(struct user_file *f, const struct pem_summary *new,
@@ -342,7 +337,7 @@ static int user_file_prepare(struct user_file *f, const char *path,
                              struct bytes text, const struct secret *s,
                              struct errmsg *em)
 {
-    struct pem_summary new;
+    AUTO(pem_summary_release) struct pem_summary new = {0};
 
     f->path = xstrdup(path);
     pem_summarize(text, &new);
@@ -351,7 +346,6 @@ static int user_file_prepare(struct user_file *f, const char *path,
     if (rc == 0 && !f->is_current) {
         rc = write_temporary(f, text, new.has_key, em);
     }
-    pem_summary_release(&new);
     return rc;
 }
 
@@ -389,7 +383,7 @@ static int collect_cas(struct adding *a, struct errmsg *em)
 {
     const char *path = a->c->to.tls.ca;
     struct pem_summary given;
-    struct buf text = {0};
+    AUTO_BUF text = {0};
     int rc = path == NULL ? 0 : text_file_read_raw(path, MiB, &text, em);
 
     pem_summarize(buf_bytes(&text), &given);
@@ -397,7 +391,6 @@ static int collect_cas(struct adding *a, struct errmsg *em)
         buf_append(&a->own_cas, given.cas.data, given.cas.len);
     }
     pem_summary_release(&given);
-    buf_release(&text);
     return rc;
 }
 
@@ -429,7 +422,7 @@ static void put_login_head(const struct adding *a, struct buf *text)
  * do not work there. So only the URLs tell whose file we would replace. */
 static int check_replaced_file(const struct adding *a, struct errmsg *em)
 {
-    struct login_file old;
+    AUTO(login_file_release) struct login_file old = {0};
     bool is_ours =
         login_file_read(a->own.path, &old, nullptr) < 0 || old.urls.len == 0;
 
@@ -440,7 +433,6 @@ static int check_replaced_file(const struct adding *a, struct errmsg *em)
             is_ours |= text_is(url, a->members.urls.items[i]);
         }
     }
-    login_file_release(&old);
     return is_ours ? 0
                    : errmsg_text(em, -EEXIST,
                                  "%s already exists, and has none of this "
@@ -460,9 +452,9 @@ static int prepare_certificate(struct adding *a, struct errmsg *em)
             a->c->lifetime_s == 0 ? SECRET_END_S : now_s + a->c->lifetime_s,
     };
     uint8_t fingerprint[CERTIFIED_FINGERPRINT];
-    char *path = xasprintf("%s.pem", a->name);
-    struct buf pem = {0};
-    struct buf text = {0};
+    AUTO_FREE char *path = xasprintf("%s.pem", a->name);
+    AUTO_BUF pem = {0};
+    AUTO_BUF text = {0};
 
     secret_issue(secret_of(a), &holder, &pem, fingerprint);
     a->id = user_file_id_of(fingerprint);
@@ -482,9 +474,6 @@ static int prepare_certificate(struct adding *a, struct errmsg *em)
     if (rc == 0 && a->own.replaces) {
         rc = check_replaced_file(a, em);
     }
-    buf_release(&pem);
-    buf_release(&text);
-    xfree(path);
     return rc;
 }
 
@@ -493,7 +482,7 @@ static int prepare_certificate(struct adding *a, struct errmsg *em)
 static int prepare_browser_ca(struct adding *a, struct errmsg *em)
 {
     struct text_set hosts = {0};
-    struct buf text = {0};
+    AUTO_BUF text = {0};
     int rc = user_members_hosts(a->c, &hosts, em);
 
     if (rc == 0) {
@@ -503,7 +492,6 @@ static int prepare_browser_ca(struct adding *a, struct errmsg *em)
                                secret_of(a), em);
     }
     text_set_release(&hosts);
-    buf_release(&text);
     return rc;
 }
 
@@ -524,15 +512,12 @@ static int prepare_password(struct adding *a, struct errmsg *em)
 
 static int prepare_ca(struct adding *a, struct errmsg *em)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {0};
 
     secret_put_cas(secret_of(a), &text);
     buf_append(&text, a->own_cas.data, a->own_cas.len);
-    int rc = user_file_prepare(&a->ca, USER_FILE_CA, buf_bytes(&text),
-                               secret_of(a), em);
-
-    buf_release(&text);
-    return rc;
+    return user_file_prepare(&a->ca, USER_FILE_CA, buf_bytes(&text),
+                             secret_of(a), em);
 }
 
 /* --- the command --- */

@@ -38,14 +38,11 @@ int user_post_name(const struct command_line *c, const char *method,
                    const char *field, const char *name, enum refusal *why,
                    struct errmsg *em)
 {
-    struct buf body = {0};
+    AUTO_BUF body = {0};
 
     user_begin_request(&body, field, name);
     buf_append_byte(&body, '}');
-    int rc = user_post(c, method, &body, why, em);
-
-    buf_release(&body);
-    return rc;
+    return user_post(c, method, &body, why, em);
 }
 
 int user_report_missing(const struct command_line *c, struct errmsg *em)

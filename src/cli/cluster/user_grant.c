@@ -131,12 +131,11 @@ static int grant(struct change *ch, struct errmsg *em)
  * thinks. `what` says why. */
 static int refuse(const struct change *ch, const char *what, struct errmsg *em)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {0};
 
     buf_printf(&line, "%s has:", ch->c->words[1]);
     user_rights_put(&line, &ch->held);
     (void)fprintf(stderr, "%s\n", buf_cstr(&line));
-    buf_release(&line);
     return errmsg_text(em, ERR_REFUSED, "nothing was revoked, because %s",
                        what);
 }
@@ -168,7 +167,7 @@ static bool holds_each(const struct change *ch, const struct prefix_list *list,
     bool holds_all = true;
 
     for (size_t i = 0; i < list->n; i++) {
-        struct user_rights one;
+        AUTO(user_rights_release) struct user_rights one = {0};
         bool holds_part = false;
 
         user_rights_init(&one, ch->c);
@@ -179,7 +178,6 @@ static bool holds_each(const struct change *ch, const struct prefix_list *list,
             holds_part |= p != NULL && p->right == right;
         }
         holds_all &= holds_part;
-        user_rights_release(&one);
     }
     return holds_all;
 }
@@ -234,12 +232,11 @@ static int revoke_rights(struct change *ch, struct errmsg *em)
 
 static void print_rights(const char *title, const struct user_rights *r)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {0};
 
     buf_append_str(&line, title);
     user_rights_put(&line, r);
     (void)puts(buf_cstr(&line));
-    buf_release(&line);
 }
 
 static int check_arguments(const struct command_line *c, bool adds,
@@ -258,7 +255,7 @@ static int check_arguments(const struct command_line *c, bool adds,
 
 static void report(const struct change *ch, bool adds)
 {
-    struct user_rights after;
+    AUTO(user_rights_release) struct user_rights after = {0};
 
     if (adds) {
         after = (struct user_rights){.is_admin = ch->held.is_admin ||
@@ -276,7 +273,6 @@ static void report(const struct change *ch, bool adds)
                  ch->c->words[1]);
     print_rights("  before:", &ch->held);
     print_rights("  now:   ", &after);
-    user_rights_release(&after);
 }
 
 static int run_change(const struct command_line *c, bool adds,

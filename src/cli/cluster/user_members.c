@@ -91,8 +91,8 @@ static bool confirms(const struct command_line *c, const Etcd__Member *m)
                                    .body = "{}",
                                    .silence_ms = AWAIT_MS};
     struct endpoint member = c->to;
-    struct text_set secure = {0};
-    struct http_answer a;
+    AUTO(text_set_release) struct text_set secure = {0};
+    AUTO(http_answer_release) struct http_answer a = {0};
     struct errmsg why;
 
     if (text_starts_with(text_bytes(c->to.url), "https:")) {
@@ -105,17 +105,13 @@ static bool confirms(const struct command_line *c, const Etcd__Member *m)
     struct bytes header = json_field(buf_bytes(&a.body), "header");
     /* A member that refuses the login that we have just removed knows of that.
      */
-    bool is_current = json_field_u64(header, "member_id") == m->id ||
-                      a.refusal == REFUSAL_ENDED;
-
-    http_answer_release(&a);
-    text_set_release(&secure);
-    return is_current;
+    return json_field_u64(header, "member_id") == m->id ||
+           a.refusal == REFUSAL_ENDED;
 }
 
 static void warn_of_member(const Etcd__Member *m)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {0};
 
     text_put_shown(&name, text_bytes(m->name));
     buf_append_str(&name, " at ");
@@ -126,7 +122,6 @@ static void warn_of_member(const Etcd__Member *m)
         "the others, it allows reads of its old data by the old rights, "
         "until it hears from them or you stop it",
         buf_cstr(&name));
-    buf_release(&name);
 }
 
 bool user_members_await(const struct command_line *c,
@@ -167,13 +162,13 @@ static void add_host(struct text_set *hosts, const char *host)
 static void add_reported_hosts(struct text_set *hosts,
                                const struct node_status *st)
 {
-    char *list = json_field_text(buf_bytes(&st->json), "certificate_hosts");
+    AUTO_FREE char *list =
+        json_field_text(buf_bytes(&st->json), "certificate_hosts");
     char *rest = list;
 
     while (rest != NULL) {
         add_host(hosts, strsep(&rest, ","));
     }
-    xfree(list);
 }
 
 static void guess_hosts(struct text_set *hosts, const struct listed_member *m)
@@ -192,7 +187,7 @@ static void guess_hosts(struct text_set *hosts, const struct listed_member *m)
 int user_members_hosts(const struct command_line *c, struct text_set *out,
                        struct errmsg *em)
 {
-    struct survey s;
+    AUTO(survey_release) struct survey s = {0};
     int rc = survey_take(&c->to, SURVEY_MS, &s, em);
 
     /* Every node has these two. They also make sure that the CA is limited for
@@ -206,6 +201,5 @@ int user_members_hosts(const struct command_line *c, struct text_set *out,
             guess_hosts(out, &s.members[i].listed);
         }
     }
-    survey_release(&s);
     return rc;
 }

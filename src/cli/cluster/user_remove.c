@@ -28,7 +28,7 @@ static int remove_file(const struct command_line *c, enum refusal *why,
                        struct errmsg *em)
 {
     uint8_t id[USER_FILE_ID_BYTES];
-    struct buf body = {0};
+    AUTO_BUF body = {0};
 
     if (!parse_file_id(c->file, id)) {
         return errmsg_text(em, ERR_USAGE,
@@ -38,10 +38,7 @@ static int remove_file(const struct command_line *c, enum refusal *why,
     user_begin_request(&body, "name", c->words[1]);
     json_field_put_base64(&body, ",", "file", (struct bytes){id, sizeof(id)});
     buf_append_byte(&body, '}');
-    int rc = user_post(c, "login/remove", &body, why, em);
-
-    buf_release(&body);
-    return rc;
+    return user_post(c, "login/remove", &body, why, em);
 }
 
 /* The cluster keeps the newest file whatever its state, so we look first. */

@@ -28,11 +28,10 @@ static const struct role *role_at(const struct user_rights *r, size_t i)
 
 void user_rights_init(struct user_rights *r, const struct command_line *c)
 {
-    char *name = xasprintf(OWN_ROLE_PREFIX "%s", c->words[1]);
+    AUTO_FREE char *name = xasprintf(OWN_ROLE_PREFIX "%s", c->words[1]);
 
     *r = (struct user_rights){.roles = users_new()};
     r->own = role_named(r, name);
-    xfree(name);
 }
 
 void user_rights_release(struct user_rights *r)
@@ -99,8 +98,8 @@ static int get(const struct command_line *c, const char *target,
                const ProtobufCMessageDescriptor *d, void *out,
                struct errmsg *em)
 {
-    struct buf body = {0};
-    struct http_answer a;
+    AUTO_BUF body = {0};
+    AUTO(http_answer_release) struct http_answer a = {0};
 
     user_begin_request(&body, field, name);
     buf_append_byte(&body, '}');
@@ -113,8 +112,6 @@ static int get(const struct command_line *c, const char *target,
     } else if (a.refusal == REFUSAL_NO_USER || a.refusal == REFUSAL_NO_ROLE) {
         rc = 0;
     }
-    http_answer_release(&a);
-    buf_release(&body);
     return rc;
 }
 

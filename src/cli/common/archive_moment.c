@@ -64,7 +64,7 @@ static void ignore_change(void *arg, const struct kv_change *c, int64_t second,
 int archive_moment_check(struct archive_query q, struct archive_moment at,
                          struct errmsg *em)
 {
-    struct archive_state state = {0};
+    AUTO(archive_state_release) struct archive_state state = {0};
     int rc;
 
     /* We pass the moment in q.since, because q.at must not be later than the
@@ -74,9 +74,7 @@ int archive_moment_check(struct archive_query q, struct archive_moment at,
     q.only_checks_since = true;
     rc = at.second == 0 ? 0 : archive_read(&q, &state, em);
     progress_line_clear();
-    rc = state.is_uncertain ? rc : 0;
-    archive_state_release(&state);
-    return rc;
+    return state.is_uncertain ? rc : 0;
 }
 
 /* --- reading a state, and suggesting others --- */

@@ -149,7 +149,7 @@ static int read_by_name(struct bulk_lookup *l, struct bulk_key *const *keys,
 static int read_page(struct bulk_lookup *l, struct bulk_key *const *keys,
                      size_t n, struct errmsg *em)
 {
-    struct buf after = {0};
+    AUTO_BUF after = {0};
     struct txn_range range =
         range_of(l, keys[0]->name, bulk_name_after(&after, keys[n - 1]->name));
     Etcd__RangeResponse *r;
@@ -169,7 +169,6 @@ static int read_page(struct bulk_lookup *l, struct bulk_key *const *keys,
         rc = read_by_name(l, keys, n, em);
     }
     cluster_free(r);
-    buf_release(&after);
     return rc;
 }
 
@@ -199,8 +198,8 @@ int bulk_lookup_keys(struct bulk_lookup *l, struct bulk_key *const *keys,
 int bulk_lookup_names(struct bulk_lookup *l, struct bytes prefix,
                       bulk_name_cb *cb, struct errmsg *em)
 {
-    struct buf after = {0};
-    struct buf last = {0};
+    AUTO_BUF after = {0};
+    AUTO_BUF last = {0};
     struct txn_range range =
         range_of(l, prefix, key_end_of_prefix(&last, prefix));
     uint64_t n_listed = 0;
@@ -224,7 +223,5 @@ int bulk_lookup_names(struct bulk_lookup *l, struct bytes prefix,
         cluster_free(r);
     }
     progress_line_clear();
-    buf_release(&after);
-    buf_release(&last);
     return rc;
 }

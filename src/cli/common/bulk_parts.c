@@ -237,7 +237,7 @@ const char *bulk_parts_target(const struct bulk_parts *parts)
 static int rehearse(const struct bulk_parts *parts,
                     const struct bulk_part *part, struct errmsg *em)
 {
-    struct buf body = {0};
+    AUTO_BUF body = {0};
     size_t n_conditions = put_txn(&body, &parts->plan, part, true);
     Etcd__TxnResponse *r = nullptr;
     int rc = ERR_TOO_LARGE;
@@ -248,7 +248,6 @@ static int rehearse(const struct bulk_parts *parts,
             buf_cstr(&body), &etcd__txn_response__descriptor, &r, em);
     }
     cluster_free(r);
-    buf_release(&body);
     return rc;
 }
 
@@ -297,14 +296,13 @@ static struct bulk_part next_part(const struct bulk_parts *parts,
 static int refuse_large_key(const struct bulk_parts *parts,
                             const struct bulk_key *k, struct errmsg *em)
 {
-    struct buf shown = {0};
+    AUTO_BUF shown = {0};
 
     key_text_put(&shown, k->name);
     (void)errmsg_text(
         em, ERR_TOO_LARGE, "%.200s, with a value of %s, needs a larger %s",
         buf_cstr(&shown), size_text_of(k->value.len).text,
         parts->is_etcd ? "--max-request-bytes" : "--max-value-size");
-    buf_release(&shown);
     return ERR_TOO_LARGE;
 }
 

@@ -83,12 +83,12 @@ static int test_at(const struct endpoint *to, uint64_t at,
                    struct errmsg *em)
 {
     struct search s = {{.to = to, .at = at, .ctx = &s, .found_cb = test}, true};
-    struct bulk_key **sorted = xmemdup(keys, n * sizeof(struct bulk_key *));
+    AUTO_FREE struct bulk_key **sorted =
+        xmemdup(keys, n * sizeof(struct bulk_key *));
 
     qsort(sorted, n, sizeof(struct bulk_key *), compare_names);
     int rc = bulk_lookup_keys(&s.lookup, sorted, n, em);
 
-    xfree(sorted);
     return rc < 0 ? rc : s.is_true;
 }
 

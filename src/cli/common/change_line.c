@@ -22,7 +22,7 @@ void change_line_release(struct change_line *l)
 
 bool change_line_get_base64(struct buf *out, struct bytes text)
 {
-    struct buf joined = {0};
+    AUTO_BUF joined = {0};
     bool ok;
 
     if (text_find(text, '\n') == NULL) {
@@ -34,7 +34,6 @@ bool change_line_get_base64(struct buf *out, struct bytes text)
         }
     }
     ok = text_get_base64(out, buf_bytes(&joined));
-    buf_release(&joined);
     return ok;
 }
 

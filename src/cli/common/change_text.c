@@ -79,14 +79,13 @@ static void put_author(struct buf *b, const struct change_line *l)
 void change_text_add_name(char *list, size_t size, struct bytes name)
 {
     size_t len = strlen(list);
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     text_put_quoted(&b, name);
     if (len + 2 + b.len < size && strstr(list, buf_cstr(&b)) == NULL) {
         (void)snprintf(list + len, size - len, "%s%s", len > 0 ? ", " : "",
                        buf_cstr(&b));
     }
-    buf_release(&b);
 }
 
 /* --- values before and after a change --- */
@@ -355,7 +354,7 @@ void change_text_put_colored(struct buf *b, const struct change_line *l,
                              struct change_time *last)
 {
     const char *color = !l->has_value ? RED : !l->has_before ? GREEN : "";
-    struct buf plain = {0};
+    AUTO_BUF plain = {0};
 
     change_text_put(&plain, l, last);
     for (struct bytes rest = buf_bytes(&plain); rest.len > 0;) {
@@ -367,5 +366,4 @@ void change_text_put_colored(struct buf *b, const struct change_line *l,
                 : text_starts_with(rest, "    + ") ? GREEN
                                                    : "";
     }
-    buf_release(&plain);
 }

@@ -94,7 +94,7 @@ static int by_content(const void *a, const void *b)
 static size_t *number_lines(const struct text *a, const struct text *b)
 {
     size_t n = a->n + b->n;
-    struct numbered_line *all = xcalloc(n, sizeof(*all));
+    AUTO_FREE struct numbered_line *all = xcalloc(n, sizeof(*all));
     size_t *numbers = xcalloc(n, sizeof(*numbers));
     size_t end;
 
@@ -116,7 +116,6 @@ static size_t *number_lines(const struct text *a, const struct text *b)
             numbers[all[i].at] = from + 1;
         }
     }
-    xfree(all);
     return numbers;
 }
 
@@ -253,7 +252,7 @@ static void compare_middle(struct script *s, const struct text *a,
                            const struct text *b)
 {
     size_t *numbers = number_lines(a, b);
-    struct search *found = xcalloc(1, sizeof(*found));
+    AUTO_FREE struct search *found = xcalloc(1, sizeof(*found));
     struct position at = {0, 0};
     ptrdiff_t i = 0;
     ptrdiff_t j = 0;
@@ -280,7 +279,6 @@ static void compare_middle(struct script *s, const struct text *a,
     }
     release_known(&found->x);
     release_known(&found->y);
-    xfree(found);
 }
 
 static struct script make_script(const struct text *a, const struct text *b)

@@ -34,7 +34,7 @@ void undo_advice_begin(struct buf *b, const struct command_line *c)
 
 static void put_name(struct buf *b, struct bytes name)
 {
-    struct buf shown = {0};
+    AUTO_BUF shown = {0};
 
     key_text_put(&shown, name);
     if (text_starts_with(name, "-")) {
@@ -45,7 +45,6 @@ static void put_name(struct buf *b, struct bytes name)
     } else {
         buf_printf(b, " %s", buf_cstr(&shown)); /* already quoted */
     }
-    buf_release(&shown);
 }
 
 void undo_advice_put_key(struct buf *b, struct bytes key)

@@ -10,8 +10,8 @@ int write_right_explain(const struct command_line *c, int rc, struct errmsg *em)
     if (rc != ERR_PERMISSION_DENIED || c->to.login_file == nullptr) {
         return rc;
     }
-    struct buf user = {};
-    struct buf grant = {};
+    AUTO_BUF user = {};
+    AUTO_BUF grant = {};
 
     text_put_shown(&user, buf_bytes(&c->to.login_file->pem.holder));
     text_put_shell_word(&grant, buf_cstr(&user));
@@ -22,7 +22,5 @@ int write_right_explain(const struct command_line *c, int rc, struct errmsg *em)
     (void)errmsg_add_advice(
         em, 0, ": ask an administrator to run raftexample user grant %s",
         buf_cstr(&grant));
-    buf_release(&user);
-    buf_release(&grant);
     return rc;
 }

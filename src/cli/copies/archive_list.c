@@ -193,15 +193,12 @@ static void add_runs(struct entry *e, const struct run *run)
 
 static bool has_bad_file(const struct run_set *runs)
 {
-    struct buf problems = {0};
+    AUTO_BUF problems = {0};
 
     for (size_t i = 0; i < runs->n; i++) {
         run_print_problems(runs->items[i], &problems);
     }
-    bool has = problems.len > 0;
-
-    buf_release(&problems);
-    return has;
+    return problems.len > 0;
 }
 
 /* Reading the last state has returned `rc`. Return whether that shows a fault,
@@ -278,13 +275,13 @@ static bool put_history(struct buf *b, const struct command_line *c,
 static bool print_histories(const struct command_line *c,
                             struct catalog *catalog)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {0};
     bool must_verify = c->verify;
     size_t n_damaged;
     bool is_sound;
 
     do {
-        struct runs all;
+        AUTO(runs_release) struct runs all = {0};
 
         runs_find(catalog, &all);
         n_damaged = catalog->n_damaged;
@@ -299,11 +296,9 @@ static bool print_histories(const struct command_line *c,
                 is_sound &= put_history(&b, c, &all, &all.items[i]);
             }
         }
-        runs_release(&all);
     } while (catalog->n_damaged > n_damaged);
     progress_line_clear();
     (void)fputs(buf_cstr(&b), stdout);
-    buf_release(&b);
     return is_sound;
 }
 
@@ -328,13 +323,12 @@ static int list_catalog(const struct command_line *c, struct catalog *catalog,
 
 int archive_run(const struct command_line *c, struct errmsg *em)
 {
-    struct catalog catalog;
+    AUTO(catalog_release) struct catalog catalog = {0};
     int rc =
         catalog_open(vfs_posix(), NULL, c->keys, c->words[0], &catalog, em);
 
     catalog.meter = &progress_line;
     rc = rc < 0 ? rc : list_catalog(c, &catalog, em);
     (void)fprintf(stderr, "%s", buf_cstr(&catalog.notes));
-    catalog_release(&catalog);
     return rc;
 }

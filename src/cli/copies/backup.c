@@ -182,7 +182,7 @@ static int receive(struct backup *b, struct errmsg *em)
         .on_body = process_piece,
         .ctx = b,
     };
-    struct http_answer answer;
+    AUTO(http_answer_release) struct http_answer answer = {0};
     int rc;
 
     b->refusal = REFUSAL_OTHER;
@@ -196,7 +196,6 @@ static int receive(struct backup *b, struct errmsg *em)
         b->refusal = answer.refusal;
     }
     progress_line_clear();
-    http_answer_release(&answer);
     return rc;
 }
 
@@ -208,7 +207,7 @@ static void print_cluster_name(const struct endpoint *from)
 {
     static const char begin[] = "\nraftexample_cluster_info{name=";
     const struct http_call c = {.method = "GET", .target = "/metrics"};
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     struct json_reader r;
     struct errmsg em;
     const char *label = NULL;
@@ -223,7 +222,6 @@ static void print_cluster_name(const struct endpoint *from)
         }
         json_release(&r);
     }
-    http_answer_release(&a);
 }
 
 /* --- the command "backup" --- */
@@ -340,12 +338,11 @@ static void report_stored(const struct endpoint *from)
     const struct http_call c = {.method = "POST",
                                 .target = "/v3/maintenance/backup-stored",
                                 .body = "{}"};
-    struct http_answer answer;
+    AUTO(http_answer_release) struct http_answer answer = {0};
     struct errmsg ignored;
     int rc = cluster_call(from, &c, &answer, &ignored);
 
     (void)rc;
-    http_answer_release(&answer);
 }
 
 int backup_run(const struct command_line *c, struct errmsg *em)

@@ -54,7 +54,7 @@ static void put_json(struct buf *b, const struct source *s)
 
 static int check_backup(struct source *s, struct errmsg *em)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     s->needs_history = true;
     int rc = source_read(s, em);
@@ -64,7 +64,6 @@ static int check_backup(struct source *s, struct errmsg *em)
     }
     (s->c->json ? put_json : put_text)(&b, s);
     (void)fputs(buf_cstr(&b), stdout);
-    buf_release(&b);
     return 0;
 }
 

@@ -190,7 +190,7 @@ int backup_keep_last(const char *dir, const char *path,
     }
     struct vfs_names names = {0};
     struct depot *d = NULL;
-    struct kept *others;
+    AUTO_FREE struct kept *others = NULL;
     size_t n_others = 0;
     int result = depot_open(dir, vfs_posix(), NULL, &d, em);
 
@@ -220,6 +220,5 @@ int backup_keep_last(const char *dir, const char *path,
     }
     vfs_names_release(&names);
     depot_close(d);
-    xfree(others);
     return result;
 }

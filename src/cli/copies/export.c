@@ -54,7 +54,7 @@ static int pass_line(void *ctx, struct bytes line, struct errmsg *em)
  * `line`. Returns false if the line has no key. */
 static bool put_after_field(struct buf *fields, struct bytes line)
 {
-    struct change_line l;
+    AUTO(change_line_release) struct change_line l = {0};
     bool has_key;
 
     change_line_init(&l);
@@ -64,7 +64,6 @@ static bool put_after_field(struct buf *fields, struct bytes line)
         text_put_base64(fields, buf_bytes(&l.key));
         buf_append_str(fields, "\"}\r\n");
     }
-    change_line_release(&l);
     return has_key;
 }
 

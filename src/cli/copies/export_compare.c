@@ -47,8 +47,8 @@ static bool has_kind(const struct folder_entry *e, const struct stat *st)
 static int find_names(struct comparison *c, const struct folder_entry *folder)
 {
     int fd = disk_open_folder(c->f, text_bytes(folder->name));
-    struct buf names = {};
-    struct buf path = {};
+    AUTO_BUF names = {};
+    AUTO_BUF path = {};
     int rc = fd < 0 ? fd : disk_read_names(fd, ".", &names);
 
     for (struct bytes rest = buf_bytes(&names); rest.len > 0;) {
@@ -65,8 +65,6 @@ static int find_names(struct comparison *c, const struct folder_entry *folder)
         }
     }
     disk_close(fd);
-    buf_release(&names);
-    buf_release(&path);
     return rc == -ENOENT ? 0 : rc;
 }
 
@@ -74,13 +72,11 @@ static int find_names(struct comparison *c, const struct folder_entry *folder)
 static bool is_as_planned(const struct folder_entry *e, const struct place *p,
                           const struct stat *st)
 {
-    struct buf content = {0};
-    bool is_equal = (uint64_t)st->st_size == e->planned_size &&
-                    disk_read_file(p->parent, p->name, &content) == 0 &&
-                    crc32c(0, content.data, content.len) == e->planned_crc;
+    AUTO_BUF content = {0};
 
-    buf_release(&content);
-    return is_equal;
+    return (uint64_t)st->st_size == e->planned_size &&
+           disk_read_file(p->parent, p->name, &content) == 0 &&
+           crc32c(0, content.data, content.len) == e->planned_crc;
 }
 
 /* Check that an entry of the list still exists. If somebody has replaced it,
@@ -112,7 +108,7 @@ static int look_at(struct comparison *c, struct folder_entry *e)
 static bool can_clear(struct comparison *c, struct buf *name)
 {
     struct folder_entry *e = folder_tree_find(c->tree, buf_bytes(name));
-    struct buf names = {};
+    AUTO_BUF names = {};
     bool ok;
 
     if (e == nullptr || !e->is_ours) {
@@ -135,7 +131,6 @@ static bool can_clear(struct comparison *c, struct buf *name)
         buf_append(name, part.data, part.len);
         ok = can_clear(c, name);
     }
-    buf_release(&names);
     return ok;
 }
 
@@ -166,7 +161,7 @@ static void clear_name(struct comparison *c, const struct folder_entry *e,
                        const struct stat *st)
 {
     const struct folder_entry *taker = e->is_on_disk ? e : find_twin(c, e, st);
-    struct buf name = {};
+    AUTO_BUF name = {};
 
     if (taker != nullptr) {
         buf_append(&name, taker->name, without_slash(taker).len);
@@ -181,7 +176,6 @@ static void clear_name(struct comparison *c, const struct folder_entry *e,
                           "it is from an export: move it away"
                         : NOT_OURS);
     }
-    buf_release(&name);
 }
 
 /* --- the entries that the keys need --- */
@@ -189,14 +183,11 @@ static void clear_name(struct comparison *c, const struct folder_entry *e,
 static bool has_value(const struct folder_entry *e, const struct place *p,
                       const struct stat *st)
 {
-    struct buf content = {0};
-    bool is_equal =
-        (uint64_t)st->st_size == e->len &&
-        disk_read_file(p->parent, p->name, &content) == 0 &&
-        bytes_equal(buf_bytes(&content), (struct bytes){e->value, e->len});
+    AUTO_BUF content = {0};
 
-    buf_release(&content);
-    return is_equal;
+    return (uint64_t)st->st_size == e->len &&
+           disk_read_file(p->parent, p->name, &content) == 0 &&
+           bytes_equal(buf_bytes(&content), (struct bytes){e->value, e->len});
 }
 
 /* Whoever may read an executable file may also run it. */

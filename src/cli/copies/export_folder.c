@@ -97,7 +97,7 @@ static int remove_stage(struct writing *w, struct folder_entry *e)
 static int find_staged(struct writing *w, const struct folder_entry *e)
 {
     struct folder_entry *home = e->parent;
-    struct buf path = {};
+    AUTO_BUF path = {};
     int rc = 0;
 
     while (home->is_missing) {
@@ -111,9 +111,7 @@ static int find_staged(struct writing *w, const struct folder_entry *e)
         home->has_stage = rc == 0;
     }
     buf_append_str(&path, e->name + strlen(home->name));
-    rc = rc < 0 ? rc : place_find(&w->staged, w->f, buf_cstr(&path));
-    buf_release(&path);
-    return rc;
+    return rc < 0 ? rc : place_find(&w->staged, w->f, buf_cstr(&path));
 }
 
 /* --- step 3: making the new files --- */

@@ -166,13 +166,12 @@ void folder_tree_check(struct folder_tree *t)
             e->is_folder && e->is_wanted ? folder_tree_find(t, name) : nullptr;
 
         if (file != nullptr && file->is_wanted) {
-            struct buf why = {0};
+            AUTO_BUF why = {0};
 
             buf_append_str(&why, "it is also a folder, with keys such as ");
             text_put_shown(&why, text_bytes(t->prefix));
             text_put_shown(&why, name_of(example_in(t, i)));
             folder_tree_add_problem(t, t->prefix, name, buf_cstr(&why));
-            buf_release(&why);
         }
     }
 }
@@ -182,7 +181,7 @@ void folder_tree_check(struct folder_tree *t)
 static int refuse_prefix(const struct folder_tree *t, struct bytes listed,
                          struct errmsg *em)
 {
-    struct buf shown = {0};
+    AUTO_BUF shown = {0};
 
     text_put_shown(&shown, listed);
     (void)errmsg_text(em, ERR_REFUSED,
@@ -190,7 +189,6 @@ static int refuse_prefix(const struct folder_tree *t, struct bytes listed,
                       "delete: correct the prefix, or give each prefix a "
                       "folder of its own",
                       buf_cstr(&shown), t->prefix);
-    buf_release(&shown);
     return ERR_REFUSED;
 }
 
@@ -223,20 +221,19 @@ struct log_position folder_tree_listed_position(const struct folder_tree *t,
 {
     struct bytes line = text_cut(&list, '\n');
     struct log_position position = {};
-    struct buf prefix = {};
+    AUTO_BUF prefix = {};
 
     if (pair_json_get_key(&prefix, text_cut(&line, '\t')) &&
         text_is(buf_bytes(&prefix), t->prefix)) {
         (void)log_position_parse(line, &position);
     }
-    buf_release(&prefix);
     return position;
 }
 
 int folder_tree_read_list(struct folder_tree *t, struct bytes list,
                           struct errmsg *em)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {0};
     int rc = 0;
 
     for (size_t line = 1; rc == 0 && list.len > 0; line++) {
@@ -254,7 +251,6 @@ int folder_tree_read_list(struct folder_tree *t, struct bytes list,
             rc = refuse_prefix(t, buf_bytes(&name), em);
         }
     }
-    buf_release(&name);
     return rc;
 }
 
@@ -282,11 +278,10 @@ void folder_tree_put_list(const struct folder_tree *t, bool has_missing,
         }
         buf_append_byte(list, '\n');
         if (e->was_executable || e->is_executable) {
-            char *mark = xasprintf("%s" FOLDER_MARK, e->name);
+            AUTO_FREE char *mark = xasprintf("%s" FOLDER_MARK, e->name);
 
             put_name(list, mark);
             buf_append_byte(list, '\n');
-            xfree(mark);
         }
     }
 }

@@ -317,7 +317,7 @@ static void print_notes(const struct import_notes *n)
  * but people who come from consul-template will want files. */
 static void warn_unless_files(const struct import *im)
 {
-    struct folder_tree t;
+    AUTO(folder_tree_release) struct folder_tree t = {0};
     size_t skip = strlen(target_of(im));
 
     folder_tree_init(&t, target_of(im));
@@ -335,7 +335,6 @@ static void warn_unless_files(const struct import *im)
             "warning: export --into cannot write these keys as files:\n%s",
             buf_cstr(&t.problems));
     }
-    folder_tree_release(&t);
 }
 
 /* --- making and showing the plan --- */
@@ -461,7 +460,7 @@ static void put_question(struct buf *b, const struct import *im)
 
 static int show_and_confirm(const struct import *im, struct errmsg *em)
 {
-    struct buf question = {0};
+    AUTO_BUF question = {0};
 
     if (!im->c->yes) {
         put_question(&question, im);
@@ -478,7 +477,6 @@ static int show_and_confirm(const struct import *im, struct errmsg *em)
     } else if (rc == 0 && must_ask && !terminal_confirm(buf_cstr(&question))) {
         rc = errmsg_text(em, ERR_REFUSED, "import cancelled: no keys were set");
     }
-    buf_release(&question);
     return rc;
 }
 
@@ -486,8 +484,8 @@ static int show_and_confirm(const struct import *im, struct errmsg *em)
 
 static int carry_out(struct import *im, struct errmsg *em)
 {
-    struct buf summary = {0};
-    struct buf changed = {};
+    AUTO_BUF summary = {0};
+    AUTO_BUF changed = {};
     int rc = make_parts(im, em);
 
     rc = rc < 0 ? rc : show_and_confirm(im, em);
@@ -502,8 +500,6 @@ static int carry_out(struct import *im, struct errmsg *em)
         print_summary(im, &summary);
         (void)fputs(buf_cstr(&changed), stderr);
     }
-    buf_release(&summary);
-    buf_release(&changed);
     return rc;
 }
 

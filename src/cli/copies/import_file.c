@@ -112,12 +112,11 @@ static void take_foreign(void *ctx, const struct json_member *m)
 /* Decode the base64 text in `b` in place. */
 static bool decode(struct buf *b)
 {
-    struct buf text = *b;
+    AUTO_BUF text = *b;
     bool ok;
 
     *b = (struct buf){0};
     ok = change_line_get_base64(b, buf_bytes(&text));
-    buf_release(&text);
     return ok;
 }
 
@@ -184,7 +183,7 @@ static const char *check_format(struct reading *g, const struct foreign *f)
 static void note_resemblance(struct reading *g, const uint8_t *at)
 {
     const struct change_line *l = &g->line;
-    struct buf decoded = {0};
+    AUTO_BUF decoded = {0};
 
     g->is_unlike_consul =
         g->is_unlike_consul || g->format != FORMAT_OURS || g->n_items == 0 ||
@@ -195,7 +194,6 @@ static void note_resemblance(struct reading *g, const uint8_t *at)
         text_is_utf8(buf_bytes(&decoded))) {
         g->encoded_text = at;
     }
-    buf_release(&decoded);
 }
 
 static int take_key(struct reading *g, const struct foreign *f,
@@ -306,7 +304,7 @@ static void skip_between_values(struct json_reader *r)
 
 static int read_values(struct reading *g, struct bytes text)
 {
-    struct json_reader r;
+    AUTO(json_release) struct json_reader r = {0};
     int rc = 0;
 
     json_init(&r, text, NULL);
@@ -320,7 +318,6 @@ static int read_values(struct reading *g, struct bytes text)
     if (rc < 0 && r.what != NULL) {
         rc = refuse(g, r.p, NOT_JSON, r.what);
     }
-    json_release(&r);
     return rc;
 }
 

@@ -40,11 +40,10 @@ struct ancestor {
 /* Report an error about the current file. */
 static int fail(const struct walk *w, int rc, const char *why)
 {
-    struct buf shown = {0};
+    AUTO_BUF shown = {0};
 
     text_put_shown(&shown, buf_bytes(&w->path));
     (void)errmsg_text(w->em, rc, "%s", buf_cstr(&shown));
-    buf_release(&shown);
     return errmsg_add_advice(w->em, rc, ": %s", why);
 }
 
@@ -126,12 +125,9 @@ static int take_file(struct walk *w, const uv_stat_t *st)
  * or else we would import each file three times. */
 static bool is_kubernetes_mount(struct walk *w)
 {
-    char *path = vfs_join(buf_cstr(&w->path), "..data");
+    AUTO_FREE char *path = vfs_join(buf_cstr(&w->path), "..data");
     uv_stat_t st;
-    bool is_mount = get_stat(path, false, &st) == 0 && S_ISLNK(st.st_mode);
-
-    xfree(path);
-    return is_mount;
+    return get_stat(path, false, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
 static int take_entry(struct walk *w, const struct ancestor *parent);

@@ -86,7 +86,7 @@ bool import_prune_is_whole_name(const struct import_prune *p, struct bytes key)
 int import_prune_check_neighbour(const struct import_prune *p, struct bytes key,
                                  struct errmsg *em)
 {
-    struct buf shown = {0};
+    AUTO_BUF shown = {0};
 
     if (import_prune_is_whole_name(p, key)) {
         return 0;
@@ -96,6 +96,5 @@ int import_prune_check_neighbour(const struct import_prune *p, struct bytes key,
                       "--prune %s would also delete %.200s, so nothing was "
                       "changed: to prune only the folder, use --prune %s/",
                       p->typed, buf_cstr(&shown), p->typed);
-    buf_release(&shown);
     return ERR_REFUSED;
 }

@@ -51,7 +51,7 @@ static void put_diff(struct buf *b, const struct bulk_key *k)
 
 static void put_json(struct buf *b, const struct bulk_key *k)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {0};
 
     pair_json_put_member(&line, '{', "key", k->name);
     buf_printf(&line, ",\"action\":\"%s\"", action_names[k->action]);
@@ -66,7 +66,6 @@ static void put_json(struct buf *b, const struct bulk_key *k)
     }
     buf_append_str(&line, import_key_is_newer(k) ? ",\"newer\":true}" : "}");
     key_text_put_json(b, buf_bytes(&line));
-    buf_release(&line);
 }
 
 /* Show the change of a mark as one of its file's mode. That goes without saying
@@ -93,7 +92,7 @@ static bool is_left_to_holder(const struct import_plan *p,
 
 static void print_leased(const struct import_plan *p)
 {
-    struct buf b = {};
+    AUTO_BUF b = {};
 
     for (size_t i = 0; i < p->n_keys; i++) {
         if (is_left_to_holder(p, p->keys[i])) {
@@ -103,7 +102,6 @@ static void print_leased(const struct import_plan *p)
         }
     }
     (void)fputs(buf_cstr(&b), stderr);
-    buf_release(&b);
 }
 
 static int flush(struct buf *b, bool is_for_stdout, struct errmsg *em)

@@ -57,7 +57,7 @@ static const struct bulk_key *find_rival(const struct import_plan *p,
                                          struct bytes name)
 {
     const struct bulk_key *rival = nullptr;
-    struct buf folder = {};
+    AUTO_BUF folder = {};
 
     for (size_t len = 1; len < name.len && rival == nullptr; len++) {
         if (name.data[len] == '/') {
@@ -70,7 +70,6 @@ static const struct bulk_key *find_rival(const struct import_plan *p,
          rival == nullptr && is_below(p, i, buf_bytes(&folder)); i++) {
         rival = p->keys[i]->is_in_input ? p->keys[i] : nullptr;
     }
-    buf_release(&folder);
     return rival;
 }
 
@@ -88,7 +87,7 @@ static void on_listed(void *plan, struct bytes name)
 /* If we may not list the keys, any file may have a mark. */
 static void add_all_marks(struct import_plan *p)
 {
-    struct buf mark = {};
+    AUTO_BUF mark = {};
 
     for (size_t i = 0; i < p->n_sorted; i++) {
         const struct bulk_key *k = p->keys[i];
@@ -100,7 +99,6 @@ static void add_all_marks(struct import_plan *p)
             import_plan_add_found(p, buf_bytes(&mark));
         }
     }
-    buf_release(&mark);
 }
 
 int import_tree_list(struct import_plan *p, struct bulk_lookup *l,
@@ -128,8 +126,8 @@ static int check_rival(const struct import_plan *p, const struct bulk_key *k,
     bool stays = !k->is_in_input && k->action == BULK_SPARE && !k->has_lease &&
                  !import_key_is_mark(p, k);
     const struct bulk_key *rival = stays ? find_rival(p, k->name) : nullptr;
-    struct buf both = {};
-    struct buf prefix = {};
+    AUTO_BUF both = {};
+    AUTO_BUF prefix = {};
 
     if (rival == nullptr) {
         return 0;
@@ -145,8 +143,6 @@ static int check_rival(const struct import_plan *p, const struct bulk_key *k,
         "that key with raftexample del, or all keys that the "
         "folder lacks with --prune %s",
         buf_cstr(&both), buf_cstr(&prefix));
-    buf_release(&both);
-    buf_release(&prefix);
     return ERR_REFUSED;
 }
 

@@ -77,7 +77,7 @@ static void put_scope(struct buf *b, const struct import_plan *p)
 static void print_command(const struct import_plan *p, uint64_t to,
                           uint64_t until)
 {
-    struct buf command = {0};
+    AUTO_BUF command = {0};
 
     undo_advice_begin(&command, p->c);
     buf_printf(&command, " --to %" PRIu64, to);
@@ -87,7 +87,6 @@ static void print_command(const struct import_plan *p, uint64_t to,
     buf_append_str(&command, " --yes");
     put_scope(&command, p);
     (void)fprintf(stderr, "  %s\n", buf_cstr(&command));
-    buf_release(&command);
 }
 
 /* Other clients may have written between our parts, and a single undo would

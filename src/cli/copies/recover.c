@@ -266,16 +266,14 @@ static void put_proposed_flags(const struct old_member *old,
                                struct buf *out)
 {
     const char *url = roster_url(&saved->roster, old->id);
-    char *cluster =
+    AUTO_FREE char *cluster =
         xasprintf("%" PRIu64 "=%s", old->id, url != NULL ? url : "PEER-URL");
-    char *dir = vfs_join(old->data_dir, SAVED_FOLDER);
+    AUTO_FREE char *dir = vfs_join(old->data_dir, SAVED_FOLDER);
 
     buf_printf(out, " --id %" PRIu64 " --cluster", old->id);
     text_put_shell_word(out, cluster);
     buf_append_str(out, " --data-dir");
     text_put_shell_word(out, dir);
-    xfree(dir);
-    xfree(cluster);
 }
 
 /* Append the command that salvages the intact data. If the operator gave the
@@ -306,8 +304,8 @@ static void put_exchange(const struct old_member *old, const struct options *o,
                          struct buf *out)
 {
     const char *const old_dirs[] = {old->wal_dir, old->snap_dir};
-    char *saved = vfs_join(old->data_dir, SAVED_FOLDER);
-    char *damaged = vfs_join(old->data_dir, DAMAGED_FOLDER);
+    AUTO_FREE char *saved = vfs_join(old->data_dir, SAVED_FOLDER);
+    AUTO_FREE char *damaged = vfs_join(old->data_dir, DAMAGED_FOLDER);
 
     if (o->id == old->id && strcmp(o->data_dir, saved) == 0) {
         buf_append_str(
@@ -328,8 +326,6 @@ static void put_exchange(const struct old_member *old, const struct options *o,
         text_put_shell_word(out, old->data_dir);
         buf_append_str(out, "\n");
     }
-    xfree(damaged);
-    xfree(saved);
 }
 
 /* --- damaged files --- */
@@ -385,8 +381,8 @@ static void offer_salvage(const struct command_line *l, bool has_member,
                           const char *archive, const struct old_member *old,
                           struct errmsg *em)
 {
-    struct offline_state s;
-    struct buf text = {0};
+    AUTO(offline_state_release) struct offline_state s = {0};
+    AUTO_BUF text = {0};
     struct errmsg why;
 
     buf_printf(&text, "raftexample recover: %s\n", em->text);
@@ -412,8 +408,6 @@ static void offer_salvage(const struct command_line *l, bool has_member,
         put_salvage_command(l, has_member, old, &s, &text);
     }
     (void)fputs(buf_cstr(&text), stderr);
-    buf_release(&text);
-    offline_state_release(&s);
 }
 
 /* Call this if the command failed before reading any files. We check whether
@@ -469,7 +463,7 @@ static int create_member(const struct command_line *l, const struct options *o,
                             .is_recovery = true,
                             .is_survivor = roster_size(&s->roster) > 1,
                             .meter = &progress_line};
-    struct buf text = {0};
+    AUTO_BUF text = {0};
     int rc;
 
     /* Describe the old state first, because writing the new cluster increases
@@ -492,7 +486,6 @@ static int create_member(const struct command_line *l, const struct options *o,
         (void)fputs(buf_cstr(&text), stdout);
     }
     original_release(&c.original);
-    buf_release(&text);
     return rc;
 }
 
@@ -592,7 +585,7 @@ static int await_answer(struct vfs_file **files, struct buf *answer)
 static int request_in_place(const struct command_line *c,
                             struct vfs_file **files, struct errmsg *em)
 {
-    struct buf answer = {0};
+    AUTO_BUF answer = {0};
     int rc = send_request(c, files);
 
     if (rc == 0) {
@@ -614,7 +607,6 @@ static int request_in_place(const struct command_line *c,
         em->text[0] = '\0';
         rc = ERR_INVALID;
     }
-    buf_release(&answer);
     return rc;
 }
 
@@ -626,11 +618,10 @@ static int recover_in_place(const struct command_line *c, struct errmsg *em)
     int rc = 0;
 
     for (size_t i = 0; i <= SEAT_REQUEST && rc == 0; i++) {
-        char *path = vfs_join(dir, names[i]);
+        AUTO_FREE char *path = vfs_join(dir, names[i]);
 
         rc = vfs_open(vfs_posix(), path, VFS_READ | VFS_WRITE, &files[i]);
         rc = rc < 0 ? errmsg_set(em, rc, "open %s", path) : 0;
-        xfree(path);
     }
     if (rc == -ENOENT || (rc == 0 && !vfs_is_locked(files[SEAT_LOCK]))) {
         rc = errmsg_text(em, ERR_NOT_FOUND,

@@ -47,7 +47,7 @@ static void remove_logins(const struct source *s, const struct last_users *last,
 static int read_without_removed(struct source *s, bool has_secret,
                                 struct buf *removed, struct errmsg *em)
 {
-    struct last_users last;
+    AUTO(last_users_release) struct last_users last = {0};
     struct errmsg why;
     int last_rc = last_users_read(&s->query, &last, &why);
     int rc = source_read(s, em);
@@ -61,7 +61,6 @@ static int read_without_removed(struct source *s, bool has_secret,
                                ". To restore all logins of that moment, add "
                                "--old-logins");
     }
-    last_users_release(&last);
     return rc;
 }
 
@@ -196,7 +195,7 @@ static void list_logins(const struct source *s, struct buf *out)
 
 static void put_logins(const struct source *s, struct buf *out)
 {
-    struct buf list = {0};
+    AUTO_BUF list = {0};
 
     list_logins(s, &list);
     if (list.len > 0) {
@@ -208,7 +207,6 @@ static void put_logins(const struct source *s, struct buf *out)
                        : "",
                    buf_cstr(&list));
     }
-    buf_release(&list);
 }
 
 /* Unlike an archive, a backup does not know which of its logins were removed
@@ -301,8 +299,8 @@ static int write_member(const struct source *s, const struct options *o,
         .original = s->state.original,
         .meter = &progress_line,
     };
-    struct buf moment = {0};
-    struct buf next = {0};
+    AUTO_BUF moment = {0};
+    AUTO_BUF next = {0};
 
     memcpy(c.parent.cluster, s->state.cluster, sizeof(c.parent.cluster));
     describe(s, &moment);
@@ -320,15 +318,13 @@ static int write_member(const struct source *s, const struct options *o,
     if (rc == 0) {
         new_cluster_report(&c, o);
     }
-    buf_release(&moment);
-    buf_release(&next);
     return rc;
 }
 
 static int restore_member(const struct command_line *c, const struct options *o,
                           struct errmsg *em)
 {
-    struct buf removed = {0};
+    AUTO_BUF removed = {0};
     struct source s;
     int rc = new_cluster_check(o, em);
 
@@ -345,7 +341,6 @@ static int restore_member(const struct command_line *c, const struct options *o,
     rc = rc < 0 ? rc : confirm_logins(&s, em);
     rc = rc < 0 ? rc : service_dirs_make(c, o, em);
     rc = rc < 0 ? rc : write_member(&s, o, buf_bytes(&removed), em);
-    buf_release(&removed);
     source_close(&s);
     return rc;
 }
@@ -363,7 +358,7 @@ static int write_snapshot(const struct source *s, struct bytes removed,
         .needs_auth = s->backup.needs_auth,
         .meter = &progress_line,
     };
-    struct buf b = {0};
+    AUTO_BUF b = {0};
     int rc = etcd_snapshot_write(s->state.store, &db, path, em);
 
     progress_line_clear();
@@ -379,7 +374,6 @@ static int write_snapshot(const struct source *s, struct bytes removed,
                        "flags: etcdutl snapshot restore");
     text_put_shell_word(&b, path);
     (void)puts(buf_cstr(&b));
-    buf_release(&b);
     return 0;
 }
 
@@ -401,22 +395,20 @@ static int check_snapshot_flags(const struct command_line *c, struct errmsg *em)
 
 static int restore_snapshot(const struct command_line *c, struct errmsg *em)
 {
-    struct buf removed = {0};
+    AUTO_BUF removed = {0};
     struct source s;
     int rc = check_snapshot_flags(c, em);
 
     if (rc < 0) {
         return rc;
     }
-    char *dir = vfs_parent(c->etcd_snapshot);
+    AUTO_FREE char *dir = vfs_parent(c->etcd_snapshot);
 
     source_open(&s, c);
     s.scratch_dir = dir;
     rc = read_state(&s, false, &removed, em);
     rc = rc < 0 ? rc : write_snapshot(&s, buf_bytes(&removed), em);
-    buf_release(&removed);
     source_close(&s);
-    xfree(dir);
     return rc;
 }
 

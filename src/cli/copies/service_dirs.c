@@ -21,13 +21,12 @@
 
 static bool is_empty(const char *dir)
 {
-    struct vfs_names names;
+    AUTO(vfs_names_release) struct vfs_names names = {0};
     bool has_files = vfs_list_sorted(vfs_posix(), dir, &names) < 0;
 
     for (size_t i = 0; i < names.n; i++) {
         has_files |= strcmp(names.names[i], "lost+found") != 0;
     }
-    vfs_names_release(&names);
     return !has_files;
 }
 

@@ -161,7 +161,7 @@ static void on_open(struct server_fixed *node, const char *url)
 {
     const struct view *v = container_of(node, struct view, node);
     char at[TIME_TEXT_ZONE_SIZE];
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     buf_printf(&b, "%s/ shows ", url);
     if (v->source.query.at.second != 0) {
@@ -182,7 +182,6 @@ static void on_open(struct server_fixed *node, const char *url)
     put_logins(v, url, &b);
     (void)puts(buf_cstr(&b));
     (void)fflush(stdout);
-    buf_release(&b);
 }
 
 /* Read the requested state, and also the history if the archive is small. */
@@ -221,7 +220,7 @@ int view_run(const struct command_line *c, struct errmsg *em)
     /* We never free this, because a worker thread may still be reading the
      * history when the process exits. */
     static struct view v;
-    struct options o;
+    AUTO(options_release) struct options o = {0};
     int rc = ERR_USAGE;
 
     if (server_fixed_options(c->host == NULL ? "127.0.0.1" : c->host,
@@ -242,6 +241,5 @@ int view_run(const struct command_line *c, struct errmsg *em)
         o.cluster_name = name == NULL || name[0] == '\0' ? NULL : name;
         rc = server_fixed_run(&v.node, &o, &command_logger);
     }
-    options_release(&o);
     return rc;
 }

@@ -17,12 +17,11 @@
 static int finish(const struct source *s, struct errmsg *em)
 {
     int rc = fflush(stdout) != 0 ? errmsg_set(em, -errno, "stdout") : 0;
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     source_describe(s, &b);
     (void)fprintf(stderr, "raftexample %s: %s\n", s->c->command->name,
                   buf_cstr(&b));
-    buf_release(&b);
     return rc;
 }
 

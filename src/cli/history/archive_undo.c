@@ -257,13 +257,12 @@ static struct point ask_point(const struct endpoint *to)
         .fields = "Accept: application/vnd.raftexample.use+json\r\n",
     };
     struct point p = {0};
-    struct http_answer answer;
+    AUTO(http_answer_release) struct http_answer answer = {0};
     struct errmsg em;
 
     if (cluster_call(to, &call, &answer, &em) == 0) {
         p = point_in(buf_bytes(&answer.body));
     }
-    http_answer_release(&answer);
     return p;
 }
 

@@ -186,7 +186,7 @@ static int announce(const struct source *s, struct errmsg *em)
 {
     Etcd__StatusResponse *st;
     char id[17]; /* a backup's longer cluster id starts with this */
-    struct buf b = {0};
+    AUTO_BUF b = {0};
     int rc = cluster_status(&s->c->to, &st, em);
 
     if (rc < 0) {
@@ -200,7 +200,6 @@ static int announce(const struct source *s, struct errmsg *em)
         buf_printf(&b, ", of another cluster (%s)", s->state.cluster);
     }
     (void)fprintf(stderr, "raftexample undo: %s\n", buf_cstr(&b));
-    buf_release(&b);
     return 0;
 }
 

@@ -68,14 +68,14 @@ static int take_version(void *ctx, struct bytes line, struct errmsg *em)
 
 static int read_versions(struct blame *b, const char *at, struct errmsg *em)
 {
-    struct buf fields = {0};
+    AUTO_BUF fields = {0};
     struct http_call call = {.method = "GET",
                              .target = "/",
                              .field = "X-Revision",
                              .success = SUCCESS_LIST,
                              .on_line = take_version,
                              .ctx = b};
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     int rc;
 
     buf_append_str(&fields, "Accept: application/x-ndjson\r\n"
@@ -93,8 +93,6 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
         rc = errmsg_text(em, ERR_NOT_FOUND, "%s: there is no such key%s",
                          b->c->prefix, at == NULL ? "" : " at this moment");
     }
-    http_answer_release(&a);
-    buf_release(&fields);
     return rc;
 }
 
@@ -155,7 +153,7 @@ static int read_value(const struct blame *b, size_t i, struct buf *out,
 static int find_writers(const struct blame *b, struct line_blame *lines,
                         size_t *last, struct errmsg *em)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {0};
     int rc = 0;
 
     for (*last = 0; rc == 0 && lines->n_open > 0 && *last + 1 < b->n &&
@@ -168,7 +166,6 @@ static int find_writers(const struct blame *b, struct line_blame *lines,
         }
     }
     progress_line_clear();
-    buf_release(&value);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -200,7 +197,7 @@ static void put_writer(struct buf *b, const struct version *writer,
     struct bytes by = writer == NULL || writer->by.len == 0
                           ? text_bytes("-")
                           : buf_bytes(&writer->by);
-    struct buf time = {0};
+    AUTO_BUF time = {0};
 
     if (writer == NULL) {
         ASSERT(oldest != NULL);
@@ -209,7 +206,6 @@ static void put_writer(struct buf *b, const struct version *writer,
     put_time(&time, writer == NULL ? oldest : writer, writer == NULL);
     buf_printf(b, "%-*s  %-*.*s  ", w->time, buf_cstr(&time), w->by,
                (int)by.len, (const char *)by.data);
-    buf_release(&time);
 }
 
 /* Append a line as JSON. If `writer` is NULL, we leave out the time, revision
@@ -281,7 +277,7 @@ static int print_lines(const struct blame *b, const struct line_blame *lines,
 static int blame_value(struct blame *b, struct errmsg *em)
 {
     struct line_blame lines;
-    struct buf text = {0};
+    AUTO_BUF text = {0};
     size_t last;
     int rc;
 
@@ -302,7 +298,6 @@ static int blame_value(struct blame *b, struct errmsg *em)
         }
         line_blame_release(&lines);
     }
-    buf_release(&text);
     return rc;
 }
 

@@ -49,7 +49,7 @@ static int get_times(const struct endpoint *to, struct times *out,
                      struct errmsg *em)
 {
     const struct http_call call = {.method = "GET", .target = "/times"};
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     int rc = cluster_call(to, &call, &a, em);
 
     *out = (struct times){0};
@@ -61,7 +61,6 @@ static int get_times(const struct endpoint *to, struct times *out,
     } else if (a.status / 100 == 4 && a.status != 408 && a.status != 429) {
         rc = 0;
     }
-    http_answer_release(&a);
     return rc;
 }
 
@@ -70,16 +69,13 @@ static int get_times(const struct endpoint *to, struct times *out,
  * that the age could mean. */
 static bool accepts_age(const struct endpoint *to, const char *age)
 {
-    char *fields = xasprintf("X-Revision: %s\r\n", age);
+    AUTO_FREE char *fields = xasprintf("X-Revision: %s\r\n", age);
     const struct http_call call = {
         .method = "GET", .target = "/-", .fields = fields};
-    struct http_answer a;
-    bool ok = http_call(to, &call, &a, NULL) == 0 &&
-              (a.status == 200 || a.status == 404);
+    AUTO(http_answer_release) struct http_answer a = {0};
 
-    http_answer_release(&a);
-    xfree(fields);
-    return ok;
+    return http_call(to, &call, &a, NULL) == 0 &&
+           (a.status == 200 || a.status == 404);
 }
 
 /* Parse a relative time such as 10m or 14:02, using the member's clock. We
@@ -379,7 +375,7 @@ static bool is_sent_as_path(const struct command_line *c)
 
 static void put_prefix_field(struct buf *b, const struct command_line *c)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {0};
 
     if (c->is_exact) {
         key_text_get(&name, history_prefix(c));
@@ -387,7 +383,6 @@ static void put_prefix_field(struct buf *b, const struct command_line *c)
         buf_append_str(&name, history_prefix(c));
     }
     key_put_prefix_field(b, buf_bytes(&name));
-    buf_release(&name);
 }
 
 int history_call(const struct command_line *c, const struct http_call *call,
@@ -395,16 +390,14 @@ int history_call(const struct command_line *c, const struct http_call *call,
 {
     struct http_call with = *call;
     const char *prefix = history_prefix(c);
-    struct buf fields = {0};
+    AUTO_BUF fields = {0};
     int rc;
 
     with.success = SUCCESS_LIST;
     with.target = "/";
     if (is_sent_as_path(c)) {
         with.target = key_put_path(&fields, text_bytes(prefix));
-        rc = cluster_call(&c->to, &with, a, em);
-        buf_release(&fields);
-        return rc;
+        return cluster_call(&c->to, &with, a, em);
     }
     buf_append_str(&fields, call->fields);
     put_prefix_field(&fields, c);
@@ -420,7 +413,6 @@ int history_call(const struct command_line *c, const struct http_call *call,
         with.fields = buf_cstr(&fields);
         rc = cluster_call(&c->to, &with, a, em);
     }
-    buf_release(&fields);
     return rc;
 }
 
@@ -430,12 +422,11 @@ bool history_has_keys(const struct command_line *c)
         .method = "GET",
         .fields = "Accept: application/x-ndjson\r\nX-Limit: 1\r\n",
     };
-    struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {0};
     struct errmsg em;
     bool has_none = history_prefix(c)[0] != '\0' &&
                     history_call(c, &call, &a, &em) == 0 && !a.has_body;
 
-    http_answer_release(&a);
     return !has_none;
 }
 
@@ -463,13 +454,12 @@ int history_call_and_print(const struct command_line *c, const char *method,
         .on_line = history_print,
         .ctx = p,
     };
-    struct http_answer a;
+    AUTO(http_answer_release) struct http_answer a = {0};
     int rc = history_call(c, &call, &a, em);
 
     if (rc == 0) {
         (void)text_get_u64(buf_bytes(&a.field), UINT64_MAX, revision);
     }
-    http_answer_release(&a);
     return rc;
 }
 

@@ -42,15 +42,12 @@ static void put_scope(struct buf *b, const struct undo *u)
  * counts them. check_for_typo needs these counts. */
 static int count_changes(struct undo *u, struct errmsg *em)
 {
-    struct history_printer p;
+    AUTO(history_printer_release) struct history_printer p = {0};
     uint64_t revision;
-    int rc;
 
     history_printer_init(&p, false, 0);
     p.only_key = buf_bytes(&u->key);
-    rc = history_list(u->c, &u->period, &p, &revision, em);
-    history_printer_release(&p);
-    return rc;
+    return history_list(u->c, &u->period, &p, &revision, em);
 }
 
 /* Send the undo to a member of the cluster. Implements undo.request. */

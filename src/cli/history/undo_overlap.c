@@ -68,12 +68,11 @@ static void print_choice(const struct undo *u, const char *meaning,
                          void (*put_name)(struct buf *b, struct bytes name),
                          struct bytes name)
 {
-    struct buf command = {0};
+    AUTO_BUF command = {0};
 
     put_command(&command, u);
     put_name(&command, name);
     (void)fprintf(stderr, "for %s:\n  %s\n", meaning, buf_cstr(&command));
-    buf_release(&command);
 }
 
 static void print_choices(const struct overlap *o)
@@ -97,20 +96,17 @@ static void print_choices(const struct overlap *o)
 
 static int refuse(const struct overlap *o, struct errmsg *em)
 {
-    struct buf others = {0};
+    AUTO_BUF others = {0};
 
     key_text_put(&others, buf_bytes(&o->longer));
     if (o->n_longer > 1) {
         buf_printf(&others, " and %" PRIu64 " more", o->n_longer - 1);
     }
     print_choices(o);
-    int rc = errmsg_text(em, ERR_REFUSED,
-                         "nothing was undone, because this name may or may not "
-                         "include %s: run one of the commands above",
-                         buf_cstr(&others));
-
-    buf_release(&others);
-    return rc;
+    return errmsg_text(em, ERR_REFUSED,
+                       "nothing was undone, because this name may or may not "
+                       "include %s: run one of the commands above",
+                       buf_cstr(&others));
 }
 
 int undo_overlap_check(struct undo *u, struct errmsg *em)

@@ -43,7 +43,7 @@ struct key_command {
  * writes. A real etcd has no undo, so there we only print the warning. */
 static void print_loss(const struct key_command *cmd)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     if (cmd->revision == 0 || cmd->is_for_good ||
         real_etcd_is_at(&cmd->c->to)) {
@@ -61,7 +61,6 @@ static void print_loss(const struct key_command *cmd)
     }
     (void)fprintf(stderr, "%s: %s; to undo this, run:\n  %s\n", cmd->shown,
                   cmd->loss, buf_cstr(&b));
-    buf_release(&b);
 }
 
 /* Set up the state for the command's key or prefix, call `run` on it, and print
@@ -296,7 +295,7 @@ static int report_empty_list(struct key_command *cmd, struct errmsg *em)
 static int list_only_key(struct listing *l, bool has_sizes, struct errmsg *em)
 {
     Etcd__RangeResponse *r;
-    struct buf line = {0};
+    AUTO_BUF line = {0};
     int rc = key_get(&l->cmd->c->to, l->cmd->key, &r, em);
 
     if (rc < 0 || r == NULL) {
@@ -309,7 +308,6 @@ static int list_only_key(struct listing *l, bool has_sizes, struct errmsg *em)
     buf_printf(&line, ",\"revision\":%" PRIi64, kv->mod_revision);
     buf_printf(&line, has_sizes ? ",\"size\":%zu}" : "}", kv->value.len);
     rc = list_key(l, buf_bytes(&line), em);
-    buf_release(&line);
     cluster_free(r);
     return rc < 0 ? rc : 1;
 }
@@ -321,7 +319,7 @@ static int list_name(struct listing *l, bool has_sizes, struct http_call call,
                      struct http_answer *a, struct errmsg *em)
 {
     int n_listed = list_only_key(l, has_sizes, em);
-    struct buf folder = {0};
+    AUTO_BUF folder = {0};
 
     buf_append(&folder, l->cmd->key.data, l->cmd->key.len);
     buf_append_byte(&folder, '/');
@@ -329,7 +327,6 @@ static int list_name(struct listing *l, bool has_sizes, struct http_call call,
     int rc = key_call_prefix(&l->cmd->c->to, buf_bytes(&folder), call, a, em);
 
     a->has_body |= n_listed > 0;
-    buf_release(&folder);
     return n_listed < 0 ? n_listed : rc;
 }
 
@@ -338,7 +335,7 @@ static int list_keys(struct key_command *cmd, struct errmsg *em)
     const struct command_line *c = cmd->c;
     /* A script gets only the keys, unless it asks for sizes with --folders. */
     bool has_sizes = c->folders || (!c->json && uv_guess_handle(1) == UV_TTY);
-    struct buf after = {0}; /* folder rows, printed after the keys */
+    AUTO_BUF after = {0}; /* folder rows, printed after the keys */
     struct listing l = {.cmd = cmd, .table = c->folders ? &cmd->out : &after};
     const struct http_call call = {
         .method = "GET",
@@ -366,7 +363,6 @@ static int list_keys(struct key_command *cmd, struct errmsg *em)
     http_answer_release(&a);
     change_line_release(&l.line);
     buf_release(&l.name);
-    buf_release(&after);
     return rc;
 }
 
@@ -496,7 +492,7 @@ static int put_key(struct key_command *cmd, struct errmsg *em)
 {
     const char *word = cmd->c->words[2];
     struct key_write w = {.is_deletion = false};
-    struct buf value;
+    AUTO_BUF value = {0};
     int rc = begin_write(cmd, &w, em);
 
     buf_init(&value, VALUE_SIZE_LIMIT);
@@ -518,7 +514,6 @@ static int put_key(struct key_command *cmd, struct errmsg *em)
         (void)fputs("note: curl finds only keys that begin with a slash\n",
                     stderr);
     }
-    buf_release(&value);
     return rc;
 }
 

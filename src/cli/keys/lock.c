@@ -37,10 +37,10 @@ struct locking {
 
 static void say(struct locking *l, const char *what, const char *detail)
 {
-    char *text = xasprintf("%s %s%s", buf_cstr(&l->shown), what, detail);
+    AUTO_FREE char *text =
+        xasprintf("%s %s%s", buf_cstr(&l->shown), what, detail);
 
     error_text_print(l->c->to.long_text, "raftexample lock", text);
-    xfree(text);
 }
 
 static void on_wait(void *ctx, const char *why, const char *whom)

@@ -72,10 +72,10 @@ struct service {
 
 static void say(struct service *s, const char *what, const char *detail)
 {
-    char *text = xasprintf("%s %s%s", buf_cstr(&s->shown), what, detail);
+    AUTO_FREE char *text =
+        xasprintf("%s %s%s", buf_cstr(&s->shown), what, detail);
 
     error_text_print(s->c->to.long_text, "raftexample register", text);
-    xfree(text);
 }
 
 static void enter(struct service *s, enum standing standing, const char *what,
@@ -207,7 +207,7 @@ static void refuse_check(struct service *s, const char *why)
 static void run_round(struct service *s)
 {
     uint64_t began_ms = platform_uptime_ms();
-    struct buf why = {0};
+    AUTO_BUF why = {0};
     enum check_result result = s->c->check == NULL
                                    ? CHECK_PASSED
                                    : check_run(&s->check, s->ttl_ms / 3, &why);
@@ -225,7 +225,6 @@ static void run_round(struct service *s)
         withdraw(s, buf_cstr(&why));
     }
     s->has_checked = true;
-    buf_release(&why);
 }
 
 /* --- between rounds --- */

@@ -242,7 +242,7 @@ static int run_and_wait(struct follower *f, struct errmsg *em)
 static int watch_and_run(const struct command_line *c, struct errmsg *em)
 {
     struct follower f = {.c = c};
-    struct buf name = {0};
+    AUTO_BUF name = {0};
     int rc = 0;
 
     if (c->json) {
@@ -271,7 +271,6 @@ static int watch_and_run(const struct command_line *c, struct errmsg *em)
         }
     }
     roaming_release(&f.cluster);
-    buf_release(&name);
     return rc;
 }
 

@@ -38,7 +38,8 @@ static int begin_addition(struct call *c)
 {
     const struct raftnode *rn = c->m->host.node;
     const char *before = roster_url(raftnode_roster(rn), c->id);
-    char *url = member_url(c->m, text_bytes((const char *)c->data), &c->why);
+    AUTO_FREE char *url =
+        member_url(c->m, text_bytes((const char *)c->data), &c->why);
     int rc = ERR_INVALID;
 
     if (c->id == 0 || c->id >= RAFT_LOCAL_APPLY_THREAD) {
@@ -51,7 +52,6 @@ static int begin_addition(struct call *c)
         c->proceed = before == NULL ? begin_to_probe : c->proceed;
         rc = begin_change(c, REQUEST_ADD_MEMBER, url);
     }
-    xfree(url);
     return rc;
 }
 

@@ -291,7 +291,7 @@ static void on_broken(struct host *h, const char *why)
 /* A member has no status page, so only its log can show this warning. */
 static void log_full_disk(struct etcdraft_member *m)
 {
-    struct warning_list list = {0};
+    AUTO(warning_list_release) struct warning_list list = {0};
 
     raftnode_warn_of_full_disk(m->host.node, &list);
     if (list.n > 0 && !m->is_disk_full) {
@@ -300,7 +300,6 @@ static void log_full_disk(struct etcdraft_member *m)
         log_info(&m->lg, "the disk has space again, and writes continue");
     }
     m->is_disk_full = list.n > 0;
-    warning_list_release(&list);
 }
 
 static void on_upkeep(struct host *h)

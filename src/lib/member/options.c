@@ -35,8 +35,9 @@ static const char *scheme_of(const struct etcdraft_member *m)
 char *member_url(const struct etcdraft_member *m, struct bytes address,
                  const char **why)
 {
-    char *text = xasprintf("%s://%.*s", scheme_of(m), (int)address.len,
-                           (const char *)address.data);
+    AUTO_FREE char *text =
+        xasprintf("%s://%.*s", scheme_of(m), (int)address.len,
+                  (const char *)address.data);
     char *url = NULL;
     struct addr a;
 
@@ -46,7 +47,6 @@ char *member_url(const struct etcdraft_member *m, struct bytes address,
     } else if ((url = host_check_url(NULL, text_bytes(text))) == NULL) {
         *why = "the address does not have the form HOST:PORT";
     }
-    xfree(text);
     return url;
 }
 
@@ -270,11 +270,10 @@ int member_read_options(struct etcdraft_member *m, struct errmsg *em)
     rc = rc < 0 ? rc : read_listen(m, em);
     rc = rc < 0 ? rc : check_protection(m, em);
     if (rc == 0) {
-        char *dir = member_absolute(o->dir);
+        AUTO_FREE char *dir = member_absolute(o->dir);
 
         m->wal_dir = vfs_join(dir, "wal");
         m->snap_dir = vfs_join(dir, "snap");
-        xfree(dir);
     }
     o->election_ms = o->election_ms == 0 ? ELECTION_MS : o->election_ms;
     o->request_ms = o->request_ms == 0 ? REQUEST_MS : o->request_ms;

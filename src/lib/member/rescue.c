@@ -86,7 +86,8 @@ static int write_content(const struct rescue_state *s, struct vfs_file *file)
 int rescue_write_backup(struct vfs *fs, const char *path,
                         const struct rescue_state *s, struct errmsg *em)
 {
-    char *part = xasprintf("%s.%" PRIu64 ".part", path, raftnode_id(s->node));
+    AUTO_FREE char *part =
+        xasprintf("%s.%" PRIu64 ".part", path, raftnode_id(s->node));
     struct vfs_file *file;
     int rc = vfs_open(fs, part, VFS_WRITE | VFS_CREATE | VFS_TRUNC | VFS_BULK,
                       &file);
@@ -104,7 +105,6 @@ int rescue_write_backup(struct vfs *fs, const char *path,
                           why != NULL ? why : err_str(rc));
         (void)vfs_unlink(fs, part);
     }
-    xfree(part);
     return rc;
 }
 
@@ -267,13 +267,10 @@ int rescue_recover(const struct rescue *r, struct errmsg *em)
 static bool is_log_unused(const struct persist_options *d)
 {
     struct wal_options wo = {.fs = d->fs, .dir = d->wal_dir};
-    struct recovery rec;
-    bool is_unused = recovery_inspect(&wo, NULL, &rec, NULL) == 0 &&
-                     rec.replay.entries.len == 0 &&
-                     rec.replay.hs.term <= RESTORED_TERM;
+    AUTO(recovery_release) struct recovery rec = {0};
 
-    recovery_release(&rec);
-    return is_unused;
+    return recovery_inspect(&wo, NULL, &rec, NULL) == 0 &&
+           rec.replay.entries.len == 0 && rec.replay.hs.term <= RESTORED_TERM;
 }
 
 /* Return whether delete_files should delete the file `name`. */
@@ -319,19 +316,17 @@ static bool has_failed_restore(const struct persist_options *d)
  * it. */
 static int delete_files(struct vfs *fs, const char *dir, struct errmsg *em)
 {
-    struct vfs_names files = {0};
+    AUTO(vfs_names_release) struct vfs_names files = {0};
     int rc = vfs_list_sorted(fs, dir, &files);
 
     for (size_t i = files.n; i > 0 && rc == 0; i--) {
         if (is_data_file(files.names[i - 1])) {
-            char *path = vfs_join(dir, files.names[i - 1]);
+            AUTO_FREE char *path = vfs_join(dir, files.names[i - 1]);
 
             rc = vfs_unlink(fs, path);
             rc = rc < 0 ? rc : vfs_sync_names(fs, dir, NULL);
-            xfree(path);
         }
     }
-    vfs_names_release(&files);
     return rc < 0 && rc != -ENOENT
                ? errmsg_set(em, rc, "delete the files in %s", dir)
                : 0;
@@ -363,7 +358,7 @@ static int read_content(void *ctx, int (*sink)(void *arg, struct bytes piece),
                         void *arg)
 {
     const struct reader *r = ctx;
-    uint8_t *piece = xmalloc(PIECE_SIZE);
+    AUTO_FREE uint8_t *piece = xmalloc(PIECE_SIZE);
     int rc = 0;
 
     for (uint64_t off = r->begin; off < r->end && rc == 0; off += PIECE_SIZE) {
@@ -374,7 +369,6 @@ static int read_content(void *ctx, int (*sink)(void *arg, struct bytes piece),
              : (size_t)n < len ? ERR_EOF
                                : sink(arg, (struct bytes){piece, len});
     }
-    xfree(piece);
     return rc;
 }
 

@@ -98,14 +98,13 @@ static void send_probe(struct http_client *client)
     char hello[HELLO_TEXT_SIZE];
 
     hello_print(&(struct hello){.takes = CLUSTER_LEVEL_COMMANDS}, hello);
-    char *fields = xasprintf(HELLO_FIELD ": %s\r\n", hello);
+    AUTO_FREE char *fields = xasprintf(HELLO_FIELD ": %s\r\n", hello);
     struct http_request r = {.method = "GET",
                              .target = PATH_PROBING,
                              .fields = fields,
                              .read_timeout_ms = ROLL_CALL_MS};
 
     http_fetch(client, &r, ANSWER_MAX, on_end);
-    xfree(fields);
 }
 
 static void maybe_send_probe(struct roll_call *c, const char *url)

@@ -26,7 +26,7 @@ struct member_tls {
 
 static void close_tls(void *ctx)
 {
-    struct member_tls *t = ctx;
+    AUTO_FREE struct member_tls *t = ctx;
 
     tls_free(t->tls);
     cert_watch_release(&t->ends);
@@ -34,7 +34,6 @@ static void close_tls(void *ctx)
     xfree(t->key);
     xfree(t->ca);
     xfree(t->secret);
-    xfree(t);
 }
 
 static uint64_t now_s(void)

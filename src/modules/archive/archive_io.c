@@ -121,10 +121,10 @@ int archive_io_read_notes(struct archive_io *s, struct archive_io_notes *out,
  * missing. */
 static int check_share(const struct archive_io *s, struct errmsg *em)
 {
-    char *path = vfs_join(s->depot->location, s->cluster);
+    AUTO_FREE char *path = vfs_join(s->depot->location, s->cluster);
     enum vfs_kind kind;
     int rc = s->was_there ? vfs_stat(s->fs, path, &kind) : 0;
-    struct buf word = {0};
+    AUTO_BUF word = {0};
 
     text_put_shell_word(&word, path);
     if (rc == -ENOENT) {
@@ -138,8 +138,6 @@ static int check_share(const struct archive_io *s, struct errmsg *em)
     } else if (rc < 0) {
         (void)errmsg_set(em, rc, "%s", path);
     }
-    buf_release(&word);
-    xfree(path);
     return rc;
 }
 
@@ -213,7 +211,7 @@ static int list_folders(const struct archive_io *s, const char *folder,
 int archive_io_check_keys(const struct archive_io *s, struct errmsg *em)
 {
     struct depot_listing clusters = {0};
-    struct depot_listing folders = {0};
+    AUTO(depot_listing_release) struct depot_listing folders = {0};
     int rc = list_folders(s, s->cluster, &folders, em);
 
     if (rc == 0 && folders.n == 0) { /* see check_keys_of_others */
@@ -224,7 +222,6 @@ int archive_io_check_keys(const struct archive_io *s, struct errmsg *em)
         rc = list_folders(s, clusters.items[i].name, &folders, em);
     }
     depot_listing_release(&clusters);
-    depot_listing_release(&folders);
     return rc;
 }
 
@@ -287,7 +284,7 @@ void archive_io_compress(const struct archive_io *s, struct buf *body,
         is_tight || s->backlog_percent < QUICK_PERCENT ? GZIP_SMALL
         : s->backlog_percent < STORED_PERCENT          ? GZIP_QUICK
                                                        : GZIP_STORED;
-    struct buf text = {0};
+    AUTO_BUF text = {0};
     struct line l;
 
     while (line_unpack(&lines, &l)) {
@@ -303,16 +300,14 @@ void archive_io_compress(const struct archive_io *s, struct buf *body,
             buf_reset(&text);
         }
     }
-    buf_release(&text);
 }
 
 static struct depot_upload *create(const struct archive_io *s,
                                    const struct own_file *file)
 {
-    char *name = archive_file_name(s->folder, &file->f);
+    AUTO_FREE char *name = archive_file_name(s->folder, &file->f);
     struct depot_upload *u = depot_create(s->depot, name);
 
-    xfree(name);
     return u;
 }
 
@@ -332,13 +327,12 @@ static struct depot_upload *begin_changes(const struct archive_io *s,
                                           struct bytes head)
 {
     struct depot_upload *u = create(s, file);
-    struct buf member = {0};
+    AUTO_BUF member = {0};
 
     gzip_append(&member, head, GZIP_SMALL);
     append(u, file, buf_bytes(&member));
     file->head_len = member.len;
     file->crc = 0;
-    buf_release(&member);
     return u;
 }
 
@@ -366,20 +360,18 @@ int archive_io_put_changes(struct archive_io *s, struct own_file *file,
 static int get_part(const struct archive_io *s, struct own_file *part,
                     struct buf *b, struct errmsg *em)
 {
-    char *name = archive_file_name(s->folder, &part->f);
+    AUTO_FREE char *name = archive_file_name(s->folder, &part->f);
     int rc = depot_get(s->depot, name, b, em);
 
     if (rc == ERR_TOO_LARGE || rc == ERR_DAMAGED || rc == ERR_ARCHIVE_KEY ||
         (rc == 0 && ((int64_t)b->len != part->f.size ||
                      crc32c(0, b->data + part->head_len,
                             b->len - part->head_len) != part->crc))) {
-        char *stored = encryption_other_name(s->depot, name);
+        AUTO_FREE char *stored = encryption_other_name(s->depot, name);
 
         part->f.size = 0;
         rc = errmsg_set(em, ERR_DAMAGED, "%s/%s", s->depot->location, stored);
-        xfree(stored);
     }
-    xfree(name);
     return rc;
 }
 
@@ -419,7 +411,7 @@ static int put_backup(struct gzip_writer *gzip,
                       const struct raft_snapshot *snap, struct errmsg *em)
 {
     struct backup_hash *hash = backup_hash_begin();
-    uint8_t *chunk = xmalloc(CHUNK_BYTES);
+    AUTO_FREE uint8_t *chunk = xmalloc(CHUNK_BYTES);
     int rc = 0;
 
     backup_put_head(snap->whole_len, chunk);
@@ -437,7 +429,6 @@ static int put_backup(struct gzip_writer *gzip,
     }
     backup_hash_end(hash, chunk);
     (void)gzip_put(gzip, (struct bytes){chunk, BACKUP_HASH});
-    xfree(chunk);
     return rc;
 }
 
@@ -466,12 +457,10 @@ int archive_io_put_base(const struct archive_io *s, struct own_file *file,
 static int try_deletion(const struct archive_io *s, const struct own_file *due,
                         struct errmsg *em)
 {
-    char *name = due != NULL ? archive_file_name(s->folder, &due->f)
-                             : vfs_join(s->folder, "deletion-test");
-    int rc = depot_delete(s->depot, name, em);
+    AUTO_FREE char *name = due != NULL ? archive_file_name(s->folder, &due->f)
+                                       : vfs_join(s->folder, "deletion-test");
 
-    xfree(name);
-    return rc;
+    return depot_delete(s->depot, name, em);
 }
 
 /* Search for expired files. `due` is passed on to try_deletion. */
@@ -510,7 +499,7 @@ static int delete_listed(const struct archive_io *s,
 int archive_io_delete(const struct archive_io *s, const struct own_file *files,
                       size_t n, struct archive_io_expiry *x, struct errmsg *em)
 {
-    struct expired_files expired = {0};
+    AUTO(expired_files_release) struct expired_files expired = {0};
     int rc = 0;
     /* If we cannot save the time, we still delete files and report the error
      * afterwards. The cause may be a full disk. */
@@ -524,15 +513,13 @@ int archive_io_delete(const struct archive_io *s, const struct own_file *files,
     }
     rc = rc < 0 ? rc : delete_listed(s, &expired.own, x, em);
     for (size_t i = 0; rc == 0 && i < n; i++) {
-        char *name = archive_file_name(s->folder, &files[i].f);
+        AUTO_FREE char *name = archive_file_name(s->folder, &files[i].f);
 
         rc = depot_delete(s->depot, name, em);
-        xfree(name);
     }
     if (rc == 0) {
         x->leftovers_rc =
             delete_listed(s, &expired.leftovers, x, &x->leftovers_em);
     }
-    expired_files_release(&expired);
     return rc < 0 ? rc : noted;
 }

@@ -160,7 +160,7 @@ static int check_keys_in_use(const struct archive *a, struct archive_job *job)
 {
     int64_t began = archive_folder_second(a->folder);
     int64_t readable = 0;
-    struct archive_files files;
+    AUTO(archive_files_release) struct archive_files files = {0};
     int rc = 0;
 
     archive_files_parse(&a->listing, &files);
@@ -179,7 +179,6 @@ static int check_keys_in_use(const struct archive *a, struct archive_job *job)
             rc = encryption_refuse_folder(job->io.depot, f->name, &job->em);
         }
     }
-    archive_files_release(&files);
     return rc;
 }
 
@@ -398,10 +397,9 @@ static void add_own_files(const struct archive *a, uint64_t since,
 {
     for (size_t i = 0; i < a->n_files; i++) {
         if (a->files[i].n_listings >= since) {
-            char *name = archive_file_name(a->folder, &a->files[i].f);
+            AUTO_FREE char *name = archive_file_name(a->folder, &a->files[i].f);
 
             depot_listing_add(l, name, a->files[i].f.size);
-            xfree(name);
         }
     }
     depot_listing_sort(l);
@@ -410,16 +408,12 @@ static void add_own_files(const struct archive *a, uint64_t since,
 /* Return whether a restore would work from this process's files alone. */
 static bool has_own_base(const struct archive *a)
 {
-    struct depot_listing l = {0};
-    struct archive_files files;
+    AUTO(depot_listing_release) struct depot_listing l = {0};
+    AUTO(archive_files_release) struct archive_files files = {0};
 
     add_own_files(a, 0, &l);
     archive_files_parse(&l, &files);
-    bool has = archive_files_have_base(&files, archive_written(a));
-
-    archive_files_release(&files);
-    depot_listing_release(&l);
-    return has;
+    return archive_files_have_base(&files, archive_written(a));
 }
 
 static void check_keys(void *arg)
@@ -470,13 +464,12 @@ static struct archive_file *find_own(const struct archive *a,
                                      const struct archive_files *files,
                                      const struct own_file *own)
 {
-    char *name = archive_file_name(a->folder, &own->f);
+    AUTO_FREE char *name = archive_file_name(a->folder, &own->f);
     struct archive_file *f =
         files->n == 0
             ? NULL
             : bsearch(name, files->items, files->n, sizeof(*f), compare_name);
 
-    xfree(name);
     return f;
 }
 
@@ -700,10 +693,9 @@ static void take_stock(struct archive *a)
     for (size_t i = a->listing.n; i-- > 0;) {
         if (archive_file_parse(a->listing.items[i].name, &f) &&
             is_of_twin(a, &f)) {
-            char *folder = folder_of(f.name);
+            AUTO_FREE char *folder = folder_of(f.name);
 
             archive_io_take_stock(&a->changes.io, folder, &a->listing, i + 1);
-            xfree(folder);
             return;
         }
     }
@@ -729,7 +721,7 @@ static void list_files(void *arg)
 
 static void use_listing(struct archive *a)
 {
-    struct archive_files files;
+    AUTO(archive_files_release) struct archive_files files = {0};
 
     if (a->is_bucket) {
         add_own_files(a, a->n_listings, &a->listing);
@@ -755,7 +747,6 @@ static void use_listing(struct archive *a)
     if (!a->stands_by && a->base_listings < a->n_listings) {
         check_base(a, &files);
     }
-    archive_files_release(&files);
 }
 
 static void end_listing(struct archive *a)

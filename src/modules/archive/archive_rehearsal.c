@@ -235,14 +235,13 @@ static void put_list_command(const struct archive *a, struct buf *out)
 
 static void warn_of_size(const struct archive *a)
 {
-    struct buf command = {0};
+    AUTO_BUF command = {0};
 
     put_list_command(a, &command);
     log_warn(a->o.lg,
              "archive: the restore is not rehearsed, because %s: check it "
              "with %s --verify",
              a->rehearsal.job.em.text, buf_cstr(&command));
-    buf_release(&command);
 }
 
 static void raise_alarm(struct archive *a, int rc, const struct errmsg *why)

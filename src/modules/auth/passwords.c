@@ -91,7 +91,7 @@ static bool has_lost_password(const struct logins *l, uint64_t id)
 static void warn_of_login(struct logins *l, const struct password_job *job)
 {
     const struct user *user = users_by_id(users_of(l), job->named);
-    struct buf name = {0};
+    AUTO_BUF name = {0};
 
     if (user != NULL) {
         buf_append_str(&name, " of ");
@@ -104,7 +104,6 @@ static void warn_of_login(struct logins *l, const struct password_job *job)
                      : user->password.len > 0 && has_lost_password(l, user->id)
                          ? "its password has ended with the old secret"
                          : "wrong password");
-    buf_release(&name);
 }
 
 static void complete_job(struct logins *l, struct password_job *job, bool ok)

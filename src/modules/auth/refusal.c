@@ -26,7 +26,7 @@ static void put_key(struct buf *b, const char *before, struct bytes key)
 
 static void put_keys(struct buf *b, struct bytes key, struct bytes end)
 {
-    struct buf prefix_end = {0};
+    AUTO_BUF prefix_end = {0};
 
     if (end.len == 0) {
         put_key(b, "", key);
@@ -40,7 +40,6 @@ static void put_keys(struct buf *b, struct bytes key, struct bytes end)
         put_key(b, "all keys from ", key);
         put_key(b, " up to ", end);
     }
-    buf_release(&prefix_end);
 }
 
 void refusal_put(struct buf *b, struct bytes name,
@@ -72,8 +71,8 @@ static bool put_grant(struct buf *b, struct bytes name,
     const struct permission wanted = {
         wish->key, wish->end,
         wish->right == ACCESS_READ ? PERMISSION_READ : PERMISSION_BOTH};
-    struct buf prefix = {0};
-    struct buf user = {0};
+    AUTO_BUF prefix = {0};
+    AUTO_BUF user = {0};
 
     buf_append(&user, name.data, name.len);
     bool is_possible = wish->action == NULL && wish->key.len <= KEY_SHOWN_MAX &&
@@ -85,8 +84,6 @@ static bool put_grant(struct buf *b, struct bytes name,
         text_put_shell_word(b, buf_cstr(&user));
         prefix_rights_put_flag(b, wanted.right, buf_cstr(&prefix));
     }
-    buf_release(&user);
-    buf_release(&prefix);
     return is_possible;
 }
 

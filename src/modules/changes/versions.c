@@ -109,10 +109,9 @@ static int versions_next(struct httpapi_lines *l, size_t *n, struct buf *out)
 
 static void versions_free(struct httpapi_lines *l)
 {
-    struct versions *v = container_of(l, struct versions, lines);
+    AUTO_FREE struct versions *v = container_of(l, struct versions, lines);
 
     key_versions_close(v->reader);
-    xfree(v);
 }
 
 struct httpapi_lines *changes_versions(struct raftnode *rn, uint64_t n,

@@ -392,7 +392,7 @@ static enum access_verdict check_name(const struct rpc_call *rpc,
     enum access_verdict v;
     struct bytes from;
     struct bytes end;
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     buf_append(&b, name.data, name.len);
     buf_append_byte(&b, '/');
@@ -401,7 +401,6 @@ static enum access_verdict check_name(const struct rpc_call *rpc,
     from = (struct bytes){b.data, name.len + 1};
     end = (struct bytes){b.data + name.len + 1, name.len + 1};
     v = both(check(rpc, ACCESS_READ, from, end), check(rpc, right, from, end));
-    buf_release(&b);
     return v;
 }
 

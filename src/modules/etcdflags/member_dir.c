@@ -29,12 +29,10 @@ static int put_aside_files(struct vfs *fs, const char *from, const char *to)
     rc = vfs_make_dirs(fs, to, NULL);
     rc = rc < 0 ? rc : vfs_list_sorted(fs, from, &names);
     for (size_t i = 0; i < names.n && rc == 0; i++) {
-        char *old = vfs_join(from, names.names[i]);
-        char *new = vfs_join(to, names.names[i]);
+        AUTO_FREE char *old = vfs_join(from, names.names[i]);
+        AUTO_FREE char *new = vfs_join(to, names.names[i]);
 
         rc = put_aside_files(fs, old, new);
-        xfree(old);
-        xfree(new);
     }
     vfs_names_release(&names);
     rc = rc < 0 ? rc : vfs_sync_dir(fs, to);
@@ -46,7 +44,7 @@ static int put_aside_files(struct vfs *fs, const char *from, const char *to)
 static int rename_to_free(struct vfs *fs, const char *data_dir,
                           const char *from, struct buf *where)
 {
-    char *old = vfs_join(data_dir, from);
+    AUTO_FREE char *old = vfs_join(data_dir, from);
     int rc;
 
     buf_printf(where, "%s/" ASIDE_DIR, data_dir);
@@ -54,23 +52,19 @@ static int rename_to_free(struct vfs *fs, const char *data_dir,
         buf_reset(where);
         buf_printf(where, "%s/" ASIDE_DIR "-%d", data_dir, n);
     }
-    rc = rc < 0 ? rc : vfs_rename(fs, old, buf_cstr(where));
-    xfree(old);
-    return rc;
+    return rc < 0 ? rc : vfs_rename(fs, old, buf_cstr(where));
 }
 
 static int move_files(struct vfs *fs, const char *data_dir, struct buf *where)
 {
-    char *old = vfs_join(data_dir, ETCD_MEMBER_DIR);
-    char *moving = vfs_join(data_dir, MOVING_DIR);
+    AUTO_FREE char *old = vfs_join(data_dir, ETCD_MEMBER_DIR);
+    AUTO_FREE char *moving = vfs_join(data_dir, MOVING_DIR);
     int rc = vfs_exists(fs, old) ? put_aside_files(fs, old, moving) : 0;
 
     if (rc == 0) {
         buf_reset(where);
         rc = rename_to_free(fs, data_dir, MOVING_DIR, where);
     }
-    xfree(moving);
-    xfree(old);
     return rc;
 }
 
@@ -88,8 +82,8 @@ int put_aside(struct vfs *fs, const char *data_dir, struct buf *where,
 
 int put_aside_rest(struct vfs *fs, const char *data_dir, struct errmsg *em)
 {
-    char *moving = vfs_join(data_dir, MOVING_DIR);
-    struct buf where = {0};
+    AUTO_FREE char *moving = vfs_join(data_dir, MOVING_DIR);
+    AUTO_BUF where = {0};
     int rc = vfs_probe(fs, moving);
 
     if (rc < 0) {
@@ -99,8 +93,6 @@ int put_aside_rest(struct vfs *fs, const char *data_dir, struct errmsg *em)
         rc = rc < 0 ? errmsg_set(em, rc, "rename %s", moving)
                     : vfs_sync_names(fs, data_dir, em);
     }
-    buf_release(&where);
-    xfree(moving);
     return rc;
 }
 
@@ -134,8 +126,8 @@ static bool ends_in(const char *path, const char *name)
 
 bool own_log_is_in_member(const char *data_dir, const char *path)
 {
-    char *at = xstrdup(path);
-    char *parent = vfs_parent(at);
+    AUTO_FREE char *at = xstrdup(path);
+    AUTO_FREE char *parent = vfs_parent(at);
     bool found = false;
 
     while (!found && strcmp(at, parent) != 0) {
@@ -144,8 +136,6 @@ bool own_log_is_in_member(const char *data_dir, const char *path)
         at = parent;
         parent = vfs_parent(at);
     }
-    xfree(at);
-    xfree(parent);
     return found;
 }
 
@@ -158,13 +148,13 @@ static int move_logs(struct vfs *fs, const char *data_dir, const char *from,
                      size_t *n_moved)
 {
     struct vfs_names names = {0};
-    char *dir = vfs_join(data_dir, from);
+    AUTO_FREE char *dir = vfs_join(data_dir, from);
     int rc = vfs_list_sorted(fs, dir, &names);
 
     for (size_t i = 0; i < names.n && rc == 0; i++) {
         bool is_snap;
-        char *old = vfs_join(dir, names.names[i]);
-        char *new = vfs_join(data_dir, names.names[i]);
+        AUTO_FREE char *old = vfs_join(dir, names.names[i]);
+        AUTO_FREE char *new = vfs_join(data_dir, names.names[i]);
 
         if (options_dir_id(names.names[i], &is_snap) != 0 && !is_snap &&
             !recovery_is_in_use(fs, old)) {
@@ -173,20 +163,16 @@ static int move_logs(struct vfs *fs, const char *data_dir, const char *from,
             rc = has < 0 ? has : has > 0 ? 0 : vfs_rename(fs, old, new);
             *n_moved += has == 0;
         }
-        xfree(old);
-        xfree(new);
     }
     vfs_names_release(&names);
-    xfree(dir);
     return rc == -ENOENT ? 0 : rc;
 }
 
 static void remove_empty(struct vfs *fs, const char *data_dir, const char *name)
 {
-    char *path = vfs_join(data_dir, name);
+    AUTO_FREE char *path = vfs_join(data_dir, name);
 
     (void)vfs_rmdir(fs, path);
-    xfree(path);
 }
 
 int own_log_repair(struct vfs *fs, const char *data_dir, struct errmsg *em)

@@ -65,12 +65,11 @@ static bool is_allowed(const struct options *o, const struct http_exchange *x,
 
 static void respond(struct http_exchange *x, int status, const char *text)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     buf_printf(&b, "%s\n", text);
     http_respond(
         x, &(struct http_response){status, INIT_TYPE, .body = buf_bytes(&b)});
-    buf_release(&b);
 }
 
 bool init_answer(const struct options *o, struct http_exchange *x,

@@ -28,7 +28,7 @@ static int get_client_url(const struct options *o, char out[HELLO_URL_SIZE],
         .url = o->join_url, .tls = o->peer_tls, .ca_flag = "--peer-ca"};
     struct http_call c = {
         .method = "GET", .target = "/raft/probing", .field = HELLO_FIELD};
-    struct http_answer answer;
+    AUTO(http_answer_release) struct http_answer answer = {0};
     struct hello h = {0};
     int rc = http_call(&to, &c, &answer, em);
 
@@ -39,7 +39,6 @@ static int get_client_url(const struct options *o, char out[HELLO_URL_SIZE],
         rc = ERR_NOT_FOUND;
     }
     memcpy(out, h.client_url, HELLO_URL_SIZE);
-    http_answer_release(&answer);
     return rc;
 }
 

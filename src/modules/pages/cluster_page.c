@@ -28,14 +28,13 @@ static void add_answer(struct survey *out, uint64_t id,
                        struct transport_page page)
 {
     struct bytes none = text_bytes("");
-    struct json_index fields;
+    AUTO(json_index_release) struct json_index fields = {0};
 
     json_index_read(page.status == 503 ? page.body : none, &fields);
     survey_add_answer(out, id, page.status == 200 ? page.body : none,
                       page.age_ms >= SURVEY_OVERDUE_MS,
                       survey_read_wait(&fields, "reason"));
     out->is_asking |= page.is_awaited;
-    json_index_release(&fields);
 }
 
 void cluster_page_survey(const struct cluster_sources *from, struct survey *out)
@@ -71,7 +70,7 @@ void cluster_page_put_wait(struct buf *b, const char *reason,
 static void put_members(struct buf *b, const struct cluster_sources *from,
                         const struct survey *survey)
 {
-    struct buf ages = {};
+    AUTO_BUF ages = {};
 
     buf_append_str(b, ",\"members\":[");
     for (size_t i = 0; i < survey->n_answers; i++) {
@@ -101,7 +100,6 @@ static void put_members(struct buf *b, const struct cluster_sources *from,
     }
     buf_printf(b, "],\"ages_ms\":{%s},\"asking\":%s", buf_cstr(&ages),
                survey->is_asking ? "true" : "false");
-    buf_release(&ages);
 }
 
 /* Return the flags that protect our ports, each after a space. The caller frees
@@ -123,15 +121,12 @@ static char *port_flags_of(const struct options *o)
          " --cert FILE --key FILE"},
         {o->client_tls.ca != NULL, " --client-ca FILE"},
     };
-    struct buf b = {};
+    AUTO_BUF b = {};
 
     for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
         buf_append_str(&b, flags[i].is_set ? flags[i].text : "");
     }
-    char *text = xstrdup(buf_cstr(&b));
-
-    buf_release(&b);
-    return text;
+    return xstrdup(buf_cstr(&b));
 }
 
 void cluster_page_put_verdict(struct buf *b, const struct survey *survey)
@@ -155,7 +150,7 @@ void cluster_page_put_verdict(struct buf *b, const struct survey *survey)
 
 void cluster_page_begin(const struct cluster_sources *from, struct buf *b)
 {
-    struct survey survey;
+    AUTO(survey_release) struct survey survey = {0};
 
     cluster_page_survey(from, &survey);
     survey.port_flags = port_flags_of(from->o);
@@ -163,5 +158,4 @@ void cluster_page_begin(const struct cluster_sources *from, struct buf *b)
                survey.port_flags);
     put_members(b, from, &survey);
     cluster_page_put_verdict(b, &survey);
-    survey_release(&survey);
 }

@@ -54,7 +54,7 @@ static void tell_of_period(const struct outages *o, const char *what,
 /* Return when the file was last written, in ms since 1970, or 0. */
 static int64_t written_ms(const char *dir, const char *name)
 {
-    char *path = xasprintf("%s/%s", dir, name);
+    AUTO_FREE char *path = xasprintf("%s/%s", dir, name);
     int64_t ms = 0;
     uv_fs_t req;
 
@@ -63,7 +63,6 @@ static int64_t written_ms(const char *dir, const char *name)
              req.statbuf.st_mtim.tv_nsec / 1000000;
     }
     uv_fs_req_cleanup(&req);
-    xfree(path);
     return ms;
 }
 

@@ -7,6 +7,7 @@
 
 void waiting_page_put(const struct waiting_page *w, struct buf *b)
 {
+    AUTO(survey_release)
     struct survey survey = {.wait = survey_wait_of(w->reason, w->cause)};
 
     survey.wait.progress =
@@ -18,7 +19,6 @@ void waiting_page_put(const struct waiting_page *w, struct buf *b)
     cluster_page_put_wait(b, "message", &survey.wait);
     cluster_page_put_verdict(b, &survey);
     buf_append_str(b, "}\n");
-    survey_release(&survey);
 }
 
 /* Append a web page. We add the reason for clients that run no scripts, because

@@ -178,7 +178,7 @@ static void answer(struct seating *g, struct http_exchange *x,
     struct bytes query = reads ? h->target : text_bytes("");
     struct bytes path = text_cut(&query, '?');
     const char *type = "text/plain; charset=utf-8";
-    struct buf b = {0};
+    AUTO_BUF b = {0};
     int code = 503;
 
     if (text_is(path, "/livez") || text_starts_with(path, "/livez/") ||
@@ -204,7 +204,6 @@ static void answer(struct seating *g, struct http_exchange *x,
         buf_printf(&b, "%s\n", reason_for(g, path));
     }
     http_respond(x, &(struct http_response){code, type, .body = buf_bytes(&b)});
-    buf_release(&b);
 }
 
 /* Answer the requests of web pages and of `raftexample status`. */

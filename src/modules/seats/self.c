@@ -88,7 +88,7 @@ static struct inquiry *inquire_all(const struct seat_list *list)
 static size_t count_by_address(const struct seat_list *list,
                                char url[ADDR_URL_MAX], bool *is_unresolved)
 {
-    struct inquiry *all = inquire_all(list);
+    AUTO_FREE struct inquiry *all = inquire_all(list);
     size_t n = 0;
 
     for (size_t i = 0; i < list->n; i++) {
@@ -98,7 +98,6 @@ static size_t count_by_address(const struct seat_list *list,
             n++;
         }
     }
-    xfree(all);
     return n;
 }
 

@@ -143,7 +143,7 @@ static bool has_host_below(const struct certificate_spec *spec,
  * domain .app. We exclude those, unless one of them is a host itself. */
 static void add_constraints(X509 *x, const struct certificate_spec *spec)
 {
-    struct buf list = {0};
+    AUTO_BUF list = {0};
 
     buf_append_str(&list, "critical");
     for (size_t i = 0; i < spec->n_hosts; i++) {
@@ -166,7 +166,6 @@ static void add_constraints(X509 *x, const struct certificate_spec *spec)
     }
     add_extension(x, x, NID_name_constraints, buf_cstr(&list));
     add_extension(x, x, NID_ext_key_usage, "serverAuth");
-    buf_release(&list);
 }
 
 /* Strict clients require all of these extensions [RFC 5280 4.2.1]. */

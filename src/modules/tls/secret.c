@@ -237,14 +237,13 @@ static int read_file(const char *path, struct buf *text, struct errmsg *em)
 
 int secret_load(const char *path, struct secret **out, struct errmsg *em)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {0};
     int rc = read_file(path, &text, em);
 
     if (rc >= 0) {
         rc = secret_parse(path, buf_bytes(&text), out, em);
         OPENSSL_cleanse(text.data, text.len);
     }
-    buf_release(&text);
     return rc;
 }
 

@@ -215,7 +215,7 @@ static const char *advice_for_other_secret(const struct tls *t)
 static void note_refusal(struct tls_conn *c, const X509 *cert, int error,
                          const char *reason)
 {
-    char *subject = tls_cert_subject(cert);
+    AUTO_FREE char *subject = tls_cert_subject(cert);
     uint64_t issuer = secret_issuer_of(cert);
     bool is_of_secret = issuer != 0;
 
@@ -237,7 +237,6 @@ static void note_refusal(struct tls_conn *c, const X509 *cert, int error,
                            reason != NULL ? reason : tls_verify_error(error),
                            subject);
     }
-    xfree(subject);
 }
 
 /* If a certificate is refused, we build the error message right here, because
@@ -584,13 +583,12 @@ static int record_failure(struct tls_conn *c)
 
     if (rc == 0) {
         rc = last_error_code();
-        char *text = last_error_text(rc);
+        AUTO_FREE char *text = last_error_text(rc);
         const char *advice = advice_for_failure(c, rc);
 
         xfree(c->why);
         c->why = xasprintf("%s%s%s", text, advice == NULL ? "" : ": ",
                            advice == NULL ? "" : advice);
-        xfree(text);
     }
     c->is_ended = true;
     ERR_clear_error();
@@ -599,13 +597,12 @@ static int record_failure(struct tls_conn *c)
 
 static void write_held(struct tls_conn *c)
 {
-    struct buf held = c->held;
+    AUTO_BUF held = c->held;
 
     c->held = (struct buf){0};
     if (held.len > 0) {
         tls_conn_write(c, buf_bytes(&held));
     }
-    buf_release(&held);
 }
 
 int tls_conn_read(struct tls_conn *c, uint8_t *p, size_t size)

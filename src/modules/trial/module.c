@@ -28,7 +28,7 @@ static int open_trial(struct server *s, void **out, struct errmsg *em)
         return 0;
     }
     const char *name = s->o->cluster_name == nullptr ? "" : s->o->cluster_name;
-    struct original from;
+    AUTO(original_release) struct original from = {0};
     /* If the directory cannot be read, opening the data explains that better
      * than we could. */
     bool is_read = original_read(vfs_posix(), s->o->snap_dir, nullptr, &from,
@@ -46,7 +46,6 @@ static int open_trial(struct server *s, void **out, struct errmsg *em)
         own->served.name = xstrdup(name);
         *out = own;
     }
-    original_release(&from);
     return rc;
 }
 
@@ -93,10 +92,9 @@ static void tick(void *arg)
 
 static void free_trial(void *arg)
 {
-    struct own *own = arg;
+    AUTO_FREE struct own *own = arg;
 
     original_release(&own->served);
-    xfree(own);
 }
 
 const struct module trial_module = {

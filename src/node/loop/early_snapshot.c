@@ -220,7 +220,7 @@ static int read_early_file(struct raft_file *base, uint8_t *p, size_t len,
 
 static void close_early_file(struct raft_file *base)
 {
-    struct early_file *f = early_file_of(base);
+    AUTO_FREE struct early_file *f = early_file_of(base);
 
     list_remove(&f->link);
     raft_snapshot_unref(f->saved);
@@ -229,7 +229,6 @@ static void close_early_file(struct raft_file *base)
     buf_release(&f->front);
     buf_release(&f->middle);
     buf_release(&f->back);
-    xfree(f);
 }
 
 static const struct raft_file_ops EARLY_FILE_OPS = {

@@ -212,7 +212,7 @@ static void flush_change(struct proposals *p, struct rawnode *raw,
         .type = req->change,
         .node_id = req->member_id,
     };
-    struct buf b = {0};
+    AUTO_BUF b = {0};
     int rc;
 
     if (req->url != NULL) {
@@ -232,7 +232,6 @@ static void flush_change(struct proposals *p, struct rawnode *raw,
     } else {
         mark_sent(p, req, term);
     }
-    buf_release(&b);
 }
 
 /* Return whether this node has proposed a membership change that is not applied

@@ -58,10 +58,10 @@ static void free_batches(struct list *batches)
     struct list *it;
 
     while ((it = list_pop_front(batches)) != NULL) {
-        struct read_batch *b = container_of(it, struct read_batch, link);
+        AUTO_FREE struct read_batch *b =
+            container_of(it, struct read_batch, link);
 
         ASSERT(list_is_empty(&b->requests));
-        xfree(b);
     }
 }
 
@@ -244,11 +244,11 @@ void reads_restart(struct reads *r)
 
     list_init(&again);
     while ((it = list_pop_front(&r->asked)) != NULL) {
-        struct read_batch *b = container_of(it, struct read_batch, link);
+        AUTO_FREE struct read_batch *b =
+            container_of(it, struct read_batch, link);
 
         set_stage(&b->requests, REQUEST_READ_QUEUED);
         list_splice(&again, &b->requests);
-        xfree(b);
     }
     r->n_asked = 0;
     /* Put the restarted reads first, because they are the oldest. */

@@ -111,10 +111,9 @@ static void feed_piece(struct raft_file_tap *base, struct bytes piece)
 
 static void close_tap(struct raft_file_tap *base)
 {
-    struct snapshot_tap *t = tap_of(base);
+    AUTO_FREE struct snapshot_tap *t = tap_of(base);
 
     t->free_image(t->image);
-    xfree(t);
 }
 
 void raftnode_tap_snapshot(struct raftnode *rn, struct raft_file *file,
@@ -301,11 +300,10 @@ void snapshot_receive_progress(struct raftnode *rn)
         forget_received(rn); /* raft has dropped the snapshot */
     }
     if (in->next.type == RAFT_MSG_SNAP && can_begin_reception(rn)) {
-        struct raft_message next = in->next;
+        AUTO(raft_message_release) struct raft_message next = in->next;
 
         in->next = (struct raft_message){0};
         report_result(rn, next.from, snapshot_receive_take(rn, &next));
-        raft_message_release(&next);
     }
     if (in->state == RECEIVE_READ) {
         uint64_t from = in->m.from;

@@ -102,7 +102,7 @@ void attributes_apply(struct raftnode *rn, struct bytes in)
  * never given to a new member. */
 void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {0};
 
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
         struct roster_member m = roster_at(&rn->roster, i);
@@ -120,7 +120,6 @@ void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
         snap->attributes_len = (uint32_t)b.len;
         snap->attributes = buf_detach(&b, &(size_t){0});
     }
-    buf_release(&b);
 }
 
 /* --- proposing the attributes of members, on the leader --- */
@@ -227,19 +226,18 @@ static void add_to_entry(const struct buf *news, struct buf *entry)
 
 void attributes_add(struct raftnode *rn, struct buf *entry)
 {
-    struct buf news = {0};
+    AUTO_BUF news = {0};
 
     put_all_news(rn, false, &news);
     if (news.len > 0) {
         add_to_entry(&news, entry);
     }
-    buf_release(&news);
 }
 
 void attributes_tick(struct raftnode *rn)
 {
     struct members *own = rn->members;
-    struct buf news = {0};
+    AUTO_BUF news = {0};
     struct buf entry;
 
     if (!may_propose_change(rn) ||
@@ -255,5 +253,4 @@ void attributes_tick(struct raftnode *rn)
         add_to_entry(&news, &entry);
         propose_end(rn, &entry);
     }
-    buf_release(&news);
 }

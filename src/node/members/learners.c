@@ -97,7 +97,7 @@ struct raft_entry *learners_keep(const struct raftnode *rn,
                                  struct raft_entry *e)
 {
     struct conf_change cc;
-    struct buf b = {0};
+    AUTO_BUF b = {0};
     int rc;
 
     if (e->type != RAFT_ENTRY_CONF_CHANGE ||
@@ -112,7 +112,6 @@ struct raft_entry *learners_keep(const struct raftnode *rn,
     ASSERT(rc == 0);
     raft_entry_unref(e);
     e = raft_entry_new(RAFT_ENTRY_CONF_CHANGE, buf_bytes(&b));
-    buf_release(&b);
     return e;
 }
 

@@ -256,14 +256,11 @@ bool majority_holds(const struct raftnode *rn, const struct request *req)
 
 bool majority_awaits(const struct raftnode *rn, const struct raft_entry *e)
 {
-    struct conf_change_v2 cc;
+    AUTO(conf_change_v2_release) struct conf_change_v2 cc = {0};
     struct after a;
-    bool waits = conf_change_of_entry(e, &cc) == 1 &&
-                 !conf_change_is_forced(raft_entry_data(e)) &&
-                 decide_change(rn, &cc, &a) == WAIT;
-
-    conf_change_v2_release(&cc);
-    return waits;
+    return conf_change_of_entry(e, &cc) == 1 &&
+           !conf_change_is_forced(raft_entry_data(e)) &&
+           decide_change(rn, &cc, &a) == WAIT;
 }
 
 struct raft_entry *majority_filter_change(struct raftnode *rn,
@@ -272,7 +269,7 @@ struct raft_entry *majority_filter_change(struct raftnode *rn,
     struct conf_change refusal = {.type = CONF_CHANGE_ADD_LEARNER_NODE};
     struct conf_change asked = {0};
     struct conf_change_v2 cc;
-    struct buf b = {0};
+    AUTO_BUF b = {0};
     int rc = conf_change_of_entry(e, &cc);
     bool refused = rc == 1 && !conf_change_is_forced(raft_entry_data(e)) &&
                    refuse_change(rn, &cc);
@@ -290,7 +287,6 @@ struct raft_entry *majority_filter_change(struct raftnode *rn,
     rc = conf_change_encode(&refusal, &b);
     ASSERT(rc == 0);
     e = raft_entry_new(RAFT_ENTRY_CONF_CHANGE, buf_bytes(&b));
-    buf_release(&b);
     return e;
 }
 

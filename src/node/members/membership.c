@@ -483,7 +483,7 @@ int membership_apply(struct raftnode *rn, const struct raft_entry *e,
                      uint64_t *id)
 {
     struct conf_change cc;
-    char *url = NULL;
+    AUTO_FREE char *url = NULL;
     bool applies;
     int outcome;
 
@@ -519,7 +519,6 @@ int membership_apply(struct raftnode *rn, const struct raft_entry *e,
             rn->machine.compare(rn->machine.ctx, e->index);
         }
     }
-    xfree(url);
     return outcome;
 }
 

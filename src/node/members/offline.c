@@ -80,7 +80,7 @@ static int read_disk(struct vfs *fs, const struct logger *lg,
     struct wal_options wo = {.fs = fs, .lg = lg, .dir = wal_dir};
     struct snapshotter snapshots;
     struct wal_contents contents;
-    struct recovery rec;
+    AUTO(recovery_release) struct recovery rec = {0};
     int rc = inspect_log(&wo, is_whole, &rec, em);
 
     snapshotter_init(&snapshots, fs, snap_dir, lg);
@@ -107,7 +107,6 @@ static int read_disk(struct vfs *fs, const struct logger *lg,
                                        : rc;
     }
     snapshotter_release(&snapshots);
-    recovery_release(&rec);
     return rc;
 }
 
@@ -295,7 +294,7 @@ int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
                    const char *snap_dir, bool is_whole, struct machine machine,
                    struct offline_node *out, struct errmsg *em)
 {
-    struct raftnode_recovered found = {0};
+    AUTO(raftnode_recovered_release) struct raftnode_recovered found = {0};
     int rc = check_not_running(fs, wal_dir, em);
 
     if (rc == 0) {
@@ -315,7 +314,6 @@ int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
     } else {
         machine.free(machine.ctx);
     }
-    raftnode_recovered_release(&found);
     return rc;
 }
 
@@ -324,7 +322,7 @@ int offline_salvage(struct vfs *fs, const char *wal_dir, const char *snap_dir,
                     struct errmsg *em)
 {
     struct raftnode_recovered found = {0};
-    struct snapshotter snapshots;
+    AUTO(snapshotter_release) struct snapshotter snapshots = {0};
     int rc = check_not_running(fs, wal_dir, em);
 
     *out = (struct offline_node){0};
@@ -346,7 +344,6 @@ int offline_salvage(struct vfs *fs, const char *wal_dir, const char *snap_dir,
         machine.free(machine.ctx);
     }
     raftnode_recovered_release(&found);
-    snapshotter_release(&snapshots);
     return rc;
 }
 
@@ -372,13 +369,11 @@ void offline_release(struct offline_node *n)
 static bool has_log(struct vfs *fs, const char *dir)
 {
     struct wal_options wo = {.fs = fs, .dir = dir};
-    struct recovery rec;
-    bool has = recovery_inspect(&wo, NULL, &rec, NULL) < 0 ||
-               rec.replay.entries.len > 0 || rec.replay.n_snapshots > 0 ||
-               !hard_state_is_empty(&rec.replay.hs);
+    AUTO(recovery_release) struct recovery rec = {0};
 
-    recovery_release(&rec);
-    return has;
+    return recovery_inspect(&wo, NULL, &rec, NULL) < 0 ||
+           rec.replay.entries.len > 0 || rec.replay.n_snapshots > 0 ||
+           !hard_state_is_empty(&rec.replay.hs);
 }
 
 bool offline_has_data(struct vfs *fs, const char *wal_dir, const char *snap_dir)

@@ -209,13 +209,12 @@ void members_get_state(const struct raftnode *rn, struct members_state *out)
 struct member_state readiness_of(const struct raftnode *rn, uint64_t id)
 {
     struct member_state found = {.lacks = MEMBER_LACKS_CONNECTION};
-    struct members_state st;
+    AUTO(members_state_release) struct members_state st = {0};
 
     members_get_state(rn, &st);
     for (size_t i = 0; i < st.n; i++) {
         found = st.items[i].id == id ? st.items[i] : found;
     }
-    members_state_release(&st);
     return found;
 }
 

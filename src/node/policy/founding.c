@@ -245,7 +245,7 @@ static uint64_t find_unlisted_founder(const struct raftnode *rn)
 static void name_missing(const struct raftnode *rn, struct errmsg *em)
 {
     const struct id_list *founders = &rn->conf_state.voters;
-    struct buf names = {0};
+    AUTO_BUF names = {0};
 
     for (size_t i = 0; i < founders->n; i++) {
         if (is_founder_missing(rn, founders->ids[i])) {
@@ -256,7 +256,6 @@ static void name_missing(const struct raftnode *rn, struct errmsg *em)
     (void)errmsg_text(em, 0,
                       "waiting for %s, which %s not respond, and may have data",
                       buf_cstr(&names), count_missing(rn) > 1 ? "do" : "does");
-    buf_release(&names);
 }
 
 /* Say for which founders we wait, and what the operator can do. */

@@ -44,7 +44,7 @@ int note_read_text(struct vfs *fs, const char *path, char *text, size_t size)
 int note_write(struct vfs *fs, const char *dir, const char *name,
                uint64_t value, struct errmsg *em)
 {
-    char *path = vfs_join(dir, name);
+    AUTO_FREE char *path = vfs_join(dir, name);
     char text[NOTE_SIZE + 1];
     int rc;
 
@@ -59,21 +59,18 @@ int note_write(struct vfs *fs, const char *dir, const char *name,
     if (rc < 0) {
         errmsg_set(em, rc, "%s %s", value == 0 ? "remove" : "write", path);
     }
-    xfree(path);
     return rc;
 }
 
 int note_read(struct vfs *fs, const char *dir, const char *name,
               uint64_t *value, struct errmsg *em)
 {
-    char *path = vfs_join(dir, name);
+    AUTO_FREE char *path = vfs_join(dir, name);
     char text[NOTE_SIZE + 1];
     int rc = note_read_text(fs, path, text, sizeof(text));
 
     /* The value 0 means that there is no file, so we return at least 1 for a
      * file that exists, even if it is damaged. */
     *value = rc < 0 ? 0 : max_u64(strtoull(text, NULL, 16), 1);
-    rc = rc >= 0 || rc == -ENOENT ? 0 : errmsg_set(em, rc, "read %s", path);
-    xfree(path);
-    return rc;
+    return rc >= 0 || rc == -ENOENT ? 0 : errmsg_set(em, rc, "read %s", path);
 }

@@ -95,7 +95,7 @@ struct owner owner_read(struct vfs *fs, const char *dir)
 static int write_owner(struct vfs *fs, const char *dir, const struct owner *o,
                        bool may_create, struct errmsg *em)
 {
-    char *path = vfs_join(dir, FILE_NAME);
+    AUTO_FREE char *path = vfs_join(dir, FILE_NAME);
     char old[TEXT_BYTES + 1];
     char text[TEXT_BYTES + 1];
     int rc = note_read_text(fs, path, old, sizeof(old));
@@ -110,7 +110,6 @@ static int write_owner(struct vfs *fs, const char *dir, const struct owner *o,
     if (rc < 0) {
         errmsg_set(em, rc, "write %s", path);
     }
-    xfree(path);
     return rc;
 }
 

@@ -232,11 +232,9 @@ static int open_wal(struct persist *st, const struct persist_options *o,
 
 static int make_parent(struct vfs *fs, const char *path, struct errmsg *em)
 {
-    char *parent = vfs_parent(path);
-    int rc = vfs_make_dirs(fs, parent, em);
+    AUTO_FREE char *parent = vfs_parent(path);
 
-    xfree(parent);
-    return rc;
+    return vfs_make_dirs(fs, parent, em);
 }
 
 int persist_open(const struct persist_options *o, struct persist **out,

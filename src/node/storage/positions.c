@@ -17,7 +17,7 @@
 static bool load_positions(struct vfs *fs, const char *dir,
                            uint8_t out[FILE_BYTES])
 {
-    char *path = vfs_join(dir, POSITIONS_NAME);
+    AUTO_FREE char *path = vfs_join(dir, POSITIONS_NAME);
     struct vfs_file *file;
     bool is_complete = false;
 
@@ -25,7 +25,6 @@ static bool load_positions(struct vfs *fs, const char *dir,
         is_complete = vfs_pread(file, out, FILE_BYTES, 0) == FILE_BYTES;
         (void)vfs_close(file);
     }
-    xfree(path);
     return is_complete;
 }
 
@@ -64,7 +63,7 @@ static int store_positions(struct vfs *fs, const char *path,
 int positions_write(struct vfs *fs, const char *dir,
                     const struct hello_peers *p, struct errmsg *em)
 {
-    char *path = vfs_join(dir, POSITIONS_NAME);
+    AUTO_FREE char *path = vfs_join(dir, POSITIONS_NAME);
     bool is_new = !vfs_exists(fs, path);
     uint8_t data[FILE_BYTES];
 
@@ -83,6 +82,5 @@ int positions_write(struct vfs *fs, const char *dir,
     } else if (rc < 0) {
         (void)errmsg_set(em, rc, "write %s", path);
     }
-    xfree(path);
     return rc;
 }

@@ -105,7 +105,7 @@ uint64_t volume_spare(const struct volume *v, uint64_t state)
 
 static uint64_t size_of(struct vfs *fs, const char *dir, const char *name)
 {
-    char *path = vfs_join(dir, name);
+    AUTO_FREE char *path = vfs_join(dir, name);
     struct vfs_file *f;
     int64_t size = 0;
 
@@ -113,7 +113,6 @@ static uint64_t size_of(struct vfs *fs, const char *dir, const char *name)
         size = vfs_size(f);
         (void)vfs_close(f);
     }
-    xfree(path);
     return size < 0 ? 0 : (uint64_t)size;
 }
 
@@ -181,7 +180,7 @@ void volume_drop_broken(struct vfs *fs, const char *dir,
         return;
     }
     for (size_t i = 0; i < all.n; i++) {
-        char *path = vfs_join(dir, all.names[i]);
+        AUTO_FREE char *path = vfs_join(dir, all.names[i]);
 
         if ((text_ends_in(path, ".wal.broken") ||
              text_ends_in(path, ".snap.broken") ||
@@ -189,7 +188,6 @@ void volume_drop_broken(struct vfs *fs, const char *dir,
             vfs_unlink(fs, path) == 0) {
             log_warn(lg, "deleted %s, because the disk is full", path);
         }
-        xfree(path);
     }
     vfs_names_release(&all);
 }
