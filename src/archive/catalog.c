@@ -62,13 +62,10 @@ static int read_through(struct depot *d, const char *name)
     return (int)n;
 }
 
-static int end_scan(void *ctx, const char *name, int64_t size,
-                    struct errmsg *em)
+static int end_scan(void *, const char *name, int64_t size, struct errmsg *)
 {
-    (void)ctx;
     (void)name;
     (void)size;
-    (void)em;
     return ERR_EOF;
 }
 

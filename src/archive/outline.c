@@ -107,14 +107,12 @@ static bool absorb_keyless(struct depot_listing *l, const char *name)
     return true;
 }
 
-static int add_file(void *ctx, const char *name, int64_t size,
-                    struct errmsg *em)
+static int add_file(void *ctx, const char *name, int64_t size, struct errmsg *)
 {
     struct outline *o = ctx;
     struct archive_file f;
     bool is_link = archive_file_parse(name, &f) && may_merge(o, &f, size);
 
-    (void)em;
     o->n_files++;
     if (size == ERR_ARCHIVE_KEY && absorb_keyless(o->out, name)) {
         return 0;

@@ -99,10 +99,9 @@ static void add_revision(struct loading *l, const struct line *line)
 }
 
 /* Implements playback_cb. */
-static void on_change(void *arg, const struct kv_change *c,
+static void on_change(void *arg, const struct kv_change *,
                       const struct line *line)
 {
-    (void)c;
     add_revision(arg, line);
 }
 

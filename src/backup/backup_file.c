@@ -359,9 +359,8 @@ int backup_file_load_database(const struct backup_file *b,
 
 /* --- checking a backup without loading it --- */
 
-static int skip_entry(void *arg, struct bytes key, struct bytes value)
+static int skip_entry(void *, struct bytes key, struct bytes value)
 {
-    (void)arg;
     (void)key;
     (void)value;
     return 0;

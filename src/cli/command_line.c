@@ -67,12 +67,11 @@ bool command_line_set_ttl(const struct flag *f, const char *v, void *field)
            *seconds >= f->min;
 }
 
-bool command_line_set_patience(const struct flag *f, const char *v, void *field)
+bool command_line_set_patience(const struct flag *, const char *v, void *field)
 {
     struct patience *p = field;
     uint64_t seconds = 0;
 
-    (void)f;
     p->is_limited = true;
     if (options_parse_duration(v, &p->ms) == 0) {
         return true;
@@ -84,11 +83,10 @@ bool command_line_set_patience(const struct flag *f, const char *v, void *field)
     return is_valid;
 }
 
-bool command_line_add_prefix(const struct flag *f, const char *v, void *field)
+bool command_line_add_prefix(const struct flag *, const char *v, void *field)
 {
     struct prefix_list *list = field;
 
-    (void)f;
     if (*v == '\0' || list->n == COMMAND_PREFIXES_MAX) {
         return false;
     }
@@ -97,12 +95,11 @@ bool command_line_add_prefix(const struct flag *f, const char *v, void *field)
 }
 
 /* We do not use text_get_seconds, which would take "6M" for six minutes. */
-bool command_line_set_lifetime(const struct flag *f, const char *v, void *field)
+bool command_line_set_lifetime(const struct flag *, const char *v, void *field)
 {
     const double century_ms = 36525.0 * 24 * 60 * 60 * 1000;
     double ms = 0;
 
-    (void)f;
     if (!text_get_duration(text_bytes(v), &ms) || ms < 1000 ||
         ms > century_ms) {
         return false;

@@ -12,9 +12,8 @@
 
 #include "src/cli/common/progress_line.h"
 
-static void print_line(void *ctx, enum log_level level, const char *line)
+static void print_line(void *, enum log_level level, const char *line)
 {
-    (void)ctx;
     progress_line_clear();
     (void)fprintf(stderr, "%s: %s\n", log_level_name(level), line);
 }

@@ -252,11 +252,10 @@ static int add_keys(struct age_keys *keys, struct bytes text,
 /* We always take random bytes from the kernel. If a running machine is cloned,
  * a generator in our process would repeat its numbers, but the kernel can
  * notice the cloning. */
-static void fill_from_kernel(void *ctx, uint8_t *out, size_t len)
+static void fill_from_kernel(void *, uint8_t *out, size_t len)
 {
     int rc = uv_random(NULL, NULL, out, len, 0, NULL);
 
-    (void)ctx;
     ASSERT(rc == 0);
 }
 

@@ -317,15 +317,13 @@ static void exchange_all(void *ctx, struct s3_exchange *all, size_t n)
     await_exchanges(h);
 }
 
-static const char *get_variable(void *ctx, const char *name)
+static const char *get_variable(void *, const char *name)
 {
-    (void)ctx;
     return getenv(name);
 }
 
-static int64_t get_time(void *ctx)
+static int64_t get_time(void *)
 {
-    (void)ctx;
     return time(NULL);
 }
 

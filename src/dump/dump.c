@@ -307,12 +307,11 @@ static void dump_snapshots(struct dump *d, const char *dir)
 /* A wal_load_snapshot_cb that loads nothing. It returns 0 if we have seen a
  * valid file for this snapshot, and otherwise ERR_NO_SNAPSHOT. */
 static int find_whole(void *ctx, struct entry_id id, struct raft_snapshot **out,
-                      struct errmsg *em)
+                      struct errmsg *)
 {
     const struct dump *d = ctx;
 
     (void)out;
-    (void)em;
     for (size_t i = 0; i < d->n_whole; i++) {
         if (entry_id_equal(d->whole[i], id)) {
             return 0;

@@ -7,9 +7,8 @@
 #include "src/os/private_stdout.h"
 #include "src/os/vfs.h"
 
-static void print(void *ctx, struct bytes text)
+static void print(void *, struct bytes text)
 {
-    (void)ctx;
     (void)fwrite(text.data, 1, text.len, stdout);
 }
 

@@ -214,12 +214,11 @@ static uint64_t peers_round_trip_us(void *ctx, uint64_t id)
     return transport_round_trip_us(((struct host *)ctx)->transport, id);
 }
 
-char *host_check_url(void *ctx, struct bytes url)
+char *host_check_url(void *, struct bytes url)
 {
     char printed[ADDR_URL_MAX];
     struct addr addr;
 
-    (void)ctx;
     /* Refuse URLs of UNIX sockets, which other machines cannot reach. This must
      * never change, because all members must accept the same membership
      * changes, also when they replay an old log. */
@@ -230,12 +229,11 @@ char *host_check_url(void *ctx, struct bytes url)
     return xstrdup(printed);
 }
 
-enum url_relation host_compare_urls(void *ctx, const char *a, const char *b)
+enum url_relation host_compare_urls(void *, const char *a, const char *b)
 {
     struct addr x;
     struct addr y;
 
-    (void)ctx;
     if (addr_parse_url(text_bytes(a), &x, NULL) < 0 ||
         addr_parse_url(text_bytes(b), &y, NULL) < 0 || x.is_tls != y.is_tls) {
         return URLS_DIFFERENT;

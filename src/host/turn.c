@@ -21,9 +21,8 @@
  * other members open. */
 #define UPKEEP_EVERY_MS 100
 
-static void on_idle(uv_idle_t *t)
+static void on_idle(uv_idle_t *)
 {
-    (void)t;
 }
 
 /* Measure how long this turn took, not counting the time spent waiting for
@@ -47,9 +46,8 @@ static void measure_turn(struct host *h)
 
 /* There is nothing to do here. The timer only wakes the loop up, so that
  * on_check runs. */
-static void on_tick_timer(uv_timer_t *t)
+static void on_tick_timer(uv_timer_t *)
 {
-    (void)t;
 }
 
 static uint64_t next_tick_or_upkeep_ms(const struct host *h)

@@ -35,10 +35,9 @@ static void turn_fixed(void *machine)
 /* Implements machine.adopt. There is nothing to load: we already have our data,
  * and the snapshot only lists the members. */
 static int adopt_fixed(void *machine, const struct raft_snapshot *snap,
-                       struct machine_image *image, struct errmsg *em)
+                       struct machine_image *image, struct errmsg *)
 {
     (void)machine;
-    (void)em;
     ASSERT(raft_snapshot_data_len(snap) == 0);
     snapshots_free(image);
     return 0;

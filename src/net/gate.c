@@ -56,12 +56,11 @@ static void on_password_checked(struct access_login *l)
     free_request(q);
 }
 
-static void on_complete(void *ctx, struct http_exchange *x, struct bytes body)
+static void on_complete(void *, struct http_exchange *x, struct bytes body)
 {
     struct held_request *q = http_exchange_data(x);
     const struct http_gate *gate = q->guard.gate;
 
-    (void)ctx;
     (void)body;
     q->is_checking = true;
     q->login = (struct access_login){.cb = on_password_checked,
@@ -69,12 +68,11 @@ static void on_complete(void *ctx, struct http_exchange *x, struct bytes body)
     gate->login(gate->access, &q->login, buf_bytes(&q->authorization));
 }
 
-static void on_abort(void *ctx, struct http_exchange *x)
+static void on_abort(void *, struct http_exchange *x)
 {
     struct held_request *q = http_exchange_data(x);
     const struct http_gate *gate = q->guard.gate;
 
-    (void)ctx;
     if (q->is_checking) {
         gate->forget(gate->access, &q->login);
     }

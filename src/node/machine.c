@@ -6,113 +6,90 @@
 #include "proto/command.h"
 #include "proto/raftpb.h"
 
-static void ignore_new_level(void *ctx, bool is_new)
+static void ignore_new_level(void *, bool is_new)
 {
-    (void)ctx;
     (void)is_new;
 }
 
-static int accept_request(void *ctx, const struct request *req)
+static int accept_request(void *, const struct request *)
 {
-    (void)ctx;
-    (void)req;
     return 0;
 }
 
-static bool accept_entry(void *ctx, const struct raft_entry *e)
+static bool accept_entry(void *, const struct raft_entry *e)
 {
-    (void)ctx;
     return !command_is_one(raft_entry_data(e));
 }
 
-static bool answer_nothing(void *ctx, struct bytes question,
+static bool answer_nothing(void *, struct bytes question,
                            uint8_t out[MACHINE_ANSWER_SIZE])
 {
-    (void)ctx;
     (void)question;
     (void)out;
     return false;
 }
 
-static void add_no_time(void *ctx, struct raft_entry **entries, size_t n)
+static void add_no_time(void *, struct raft_entry **entries, size_t n)
 {
-    (void)ctx;
     (void)entries;
     (void)n;
 }
 
-static bool lead_at_once(void *ctx)
+static bool lead_at_once(void *)
 {
-    (void)ctx;
     return true;
 }
 
-static bool answer_no(void *ctx)
+static bool answer_no(void *)
 {
-    (void)ctx;
     return false;
 }
 
-static void do_nothing(void *ctx)
+static void do_nothing(void *)
 {
-    (void)ctx;
 }
 
-static uint64_t charge_nothing(void *ctx, const struct raft_entry *e,
+static uint64_t charge_nothing(void *, const struct raft_entry *,
                                uint64_t backlog)
 {
-    (void)ctx;
-    (void)e;
     (void)backlog;
     return 0;
 }
 
-static void describe_nothing(void *ctx, struct raft_snapshot *snap)
+static void describe_nothing(void *, struct raft_snapshot *)
 {
-    (void)ctx;
-    (void)snap;
 }
 
 /* Return the image that feed() has filled, if any. If `fed` is NULL, adopt()
  * will read the snapshot itself. */
-static struct machine_image *expect_nothing(void *ctx,
-                                            const struct raft_snapshot *snap,
-                                            struct machine_image *fed)
+static struct machine_image *
+expect_nothing(void *, const struct raft_snapshot *, struct machine_image *fed)
 {
-    (void)ctx;
-    (void)snap;
     return fed;
 }
 
-static int read_nothing(struct machine_image *image, struct errmsg *em)
+static int read_nothing(struct machine_image *, struct errmsg *)
 {
-    (void)image;
-    (void)em;
     return 0;
 }
 
-static void stop_nothing(struct machine_image *image)
+static void stop_nothing(struct machine_image *)
 {
-    (void)image;
 }
 
-static bool accept_member(void *ctx, uint64_t id, const struct hello *h)
+static bool accept_member(void *, uint64_t id, const struct hello *)
 {
-    (void)ctx;
     (void)id;
-    (void)h;
     return true;
 }
 
-static void compare_nothing(void *ctx, uint64_t index)
+static void compare_nothing(void *, uint64_t index)
 {
-    (void)ctx;
     (void)index;
 }
 
-static bool distrust_nobody(void *ctx, uint64_t id)
+static bool distrust_nobody(void *, uint64_t id)
 {
-    (void)ctx;
     (void)id;
     return false;
 }

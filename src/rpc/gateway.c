@@ -438,12 +438,11 @@ static void gateway_resume(struct rpc_call *call)
     run_call(gc, buf_bytes(&body));
 }
 
-static void gateway_on_complete(void *ctx, struct http_exchange *x,
+static void gateway_on_complete(void *, struct http_exchange *x,
                                 struct bytes body)
 {
     struct gateway_call *gc = http_exchange_data(x);
 
-    (void)ctx;
     if (rpc_holds_input(&gc->call)) {
         buf_append(&gc->held, body.data, body.len);
         count_call(gc);
@@ -452,21 +451,19 @@ static void gateway_on_complete(void *ctx, struct http_exchange *x,
     }
 }
 
-static void gateway_on_abort(void *ctx, struct http_exchange *x)
+static void gateway_on_abort(void *, struct http_exchange *x)
 {
     struct gateway_call *gc = http_exchange_data(x);
 
-    (void)ctx;
     rpc_report_end(&gc->call, RPC_CANCELLED);
     rpc_cancel(&gc->call);
     free_call(gc);
 }
 
-static void gateway_on_room(void *ctx, struct http_exchange *x)
+static void gateway_on_room(void *, struct http_exchange *x)
 {
     struct gateway_call *gc = http_exchange_data(x);
 
-    (void)ctx;
     gc->call.method->on_room(&gc->call);
 }
 

@@ -91,25 +91,20 @@ void http2_session_check_at(struct http2_session *s, uint64_t at_ms)
 
 /* --- nghttp2 callbacks --- */
 
-static int on_begin_headers(nghttp2_session *ng, const nghttp2_frame *frame,
-                            void *ctx)
+static int on_begin_headers(nghttp2_session *, const nghttp2_frame *, void *ctx)
 {
     struct http2_session *s = ctx;
 
-    (void)ng;
-    (void)frame;
     http2_head_reset(&s->head);
     return 0;
 }
 
-static int on_header(nghttp2_session *ng, const nghttp2_frame *frame,
+static int on_header(nghttp2_session *, const nghttp2_frame *,
                      const uint8_t *name, size_t name_len, const uint8_t *value,
                      size_t value_len, uint8_t flags, void *ctx)
 {
     struct http2_session *s = ctx;
 
-    (void)ng;
-    (void)frame;
     (void)flags;
     http2_head_add(&s->head, (struct bytes){name, name_len},
                    (struct bytes){value, value_len});
@@ -237,12 +232,11 @@ static int on_frame(nghttp2_session *ng, const nghttp2_frame *frame, void *ctx)
  * flow-control window at once. Otherwise paused streams could use it up and
  * block all other streams. */
 static int on_data_chunk(nghttp2_session *ng, uint8_t flags, int32_t id,
-                         const uint8_t *data, size_t len, void *ctx)
+                         const uint8_t *data, size_t len, void *)
 {
     struct http2_stream *st = nghttp2_session_get_stream_user_data(ng, id);
 
     (void)flags;
-    (void)ctx;
     (void)nghttp2_session_consume_connection(ng, len);
     if (st != NULL) {
         http2_stream_input(st, (struct bytes){data, len});
@@ -253,15 +247,12 @@ static int on_data_chunk(nghttp2_session *ng, uint8_t flags, int32_t id,
 }
 
 /* Write one DATA frame of a response. Implements nghttp2_send_data_callback. */
-static int write_frame(nghttp2_session *ng, nghttp2_frame *frame,
-                       const uint8_t *head, size_t len,
-                       nghttp2_data_source *source, void *ctx)
+static int write_frame(nghttp2_session *, nghttp2_frame *, const uint8_t *head,
+                       size_t len, nghttp2_data_source *source, void *ctx)
 {
     struct http2_session *s = ctx;
     struct buf *out = http_conn_out(s->c);
 
-    (void)ng;
-    (void)frame;
     if (out->len >= payer_piece(s->c->payer, OUTPUT_BYTES)) {
         return NGHTTP2_ERR_WOULDBLOCK;
     }
@@ -295,12 +286,11 @@ static int on_frame_sent(nghttp2_session *ng, const nghttp2_frame *frame,
 }
 
 static int on_stream_close(nghttp2_session *ng, int32_t id, uint32_t code,
-                           void *ctx)
+                           void *)
 {
     struct http2_stream *st = nghttp2_session_get_stream_user_data(ng, id);
 
     (void)code;
-    (void)ctx;
     if (st != NULL) {
         st->ops->on_close(st);
     }
@@ -309,27 +299,23 @@ static int on_stream_close(nghttp2_session *ng, int32_t id, uint32_t code,
 
 /* --- HTTP/2 sessions --- */
 
-static void *ng_malloc(size_t size, void *ctx)
+static void *ng_malloc(size_t size, void *)
 {
-    (void)ctx;
     return xmalloc(size);
 }
 
-static void ng_free(void *p, void *ctx)
+static void ng_free(void *p, void *)
 {
-    (void)ctx;
     xfree(p);
 }
 
-static void *ng_calloc(size_t n, size_t size, void *ctx)
+static void *ng_calloc(size_t n, size_t size, void *)
 {
-    (void)ctx;
     return xcalloc(n, size);
 }
 
-static void *ng_realloc(void *p, size_t size, void *ctx)
+static void *ng_realloc(void *p, size_t size, void *)
 {
-    (void)ctx;
     return xrealloc_array(p, 1, size);
 }
 

@@ -243,16 +243,14 @@ void http2_stream_move_output(struct http2_stream *st, struct buf *to, size_t n)
 
 /* Tell nghttp2 how many bytes to put into the next DATA frame. Implements
  * nghttp2_data_source_read_callback. */
-static ssize_t pull(nghttp2_session *ng, int32_t id, uint8_t *to, size_t len,
-                    uint32_t *flags, nghttp2_data_source *source, void *ctx)
+static ssize_t pull(nghttp2_session *, int32_t id, uint8_t *to, size_t len,
+                    uint32_t *flags, nghttp2_data_source *source, void *)
 {
     struct http2_stream *st = source->ptr;
     size_t n = http2_stream_queued(st);
 
-    (void)ng;
     (void)id;
     (void)to;
-    (void)ctx;
     n = n < len ? n : len;
     if (n == 0 && !st->has_ended) {
         st->is_waiting = true;

@@ -15,9 +15,8 @@
 /* We ignore the environment, because it may hold the settings of a real member
  * on this machine. For example, RAFTEXAMPLE_ARCHIVE would make us write to that
  * member's archive. */
-static const char *no_environment(void *ctx, const char *name)
+static const char *no_environment(void *, const char *name)
 {
-    (void)ctx;
     (void)name;
     return NULL;
 }

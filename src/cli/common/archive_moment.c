@@ -52,11 +52,9 @@ struct archive_query archive_moment_query(const struct command_line *c)
     };
 }
 
-static void ignore_change(void *arg, const struct kv_change *c, int64_t second,
+static void ignore_change(void *, const struct kv_change *, int64_t second,
                           struct bytes by)
 {
-    (void)arg;
-    (void)c;
     (void)second;
     (void)by;
 }

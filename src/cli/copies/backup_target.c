@@ -204,10 +204,9 @@ static int fail_write(const struct backup_target *t, int rc, struct errmsg *em)
                : errmsg_set(em, rc, "write %s", t->part);
 }
 
-static int write_stdout(struct vfs_file *f, const struct iovec *iov,
+static int write_stdout(struct vfs_file *, const struct iovec *iov,
                         size_t n_iov, uint64_t off)
 {
-    (void)f;
     (void)off;
     for (size_t i = 0; i < n_iov; i++) {
         if (fwrite(iov[i].iov_base, 1, iov[i].iov_len, stdout) <

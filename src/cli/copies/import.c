@@ -104,13 +104,12 @@ static int take_file(void *import, const struct import_entry *e,
 }
 
 /* Implements import_key_cb. */
-static int take_line(void *import, struct change_line *l, struct errmsg *em)
+static int take_line(void *import, struct change_line *l, struct errmsg *)
 {
     struct import *im = import;
     struct bytes from = key_prefix_of(&im->from, buf_bytes(&l->key));
     struct bytes rest = {l->key.data + from.len, l->key.len - from.len};
 
-    (void)em;
     if (from.data == NULL) {
         (void)snprintf(l->problem, sizeof(l->problem),
                        "its key does not begin with %s", im->c->from);

@@ -32,13 +32,12 @@ static void send_order(enum order_kind kind, uint64_t value)
     (void)n;
 }
 
-static void on_signal(int number, siginfo_t *info, void *unused)
+static void on_signal(int number, siginfo_t *info, void *)
 {
     bool is_from_keyboard =
         (number == SIGINT || number == SIGQUIT) && info->si_code != SI_USER;
     int saved = errno;
 
-    (void)unused;
     caught_signal = number;
     send_order(is_from_keyboard && job_hears_terminal ? ORDER_TYPED_SIGNAL
                                                       : ORDER_SIGNAL,

@@ -231,11 +231,10 @@ static void run_round(struct service *s)
 
 /* Implements follow.on_due. As long as all is well, the rounds run from here,
  * so that the watch stays open. */
-static int run_round_in_watch(void *ctx, uint64_t *due_ms, struct errmsg *em)
+static int run_round_in_watch(void *ctx, uint64_t *due_ms, struct errmsg *)
 {
     struct service *s = ctx;
 
-    (void)em;
     run_round(s);
     *due_ms = s->due_ms;
     return s->may_watch ? 0 : FOLLOW_DUE;

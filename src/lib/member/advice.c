@@ -64,15 +64,13 @@ static const char *const ADVICE[] = {
     [SITUATION_COPY_IS_RUNNING] = "each member needs a directory of its own",
 };
 
-static void complete_text(void *ctx, enum situation s, int rc,
-                          struct errmsg *em)
+static void complete_text(void *, enum situation s, int rc, struct errmsg *em)
 {
     const char *advice = (size_t)s < ARRAY_LEN(ADVICE) ? ADVICE[s] : NULL;
 
     if (rc == ERR_LOCKED) {
         advice = ADVICE[SITUATION_OTHER_OWNER];
     }
-    (void)ctx;
     if (advice != NULL) {
         (void)errmsg_add_advice(em, rc, ": %s", advice);
     }

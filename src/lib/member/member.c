@@ -597,11 +597,10 @@ void etcdraft_member_wake(struct etcdraft_member *m)
 
 /* Close a handle's socket directly. We cannot use uv_close, because the loop
  * can no longer run. */
-static void close_socket(uv_handle_t *h, void *arg)
+static void close_socket(uv_handle_t *h, void *)
 {
     uv_os_fd_t fd;
 
-    (void)arg;
     if (uv_fileno(h, &fd) == 0) {
         (void)close(fd);
     }

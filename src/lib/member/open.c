@@ -12,10 +12,9 @@
 #define FIRST_GROUP 0x2000
 
 /* We serve no web pages on the port for other members. */
-static int no_page(void *ctx, struct bytes path, struct buf *body,
+static int no_page(void *, struct bytes path, struct buf *body,
                    const char **content_type)
 {
-    (void)ctx;
     (void)path;
     (void)body;
     (void)content_type;

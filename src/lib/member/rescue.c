@@ -158,31 +158,21 @@ static int begin_group(const struct rescue *r, struct entry_id old,
 
 /* --- recovery --- */
 
-static int skip_start(void *ctx, struct raftnode *rn,
-                      const struct raftnode_recovered *found, struct errmsg *em)
+static int skip_start(void *, struct raftnode *,
+                      const struct raftnode_recovered *, struct errmsg *)
 {
-    (void)ctx;
-    (void)rn;
-    (void)found;
-    (void)em;
     return 0;
 }
 
-static bool skip_command(void *ctx, struct raft_entry *e, size_t *items)
+static bool skip_command(void *, struct raft_entry *, size_t *items)
 {
-    (void)ctx;
-    (void)e;
     (void)items;
     return false;
 }
 
-static int skip_state(void *ctx, const struct raft_snapshot *snap,
-                      struct machine_image *image, struct errmsg *em)
+static int skip_state(void *, const struct raft_snapshot *,
+                      struct machine_image *, struct errmsg *)
 {
-    (void)ctx;
-    (void)snap;
-    (void)image;
-    (void)em;
     return 0;
 }
 

@@ -253,9 +253,8 @@ static void count_result(const struct image *i)
     }
 }
 
-static int drop_piece(void *arg, struct bytes piece)
+static int drop_piece(void *, struct bytes piece)
 {
-    (void)arg;
     (void)piece;
     return 0;
 }

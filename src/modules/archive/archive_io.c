@@ -69,13 +69,12 @@ static int read_old_place(struct archive_io *s, struct errmsg *em)
 }
 
 static int note_newest(void *ctx, const char *name, int64_t size,
-                       struct errmsg *em)
+                       struct errmsg *)
 {
     int64_t *newest = ctx;
     struct archive_file f;
 
     (void)size;
-    (void)em;
     if (archive_file_parse(name, &f) && f.until > *newest) {
         *newest = f.until;
     }
@@ -186,11 +185,10 @@ int archive_io_list(struct archive_io *s, struct depot_listing *out,
 }
 
 static int add_folder(void *ctx, const char *name, int64_t size,
-                      struct errmsg *em)
+                      struct errmsg *)
 {
     struct depot_listing *l = ctx;
 
-    (void)em;
     if (text_ends_in(name, "/")) {
         depot_listing_add(l, name, size);
         l->items[l->n - 1].name[strlen(name) - 1] = '\0';

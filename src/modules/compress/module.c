@@ -56,10 +56,9 @@ static void free_state(void *state)
     xfree(state);
 }
 
-static int open_compress(struct server *s, void **own, struct errmsg *em)
+static int open_compress(struct server *s, void **own, struct errmsg *)
 {
     (void)own;
-    (void)em;
     s->codec = (struct transport_codec){pack, unpack, free_state};
     return 0;
 }

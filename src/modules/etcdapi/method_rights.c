@@ -505,10 +505,8 @@ static enum access_verdict of_role_get(const struct rpc_call *rpc,
 
 /* --- table of access checks for all methods --- */
 
-static enum access_verdict everybody(const struct rpc_call *rpc,
-                                     struct bytes in)
+static enum access_verdict everybody(const struct rpc_call *, struct bytes in)
 {
-    (void)rpc;
     (void)in;
     return ACCESS_GRANTED;
 }

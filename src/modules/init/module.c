@@ -14,13 +14,12 @@ struct init {
     enum init_permission announced; /* what we last told the peers */
 };
 
-static bool set_if_empty(const struct flag *f, const char *v, void *field)
+static bool set_if_empty(const struct flag *, const char *v, void *field)
 {
     static const char *const words[] = {[IF_EMPTY_FOUND] = "found",
                                         [IF_EMPTY_RESTORE] = "restore",
                                         [IF_EMPTY_WAIT] = "wait"};
 
-    (void)f;
     for (size_t i = 0; i < ARRAY_LEN(words); i++) {
         if (strcmp(v, words[i]) == 0) {
             *(enum if_empty *)field = (enum if_empty)i;
@@ -50,9 +49,8 @@ static int settle(struct options *o, struct errmsg *em)
     return 0;
 }
 
-static int open_init(struct server *s, void **own, struct errmsg *em)
+static int open_init(struct server *s, void **own, struct errmsg *)
 {
-    (void)em;
     if (s->o->given.members == NULL) {
         struct init *in = xcalloc(1, sizeof(*in));
 

@@ -37,9 +37,8 @@ static bool are_on_loopback(const struct addr *first,
     return are_all;
 }
 
-static int open_protection(struct server *s, void **out, struct errmsg *em)
+static int open_protection(struct server *s, void **out, struct errmsg *)
 {
-    (void)em;
     if (s->o->fixed == NULL) { /* `raftexample view` needs no backups */
         struct own *own = xcalloc(1, sizeof(*own));
 

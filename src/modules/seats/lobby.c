@@ -126,12 +126,11 @@ static void put_unhealthy(struct seating *g, struct buf *b)
 /* Answer /readyz while we are waiting for something, and /health while that
  * depends on the data of a certain node. In all other cases we return 0, and
  * the usual handlers answer. */
-int seating_readyz(void *own, enum module_port port, struct bytes path,
+int seating_readyz(void *own, enum module_port, struct bytes path,
                    struct buf *body, const char **type)
 {
     const struct seating *g = own;
 
-    (void)port;
     if (body != NULL && text_is(path, "/health") &&
         (g->status->cause == CAUSE_CONFLICT ||
          g->status->cause == CAUSE_ABSENT)) {

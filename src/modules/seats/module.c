@@ -288,9 +288,8 @@ static void on_opened(struct server *s, int rc, const char *why)
     }
 }
 
-static int open_seat(struct server *s, void **own, struct errmsg *em)
+static int open_seat(struct server *s, void **own, struct errmsg *)
 {
-    (void)em;
     if (s->o->given.members != NULL) {
         *own = &g;
         s->host.process = lobby.s.host.process;

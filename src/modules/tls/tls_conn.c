@@ -442,11 +442,9 @@ static int write_output(BIO *bio, const char *data, int len)
     return len;
 }
 
-static long control(BIO *bio, int cmd, long num, void *arg)
+static long control(BIO *, int cmd, long num, void *)
 {
-    (void)bio;
     (void)num;
-    (void)arg;
     return cmd == BIO_CTRL_FLUSH;
 }
 

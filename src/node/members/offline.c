@@ -178,35 +178,29 @@ static int salvage_disk(struct snapshotter *s, const char *wal_dir,
 
 /* --- applying the log of a stopped node --- */
 
-static void ignore_messages(void *ctx, const struct raft_message *m, size_t n)
+static void ignore_messages(void *, const struct raft_message *, size_t n)
 {
-    (void)ctx;
-    (void)m;
     (void)n;
 }
 
-static void ignore_url(void *ctx, uint64_t id, const char *url)
+static void ignore_url(void *, uint64_t id, const char *url)
 {
-    (void)ctx;
     (void)id;
     (void)url;
 }
 
-static void ignore_id(void *ctx, uint64_t id)
+static void ignore_id(void *, uint64_t id)
 {
-    (void)ctx;
     (void)id;
 }
 
-static char *keep_url(void *ctx, struct bytes url)
+static char *keep_url(void *, struct bytes url)
 {
-    (void)ctx;
     return xasprintf("%.*s", (int)url.len, (const char *)url.data);
 }
 
-static enum url_relation compare_urls(void *ctx, const char *a, const char *b)
+static enum url_relation compare_urls(void *, const char *a, const char *b)
 {
-    (void)ctx;
     return strcmp(a, b) == 0 ? URLS_SAME : URLS_DIFFERENT;
 }
 
