@@ -103,7 +103,7 @@ static void lasting_release(struct httpapi_call *call)
     list_remove(&call->lasting.link);
     xfree(call->lasting.peer);
     xfree(call->lasting.certified);
-    call->lasting = (struct lasting){0};
+    call->lasting = (struct lasting){};
     list_init(&call->lasting.link);
 }
 
@@ -227,7 +227,7 @@ struct bytes call_folder_of(const struct httpapi_call *call, struct bytes key)
 
 bool call_range_is_prefix(struct bytes from, struct bytes end)
 {
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     return bytes_equal(key_end_of_prefix(&b, from), end);
 }
@@ -274,7 +274,7 @@ bool httpapi_is_longer_name(const struct httpapi_lines *l, struct bytes key)
 struct bytes httpapi_spelling(const struct httpapi_lines *l, size_t i)
 {
     return i < call_n_spellings(l->call) ? call_spelling(l->call, i)
-                                         : (struct bytes){0};
+                                         : (struct bytes){};
 }
 
 struct bytes httpapi_author(const struct httpapi_lines *l)

@@ -45,7 +45,7 @@ static void on_feed_read(struct request *req, int rc)
         container_of(req, struct httpapi_call, req.base);
 
     if (rc < 0) {
-        call_finish(call, rc, 0, (struct bytes){0});
+        call_finish(call, rc, 0, (struct bytes){});
     } else {
         begin_feed(call);
     }
@@ -59,7 +59,7 @@ void feed_submit(struct httpapi_call *call)
         machine_shown_revision(node) != 0) {
         /* This node shows its clients a fixed revision from the past. We refuse
          * the watch, because it would start by sending the latest values. */
-        call_finish(call, ERR_READ_ONLY, 0, (struct bytes){0});
+        call_finish(call, ERR_READ_ONLY, 0, (struct bytes){});
     } else if (call->route.local &&
                kvstore_has_revisions(machine_store(node))) {
         begin_feed(call);

@@ -19,7 +19,7 @@ static void on_folder_deleted(struct request *req, int rc)
     size_t n = 0;
 
     if (rc < 0 || !result->succeeded) {
-        call_finish(call, rc < 0 ? rc : ERR_CHANGED, 0, (struct bytes){0});
+        call_finish(call, rc < 0 ? rc : ERR_CHANGED, 0, (struct bytes){});
         return;
     }
     for (size_t i = 0; i < result->n_responses; i++) {
@@ -42,7 +42,7 @@ void folders_delete(struct httpapi_call *call)
     size_t n = call_n_spellings(call);
     struct txn_compare compares[SPELLINGS_MAX];
     struct txn_op ops[SPELLINGS_MAX];
-    struct buf ends[SPELLINGS_MAX] = {0};
+    struct buf ends[SPELLINGS_MAX] = {};
     struct command c = {
         .kind = COMMAND_TXN,
         .author = call_author(call),

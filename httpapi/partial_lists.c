@@ -67,7 +67,7 @@ static bool ends_with_prefix(struct bytes prefix, struct bytes end)
 
 static bool is_encoded(struct bytes path)
 {
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     return spellings_decode(&b, path).len < path.len;
 }
@@ -157,8 +157,8 @@ static void read_range(struct ways *w, struct bytes path, struct bytes from,
 
     for (size_t i = 0; i < call_n_spellings(w->call); i++) {
         struct bytes other = call_spelling(w->call, i);
-        AUTO_BUF first = {0};
-        AUTO_BUF last = {0};
+        AUTO_BUF first = {};
+        AUTO_BUF last = {};
 
         read_names(
             w, other,
@@ -235,7 +235,7 @@ int partial_list_add(struct httpapi_call *call)
 {
     const struct http_gate *gate = call->api->o.listener.gate;
     struct ways w = {.call = call, .last = buf_bytes(&call->after)};
-    AUTO_BUF last = {0};
+    AUTO_BUF last = {};
 
     if (call_folder_of(call, w.last).len > 0) {
         w.last = call_folder_of(call, w.last);

@@ -113,7 +113,7 @@ static void answer_call(struct httpapi_call *call, const struct route_answer *a,
 
 void call_refuse(struct httpapi_call *call, const struct route_answer *a)
 {
-    answer_call(call, a, 0, (struct bytes){0});
+    answer_call(call, a, 0, (struct bytes){});
 }
 
 void call_refuse_client(struct httpapi_call *call, enum access_verdict v)
@@ -122,8 +122,8 @@ void call_refuse_client(struct httpapi_call *call, enum access_verdict v)
     struct access_wish wish = {.right = call->right,
                                .key = buf_bytes(&call->key)};
     struct route_answer a = route_refused(v);
-    AUTO_BUF end = {0};
-    AUTO_BUF why = {0};
+    AUTO_BUF end = {};
+    AUTO_BUF why = {};
 
     if (call_is_for_prefix(call) && !call_is_for_name(call, wish.key)) {
         wish.end = key_end_of_prefix(&end, wish.key);
@@ -156,7 +156,7 @@ bool call_answer_with_page(struct httpapi_call *call)
     const struct httpapi_options *o = &call->api->o;
     struct http_exchange *x = call->x;
     struct http_response r = {.status = 0};
-    AUTO_BUF body = {0};
+    AUTO_BUF body = {};
 
     if (o->page == NULL || call->route.op != ROUTE_GET ||
         route_is_of_past(&call->route) || !call_may_see_page(call)) {
@@ -178,7 +178,7 @@ static const char *explain_missing_key(const struct httpapi_call *call,
 {
     struct bytes key = buf_bytes(&call->key);
     const struct foreign_option *option =
-        foreign_api_find_option(key, (struct bytes){0});
+        foreign_api_find_option(key, (struct bytes){});
 
     return option != NULL ? foreign_api_explain(option, why)
                           : route_missing_folder(&call->route, key);

@@ -22,10 +22,10 @@ static enum access_verdict check_name(const struct httpapi_call *call,
                                       struct bytes name)
 {
     const struct http_gate *gate = call->api->o.listener.gate;
-    enum access_verdict v = gate->check(gate->access, &call->client, right,
-                                        name, (struct bytes){0});
-    AUTO_BUF folder = {0};
-    AUTO_BUF end = {0};
+    enum access_verdict v =
+        gate->check(gate->access, &call->client, right, name, (struct bytes){});
+    AUTO_BUF folder = {};
+    AUTO_BUF end = {};
 
     if (v == ACCESS_GRANTED) {
         buf_append(&folder, name.data, name.len);
@@ -49,9 +49,9 @@ static enum access_verdict check_spelling(const struct httpapi_call *call,
                                           struct bytes key)
 {
     const struct http_gate *gate = call->api->o.listener.gate;
-    struct bytes end = {0};
+    struct bytes end = {};
     enum access_verdict v;
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     if (call_is_for_name(call, key)) {
         return check_name(call, right, key);
@@ -89,8 +89,8 @@ static bool is_within(const struct grant_search *s, struct bytes from,
 static void match_grant(void *arg, struct bytes from, struct bytes end)
 {
     struct grant_search *s = arg;
-    AUTO_BUF from_buf = {0};
-    AUTO_BUF end_buf = {0};
+    AUTO_BUF from_buf = {};
+    AUTO_BUF end_buf = {};
     struct bytes first = spellings_decode(&from_buf, from);
 
     /* If the grant is for a prefix, we only compare with its start. Its end may
@@ -112,7 +112,7 @@ static enum access_verdict check_decoded(const struct httpapi_call *call,
                                          enum access_right right)
 {
     const struct http_gate *gate = call->api->o.listener.gate;
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
     struct grant_search s = {.key = spellings_decode(&b, buf_bytes(&call->key)),
                              .is_for_prefix = call_is_for_prefix(call)};
     enum access_verdict v = check_spelling(call, right, s.key);
@@ -213,7 +213,7 @@ bool httpapi_may_read_key(const struct httpapi_lines *l, struct bytes key)
 
     return http_gate_is_open(gate) ||
            gate->check(gate->access, &l->call->client, ACCESS_READ, key,
-                       (struct bytes){0}) == ACCESS_GRANTED;
+                       (struct bytes){}) == ACCESS_GRANTED;
 }
 
 static bool may_write_lease_key(void *arg, struct bytes key)
@@ -222,7 +222,7 @@ static bool may_write_lease_key(void *arg, struct bytes key)
     const struct http_gate *gate = call->api->o.listener.gate;
 
     return gate->check(gate->access, &call->client, ACCESS_WRITE, key,
-                       (struct bytes){0}) == ACCESS_GRANTED;
+                       (struct bytes){}) == ACCESS_GRANTED;
 }
 
 bool httpapi_may_use_lease(const struct httpapi_lines *l, int64_t lease)

@@ -52,7 +52,7 @@ void lineage_release(struct lineage *l)
     xfree(l->epochs);
     xfree(l->marks);
     xfree(l->parents);
-    *l = (struct lineage){0};
+    *l = (struct lineage){};
 }
 
 void lineage_copy(struct lineage *to, const struct lineage *from)

@@ -127,5 +127,5 @@ void absence_end(struct peer *p)
                  transport_name(p->t, p->id).text,
                  (double)(p->t->now_ms - p->absence.since_ms) / 1e3);
     }
-    p->absence = (struct absence){0};
+    p->absence = (struct absence){};
 }

@@ -134,7 +134,7 @@ static bool is_same_stretch(struct remains_stretch a, struct remains_stretch b)
 
 static bool is_trusted(const struct collector *c, struct remains_stretch s)
 {
-    return is_same_stretch(s, (struct remains_stretch){0}) ||
+    return is_same_stretch(s, (struct remains_stretch){}) ||
            is_same_stretch(s, c->marked);
 }
 
@@ -274,5 +274,5 @@ int salvage_read(struct vfs *fs, const char *dir, struct entry_id start,
 void salvage_release(struct salvage *s)
 {
     raft_entries_release(&s->entries);
-    *s = (struct salvage){0};
+    *s = (struct salvage){};
 }

@@ -234,11 +234,11 @@ static int add_segment(struct wal *w, const struct buf *head)
 
 int tail_next_segment(struct wal *w)
 {
-    AUTO_BUF head = {0};
+    AUTO_BUF head = {};
 
     ASSERT(w->group.len == 0);
     record_append_seal(&head, &w->chain);
-    record_append(&head, WALPB_METADATA, (struct bytes){0}, &w->chain);
+    record_append(&head, WALPB_METADATA, (struct bytes){}, &w->chain);
     if (!hard_state_is_empty(&w->state)) {
         tail_append_state(w, &head);
     }

@@ -51,7 +51,7 @@ static bool has_checksum_at(struct bytes text, size_t len)
 
 static bool parse_segment(struct bytes text, struct witness *w)
 {
-    char name[SEGMENT_NAME_BYTES] = {0};
+    char name[SEGMENT_NAME_BYTES] = {};
 
     memcpy(name, text.data, NAME_LEN);
     return segment_name_parse(name, &w->segment);
@@ -79,7 +79,7 @@ struct witness witness_parse(struct bytes text)
         has_checksum_at(text, NAME_LEN) ||
         (has_checksum_at(text, BODY_LEN) && parse_numbers(text, &w));
 
-    return is_intact && parse_segment(text, &w) ? w : (struct witness){0};
+    return is_intact && parse_segment(text, &w) ? w : (struct witness){};
 }
 
 /* --- the file --- */
@@ -106,7 +106,7 @@ int witness_read(const char *dir, struct vfs_file *lock, struct witness *out,
     int64_t n = vfs_pread(lock, line, sizeof(line), 0);
 
     if (n < 0) {
-        *out = (struct witness){0};
+        *out = (struct witness){};
         return errmsg_set(em, (int)n, "read %s/" WAL_LOCK_NAME, dir);
     }
     *out = witness_parse((struct bytes){line, (size_t)n});
@@ -120,7 +120,7 @@ int witness_peek(struct vfs *fs, const char *dir, struct witness *out,
     struct vfs_file *lock;
     int rc = vfs_open(fs, path, VFS_READ, &lock);
 
-    *out = (struct witness){0};
+    *out = (struct witness){};
     if (rc == 0) {
         rc = witness_read(dir, lock, out, em);
         (void)vfs_close(lock);

@@ -13,7 +13,7 @@
 /* Read the uncompressed size of the base from its header. */
 static int find_size(struct vfs_file *file, uint64_t *size)
 {
-    uint8_t block[BACKUP_BLOCK] = {0};
+    uint8_t block[BACKUP_BLOCK] = {};
     struct gzip_reader r;
     uint64_t len;
     int64_t n;

@@ -257,7 +257,7 @@ static void add_folder(struct catalog *c, size_t first, size_t end, bool is_old,
     size_t first_file = c->n_files;
 
     for (size_t i = first; i < end; i++) {
-        struct catalog_file file = {0};
+        struct catalog_file file = {};
 
         if (entries[i].size != ERR_ARCHIVE_KEY &&
             archive_file_parse(entries[i].name, &file.f) &&
@@ -481,7 +481,7 @@ int catalog_open(struct vfs *fs, const struct s3_system *s3,
                               ? xstrdup(".")
                               : xasprintf("%.*s", (int)at, path);
 
-    *out = (struct catalog){0};
+    *out = (struct catalog){};
     int rc = archive_depot_open(top, fs, s3, keys, &out->depot, em);
 
     if (rc == 0) {
@@ -516,5 +516,5 @@ void catalog_release(struct catalog *c)
     xfree(c->folders);
     xfree(c->files);
     buf_release(&c->notes);
-    *c = (struct catalog){0};
+    *c = (struct catalog){};
 }

@@ -77,7 +77,7 @@ static void pass_held(struct change_list *list)
 static void drop_held(struct change_list *list)
 {
     buf_reset(&list->held);
-    list->doubt = (struct doubt){0};
+    list->doubt = (struct doubt){};
 }
 
 /* Implements playback_cb. */

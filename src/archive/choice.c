@@ -13,7 +13,7 @@
 static void keep(const struct choice *c, struct run_set *set,
                  bool (*stays)(const struct choice *c, const struct run *run))
 {
-    struct run_set kept = {0};
+    struct run_set kept = {};
 
     for (size_t i = 0; i < set->n; i++) {
         if (stays(c, set->items[i])) {
@@ -327,7 +327,7 @@ static bool is_before_restore(const struct run *run,
 static void find_claims(struct choice *c, const struct run_set *from)
 {
     const struct runs *all = c->all;
-    AUTO(run_set_release) struct run_set parents = {0};
+    AUTO(run_set_release) struct run_set parents = {};
 
     for (size_t i = 0; i < from->n; i++) {
         if (choice_is_claimed(c, from->items[i])) {

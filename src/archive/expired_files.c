@@ -424,7 +424,7 @@ static void list_expired_files(const struct ageing *a, enum verdict verdict,
 {
     const struct catalog *c = a->all->catalog;
     AUTO_FREE bool *is_left = xcalloc(c->n_folders, sizeof(*is_left));
-    struct run_files expired = {0};
+    struct run_files expired = {};
 
     for (size_t i = 0; i < c->n_files; i++) {
         if (a->verdicts[i] == verdict) {
@@ -453,7 +453,7 @@ static void list_expired_files(const struct ageing *a, enum verdict verdict,
 static const struct run *find_own(const struct runs *all)
 {
     const struct catalog *c = all->catalog;
-    const struct archive_query last = {0};
+    const struct archive_query last = {};
     struct choice choice;
 
     if (c->rc < 0 || c->is_unsure || c->has_missed) {
@@ -492,12 +492,12 @@ int archive_expired_files(struct depot *d, const char *folder, uint64_t keep_s,
                           int64_t now, struct expired_files *out,
                           struct errmsg *em)
 {
-    AUTO(catalog_release) struct catalog catalog = {0};
-    AUTO(runs_release) struct runs all = {0};
+    AUTO(catalog_release) struct catalog catalog = {};
+    AUTO(runs_release) struct runs all = {};
     struct ageing a = {.all = &all, .keep_s = keep_s, .now = now};
     int rc = open_catalog(d, folder, &catalog, em);
 
-    *out = (struct expired_files){0};
+    *out = (struct expired_files){};
     if (rc == 0) {
         runs_find(&catalog, &all);
         a.own = find_own(&all);

@@ -268,7 +268,7 @@ static int head_object(struct json_reader *r, void *ctx)
 
 static bool head_document(struct bytes text, json_item_fn *take, void *ctx)
 {
-    AUTO(json_release) struct json_reader r = {0};
+    AUTO(json_release) struct json_reader r = {};
     struct errmsg unused;
 
     json_init(&r, text, &unused);
@@ -282,7 +282,7 @@ bool file_head_is(struct bytes line)
 
 bool file_head_parse(struct bytes text, struct file_head *out)
 {
-    *out = (struct file_head){0};
+    *out = (struct file_head){};
     if (!head_document(text, head_object, out)) {
         file_head_release(out);
         return false;
@@ -301,5 +301,5 @@ void file_head_release(struct file_head *h)
     xfree(h->urls);
     xfree(h->clients);
     xfree(h->parent.folder);
-    *h = (struct file_head){0};
+    *h = (struct file_head){};
 }

@@ -60,10 +60,10 @@ static int add_end(const struct choice *c, const struct run *end,
                    struct errmsg *em)
 {
     struct archive_query last = *c->q;
-    AUTO(run_set_release) struct run_set history = {0};
-    AUTO(archive_state_release) struct archive_state state = {0};
+    AUTO(run_set_release) struct run_set history = {};
+    AUTO(archive_state_release) struct archive_state state = {};
 
-    last.at = (struct archive_moment){0};
+    last.at = (struct archive_moment){};
     for (const struct run *run = end; run != NULL; run = run->previous) {
         run_set_add(&history, run);
     }
@@ -82,7 +82,7 @@ static int read_ends(struct catalog *catalog, const struct archive_query *q,
                      struct last_users *out, struct errmsg *em)
 {
     struct choice choice;
-    AUTO(runs_release) struct runs all = {0};
+    AUTO(runs_release) struct runs all = {};
     int rc = 0;
 
     runs_find(catalog, &all);
@@ -103,10 +103,10 @@ static int read_ends(struct catalog *catalog, const struct archive_query *q,
 static int read_once(const struct archive_query *q, struct last_users *out,
                      bool *is_stale, struct errmsg *em)
 {
-    AUTO(catalog_release) struct catalog catalog = {0};
+    AUTO(catalog_release) struct catalog catalog = {};
     int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, em);
 
-    *out = (struct last_users){0};
+    *out = (struct last_users){};
     if (rc == 0) {
         catalog.meter = q->meter;
         rc = read_ends(&catalog, q, out, em);
@@ -135,5 +135,5 @@ void last_users_release(struct last_users *u)
         buf_release(&u->ends[i].users);
     }
     xfree(u->ends);
-    *u = (struct last_users){0};
+    *u = (struct last_users){};
 }

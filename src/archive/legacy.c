@@ -41,7 +41,7 @@ static int get_old_file(struct catalog *c, struct catalog_folder *f,
 void legacy_read_head(struct catalog *c, struct catalog_folder *f)
 {
     struct corrections *times = &f->head.corrections;
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
 
     buf_init(&text, OLD_FILE_MAX);
     int rc = get_old_file(c, f, "about.json", &text);
@@ -269,7 +269,7 @@ static void connect_forms(struct runs *all, size_t first, struct run old)
 static struct run take_run(const struct run_files *files, size_t *next,
                            const struct catalog_folder *folder)
 {
-    struct run run = {0};
+    struct run run = {};
 
     for (; *next < files->n; ++*next) {
         const struct run_file *file = &files->items[*next];

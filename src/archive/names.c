@@ -203,7 +203,7 @@ void archive_files_parse(const struct depot_listing *l,
 void archive_files_release(struct archive_files *files)
 {
     xfree(files->items);
-    *files = (struct archive_files){0};
+    *files = (struct archive_files){};
 }
 
 /* --- following names back to a base --- */

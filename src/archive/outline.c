@@ -135,7 +135,7 @@ int outline_list(struct depot *d, const char *folder,
 {
     struct outline o = {.exempt = exempt, .out = out};
 
-    *out = (struct depot_listing){0};
+    *out = (struct depot_listing){};
     int rc =
         depot_scan(d, &(struct depot_scan){folder, add_file, .ctx = &o}, em);
 

@@ -15,7 +15,7 @@ void playback_begin(struct playback *r, struct kvstore *store)
 {
     r->store = store;
     r->n = 0;
-    r->pending = (struct buf){0};
+    r->pending = (struct buf){};
     /* Changes of settings are not archived, so a base may have old ones. */
     kvstore_reset_settings(store);
 }

@@ -202,7 +202,7 @@ static struct bytes needed_prefix(const struct reading *r)
 
     for (size_t i = 0; i < c->n_folders; i++) {
         if (c->folders[i].is_old) {
-            return (struct bytes){0};
+            return (struct bytes){};
         }
     }
     return r->q->prefix;
@@ -483,12 +483,12 @@ static int answer(struct reading *r, struct errmsg *em)
 static int read_once(const struct archive_query *q, struct archive_state *out,
                      bool *is_stale, struct errmsg *em)
 {
-    AUTO(catalog_release) struct catalog catalog = {0};
+    AUTO(catalog_release) struct catalog catalog = {};
     struct runs all;
     struct reading r = {.q = q, .all = &all, .out = out};
     int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, em);
 
-    *out = (struct archive_state){0};
+    *out = (struct archive_state){};
     if (rc == 0) {
         catalog.meter = q->meter;
         runs_find(&catalog, &all);
@@ -525,7 +525,7 @@ int archive_read_history(const struct archive_query *q, const struct runs *all,
                         .out = out,
                         .is_listing = true};
 
-    *out = (struct archive_state){0};
+    *out = (struct archive_state){};
     for (size_t i = 0; i < history->n; i++) {
         run_set_add(&r.choice.selected, history->items[i]);
         run_set_add(&r.choice.claims, history->items[i]);
@@ -546,12 +546,12 @@ void archive_state_release(struct archive_state *s)
         xfree(s->choices[i].text);
     }
     xfree(s->choices);
-    *s = (struct archive_state){0};
+    *s = (struct archive_state){};
 }
 
 bool archive_exists(struct vfs *fs, const char *dir)
 {
-    AUTO(catalog_release) struct catalog all = {0};
+    AUTO(catalog_release) struct catalog all = {};
     struct errmsg em;
     int rc = catalog_open(fs, NULL, NULL, dir, &all, &em);
     bool exists = rc == -EACCES || rc == ERR_ARCHIVE_KEY || all.unread != NULL;
@@ -596,7 +596,7 @@ static int plan_latest(struct reading *r, struct archive_plan *out,
 static int plan(struct catalog *c, const struct archive_query *q,
                 struct archive_plan *out, struct errmsg *em)
 {
-    struct archive_state refusal = {0};
+    struct archive_state refusal = {};
     struct runs all;
     struct reading r = {.q = q, .all = &all, .out = &refusal};
 
@@ -623,7 +623,7 @@ static int plan(struct catalog *c, const struct archive_query *q,
 int archive_plan(const struct archive_query *q, struct archive_plan *out,
                  struct errmsg *em)
 {
-    AUTO(catalog_release) struct catalog catalog = {0};
+    AUTO(catalog_release) struct catalog catalog = {};
     int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, em);
 
     if (rc == 0) {
@@ -635,7 +635,7 @@ int archive_plan(const struct archive_query *q, struct archive_plan *out,
 int archive_plan_in(struct depot *d, const struct archive_query *q,
                     struct archive_plan *out, struct errmsg *em)
 {
-    AUTO(catalog_release) struct catalog catalog = {0};
+    AUTO(catalog_release) struct catalog catalog = {};
     int rc = catalog_open_in(d, "", CATALOG_ALL, &catalog, em);
 
     if (rc == 0) {

@@ -44,7 +44,7 @@ static const char *plain_warning(const struct reading *r, const struct run *run)
 static void offer_run(const struct reading *r, const struct run *run)
 {
     const struct archive_query *q = r->q;
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
 
     run_print(r->all, run, q->zone, &text);
     add_choice(r, run_path(r->all, run), q->cb == NULL ? q->at : q->since,
@@ -228,7 +228,7 @@ static int refuse_moment(const struct reading *r, struct errmsg *em)
     const struct run_set *selected = &r->choice.selected;
     const char *has = have_states(r->all, selected) ? "only some revisions"
                                                     : "no backup of all keys";
-    struct buf times = {0};
+    struct buf times = {};
 
     for (size_t i = 0; selected->n > 0 && i < r->all->n; i++) {
         const struct run *run = &r->all->items[i];
@@ -259,7 +259,7 @@ int reading_refuse_moment(const struct reading *r, struct errmsg *em)
     }
     /* The replay may have found damaged files, which can split a run. So we
      * work out the runs again before we suggest anything. */
-    AUTO(runs_release) struct runs all = {0};
+    AUTO(runs_release) struct runs all = {};
     struct reading again = {.q = r->q, .all = &all, .out = r->out};
 
     runs_find(r->all->catalog, &all);
@@ -327,7 +327,7 @@ int reading_refuse_damage(const struct reading *r, struct errmsg *em)
 {
     struct archive_state *out = r->out;
     char time[TIME_TEXT_ZONE_SIZE];
-    struct buf text = {0};
+    struct buf text = {};
 
     ASSERT(r->hole.exists);
     if (r->q->cb == NULL) {

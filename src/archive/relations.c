@@ -359,7 +359,7 @@ const struct run *runs_latest(const struct runs *all, const struct run_set *set)
 
 static void link_previous(struct runs *all, struct run *run)
 {
-    AUTO(run_set_release) struct run_set earlier = {0};
+    AUTO(run_set_release) struct run_set earlier = {};
 
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
         if (run_same_cluster(r, run)) {
@@ -430,7 +430,7 @@ bool run_is_parent(const struct runs *all, const struct run *parent,
 
 const struct run *run_parent(const struct runs *all, const struct run *run)
 {
-    AUTO(run_set_release) struct run_set may = {0};
+    AUTO(run_set_release) struct run_set may = {};
     const struct run *parent = NULL;
 
     for (const struct run *r = all->items; r < all->items + all->n; r++) {

@@ -91,7 +91,7 @@ static void begin(struct replayer *r, struct kvstore *store,
     r->second = r->until = 0;
     r->is_reached = false;
     r->is_unproven = has_unproven_after(r->run, base);
-    r->doubt = (struct doubt){0};
+    r->doubt = (struct doubt){};
     buf_reset(&r->users);
     chain_close(&r->chain);
     chain_open(&r->chain, r->all->catalog, r->run, r->point);
@@ -192,7 +192,7 @@ void replayer_begin_partial(struct replayer *r)
 /* Return whether the line `l` has the same users that the store already has. */
 static bool keeps_users(const struct replayer *r, const struct line *l)
 {
-    AUTO_BUF users = {0};
+    AUTO_BUF users = {};
 
     kvstore_save_users(r->store, &users);
     return bytes_equal(buf_bytes(&users), l->users);
@@ -221,7 +221,7 @@ static void apply_event(struct replayer *r, const struct line *l,
     if (is_doubtful) {
         doubt_add(&r->doubt, l);
     } else if (order == ORDER_BEFORE) {
-        r->doubt = (struct doubt){0};
+        r->doubt = (struct doubt){};
     }
     if (is_change && !l->is_followed) {
         r->second = l->second;
@@ -245,7 +245,7 @@ static void apply_other(struct replayer *r, const struct line *l)
     } else if (!playback_line(&r->playback, l)) {
         chain_reject(&r->chain);
     } else if (ends_doubt) {
-        r->doubt = (struct doubt){0};
+        r->doubt = (struct doubt){};
     }
 }
 

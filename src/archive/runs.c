@@ -163,7 +163,7 @@ bool run_set_has(const struct run_set *set, const struct run *run)
 void run_set_release(struct run_set *set)
 {
     xfree(set->items);
-    *set = (struct run_set){0};
+    *set = (struct run_set){};
 }
 
 /* --- looking up points --- */
@@ -295,8 +295,8 @@ static void link_point(struct graph *g, struct run_file file, struct point p)
 
 static void find_loose_points(struct graph *g)
 {
-    struct joints left = {0};
-    struct joints reached = {0};
+    struct joints left = {};
+    struct joints reached = {};
 
     for (size_t i = 0; i < g->n_files; i++) {
         const struct archive_file *f = &g->edges.items[i].f;
@@ -401,7 +401,7 @@ static void link_unproven(struct graph *g, struct run_file locked)
 
 static void link_loose_points(struct graph *g)
 {
-    struct run_files to_read = {0};
+    struct run_files to_read = {};
 
     for (size_t i = 0; i < g->n_files; i++) {
         link_own_bases(g, g->edges.items[i]);
@@ -457,7 +457,7 @@ static void visit(struct graph *g, struct run *run, struct point p,
 
 static void walk_back(struct graph *g, struct run *run, struct point from)
 {
-    struct joints todo = {0};
+    struct joints todo = {};
 
     visit(g, run, from, &todo);
     while (todo.n > 0) {
@@ -527,7 +527,7 @@ static void add_cluster(struct runs *all, size_t cluster_index)
 {
     const struct catalog *c = all->catalog;
     struct graph g = {.all = all};
-    struct run_files old = {0};
+    struct run_files old = {};
     size_t first_run = all->n;
 
     for (size_t i = cluster_index; i < c->n_folders; i++) {

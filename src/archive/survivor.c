@@ -58,7 +58,7 @@ void survivor_find_archived(struct vfs *fs, const char *archive,
                             struct archived_end *out)
 {
     char id[CLUSTER_ID_TEXT_SIZE];
-    AUTO(catalog_release) struct catalog all = {0};
+    AUTO(catalog_release) struct catalog all = {};
     struct errmsg em;
     uint64_t revision = 0;
     int rc = catalog_open(fs, NULL, keys, archive, &all, &em);

@@ -81,7 +81,7 @@ static void begin_times(struct loading *l, uint64_t revision, int64_t second)
     l->first_second = second;
     if (second != 0) {
         set_time(l, second, second);
-        add_origin(l, revision, &(struct line){0});
+        add_origin(l, revision, &(struct line){});
     }
 }
 
@@ -336,7 +336,7 @@ static void load(struct loading *l)
 
 void timeline_read(const struct timeline_query *q, struct timeline *out)
 {
-    AUTO(catalog_release) struct catalog catalog = {0};
+    AUTO(catalog_release) struct catalog catalog = {};
     struct runs all;
     struct errmsg em;
     int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, &em);

@@ -37,9 +37,9 @@ static bool find_difference(const struct kvstore *s,
                             const struct kvstore *other, struct buf *key)
 {
     struct comparison c = {other, key};
-    struct bytes after = {0};
+    struct bytes after = {};
 
-    (void)kvstore_list(s, (struct bytes){0}, &after, kvstore_revision(s),
+    (void)kvstore_list(s, (struct bytes){}, &after, kvstore_revision(s),
                        SIZE_MAX, compare_pair, &c);
     return key->len > 0;
 }
@@ -55,7 +55,7 @@ static void compare_with_past(const struct runs *all, const struct run *run,
     AUTO(replayer_release)
     struct replayer past = {
         .all = all, .run = run, .at.revision = point.revision, .stop = point};
-    AUTO_BUF key = {0};
+    AUTO_BUF key = {};
 
     if (replayer_restore(&past) == REPLAY_DONE &&
         point_equal(past.point, point) &&

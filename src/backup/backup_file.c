@@ -38,7 +38,7 @@ static int find_content(const uint8_t head[BACKUP_BLOCK], uint64_t size,
     const char *packer = packer_of((struct bytes){head, BACKUP_BLOCK});
     bool is_complete;
 
-    *out = (struct backup_file){0};
+    *out = (struct backup_file){};
     if (backup_read_head(head, &out->len)) {
         out->off = BACKUP_BLOCK;
         out->second = backup_read_time(head);
@@ -70,7 +70,7 @@ static int find_content(const uint8_t head[BACKUP_BLOCK], uint64_t size,
 int backup_file_open(struct vfs_file *file, const char *path,
                      struct backup_file *out, struct errmsg *em)
 {
-    uint8_t head[BACKUP_BLOCK] = {0};
+    uint8_t head[BACKUP_BLOCK] = {};
     int64_t size = vfs_size(file);
     int64_t n = size < 0 ? size : vfs_pread(file, head, sizeof(head), 0);
 
@@ -318,7 +318,7 @@ int backup_file_origin(struct vfs_file *file, const char *path,
     struct backup_file b;
     int rc = backup_file_open(file, path, &b, em);
 
-    *out = (struct backup_origin){0};
+    *out = (struct backup_origin){};
     if (rc < 0 || b.is_database) {
         return rc;
     }
@@ -370,7 +370,7 @@ static int check_database(struct pass *p, struct errmsg *em)
 {
     static const char *const buckets[] = {"key",  "lease",     "meta",
                                           "auth", "authRoles", "authUsers"};
-    AUTO(bolt_reader_release) struct bolt_reader r = {0};
+    AUTO(bolt_reader_release) struct bolt_reader r = {};
     int rc = bolt_reader_open(&r, &p->base, p->b->len, em);
 
     for (size_t i = 0; i < ARRAY_LEN(buckets) && rc == 0; i++) {

@@ -158,7 +158,7 @@ static int copy_unpacked(struct vfs_file *from, struct vfs_file *to,
                          const struct meter *meter)
 {
     AUTO_FREE uint8_t *bytes = xmalloc(COPY_BYTES);
-    AUTO(gzip_reader_release) struct gzip_reader gzip = {0};
+    AUTO(gzip_reader_release) struct gzip_reader gzip = {};
     int64_t n = 1;
     bool is_between = false;
     int rc = 0;
@@ -253,7 +253,7 @@ static int load(struct vfs_file *file, const struct backup_query *q,
         return rc;
     }
     if (q->skips_users) {
-        (void)kvstore_load_users(s->store, (struct bytes){0});
+        (void)kvstore_load_users(s->store, (struct bytes){});
     }
     return 0;
 }
@@ -261,9 +261,9 @@ static int load(struct vfs_file *file, const struct backup_query *q,
 int backup_state_read(const struct backup_query *q, struct backup_state *out,
                       struct errmsg *em)
 {
-    struct layers l = {0};
+    struct layers l = {};
 
-    *out = (struct backup_state){0};
+    *out = (struct backup_state){};
     int rc = open_backup(q, &l.stored, em);
 
     if (rc < 0) {
@@ -291,7 +291,7 @@ void backup_state_release(struct backup_state *s)
 
 bool backup_state_recognizes(const char *path)
 {
-    uint8_t head[BACKUP_BLOCK] = {0};
+    uint8_t head[BACKUP_BLOCK] = {};
     struct vfs_file *file;
     enum vfs_kind kind;
     uint64_t len;

@@ -149,7 +149,7 @@ static struct bytes name_in(struct bytes value)
 
     return pb_next(&r, &f) > 0 && f.number == 1 && f.wire == PB_BYTES
                ? f.bytes
-               : (struct bytes){0};
+               : (struct bytes){};
 }
 
 /* Add a role to the store. Returns false if `value` is damaged. */
@@ -198,7 +198,7 @@ static bool load_user(struct kvstore *store, struct bytes value)
     r = pb_reader_of(value);
     while (rc == 0 && (rc = pb_next(&r, &f)) > 0) {
         c.role =
-            f.number == 3 && f.wire == PB_BYTES ? f.bytes : (struct bytes){0};
+            f.number == 3 && f.wire == PB_BYTES ? f.bytes : (struct bytes){};
         rc = c.role.len > 0 ? kvstore_change_users(store, &c) : 0;
     }
     return rc == 0;

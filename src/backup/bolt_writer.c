@@ -191,7 +191,7 @@ static void add_level(struct bolt_writer *w)
 
 int bolt_writer_end_bucket(struct bolt_writer *w, const char *name)
 {
-    uint8_t bucket[BUCKET_SIZE] = {0};
+    uint8_t bucket[BUCKET_SIZE] = {};
     uint8_t len = (uint8_t)strlen(name);
     int rc;
 

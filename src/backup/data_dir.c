@@ -37,7 +37,7 @@ int data_dir_find(struct vfs *fs, const char *dir, uint64_t *id,
 
 int data_dir_clear(struct vfs *fs, const char *dir, struct errmsg *em)
 {
-    AUTO(vfs_names_release) struct vfs_names names = {0};
+    AUTO(vfs_names_release) struct vfs_names names = {};
     int rc = vfs_list_sorted(fs, dir, &names);
 
     for (size_t i = 0; i < names.n && rc == 0; i++) {

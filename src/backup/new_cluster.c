@@ -265,8 +265,8 @@ static void set_lineage(const struct new_cluster *c, struct old_state old,
         .term = c->term,
         .first_index = c->index,
     };
-    struct lineage l = {0};
-    struct buf encoded = {0};
+    struct lineage l = {};
+    struct buf encoded = {};
 
     ASSERT(cluster_identity_has_id(&snap->identity));
     if (c->lineage != NULL) {
@@ -283,7 +283,7 @@ static void set_lineage(const struct new_cluster *c, struct old_state old,
     lineage_encode(&l, &encoded);
     lineage_release(&l);
     snap->lineage_len = (uint32_t)encoded.len;
-    snap->lineage = buf_detach(&encoded, &(size_t){0});
+    snap->lineage = buf_detach(&encoded, &(size_t){});
 }
 
 /* --- data directory of a new member --- */

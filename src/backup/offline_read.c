@@ -43,7 +43,7 @@ int offline_read(struct vfs *fs, const struct logger *lg, const char *wal_dir,
     int rc = offline_replay(fs, lg, wal_dir, snap_dir, is_whole, new_machine(),
                             &n, em);
 
-    *out = (struct offline_state){0};
+    *out = (struct offline_state){};
     if (rc == 0) {
         take_state(&n, out);
     }
@@ -57,7 +57,7 @@ int offline_read_intact(struct vfs *fs, const char *wal_dir,
     struct offline_node n;
     int rc = offline_salvage(fs, wal_dir, snap_dir, new_machine(), &n, em);
 
-    *out = (struct offline_state){0};
+    *out = (struct offline_state){};
     if (rc == 0) {
         take_state(&n, out);
     }
@@ -69,5 +69,5 @@ void offline_state_release(struct offline_state *s)
     kvstore_free(s->store);
     roster_release(&s->roster);
     lineage_release(&s->lineage);
-    *s = (struct offline_state){0};
+    *s = (struct offline_state){};
 }

@@ -26,7 +26,7 @@ int restore_backup(const struct restore *r, const struct logger *lg,
 {
     const struct backup_query q = {.from = r->from,
                                    .scratch_dir = r->o->data_dir};
-    AUTO(backup_state_release) struct backup_state s = {0};
+    AUTO(backup_state_release) struct backup_state s = {};
     int rc = new_cluster_check(r->o, em);
 
     rc = rc < 0 ? rc : backup_state_read(&q, &s, em);

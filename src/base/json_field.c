@@ -84,7 +84,7 @@ uint64_t json_value_u64(struct bytes value)
 
 bool json_value_string(struct bytes value, struct buf *out)
 {
-    AUTO(json_release) struct json_reader r = {0};
+    AUTO(json_release) struct json_reader r = {};
     bool ok;
 
     json_init(&r, value, NULL);
@@ -95,8 +95,8 @@ bool json_value_string(struct bytes value, struct buf *out)
 
 char *json_value_text(struct bytes value)
 {
-    AUTO_BUF text = {0};
-    AUTO_BUF shown = {0};
+    AUTO_BUF text = {};
+    AUTO_BUF shown = {};
 
     (void)json_value_string(value, &text);
     text_put_shown(&shown, buf_bytes(&text));
@@ -134,9 +134,9 @@ static int index_field(struct json_reader *r, void *ctx)
 
 void json_index_read(struct bytes object, struct json_index *out)
 {
-    AUTO(json_release) struct json_reader r = {0};
+    AUTO(json_release) struct json_reader r = {};
 
-    *out = (struct json_index){0};
+    *out = (struct json_index){};
     json_init(&r, object.len > 0 ? object : text_bytes(""), NULL);
     if (json_take_items(&r, "{}", index_field, out) != 0) {
         json_index_release(out);
@@ -163,14 +163,14 @@ void json_index_release(struct json_index *ix)
 {
     xfree(ix->entries);
     buf_release(&ix->names);
-    *ix = (struct json_index){0};
+    *ix = (struct json_index){};
 }
 
 /* --- arrays, and writing --- */
 
 bool json_field_take_item(struct bytes *array, struct bytes *out)
 {
-    AUTO(json_release) struct json_reader r = {0};
+    AUTO(json_release) struct json_reader r = {};
     bool ok;
 
     json_init(&r, array->len > 0 ? *array : text_bytes(""), NULL);

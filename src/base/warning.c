@@ -233,7 +233,7 @@ void warning_log(const struct warning *w, const struct logger *lg)
         [WARNING_ALSO_PLANNED] = LOG_INFO,
         [WARNING_GRAVE] = LOG_ERROR,
     };
-    AUTO_BUF line = {0};
+    AUTO_BUF line = {};
 
     log_at(lg, levels[warning_kind_of(w->code)->weight], "%s",
            warning_put(w, &line));
@@ -265,5 +265,5 @@ void warning_list_release(struct warning_list *list)
         xfree(list->items[i].remedy);
     }
     xfree(list->items);
-    *list = (struct warning_list){0};
+    *list = (struct warning_list){};
 }

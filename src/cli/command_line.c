@@ -157,7 +157,7 @@ static int take_flag(struct parser *p, size_t *i)
 {
     struct command_line *c = p->c;
     const char *arg = c->argv[*i];
-    struct typo t = {0};
+    struct typo t = {};
     const struct flag *f;
     const char *value;
 

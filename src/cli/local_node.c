@@ -86,7 +86,7 @@ static void add_tls_files(struct tls_files *tls, const struct tls_files *node)
 int local_node_locate(struct local_node *n, struct tls_files *tls,
                       struct errmsg *em)
 {
-    AUTO(options_release) struct options o = {0};
+    AUTO(options_release) struct options o = {};
     int rc = parse_settings(n, &o, em);
 
     if (rc < 0) {

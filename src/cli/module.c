@@ -261,7 +261,7 @@ static int run(int argc, char **argv)
     bool wants_help = has_help_flag(argc, argv);
     const struct cli_command *c;
     bool is_group = false;
-    AUTO_BUF help = {0};
+    AUTO_BUF help = {};
     int status = wants_help ? 0 : 2;
 
     if (argc < 2 || argv[1][0] == '-' || options_typographic(argv[1]) != NULL) {

@@ -43,7 +43,7 @@ static struct cli_argument find_argument(struct bytes name)
 static struct form read_form(const char *arguments)
 {
     struct bytes rest = text_bytes(arguments);
-    struct form f = {0};
+    struct form f = {};
 
     while (rest.len > 0 && !text_starts_with(rest, "--")) {
         struct bytes name = text_cut(&rest, ' ');
@@ -262,7 +262,7 @@ static int refuse_ambiguous(const struct command_line *c, const char *word,
                             bool is_path, struct errmsg *em)
 {
     AUTO_FREE char *url = xasprintf("%s%s", implied_scheme(c, word), word);
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     buf_append_str(&b, "for keys of that URL:\n ");
     put_choice(&b, c, word, c->credentials.url, word);
@@ -354,7 +354,7 @@ static bool may_be_missing_archive(const char *word)
 static int refuse_missing_archive(const struct command_line *c,
                                   const char *word, struct errmsg *em)
 {
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     put_choice(&b, c, word, c->node.url, word);
     (void)errmsg_text(

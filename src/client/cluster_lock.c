@@ -389,7 +389,7 @@ static int wait_after_restore(struct cluster_lock *l, struct errmsg *em)
 
 static int refuse_data(const struct cluster_lock *l, struct errmsg *em)
 {
-    AUTO_BUF name = {0};
+    AUTO_BUF name = {};
 
     text_put_shown(&name, buf_bytes(&l->keys.name));
     (void)errmsg_text(em, 0, "%s holds data that never expires",

@@ -244,8 +244,8 @@ static bool is_same_user(const struct login *a, const struct login *b)
 static void read_user_again(struct credentials *c, struct endpoint *to)
 {
     const char *values[CLIENT_N_VARIABLES];
-    struct endpoint found = {0};
-    struct login login = {0};
+    struct endpoint found = {};
+    struct login login = {};
     struct env_file file;
     int rc = env_file_read(c->env_path, c->env_kind, &file, NULL);
 

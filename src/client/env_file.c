@@ -254,7 +254,7 @@ int env_file_read(const char *path, enum env_file_kind kind,
     struct buf text = {};
     struct stat st;
 
-    *out = (struct env_file){0};
+    *out = (struct env_file){};
     if (stat(path, &st) < 0) {
         return errmsg_set(em, -errno, "open %s", path);
     }

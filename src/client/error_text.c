@@ -29,7 +29,7 @@ char *error_text_of(struct bytes body)
         return text;
     }
     struct bytes line = text_cut(&body, '\n');
-    AUTO_BUF shown = {0};
+    AUTO_BUF shown = {};
 
     /* A proxy may send a whole web page in one line. */
     if (text_starts_with(line, "<")) {

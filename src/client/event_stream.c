@@ -31,7 +31,7 @@ struct stream_item event_stream_take(struct event_stream *s, struct bytes line)
         item.news = s->id != 0 ? STREAM_REACHED : STREAM_NOTHING;
         item.revision = s->id;
         item.position = s->position;
-        *s = (struct event_stream){0};
+        *s = (struct event_stream){};
     } else if (text_is(line, "event: reset")) {
         item.news = STREAM_RESET;
     } else if (take_name(&line, "event: ")) {

@@ -103,7 +103,7 @@ static int call_source(struct follow *f, struct errmsg *em)
     if (rc < 0 && rc != ERR_STOPPED && f->has_answered && f->result == 0 &&
         !has_moved(f)) {
         f->why = *em;
-        f->result = tell_caller(f, FOLLOW_BROKEN, (struct bytes){0}, &f->why);
+        f->result = tell_caller(f, FOLLOW_BROKEN, (struct bytes){}, &f->why);
     }
     f->has_answered = false;
     return rc;

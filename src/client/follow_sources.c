@@ -53,7 +53,7 @@ static int take_event_line(void *ctx, struct bytes line, struct errmsg *em)
         if (item.position.epoch != 0) {
             w->f->position = item.position;
         }
-        return follow_report(w->f, FOLLOW_REACHED, (struct bytes){0}, em);
+        return follow_report(w->f, FOLLOW_REACHED, (struct bytes){}, em);
     case STREAM_RESET:
         return follow_end(w->f, FOLLOW_LOST, em);
     }
@@ -132,7 +132,7 @@ static int take_watch_line(void *ctx, struct bytes line, struct errmsg *em)
     /* The member confirms each key with one line. Later lines only show that
      * it is still there. */
     if (++w->n_lines >= w->f->n_keys) {
-        return follow_report(w->f, FOLLOW_REACHED, (struct bytes){0}, em);
+        return follow_report(w->f, FOLLOW_REACHED, (struct bytes){}, em);
     }
     return 0;
 }
@@ -141,7 +141,7 @@ int follow_keys(struct follow *f, const struct endpoint *to, struct errmsg *em)
 {
     struct key_watch w = {.f = f, .to = to};
     struct http_answer a;
-    struct buf body = {0};
+    struct buf body = {};
 
     /* etcd's API cannot prove that the cluster still has the history of our
      * revision. So we use it only at the member that has just given it to us.

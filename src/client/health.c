@@ -17,7 +17,7 @@ static bool find_reason(const struct endpoint *to, struct buf *body,
 {
     static const char failed[] = " failed: ";
     const char *at = strstr(buf_cstr(body), failed);
-    AUTO_BUF reason = {0};
+    AUTO_BUF reason = {};
 
     (void)json_field_string(buf_bytes(body), "reason", &reason);
     if (reason.len == 0 && at != NULL) {
@@ -34,7 +34,7 @@ static int check_within(const struct endpoint *to, bool alive,
     struct http_call c = {.method = "GET",
                           .target = alive ? "/livez" : "/health",
                           .silence_ms = silence_ms};
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     struct errmsg why;
     int status;
     int rc;
@@ -145,7 +145,7 @@ int health_print_own(const struct options *o, bool alive, struct errmsg *em)
     bool has_metrics = addr_is_set(&o->metrics_addr);
     struct addr a = has_metrics ? o->metrics_addr : o->client_addr;
     char url[ADDR_URL_MAX];
-    AUTO_BUF long_text = {0};
+    AUTO_BUF long_text = {};
     struct endpoint to = {.url = url,
                           .tls = client_files(&o->client_tls),
                           .ca_flag = "--cacert",

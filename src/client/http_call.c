@@ -11,7 +11,7 @@ static int send_as_user(const struct endpoint *to, const struct http_call *c,
     int rc = login_begin(to->login, to, em);
 
     if (rc < 0) {
-        *out = (struct http_answer){0};
+        *out = (struct http_answer){};
         return rc;
     }
     if (to->login->token.len > 0) {

@@ -269,7 +269,7 @@ static void send_request(struct running_call *r, const struct addr *addr,
     const char *body = r->c->body == NULL ? "" : r->c->body;
     size_t len = r->c->body_len > 0 ? r->c->body_len : strlen(body);
     uint64_t silence_ms = r->c->silence_ms == 0 ? SILENCE_MS : r->c->silence_ms;
-    AUTO_BUF fields = {0};
+    AUTO_BUF fields = {};
 
     connection_aim(r->conn,
                    &(struct http_client_options){
@@ -388,7 +388,7 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
     int rc;
 
     ASSERT(to->pool == NULL || to->loaded != NULL);
-    *out = (struct http_answer){0};
+    *out = (struct http_answer){};
     buf_init(&out->body, BODY_MAX);
     buf_init(&out->field, HEAD_MAX);
     rc = endpoint_addr(to, &addr, em);

@@ -78,7 +78,7 @@ static void names_release(struct names *s)
 
 void key_put_name_for_curl(struct buf *b, struct bytes typed)
 {
-    AUTO(names_release) struct names s = {0};
+    AUTO(names_release) struct names s = {};
 
     names_init(&s, typed);
     struct bytes name = s.all.n > 0 ? s.all.items[s.all.plain] : typed;
@@ -116,7 +116,7 @@ static int read_spelling(const struct endpoint *to, const struct names *s,
 int key_get(const struct endpoint *to, struct bytes key,
             Etcd__RangeResponse **out, struct errmsg *em)
 {
-    AUTO(names_release) struct names s = {0};
+    AUTO(names_release) struct names s = {};
     int rc = 0;
 
     *out = NULL;
@@ -137,8 +137,8 @@ int key_call_prefix(const struct endpoint *to, struct bytes prefix,
                     struct http_call call, struct http_answer *a,
                     struct errmsg *em)
 {
-    AUTO(names_release) struct names s = {0};
-    AUTO_BUF fields = {0};
+    AUTO(names_release) struct names s = {};
+    AUTO_BUF fields = {};
 
     names_init(&s, prefix);
     buf_append_str(&fields, call.fields);
@@ -157,7 +157,7 @@ int key_revision(const struct endpoint *to, struct bytes prefix,
         .method = "GET",
         .fields = "Accept: application/x-ndjson\r\nX-Limit: 1\r\n",
         .field = "X-Revision"};
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     int rc = key_call_prefix(to, prefix, call, &a, em);
 
     if (rc == 0 && !text_get_u64(buf_bytes(&a.field), INT64_MAX, revision)) {
@@ -199,7 +199,7 @@ static bool may_be_refused(struct bytes path)
 {
     return text_starts_with(path, "/v1/") || text_starts_with(path, "/v2/") ||
            page_paths_may_include(path) ||
-           foreign_api_find_option(path, (struct bytes){0}) != NULL;
+           foreign_api_find_option(path, (struct bytes){}) != NULL;
 }
 
 /* Return whether `key` can serve as a URL path as it is, so that a PUT writes
@@ -228,8 +228,8 @@ static int write_to_path(const struct endpoint *to, const struct key_write *w,
         .body_len = w->value.len,
         .field = "ETag"};
     struct http_answer a;
-    struct buf path = {0};
-    struct buf fields = {0};
+    struct buf path = {};
+    struct buf fields = {};
     int rc;
 
     buf_append(&path, w->key.data, w->key.len);
@@ -344,7 +344,7 @@ int key_write(const struct endpoint *to, const struct key_write *w,
     struct bytes key = w->key;
     int rc;
 
-    *out = (struct key_change){0};
+    *out = (struct key_change){};
     if (should_try_path(to, w)) {
         rc = write_to_path(to, w, out, em);
         return rc != ERR_CHANGED && real_etcd_has_refused(to, rc)
@@ -450,7 +450,7 @@ static bool is_included(const struct names *s, size_t i)
 int key_count(const struct endpoint *to, struct bytes prefix,
               struct key_count *out, struct errmsg *em)
 {
-    AUTO(names_release) struct names s = {0};
+    AUTO(names_release) struct names s = {};
     int rc = 0;
 
     *out = (struct key_count){.revision = UINT64_MAX};
@@ -476,13 +476,13 @@ int key_delete_counted(const struct endpoint *to, struct bytes prefix,
                        const struct key_count *count, bool unless_changed,
                        struct key_change *out, struct errmsg *em)
 {
-    AUTO(names_release) struct names s = {0};
+    AUTO(names_release) struct names s = {};
     struct txn_compare conditions[ARRAY_LEN(s.items)];
     struct txn_op ops[ARRAY_LEN(s.items)];
     struct buf ends[ARRAY_LEN(s.items)] = {};
     size_t n = 0;
 
-    *out = (struct key_change){0};
+    *out = (struct key_change){};
     names_init(&s, prefix);
     for (size_t i = 0; i < s.n; i++) {
         if ((count->spellings >> i & 1) != 0) {

@@ -71,7 +71,7 @@ static int judge_renewal(const struct endpoint *to, struct bytes response,
 
 int lease_call_renew(const struct endpoint *to, int64_t id, struct errmsg *em)
 {
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     int rc = post_id(to, "/v3/lease/keepalive", id, &a, em);
 
     if (rc == 0) {
@@ -82,7 +82,7 @@ int lease_call_renew(const struct endpoint *to, int64_t id, struct errmsg *em)
 
 int lease_call_revoke(const struct endpoint *to, int64_t id, struct errmsg *em)
 {
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
 
     return post_id(to, "/v3/lease/revoke", id, &a, em);
 }
@@ -98,7 +98,7 @@ int lease_call_times(const struct endpoint *to, int64_t id,
         cluster_post(to, "/v3/lease/timetolive", body,
                      &etcd__lease_time_to_live_response__descriptor, &r, em);
 
-    *out = (struct lease_times){0};
+    *out = (struct lease_times){};
     if (rc == 0 && r->ttl >= 0) {
         out->granted_s = (uint64_t)r->grantedttl;
         out->left_s = (uint64_t)r->ttl;

@@ -27,7 +27,7 @@ void lock_keys_init(struct lock_keys *k, struct bytes name)
 {
     char host[256] = "";
 
-    *k = (struct lock_keys){0};
+    *k = (struct lock_keys){};
     key_put_name_for_curl(&k->name, name);
     buf_append(&k->queue, name.data, name.len);
     buf_append_byte(&k->queue, '/');
@@ -279,7 +279,7 @@ int lock_call_hand_to_reservation(const struct endpoint *to,
                                   const struct lock_keys *k, struct errmsg *em)
 {
     Etcd__TxnResponse *r;
-    AUTO_BUF ticket = {0};
+    AUTO_BUF ticket = {};
 
     set_ticket(&ticket, k, k->reservation);
     struct txn_compare conditions[] = {
@@ -304,7 +304,7 @@ static int find_deletion(const struct endpoint *to, const struct lock_keys *k,
                          uint64_t *revision, struct errmsg *em)
 {
     struct http_answer a;
-    AUTO_BUF fields = {0};
+    AUTO_BUF fields = {};
 
     buf_append_str(&fields, "Accept: application/x-ndjson\r\n"
                             "X-Versions: 1\r\n");

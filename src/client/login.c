@@ -85,7 +85,7 @@ int login_begin(struct login *l, const struct endpoint *to, struct errmsg *em)
 {
     struct http_call c = {.method = "POST", .target = "/v3/auth/authenticate"};
     struct http_answer a;
-    AUTO_BUF body = {0};
+    AUTO_BUF body = {};
     int rc;
 
     if (l->token.len > 0 || l->is_off) {

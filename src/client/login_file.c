@@ -80,11 +80,11 @@ int login_file_parse(const char *path, struct bytes text,
 
 int login_file_read(const char *path, struct login_file *out, struct errmsg *em)
 {
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
     struct stat st;
     int rc;
 
-    *out = (struct login_file){0};
+    *out = (struct login_file){};
     rc = stat(path, &st) < 0 ? -errno : 0;
     /* Do not print a key that was given in place of its path. */
     if (rc < 0 && secrets_may_be_content(path)) {

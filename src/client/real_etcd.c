@@ -12,7 +12,7 @@ bool real_etcd_is_at(const struct endpoint *to)
 {
     const struct http_call c = {.method = "GET", .target = "/debug/vars"};
     struct endpoint anonymous = *to;
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     struct errmsg ignored;
 
     anonymous.login = NULL;

@@ -266,7 +266,7 @@ int registration_withdraw(struct registration *r, uint64_t until_ms,
 int registration_follow(struct registration *r, struct follow f,
                         struct errmsg *em)
 {
-    AUTO_BUF name = {0}; /* the appointment may change r->stored */
+    AUTO_BUF name = {}; /* the appointment may change r->stored */
 
     ASSERT(r->state != REGISTRATION_FREE);
     buf_append(&name, r->stored.data, r->stored.len);

@@ -330,7 +330,7 @@ void roaming_accept_new_cluster(struct roaming *r)
     ASSERT(r->is_replaced);
     r->is_replaced = false;
     r->cluster = NO_CLUSTER_ID;
-    r->trouble = (struct roaming_trouble){0};
+    r->trouble = (struct roaming_trouble){};
 }
 
 /* --- reviewing our place while all is well --- */
@@ -416,7 +416,7 @@ void roaming_note_progress(struct roaming *r)
         say(r, "the cluster is available now");
     }
     if (r->trouble.n_failures > 0) {
-        r->trouble = (struct roaming_trouble){0};
+        r->trouble = (struct roaming_trouble){};
     }
     r->has_worked = true;
     uint64_t pause_ms = r->ring.n == 1 ? LIST_ALONE_MS : LIST_MS;

@@ -21,10 +21,10 @@ bool client_get_status(const struct endpoint *to, uint64_t silence_ms,
 {
     const struct http_call c = {
         .method = "GET", .target = "/status", .silence_ms = silence_ms};
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     bool ok;
 
-    *out = (struct node_status){0};
+    *out = (struct node_status){};
     ok = http_call(to, &c, &a, NULL) == 0 && a.status == 200 &&
          node_status_read(buf_bytes(&a.body), out);
     return ok;
@@ -47,8 +47,8 @@ static int fetch_with_password(const struct endpoint *to,
                                struct errmsg *em)
 {
     struct http_call c = {.method = "GET", .target = "/"};
-    AUTO_BUF both = {0};
-    AUTO_BUF fields = {0};
+    AUTO_BUF both = {};
+    AUTO_BUF fields = {};
 
     buf_append(&both, login->user.data, login->user.len);
     buf_append_byte(&both, ':');
@@ -91,13 +91,13 @@ int survey_take(const struct endpoint *to, uint64_t patience_ms,
                 struct survey *out, struct errmsg *em)
 {
     struct http_answer first;
-    AUTO(http_answer_release) struct http_answer page = {0};
+    AUTO(http_answer_release) struct http_answer page = {};
     struct bytes latest;
     uint64_t waited_ms = 0;
     uint64_t pause_ms = FIRST_POLL_MS;
     int rc;
 
-    *out = (struct survey){0};
+    *out = (struct survey){};
     rc = fetch(to, &first, em);
     latest = buf_bytes(&first.body);
     while (has_page(rc)) {

@@ -71,7 +71,7 @@ struct age_writer *age_writer_new(const struct age_keys *keys,
     struct age_writer *w = xcalloc(1, sizeof(*w));
     uint8_t file_key[AGE_FILE_KEY_BYTES];
     uint8_t salt[SALT_BYTES];
-    AUTO_BUF start = {0};
+    AUTO_BUF start = {};
 
     keys->fill_random(keys->ctx, file_key, sizeof(file_key));
     keys->fill_random(keys->ctx, salt, sizeof(salt));

@@ -83,7 +83,7 @@ void age_hkdf(struct bytes secret, struct bytes salt, const char *info,
 {
     static const uint8_t zeros[AGE_KEY_BYTES];
     uint8_t extracted[AGE_KEY_BYTES];
-    AUTO_BUF block = {0};
+    AUTO_BUF block = {};
 
     age_hmac(salt.len > 0 ? salt : (struct bytes){zeros, sizeof(zeros)}, secret,
              extracted);

@@ -40,7 +40,7 @@ static void compute_mac(const uint8_t file_key[AGE_FILE_KEY_BYTES],
 {
     uint8_t key[AGE_KEY_BYTES];
 
-    age_hkdf((struct bytes){file_key, AGE_FILE_KEY_BYTES}, (struct bytes){0},
+    age_hkdf((struct bytes){file_key, AGE_FILE_KEY_BYTES}, (struct bytes){},
              "header", key);
     age_hmac((struct bytes){key, sizeof(key)}, header, out);
 }
@@ -126,7 +126,7 @@ static bool take_whole_line(struct bytes *in, struct bytes *line)
  * compare. */
 static bool decode(struct bytes text, uint8_t *out, size_t len)
 {
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
     bool is_valid = text_get_base64(&b, text) && b.len == len && len > 0;
 
     if (is_valid) {

@@ -205,7 +205,7 @@ void aws_file_release(struct aws_file *f)
     xfree(f->path);
     xfree(f->settings);
     buf_release(&f->text);
-    *f = (struct aws_file){0};
+    *f = (struct aws_file){};
 }
 
 /* --- looking up settings --- */

@@ -45,7 +45,7 @@ static bool take_word(const char **text, struct buf *out)
 static bool is_section_of(const char *section, const char *kind,
                           const char *name)
 {
-    AUTO_BUF word = {0};
+    AUTO_BUF word = {};
 
     return text_starts_with(text_bytes(section), kind) &&
            take_word(&section, &word) && take_word(&section, &word) &&
@@ -284,10 +284,10 @@ int aws_profile_endpoint(const struct aws_profile *p, const char *service,
                          struct aws_setting *out, struct errmsg *em)
 {
     struct aws_setting services = aws_profile_get(p, "services");
-    struct aws_setting below = {0};
+    struct aws_setting below = {};
     int rc = endpoint_below(section_with(p, service), service, &below, em);
 
-    *out = (struct aws_setting){0};
+    *out = (struct aws_setting){};
     if (rc == 0 && services.value != NULL) {
         rc = endpoint_of_services(p, &services, service, out, em);
     }

@@ -234,7 +234,7 @@ int depot_list(struct depot *d, const char *folder, struct depot_listing *out,
 {
     struct collection c = {d, out};
 
-    *out = (struct depot_listing){0};
+    *out = (struct depot_listing){};
     int rc =
         depot_scan(d, &(struct depot_scan){folder, collect, .ctx = &c}, em);
 
@@ -251,7 +251,7 @@ void depot_listing_release(struct depot_listing *l)
         xfree(l->items[i].name);
     }
     xfree(l->items);
-    *l = (struct depot_listing){0};
+    *l = (struct depot_listing){};
 }
 
 int depot_delete(struct depot *d, const char *name, struct errmsg *em)

@@ -112,7 +112,7 @@ static struct depot_upload *create_part(struct depot *d, const char *name)
 static bool is_out_of_memory(const struct part *p, size_t len)
 {
     uint64_t size = p->upload.size;
-    struct vfs_space space = {0};
+    struct vfs_space space = {};
 
     return (size == 0 || size / MiB != (size + len) / MiB) &&
            vfs_space(fs_of(p->upload.depot), p->part_path, &space) &&
@@ -207,7 +207,7 @@ static int visit(const struct walk *w, const char *name, size_t depth)
 {
     struct vfs *fs = fs_of(w->depot);
     AUTO_FREE char *path = path_of(w->depot, name);
-    AUTO(vfs_names_release) struct vfs_names names = {0};
+    AUTO(vfs_names_release) struct vfs_names names = {};
     enum vfs_kind kind = VFS_OTHER;
     int64_t size = vfs_stat(fs, path, &kind);
     int rc = depot_check(w->depot, w->em);
@@ -243,7 +243,7 @@ static int visit(const struct walk *w, const char *name, size_t depth)
 static int scan_files(struct depot *d, const struct depot_scan *scan,
                       struct errmsg *em)
 {
-    struct depot_listing l = {0};
+    struct depot_listing l = {};
 
     ASSERT(!scan->is_shallow);
     if (!vfs_exists(fs_of(d), d->location)) {
@@ -275,7 +275,7 @@ static int remove_file(struct depot *d, const char *name, struct errmsg *em)
 
 static int sweep_parts(struct depot *d, const char *folder, struct errmsg *em)
 {
-    AUTO(depot_listing_release) struct depot_listing parts = {0};
+    AUTO(depot_listing_release) struct depot_listing parts = {};
     int rc = visit(&(struct walk){d, true, &parts, em}, folder, 0);
 
     for (size_t i = 0; rc == 0 && i < parts.n; i++) {

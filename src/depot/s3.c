@@ -143,7 +143,7 @@ static int visit_page(struct pages *p, struct errmsg *em)
 
 static int request_page(const struct pages *p, struct errmsg *em)
 {
-    AUTO_BUF query = {0};
+    AUTO_BUF query = {};
 
     if (p->token[0] != '\0' && p->entered == NULL) {
         s3_escape(&query, "continuation-token=", p->token, "");

@@ -161,7 +161,7 @@ static int set_proxy(struct http_client_options *o, struct errmsg *em)
     struct bytes url = o->addr.is_tls
                            ? proxy_variable("https_proxy", "HTTPS_PROXY")
                            : proxy_variable("http_proxy", "HTTP_PROXY");
-    AUTO_BUF field = {0};
+    AUTO_BUF field = {};
 
     if (url.len == 0 || is_direct(&o->addr)) {
         return 0;

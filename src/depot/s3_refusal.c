@@ -173,7 +173,7 @@ int s3_explain_refusal(const struct s3 *s, struct errmsg *em)
     const char *advice =
         row != NULL ? row->advice : advise_on_status(status, code);
     struct bytes region = find_other_region(s);
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
 
     buf_printf(&text, "%s responds %d", s->x.to.host, status);
     put_quoted(s, " ", "Code", &text);

@@ -81,8 +81,8 @@ int s3_send(struct s3 *s, struct s3_exchange x, const char *end,
 static int try_request(struct s3 *s, const struct s3_request *r,
                        struct errmsg *em)
 {
-    AUTO_BUF target = {0};
-    AUTO_BUF fields = {0};
+    AUTO_BUF target = {};
+    AUTO_BUF fields = {};
     struct s3_exchange x = {.status = 0};
 
     s3_compose(s, r, &target, &fields, &x);
@@ -118,7 +118,7 @@ static bool adopt_clock(struct s3 *s)
 {
     struct bytes date = s3_field(buf_bytes(&s->x.head), "date");
     char text[32];
-    struct tm tm = {0};
+    struct tm tm = {};
 
     (void)snprintf(text, sizeof(text), "%.*s", (int)date.len, date.data);
     if (strptime(text, "%a, %d %b %Y %H:%M:%S", &tm) == NULL) {

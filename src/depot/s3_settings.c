@@ -189,7 +189,7 @@ bool s3_parse_url(struct bytes url, struct addr *out, struct bytes *path)
 static int check_variants(const struct s3 *s, const struct aws_profile *p,
                           bool is_s3, struct errmsg *em)
 {
-    const struct aws_setting none = {0};
+    const struct aws_setting none = {};
     const struct aws_setting switches[] = {
         variable_or(s, "AWS_USE_FIPS_ENDPOINT",
                     aws_profile_get(p, "use_fips_endpoint")),
@@ -223,9 +223,9 @@ static int find_endpoint(const struct s3 *s, const struct aws_profile *p,
                     aws_profile_get(p, "ignore_configured_endpoint_urls"));
     int rc = 0;
 
-    *out = variable_or(
-        s, is_s3 ? "AWS_ENDPOINT_URL_S3" : "AWS_ENDPOINT_URL_STS",
-        variable_or(s, "AWS_ENDPOINT_URL", (struct aws_setting){0}));
+    *out =
+        variable_or(s, is_s3 ? "AWS_ENDPOINT_URL_S3" : "AWS_ENDPOINT_URL_STS",
+                    variable_or(s, "AWS_ENDPOINT_URL", (struct aws_setting){}));
     if (out->value == NULL) {
         rc = aws_profile_endpoint(p, is_s3 ? "s3" : "sts", out, em);
     }
@@ -434,7 +434,7 @@ typedef int login_fn(struct s3 *s, struct errmsg *em);
 /* Log in with a web identity [AWS STS, AssumeRoleWithWebIdentity]. */
 static int assume_role(struct s3 *s, struct errmsg *em)
 {
-    AUTO_BUF body = {0};
+    AUTO_BUF body = {};
     const char *session = variable(s, "AWS_ROLE_SESSION_NAME");
     char *token;
     int rc = read_token(s, TOKEN_FILE, &token, em);
@@ -587,7 +587,7 @@ static int maybe_log_in(struct s3 *s, login_fn *log_in, struct errmsg *em)
 static int take_settings(struct s3 *s, const struct aws_profile_keys *from,
                          struct errmsg *em)
 {
-    struct s3_keys k = {0};
+    struct s3_keys k = {};
 
     if (copy_value(from->id, &k.id, em) < 0 ||
         copy_value(from->secret, &k.secret, em) < 0 ||
@@ -600,7 +600,7 @@ static int take_settings(struct s3 *s, const struct aws_profile_keys *from,
 
 int s3_find_keys(struct s3 *s, struct errmsg *em)
 {
-    const struct aws_setting none = {0};
+    const struct aws_setting none = {};
     struct aws_profile profile;
     struct aws_profile_keys keys;
     int rc;

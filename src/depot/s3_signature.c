@@ -92,8 +92,8 @@ void s3_compose(const struct s3 *s, const struct s3_request *r,
     char timestamp[32];
     char host[ADDR_URL_MAX];
     char body_hash[HEX_SIZE];
-    struct buf canonical = {0};
-    struct buf names = {0};
+    struct buf canonical = {};
+    struct buf names = {};
     struct tm tm;
 
     (void)strftime(timestamp, sizeof(timestamp), "%Y%m%dT%H%M%SZ",

@@ -125,13 +125,13 @@ struct bytes s3_xml_next(struct bytes *xml, const char *tag)
     struct tag found;
 
     if (!find_tag(&rest, tag, false, &found)) {
-        return (struct bytes){0};
+        return (struct bytes){};
     }
     struct bytes content = {rest.data, 0};
 
     if (!found.is_empty) {
         if (!find_tag(&rest, tag, true, &found)) {
-            return (struct bytes){0};
+            return (struct bytes){};
         }
         content.len = (size_t)(found.start - content.data);
     }
@@ -153,7 +153,7 @@ size_t s3_xml_count(struct bytes xml, const char *tag)
 char *s3_xml_text(struct bytes xml, const char *tag)
 {
     static const char *const names[] = {"amp", "lt", "gt", "quot", "apos"};
-    struct buf out = {0};
+    struct buf out = {};
 
     for (struct bytes rest = s3_xml_next(&xml, tag); rest.len > 0;) {
         struct bytes plain = text_cut(&rest, '&');
@@ -173,7 +173,7 @@ char *s3_xml_text(struct bytes xml, const char *tag)
         }
     }
     buf_append_byte(&out, '\0');
-    return (char *)buf_detach(&out, &(size_t){0});
+    return (char *)buf_detach(&out, &(size_t){});
 }
 
 bool s3_has_escaped_keys(struct bytes page)

@@ -71,7 +71,7 @@ enum owner {
  * hashes the parts' MD5s again, and appends the number of parts. */
 static void print_etag(const struct s3_upload *u, char out[ETAG_SIZE])
 {
-    AUTO_BUF md5 = {0};
+    AUTO_BUF md5 = {};
 
     if (u->n_parts == 0) {
         s3_print_hex(buf_bytes(&u->digests), out);
@@ -89,7 +89,7 @@ static void print_etag(const struct s3_upload *u, char out[ETAG_SIZE])
 static bool is_listed(struct s3_upload *u)
 {
     struct s3 *s = u->s;
-    struct buf query = {0};
+    struct buf query = {};
     char expected[ETAG_SIZE];
 
     /* If our key exists, it sorts first among all keys with this prefix, so one
@@ -123,7 +123,7 @@ static enum owner compare_content(struct s3_upload *u, struct vfs_file *file)
 {
     size_t part_bytes = u->s->system.part_bytes;
     AUTO_FREE uint8_t *part = xmalloc(part_bytes);
-    AUTO_BUF digests = {0};
+    AUTO_BUF digests = {};
     enum owner owner = OWNER_UNKNOWN;
 
     for (uint64_t at = 0; digests.len < u->digests.len; at += part_bytes) {
@@ -229,7 +229,7 @@ struct depot_upload *s3_upload_create(struct depot *d, const char *name)
 /* Send the request `r` with u->part as its body. */
 static int put_body(struct s3_upload *u, struct s3_request r)
 {
-    AUTO_BUF base64 = {0};
+    AUTO_BUF base64 = {};
 
     r.body = buf_bytes(&u->part);
     if (put_md5(&u->digests, r.body)) {
@@ -262,7 +262,7 @@ static int begin_parts(struct s3_upload *u)
 
 static int send_part(struct s3_upload *u)
 {
-    AUTO_BUF query = {0};
+    AUTO_BUF query = {};
     int rc = u->id == NULL ? begin_parts(u) : 0;
 
     if (rc < 0) {
@@ -295,7 +295,7 @@ int s3_upload_append(struct depot_upload *upload, struct bytes piece)
 
 static int complete_parts(struct s3_upload *u)
 {
-    AUTO_BUF query = {0};
+    AUTO_BUF query = {};
 
     s3_escape(&query, "uploadId=", u->id, "");
     buf_append_str(&u->completion, "</CompleteMultipartUpload>");
@@ -332,7 +332,7 @@ int s3_upload_commit(struct depot_upload *upload)
 static int abort_upload(struct s3 *s, const char *name, const char *id,
                         struct errmsg *em)
 {
-    struct buf query = {0};
+    struct buf query = {};
 
     if (id[0] == '\0') {
         return 0; /* without an id, the request could delete the file itself */
@@ -367,7 +367,7 @@ int s3_sweep(struct depot *d, const char *folder, struct errmsg *em)
     struct s3 *s = s3_of(d);
     AUTO_FREE char *prefix =
         xasprintf("%s%s%s", s->prefix, folder, *folder ? "/" : "");
-    AUTO_BUF query = {0};
+    AUTO_BUF query = {};
     struct bytes xml;
     struct bytes item;
 

@@ -191,12 +191,12 @@ static bool on_key(void *arg, const struct kv_pair *pair)
 static void print_store(struct dump *d, struct kvstore *store)
 {
     uint64_t at = kvstore_place_of(store, kvstore_compacted(store));
-    struct bytes after = {0};
+    struct bytes after = {};
     struct kv_change change;
 
     kvstore_each_lease(store, on_lease, d);
-    (void)kvstore_list(store, (struct bytes){0}, &after,
-                       kvstore_revision(store), SIZE_MAX, on_key, d);
+    (void)kvstore_list(store, (struct bytes){}, &after, kvstore_revision(store),
+                       SIZE_MAX, on_key, d);
     for (; at < kvstore_end_place(store); at++) {
         kvstore_change_at(store, at, &change);
         format_change(&d->out, &change);
@@ -334,7 +334,7 @@ static void print_start(struct dump *d, const struct replay *log)
  * directory that does not exist. */
 static void dump_member(struct dump *d, const char *wal, const char *snap)
 {
-    AUTO(recovery_release) struct recovery rec = {0};
+    AUTO(recovery_release) struct recovery rec = {};
     int rc = ERR_WAL_NOT_FOUND;
 
     format_member(&d->out, wal, snap);

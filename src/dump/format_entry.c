@@ -379,7 +379,7 @@ static bool format_write(struct out *o, struct bytes data)
     format_type(o, "put", c.id);
     out_bytes(o, "key", " ", c.key);
     out_bytes(o, "value", " = ", c.value);
-    format_origin(o, c.second, (struct bytes){0});
+    format_origin(o, c.second, (struct bytes){});
     format_request_id(o, c.id);
     return true;
 }

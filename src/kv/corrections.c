@@ -239,7 +239,7 @@ bool corrections_decode(struct corrections *c, struct bytes *in)
 {
     uint64_t n;
 
-    *c = (struct corrections){0};
+    *c = (struct corrections){};
     if (!record_take_varint(in, &n) || n > CORRECTIONS_MAX) {
         return false;
     }

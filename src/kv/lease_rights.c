@@ -55,8 +55,8 @@ void lease_rights_reset(struct lease_rights *l)
     size_t pos = 0;
 
     while ((r = map_next(&l->results, &pos)) != NULL) {
-        set_bytes(l, &r->id, (struct bytes){0});
-        set_bytes(l, &r->failed, (struct bytes){0});
+        set_bytes(l, &r->id, (struct bytes){});
+        set_bytes(l, &r->failed, (struct bytes){});
         xfree(r);
     }
     map_release(&l->results);
@@ -87,7 +87,7 @@ static struct result *result_for(struct kv_state *st, const struct lease *lease,
                                  const struct key_test *t)
 {
     struct lease_rights *l = &st->leases.rights;
-    AUTO_BUF id = {0};
+    AUTO_BUF id = {};
     struct result *r;
 
     if (l->bytes > BYTES_MIN + BYTES_PER_KEY * st->keys.len) {
@@ -150,7 +150,7 @@ bool kvstore_test_lease_keys(const struct kvstore *s, int64_t id,
         set_bytes(&st->leases.rights, &r->failed, item_key(failing));
         return false;
     }
-    set_bytes(&st->leases.rights, &r->failed, (struct bytes){0});
+    set_bytes(&st->leases.rights, &r->failed, (struct bytes){});
     r->n_passed = lease->n_attached;
     return true;
 }

@@ -13,7 +13,7 @@ static const struct bytes LOWEST = {(const uint8_t *)"", 1};
 static void add_all_below(struct users *u, struct role *role,
                           struct bytes prefix, enum permission_right right)
 {
-    AUTO_BUF end = {0};
+    AUTO_BUF end = {};
 
     users_widen_role(u, role,
                      &(struct permission){prefix.len == 0 ? LOWEST : prefix,
@@ -25,7 +25,7 @@ void prefix_rights_add(struct users *u, struct role *role, const char *prefix,
                        enum permission_right right)
 {
     struct bytes key = text_bytes(prefix);
-    AUTO_BUF folder = {0};
+    AUTO_BUF folder = {};
 
     if (text_ends_in(prefix, "*")) {
         add_all_below(u, role, (struct bytes){key.data, key.len - 1}, right);
@@ -43,7 +43,7 @@ void prefix_rights_add(struct users *u, struct role *role, const char *prefix,
 
 bool prefix_rights_can_type(struct bytes word)
 {
-    struct buf shown = {0};
+    struct buf shown = {};
 
     text_put_shown(&shown, word);
     bool is_plain = bytes_equal(buf_bytes(&shown), word);
@@ -60,7 +60,7 @@ static bool is_for_all_keys(const struct permission *p)
 
 static bool is_range_of_prefix(const struct permission *p)
 {
-    AUTO_BUF end = {0};
+    AUTO_BUF end = {};
 
     return bytes_equal(key_end_of_prefix(&end, p->key), p->end);
 }
@@ -106,8 +106,8 @@ permission_for(const struct role *role, struct bytes key, struct bytes end)
  * as /web. After --read /web --write /web/, the folder has the wider right. */
 static bool is_first_half(const struct role *role, const struct permission *p)
 {
-    struct buf folder = {0};
-    struct buf end = {0};
+    struct buf folder = {};
+    struct buf end = {};
 
     buf_append(&folder, p->key.data, p->key.len);
     buf_append_byte(&folder, '/');
@@ -136,7 +136,7 @@ static bool is_second_half(const struct role *role, const struct permission *p)
 
 void prefix_rights_each(const struct role *role, prefix_right_cb *cb, void *arg)
 {
-    AUTO_BUF prefix = {0};
+    AUTO_BUF prefix = {};
 
     for (size_t i = 0; i < role->n; i++) {
         const struct permission *p = &role->permissions[i];

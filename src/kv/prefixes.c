@@ -64,7 +64,7 @@ static size_t keys_of_sample(const struct tree_node *root, size_t at, size_t n,
     struct bytes last = item_key(tree_item_at(root, at + n - 1));
     size_t len = subfolder_len(first, 0);
     unsigned depth = 0;
-    AUTO_BUF end = {0};
+    AUTO_BUF end = {};
 
     for (; len > 0 && key_begins_with(last, first_bytes(first, len)); depth++) {
         len = subfolder_len(first, len);
@@ -86,7 +86,7 @@ static struct kv_prefix *take_samples(const struct tree_node *root, size_t *n)
     size_t n_keys = tree_count(root);
     size_t step = n_keys <= KV_PREFIXES_EXACT_KEYS ? 1 : n_keys / SAMPLES;
     struct kv_prefix *samples = NULL;
-    unsigned n_ends[DEPTHS] = {0};
+    unsigned n_ends[DEPTHS] = {};
     size_t cap = 0;
     struct rng rng;
 

@@ -59,7 +59,7 @@ static void unref_author(struct revision_times *o, struct origin_author *a)
 
 struct bytes origin_author_name(const struct origin_row *row)
 {
-    struct bytes none = {0};
+    struct bytes none = {};
 
     return row->author == NULL ? none : name_of_author(row->author);
 }
@@ -68,7 +68,7 @@ struct bytes origin_author_name(const struct origin_row *row)
 
 void revision_times_init(struct revision_times *o)
 {
-    *o = (struct revision_times){0};
+    *o = (struct revision_times){};
     /* The hash needs no random seed. Clients do not choose the names, so they
      * cannot choose many names with the same hash. */
     map_init(&o->authors, name_of_author, 0);
@@ -82,7 +82,7 @@ void revision_times_release(struct revision_times *o)
     }
     map_release(&o->authors);
     xfree(o->rows);
-    *o = (struct revision_times){0};
+    *o = (struct revision_times){};
 }
 
 /* --- times of revisions --- */
@@ -354,7 +354,7 @@ struct bytes author_to_stored(struct bytes author, bool is_revocation)
 struct bytes author_from_stored(struct bytes stored, bool ends_lease)
 {
     if (ends_lease && text_is(stored, NAMELESS)) {
-        return (struct bytes){0};
+        return (struct bytes){};
     }
     return stored;
 }
@@ -499,7 +499,7 @@ struct revision_times_moment revision_times_at(const struct revision_times *o,
 static void encode_rows(const struct revision_times *o, size_t begin,
                         struct buf *b)
 {
-    struct origin_row before = {0};
+    struct origin_row before = {};
     uint64_t n_authors = 0;
 
     for (size_t i = begin; i < o->end; i++) {
@@ -601,7 +601,7 @@ static bool take_author(struct numbered *authors, struct bytes *in,
 {
     uint64_t number;
 
-    *out = (struct bytes){0};
+    *out = (struct bytes){};
     if (!record_take_varint(in, &number) || number / 2 > authors->n + 1) {
         return false;
     }
@@ -627,7 +627,7 @@ static bool take_author(struct numbered *authors, struct bytes *in,
 static bool take_row(struct revision_times *o, struct numbered *authors,
                      struct bytes *in)
 {
-    struct origin_row row = {0};
+    struct origin_row row = {};
     struct bytes author;
     uint64_t more;
     uint64_t later;
@@ -696,7 +696,7 @@ static bool take_doubts(struct revision_times *o, struct bytes in)
 bool revision_times_decode(struct revision_times *o, struct bytes in,
                            struct bytes doubts)
 {
-    struct numbered authors = {0};
+    struct numbered authors = {};
     uint64_t second;
     bool ok = true;
 

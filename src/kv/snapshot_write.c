@@ -42,12 +42,12 @@ static int write_json(struct kv_view *v, kv_view_sink *sink, void *arg)
 {
     struct tree_cursor c;
     const struct item *item;
-    AUTO_BUF piece = {0};
+    AUTO_BUF piece = {};
     const char *before = "{";
     int rc = 0;
 
     v->bytes = 0;
-    tree_seek(&c, v->keys, (struct bytes){0});
+    tree_seek(&c, v->keys, (struct bytes){});
     while (rc == 0 && (item = tree_next(&c)) != NULL) {
         buf_append_str(&piece, before);
         (void)json_put_as_go(&piece, item_key(item));
@@ -156,7 +156,7 @@ uint64_t kv_view_add_lease_table(struct kv_view *view, uint64_t since)
 static bool write_lease_table(struct kv_encoder *e)
 {
     const struct item *item = NULL;
-    AUTO_BUF piece = {0};
+    AUTO_BUF piece = {};
 
     if (e->table_len == 0) {
         buf_append(&piece, LEASE_TABLE_HEAD, LEASE_TABLE_HEAD_SIZE);
@@ -318,7 +318,7 @@ static void begin_section(struct kv_encoder *e, enum section section)
     e->section = section;
     tree_seek(&e->cursor,
               section <= SECTION_LEASES ? e->view->leases : e->view->keys,
-              (struct bytes){0});
+              (struct bytes){});
     e->ahead = e->cursor;
     for (int i = 0; i < ITEMS_AHEAD; i++) {
         (void)tree_next(&e->ahead);

@@ -284,7 +284,7 @@ bool joined_txn_go_on(struct joined_txn *j, size_t *n)
 {
     while (j->n_decoded < j->staging.n && *n > 0) {
         const struct staged_part *part = j->staging.parts[j->n_decoded++];
-        AUTO(txn_release) struct txn t = {0};
+        AUTO(txn_release) struct txn t = {};
         int rc = txn_decode(content_of(part), &t);
 
         ASSERT(rc == 0); /* count_content has decoded it before */

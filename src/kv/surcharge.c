@@ -117,7 +117,7 @@ static void add_txn(const struct kv_state *st, const struct txn *t,
 struct kv_surcharge kvstore_surcharge(const struct kvstore *s,
                                       const struct txn *t, uint64_t backlog)
 {
-    struct extent e = {0};
+    struct extent e = {};
 
     add_txn(s->state, t, &e);
     uint64_t n_elements = max_u64(e.n_elements, FREE_ELEMENTS) - FREE_ELEMENTS;

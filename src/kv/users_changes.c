@@ -41,7 +41,7 @@ enum {
 static void set_password(struct users *u, struct user *user,
                          const struct auth_change *c)
 {
-    struct bytes none = {0};
+    struct bytes none = {};
 
     users_set_password(u, user, user->no_password ? none : c->secret,
                        u->revision + 1);
@@ -284,7 +284,7 @@ static struct bytes name_of_own_role(struct buf *b, struct bytes user)
 static bool replace_rights(struct users *u, struct user *user,
                            const struct auth_change *c)
 {
-    AUTO_BUF name = {0};
+    AUTO_BUF name = {};
     const struct auth_change own = {.name = name_of_own_role(&name, c->name)};
     bool has_lost = false;
 
@@ -372,7 +372,7 @@ static bool keeps_rights(const struct users *u, const struct user *user,
     if (c->n_permissions == 0 && !c->is_admin) {
         return true;
     }
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
     struct bytes name = name_of_own_role(&b, c->name);
     struct users *scratch = users_new();
 
@@ -474,7 +474,7 @@ static void assign_passwords(struct users *u, uint64_t id)
 static struct secret_set secrets_without(const struct secret_set *all,
                                          const struct secret_set *others)
 {
-    struct secret_set rest = {0};
+    struct secret_set rest = {};
 
     for (size_t i = 0; i < all->n; i++) {
         if (!secret_set_has(others, all->ids[i])) {
@@ -487,7 +487,7 @@ static struct secret_set secrets_without(const struct secret_set *all,
 static int record_secrets(struct users *u, const struct auth_change *c)
 {
     struct secret_record *r = &u->secrets;
-    struct secret_set trusted = {0};
+    struct secret_set trusted = {};
 
     for (size_t i = 0; i < c->n_secrets; i++) {
         (void)secret_set_add(&trusted, c->secrets[i]);
@@ -562,7 +562,7 @@ bool kvstore_drop_users_secret(struct kvstore *s)
     if (s->state->users == NULL || s->state->users->secret.len == 0) {
         return false;
     }
-    users_set_secret(own_users(s), (struct bytes){0});
+    users_set_secret(own_users(s), (struct bytes){});
     return true;
 }
 

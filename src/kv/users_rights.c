@@ -156,7 +156,7 @@ static bool may_write_key(void *arg, struct bytes key)
 {
     const struct lease_check *c = arg;
 
-    return permits(c->users, c->user, PERMISSION_WRITE, key, (struct bytes){0});
+    return permits(c->users, c->user, PERMISSION_WRITE, key, (struct bytes){});
 }
 
 static bool may_write_lease(const struct kvstore *s, struct user *user,

@@ -116,5 +116,5 @@ void logouts_decode(struct logouts *l, struct bytes in)
 void logouts_release(struct logouts *l)
 {
     xfree(l->items);
-    *l = (struct logouts){0};
+    *l = (struct logouts){};
 }

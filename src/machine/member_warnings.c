@@ -57,7 +57,7 @@ static void warn_of_unlisted(const struct raftnode *rn,
                              struct warning_list *list)
 {
     uint64_t absent = find_absent_voter(rn);
-    AUTO_BUF remedy = {0};
+    AUTO_BUF remedy = {};
 
     if (absent == 0 || copy.url == NULL ||
         !raftnode_is_connected(rn, copy.id)) {

@@ -47,7 +47,7 @@ static void encode_parent(const struct cluster_parent *p, struct buf *out)
 
 void parent_adopt(struct kv_machine *m, struct bytes in)
 {
-    struct cluster_parent p = {0};
+    struct cluster_parent p = {};
     struct bytes id;
 
     if (in.len > 0 && record_take_bytes(&in, &id) &&
@@ -62,12 +62,12 @@ void parent_adopt(struct kv_machine *m, struct bytes in)
 
 void parent_save(const struct kv_machine *m, struct raft_snapshot *snap)
 {
-    struct buf b = {0};
+    struct buf b = {};
 
     if (machine_parent(m->rn) != NULL) {
         encode_parent(&m->parent.value, &b);
         snap->parent_len = (uint32_t)b.len;
-        snap->parent = buf_detach(&b, &(size_t){0});
+        snap->parent = buf_detach(&b, &(size_t){});
     }
 }
 
@@ -78,7 +78,7 @@ void parent_save(const struct kv_machine *m, struct raft_snapshot *snap)
 static bool update_processes(struct kv_machine *m)
 {
     const struct roster *roster = raftnode_roster(m->rn);
-    struct id_list connected = {0};
+    struct id_list connected = {};
     bool has_new = false;
 
     for (size_t i = 0; i < roster_size(roster); i++) {
@@ -117,7 +117,7 @@ void parent_tick(struct kv_machine *m)
     k->is_pending |= update_processes(m);
     if (k->is_pending) {
         struct command c = {.kind = COMMAND_REVOKE};
-        struct buf b = {0};
+        struct buf b = {};
 
         encode_parent(&k->value, &b);
         c.revoke.parent = buf_bytes(&b);

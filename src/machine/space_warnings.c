@@ -148,7 +148,7 @@ void space_add_warnings(const struct raftnode *rn, struct warning_list *list)
 
 void machine_explain_space(const struct raftnode *rn, char out[SPACE_TEXT_MAX])
 {
-    AUTO(warning_list_release) struct warning_list list = {0};
+    AUTO(warning_list_release) struct warning_list list = {};
     struct machine_data d;
 
     /* The client needs a reason, even if no warning applies at this moment. */

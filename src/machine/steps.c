@@ -49,7 +49,7 @@ void steps_count(struct kv_machine *m)
     uint64_t revision = kvstore_revision(m->store);
 
     if (!m->steps.counts) {
-        steps_begin(m, (struct point){0});
+        steps_begin(m, (struct point){});
     } else if (p->sum != 0 && p->revision < revision) {
         p->sum += sum_between(m->store, p->revision, revision);
         p->revision = revision;
@@ -122,7 +122,7 @@ void steps_add(struct kv_machine *m, uint64_t seed, bool has_time)
 {
     const struct revision_times *o = &m->times.origins;
     struct step_keeper *k = &m->steps;
-    AUTO_BUF users = {0};
+    AUTO_BUF users = {};
 
     steps_count(m);
     if (k->point.sum == 0 && seed == 0) {
@@ -194,7 +194,7 @@ struct point machine_point(const struct raftnode *rn)
 
     steps_count(m);
     if (m->is_restored) {
-        return (struct point){0};
+        return (struct point){};
     }
     return m->steps.point;
 }
@@ -240,7 +240,7 @@ static struct point first_point_of(const struct raftnode *rn, uint64_t revision)
 
     if (now.sum == 0 || revision < oldest_revision(m) ||
         revision > now.revision) {
-        return (struct point){0};
+        return (struct point){};
     }
     /* A step cannot be subtracted from a checksum, so we work backwards from
      * just before the next step. */
@@ -341,7 +341,7 @@ int machine_next_step(const struct raftnode *rn, struct point p,
 void steps_save(struct kv_machine *m, struct raft_snapshot *snap)
 {
     const struct step_keeper *k = &m->steps;
-    struct buf b = {0};
+    struct buf b = {};
 
     if (machine_point(m->rn).sum == 0) {
         return;
@@ -362,7 +362,7 @@ void steps_save(struct kv_machine *m, struct raft_snapshot *snap)
         record_put_bytes(&b, s->users);
     }
     snap->steps_len = (uint32_t)b.len;
-    snap->steps = buf_detach(&b, &(size_t){0});
+    snap->steps = buf_detach(&b, &(size_t){});
 }
 
 static bool take_step(struct step_keeper *k, struct bytes *in)
@@ -392,11 +392,11 @@ static bool take_step(struct step_keeper *k, struct bytes *in)
 
 static struct point take_point(struct bytes *in)
 {
-    struct point p = {0};
+    struct point p = {};
 
     if (!record_take_varint(in, &p.revision) ||
         !record_take_varint(in, &p.sum)) {
-        return (struct point){0};
+        return (struct point){};
     }
     return p;
 }
@@ -419,6 +419,6 @@ void steps_restore(struct kv_machine *m, const struct raft_snapshot *snap)
         ok = take_step(k, &in);
     }
     if (!ok) { /* start without a checksum; a seed will give us one */
-        steps_begin(m, (struct point){0});
+        steps_begin(m, (struct point){});
     }
 }

@@ -31,7 +31,7 @@ static struct kv_surcharge weigh_entry(const struct kv_machine *m,
                                        uint64_t backlog)
 {
     enum command_kind kind = command_kind_of(raft_entry_data(e));
-    struct kv_surcharge s = {0};
+    struct kv_surcharge s = {};
     struct command c;
 
     if ((kind != COMMAND_TXN && kind != COMMAND_PART) ||

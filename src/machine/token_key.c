@@ -69,7 +69,7 @@ int token_key_check(const struct kv_machine *m, struct token_id token)
 void token_key_save(const struct kv_machine *m, struct raft_snapshot *snap)
 {
     if (m->has_token_key) {
-        struct buf b = {0};
+        struct buf b = {};
         size_t len;
 
         buf_append(&b, m->token_key, sizeof(m->token_key));

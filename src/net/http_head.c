@@ -46,7 +46,7 @@ bool http_take_element(struct bytes *list, struct bytes *out)
     }
     *out = text_trim((struct bytes){list->data, n});
     if (n == list->len) {
-        *list = (struct bytes){0};
+        *list = (struct bytes){};
     } else {
         *list = (struct bytes){list->data + n + 1, list->len - n - 1};
     }

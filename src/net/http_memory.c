@@ -104,7 +104,7 @@ struct census {
 
 static struct census take_census(struct http_net *net)
 {
-    struct census all = {0};
+    struct census all = {};
     size_t most = ACCOUNT_SMALL;
 
     list_for_each (it, &net->conns) {

@@ -345,7 +345,7 @@ void rcvbuf_leave(struct rcvbuf *r)
         record_size(r, 0);
         r->pool->n_sockets--;
         r->pool->n_paused -= r->held > 0;
-        *r = (struct rcvbuf){0};
+        *r = (struct rcvbuf){};
     }
 }
 

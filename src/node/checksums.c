@@ -22,7 +22,7 @@ void checksums_propose(struct raftnode *rn)
 
 bool checksums_get(const struct raftnode *rn, uint64_t id, uint64_t *sum)
 {
-    struct hello h = {0};
+    struct hello h = {};
 
     if (rn->report.checked == 0 || !raftnode_peer_hello(rn, id, &h)) {
         return false;

@@ -154,7 +154,7 @@ int vfs_list_sorted(struct vfs *fs, const char *dir, struct vfs_names *out)
     struct collected c = {.out = out};
     int rc;
 
-    *out = (struct vfs_names){0};
+    *out = (struct vfs_names){};
     rc = vfs_list(fs, dir, vfs_collect, &c);
     if (rc < 0) {
         vfs_names_release(out);
@@ -172,7 +172,7 @@ void vfs_names_release(struct vfs_names *names)
         xfree(names->names[i]);
     }
     xfree(names->names);
-    *names = (struct vfs_names){0};
+    *names = (struct vfs_names){};
 }
 
 int vfs_unlink_paced(struct vfs *fs, const char *path, struct pacer *pace)
@@ -201,7 +201,7 @@ int vfs_unlink_paced(struct vfs *fs, const char *path, struct pacer *pace)
 
 bool vfs_takes_memory(struct vfs *fs, const char *path)
 {
-    struct vfs_space space = {0};
+    struct vfs_space space = {};
 
     if (vfs_exists(fs, path)) {
         return vfs_space(fs, path, &space) && space.takes_memory;

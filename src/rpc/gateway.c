@@ -365,7 +365,7 @@ int gateway_receive(struct rpc_call *call, struct bytes text,
                     const bool *is_over, struct errmsg *em)
 {
     const struct rpc_method *m = call->method;
-    AUTO_BUF message = {0};
+    AUTO_BUF message = {};
     int rc = 0;
 
     if (!rpc_admit_size(call, text.len)) {
@@ -433,7 +433,7 @@ static void gateway_resume(struct rpc_call *call)
     struct gateway_call *gc = gateway_of_call(call);
     AUTO_BUF body = gc->held; /* run_call may free `gc` */
 
-    gc->held = (struct buf){0};
+    gc->held = (struct buf){};
     count_call(gc);
     run_call(gc, buf_bytes(&body));
 }
@@ -564,7 +564,7 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
     ASSERT(gateway_serves(head));
     m = gateway_find_method(services, head, &service);
     if (m == NULL) {
-        AUTO_BUF b = {0};
+        AUTO_BUF b = {};
 
         put_error(&b, RPC_NOT_FOUND, "Not Found", NULL);
         respond(x, 404, nullptr, buf_bytes(&b));

@@ -241,7 +241,7 @@ static void page_write_head(const struct http2_head *h, struct buf *out)
 static void page_refuse(struct page *p, const char *status, const char *text)
 {
     struct bytes method = http2_field(&p->st.s->head, ":method");
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     buf_printf(&b,
                "HTTP/1.1 %s\r\n"
@@ -256,7 +256,7 @@ void page_begin(struct http2_session *s, int32_t id)
     const struct rpc_services *services = &s->h->services;
     struct bytes type = http2_field(&s->head, "content-type");
     struct page *p = xcalloc(1, sizeof(*p));
-    struct buf head = {0};
+    struct buf head = {};
 
     http2_stream_init(&p->st, s, id, &page_stream_ops);
     http2_stream_count(&p->st, sizeof(*p));

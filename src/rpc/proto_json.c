@@ -374,7 +374,7 @@ static void put_enum(struct json_writer *w, const ProtobufCEnumDescriptor *d,
 
 static void put_text(struct json_writer *w, struct bytes text)
 {
-    AUTO_BUF scratch = {0}; /* stays empty unless we are measuring */
+    AUTO_BUF scratch = {}; /* stays empty unless we are measuring */
 
     (void)json_put_bytes(w->out != NULL ? w->out : &scratch, text);
     w->measured += scratch.len;

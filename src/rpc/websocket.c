@@ -536,8 +536,8 @@ static bool write_fields(const struct http_head *h, struct buf *out)
 {
     static const char guid[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
     struct bytes key = http_head_field(h, "Sec-WebSocket-Key");
-    uint8_t hash[20] = {0};
-    AUTO_BUF b = {0};
+    uint8_t hash[20] = {};
+    AUTO_BUF b = {};
     bool ok;
 
     ok = text_get_base64(&b, key) && b.len == 16;
@@ -610,7 +610,7 @@ bool websocket_take(const struct rpc_services *services,
 {
     struct rpc_call call = {
         .services = services, .carrier = &carrier, .began_ns = uv_hrtime()};
-    AUTO_BUF fields = {0};
+    AUTO_BUF fields = {};
 
     if (!text_is(head->method, "GET") || head->minor == 0 ||
         !http_head_has_element(head, "Upgrade", "websocket") ||

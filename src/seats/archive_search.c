@@ -128,7 +128,7 @@ static bool may_pass(int rc)
 
 static void refuse_restore(struct archive_search *s, int rc, const char *why)
 {
-    AUTO_BUF command = {0};
+    AUTO_BUF command = {};
 
     ASSERT(rc < 0);
     if (may_pass(rc)) {
@@ -147,7 +147,7 @@ static void refuse_restore(struct archive_search *s, int rc, const char *why)
  * could have forged them, so the operator has to decide. */
 static void refuse_plain(struct archive_search *s, const char *path)
 {
-    AUTO_BUF command = {0};
+    AUTO_BUF command = {};
 
     put_command(&command, path, s->url, s->keys);
     explain(s,

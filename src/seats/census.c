@@ -294,7 +294,7 @@ static void count(struct census *s, struct contacts *all)
 
 struct census census_count(struct contacts *all)
 {
-    struct census s = {0};
+    struct census s = {};
 
     if (report_has_history(&all->self->r)) {
         choose_with_history(&s, all);
@@ -307,7 +307,7 @@ struct census census_count(struct contacts *all)
 
 struct census census_count_own(struct contacts *all)
 {
-    struct census s = {0};
+    struct census s = {};
 
     choose_own_line(&s, all);
     count(&s, all);

@@ -143,7 +143,7 @@ static void record_request(struct contacts *all, struct contact *c,
 void contacts_ask(struct contacts *all, struct contact *c)
 {
     if (may_ask(all, c)) {
-        record_request(all, c, contacts_call(all, c->url, (struct bytes){0}));
+        record_request(all, c, contacts_call(all, c->url, (struct bytes){}));
         c->must_hail = false;
     }
 }
@@ -151,7 +151,7 @@ void contacts_ask(struct contacts *all, struct contact *c)
 void contacts_ask_anonymously(struct contacts *all, struct contact *c)
 {
     if (may_ask(all, c)) {
-        record_request(all, c, call_from(all, "", c->url, (struct bytes){0}));
+        record_request(all, c, call_from(all, "", c->url, (struct bytes){}));
     }
 }
 

@@ -335,7 +335,7 @@ static enum seat_dir_state find_state(struct seat_dir *d,
 int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
 {
     uint64_t known = d->id;
-    bool has[N_SIGNS] = {0};
+    bool has[N_SIGNS] = {};
 
     forget_content(d);
     /* If we fail below, the directory must not look empty. */

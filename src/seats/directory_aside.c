@@ -65,7 +65,7 @@ int seat_dir_remove(struct vfs *fs, const char *dir, struct errmsg *em)
  * Anything that we cannot read counts as 0. */
 static uint64_t size_of(struct vfs *fs, const char *path)
 {
-    AUTO(vfs_names_release) struct vfs_names names = {0};
+    AUTO(vfs_names_release) struct vfs_names names = {};
     struct vfs_file *file = NULL;
     uint64_t sum = 0;
 

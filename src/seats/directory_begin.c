@@ -193,7 +193,7 @@ int seat_dir_restore(struct seat_dir *d, const char *url,
                      const struct archive_state *s, struct errmsg *em)
 {
     struct raftnode_peer self = {1, url};
-    struct cluster_identity unknown = {0};
+    struct cluster_identity unknown = {};
     struct new_cluster c = {.store = s->store,
                             .index = max_u64(s->revision, 1),
                             .term = 1,

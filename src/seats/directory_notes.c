@@ -34,7 +34,7 @@ static int write_note(struct vfs *fs, const char *dir, const char *name,
 int seat_note_write(struct vfs *fs, const char *snap_dir, struct seat_note note,
                     struct errmsg *em)
 {
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     buf_printf(&b, "%s %016" PRIx64 " %016" PRIx64, note.url,
                get_be(note.cluster->id, 8), get_be(note.cluster->id + 8, 8));
@@ -55,7 +55,7 @@ static struct bytes checked_line(struct bytes note)
 
     if (!text_get_hex(text_cut(&note, '\n'), &crc) ||
         crc != crc32c(0, line.data, line.len)) {
-        return (struct bytes){0};
+        return (struct bytes){};
     }
     return line;
 }

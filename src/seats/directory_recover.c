@@ -93,7 +93,7 @@ static int write_recovered(struct seat_dir *d, struct rewrite *r,
     };
     /* An interrupted attempt may have written the new cluster already. */
     bool is_new = !cluster_identity_same_id(&r->found.identity, &d->cluster);
-    AUTO_BUF removed = {0};
+    AUTO_BUF removed = {};
 
     for (size_t i = 0; i < n_seen; i++) {
         marks[i] = seen[i];

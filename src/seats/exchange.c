@@ -9,7 +9,7 @@
 #include "src/seats/leader.h"
 #include "src/seats/waiting_internal.h"
 
-static_assert(sizeof(SEAT_TOO_OLD) <= sizeof((struct contact){0}.failure),
+static_assert(sizeof(SEAT_TOO_OLD) <= sizeof((struct contact){}.failure),
               "advice is never cut");
 
 /* Return whether a new cluster may be created beside the data in `r`. */
@@ -58,7 +58,7 @@ static void take_seat(struct waiting *w)
 {
     const struct seat_report *r = &w->reply;
     const struct seat *own = seat_list_find(&r->members, w->cfg.url);
-    struct peer_set peers = {0};
+    struct peer_set peers = {};
     struct errmsg em;
 
     ASSERT(w->rn == NULL);
@@ -142,7 +142,7 @@ static void take_report(struct waiting *w, struct contact *c,
 void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
                     const char *failure)
 {
-    struct seat_report r = {0};
+    struct seat_report r = {};
 
     ASSERT(call != 0);
     w->has_news = true;

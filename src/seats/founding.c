@@ -44,7 +44,7 @@ static void report_look(struct waiting *w)
     switch (s->result) {
     case ARCHIVE_SEARCH_NONE:
         object(w, NULL, false);
-        w->self->archived = (struct archived_state){0};
+        w->self->archived = (struct archived_state){};
         return;
     case ARCHIVE_SEARCH_UNKNOWN:
     case ARCHIVE_SEARCH_UNUSABLE:
@@ -159,7 +159,7 @@ static void start_member(struct waiting *w, int rc, const struct errmsg *em)
 static void found_empty_cluster(struct waiting *w)
 {
     struct raftnode_peer self = {1, w->cfg.url};
-    struct cluster_identity none = {0};
+    struct cluster_identity none = {};
     struct errmsg em;
 
     start_member(w, seat_dir_begin(w->cfg.dir, self.id, &none, &self, 1, &em),
@@ -402,7 +402,7 @@ static void explain_no_permission(struct waiting *w)
 
 static void explain_other_list(struct waiting *w, const struct contact *c)
 {
-    AUTO_BUF list = {0};
+    AUTO_BUF list = {};
 
     seat_list_print(&c->r.list, &list);
     waiting_say(w, CAUSE_LISTS,
@@ -412,7 +412,7 @@ static void explain_other_list(struct waiting *w, const struct contact *c)
 
 static void explain_rival(struct waiting *w, const struct restorer *r)
 {
-    AUTO_BUF commands = {0};
+    AUTO_BUF commands = {};
 
     archive_search_put_command(&commands, r->newest->url, w->cfg.archive_keys);
     buf_append_str(&commands, ", or ");
@@ -427,7 +427,7 @@ static void explain_rival(struct waiting *w, const struct restorer *r)
 static void explain_unable(struct waiting *w, const struct contact *newest,
                            const struct contact *founder)
 {
-    AUTO_BUF command = {0};
+    AUTO_BUF command = {};
 
     archive_search_put_command(&command, founder->url, w->cfg.archive_keys);
     waiting_say(w, CAUSE_ARCHIVE,

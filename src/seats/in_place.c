@@ -273,7 +273,7 @@ static void mark_others(struct waiting *w)
 static void announce_losses(struct waiting *w, const struct census *s)
 {
     struct buf *out = &w->recovery.answer;
-    struct buf losses = {0};
+    struct buf losses = {};
 
     buf_reset(out);
     if (has_rival(w)) {
@@ -301,7 +301,7 @@ void in_place_decide(struct waiting *w, enum seat_recover request)
     uint64_t waited_ms =
         (w->all.now - w->recovery.requested_at) * w->cfg.tick_ms;
     struct census s = census_count_own(&w->all);
-    AUTO_BUF why = {0};
+    AUTO_BUF why = {};
 
     ASSERT(w->recovery.requested_at != 0);
     if (!check_request(w, &s, request, &why)) {

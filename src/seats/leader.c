@@ -378,7 +378,7 @@ static struct roster_member moved_holder(const struct seat_leader *l,
             return m;
         }
     }
-    return (struct roster_member){0};
+    return (struct roster_member){};
 }
 
 /* Return whether the member that we proposed has been added. We do not trust a

@@ -161,7 +161,7 @@ static void put_cause_of_recovery(const struct waiting *w,
 static void advise_recovery(struct waiting *w, const struct census *s)
 {
     const struct contact *survivor = s->best;
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
 
     ASSERT(survivor != NULL);
     /* Mention the problem with our own files first, because repairing them may
@@ -265,7 +265,7 @@ static void explain_no_data(struct waiting *w, const struct census *s,
 static void explain_silent(struct waiting *w, const struct census *s,
                            const char *own)
 {
-    AUTO_BUF others = {0};
+    AUTO_BUF others = {};
 
     for_each_contact (c, &w->all) {
         if (c != s->silent && c->seat != NULL && c->r.state == 0) {

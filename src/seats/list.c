@@ -25,7 +25,7 @@ void seat_list_release(struct seat_list *l)
         xfree(l->items[i].name);
     }
     xfree(l->items);
-    *l = (struct seat_list){0};
+    *l = (struct seat_list){};
 }
 
 /* --- parsing --- */
@@ -171,7 +171,7 @@ int seat_list_parse(const char *text, struct seat_list *out, struct errmsg *em)
 {
     struct addr *addrs = xcalloc(MEMBERS_MAX, sizeof(*addrs));
 
-    *out = (struct seat_list){0};
+    *out = (struct seat_list){};
     int rc = add_all(out, addrs, text_bytes(text), em);
 
     for (size_t i = 0; rc == 0 && i < out->n; i++) {

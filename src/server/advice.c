@@ -324,7 +324,7 @@ static void explain_single_node(const struct options *o, int rc,
 static void explain_damaged_log(const struct options *o, int rc,
                                 struct errmsg *em)
 {
-    AUTO_BUF dir = {0};
+    AUTO_BUF dir = {};
 
     text_put_shell_word(&dir, o->data_dir != NULL ? o->data_dir : "DATA-DIR");
     (void)errmsg_add_advice(

@@ -28,7 +28,7 @@ static void examine(struct addr *a, struct exposed *found)
 
 static struct exposed find_exposed(struct addr *first, struct more_addrs *more)
 {
-    struct exposed found = {0};
+    struct exposed found = {};
 
     if (addr_is_set(first)) {
         examine(first, &found);

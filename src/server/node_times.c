@@ -14,7 +14,7 @@
 
 void node_times_init(struct node_times *t)
 {
-    *t = (struct node_times){0};
+    *t = (struct node_times){};
     histogram_init(&t->commit, COMMIT_FIRST_NS, N_BUCKETS);
     histogram_init(&t->apply, APPLY_FIRST_NS, N_BUCKETS);
     histogram_init(&t->sync, DISK_FIRST_NS, DISK_N_BUCKETS);

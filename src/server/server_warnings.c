@@ -16,7 +16,7 @@
 
 struct warning_list server_warnings(struct server *s)
 {
-    struct warning_list list = {0};
+    struct warning_list list = {};
 
     space_add_warnings(s->host.node, &list);
     member_warnings_add(s->host.node, &list);
@@ -58,7 +58,7 @@ static void put_use(struct server *s, struct buf *out)
  * be part of a warning, which anybody may read. */
 static void log_use(struct server *s)
 {
-    AUTO_BUF use = {0};
+    AUTO_BUF use = {};
 
     put_use(s, &use);
     log_info(s->lg, "the store has %zu keys%s",

@@ -50,7 +50,7 @@ static void add_absent_nodes(const struct survey *s, struct names *names)
 
 static void advise_start(const struct survey *s, struct verdict *v)
 {
-    struct names stopped = {0};
+    struct names stopped = {};
 
     for (size_t i = 0; i < s->n_members; i++) {
         if (is_stopped(&s->members[i])) {
@@ -75,7 +75,7 @@ static void advise_start(const struct survey *s, struct verdict *v)
 
 static void advise_network(const struct survey *s, struct verdict *v)
 {
-    struct names apart = {0};
+    struct names apart = {};
 
     for (size_t i = 0; i < s->n_members; i++) {
         if (s->members[i].state == SURVEY_UNREACHABLE) {
@@ -105,7 +105,7 @@ static void advise_first_start(const struct survey *s,
                                const struct survey_member *m, struct verdict *v)
 {
     struct verdict_advice *a = verdict_add_advice(v);
-    AUTO_BUF cluster = {0};
+    AUTO_BUF cluster = {};
 
     buf_printf(&cluster, "%" PRI_MEMBER "=%s", m->listed.id, m->listed.url);
     for (size_t i = 0; i < s->n_members; i++) {

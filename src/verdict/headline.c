@@ -32,7 +32,7 @@ struct tally {
 
 static struct tally count_members(const struct survey *s)
 {
-    struct tally t = {0};
+    struct tally t = {};
 
     for (size_t i = 0; i < s->n_members; i++) {
         const struct survey_member *m = &s->members[i];

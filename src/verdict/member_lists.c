@@ -9,9 +9,9 @@
 
 struct seat_list member_lists_read(const struct node_status *st)
 {
-    struct seat_list list = {0};
-    AUTO_BUF text = {0};
-    AUTO_BUF shown = {0};
+    struct seat_list list = {};
+    AUTO_BUF text = {};
+    AUTO_BUF shown = {};
 
     if (st != NULL && json_value_string(node_status_field(st, "list"), &text)) {
         text_put_shown(&shown, buf_bytes(&text));

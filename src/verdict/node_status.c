@@ -31,7 +31,7 @@ static bool is_true(const struct json_index *ix, const char *name)
 
 static struct listed_member read_member(struct bytes item)
 {
-    AUTO(json_index_release) struct json_index ix = {0};
+    AUTO(json_index_release) struct json_index ix = {};
 
     json_index_read(item, &ix);
     struct bytes name = json_index_find(&ix, "name");
@@ -56,7 +56,7 @@ void node_status_read_members(struct bytes json, struct node_status *out)
     struct bytes item;
     size_t cap = 0;
 
-    *out = (struct node_status){0};
+    *out = (struct node_status){};
     while (out->n_members < MEMBERS_MAX && json_field_take_item(&json, &item)) {
         struct listed_member m = read_member(item);
 
@@ -98,7 +98,7 @@ struct bytes node_status_field(const struct node_status *st, const char *name)
 
 bool node_status_read(struct bytes json, struct node_status *out)
 {
-    struct buf copy = {0};
+    struct buf copy = {};
     struct json_index fields;
 
     buf_append(&copy, json.data, json.len);
@@ -161,5 +161,5 @@ void node_status_release(struct node_status *st)
     xfree(st->members);
     json_index_release(&st->fields);
     buf_release(&st->json);
-    *st = (struct node_status){0};
+    *st = (struct node_status){};
 }

@@ -126,7 +126,7 @@ static void put_backup(struct buf *b, const struct protection_report *r)
 void verdict_judge_protection(const struct survey *s,
                               struct verdict_protection *p)
 {
-    struct protection_report r = {0};
+    struct protection_report r = {};
 
     for (size_t i = 0; i < s->n_members; i++) {
         if (s->members[i].status != NULL) {

@@ -182,7 +182,7 @@ static void read_node(struct bytes item, struct survey *s)
 {
     AUTO_FREE char *name = json_field_text(item, "name");
     AUTO_FREE char *url = json_field_text(item, "url");
-    AUTO(json_index_release) struct json_index fields = {0};
+    AUTO(json_index_release) struct json_index fields = {};
 
     json_index_read(item, &fields);
     survey_add_node(s, name, url, survey_read_wait(&fields, "waits_for"));
@@ -477,7 +477,7 @@ void survey_release(struct survey *s)
     xfree(s->statuses);
     xfree(s->answers);
     xfree(s->members);
-    *s = (struct survey){0};
+    *s = (struct survey){};
 }
 
 /* --- a survey from a cluster page --- */
@@ -487,7 +487,7 @@ void survey_release(struct survey *s)
 static void read_answer(struct bytes first, const struct json_index *page,
                         struct bytes item, struct survey *s)
 {
-    AUTO(json_index_release) struct json_index fields = {0};
+    AUTO(json_index_release) struct json_index fields = {};
     AUTO_BUF status = {};
     char name[24];
 

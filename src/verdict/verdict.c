@@ -24,7 +24,7 @@ const char *verdict_severity_name(enum verdict_severity severity)
 struct verdict_advice *verdict_add_advice(struct verdict *v)
 {
     v->advice = xrealloc_array(v->advice, v->n_advice + 1, sizeof(*v->advice));
-    v->advice[v->n_advice] = (struct verdict_advice){0};
+    v->advice[v->n_advice] = (struct verdict_advice){};
     return &v->advice[v->n_advice++];
 }
 
@@ -149,5 +149,5 @@ void verdict_release(struct verdict *v)
     buf_release(&v->protection.archive);
     buf_release(&v->protection.backup);
     buf_release(&v->protection.text);
-    *v = (struct verdict){0};
+    *v = (struct verdict){};
 }

@@ -153,7 +153,7 @@ static void put_protection(struct buf *b, const struct verdict_protection *p)
 void verdict_put_json(struct buf *b, const struct survey *s,
                       enum verdict_reader reader)
 {
-    AUTO(verdict_release) struct verdict v = {0};
+    AUTO(verdict_release) struct verdict v = {};
 
     verdict_judge(s, NULL, &v);
     begin_object(b, v.severity);

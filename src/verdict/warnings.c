@@ -73,7 +73,7 @@ static void relay(const struct survey *s, const struct bytes *reported,
                   size_t index, struct bytes warning, struct verdict *v)
 {
     enum warning_code code = code_of(warning);
-    struct buf names = {0};
+    struct buf names = {};
     size_t n_names = 0;
 
     for (size_t i = 0; i < index; i++) {
@@ -166,7 +166,7 @@ static void warn_of_two_voters(const struct survey *s, struct verdict *v)
 
 static void warn_of_lists(const struct survey *s, struct verdict *v)
 {
-    AUTO_BUF lines = {0};
+    AUTO_BUF lines = {};
 
     /* If a new machine is waiting to replace a voter, the --members lists are
      * expected to differ. Restarting a voter would then stop all writes, and

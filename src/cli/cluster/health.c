@@ -124,7 +124,7 @@ static size_t read_member(char *text)
 
 static int check_own(int argc, char *const *argv, bool alive, struct errmsg *em)
 {
-    AUTO(options_release) struct options o = {0};
+    AUTO(options_release) struct options o = {};
 
     return options_parse(argc, argv, options_environment, NULL, &o, em) ==
                        OPTIONS_RUN &&

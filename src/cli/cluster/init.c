@@ -55,7 +55,7 @@ static int permit(struct progress *p, struct errmsg *em)
                                    .body = "",
                                    .fields = fields,
                                    .field = "Content-Type"};
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     struct errmsg why;
     int rc = cluster_call(&p->to, &call, &a, &why);
     bool is_understood = text_is(buf_bytes(&a.field), INIT_TYPE);

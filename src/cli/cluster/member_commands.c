@@ -109,8 +109,8 @@ static int print_list(const struct command_line *c,
                       const Etcd__MemberListResponse *list, uint64_t leader,
                       struct errmsg *em)
 {
-    AUTO(survey_release) struct survey s = {0};
-    AUTO_BUF b = {0};
+    AUTO(survey_release) struct survey s = {};
+    AUTO_BUF b = {};
     int rc = survey_take(&c->to, SURVEY_MS, &s, NULL);
     bool has_seats = rc == 0 && s.own->has_seat;
 
@@ -281,7 +281,7 @@ int member_remove(const struct command_line *c, struct errmsg *em)
 static int check_vote(const struct command_line *c, struct errmsg *em)
 {
     const char *name = c->words[1];
-    AUTO(survey_release) struct survey s = {0};
+    AUTO(survey_release) struct survey s = {};
     int rc = survey_take(&c->to, 0, &s, em);
     const struct survey_member *m = survey_find(&s, c->ids[1]);
 

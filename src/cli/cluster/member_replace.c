@@ -278,7 +278,7 @@ static void print_cluster(const struct replacement *r)
 
 static void print_result(const struct replacement *r)
 {
-    AUTO_BUF lists = {0};
+    AUTO_BUF lists = {};
 
     (void)printf("member %s %s\n", r->successor->listed.label,
                  r->successor->is_voter ? "votes"
@@ -342,7 +342,7 @@ static int check_successor(const struct replacement *r, struct errmsg *em)
 static void announce(const struct replacement *r)
 {
     Etcd__AuthResponse *answer;
-    AUTO_BUF body = {0};
+    AUTO_BUF body = {};
     struct errmsg ignored;
 
     buf_append_str(&body, "{\"peerURLs\":[");
@@ -541,7 +541,7 @@ int member_replace(const struct command_line *c, struct errmsg *em)
         rc = take_step(&r, em);
         (void)fflush(stdout);
         if (may_pass(&r, rc)) {
-            (void)member_choice_move_on(&c->to, &(unsigned){0});
+            (void)member_choice_move_on(&c->to, &(unsigned){});
         }
     } while ((rc == ERR_PENDING || may_pass(&r, rc)) &&
              await_again(&w, rc, em));

@@ -54,7 +54,7 @@ static int get_list(const struct endpoint *to, bool as_json,
 
 int rights_run(const struct command_line *c, struct errmsg *em)
 {
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     int rc = get_list(&c->to, c->json, &a, em);
 
     if (rc == 0) {
@@ -76,9 +76,9 @@ static void put_file(struct buf *out, struct bytes user, struct bytes file)
 
 void rights_put_expiring(const struct endpoint *to, struct buf *out)
 {
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     struct errmsg em;
-    struct bytes users = {0};
+    struct bytes users = {};
     struct bytes user;
     struct bytes file;
     size_t n = 0;
@@ -131,7 +131,7 @@ static void summarize_logins(struct bytes user, struct user_logins *out)
 int rights_read_logins(const struct endpoint *to, const char *name,
                        struct user_logins *out, struct errmsg *em)
 {
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     int rc = get_list(to, true, &a, em);
     struct bytes users =
         rc == 0 ? json_field(buf_bytes(&a.body), "users") : (struct bytes){};

@@ -13,7 +13,7 @@
 /* Write a new secret to `file`, and close it. */
 static int fill(struct vfs_file *file)
 {
-    AUTO_BUF line = {0};
+    AUTO_BUF line = {};
 
     secret_generate(&line);
     int rc = vfs_pwrite(file, line.data, line.len, 0);
@@ -54,7 +54,7 @@ static int create(struct vfs *fs, const char *path, struct errmsg *em)
 int secret_run(const struct command_line *c, struct errmsg *em)
 {
     const char *path = c->words[0];
-    AUTO_BUF word = {0};
+    AUTO_BUF word = {};
 
     if (strcmp(path, "-") == 0) {
         return errmsg_text(em, ERR_USAGE,

@@ -227,7 +227,7 @@ static void put_protection(struct buf *b, const struct verdict_protection *p)
 static void put_json(struct buf *b, struct report *r)
 {
     struct verdict *v = &r->v;
-    AUTO_BUF line = {0};
+    AUTO_BUF line = {};
 
     buf_printf(b, "{\"ok\":%s,\"severity\":\"%s\",\"summary\":",
                v->fault == NULL ? "true" : "false",
@@ -266,7 +266,7 @@ static void name_expiring_logins(struct report *r)
 
 static int print_report(struct report *r, bool is_json, struct errmsg *em)
 {
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     name_expiring_logins(r);
     if (is_json) {

@@ -25,8 +25,8 @@ static void put_prefixes(struct buf *b, struct bytes names, uint64_t total)
 {
     struct bytes items = json_field(names, "prefixes");
     struct bytes item;
-    AUTO_BUF name = {0};
-    AUTO_BUF base64 = {0};
+    AUTO_BUF name = {};
+    AUTO_BUF base64 = {};
 
     for (bool is_first = true; json_field_take_item(&items, &item);
          is_first = false) {
@@ -157,7 +157,7 @@ void status_put_use(struct buf *b, const struct survey *s,
                   "X-Consistency: local\r\n",
     };
     struct endpoint asked = *to;
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     struct errmsg why;
 
     if (s->leader == NULL) {

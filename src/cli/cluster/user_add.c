@@ -181,9 +181,9 @@ static void print_choices(const struct adding *a,
     AUTO_FREE char *other_name =
         xasprintf("%.*s-2", SECRET_NAME_MAX - 2, a->name);
     struct user_rights none;
-    AUTO_BUF grant = {0};
-    AUTO_BUF revoke = {0};
-    AUTO_BUF b = {0};
+    AUTO_BUF grant = {};
+    AUTO_BUF revoke = {};
+    AUTO_BUF b = {};
 
     user_rights_init(&none, a->c);
     put_change(&grant, a, "grant", &a->named, &none);
@@ -208,7 +208,7 @@ static void print_choices(const struct adding *a,
 static int check_rights(const struct adding *a, struct errmsg *em)
 {
     bool has_rights = user_rights_has_any(&a->named);
-    AUTO(user_rights_release) struct user_rights held = {0};
+    AUTO(user_rights_release) struct user_rights held = {};
     int rc = user_rights_read(&held, a->c, em);
 
     if (rc == 0 && !held.exists && !has_rights) {
@@ -276,7 +276,7 @@ static void compare_with_old_file(struct user_file *f,
                                   const struct secret *s)
 {
     struct pem_summary old;
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
     bool is_read = text_file_read_raw(f->path, FILE_MAX, &text, NULL) == 0;
 
     pem_summarize(buf_bytes(&text), &old);
@@ -337,7 +337,7 @@ static int user_file_prepare(struct user_file *f, const char *path,
                              struct bytes text, const struct secret *s,
                              struct errmsg *em)
 {
-    AUTO(pem_summary_release) struct pem_summary new = {0};
+    AUTO(pem_summary_release) struct pem_summary new = {};
 
     f->path = xstrdup(path);
     pem_summarize(text, &new);
@@ -383,7 +383,7 @@ static int collect_cas(struct adding *a, struct errmsg *em)
 {
     const char *path = a->c->to.tls.ca;
     struct pem_summary given;
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
     int rc = path == NULL ? 0 : text_file_read_raw(path, MiB, &text, em);
 
     pem_summarize(buf_bytes(&text), &given);
@@ -422,7 +422,7 @@ static void put_login_head(const struct adding *a, struct buf *text)
  * do not work there. So only the URLs tell whose file we would replace. */
 static int check_replaced_file(const struct adding *a, struct errmsg *em)
 {
-    AUTO(login_file_release) struct login_file old = {0};
+    AUTO(login_file_release) struct login_file old = {};
     bool is_ours =
         login_file_read(a->own.path, &old, nullptr) < 0 || old.urls.len == 0;
 
@@ -453,8 +453,8 @@ static int prepare_certificate(struct adding *a, struct errmsg *em)
     };
     uint8_t fingerprint[CERTIFIED_FINGERPRINT];
     AUTO_FREE char *path = xasprintf("%s.pem", a->name);
-    AUTO_BUF pem = {0};
-    AUTO_BUF text = {0};
+    AUTO_BUF pem = {};
+    AUTO_BUF text = {};
 
     secret_issue(secret_of(a), &holder, &pem, fingerprint);
     a->id = user_file_id_of(fingerprint);
@@ -481,8 +481,8 @@ static int prepare_certificate(struct adding *a, struct errmsg *em)
  * the members, or else the secret would allow attacks on any site. */
 static int prepare_browser_ca(struct adding *a, struct errmsg *em)
 {
-    struct text_set hosts = {0};
-    AUTO_BUF text = {0};
+    struct text_set hosts = {};
+    AUTO_BUF text = {};
     int rc = user_members_hosts(a->c, &hosts, em);
 
     if (rc == 0) {
@@ -512,7 +512,7 @@ static int prepare_password(struct adding *a, struct errmsg *em)
 
 static int prepare_ca(struct adding *a, struct errmsg *em)
 {
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
 
     secret_put_cas(secret_of(a), &text);
     buf_append(&text, a->own_cas.data, a->own_cas.len);
@@ -615,7 +615,7 @@ static void report_earlier(const struct adding *a)
 static void report(const struct adding *a)
 {
     const struct text_set *urls = &a->members.urls;
-    struct buf end = {0};
+    struct buf end = {};
 
     if (a->c->password) {
         (void)printf("user: %s\npassword: %s\n", a->name, a->password);

@@ -38,7 +38,7 @@ int user_post_name(const struct command_line *c, const char *method,
                    const char *field, const char *name, enum refusal *why,
                    struct errmsg *em)
 {
-    AUTO_BUF body = {0};
+    AUTO_BUF body = {};
 
     user_begin_request(&body, field, name);
     buf_append_byte(&body, '}');

@@ -44,7 +44,7 @@ static int send_request(const struct change *ch, const char *method,
 static int set_membership(const struct change *ch, const char *role,
                           bool is_member, struct errmsg *em)
 {
-    struct buf body = {0};
+    struct buf body = {};
 
     user_begin_request(&body, is_member ? "user" : "name", ch->c->words[1]);
     buf_append_str(&body, ",\"role\":");
@@ -71,7 +71,7 @@ static int create_own_role(const struct change *ch, struct errmsg *em)
 static int add_permission(const struct change *ch, const struct permission *p,
                           struct errmsg *em)
 {
-    struct buf body = {0};
+    struct buf body = {};
 
     user_begin_request(&body, "name", own_role_of(ch));
     buf_append_str(&body, ",\"perm\":");
@@ -82,7 +82,7 @@ static int add_permission(const struct change *ch, const struct permission *p,
 static int remove_permission(const struct change *ch,
                              const struct permission *p, struct errmsg *em)
 {
-    struct buf body = {0};
+    struct buf body = {};
 
     user_begin_request(&body, "role", own_role_of(ch));
     json_field_put_base64(&body, ",", "key", p->key);
@@ -131,7 +131,7 @@ static int grant(struct change *ch, struct errmsg *em)
  * thinks. `what` says why. */
 static int refuse(const struct change *ch, const char *what, struct errmsg *em)
 {
-    AUTO_BUF line = {0};
+    AUTO_BUF line = {};
 
     buf_printf(&line, "%s has:", ch->c->words[1]);
     user_rights_put(&line, &ch->held);
@@ -167,7 +167,7 @@ static bool holds_each(const struct change *ch, const struct prefix_list *list,
     bool holds_all = true;
 
     for (size_t i = 0; i < list->n; i++) {
-        AUTO(user_rights_release) struct user_rights one = {0};
+        AUTO(user_rights_release) struct user_rights one = {};
         bool holds_part = false;
 
         user_rights_init(&one, ch->c);
@@ -232,7 +232,7 @@ static int revoke_rights(struct change *ch, struct errmsg *em)
 
 static void print_rights(const char *title, const struct user_rights *r)
 {
-    AUTO_BUF line = {0};
+    AUTO_BUF line = {};
 
     buf_append_str(&line, title);
     user_rights_put(&line, r);
@@ -255,7 +255,7 @@ static int check_arguments(const struct command_line *c, bool adds,
 
 static void report(const struct change *ch, bool adds)
 {
-    AUTO(user_rights_release) struct user_rights after = {0};
+    AUTO(user_rights_release) struct user_rights after = {};
 
     if (adds) {
         after = (struct user_rights){.is_admin = ch->held.is_admin ||
@@ -279,7 +279,7 @@ static int run_change(const struct command_line *c, bool adds,
                       struct errmsg *em)
 {
     struct change ch = {.c = c};
-    struct user_members members = {0};
+    struct user_members members = {};
     int rc = check_arguments(c, adds, em);
 
     if (rc < 0) {

@@ -91,8 +91,8 @@ static bool confirms(const struct command_line *c, const Etcd__Member *m)
                                    .body = "{}",
                                    .silence_ms = AWAIT_MS};
     struct endpoint member = c->to;
-    AUTO(text_set_release) struct text_set secure = {0};
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(text_set_release) struct text_set secure = {};
+    AUTO(http_answer_release) struct http_answer a = {};
     struct errmsg why;
 
     if (text_starts_with(text_bytes(c->to.url), "https:")) {
@@ -111,7 +111,7 @@ static bool confirms(const struct command_line *c, const Etcd__Member *m)
 
 static void warn_of_member(const Etcd__Member *m)
 {
-    AUTO_BUF name = {0};
+    AUTO_BUF name = {};
 
     text_put_shown(&name, text_bytes(m->name));
     buf_append_str(&name, " at ");
@@ -187,7 +187,7 @@ static void guess_hosts(struct text_set *hosts, const struct listed_member *m)
 int user_members_hosts(const struct command_line *c, struct text_set *out,
                        struct errmsg *em)
 {
-    AUTO(survey_release) struct survey s = {0};
+    AUTO(survey_release) struct survey s = {};
     int rc = survey_take(&c->to, SURVEY_MS, &s, em);
 
     /* Every node has these two. They also make sure that the CA is limited for

@@ -28,7 +28,7 @@ static int remove_file(const struct command_line *c, enum refusal *why,
                        struct errmsg *em)
 {
     uint8_t id[USER_FILE_ID_BYTES];
-    AUTO_BUF body = {0};
+    AUTO_BUF body = {};
 
     if (!parse_file_id(c->file, id)) {
         return errmsg_text(em, ERR_USAGE,
@@ -111,7 +111,7 @@ static void report(const struct command_line *c, bool is_confirmed)
 
 int user_remove(const struct command_line *c, struct errmsg *em)
 {
-    struct user_members members = {0};
+    struct user_members members = {};
 
     if (strcmp(c->words[1], ROOT_NAME) == 0) {
         return errmsg_text(em, ERR_USAGE,

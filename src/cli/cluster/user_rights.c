@@ -98,8 +98,8 @@ static int get(const struct command_line *c, const char *target,
                const ProtobufCMessageDescriptor *d, void *out,
                struct errmsg *em)
 {
-    AUTO_BUF body = {0};
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO_BUF body = {};
+    AUTO(http_answer_release) struct http_answer a = {};
 
     user_begin_request(&body, field, name);
     buf_append_byte(&body, '}');

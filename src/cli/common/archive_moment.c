@@ -19,7 +19,7 @@
 
 struct archive_moment archive_moment_of(const char *text)
 {
-    struct archive_moment m = {0};
+    struct archive_moment m = {};
 
     if (text != NULL &&
         !text_get_u64(text_bytes(text), INT64_MAX, &m.revision) &&
@@ -62,7 +62,7 @@ static void ignore_change(void *, const struct kv_change *, int64_t second,
 int archive_moment_check(struct archive_query q, struct archive_moment at,
                          struct errmsg *em)
 {
-    AUTO(archive_state_release) struct archive_state state = {0};
+    AUTO(archive_state_release) struct archive_state state = {};
     int rc;
 
     /* We pass the moment in q.since, because q.at must not be later than the
@@ -122,7 +122,7 @@ int archive_moment_report(const struct command_line *c,
                           const struct archive_state *s, int rc,
                           struct errmsg *em)
 {
-    struct buf b = {0};
+    struct buf b = {};
 
     progress_line_clear();
     archive_moment_print_notes(c->command->name, &s->notes);

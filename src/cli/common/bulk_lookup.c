@@ -149,7 +149,7 @@ static int read_by_name(struct bulk_lookup *l, struct bulk_key *const *keys,
 static int read_page(struct bulk_lookup *l, struct bulk_key *const *keys,
                      size_t n, struct errmsg *em)
 {
-    AUTO_BUF after = {0};
+    AUTO_BUF after = {};
     struct txn_range range =
         range_of(l, keys[0]->name, bulk_name_after(&after, keys[n - 1]->name));
     Etcd__RangeResponse *r;
@@ -198,8 +198,8 @@ int bulk_lookup_keys(struct bulk_lookup *l, struct bulk_key *const *keys,
 int bulk_lookup_names(struct bulk_lookup *l, struct bytes prefix,
                       bulk_name_cb *cb, struct errmsg *em)
 {
-    AUTO_BUF after = {0};
-    AUTO_BUF last = {0};
+    AUTO_BUF after = {};
+    AUTO_BUF last = {};
     struct txn_range range =
         range_of(l, prefix, key_end_of_prefix(&last, prefix));
     uint64_t n_listed = 0;

@@ -237,7 +237,7 @@ const char *bulk_parts_target(const struct bulk_parts *parts)
 static int rehearse(const struct bulk_parts *parts,
                     const struct bulk_part *part, struct errmsg *em)
 {
-    AUTO_BUF body = {0};
+    AUTO_BUF body = {};
     size_t n_conditions = put_txn(&body, &parts->plan, part, true);
     Etcd__TxnResponse *r = nullptr;
     int rc = ERR_TOO_LARGE;
@@ -296,7 +296,7 @@ static struct bulk_part next_part(const struct bulk_parts *parts,
 static int refuse_large_key(const struct bulk_parts *parts,
                             const struct bulk_key *k, struct errmsg *em)
 {
-    AUTO_BUF shown = {0};
+    AUTO_BUF shown = {};
 
     key_text_put(&shown, k->name);
     (void)errmsg_text(

@@ -22,7 +22,7 @@ void change_line_release(struct change_line *l)
 
 bool change_line_get_base64(struct buf *out, struct bytes text)
 {
-    AUTO_BUF joined = {0};
+    AUTO_BUF joined = {};
     bool ok;
 
     if (text_find(text, '\n') == NULL) {

@@ -79,7 +79,7 @@ static void put_author(struct buf *b, const struct change_line *l)
 void change_text_add_name(char *list, size_t size, struct bytes name)
 {
     size_t len = strlen(list);
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     text_put_quoted(&b, name);
     if (len + 2 + b.len < size && strstr(list, buf_cstr(&b)) == NULL) {
@@ -258,9 +258,8 @@ static void put_values(struct buf *b, const struct change_line *l,
                        bool is_whole)
 {
     struct bytes before =
-        l->has_before ? buf_bytes(&l->before) : (struct bytes){0};
-    struct bytes after =
-        l->has_value ? buf_bytes(&l->value) : (struct bytes){0};
+        l->has_before ? buf_bytes(&l->before) : (struct bytes){};
+    struct bytes after = l->has_value ? buf_bytes(&l->value) : (struct bytes){};
     bool is_line = is_one_line(before) && is_one_line(after);
     const char *what = !l->has_before  ? "  new:"
                        : l->is_expiry  ? "  expired:"
@@ -317,7 +316,7 @@ void change_text_put_kept(struct buf *b, const struct change_line *l)
     text_put_shown(b, l->by.len == 0 ? text_bytes("-") : buf_bytes(&l->by));
     buf_append_str(b, " at ");
     if (l->time.len > 0) {
-        put_time(b, l, &(struct change_time){0});
+        put_time(b, l, &(struct change_time){});
     } else {
         buf_printf(b, "revision %" PRIu64, l->revision);
     }
@@ -354,7 +353,7 @@ void change_text_put_colored(struct buf *b, const struct change_line *l,
                              struct change_time *last)
 {
     const char *color = !l->has_value ? RED : !l->has_before ? GREEN : "";
-    AUTO_BUF plain = {0};
+    AUTO_BUF plain = {};
 
     change_text_put(&plain, l, last);
     for (struct bytes rest = buf_bytes(&plain); rest.len > 0;) {

@@ -20,7 +20,7 @@ const char *key_put_path(struct buf *b, struct bytes key)
 
 void key_prefix_init(struct key_prefix *p, const char *text)
 {
-    struct buf path = {0};
+    struct buf path = {};
 
     *p = (struct key_prefix){.text = text_bytes(text)};
     if (text[0] == '/') {

@@ -25,7 +25,7 @@ struct text {
 
 static struct text split_lines(struct bytes v)
 {
-    struct text t = {0};
+    struct text t = {};
     size_t cap = 0;
 
     while (v.len > 0) {
@@ -327,7 +327,7 @@ static void report_changes(const struct script *s, size_t context,
             }
         }
         if (from > shown && shown > 0) {
-            cb(arg, LINE_GAP, (struct bytes){0});
+            cb(arg, LINE_GAP, (struct bytes){});
         }
         for (shown = shown > from ? shown : from; shown < to; shown++) {
             cb(arg, s->steps[shown].kind, s->steps[shown].line);

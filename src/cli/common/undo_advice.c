@@ -34,7 +34,7 @@ void undo_advice_begin(struct buf *b, const struct command_line *c)
 
 static void put_name(struct buf *b, struct bytes name)
 {
-    AUTO_BUF shown = {0};
+    AUTO_BUF shown = {};
 
     key_text_put(&shown, name);
     if (text_starts_with(name, "-")) {

@@ -50,7 +50,7 @@ static void put_text(struct buf *b, const struct entry *e)
 {
     const struct run *run = e->end;
     char time[TIME_TEXT_ZONE_SIZE];
-    struct buf times = {0};
+    struct buf times = {};
 
     buf_printf(b, "%s%s%s", run->name == NULL ? "cluster" : run->name,
                run->cluster[0] == '\0' ? "" : " ", run->cluster);
@@ -193,7 +193,7 @@ static void add_runs(struct entry *e, const struct run *run)
 
 static bool has_bad_file(const struct run_set *runs)
 {
-    AUTO_BUF problems = {0};
+    AUTO_BUF problems = {};
 
     for (size_t i = 0; i < runs->n; i++) {
         run_print_problems(runs->items[i], &problems);
@@ -275,13 +275,13 @@ static bool put_history(struct buf *b, const struct command_line *c,
 static bool print_histories(const struct command_line *c,
                             struct catalog *catalog)
 {
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
     bool must_verify = c->verify;
     size_t n_damaged;
     bool is_sound;
 
     do {
-        AUTO(runs_release) struct runs all = {0};
+        AUTO(runs_release) struct runs all = {};
 
         runs_find(catalog, &all);
         n_damaged = catalog->n_damaged;
@@ -323,7 +323,7 @@ static int list_catalog(const struct command_line *c, struct catalog *catalog,
 
 int archive_run(const struct command_line *c, struct errmsg *em)
 {
-    AUTO(catalog_release) struct catalog catalog = {0};
+    AUTO(catalog_release) struct catalog catalog = {};
     int rc =
         catalog_open(vfs_posix(), NULL, c->keys, c->words[0], &catalog, em);
 

@@ -79,7 +79,7 @@ static void hash_blob(struct backup *b, const Etcd__SnapshotResponse *m)
 static void begin_streaming(struct backup *b,
                             const Etcd__ResponseHeader *header)
 {
-    struct backup_origin sender = {0};
+    struct backup_origin sender = {};
 
     if (header != NULL) {
         put_be(sender.cluster.id, header->cluster_id, 8);
@@ -182,7 +182,7 @@ static int receive(struct backup *b, struct errmsg *em)
         .on_body = process_piece,
         .ctx = b,
     };
-    AUTO(http_answer_release) struct http_answer answer = {0};
+    AUTO(http_answer_release) struct http_answer answer = {};
     int rc;
 
     b->refusal = REFUSAL_OTHER;
@@ -207,7 +207,7 @@ static void print_cluster_name(const struct endpoint *from)
 {
     static const char begin[] = "\nraftexample_cluster_info{name=";
     const struct http_call c = {.method = "GET", .target = "/metrics"};
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     struct json_reader r;
     struct errmsg em;
     const char *label = NULL;
@@ -338,7 +338,7 @@ static void report_stored(const struct endpoint *from)
     const struct http_call c = {.method = "POST",
                                 .target = "/v3/maintenance/backup-stored",
                                 .body = "{}"};
-    AUTO(http_answer_release) struct http_answer answer = {0};
+    AUTO(http_answer_release) struct http_answer answer = {};
     struct errmsg ignored;
     int rc = cluster_call(from, &c, &answer, &ignored);
 

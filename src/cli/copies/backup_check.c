@@ -54,7 +54,7 @@ static void put_json(struct buf *b, const struct source *s)
 
 static int check_backup(struct source *s, struct errmsg *em)
 {
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     s->needs_history = true;
     int rc = source_read(s, em);

@@ -26,7 +26,7 @@
 
 char *backup_keep_name(const char *dir, const struct backup_origin *o)
 {
-    struct timespec now = {0};
+    struct timespec now = {};
     char id[CLUSTER_ID_TEXT_SIZE];
     char stamp[32];
     struct tm tm;
@@ -188,7 +188,7 @@ int backup_keep_last(const char *dir, const char *path,
                     stderr);
         return 0;
     }
-    struct vfs_names names = {0};
+    struct vfs_names names = {};
     struct depot *d = NULL;
     AUTO_FREE struct kept *others = NULL;
     size_t n_others = 0;

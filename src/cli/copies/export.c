@@ -54,7 +54,7 @@ static int pass_line(void *ctx, struct bytes line, struct errmsg *em)
  * `line`. Returns false if the line has no key. */
 static bool put_after_field(struct buf *fields, struct bytes line)
 {
-    AUTO(change_line_release) struct change_line l = {0};
+    AUTO(change_line_release) struct change_line l = {};
     bool has_key;
 
     change_line_init(&l);
@@ -79,7 +79,7 @@ static int list_remaining(const struct command_line *c, struct exporter *e,
     };
     uint64_t n_before = e->n_lines;
     uint64_t revision = 0;
-    struct buf fields = {0};
+    struct buf fields = {};
     struct http_answer a;
     int rc;
 

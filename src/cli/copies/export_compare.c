@@ -72,7 +72,7 @@ static int find_names(struct comparison *c, const struct folder_entry *folder)
 static bool is_as_planned(const struct folder_entry *e, const struct place *p,
                           const struct stat *st)
 {
-    AUTO_BUF content = {0};
+    AUTO_BUF content = {};
 
     return (uint64_t)st->st_size == e->planned_size &&
            disk_read_file(p->parent, p->name, &content) == 0 &&
@@ -183,7 +183,7 @@ static void clear_name(struct comparison *c, const struct folder_entry *e,
 static bool has_value(const struct folder_entry *e, const struct place *p,
                       const struct stat *st)
 {
-    AUTO_BUF content = {0};
+    AUTO_BUF content = {};
 
     return (uint64_t)st->st_size == e->len &&
            disk_read_file(p->parent, p->name, &content) == 0 &&

@@ -166,7 +166,7 @@ void folder_tree_check(struct folder_tree *t)
             e->is_folder && e->is_wanted ? folder_tree_find(t, name) : nullptr;
 
         if (file != nullptr && file->is_wanted) {
-            AUTO_BUF why = {0};
+            AUTO_BUF why = {};
 
             buf_append_str(&why, "it is also a folder, with keys such as ");
             text_put_shown(&why, text_bytes(t->prefix));
@@ -181,7 +181,7 @@ void folder_tree_check(struct folder_tree *t)
 static int refuse_prefix(const struct folder_tree *t, struct bytes listed,
                          struct errmsg *em)
 {
-    AUTO_BUF shown = {0};
+    AUTO_BUF shown = {};
 
     text_put_shown(&shown, listed);
     (void)errmsg_text(em, ERR_REFUSED,
@@ -233,7 +233,7 @@ struct log_position folder_tree_listed_position(const struct folder_tree *t,
 int folder_tree_read_list(struct folder_tree *t, struct bytes list,
                           struct errmsg *em)
 {
-    AUTO_BUF name = {0};
+    AUTO_BUF name = {};
     int rc = 0;
 
     for (size_t line = 1; rc == 0 && list.len > 0; line++) {

@@ -137,7 +137,7 @@ static int read_file(struct import *im, struct errmsg *em)
 {
     const char *path = im->c->words[1];
     FILE *f = im->is_stdin ? stdin : fopen(path, "re");
-    struct buf text = {0};
+    struct buf text = {};
     size_t n;
 
     if (f == NULL) {
@@ -316,7 +316,7 @@ static void print_notes(const struct import_notes *n)
  * but people who come from consul-template will want files. */
 static void warn_unless_files(const struct import *im)
 {
-    AUTO(folder_tree_release) struct folder_tree t = {0};
+    AUTO(folder_tree_release) struct folder_tree t = {};
     size_t skip = strlen(target_of(im));
 
     folder_tree_init(&t, target_of(im));
@@ -423,7 +423,7 @@ static void print_summary(const struct import *im, struct buf *summary)
  * right to read. */
 static int run_dry(struct import *im, struct errmsg *em)
 {
-    struct buf summary = {0};
+    struct buf summary = {};
     int rc = terminal_allow_closed_pipe(show_changes(im, true, em));
 
     if (rc < 0) {
@@ -459,7 +459,7 @@ static void put_question(struct buf *b, const struct import *im)
 
 static int show_and_confirm(const struct import *im, struct errmsg *em)
 {
-    AUTO_BUF question = {0};
+    AUTO_BUF question = {};
 
     if (!im->c->yes) {
         put_question(&question, im);
@@ -483,7 +483,7 @@ static int show_and_confirm(const struct import *im, struct errmsg *em)
 
 static int carry_out(struct import *im, struct errmsg *em)
 {
-    AUTO_BUF summary = {0};
+    AUTO_BUF summary = {};
     AUTO_BUF changed = {};
     int rc = make_parts(im, em);
 

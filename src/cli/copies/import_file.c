@@ -115,7 +115,7 @@ static bool decode(struct buf *b)
     AUTO_BUF text = *b;
     bool ok;
 
-    *b = (struct buf){0};
+    *b = (struct buf){};
     ok = change_line_get_base64(b, buf_bytes(&text));
     return ok;
 }
@@ -183,7 +183,7 @@ static const char *check_format(struct reading *g, const struct foreign *f)
 static void note_resemblance(struct reading *g, const uint8_t *at)
 {
     const struct change_line *l = &g->line;
-    AUTO_BUF decoded = {0};
+    AUTO_BUF decoded = {};
 
     g->is_unlike_consul =
         g->is_unlike_consul || g->format != FORMAT_OURS || g->n_items == 0 ||
@@ -304,7 +304,7 @@ static void skip_between_values(struct json_reader *r)
 
 static int read_values(struct reading *g, struct bytes text)
 {
-    AUTO(json_release) struct json_reader r = {0};
+    AUTO(json_release) struct json_reader r = {};
     int rc = 0;
 
     json_init(&r, text, NULL);
@@ -382,10 +382,10 @@ int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
     struct reading g = {
         .text = text, .cb = cb, .ctx = ctx, .notes = notes, .em = em};
     const char *packer = packer_of(text);
-    struct buf utf8 = {0};
+    struct buf utf8 = {};
     int rc;
 
-    *notes = (struct import_notes){0};
+    *notes = (struct import_notes){};
     if (text.len == 0) {
         return 0;
     }

@@ -40,7 +40,7 @@ struct ancestor {
 /* Report an error about the current file. */
 static int fail(const struct walk *w, int rc, const char *why)
 {
-    AUTO_BUF shown = {0};
+    AUTO_BUF shown = {};
 
     text_put_shown(&shown, buf_bytes(&w->path));
     (void)errmsg_text(w->em, rc, "%s", buf_cstr(&shown));

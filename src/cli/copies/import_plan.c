@@ -257,7 +257,7 @@ struct bulk_plan import_plan_to_bulk(const struct import_plan *p)
  * has a lease, we must not report success without it. */
 static int check_lease(const struct bulk_key *k, struct errmsg *em)
 {
-    AUTO_BUF shown = {0};
+    AUTO_BUF shown = {};
 
     if (!k->is_in_input || !k->has_lease ||
         (k->ttl_s > 0 && (k->exported_at > 0 || !k->has_other_value))) {

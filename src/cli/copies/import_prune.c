@@ -86,7 +86,7 @@ bool import_prune_is_whole_name(const struct import_prune *p, struct bytes key)
 int import_prune_check_neighbour(const struct import_prune *p, struct bytes key,
                                  struct errmsg *em)
 {
-    AUTO_BUF shown = {0};
+    AUTO_BUF shown = {};
 
     if (import_prune_is_whole_name(p, key)) {
         return 0;

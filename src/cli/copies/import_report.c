@@ -51,7 +51,7 @@ static void put_diff(struct buf *b, const struct bulk_key *k)
 
 static void put_json(struct buf *b, const struct bulk_key *k)
 {
-    AUTO_BUF line = {0};
+    AUTO_BUF line = {};
 
     pair_json_put_member(&line, '{', "key", k->name);
     buf_printf(&line, ",\"action\":\"%s\"", action_names[k->action]);
@@ -117,7 +117,7 @@ static int flush(struct buf *b, bool is_for_stdout, struct errmsg *em)
 int import_report_changes(const struct import_plan *p, enum import_view view,
                           struct errmsg *em)
 {
-    struct buf b = {0};
+    struct buf b = {};
     int rc = 0;
 
     for (size_t i = 0; i < p->n_changes && rc == 0; i++) {

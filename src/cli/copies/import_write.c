@@ -77,7 +77,7 @@ static void put_scope(struct buf *b, const struct import_plan *p)
 static void print_command(const struct import_plan *p, uint64_t to,
                           uint64_t until)
 {
-    AUTO_BUF command = {0};
+    AUTO_BUF command = {};
 
     undo_advice_begin(&command, p->c);
     buf_printf(&command, " --to %" PRIu64, to);

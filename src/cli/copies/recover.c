@@ -114,7 +114,7 @@ static void put_age(const struct offline_state *s, const char *archive,
                     const struct age_keys *keys, struct buf *out)
 {
     struct last_write last = {kvstore_revision(s->store), s->written_at};
-    struct archived_end archived = {0};
+    struct archived_end archived = {};
 
     if (archive != NULL) {
         survivor_find_archived(vfs_posix(), archive, keys, &s->identity,
@@ -343,7 +343,7 @@ static int read_undamaged(const struct old_member *old, const struct logger *lg,
                           struct offline_state *s, struct errmsg *em)
 {
     if (!wal_exists(vfs_posix(), old->wal_dir)) {
-        *s = (struct offline_state){0};
+        *s = (struct offline_state){};
         return errmsg_text(em, ERR_DAMAGED,
                            "the log %s is missing: if the node had --wal-dir, "
                            "move the log from there to this path",
@@ -381,8 +381,8 @@ static void offer_salvage(const struct command_line *l, bool has_member,
                           const char *archive, const struct old_member *old,
                           struct errmsg *em)
 {
-    AUTO(offline_state_release) struct offline_state s = {0};
-    AUTO_BUF text = {0};
+    AUTO(offline_state_release) struct offline_state s = {};
+    AUTO_BUF text = {};
     struct errmsg why;
 
     buf_printf(&text, "raftexample recover: %s\n", em->text);
@@ -463,7 +463,7 @@ static int create_member(const struct command_line *l, const struct options *o,
                             .is_recovery = true,
                             .is_survivor = roster_size(&s->roster) > 1,
                             .meter = &progress_line};
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
     int rc;
 
     /* Describe the old state first, because writing the new cluster increases
@@ -585,7 +585,7 @@ static int await_answer(struct vfs_file **files, struct buf *answer)
 static int request_in_place(const struct command_line *c,
                             struct vfs_file **files, struct errmsg *em)
 {
-    AUTO_BUF answer = {0};
+    AUTO_BUF answer = {};
     int rc = send_request(c, files);
 
     if (rc == 0) {

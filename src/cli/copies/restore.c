@@ -47,7 +47,7 @@ static void remove_logins(const struct source *s, const struct last_users *last,
 static int read_without_removed(struct source *s, bool has_secret,
                                 struct buf *removed, struct errmsg *em)
 {
-    AUTO(last_users_release) struct last_users last = {0};
+    AUTO(last_users_release) struct last_users last = {};
     struct errmsg why;
     int last_rc = last_users_read(&s->query, &last, &why);
     int rc = source_read(s, em);
@@ -79,7 +79,7 @@ static int read_state(struct source *s, bool has_secret, struct buf *removed,
                            : source_read(s, em);
 
     if (rc == 0 && s->c->without_users) {
-        (void)kvstore_load_users(s->state.store, (struct bytes){0});
+        (void)kvstore_load_users(s->state.store, (struct bytes){});
     }
     if (rc < 0 && vfs_stat(vfs_posix(), from, &kind) == 0 && kind == VFS_DIR &&
         !archive_exists(vfs_posix(), from)) {
@@ -195,7 +195,7 @@ static void list_logins(const struct source *s, struct buf *out)
 
 static void put_logins(const struct source *s, struct buf *out)
 {
-    AUTO_BUF list = {0};
+    AUTO_BUF list = {};
 
     list_logins(s, &list);
     if (list.len > 0) {
@@ -213,7 +213,7 @@ static void put_logins(const struct source *s, struct buf *out)
  * later. Only the operator can tell. */
 static int confirm_logins(const struct source *s, struct errmsg *em)
 {
-    struct buf list = {0};
+    struct buf list = {};
 
     if (s->is_backup && !s->c->old_logins) {
         list_logins(s, &list);
@@ -299,8 +299,8 @@ static int write_member(const struct source *s, const struct options *o,
         .original = s->state.original,
         .meter = &progress_line,
     };
-    AUTO_BUF moment = {0};
-    AUTO_BUF next = {0};
+    AUTO_BUF moment = {};
+    AUTO_BUF next = {};
 
     memcpy(c.parent.cluster, s->state.cluster, sizeof(c.parent.cluster));
     describe(s, &moment);
@@ -324,7 +324,7 @@ static int write_member(const struct source *s, const struct options *o,
 static int restore_member(const struct command_line *c, const struct options *o,
                           struct errmsg *em)
 {
-    AUTO_BUF removed = {0};
+    AUTO_BUF removed = {};
     struct source s;
     int rc = new_cluster_check(o, em);
 
@@ -358,7 +358,7 @@ static int write_snapshot(const struct source *s, struct bytes removed,
         .needs_auth = s->backup.needs_auth,
         .meter = &progress_line,
     };
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
     int rc = etcd_snapshot_write(s->state.store, &db, path, em);
 
     progress_line_clear();
@@ -395,7 +395,7 @@ static int check_snapshot_flags(const struct command_line *c, struct errmsg *em)
 
 static int restore_snapshot(const struct command_line *c, struct errmsg *em)
 {
-    AUTO_BUF removed = {0};
+    AUTO_BUF removed = {};
     struct source s;
     int rc = check_snapshot_flags(c, em);
 

@@ -21,7 +21,7 @@
 
 static bool is_empty(const char *dir)
 {
-    AUTO(vfs_names_release) struct vfs_names names = {0};
+    AUTO(vfs_names_release) struct vfs_names names = {};
     bool has_files = vfs_list_sorted(vfs_posix(), dir, &names) < 0;
 
     for (size_t i = 0; i < names.n; i++) {

@@ -52,7 +52,7 @@ static bool add_pair(void *sum, const struct kv_pair *pair)
 /* Return a checksum of all keys and values at a revision. */
 static uint64_t sum_of(const struct kvstore *s, uint64_t revision)
 {
-    struct bytes all = {0};
+    struct bytes all = {};
     uint64_t sum = 0;
 
     (void)kvstore_list(s, all, &all, revision, SIZE_MAX, add_pair, &sum);
@@ -78,7 +78,7 @@ static void set_data(const struct view *v, struct kvstore *store,
     int64_t at = v->source.is_backup ? source_time(&v->source)
                                      : v->source.query.at.second;
 
-    (void)kvstore_load_users(store, (struct bytes){0});
+    (void)kvstore_load_users(store, (struct bytes){});
     out->store = store;
     out->shown = (struct shown_moment){
         v->source.state.revision, at != 0 ? at : v->source.state.second + 1};
@@ -161,7 +161,7 @@ static void on_open(struct server_fixed *node, const char *url)
 {
     const struct view *v = container_of(node, struct view, node);
     char at[TIME_TEXT_ZONE_SIZE];
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     buf_printf(&b, "%s/ shows ", url);
     if (v->source.query.at.second != 0) {
@@ -220,7 +220,7 @@ int view_run(const struct command_line *c, struct errmsg *em)
     /* We never free this, because a worker thread may still be reading the
      * history when the process exits. */
     static struct view v;
-    AUTO(options_release) struct options o = {0};
+    AUTO(options_release) struct options o = {};
     int rc = ERR_USAGE;
 
     if (server_fixed_options(c->host == NULL ? "127.0.0.1" : c->host,

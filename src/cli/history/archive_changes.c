@@ -17,7 +17,7 @@
 static int finish(const struct source *s, struct errmsg *em)
 {
     int rc = fflush(stdout) != 0 ? errmsg_set(em, -errno, "stdout") : 0;
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     source_describe(s, &b);
     (void)fprintf(stderr, "raftexample %s: %s\n", s->c->command->name,
@@ -41,7 +41,7 @@ struct printing {
  * This can include other keys, so `cb` must still check key_prefix_covers. */
 static void each_key(struct printing *p, kv_pair_cb *cb)
 {
-    struct bytes after = {0};
+    struct bytes after = {};
 
     (void)kvstore_list(p->source.state.store, key_prefix_common(&p->prefix),
                        &after, kvstore_revision(p->source.state.store),

@@ -256,8 +256,8 @@ static struct point ask_point(const struct endpoint *to)
         .target = "/",
         .fields = "Accept: application/vnd.raftexample.use+json\r\n",
     };
-    struct point p = {0};
-    AUTO(http_answer_release) struct http_answer answer = {0};
+    struct point p = {};
+    AUTO(http_answer_release) struct http_answer answer = {};
     struct errmsg em;
 
     if (cluster_call(to, &call, &answer, &em) == 0) {
@@ -392,7 +392,7 @@ static int check_lease(const struct archive_undo *u, struct version *v,
     if (v->ttl == 0 || kvstore_lease_ttl(u->state.store, v->lease, &v->ttl)) {
         return 0;
     }
-    struct lease_times t = {0};
+    struct lease_times t = {};
     int rc = v->has_private_lease
                  ? 0
                  : lease_call_times(&u->undo.c->to, v->lease, &t, em);

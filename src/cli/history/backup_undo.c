@@ -121,7 +121,7 @@ static int list_keys(struct backup_undo *u, struct errmsg *em)
         .ctx = u,
     };
     struct bytes common = undo_common_prefix(&u->undo);
-    struct bytes after = {0};
+    struct bytes after = {};
     struct http_answer a;
     int rc = history_call(u->undo.c, &call, &a, em);
 
@@ -186,7 +186,7 @@ static int announce(const struct source *s, struct errmsg *em)
 {
     Etcd__StatusResponse *st;
     char id[17]; /* a backup's longer cluster id starts with this */
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
     int rc = cluster_status(&s->c->to, &st, em);
 
     if (rc < 0) {

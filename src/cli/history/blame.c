@@ -68,14 +68,14 @@ static int take_version(void *ctx, struct bytes line, struct errmsg *em)
 
 static int read_versions(struct blame *b, const char *at, struct errmsg *em)
 {
-    AUTO_BUF fields = {0};
+    AUTO_BUF fields = {};
     struct http_call call = {.method = "GET",
                              .target = "/",
                              .field = "X-Revision",
                              .success = SUCCESS_LIST,
                              .on_line = take_version,
                              .ctx = b};
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     int rc;
 
     buf_append_str(&fields, "Accept: application/x-ndjson\r\n"
@@ -153,7 +153,7 @@ static int read_value(const struct blame *b, size_t i, struct buf *out,
 static int find_writers(const struct blame *b, struct line_blame *lines,
                         size_t *last, struct errmsg *em)
 {
-    AUTO_BUF value = {0};
+    AUTO_BUF value = {};
     int rc = 0;
 
     for (*last = 0; rc == 0 && lines->n_open > 0 && *last + 1 < b->n &&
@@ -197,7 +197,7 @@ static void put_writer(struct buf *b, const struct version *writer,
     struct bytes by = writer == NULL || writer->by.len == 0
                           ? text_bytes("-")
                           : buf_bytes(&writer->by);
-    AUTO_BUF time = {0};
+    AUTO_BUF time = {};
 
     if (writer == NULL) {
         ASSERT(oldest != NULL);
@@ -250,7 +250,7 @@ static int print_lines(const struct blame *b, const struct line_blame *lines,
                        struct errmsg *em)
 {
     struct widths w = measure(b, lines, oldest);
-    struct buf out = {0};
+    struct buf out = {};
     int rc;
 
     for (size_t i = 0; i < lines->n; i++) {
@@ -277,7 +277,7 @@ static int print_lines(const struct blame *b, const struct line_blame *lines,
 static int blame_value(struct blame *b, struct errmsg *em)
 {
     struct line_blame lines;
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
     size_t last;
     int rc;
 

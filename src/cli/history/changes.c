@@ -49,10 +49,10 @@ static int get_times(const struct endpoint *to, struct times *out,
                      struct errmsg *em)
 {
     const struct http_call call = {.method = "GET", .target = "/times"};
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     int rc = cluster_call(to, &call, &a, em);
 
-    *out = (struct times){0};
+    *out = (struct times){};
     if (rc == 0) {
         out->now = json_field_u64(buf_bytes(&a.body), "now");
         out->latest = json_field_u64(buf_bytes(&a.body), "latest");
@@ -72,7 +72,7 @@ static bool accepts_age(const struct endpoint *to, const char *age)
     AUTO_FREE char *fields = xasprintf("X-Revision: %s\r\n", age);
     const struct http_call call = {
         .method = "GET", .target = "/-", .fields = fields};
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
 
     return http_call(to, &call, &a, NULL) == 0 &&
            (a.status == 200 || a.status == 404);
@@ -169,7 +169,7 @@ int history_period(const struct command_line *c, struct history_period *out,
 int history_is_future(const struct endpoint *to, int64_t second,
                       struct errmsg *em)
 {
-    struct times t = {0};
+    struct times t = {};
     int rc = second > 0 ? get_times(to, &t, em) : 0;
 
     return rc < 0 ? rc
@@ -375,7 +375,7 @@ static bool is_sent_as_path(const struct command_line *c)
 
 static void put_prefix_field(struct buf *b, const struct command_line *c)
 {
-    AUTO_BUF name = {0};
+    AUTO_BUF name = {};
 
     if (c->is_exact) {
         key_text_get(&name, history_prefix(c));
@@ -390,7 +390,7 @@ int history_call(const struct command_line *c, const struct http_call *call,
 {
     struct http_call with = *call;
     const char *prefix = history_prefix(c);
-    AUTO_BUF fields = {0};
+    AUTO_BUF fields = {};
     int rc;
 
     with.success = SUCCESS_LIST;
@@ -422,7 +422,7 @@ bool history_has_keys(const struct command_line *c)
         .method = "GET",
         .fields = "Accept: application/x-ndjson\r\nX-Limit: 1\r\n",
     };
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     struct errmsg em;
     bool has_none = history_prefix(c)[0] != '\0' &&
                     history_call(c, &call, &a, &em) == 0 && !a.has_body;
@@ -433,7 +433,7 @@ bool history_has_keys(const struct command_line *c)
 void history_explain_empty(const struct change_filter *f, const char *prefix,
                            bool has_keys)
 {
-    const struct change_filter all = {0};
+    const struct change_filter all = {};
     struct errmsg em;
 
     if (change_filter_check(f == NULL ? &all : f, prefix, has_keys, &em) < 0) {
@@ -454,7 +454,7 @@ int history_call_and_print(const struct command_line *c, const char *method,
         .on_line = history_print,
         .ctx = p,
     };
-    AUTO(http_answer_release) struct http_answer a = {0};
+    AUTO(http_answer_release) struct http_answer a = {};
     int rc = history_call(c, &call, &a, em);
 
     if (rc == 0) {
@@ -591,7 +591,7 @@ static int poll_changes(struct follow *f, const struct endpoint *to,
     p->n_repeated = 0;
     (void)snprintf(w->period.since, sizeof(w->period.since), "%" PRIu64,
                    f->revision);
-    rc = follow_report(f, FOLLOW_REACHED, (struct bytes){0}, em);
+    rc = follow_report(f, FOLLOW_REACHED, (struct bytes){}, em);
     return rc < 0 ? rc : roaming_sleep(f->cluster, FOLLOW_MS, em);
 }
 

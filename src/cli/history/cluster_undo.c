@@ -42,7 +42,7 @@ static void put_scope(struct buf *b, const struct undo *u)
  * counts them. check_for_typo needs these counts. */
 static int count_changes(struct undo *u, struct errmsg *em)
 {
-    AUTO(history_printer_release) struct history_printer p = {0};
+    AUTO(history_printer_release) struct history_printer p = {};
     uint64_t revision;
 
     history_printer_init(&p, false, 0);
@@ -55,7 +55,7 @@ static int request(struct undo *u, bool is_dry, struct history_printer *p,
                    struct errmsg *em)
 {
     const struct command_line *c = u->c;
-    struct buf fields = {0};
+    struct buf fields = {};
     int rc;
 
     put_scope(&fields, u);

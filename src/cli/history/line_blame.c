@@ -12,7 +12,7 @@
  * does not count as a change. */
 static void copy_text(struct buf *b, struct bytes text)
 {
-    *b = (struct buf){0};
+    *b = (struct buf){};
     buf_append(b, text.data, text.len);
     if (text.len > 0 && text.data[text.len - 1] != '\n') {
         buf_append_byte(b, '\n');

@@ -138,7 +138,7 @@ static int write_planned_keys(struct undo *u, struct errmsg *em)
     size_t n_planned = u->n_writes;
     size_t most = n_planned;
     int n_conflicts = 0;
-    AUTO(bulk_writer_release) struct bulk_writer w = {0};
+    AUTO(bulk_writer_release) struct bulk_writer w = {};
     int rc = 0;
 
     bulk_writer_init(&w, u->c);
@@ -290,8 +290,8 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
 {
     const struct command_line *c = u->c;
     bool is_dry = step == DRY_RUN || step == ASK;
-    AUTO(history_printer_release) struct history_printer p = {0};
-    AUTO_BUF text = {0};
+    AUTO(history_printer_release) struct history_printer p = {};
+    AUTO_BUF text = {};
     int rc;
 
     history_printer_init(&p, c->json,

@@ -68,7 +68,7 @@ static void print_choice(const struct undo *u, const char *meaning,
                          void (*put_name)(struct buf *b, struct bytes name),
                          struct bytes name)
 {
-    AUTO_BUF command = {0};
+    AUTO_BUF command = {};
 
     put_command(&command, u);
     put_name(&command, name);
@@ -79,7 +79,7 @@ static void print_choices(const struct overlap *o)
 {
     const struct undo *u = o->undo;
     struct bytes name = u->prefix.text;
-    struct buf folder = {0};
+    struct buf folder = {};
 
     print_choice(u, "only this key", undo_advice_put_key,
                  o->key.len > 0 ? buf_bytes(&o->key) : name);
@@ -96,7 +96,7 @@ static void print_choices(const struct overlap *o)
 
 static int refuse(const struct overlap *o, struct errmsg *em)
 {
-    AUTO_BUF others = {0};
+    AUTO_BUF others = {};
 
     key_text_put(&others, buf_bytes(&o->longer));
     if (o->n_longer > 1) {

@@ -150,8 +150,8 @@ static enum check_result judge(const struct job_outcome *outcome,
 
 enum check_result check_run(struct check *c, uint64_t limit_ms, struct buf *why)
 {
-    struct job_outcome outcome = {0};
-    struct tail tail = {0};
+    struct job_outcome outcome = {};
+    struct tail tail = {};
     struct errmsg em;
     /* The result of a check that we have given up is too old to count. */
     int rc = c->is_running ? finish(c, &outcome, &em) : 0;

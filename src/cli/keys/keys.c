@@ -43,7 +43,7 @@ struct key_command {
  * writes. A real etcd has no undo, so there we only print the warning. */
 static void print_loss(const struct key_command *cmd)
 {
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     if (cmd->revision == 0 || cmd->is_for_good ||
         real_etcd_is_at(&cmd->c->to)) {
@@ -71,8 +71,8 @@ static int run_key_command(const struct command_line *c,
                            struct errmsg *em)
 {
     struct key_command cmd = {.c = c};
-    struct buf key = {0};
-    struct buf shown = {0};
+    struct buf key = {};
+    struct buf shown = {};
     int rc;
 
     key_text_get(&key, c->prefix != NULL ? c->prefix : "");
@@ -124,7 +124,7 @@ static int report_missing(struct key_command *cmd, const char *how,
 static void put_found(struct key_command *cmd, const Etcd__KeyValue *kv)
 {
     struct bytes value = {kv->value.data, kv->value.len};
-    struct buf json = {0};
+    struct buf json = {};
 
     if (cmd->c->json) {
         pair_json_put(&json,
@@ -201,7 +201,7 @@ static void take_size(void *ctx, const struct json_member *m)
 static void end_row(struct listing *l)
 {
     const struct command_line *c = l->cmd->c;
-    struct buf json = {0};
+    struct buf json = {};
 
     if (l->n_keys > 0 && c->json) {
         pair_json_put_member(&json, '{', l->is_folder ? "folder" : "key",
@@ -295,7 +295,7 @@ static int report_empty_list(struct key_command *cmd, struct errmsg *em)
 static int list_only_key(struct listing *l, bool has_sizes, struct errmsg *em)
 {
     Etcd__RangeResponse *r;
-    AUTO_BUF line = {0};
+    AUTO_BUF line = {};
     int rc = key_get(&l->cmd->c->to, l->cmd->key, &r, em);
 
     if (rc < 0 || r == NULL) {
@@ -319,7 +319,7 @@ static int list_name(struct listing *l, bool has_sizes, struct http_call call,
                      struct http_answer *a, struct errmsg *em)
 {
     int n_listed = list_only_key(l, has_sizes, em);
-    AUTO_BUF folder = {0};
+    AUTO_BUF folder = {};
 
     buf_append(&folder, l->cmd->key.data, l->cmd->key.len);
     buf_append_byte(&folder, '/');
@@ -335,7 +335,7 @@ static int list_keys(struct key_command *cmd, struct errmsg *em)
     const struct command_line *c = cmd->c;
     /* A script gets only the keys, unless it asks for sizes with --folders. */
     bool has_sizes = c->folders || (!c->json && uv_guess_handle(1) == UV_TTY);
-    AUTO_BUF after = {0}; /* folder rows, printed after the keys */
+    AUTO_BUF after = {}; /* folder rows, printed after the keys */
     struct listing l = {.cmd = cmd, .table = c->folders ? &cmd->out : &after};
     const struct http_call call = {
         .method = "GET",
@@ -492,7 +492,7 @@ static int put_key(struct key_command *cmd, struct errmsg *em)
 {
     const char *word = cmd->c->words[2];
     struct key_write w = {.is_deletion = false};
-    AUTO_BUF value = {0};
+    AUTO_BUF value = {};
     int rc = begin_write(cmd, &w, em);
 
     buf_init(&value, VALUE_SIZE_LIMIT);

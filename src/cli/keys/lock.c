@@ -166,7 +166,7 @@ static int use_lock(struct locking *l, struct errmsg *em)
 int lock_run(const struct command_line *c, struct errmsg *em)
 {
     struct locking l = {.c = c};
-    struct buf name = {0};
+    struct buf name = {};
 
     key_text_get(&name, c->prefix);
     key_text_put(&l.shown, buf_bytes(&name));

@@ -207,7 +207,7 @@ static void refuse_check(struct service *s, const char *why)
 static void run_round(struct service *s)
 {
     uint64_t began_ms = platform_uptime_ms();
-    AUTO_BUF why = {0};
+    AUTO_BUF why = {};
     enum check_result result = s->c->check == NULL
                                    ? CHECK_PASSED
                                    : check_run(&s->check, s->ttl_ms / 3, &why);
@@ -343,7 +343,7 @@ int register_run(const struct command_line *c, struct errmsg *em)
 {
     uint64_t ttl_s = c->ttl_s > 0 ? c->ttl_s : DEFAULT_TTL_S;
     struct service s = {.c = c, .ttl_ms = ttl_s * 1000, .em = em};
-    struct buf key = {0};
+    struct buf key = {};
 
     key_text_get(&key, c->prefix);
     key_text_put(&s.shown, buf_bytes(&key));

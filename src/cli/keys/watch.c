@@ -104,7 +104,7 @@ static int print_changes(const struct command_line *c, struct errmsg *em)
 {
     struct watch w = {.c = c};
     struct roaming cluster;
-    struct buf name = {0};
+    struct buf name = {};
 
     warn_of_missing_prefix(c);
     change_line_init(&w.change);
@@ -242,7 +242,7 @@ static int run_and_wait(struct follower *f, struct errmsg *em)
 static int watch_and_run(const struct command_line *c, struct errmsg *em)
 {
     struct follower f = {.c = c};
-    AUTO_BUF name = {0};
+    AUTO_BUF name = {};
     int rc = 0;
 
     if (c->json) {

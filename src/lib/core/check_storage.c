@@ -148,7 +148,7 @@ static bool check_storage_has_snapshot(const struct trial *t,
  * and return the callback's result. */
 static int save(const struct trial *t, const struct step *step, size_t writes)
 {
-    struct raft_entries entries = {0};
+    struct raft_entries entries = {};
     struct raft_snapshot *snap = make_snapshot(step);
     struct raft_ready rd = {
         .hard_state = hard_state_is_empty(&step->hs) ? NULL : &step->hs,
@@ -179,8 +179,8 @@ struct bounds {
 
 static int check_bounds(const struct trial *t, struct bounds *b)
 {
-    struct hard_state hs = {0};
-    struct conf_state cs = {0};
+    struct hard_state hs = {};
+    struct conf_state cs = {};
     int rc = t->s->ops->first_index(t->s, &b->first);
 
     if (rc == 0) {
@@ -217,7 +217,7 @@ static int check_bounds(const struct trial *t, struct bounds *b)
 /* Check that entries() and term() agree on the entry at index `i`. */
 static int check_storage_entry(const struct trial *t, uint64_t i, uint64_t term)
 {
-    struct raft_entries v = {0};
+    struct raft_entries v = {};
     int rc = t->s->ops->entries(t->s, i, i + 1, 0, &v);
     bool is_right = rc == 0 && v.len == 1 && v.items[0]->index == i &&
                     v.items[0]->term == term && v.items[0]->len > 0;
@@ -271,7 +271,7 @@ static int check_terms(const struct trial *t, struct bounds b,
 
 static int check_errors(const struct trial *t, struct bounds b)
 {
-    struct raft_entries v = {0};
+    struct raft_entries v = {};
     uint64_t term;
     int rc = t->s->ops->term(t->s, b.last + 1, &term);
 
@@ -295,8 +295,8 @@ static int check_errors(const struct trial *t, struct bounds b)
  * the members that the snapshot lists. */
 static int check_vote(const struct trial *t, const struct model *before)
 {
-    struct hard_state hs = {0};
-    struct conf_state cs = {0};
+    struct hard_state hs = {};
+    struct conf_state cs = {};
     int rc = t->s->ops->initial_state(t->s, &hs, &cs);
     bool has_members = cs.voters.n == 2;
     uint64_t first = 1;
@@ -436,7 +436,7 @@ static int check_storage_complete(struct trial *t, const struct model *after)
  * crash, 0 if it was interrupted, or an error. */
 static int check_storage_run(struct trial *t, size_t n, size_t writes)
 {
-    struct model before = {0};
+    struct model before = {};
     struct model after;
     int done;
     int rc;

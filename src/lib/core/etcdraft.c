@@ -23,7 +23,7 @@ int rawnode_apply_conf_entry(struct rawnode *raw, const struct raft_entry *e,
     struct conf_change_v2 cc;
     int rc = conf_change_of_entry(e, &cc);
 
-    *cs = (struct conf_state){0};
+    *cs = (struct conf_state){};
     if (rc == 1) {
         rawnode_apply_conf_change_v2(raw, &cc, cs);
         conf_change_v2_release(&cc);

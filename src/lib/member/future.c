@@ -39,7 +39,7 @@ copy_failure(const struct etcdraft_member_future *f, int error, const char *why)
     bool is_unknown = !f->is_read && (f->is_in_flight || f->is_uncertain);
 
     return copy_result(is_unknown ? ETCDRAFT_MEMBER_UNKNOWN : error, why,
-                       (struct bytes){0});
+                       (struct bytes){});
 }
 
 static void free_future(struct etcdraft_member_future *f)
@@ -166,7 +166,7 @@ void future_attach(struct call *c)
  * errors installed (src/host/fence.h). */
 static bool is_called_by_member(void)
 {
-    struct fatal_handler h = fatal_handler_set((struct fatal_handler){0});
+    struct fatal_handler h = fatal_handler_set((struct fatal_handler){});
 
     (void)fatal_handler_set(h);
     return h.fn != NULL;
@@ -248,7 +248,7 @@ etcdraft_member_await(struct etcdraft_member_future *f, int ms)
     if (f->n_forks != member_count_forks()) {
         return copy_result(ETCDRAFT_MEMBER_UNKNOWN,
                            "the request belongs to the parent of this process",
-                           (struct bytes){0});
+                           (struct bytes){});
     }
     uv_mutex_lock(&f->lock);
     struct etcdraft_member_result *r = await_locked(f, ms);

@@ -100,14 +100,14 @@ void etcdraft_member_promote(struct etcdraft_member *m, uint64_t id,
                              etcdraft_member_done *done, void *ctx)
 {
     post_change(
-        member_new_call(m, begin_promotion, (struct bytes){0}, done, ctx), id,
+        member_new_call(m, begin_promotion, (struct bytes){}, done, ctx), id,
         LEARNER_ENDS);
 }
 
 void etcdraft_member_remove(struct etcdraft_member *m, uint64_t id,
                             etcdraft_member_done *done, void *ctx)
 {
-    post_change(member_new_call(m, begin_removal, (struct bytes){0}, done, ctx),
+    post_change(member_new_call(m, begin_removal, (struct bytes){}, done, ctx),
                 id, LEARNER_FOR_NOW);
 }
 

@@ -291,7 +291,7 @@ static void on_broken(struct host *h, const char *why)
 /* A member has no status page, so only its log can show this warning. */
 static void log_full_disk(struct etcdraft_member *m)
 {
-    AUTO(warning_list_release) struct warning_list list = {0};
+    AUTO(warning_list_release) struct warning_list list = {};
 
     raftnode_warn_of_full_disk(m->host.node, &list);
     if (list.n > 0 && !m->is_disk_full) {
@@ -361,7 +361,7 @@ static void end_start(const struct start *s)
 {
     (void)fatal_handler_set(s->outer);
     if (!s->has_returned) {
-        s->m->lg = (struct logger){0};
+        s->m->lg = (struct logger){};
         s->m->o.closed = NULL;
         host_break(&s->m->host, THROWN);
         etcdraft_member_close(s->m);
@@ -371,7 +371,7 @@ static void end_start(const struct start *s)
 static void start_guarded(struct etcdraft_member *m, struct origin from)
 {
     struct start s __attribute__((cleanup(end_start))) = {
-        m, from, fatal_handler_set((struct fatal_handler){0}), false};
+        m, from, fatal_handler_set((struct fatal_handler){}), false};
 
     (void)host_guard(&m->host, start_member, &s);
     s.has_returned = true;
@@ -461,7 +461,7 @@ open_member(const struct etcdraft_member_options *o, struct origin from)
 struct etcdraft_member *
 etcdraft_member_open(const struct etcdraft_member_options *o)
 {
-    return open_member(o, (struct origin){0});
+    return open_member(o, (struct origin){});
 }
 
 struct etcdraft_member *
@@ -539,7 +539,7 @@ static void end_running(const struct running *r)
 static void run_callbacks(struct etcdraft_member *m, void (*run)(void *m))
 {
     struct running r __attribute__((cleanup(end_running))) = {
-        m, fatal_handler_set((struct fatal_handler){0}), false};
+        m, fatal_handler_set((struct fatal_handler){}), false};
     struct errmsg why;
 
     m->is_running = m->o.loop == NULL;

@@ -167,5 +167,5 @@ void once_release(struct once_table *t)
         buf_release(&t->items[i].bits);
     }
     xfree(t->items);
-    *t = (struct once_table){0};
+    *t = (struct once_table){};
 }

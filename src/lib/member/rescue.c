@@ -257,7 +257,7 @@ int rescue_recover(const struct rescue *r, struct errmsg *em)
 static bool is_log_unused(const struct persist_options *d)
 {
     struct wal_options wo = {.fs = d->fs, .dir = d->wal_dir};
-    AUTO(recovery_release) struct recovery rec = {0};
+    AUTO(recovery_release) struct recovery rec = {};
 
     return recovery_inspect(&wo, NULL, &rec, NULL) == 0 &&
            rec.replay.entries.len == 0 && rec.replay.hs.term <= RESTORED_TERM;
@@ -306,7 +306,7 @@ static bool has_failed_restore(const struct persist_options *d)
  * it. */
 static int delete_files(struct vfs *fs, const char *dir, struct errmsg *em)
 {
-    AUTO(vfs_names_release) struct vfs_names files = {0};
+    AUTO(vfs_names_release) struct vfs_names files = {};
     int rc = vfs_list_sorted(fs, dir, &files);
 
     for (size_t i = files.n; i > 0 && rc == 0; i--) {
@@ -423,7 +423,7 @@ int rescue_restore(const struct rescue *r, const char *path, struct errmsg *em)
         return errmsg_set(em, rc, "open %s", path);
     }
     if (r->check_others != NULL) {
-        rc = r->check_others(r->ctx, &(struct roster){0}, em);
+        rc = r->check_others(r->ctx, &(struct roster){}, em);
     }
     rc = rc < 0 ? rc : restore_file(r, file, path, em);
     (void)vfs_close(file);

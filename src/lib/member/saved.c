@@ -307,7 +307,7 @@ static bool read_table(struct image *i, struct etcdraft_member_stream *s)
 static int read_head(struct image *i, struct etcdraft_member_stream *s,
                      struct errmsg *em)
 {
-    uint8_t head[ENTRY_HEAD] = {0};
+    uint8_t head[ENTRY_HEAD] = {};
 
     if (etcdraft_member_get(s, head, sizeof(head)) < 0) {
         *em = s->em;
@@ -443,7 +443,7 @@ static int adopt_state(void *ctx, const struct raft_snapshot *snap,
     p->last = i->last;
     once_release(&p->once);
     p->once = i->once;
-    i->once = (struct once_table){0};
+    i->once = (struct once_table){};
     free_image(image);
     return rc;
 }

@@ -123,7 +123,7 @@ static int check_share(const struct archive_io *s, struct errmsg *em)
     AUTO_FREE char *path = vfs_join(s->depot->location, s->cluster);
     enum vfs_kind kind;
     int rc = s->was_there ? vfs_stat(s->fs, path, &kind) : 0;
-    AUTO_BUF word = {0};
+    AUTO_BUF word = {};
 
     text_put_shell_word(&word, path);
     if (rc == -ENOENT) {
@@ -208,8 +208,8 @@ static int list_folders(const struct archive_io *s, const char *folder,
 
 int archive_io_check_keys(const struct archive_io *s, struct errmsg *em)
 {
-    struct depot_listing clusters = {0};
-    AUTO(depot_listing_release) struct depot_listing folders = {0};
+    struct depot_listing clusters = {};
+    AUTO(depot_listing_release) struct depot_listing folders = {};
     int rc = list_folders(s, s->cluster, &folders, em);
 
     if (rc == 0 && folders.n == 0) { /* see check_keys_of_others */
@@ -282,7 +282,7 @@ void archive_io_compress(const struct archive_io *s, struct buf *body,
         is_tight || s->backlog_percent < QUICK_PERCENT ? GZIP_SMALL
         : s->backlog_percent < STORED_PERCENT          ? GZIP_QUICK
                                                        : GZIP_STORED;
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
     struct line l;
 
     while (line_unpack(&lines, &l)) {
@@ -325,7 +325,7 @@ static struct depot_upload *begin_changes(const struct archive_io *s,
                                           struct bytes head)
 {
     struct depot_upload *u = create(s, file);
-    AUTO_BUF member = {0};
+    AUTO_BUF member = {};
 
     gzip_append(&member, head, GZIP_SMALL);
     append(u, file, buf_bytes(&member));
@@ -497,7 +497,7 @@ static int delete_listed(const struct archive_io *s,
 int archive_io_delete(const struct archive_io *s, const struct own_file *files,
                       size_t n, struct archive_io_expiry *x, struct errmsg *em)
 {
-    AUTO(expired_files_release) struct expired_files expired = {0};
+    AUTO(expired_files_release) struct expired_files expired = {};
     int rc = 0;
     /* If we cannot save the time, we still delete files and report the error
      * afterwards. The cause may be a full disk. */

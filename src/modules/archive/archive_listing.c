@@ -160,7 +160,7 @@ static int check_keys_in_use(const struct archive *a, struct archive_job *job)
 {
     int64_t began = archive_folder_second(a->folder);
     int64_t readable = 0;
-    AUTO(archive_files_release) struct archive_files files = {0};
+    AUTO(archive_files_release) struct archive_files files = {};
     int rc = 0;
 
     archive_files_parse(&a->listing, &files);
@@ -191,7 +191,7 @@ static struct point first_point(const struct archive *a)
     const struct kvstore *s = archive_store(a);
     uint64_t n = kvstore_end_place(s) - kvstore_place_of(s, kvstore_oldest(s));
     struct point p = n <= OLD_CHANGES_MAX ? machine_oldest_point(a->o.node)
-                                          : (struct point){0};
+                                          : (struct point){};
 
     return p.sum != 0 ? p : machine_point(a->o.node);
 }
@@ -408,8 +408,8 @@ static void add_own_files(const struct archive *a, uint64_t since,
 /* Return whether a restore would work from this process's files alone. */
 static bool has_own_base(const struct archive *a)
 {
-    AUTO(depot_listing_release) struct depot_listing l = {0};
-    AUTO(archive_files_release) struct archive_files files = {0};
+    AUTO(depot_listing_release) struct depot_listing l = {};
+    AUTO(archive_files_release) struct archive_files files = {};
 
     add_own_files(a, 0, &l);
     archive_files_parse(&l, &files);
@@ -721,7 +721,7 @@ static void list_files(void *arg)
 
 static void use_listing(struct archive *a)
 {
-    AUTO(archive_files_release) struct archive_files files = {0};
+    AUTO(archive_files_release) struct archive_files files = {};
 
     if (a->is_bucket) {
         add_own_files(a, a->n_listings, &a->listing);

@@ -362,7 +362,7 @@ void archive_maybe_maintain(struct archive *a)
         archive_begin_job(a, &a->maintenance, sweep, on_swept);
         return;
     }
-    a->expiry = (struct archive_io_expiry){0};
+    a->expiry = (struct archive_io_expiry){};
     if (a->has_notes && a->now_ms >= a->prune_ms &&
         (a->n_files > 0 || a->n_failures > 0 || a->stands_by)) {
         plan_expiry(a);

@@ -174,7 +174,7 @@ static void begin_rehearsal(struct archive *a)
         }
     }
     r->durable = a->durable;
-    r->plan = (struct archive_plan){0};
+    r->plan = (struct archive_plan){};
     r->job.io.depot->list_max = (size_t)max_u64(
         a->feed.lines_max * FEEDS_PER_PLAN / FILE_BYTES, FILES_MIN);
     archive_begin_job(a, &r->job, plan_restore, on_planned);
@@ -235,7 +235,7 @@ static void put_list_command(const struct archive *a, struct buf *out)
 
 static void warn_of_size(const struct archive *a)
 {
-    AUTO_BUF command = {0};
+    AUTO_BUF command = {};
 
     put_list_command(a, &command);
     log_warn(a->o.lg,
@@ -249,7 +249,7 @@ static void raise_alarm(struct archive *a, int rc, const struct errmsg *why)
     struct errmsg *alarm = &a->problems[ARCHIVE_RESTORE];
     bool is_new = !archive_has(a, ARCHIVE_RESTORE);
     bool is_of_histories = rc == ERR_NOT_FOUND || rc == ERR_CHANGED;
-    struct buf command = {0};
+    struct buf command = {};
 
     put_list_command(a, &command);
     (void)errmsg_text(alarm, 0, "a restore would %s", why->text);

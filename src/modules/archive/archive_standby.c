@@ -98,7 +98,7 @@ static void stand_by(struct archive *a, uint64_t id)
  * look for our files and not find any. */
 static void announce(const struct archive *a)
 {
-    struct hello_upload own = {0};
+    struct hello_upload own = {};
 
     if (!a->stands_by && !archive_is_barred(a) &&
         !archive_has(a, ARCHIVE_CHANGES) && !archive_has(a, ARCHIVE_BASES) &&
@@ -112,7 +112,7 @@ static void announce(const struct archive *a)
 
 static void decide(struct archive *a)
 {
-    struct hello_upload u = {0};
+    struct hello_upload u = {};
     uint64_t wait_ms;
     uint64_t id = find_uploader(a, &u, &wait_ms);
     /* We rely on the other member only once we have seen its files, and only if
@@ -164,7 +164,7 @@ void archive_share_work(struct archive *a)
 
 void archive_share_last_work(struct archive *a)
 {
-    struct hello_upload u = {0};
+    struct hello_upload u = {};
     uint64_t wait_ms;
     uint64_t id = find_uploader(a, &u, &wait_ms);
 

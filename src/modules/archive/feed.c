@@ -123,7 +123,7 @@ void feed_start(struct feed *f, struct point from, int64_t since)
     f->since = since;
     f->is_lost = false;
     watcher_start_prefix(&f->watcher, machine_watches(f->node), &owner,
-                         (struct bytes){0}, from.revision + 1);
+                         (struct bytes){}, from.revision + 1);
 }
 
 void feed_stop(struct feed *f)

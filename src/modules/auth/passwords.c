@@ -26,7 +26,7 @@ static void make_salt(unsigned cost, char out[PASSWORD_HASH_SIZE])
 {
     static const char digits[] = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopq"
                                  "rstuvwxyz0123456789";
-    uint8_t bytes[18] = {0};
+    uint8_t bytes[18] = {};
     char *p = out + PREFIX_LEN;
     int rc = RAND_bytes(bytes, 16);
 
@@ -91,7 +91,7 @@ static bool has_lost_password(const struct logins *l, uint64_t id)
 static void warn_of_login(struct logins *l, const struct password_job *job)
 {
     const struct user *user = users_by_id(users_of(l), job->named);
-    AUTO_BUF name = {0};
+    AUTO_BUF name = {};
 
     if (user != NULL) {
         buf_append_str(&name, " of ");
@@ -156,7 +156,7 @@ static void on_job_done(void *arg)
 
     r->is_running = false;
     r->job = NULL;
-    r->token = (struct buf){0};
+    r->token = (struct buf){};
     xfree(r->username);
     r->username = NULL;
     if (!r->ok && !r->is_new) {

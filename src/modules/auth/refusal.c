@@ -26,7 +26,7 @@ static void put_key(struct buf *b, const char *before, struct bytes key)
 
 static void put_keys(struct buf *b, struct bytes key, struct bytes end)
 {
-    AUTO_BUF prefix_end = {0};
+    AUTO_BUF prefix_end = {};
 
     if (end.len == 0) {
         put_key(b, "", key);
@@ -71,8 +71,8 @@ static bool put_grant(struct buf *b, struct bytes name,
     const struct permission wanted = {
         wish->key, wish->end,
         wish->right == ACCESS_READ ? PERMISSION_READ : PERMISSION_BOTH};
-    AUTO_BUF prefix = {0};
-    AUTO_BUF user = {0};
+    AUTO_BUF prefix = {};
+    AUTO_BUF user = {};
 
     buf_append(&user, name.data, name.len);
     bool is_possible = wish->action == NULL && wish->key.len <= KEY_SHOWN_MAX &&

@@ -22,7 +22,7 @@ static void begin_element(struct buf *b, const char *text)
 /* Names stored by release 0.4 may not be valid UTF-8, so we escape them. */
 static void put_name(struct buf *b, struct bytes name)
 {
-    AUTO_BUF shown = {0};
+    AUTO_BUF shown = {};
 
     text_put_shown(&shown, name);
     (void)json_put_bytes(b, text_is_utf8(name) ? name : buf_bytes(&shown));

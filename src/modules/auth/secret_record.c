@@ -71,7 +71,7 @@ bool secret_record_needs_change(const struct raftnode *node,
         return false;
     }
     take_poll(node, own, &p);
-    *trusted = (struct secret_set){0};
+    *trusted = (struct secret_set){};
     for (size_t i = 0; i < r->trusted.n; i++) {
         if (count_without(&p, r->trusted.ids[i]) < p.majority) {
             (void)secret_set_add(trusted, r->trusted.ids[i]);

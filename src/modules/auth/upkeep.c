@@ -111,5 +111,5 @@ void upkeep_stop(struct upkeep *k)
     if (k->is_waiting) {
         raftnode_cancel(k->node, &k->req.base);
     }
-    *k = (struct upkeep){0};
+    *k = (struct upkeep){};
 }

@@ -25,7 +25,7 @@ void lock_queues_init(struct map *all, uint64_t seed)
 
 struct lock_queue *lock_queue_get(struct map *all, struct bytes name)
 {
-    struct buf prefix = {0};
+    struct buf prefix = {};
     struct lock_queue *q;
 
     buf_append(&prefix, name.data, name.len);
@@ -134,7 +134,7 @@ static bool search_store(struct lock_queue *q, const struct kvstore *store,
 {
     size_t room = room_for_notes(q);
     struct search s = {.wanted = room / NOTE_BYTES, .last = UINT64_MAX};
-    struct bytes after = {0};
+    struct bytes after = {};
     bool found;
 
     (void)kvstore_list(store, buf_bytes(&q->prefix), &after,
@@ -162,8 +162,8 @@ static bool try_note(struct lock_queue *q, const struct kvstore *store,
                      struct kv_pair *out)
 {
     struct bytes in = {q->notes.data + q->at, q->notes.len - q->at};
-    struct buf key = {0};
-    struct bytes rest = {0};
+    struct buf key = {};
+    struct bytes rest = {};
     uint64_t created = 0;
     bool ok =
         record_take_varint(&in, &created) && record_take_bytes(&in, &rest);

@@ -53,7 +53,7 @@ static void open_fragment(struct long_response *l)
 {
     l->fragments = xgrow(l->fragments, &l->fragments_cap, l->n_fragments + 1,
                          sizeof(*l->fragments));
-    l->fragments[l->n_fragments++] = (struct fragment){0};
+    l->fragments[l->n_fragments++] = (struct fragment){};
     json_begin(&l->meter, l->rpc->method->answer, NULL);
 }
 
@@ -162,7 +162,7 @@ static bool add_measured_event(void *arg, const struct watch_event *e)
     if (event_is_wanted(&l->filter, e) && !is_response_read(l)) {
         if (is_fragment_read(l)) {
             l->reading++;
-            l->read = (struct fragment){0};
+            l->read = (struct fragment){};
         }
         event_put(&l->m.rope, &l->filter, e);
         l->read.n_events++;

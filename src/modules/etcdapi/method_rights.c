@@ -333,11 +333,10 @@ static struct lease_request lease_in(struct bytes in)
         PB_MEMBER(LEASE_REQUEST_ID, PB_NUMBER, struct lease_request, id),
         PB_MEMBER(LEASE_REQUEST_KEYS, PB_FLAG, struct lease_request, with_keys),
         PB_END};
-    struct lease_request r = {0};
+    struct lease_request r = {};
 
     /* If the request is malformed, its handler will reject it later. */
-    return pb_table_decode(members, in, &r) == 0 ? r
-                                                 : (struct lease_request){0};
+    return pb_table_decode(members, in, &r) == 0 ? r : (struct lease_request){};
 }
 
 /* Like etcd, we require write access to every key attached to the lease. */
@@ -392,7 +391,7 @@ static enum access_verdict check_name(const struct rpc_call *rpc,
     enum access_verdict v;
     struct bytes from;
     struct bytes end;
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     buf_append(&b, name.data, name.len);
     buf_append_byte(&b, '/');

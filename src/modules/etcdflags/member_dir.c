@@ -19,7 +19,7 @@
  * interruption. */
 static int put_aside_files(struct vfs *fs, const char *from, const char *to)
 {
-    struct vfs_names names = {0};
+    struct vfs_names names = {};
     enum vfs_kind kind = VFS_OTHER;
     int rc = vfs_stat(fs, from, &kind);
 
@@ -83,7 +83,7 @@ int put_aside(struct vfs *fs, const char *data_dir, struct buf *where,
 int put_aside_rest(struct vfs *fs, const char *data_dir, struct errmsg *em)
 {
     AUTO_FREE char *moving = vfs_join(data_dir, MOVING_DIR);
-    AUTO_BUF where = {0};
+    AUTO_BUF where = {};
     int rc = vfs_probe(fs, moving);
 
     if (rc < 0) {
@@ -147,7 +147,7 @@ bool own_log_is_in_member(const char *data_dir, const char *path)
 static int move_logs(struct vfs *fs, const char *data_dir, const char *from,
                      size_t *n_moved)
 {
-    struct vfs_names names = {0};
+    struct vfs_names names = {};
     AUTO_FREE char *dir = vfs_join(data_dir, from);
     int rc = vfs_list_sorted(fs, dir, &names);
 

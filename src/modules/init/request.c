@@ -65,7 +65,7 @@ static bool is_allowed(const struct options *o, const struct http_exchange *x,
 
 static void respond(struct http_exchange *x, int status, const char *text)
 {
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     buf_printf(&b, "%s\n", text);
     http_respond(

@@ -28,8 +28,8 @@ static int get_client_url(const struct options *o, char out[HELLO_URL_SIZE],
         .url = o->join_url, .tls = o->peer_tls, .ca_flag = "--peer-ca"};
     struct http_call c = {
         .method = "GET", .target = "/raft/probing", .field = HELLO_FIELD};
-    AUTO(http_answer_release) struct http_answer answer = {0};
-    struct hello h = {0};
+    AUTO(http_answer_release) struct http_answer answer = {};
+    struct hello h = {};
     int rc = http_call(&to, &c, &answer, em);
 
     if (rc == 0) {

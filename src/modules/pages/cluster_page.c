@@ -28,7 +28,7 @@ static void add_answer(struct survey *out, uint64_t id,
                        struct transport_page page)
 {
     struct bytes none = text_bytes("");
-    AUTO(json_index_release) struct json_index fields = {0};
+    AUTO(json_index_release) struct json_index fields = {};
 
     json_index_read(page.status == 503 ? page.body : none, &fields);
     survey_add_answer(out, id, page.status == 200 ? page.body : none,
@@ -150,7 +150,7 @@ void cluster_page_put_verdict(struct buf *b, const struct survey *survey)
 
 void cluster_page_begin(const struct cluster_sources *from, struct buf *b)
 {
-    AUTO(survey_release) struct survey survey = {0};
+    AUTO(survey_release) struct survey survey = {};
 
     cluster_page_survey(from, &survey);
     survey.port_flags = port_flags_of(from->o);

@@ -31,7 +31,7 @@ void last_hours_tick(struct last_hours *h, struct metrics *m, uint64_t behind,
     h->minutes[h->next] = h->now;
     h->next = (h->next + 1) % LAST_MINUTES;
     h->n += h->n < LAST_MINUTES ? 1 : 0;
-    h->now = (struct last_minute){0};
+    h->now = (struct last_minute){};
     h->end_ms = now_ms + MINUTE_MS;
     h->leader_changes = m->leader_changes;
     histogram_reset(&m->recent);

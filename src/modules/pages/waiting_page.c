@@ -43,7 +43,7 @@ bool waiting_page_take(const struct waiting_page *w, bool is_client_port,
     struct bytes accept = http_head_field(h, "Accept");
     bool is_root = text_is(h->target, "/");
     const char *type = "application/json";
-    struct buf b = {0};
+    struct buf b = {};
 
     if (!text_is(h->method, "GET")) {
         return false;

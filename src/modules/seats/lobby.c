@@ -38,7 +38,7 @@ static void put_arriving(const struct seating *g, struct buf *body)
 void seating_put_status(void *own, struct buf *body)
 {
     const struct seating *g = own;
-    struct buf list = {0};
+    struct buf list = {};
 
     seat_list_print(&g->list, &list);
     buf_append_str(body, ",\"list\":");
@@ -162,7 +162,7 @@ static const char *reason(void *ctx)
 static const char *reason_for(const struct seating *g, struct bytes path)
 {
     if (text_starts_with(path, "/raft") &&
-        strlen(g->status->reason) >= sizeof((struct peer_answer){0}.text)) {
+        strlen(g->status->reason) >= sizeof((struct peer_answer){}.text)) {
         return "it waits, and raftexample status shows why";
     }
     return g->status->reason;
@@ -177,7 +177,7 @@ static void answer(struct seating *g, struct http_exchange *x,
     struct bytes query = reads ? h->target : text_bytes("");
     struct bytes path = text_cut(&query, '?');
     const char *type = "text/plain; charset=utf-8";
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
     int code = 503;
 
     if (text_is(path, "/livez") || text_starts_with(path, "/livez/") ||

@@ -143,7 +143,7 @@ static bool has_host_below(const struct certificate_spec *spec,
  * domain .app. We exclude those, unless one of them is a host itself. */
 static void add_constraints(X509 *x, const struct certificate_spec *spec)
 {
-    AUTO_BUF list = {0};
+    AUTO_BUF list = {};
 
     buf_append_str(&list, "critical");
     for (size_t i = 0; i < spec->n_hosts; i++) {

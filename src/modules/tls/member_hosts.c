@@ -32,5 +32,5 @@ void member_hosts_release(struct member_hosts *h)
         xfree(h->names[i]);
     }
     xfree(h->names);
-    *h = (struct member_hosts){0};
+    *h = (struct member_hosts){};
 }

@@ -110,7 +110,7 @@ void own_hosts_init(struct own_hosts *h, const struct options *o)
     struct bytes listed = text_bytes(o->hosts == NULL ? "" : o->hosts);
     struct bytes host;
 
-    *h = (struct own_hosts){0};
+    *h = (struct own_hosts){};
     add_addr(h, &o->peer_addr);
     for (size_t i = 0; i < o->n_client_urls; i++) {
         add_addr(h, &o->client_urls[i]);
@@ -139,5 +139,5 @@ void own_hosts_release(struct own_hosts *h)
         xfree((void *)(uintptr_t)h->names[i]);
     }
     xfree(h->names);
-    *h = (struct own_hosts){0};
+    *h = (struct own_hosts){};
 }

@@ -45,7 +45,7 @@ static void add_certificate(struct pem_summary *s, const uint8_t *der, long len)
 /* We read the raw blocks, so that OpenSSL never asks for a passphrase. */
 void pem_summarize(struct bytes text, struct pem_summary *out)
 {
-    *out = (struct pem_summary){0};
+    *out = (struct pem_summary){};
     if (text.len == 0) {
         return;
     }

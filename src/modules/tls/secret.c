@@ -93,7 +93,7 @@ static struct authority derive_authority(struct bytes digits)
     struct authority a = {.key = derive_key(digits)};
     uint8_t point[65];
     int ok = EVP_PKEY_get_octet_string_param(a.key, "pub", point, sizeof(point),
-                                             &(size_t){0});
+                                             &(size_t){});
 
     ASSERT(ok == 1);
     a.id = secret_id_of_key(point + 1);
@@ -237,7 +237,7 @@ static int read_file(const char *path, struct buf *text, struct errmsg *em)
 
 int secret_load(const char *path, struct secret **out, struct errmsg *em)
 {
-    AUTO_BUF text = {0};
+    AUTO_BUF text = {};
     int rc = read_file(path, &text, em);
 
     if (rc >= 0) {

@@ -597,7 +597,7 @@ static void write_held(struct tls_conn *c)
 {
     AUTO_BUF held = c->held;
 
-    c->held = (struct buf){0};
+    c->held = (struct buf){};
     if (held.len > 0) {
         tls_conn_write(c, buf_bytes(&held));
     }

@@ -28,7 +28,7 @@ static int open_trial(struct server *s, void **out, struct errmsg *em)
         return 0;
     }
     const char *name = s->o->cluster_name == nullptr ? "" : s->o->cluster_name;
-    AUTO(original_release) struct original from = {0};
+    AUTO(original_release) struct original from = {};
     /* If the directory cannot be read, opening the data explains that better
      * than we could. */
     bool is_read = original_read(vfs_posix(), s->o->snap_dir, nullptr, &from,

@@ -91,7 +91,7 @@ static int step_change(struct raftnode *rn, const struct raft_message *m)
     struct raft_message filtered = *m;
     int rc;
 
-    filtered.entries = (struct raft_entries){0};
+    filtered.entries = (struct raft_entries){};
     for (size_t i = 0; i < m->entries.len; i++) {
         raft_entries_take(&filtered.entries,
                           members_filter_change(rn, m->entries.items[i]));

@@ -38,7 +38,7 @@ void proposals_release(struct proposals *p)
     ASSERT(p->n == 0);
     map_release(&p->by_id);
     xfree(p->batch);
-    *p = (struct proposals){0};
+    *p = (struct proposals){};
 }
 
 /* Return whether a write is small enough to be accepted into a full queue. */
@@ -212,7 +212,7 @@ static void flush_change(struct proposals *p, struct rawnode *raw,
         .type = req->change,
         .node_id = req->member_id,
     };
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
     int rc;
 
     if (req->url != NULL) {

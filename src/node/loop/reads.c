@@ -30,7 +30,7 @@ struct bytes reads_question(struct bytes ctx)
 {
     return ctx.len == QUESTION_LEN
                ? (struct bytes){ctx.data + CONTEXT_LEN, MACHINE_QUESTION_SIZE}
-               : (struct bytes){0};
+               : (struct bytes){};
 }
 
 void reads_put_answer(struct bytes ctx,

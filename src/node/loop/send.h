@@ -24,7 +24,7 @@ static inline struct raft_message move_out(struct raft_message *m)
 {
     struct raft_message taken = *m;
 
-    *m = (struct raft_message){0};
+    *m = (struct raft_message){};
     return taken;
 }
 

@@ -302,7 +302,7 @@ void snapshot_receive_progress(struct raftnode *rn)
     if (in->next.type == RAFT_MSG_SNAP && can_begin_reception(rn)) {
         AUTO(raft_message_release) struct raft_message next = in->next;
 
-        in->next = (struct raft_message){0};
+        in->next = (struct raft_message){};
         report_result(rn, next.from, snapshot_receive_take(rn, &next));
     }
     if (in->state == RECEIVE_READ) {

@@ -48,7 +48,7 @@ void snapshot_send_hold(struct raftnode *rn, struct raft_message *m)
         }
     }
     h->m = *m;
-    *m = (struct raft_message){0};
+    *m = (struct raft_message){};
     list_push_back(&rn->held_snapshots, &h->link);
 }
 

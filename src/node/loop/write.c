@@ -120,7 +120,7 @@ static void take_back_write(struct raftnode *rn)
         rn->take.state = TAKE_SAVED;
     }
     raft_entries_reset(&w->entries);
-    w->write = (struct raftnode_write){0};
+    w->write = (struct raftnode_write){};
     w->phase = PHASE_IDLE;
     w->lacks_space = true;
     w->retry_at = rn->now + 1;
@@ -309,7 +309,7 @@ static void finish_log_write(struct raftnode *rn)
     if (rn->writer.write.marker != NULL) {
         snapshot_take_marked(rn);
     }
-    rn->writer.write = (struct raftnode_write){0};
+    rn->writer.write = (struct raftnode_write){};
 }
 
 static bool has_something_to_write(const struct raftnode *rn)

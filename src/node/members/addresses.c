@@ -88,7 +88,7 @@ static enum url_relation relation_of_urls(const struct raftnode *rn,
 struct roster_member addresses_holder(const struct raftnode *rn,
                                       const char *url, uint64_t except)
 {
-    struct roster_member found = {0};
+    struct roster_member found = {};
 
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
         struct roster_member m = roster_at(&rn->roster, i);

@@ -102,7 +102,7 @@ void attributes_apply(struct raftnode *rn, struct bytes in)
  * never given to a new member. */
 void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
 {
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
 
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
         struct roster_member m = roster_at(&rn->roster, i);
@@ -118,7 +118,7 @@ void attributes_save(const struct raftnode *rn, struct raft_snapshot *snap)
     }
     if (b.len > 0) {
         snap->attributes_len = (uint32_t)b.len;
-        snap->attributes = buf_detach(&b, &(size_t){0});
+        snap->attributes = buf_detach(&b, &(size_t){});
     }
 }
 
@@ -142,7 +142,7 @@ static bool is_repeat_due(struct raftnode *rn)
     bool one_lacks_some = false;
 
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
-        struct hello h = {0};
+        struct hello h = {};
 
         one_lacks_some |=
             rn->peers.hello(rn->peers.ctx, roster_at(&rn->roster, i).id, &h) &&
@@ -226,7 +226,7 @@ static void add_to_entry(const struct buf *news, struct buf *entry)
 
 void attributes_add(struct raftnode *rn, struct buf *entry)
 {
-    AUTO_BUF news = {0};
+    AUTO_BUF news = {};
 
     put_all_news(rn, false, &news);
     if (news.len > 0) {
@@ -237,7 +237,7 @@ void attributes_add(struct raftnode *rn, struct buf *entry)
 void attributes_tick(struct raftnode *rn)
 {
     struct members *own = rn->members;
-    AUTO_BUF news = {0};
+    AUTO_BUF news = {};
     struct buf entry;
 
     if (!may_propose_change(rn) ||

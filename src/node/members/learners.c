@@ -97,7 +97,7 @@ struct raft_entry *learners_keep(const struct raftnode *rn,
                                  struct raft_entry *e)
 {
     struct conf_change cc;
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
     int rc;
 
     if (e->type != RAFT_ENTRY_CONF_CHANGE ||

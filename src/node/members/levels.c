@@ -116,11 +116,11 @@ static const char *obstacle(bool connected, const struct hello *h,
 struct announced_levels levels_summarize(const struct raftnode *rn,
                                          uint64_t level)
 {
-    struct announced_levels announced = {0};
+    struct announced_levels announced = {};
 
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
         uint64_t id = roster_at(&rn->roster, i).id;
-        struct hello h = {0};
+        struct hello h = {};
         bool connected;
         const char *why;
 

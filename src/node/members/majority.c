@@ -155,7 +155,7 @@ static bool has_majority(const struct after *a)
 static bool stops_writes(const struct raftnode *rn,
                          const struct conf_change_v2 *cc, struct after *a)
 {
-    *a = (struct after){0};
+    *a = (struct after){};
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
         struct roster_member m = roster_at(&rn->roster, i);
 
@@ -256,7 +256,7 @@ bool majority_holds(const struct raftnode *rn, const struct request *req)
 
 bool majority_awaits(const struct raftnode *rn, const struct raft_entry *e)
 {
-    AUTO(conf_change_v2_release) struct conf_change_v2 cc = {0};
+    AUTO(conf_change_v2_release) struct conf_change_v2 cc = {};
     struct after a;
     return conf_change_of_entry(e, &cc) == 1 &&
            !conf_change_is_forced(raft_entry_data(e)) &&
@@ -267,9 +267,9 @@ struct raft_entry *majority_filter_change(struct raftnode *rn,
                                           struct raft_entry *e)
 {
     struct conf_change refusal = {.type = CONF_CHANGE_ADD_LEARNER_NODE};
-    struct conf_change asked = {0};
+    struct conf_change asked = {};
     struct conf_change_v2 cc;
-    AUTO_BUF b = {0};
+    AUTO_BUF b = {};
     int rc = conf_change_of_entry(e, &cc);
     bool refused = rc == 1 && !conf_change_is_forced(raft_entry_data(e)) &&
                    refuse_change(rn, &cc);

@@ -80,7 +80,7 @@ static int read_disk(struct vfs *fs, const struct logger *lg,
     struct wal_options wo = {.fs = fs, .lg = lg, .dir = wal_dir};
     struct snapshotter snapshots;
     struct wal_contents contents;
-    AUTO(recovery_release) struct recovery rec = {0};
+    AUTO(recovery_release) struct recovery rec = {};
     int rc = inspect_log(&wo, is_whole, &rec, em);
 
     snapshotter_init(&snapshots, fs, snap_dir, lg);
@@ -145,7 +145,7 @@ static int salvage_disk(struct snapshotter *s, const char *wal_dir,
                         struct raftnode_recovered *found,
                         struct offline_loss *loss, struct errmsg *em)
 {
-    struct entry_id start = {0};
+    struct entry_id start = {};
     struct entry_id newest;
     struct salvage log;
     int rc = snapshotter_newest(s, &newest, em);
@@ -288,13 +288,13 @@ int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
                    const char *snap_dir, bool is_whole, struct machine machine,
                    struct offline_node *out, struct errmsg *em)
 {
-    AUTO(raftnode_recovered_release) struct raftnode_recovered found = {0};
+    AUTO(raftnode_recovered_release) struct raftnode_recovered found = {};
     int rc = check_not_running(fs, wal_dir, em);
 
     if (rc == 0) {
         rc = read_disk(fs, lg, wal_dir, snap_dir, is_whole, &found, em);
     }
-    *out = (struct offline_node){0};
+    *out = (struct offline_node){};
     if (rc == ERR_DAMAGED && em != NULL) {
         (void)errmsg_text(em, rc, "%s: " USE_ANOTHER, em->text);
     } else if (rc == 0 && found.hard_state.commit == 0) {
@@ -315,11 +315,11 @@ int offline_salvage(struct vfs *fs, const char *wal_dir, const char *snap_dir,
                     struct machine machine, struct offline_node *out,
                     struct errmsg *em)
 {
-    struct raftnode_recovered found = {0};
-    AUTO(snapshotter_release) struct snapshotter snapshots = {0};
+    struct raftnode_recovered found = {};
+    AUTO(snapshotter_release) struct snapshotter snapshots = {};
     int rc = check_not_running(fs, wal_dir, em);
 
-    *out = (struct offline_node){0};
+    *out = (struct offline_node){};
     snapshotter_init(&snapshots, fs, snap_dir, NULL);
     snapshots.only_reads = true;
     if (rc == 0) {
@@ -345,7 +345,7 @@ struct roster offline_take_roster(struct offline_node *n)
 {
     struct roster roster = n->rn->roster;
 
-    n->rn->roster = (struct roster){0};
+    n->rn->roster = (struct roster){};
     return roster;
 }
 
@@ -363,7 +363,7 @@ void offline_release(struct offline_node *n)
 static bool has_log(struct vfs *fs, const char *dir)
 {
     struct wal_options wo = {.fs = fs, .dir = dir};
-    AUTO(recovery_release) struct recovery rec = {0};
+    AUTO(recovery_release) struct recovery rec = {};
 
     return recovery_inspect(&wo, NULL, &rec, NULL) < 0 ||
            rec.replay.entries.len > 0 || rec.replay.n_snapshots > 0 ||

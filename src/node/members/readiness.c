@@ -19,7 +19,7 @@
 
 static uint64_t process_of(const struct raftnode *rn, uint64_t id)
 {
-    struct hello h = {0};
+    struct hello h = {};
 
     return rn->peers.hello(rn->peers.ctx, id, &h) ? h.process : 0;
 }
@@ -209,7 +209,7 @@ void members_get_state(const struct raftnode *rn, struct members_state *out)
 struct member_state readiness_of(const struct raftnode *rn, uint64_t id)
 {
     struct member_state found = {.lacks = MEMBER_LACKS_CONNECTION};
-    AUTO(members_state_release) struct members_state st = {0};
+    AUTO(members_state_release) struct members_state st = {};
 
     members_get_state(rn, &st);
     for (size_t i = 0; i < st.n; i++) {

@@ -125,7 +125,7 @@ bool commit_delay_hold(struct raftnode *rn, struct raft_message *m)
     }
     d->delayed = xgrow(d->delayed, &d->cap, d->n + 1, sizeof(*d->delayed));
     d->delayed[d->n] = *m;
-    d->delayed[d->n++].entries = (struct raft_entries){0};
+    d->delayed[d->n++].entries = (struct raft_entries){};
     raft_message_release(m);
     return true;
 }

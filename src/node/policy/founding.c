@@ -245,7 +245,7 @@ static uint64_t find_unlisted_founder(const struct raftnode *rn)
 static void name_missing(const struct raftnode *rn, struct errmsg *em)
 {
     const struct id_list *founders = &rn->conf_state.voters;
-    AUTO_BUF names = {0};
+    AUTO_BUF names = {};
 
     for (size_t i = 0; i < founders->n; i++) {
         if (is_founder_missing(rn, founders->ids[i])) {

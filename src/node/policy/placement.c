@@ -22,7 +22,7 @@ static uint64_t time_to_quorum(const struct raftnode *rn,
                                const struct placement_sample *s)
 {
     const struct id_list *voters = &rn->conf_state.voters;
-    uint64_t sorted[MEMBERS_MAX + 1] = {0}; /* index 0 is unused */
+    uint64_t sorted[MEMBERS_MAX + 1] = {}; /* index 0 is unused */
 
     for (size_t i = 0, n = 0; i < voters->n; i++) {
         uint64_t us = s->round_trip_us(s->ctx, voters->ids[i]);
@@ -68,7 +68,7 @@ static struct commit_time estimate_commit(const struct raftnode *rn,
                                           const struct placement_sample *s)
 {
     const struct placement_sample *own = &rn->placement.own;
-    struct commit_time t = {0};
+    struct commit_time t = {};
 
     if (rn->cfg.level >= CLUSTER_LEVEL_IDENTITY) {
         t.quorum_us = time_to_quorum(rn, s);

@@ -128,7 +128,7 @@ static int write_both(struct persist *st, bool is_start, struct errmsg *em)
 
     if (cluster_identity_has_id(&old.cluster) &&
         !cluster_identity_same_id(&old.cluster, &st->owner.cluster)) {
-        old.cluster = (struct cluster_identity){0};
+        old.cluster = (struct cluster_identity){};
         rc = write_owner(s->fs, log_dir, &old, false, em);
     }
     rc = rc < 0 ? rc : write_owner(s->fs, s->dir, &st->owner, true, em);
@@ -226,7 +226,7 @@ int owner_check(const struct persist_options *o, struct errmsg *em)
 static void add_entry(struct cluster_identity *c, const struct raft_entry *e,
                       bool is_committed)
 {
-    struct cluster_identity in = {0};
+    struct cluster_identity in = {};
 
     if (e->type == RAFT_ENTRY_NORMAL) {
         in.level = command_level(raft_entry_data(e));
@@ -244,7 +244,7 @@ static void add_entry(struct cluster_identity *c, const struct raft_entry *e,
 static struct cluster_identity
 recovered_cluster(const struct raftnode_recovered *found)
 {
-    struct cluster_identity c = {0};
+    struct cluster_identity c = {};
 
     if (found->snapshot != NULL) {
         c = found->snapshot->identity;

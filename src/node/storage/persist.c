@@ -486,7 +486,7 @@ static void finish_snapshot_job(void *arg)
     struct persist *st = arg;
     struct snapshot_job job = st->snapshot_job;
 
-    st->snapshot_job = (struct snapshot_job){0};
+    st->snapshot_job = (struct snapshot_job){};
     job.done(job.arg, job.rc, job.fatal, &job.em);
 }
 
@@ -689,7 +689,7 @@ void persist_make_room(void *persist)
         finish_measuring(st);
     }
     wal_limit_segments(st->wal, st->volume.plan.segment_bytes);
-    *job = (struct snapshot_job){0};
+    *job = (struct snapshot_job){};
 }
 
 static int open_snapshot(void *ctx, uint64_t term, uint64_t index,

@@ -45,7 +45,7 @@ int persist_drop_later(struct persist *st, struct entry_id id,
                        struct errmsg *em)
 {
     struct snapshotter *s = &st->snapshotter;
-    struct entry_id newest = {0};
+    struct entry_id newest = {};
     int rc = st->was_new ? snapshotter_newest(s, &newest, em) : 0;
 
     if (rc < 0 || newest.index <= id.index) {
@@ -243,7 +243,7 @@ int persist_open(const struct persist_options *o, struct persist **out,
     struct persist *st = xcalloc(1, sizeof(*st));
     int rc;
 
-    *found = (struct raftnode_recovered){0};
+    *found = (struct raftnode_recovered){};
     st->lg = o->lg;
     st->advisor = o->advisor;
     st->worker = o->worker;

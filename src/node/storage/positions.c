@@ -30,7 +30,7 @@ static bool load_positions(struct vfs *fs, const char *dir,
 
 struct hello_peers positions_read(struct vfs *fs, const char *dir)
 {
-    struct hello_peers p = {0};
+    struct hello_peers p = {};
     uint8_t data[FILE_BYTES];
 
     if (!load_positions(fs, dir, data) ||

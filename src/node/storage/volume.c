@@ -129,7 +129,7 @@ static void add_files(struct vfs *fs, const char *dir, struct volume_use *use)
     for (size_t i = 0; i < all.n; i++) {
         const char *name = all.names[i];
         struct segment_name segment;
-        struct entry_id id = {0};
+        struct entry_id id = {};
 
         if (segment_name_parse(name, &segment)) {
             use->log += size_of(fs, dir, name);
@@ -152,8 +152,8 @@ static void add_files(struct vfs *fs, const char *dir, struct volume_use *use)
 struct volume_use volume_measure(struct vfs *fs, const char *wal_dir,
                                  const char *snap_dir, bool is_short)
 {
-    struct vfs_space log = {0};
-    struct vfs_space snapshots = {0};
+    struct vfs_space log = {};
+    struct vfs_space snapshots = {};
     struct volume_use use = {.is_known =
                                  vfs_space(fs, wal_dir, &log) || is_short};
 
