@@ -29,7 +29,7 @@ struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
     struct list *link = list_pop_front(&api->free_calls);
     struct httpapi_call *call;
 
-    if (link != NULL) {
+    if (link != nullptr) {
         api->n_free--;
         call = container_of(link, struct httpapi_call, link);
     } else {
@@ -37,10 +37,10 @@ struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
         buf_init(&call->key, KEY_SIZE_MAX);
         buf_init(&call->after, HTTP_HEADERS_MAX);
         buf_init(&call->search, HTTP_HEADERS_MAX);
-        rope_init(&call->feed, NULL);
+        rope_init(&call->feed, nullptr);
         list_init(&call->lasting.link);
         buf_init(&call->authorization, HTTP_HEADERS_MAX);
-        waiter_init(&call->in_turn, NULL);
+        waiter_init(&call->in_turn, nullptr);
     }
     call->api = api;
     call->x = x;
@@ -58,7 +58,7 @@ struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
     }
     ASSERT(rc == 0); /* a key has at most KEY_SIZE_MAX bytes */
     call->aliases =
-        r->prefix.len == 0 ? aliases_new(buf_bytes(&call->key)) : NULL;
+        r->prefix.len == 0 ? aliases_new(buf_bytes(&call->key)) : nullptr;
     buf_reset(&call->after);
     if (r->after.len > 0 && !pair_json_get_key(&call->after, r->after)) {
         buf_reset(&call->after);
@@ -87,13 +87,13 @@ void call_count(const struct httpapi_call *call)
     http_exchange_hold(call->x,
                        sizeof(*call) + buffer_bytes(call) +
                            call->key.len * 3 * call_n_spellings(call) +
-                           (call->lines == NULL ? 0 : call->lines->bytes));
+                           (call->lines == nullptr ? 0 : call->lines->bytes));
 }
 
 void call_stop_list(struct httpapi_call *call)
 {
     kv_cursor_close(call->cursor);
-    call->cursor = NULL;
+    call->cursor = nullptr;
     wait_leave(&call->in_turn);
 }
 
@@ -109,9 +109,9 @@ static void lasting_release(struct httpapi_call *call)
 
 void call_free_lines(struct httpapi_call *call)
 {
-    if (call->lines != NULL) {
+    if (call->lines != nullptr) {
         call->lines->ops->free(call->lines);
-        call->lines = NULL;
+        call->lines = nullptr;
         lasting_release(call);
     }
 }
@@ -123,7 +123,7 @@ void call_free(struct httpapi_call *call)
     list_remove(&call->link);
     call_free_lines(call);
     aliases_free(call->aliases);
-    call->aliases = NULL;
+    call->aliases = nullptr;
     buf_release(&call->authorization); /* it may contain a password */
     buf_reset(&call->body);
     rope_reset(&call->feed);
@@ -143,7 +143,7 @@ void call_free_unused(struct httpapi *api)
 {
     struct list *it;
 
-    while ((it = list_pop_front(&api->free_calls)) != NULL) {
+    while ((it = list_pop_front(&api->free_calls)) != nullptr) {
         AUTO_FREE struct httpapi_call *call =
             container_of(it, struct httpapi_call, link);
 
@@ -157,7 +157,7 @@ void call_record_outcome(const struct httpapi_call *call, int outcome)
 {
     const struct httpapi_options *o = &call->api->o;
 
-    if (o->on_outcome != NULL) {
+    if (o->on_outcome != nullptr) {
         o->on_outcome(o->ctx, call, &call->route, outcome,
                       call->state == CALL_DEFERRED
                           ? call->took_ns
@@ -181,34 +181,35 @@ struct request_summary httpapi_summarize(const struct httpapi_call *call)
 
 size_t call_n_spellings(const struct httpapi_call *call)
 {
-    return call->aliases == NULL ? 1 : call->aliases->all.n;
+    return call->aliases == nullptr ? 1 : call->aliases->all.n;
 }
 
 struct bytes call_spelling(const struct httpapi_call *call, size_t i)
 {
-    return call->aliases == NULL ? buf_bytes(&call->key)
-                                 : call->aliases->all.items[i];
+    return call->aliases == nullptr ? buf_bytes(&call->key)
+                                    : call->aliases->all.items[i];
 }
 
 struct bytes call_prefix(const struct httpapi_call *call)
 {
-    return call->aliases != NULL ? aliases_common(call->aliases)
-                                 : buf_bytes(&call->key);
+    return call->aliases != nullptr ? aliases_common(call->aliases)
+                                    : buf_bytes(&call->key);
 }
 
 struct bytes call_prefix_of(const struct httpapi_call *call, struct bytes key)
 {
     struct bytes target = buf_bytes(&call->key);
 
-    return call->aliases != NULL ? aliases_prefix_of(call->aliases, key)
+    return call->aliases != nullptr ? aliases_prefix_of(call->aliases, key)
            : key_begins_with(key, target) ? target
-                                          : (struct bytes){NULL, 0};
+                                          : (struct bytes){nullptr, 0};
 }
 
 bool call_covers_key(const struct httpapi_call *call, struct bytes key)
 {
-    return call->aliases != NULL ? aliases_prefix_of(call->aliases, key).len > 0
-                                 : key_begins_with(key, buf_bytes(&call->key));
+    return call->aliases != nullptr
+               ? aliases_prefix_of(call->aliases, key).len > 0
+               : key_begins_with(key, buf_bytes(&call->key));
 }
 
 struct bytes call_folder_of(const struct httpapi_call *call, struct bytes key)
@@ -218,11 +219,12 @@ struct bytes call_folder_of(const struct httpapi_call *call, struct bytes key)
 
     if (call->route.delimiter == 0 || key.len <= len ||
         (len == 0 && call->key.len > 0)) {
-        return (struct bytes){NULL, 0};
+        return (struct bytes){nullptr, 0};
     }
     end = memchr(key.data + len, call->route.delimiter, key.len - len);
-    return end == NULL ? (struct bytes){NULL, 0}
-                       : (struct bytes){key.data, (size_t)(end + 1 - key.data)};
+    return end == nullptr
+               ? (struct bytes){nullptr, 0}
+               : (struct bytes){key.data, (size_t)(end + 1 - key.data)};
 }
 
 bool call_range_is_prefix(struct bytes from, struct bytes end)

@@ -29,8 +29,8 @@ void change_json_put_author(struct buf *b, const struct revision_origin *o)
 struct change_sides change_sides_of(const struct kv_change *c,
                                     enum change_view view)
 {
-    const struct kv_pair *older = c->has_before ? &c->before : NULL;
-    const struct kv_pair *newer = c->is_deletion ? NULL : &c->pair;
+    const struct kv_pair *older = c->has_before ? &c->before : nullptr;
+    const struct kv_pair *newer = c->is_deletion ? nullptr : &c->pair;
 
     switch (view) {
     case CHANGE_MADE:
@@ -52,10 +52,10 @@ void change_json_put(struct buf *b, struct rope *r, const struct kv_change *c,
     change_json_put_time(b, &origin);
     pair_json_put_number(b, "\"revision\":", c->revision);
     pair_json_put_member(b, ',', "key", c->pair.key);
-    if (sides.before != NULL) {
+    if (sides.before != nullptr) {
         pair_json_put_value(b, r, "before", sides.before);
     }
-    if (sides.after != NULL) {
+    if (sides.after != nullptr) {
         pair_json_put_value(b, r, "value", sides.after);
         if (sides.after->ttl > 0) {
             pair_json_put_number(b, ",\"ttl\":", sides.after->ttl);

@@ -61,15 +61,15 @@ static const struct foreign_option *take_option(struct bytes *parameters)
             return &options[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static const struct foreign_option *find_in_query(struct bytes target)
 {
-    const struct foreign_option *found = NULL;
+    const struct foreign_option *found = nullptr;
 
     (void)text_cut(&target, '?');
-    while (found == NULL && target.len > 0) {
+    while (found == nullptr && target.len > 0) {
         found = take_option(&target);
     }
     return found;
@@ -80,15 +80,15 @@ static const struct foreign_option *find_in_query(struct bytes target)
  * ordinary value. */
 static const struct foreign_option *find_in_form(struct bytes body)
 {
-    const struct foreign_option *found = NULL;
+    const struct foreign_option *found = nullptr;
 
     while (body.len > 0) {
         const struct foreign_option *o = take_option(&body);
 
-        if (o == NULL) {
-            return NULL;
+        if (o == nullptr) {
+            return nullptr;
         }
-        if (found == NULL && strcmp(o->name, "value") != 0) {
+        if (found == nullptr && strcmp(o->name, "value") != 0) {
             found = o;
         }
     }
@@ -108,10 +108,10 @@ const struct foreign_option *foreign_api_find_option(struct bytes target,
                                                      struct bytes body)
 {
     const struct foreign_option *found =
-        text_find(target, '?') != NULL ? find_in_query(target) : NULL;
+        text_find(target, '?') != nullptr ? find_in_query(target) : nullptr;
 
-    return found == NULL && is_below(target, "/v2/keys") ? find_in_form(body)
-                                                         : found;
+    return found == nullptr && is_below(target, "/v2/keys") ? find_in_form(body)
+                                                            : found;
 }
 
 const char *foreign_api_explain(const struct foreign_option *o,

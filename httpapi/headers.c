@@ -31,8 +31,8 @@ static const struct header {
     /* Tells the client where the header is allowed. NULL if `kinds` is ANY. */
     const char *only_with;
 } headers[] = {
-    {"Authorization", ANY, false, NULL},
-    {"Content-Type", ANY, false, NULL},
+    {"Authorization", ANY, false, nullptr},
+    {"Content-Type", ANY, false, nullptr},
     /* For a member or an undo, routes.c answers a condition with 501. */
     {"If-Match", READ | PUT | DELETE | MEMBER | UNDOS, false,
      "GET, PUT or DELETE of a single key"},
@@ -40,7 +40,7 @@ static const struct header {
      "GET, PUT or DELETE of a single key"},
     {"Last-Event-ID", READ, false, "a watch"},
     /* A server is free to ignore a preference [RFC 7240 2]. */
-    {"Prefer", ANY, false, NULL},
+    {"Prefer", ANY, false, nullptr},
     {"X-After", READ, false, "a list"},
     {"X-Consistency", READ, false, "GET"},
     {"X-Delimiter", READ, false, "a list"},
@@ -129,11 +129,11 @@ static const struct header *find_header(const struct http_field *f)
 {
     for (size_t i = 0; i < ARRAY_LEN(headers); i++) {
         if (text_alike(f->name, headers[i].name)) {
-            return headers[i].is_switch && is_off(f->value) ? NULL
+            return headers[i].is_switch && is_off(f->value) ? nullptr
                                                             : &headers[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Return whether a header begins like one that we might refuse. This spares a
@@ -173,13 +173,13 @@ bool api_headers_check(const struct http_head *h, const struct route *r,
     for (size_t i = 0; i < h->n_fields && kind != READ; i++) {
         const struct header *row = find_header(&h->fields[i]);
 
-        if (row != NULL && (row->kinds & kind) == 0) {
+        if (row != nullptr && (row->kinds & kind) == 0) {
             (void)snprintf(why, API_HEADERS_WHY_SIZE,
                            "%s requires %s, so nothing was changed", row->name,
                            row->only_with);
             return false;
         }
-        if (row != NULL && is_sent_twice(h, row)) {
+        if (row != nullptr && is_sent_twice(h, row)) {
             (void)snprintf(why, API_HEADERS_WHY_SIZE,
                            "%s must be sent only once, so nothing was "
                            "changed",

@@ -25,7 +25,7 @@ void httpapi_make_lasting(struct httpapi_lines *l)
 
 bool httpapi_has_client(const struct httpapi_lines *l)
 {
-    return l->call->x != NULL;
+    return l->call->x != nullptr;
 }
 
 bool call_is_lasting(const struct httpapi_call *call)
@@ -42,9 +42,9 @@ void lasting_detach(struct httpapi_call *call)
     call->client.certified = call->lasting.certified;
 
     rope_release(&call->feed);
-    rope_init(&call->feed, NULL);
-    call->in_turn.payer = NULL;
-    call->x = NULL;
+    rope_init(&call->feed, nullptr);
+    call->in_turn.payer = nullptr;
+    call->x = nullptr;
     call->lasting.awaits_client = false;
     httpapi_lines_resume(call->lines);
 }
@@ -59,7 +59,7 @@ void lasting_end_detached(struct httpapi_call *call, int rc)
     } else {
         log_error(lg, "the undo of the disconnected client %s has failed: %s",
                   call->lasting.peer,
-                  call->lines->why != NULL ? call->lines->why : err_str(rc));
+                  call->lines->why != nullptr ? call->lines->why : err_str(rc));
     }
     call_stop_list(call);
     call_free(call);
@@ -99,7 +99,7 @@ void lasting_close(struct httpapi *api)
         struct httpapi_call *call =
             container_of(it, struct httpapi_call, lasting.link);
 
-        if (call->x == NULL) {
+        if (call->x == nullptr) {
             lasting_end_detached(call, ERR_STOPPED);
         }
     }

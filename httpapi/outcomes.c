@@ -94,19 +94,20 @@ struct route_answer route_outcome(const struct route *r, int outcome)
         struct route_answer answer;
     } table[] = {
         {ERR_NOT_FOUND, {404, FIELDS_OF_KEY, "the key does not exist", false}},
-        {ROUTE_NOT_MODIFIED, {304, FIELDS_OF_KEY, NULL, false}},
+        {ROUTE_NOT_MODIFIED, {304, FIELDS_OF_KEY, nullptr, false}},
         {ERR_CHANGED,
-         {412, NULL, "the condition of the request is false", false}},
+         {412, nullptr, "the condition of the request is false", false}},
         {ERR_LEVEL,
-         {501, NULL, "this needs level 3 of the cluster (--level)", false}},
+         {501, nullptr, "this needs level 3 of the cluster (--level)", false}},
         {ERR_NO_SPACE,
-         {507, NULL, "the keys have reached the limit of --max-data", false}},
+         {507, nullptr, "the keys have reached the limit of --max-data",
+          false}},
         {ERR_REVISION_COMPACTED,
-         {410, NULL,
+         {410, nullptr,
           "this revision is no longer stored: start again without X-Revision",
           false}},
         {ERR_REVISION_FUTURE,
-         {400, NULL,
+         {400, nullptr,
           "this revision or time is still to come: use an earlier one. A "
           "number without a unit is a revision; 10m means 10 minutes ago",
           false}},
@@ -116,7 +117,7 @@ struct route_answer route_outcome(const struct route *r, int outcome)
           "cluster that accepts writes",
           false}},
         {ERR_TIME_UNCERTAIN,
-         {409, NULL,
+         {409, nullptr,
           "a clock was wrong at this time, so the state of the keys is "
           "uncertain: use a revision number instead of the time",
           false}},
@@ -149,41 +150,41 @@ struct route_answer route_outcome(const struct route *r, int outcome)
         {ERR_AUTH_OLD,
          {503, RETRY, "users or roles changed during the request: try again",
           false}},
-        {ERR_PERMISSION_DENIED, {403, NULL, "permission denied", false}},
+        {ERR_PERMISSION_DENIED, {403, nullptr, "permission denied", false}},
         {ERR_OUTCOME_UNKNOWN,
-         {504, NULL,
+         {504, nullptr,
           "the change was not confirmed, but may have happened or may still "
           "happen: check before you repeat it, or repeat a write with the same "
           "If-Match",
           false}},
         {ERR_NO_MEMBER,
-         {404, NULL,
+         {404, nullptr,
           "no member has this id: raftexample member list shows the ids",
           false}},
         {ERR_MEMBER_REMOVED,
-         {410, NULL,
+         {410, nullptr,
           "this id belongs to a removed member, and cannot be used again: "
           "choose a new id",
           false}},
         {ERR_MEMBER_URL_DIFFERS,
-         {409, NULL,
+         {409, nullptr,
           "a member with this id exists already, and has another URL: choose a "
           "new id",
           false}},
         {ERR_MEMBER_URL_TAKEN,
-         {409, NULL,
+         {409, nullptr,
           "another member has this URL: choose another URL, or remove that "
           "member first",
           false}},
         {ERR_LAST_VOTER,
-         {409, NULL,
+         {409, nullptr,
           "the only voter cannot leave or lose its vote: add another voter "
           "first",
           false}},
         {ERR_UNHEALTHY,
-         {409, NULL, "no majority of the voters would be connected", false}},
+         {409, nullptr, "no majority of the voters would be connected", false}},
         {ERR_IS_KEY,
-         {409, NULL, "this path could mean a key or a member", false}},
+         {409, nullptr, "this path could mean a key or a member", false}},
         {ERR_MEMBER_NEEDED,
          {503, RETRY,
           "the cluster needs this member for a majority until the new member "
@@ -208,18 +209,18 @@ struct route_answer route_outcome(const struct route *r, int outcome)
     }
     if (outcome == ERR_CHANGED && r->is_recursive) {
         return (struct route_answer){
-            412, NULL,
+            412, nullptr,
             "a key of the folder was written after the revision in X-Revision, "
             "so nothing was deleted: list the keys again",
             false};
     }
     if (outcome == ERR_REFUSED && r->op == ROUTE_LINES) {
         return (struct route_answer){
-            409, NULL, "the request could mean several things", false};
+            409, nullptr, "the request could mean several things", false};
     }
     if (outcome == ERR_READ_ONLY && r->op == ROUTE_WATCH) {
         return (struct route_answer){
-            400, NULL,
+            400, nullptr,
             "this view of an archive has no new changes: set Last-Event-ID to "
             "the revision after which to watch",
             false};
@@ -256,7 +257,7 @@ struct route_answer route_outcome(const struct route *r, int outcome)
     /* We do not know this error. Status 503 would be wrong here, because it
      * promises the client that nothing was changed. */
     return (struct route_answer){
-        500, NULL,
+        500, nullptr,
         "internal error: a write may have happened; see the log of this node",
         false};
 }
@@ -281,7 +282,7 @@ const char *route_failed_condition(const struct route *r, uint64_t revision)
 const char *route_missing_folder(const struct route *r, struct bytes key)
 {
     if (key.len == 0 || key.data[key.len - 1] != '/' || route_is_of_past(r)) {
-        return NULL;
+        return nullptr;
     }
     return r->op == ROUTE_DELETE
                ? "the key does not exist; to delete all keys of this folder, "
@@ -304,7 +305,7 @@ struct route_answer route_refused(enum access_verdict v)
                                      false};
     }
     if (v == ACCESS_DENIED) {
-        return (struct route_answer){403, NULL, "permission denied", false};
+        return (struct route_answer){403, nullptr, "permission denied", false};
     }
     return (struct route_answer){
         .status = 401,

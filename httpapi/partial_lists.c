@@ -43,8 +43,9 @@ static void add_way(struct ways *w, struct bytes name, bool is_key)
  * rights.c, we skip the client's own spelling if no common program sends it. */
 static size_t first_path(const struct httpapi_call *call)
 {
-    return call->aliases == NULL ? 0
-                                 : spellings_first_common(&call->aliases->all);
+    return call->aliases == nullptr
+               ? 0
+               : spellings_first_common(&call->aliases->all);
 }
 
 /* --- comparing key ranges --- */

@@ -23,11 +23,11 @@ void call_send_answer(struct http_exchange *x, const struct route_answer *a,
     char text[ACCESS_REFUSAL_MAX + 1];
     struct http_response r = {
         .status = a->status,
-        .fields = fields != NULL ? fields : a->fields,
+        .fields = fields != nullptr ? fields : a->fields,
         .close = a->close,
     };
 
-    if (a->text != NULL) {
+    if (a->text != nullptr) {
         bool is_event = a->status == 200;
         int n = snprintf(text, sizeof(text),
                          is_event ? ": %s\nretry: 2000\n\n" : "%s\n", a->text);
@@ -67,7 +67,7 @@ static char *put_text(char *p, const char *text, size_t len)
 static const char *add_numbers(const struct route_answer *a, uint64_t etag,
                                uint64_t revision, char out[FIELDS_MAX])
 {
-    size_t len = a->fields == NULL ? 0 : strlen(a->fields);
+    size_t len = a->fields == nullptr ? 0 : strlen(a->fields);
     char *p = out;
 
     ASSERT(len + sizeof("ETag: \"\"\r\nX-Revision: \r\n") + 40 < FIELDS_MAX);
@@ -128,7 +128,7 @@ void call_refuse_client(struct httpapi_call *call, enum access_verdict v)
     if (call_is_for_prefix(call) && !call_is_for_name(call, wish.key)) {
         wish.end = key_end_of_prefix(&end, wish.key);
     }
-    if (gate->refuse != NULL) {
+    if (gate->refuse != nullptr) {
         gate->refuse(gate->access, &call->client, v, &wish, &why);
     }
     if (why.len > 0) {
@@ -158,7 +158,7 @@ bool call_answer_with_page(struct httpapi_call *call)
     struct http_response r = {.status = 0};
     AUTO_BUF body = {};
 
-    if (o->page == NULL || call->route.op != ROUTE_GET ||
+    if (o->page == nullptr || call->route.op != ROUTE_GET ||
         route_is_of_past(&call->route) || !call_may_see_page(call)) {
         return false;
     }
@@ -180,8 +180,8 @@ static const char *explain_missing_key(const struct httpapi_call *call,
     const struct foreign_option *option =
         foreign_api_find_option(key, (struct bytes){});
 
-    return option != NULL ? foreign_api_explain(option, why)
-                          : route_missing_folder(&call->route, key);
+    return option != nullptr ? foreign_api_explain(option, why)
+                             : route_missing_folder(&call->route, key);
 }
 
 /* We name only the client's own path, because it may not be allowed to read the
@@ -233,13 +233,13 @@ void call_finish(struct httpapi_call *call, int outcome, uint64_t revision,
     if (outcome == ERR_NOT_FOUND) {
         const char *text = explain_missing_key(call, why);
 
-        a.text = text != NULL ? text : a.text;
+        a.text = text != nullptr ? text : a.text;
     } else if (outcome == ERR_IS_KEY) {
         a.text = explain_key_or_member(call, why);
     } else if (outcome == ERR_LEVEL) {
         members_explain_level(call->api->node, why);
         a.text = why;
-    } else if (call->lines != NULL && call->lines->why != NULL) {
+    } else if (call->lines != nullptr && call->lines->why != nullptr) {
         (void)snprintf(why, sizeof(why), "%s", call->lines->why);
         /* We need a copy, because answer_call frees call->lines. */
         a.text = why;

@@ -12,7 +12,7 @@ bool call_is_for_prefix(const struct httpapi_call *call)
     const struct route *r = &call->route;
 
     return r->op == ROUTE_LIST || r->op == ROUTE_WATCH || r->is_recursive ||
-           (call->lines != NULL && !call->lines->is_of_key);
+           (call->lines != nullptr && !call->lines->is_of_key);
 }
 
 /* Check whether the client has `right` on the key `name`, and on the folder of
@@ -38,7 +38,7 @@ static enum access_verdict check_name(const struct httpapi_call *call,
 
 bool call_is_for_name(const struct httpapi_call *call, struct bytes key)
 {
-    return call->lines != NULL && call->lines->is_of_name && key.len > 0 &&
+    return call->lines != nullptr && call->lines->is_of_name && key.len > 0 &&
            key.data[key.len - 1] != '/';
 }
 
@@ -170,12 +170,12 @@ enum access_verdict call_check_rights(struct httpapi_call *call)
     if (http_gate_is_open(call->api->o.listener.gate)) {
         return ACCESS_GRANTED;
     }
-    call->right = call->lines != NULL        ? call->lines->right
+    call->right = call->lines != nullptr     ? call->lines->right
                   : call->route.is_recursive ? ACCESS_WRITE
                                              : rights[call->route.op];
     v = check_right(call, call->right);
     if (v == ACCESS_GRANTED &&
-        (call->lines != NULL || call->route.is_recursive ||
+        (call->lines != nullptr || call->route.is_recursive ||
          route_has_condition(&call->route))) {
         call->right = ACCESS_READ;
         v = check_right(call, call->right);

@@ -68,7 +68,7 @@ void lineage_copy(struct lineage *to, const struct lineage *from)
 
 struct epoch *lineage_last(const struct lineage *l)
 {
-    return l->n_epochs == 0 ? NULL : &l->epochs[l->n_epochs - 1];
+    return l->n_epochs == 0 ? nullptr : &l->epochs[l->n_epochs - 1];
 }
 
 /* --- changing a lineage --- */

@@ -45,18 +45,19 @@ find_reader(const struct transport *t,
             }
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 void renewal_tick(struct transport *t)
 {
-    if (t->filter == NULL) {
+    if (t->filter == nullptr) {
         return;
     }
     note_own_reload(t);
 
     struct stream_reader *next = find_reader(t, stream_reader_needs_renewal);
-    if (next != NULL && find_reader(t, stream_reader_is_renewing) == NULL) {
+    if (next != nullptr &&
+        find_reader(t, stream_reader_is_renewing) == nullptr) {
         stream_reader_renew(next);
     }
 }

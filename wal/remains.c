@@ -170,7 +170,7 @@ static void settle_doubt(struct reader *r, const struct raft_entry *next)
         return;
     }
     r->is_state_doubtful = false;
-    if (next != NULL && next->index > hs->commit && next->term < hs->vote) {
+    if (next != nullptr && next->index > hs->commit && next->term < hs->vote) {
         report(r, &(struct remains_record){.type = WALPB_STATE, .hs = *hs});
     } else {
         r->n_ambiguous++;
@@ -183,7 +183,7 @@ static void pass_on_entry(struct reader *r, struct bytes data)
     struct remains_record rec = {.type = WALPB_ENTRY};
     bool is_valid = decode_entry(data, &rec.entry);
 
-    settle_doubt(r, is_valid ? rec.entry : NULL);
+    settle_doubt(r, is_valid ? rec.entry : nullptr);
     if (is_valid && !could_be_state(r, rec.entry)) {
         report(r, &rec);
     } else {
@@ -218,7 +218,7 @@ static void pass_on(struct reader *r, const struct walpb_record *pb)
         pass_on_entry(r, pb->data);
         return;
     }
-    settle_doubt(r, NULL);
+    settle_doubt(r, nullptr);
     if (pb->type == WALPB_STATE) {
         pass_on_state(r, pb->data);
     } else if (pb->type == WALPB_SNAPSHOT &&
@@ -255,7 +255,7 @@ static void take_frame(struct reader *r, const struct walpb_record *pb,
         return;
     }
     if (!is_seamless) {
-        settle_doubt(r, NULL);
+        settle_doubt(r, nullptr);
         note_gap(r);
         if (r->has_new_file || r->skipped_bytes > SKIPPED_BYTES_MAX) {
             r->stretch = place;
@@ -362,7 +362,7 @@ int remains_read(struct vfs *fs, const char *dir,
             return rc;
         }
     }
-    settle_doubt(&r, NULL);
+    settle_doubt(&r, nullptr);
     *summary = (struct remains_summary){
         .ends_in_gap = r.has_gap || r.has_damage || r.has_new_file,
         .n_ambiguous = r.n_ambiguous,

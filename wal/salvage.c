@@ -204,7 +204,7 @@ static int note_witness(struct vfs *fs, const char *dir,
     int rc = witness_peek(fs, dir, &w, em);
 
     if (rc < 0 || w.last_index > out->last_index ||
-        witness_check_segments(&w, dir, segments, NULL) < 0) {
+        witness_check_segments(&w, dir, segments, nullptr) < 0) {
         out->is_end_known = false;
     }
     note_name(out, w.segment);
@@ -258,7 +258,7 @@ int salvage_read(struct vfs *fs, const char *dir, struct entry_id start,
 {
     struct collector c = {.out = out, .start = start};
     struct segment_list segments;
-    int rc = segment_list_scan(fs, dir, NULL, &segments, em);
+    int rc = segment_list_scan(fs, dir, nullptr, &segments, em);
 
     *out = (struct salvage){.commit = start.index};
     if (rc == 0 || rc == -ENOENT) {

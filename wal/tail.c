@@ -200,7 +200,7 @@ static int add_segment(struct wal *w, const struct buf *head)
     struct segment_name last = w->segments.items[w->segments.len - 1];
     struct segment_name name = {last.seq + 1, w->last_index + 1};
     uint64_t most = w->tail_size - min_u64(w->tail_size, w->step_bytes);
-    struct vfs_file *file = NULL;
+    struct vfs_file *file = nullptr;
     int rc = trim_tail(
         w, min_u64(most, tail_next_step(w, w->tail_offset + w->step_bytes)));
 
@@ -220,7 +220,7 @@ static int add_segment(struct wal *w, const struct buf *head)
     vfs_close(w->tail); /* ignore errors: the content was synced */
     w->tail = file;
     xfree(w->tail_path);
-    w->tail_path = NULL;
+    w->tail_path = nullptr;
     w->tail_offset = head->len;
     w->tail_size = max_u64(w->step_bytes, head->len);
     w->tail_written = head->len;

@@ -52,7 +52,7 @@ int base_load(struct vfs_file *file, const char *path,
     rc = backup_file_open(view, path, &b, em);
     if (rc == 0) {
         b.meter = meter;
-        rc = backup_file_load(&b, store, &at, NULL, em);
+        rc = backup_file_load(&b, store, &at, nullptr, em);
     }
     (void)vfs_close(view);
     return rc;

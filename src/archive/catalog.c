@@ -123,7 +123,7 @@ int catalog_error(const struct catalog *c, struct errmsg *em)
 
 void catalog_note_problem(struct catalog_file *file, const char *text)
 {
-    if (file->problem == NULL) {
+    if (file->problem == nullptr) {
         file->problem = xstrdup(text);
     }
 }
@@ -296,7 +296,7 @@ static void note_forbidden(struct catalog *c, const struct depot_entry *e,
 
     buf_printf(&c->notes, "%s cannot be read: %s\n", path,
                err_str((int)e->size));
-    if (c->unread == NULL && archive_count_folders(e->name) == 0 &&
+    if (c->unread == nullptr && archive_count_folders(e->name) == 0 &&
         (archive_is_below(e->name, named) ||
          archive_is_below(named, e->name))) {
         c->unread = xstrdup(path);
@@ -369,7 +369,7 @@ static void link_folders(struct catalog *c)
 /* If the user gave a key, warn about any files that are not encrypted. */
 static void note_plain(struct catalog *c)
 {
-    const char *example = NULL;
+    const char *example = nullptr;
     size_t n = 0;
 
     for (size_t i = 0; i < c->n_folders; i++) {
@@ -378,7 +378,7 @@ static void note_plain(struct catalog *c)
             n += c->folders[i].n_files;
         }
     }
-    if (example != NULL) {
+    if (example != nullptr) {
         buf_printf(&c->notes,
                    "%zu of %zu files are not encrypted by a member, so "
                    "the key does not protect them, for example those in "
@@ -429,7 +429,7 @@ static size_t bucket_url_len(const char *path)
 {
     const char *mark = strstr(path, "://");
 
-    if (mark == NULL) {
+    if (mark == nullptr) {
         return 0;
     }
     const char *bucket = mark + strlen("://");
@@ -462,7 +462,7 @@ static size_t find_name_in(const char *path)
         end = at - (at > 0);
     }
     if (is_file) {
-        return archive_folder_len(path) + (strchr(path, '/') != NULL);
+        return archive_folder_len(path) + (strchr(path, '/') != nullptr);
     }
     return strlen(path);
 }
@@ -508,7 +508,7 @@ void catalog_release(struct catalog *c)
     for (size_t i = 0; i < c->n_files; i++) {
         xfree(c->files[i].problem);
     }
-    depot_close(c->owns_depot ? c->depot : NULL);
+    depot_close(c->owns_depot ? c->depot : nullptr);
     depot_listing_release(&c->listing);
     archive_files_release(&c->unpacked);
     archive_files_release(&c->hidden);

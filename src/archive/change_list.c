@@ -150,7 +150,7 @@ static bool is_early_base(const struct run *run)
             return false;
         }
     }
-    return run->previous != NULL && run->next == NULL;
+    return run->previous != nullptr && run->next == nullptr;
 }
 
 /* Changes are missing between the last leg and the one that begins. */
@@ -196,10 +196,10 @@ static bool begins_in_time(const struct walk *w)
     if (w->since.second == 0) {
         return r->point.revision <= w->since.revision;
     }
-    if (r->base != NULL && base_is_before(&r->base->f, &w->since)) {
+    if (r->base != nullptr && base_is_before(&r->base->f, &w->since)) {
         return true;
     }
-    return r->run->origin != NULL && !run_follows_gap(r->run) &&
+    return r->run->origin != nullptr && !run_follows_gap(r->run) &&
            r->run->began < w->since.second;
 }
 
@@ -295,8 +295,8 @@ static int cross_boundary(const struct change_list *list, struct errmsg *em)
         note_gap(list, w->replay.point.revision);
         break;
     case WALK_RESTORE:
-        ASSERT(w->left != NULL);
-        ASSERT(w->replay.run->origin != NULL);
+        ASSERT(w->left != nullptr);
+        ASSERT(w->replay.run->origin != nullptr);
         note_restore(list);
         if (list->r->q->refuses_lost && is_since_lost(list)) {
             return reading_refuse_lost(list->r, w->replay.run, em);

@@ -60,7 +60,7 @@ static bool has_more_named(const struct run *a, const struct run *b)
     for (size_t i = a->files.n; i-- > 0;) {
         const struct run_file *file = &a->files.items[i];
 
-        if (is_named(file) && (b == NULL || !has_file(b, file))) {
+        if (is_named(file) && (b == nullptr || !has_file(b, file))) {
             return true;
         }
     }
@@ -72,7 +72,7 @@ static bool has_more_named(const struct run *a, const struct run *b)
  * the same files from the path and more. */
 static bool is_on_path(const struct runs *all, const struct run *run)
 {
-    if (!has_more_named(run, NULL)) {
+    if (!has_more_named(run, nullptr)) {
         return false;
     }
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
@@ -97,13 +97,13 @@ static char *cluster_path(const struct runs *all, const struct run *run)
         is_alone &= c->folders[i].cluster_index == run->cluster_index ||
                     !archive_is_below(c->folders[i].name, name);
     }
-    return is_alone ? catalog_path(c, name) : NULL;
+    return is_alone ? catalog_path(c, name) : nullptr;
 }
 
 char *run_path(const struct runs *all, const struct run *run)
 {
     const struct catalog_file *plain = run_plain_end(all, run);
-    const struct catalog_file *last = plain != NULL ? plain : run->last;
+    const struct catalog_file *last = plain != nullptr ? plain : run->last;
     const struct catalog_folder *folder = last->folder;
     size_t n_runs = 0;
     size_t n_files = 0;
@@ -111,9 +111,10 @@ char *run_path(const struct runs *all, const struct run *run)
     for (size_t i = 0; i < all->n; i++) {
         n_runs += all->items[i].cluster_index == run->cluster_index;
     }
-    char *path = n_runs == 1 && plain == NULL ? cluster_path(all, run) : NULL;
+    char *path =
+        n_runs == 1 && plain == nullptr ? cluster_path(all, run) : nullptr;
 
-    if (path != NULL) {
+    if (path != nullptr) {
         return path;
     }
     for (size_t i = 0; i < run->files.n; i++) {
@@ -126,7 +127,7 @@ char *run_path(const struct runs *all, const struct run *run)
     bool is_in_cluster = archive_is_cluster((struct bytes){
         (const uint8_t *)folder->name, archive_folder_len(folder->name)});
     bool is_folder_enough =
-        n_files == folder->n_files && (plain == NULL || is_in_cluster);
+        n_files == folder->n_files && (plain == nullptr || is_in_cluster);
 
     return catalog_path(all->catalog,
                         is_folder_enough ? folder->name : last->f.name);
@@ -138,13 +139,13 @@ char *run_history_path(const struct runs *all, const struct run *run)
 
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
         n_histories +=
-            r->cluster_index == run->cluster_index && r->next == NULL;
+            r->cluster_index == run->cluster_index && r->next == nullptr;
     }
     bool is_cluster_enough =
-        n_histories == 1 && run_plain_end(all, run) == NULL;
-    char *path = is_cluster_enough ? cluster_path(all, run) : NULL;
+        n_histories == 1 && run_plain_end(all, run) == nullptr;
+    char *path = is_cluster_enough ? cluster_path(all, run) : nullptr;
 
-    return path != NULL ? path : run_path(all, run);
+    return path != nullptr ? path : run_path(all, run);
 }
 
 /* --- folders with gaps ---
@@ -171,12 +172,12 @@ static bool ends_later(const struct run_file *a, const struct run_file *b)
 /* Return the run's last file in the named folder, or NULL if it has none. */
 static const struct run_file *last_named(const struct run *run)
 {
-    const struct run_file *last = NULL;
+    const struct run_file *last = nullptr;
 
     for (size_t i = 0; i < run->files.n; i++) {
         const struct run_file *file = &run->files.items[i];
 
-        if (is_named(file) && (last == NULL || ends_later(file, last))) {
+        if (is_named(file) && (last == nullptr || ends_later(file, last))) {
             last = file;
         }
     }
@@ -195,7 +196,7 @@ static bool turns_off(const struct runs *all, const struct run *run)
     for (size_t i = 0; i < all->n; i++) {
         const struct run_file *last = last_named(&all->items[i]);
 
-        if (last != NULL && ends_later(last, own)) {
+        if (last != nullptr && ends_later(last, own)) {
             return true;
         }
     }
@@ -216,10 +217,10 @@ static bool may_be_of_members(const struct choice *c, const struct run *run)
         for (size_t i = 0; run_same_cluster(r, run) && i < r->files.n; i++) {
             const char *urls = r->files.items[i].source->folder->head.urls;
 
-            if (urls != NULL && c->q->is_member(c->q->members, urls)) {
+            if (urls != nullptr && c->q->is_member(c->q->members, urls)) {
                 return true;
             }
-            has_urls |= urls != NULL;
+            has_urls |= urls != nullptr;
         }
     }
     return !has_urls;
@@ -252,7 +253,7 @@ static void select_own(struct choice *c)
         if (has_own_id(c, run) && run_has_point(c->all, run, own)) {
             c->has_own_point = true;
             run_set_release(&c->selected);
-            for (; run != NULL; run = run->previous) {
+            for (; run != nullptr; run = run->previous) {
                 run_set_add(&c->selected, run);
             }
             return;
@@ -266,7 +267,7 @@ static void select_own(struct choice *c)
  * a run still counts when we ask which runs cover the moment. */
 static bool has_strangers(const struct choice *c)
 {
-    const struct run *known = NULL;
+    const struct run *known = nullptr;
 
     for (size_t i = 0; i < c->selected.n; i++) {
         const struct run *run = c->selected.items[i];
@@ -274,7 +275,7 @@ static bool has_strangers(const struct choice *c)
         if (run->last->folder->is_locked) {
             continue;
         }
-        if (known != NULL && !run_same_family(c->all, known, run)) {
+        if (known != nullptr && !run_same_family(c->all, known, run)) {
             return true;
         }
         known = run;
@@ -312,7 +313,7 @@ bool choice_is_claimed(const struct choice *c, const struct run *run)
 static bool is_before_restore(const struct run *run,
                               const struct archive_moment *at)
 {
-    if (run->origin == NULL ||
+    if (run->origin == nullptr ||
         strcmp(run->origin->cluster, run->cluster) == 0) {
         return false;
     }
@@ -352,10 +353,10 @@ const struct run *choice_latest(const struct choice *c)
 {
     const struct run *latest = runs_latest(c->all, &c->claims);
 
-    for (size_t i = 0; latest != NULL && i < c->claims.n; i++) {
+    for (size_t i = 0; latest != nullptr && i < c->claims.n; i++) {
         if (latest->may_be_trial &&
             !run_same_cluster(latest, c->claims.items[i])) {
-            return NULL;
+            return nullptr;
         }
     }
     return latest;
@@ -377,14 +378,14 @@ void choice_init(struct choice *c, const struct runs *all,
             run_set_add(&c->selected, run);
         }
     }
-    if (q->is_member != NULL) {
+    if (q->is_member != nullptr) {
         keep(c, &c->selected, may_be_of_members);
     }
-    if (q->own.cluster != NULL) {
+    if (q->own.cluster != nullptr) {
         select_own(c);
     }
-    c->may_be_unread = all->catalog->unread != NULL &&
-                       (q->own.cluster == NULL || c->selected.n == 0);
+    c->may_be_unread = all->catalog->unread != nullptr &&
+                       (q->own.cluster == nullptr || c->selected.n == 0);
     c->has_strangers = has_strangers(c);
     find_claims(c, &c->selected);
 }

@@ -23,8 +23,9 @@ struct encryption {
 
 static const struct age_keys *keys_of(struct depot *d)
 {
-    return d->inner == NULL ? NULL
-                            : container_of(d, struct encryption, depot)->keys;
+    return d->inner == nullptr
+               ? nullptr
+               : container_of(d, struct encryption, depot)->keys;
 }
 
 /* Mask or unmask the checksums in `name`, and return it as a full path that the
@@ -53,7 +54,7 @@ bool encryption_is_bypassed(struct depot *d, const char *name)
 {
     AUTO_FREE char *path = xasprintf("%s/%s", d->location, name);
 
-    return keys_of(d) != NULL && !keyed_is_encrypted(path);
+    return keys_of(d) != nullptr && !keyed_is_encrypted(path);
 }
 
 int encryption_refuse_folder(struct depot *d, const char *name,
@@ -76,9 +77,9 @@ struct upload {
 static int append_upload(struct depot_upload *outer, struct bytes piece)
 {
     struct upload *u = container_of(outer, struct upload, outer);
-    int rc = u->age != NULL ? age_writer_put(u->age, piece)
-                            : vfs_pwrite(&u->inner->file, piece.data, piece.len,
-                                         u->inner->size);
+    int rc = u->age != nullptr ? age_writer_put(u->age, piece)
+                               : vfs_pwrite(&u->inner->file, piece.data,
+                                            piece.len, u->inner->size);
 
     outer->why = u->inner->why;
     return rc;
@@ -91,7 +92,7 @@ static struct depot_upload *create_upload(struct depot *d, const char *name)
     AUTO_FREE char *path = other_path(d, name);
 
     u->inner = depot_create(d->inner, name_in(d, path));
-    if (keys != NULL) {
+    if (keys != nullptr) {
         struct file_label label = keyed_label(&keys->items[0], path);
 
         ASSERT(keyed_find_key(keys, path) == &keys->items[0]);
@@ -107,11 +108,11 @@ static int commit_upload(struct depot_upload *outer)
     struct upload *u = container_of(outer, struct upload, outer);
     struct depot_upload *inner = u->inner;
 
-    ASSERT(inner != NULL);
-    if (u->age != NULL) {
+    ASSERT(inner != nullptr);
+    if (u->age != nullptr) {
         inner->rc = age_writer_end(u->age);
     }
-    u->inner = NULL;
+    u->inner = nullptr;
     return depot_finish(inner, &outer->why);
 }
 
@@ -119,7 +120,7 @@ static void release_upload(struct depot_upload *outer)
 {
     AUTO_FREE struct upload *u = container_of(outer, struct upload, outer);
 
-    if (u->inner != NULL) {
+    if (u->inner != nullptr) {
         depot_abandon(u->inner);
     }
     age_writer_free(u->age);
@@ -201,7 +202,7 @@ static int open_in_encrypted_folder(struct download *f, const char *path,
     const struct age_key *key = keyed_find_key(keys_of(f->depot), path);
     struct file_label label;
 
-    if (key == NULL) {
+    if (key == nullptr) {
         return age_keys_refuse(keys_of(f->depot), path, em);
     }
     int rc = decrypt(f, path, &label, em);
@@ -255,7 +256,7 @@ static int open_stored(struct download *f, const char *path, struct errmsg *em)
     int rc = depot_read(f->depot->inner, name, &f->content, em);
 
     if (rc < 0) {
-        f->content = NULL;
+        f->content = nullptr;
         return rc;
     }
     f->stored = f->content;
@@ -347,7 +348,7 @@ static int make_ordinary(struct depot *d, struct depot_entry *e,
                          "%s cannot be read under this name: remove .age from "
                          "all such names, and use --archive-key",
                          path);
-    } else if (keyed_find_key(keys_of(d), path) != NULL) {
+    } else if (keyed_find_key(keys_of(d), path) != nullptr) {
         ASSERT(strlen(name_in(d, path)) == strlen(e->name));
         memcpy(e->name, name_in(d, path), strlen(e->name));
         if (e->size > 0) {
@@ -356,7 +357,7 @@ static int make_ordinary(struct depot *d, struct depot_entry *e,
     } else if (keyed_is_encrypted(path) &&
                (text_ends_in(path, "/") || parse_own(e->name, &f))) {
         e->size = ERR_ARCHIVE_KEY;
-        if (keys_of(d) == NULL) {
+        if (keys_of(d) == nullptr) {
             rc = encryption_refuse_folder(d, e->name, em);
         }
     }

@@ -64,17 +64,17 @@ static uint64_t period_of(const struct ageing *a, const struct catalog_file *f)
 
 static bool is_before_end(struct section s, size_t i)
 {
-    return s.end == NULL || s.is_before_end[i];
+    return s.end == nullptr || s.is_before_end[i];
 }
 
 /* Return whether file `i` belongs to the section. If a base was taken in the
  * middle of a file, that file belongs to the sections on both sides. */
 static bool is_in_section(struct section s, size_t i)
 {
-    if (s.is_before_start != NULL && s.is_before_start[i]) {
+    if (s.is_before_start != nullptr && s.is_before_start[i]) {
         return false;
     }
-    if (s.end == NULL) {
+    if (s.end == nullptr) {
         return true;
     }
     return s.is_before_end[i] ||
@@ -220,7 +220,7 @@ static int64_t end_of(const struct run *run)
 
 static void judge_run(const struct ageing *a, const struct run *run)
 {
-    AUTO_FREE bool *is_before_start = NULL;
+    AUTO_FREE bool *is_before_start = nullptr;
 
     for (size_t i = 0; i < run->files.n; i++) {
         const struct run_file *base = &run->files.items[i];
@@ -237,7 +237,8 @@ static void judge_run(const struct ageing *a, const struct run *run)
             continue;
         }
         pass_verdict(a, s, goes ? VERDICT_GOES : VERDICT_STAYS);
-        for (size_t k = 0; is_before_start != NULL && k < run->files.n; k++) {
+        for (size_t k = 0; is_before_start != nullptr && k < run->files.n;
+             k++) {
             is_before[k] |= is_before_start[k];
         }
         xfree(is_before_start);
@@ -331,7 +332,7 @@ static void keep_links(const struct ageing *a, bool has_leftover)
     const struct runs *all = a->all;
 
     for (const struct run *run = all->items; run < all->items + all->n; run++) {
-        if (run->next != NULL || run_same_cluster(run, a->own)) {
+        if (run->next != nullptr || run_same_cluster(run, a->own)) {
             continue;
         }
         if (is_link(a, run, has_leftover)) {
@@ -346,13 +347,13 @@ static void keep_links(const struct ageing *a, bool has_leftover)
  * Returns NULL if there is none. */
 static const struct catalog_file *last_changes(const struct catalog_folder *in)
 {
-    const struct catalog_file *last = NULL;
+    const struct catalog_file *last = nullptr;
 
     for (size_t i = 0; i < in->n_files; i++) {
         const struct archive_file *f = &in->files[i].f;
 
         if (!f->is_base &&
-            (last == NULL || f->to.revision > last->f.to.revision ||
+            (last == nullptr || f->to.revision > last->f.to.revision ||
              (f->to.revision == last->f.to.revision &&
               f->until >= last->f.until))) {
             last = &in->files[i];
@@ -378,7 +379,7 @@ static void keep_head(const struct ageing *a, const struct catalog_folder *in)
         }
         needs_head |= verdicts[i] == VERDICT_STAYS;
     }
-    if (needs_head && last != NULL && !in->is_old) {
+    if (needs_head && last != nullptr && !in->is_old) {
         keep_file(a, last);
     }
 }
@@ -457,7 +458,7 @@ static const struct run *find_own(const struct runs *all)
     struct choice choice;
 
     if (c->rc < 0 || c->is_unsure || c->has_missed) {
-        return NULL;
+        return nullptr;
     }
     choice_init(&choice, all, &last);
     const struct run *own = runs_latest(all, &choice.selected);
@@ -505,7 +506,7 @@ int archive_expired_files(struct depot *d, const char *folder, uint64_t keep_s,
             rc = catalog_error(&catalog, em);
         }
     }
-    if (a.own != NULL) {
+    if (a.own != nullptr) {
         a.verdicts = xcalloc(catalog.n_files, sizeof(*a.verdicts));
         judge_all(&a);
         list_expired_files(&a, VERDICT_GOES, &out->own);

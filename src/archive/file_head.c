@@ -18,7 +18,7 @@
 
 static void head_put_text(struct buf *b, const char *name, const char *v)
 {
-    if (v != NULL && v[0] != '\0') {
+    if (v != nullptr && v[0] != '\0') {
         buf_printf(b, ",\"%s\":", name);
         (void)json_put_text(b, v);
     }
@@ -38,7 +38,7 @@ static void head_put_correction(struct buf *b, const struct time_correction *t)
     time_text_print(t->after, time);
     buf_printf(b, "{\"after\":\"%s\"", time);
     time_text_print(t->until, time);
-    head_put_text(b, "until", t->until == UINT32_MAX ? NULL : time);
+    head_put_text(b, "until", t->until == UINT32_MAX ? nullptr : time);
     if (t->revision != CORRECTION_OPEN) {
         buf_printf(b, ",\"revision\":%" PRIu64, t->revision);
     }
@@ -49,7 +49,7 @@ static void head_put_correction(struct buf *b, const struct time_correction *t)
 
 void file_head_print(struct buf *b, const struct file_head *h)
 {
-    struct bytes urls = text_bytes(h->urls == NULL ? "" : h->urls);
+    struct bytes urls = text_bytes(h->urls == nullptr ? "" : h->urls);
     struct bytes url;
 
     buf_printf(b, HEAD_START "%d", FORMAT);
@@ -139,7 +139,7 @@ static int head_url(struct json_reader *r, void *ctx)
     char **urls = ctx;
     char *before = *urls;
 
-    if (before == NULL) {
+    if (before == nullptr) {
         return head_text(r, urls);
     }
     int rc = json_take_string(r);
@@ -189,7 +189,7 @@ static int correction_member(struct json_reader *r, void *ctx)
     if (text_is(name, "revision")) {
         return head_number(r, CORRECTION_OPEN, &t->revision);
     }
-    return json_skip_value(r, NULL);
+    return json_skip_value(r, nullptr);
 }
 
 static int head_correction(struct json_reader *r, void *ctx)
@@ -219,7 +219,7 @@ static int parent_member(struct json_reader *r, void *ctx)
     if (text_is(name, "revision")) {
         return head_number(r, ARCHIVE_REVISION_MAX, &p->point.revision);
     }
-    return json_skip_value(r, NULL);
+    return json_skip_value(r, nullptr);
 }
 
 static int head_member(struct json_reader *r, void *ctx)
@@ -258,7 +258,7 @@ static int head_member(struct json_reader *r, void *ctx)
     if (text_is(name, "corrections")) {
         return json_take_items(r, "[]", head_correction, &h->corrections);
     }
-    return json_skip_value(r, NULL);
+    return json_skip_value(r, nullptr);
 }
 
 static int head_object(struct json_reader *r, void *ctx)

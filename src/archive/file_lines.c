@@ -29,7 +29,7 @@ void file_lines_open(struct file_lines *l, struct depot *d,
     buf_init(&l->memory.text, PART_MAX);
     l->rc = depot_read(d, f->name, &l->file, &l->why);
     if (l->rc < 0) {
-        l->file = NULL;
+        l->file = nullptr;
     } else {
         gzip_reader_init(&l->gzip, l->file);
     }
@@ -37,10 +37,10 @@ void file_lines_open(struct file_lines *l, struct depot *d,
 
 void file_lines_close(struct file_lines *l)
 {
-    if (l->file != NULL) {
+    if (l->file != nullptr) {
         gzip_reader_release(&l->gzip);
         (void)vfs_close(l->file);
-        l->file = NULL;
+        l->file = nullptr;
     }
     buf_release(&l->part);
     line_memory_release(&l->memory);
@@ -199,7 +199,7 @@ static void read_last_lines(struct file_lines *l, uint64_t offset,
     struct bytes text;
     struct line line;
 
-    ASSERT(l->file != NULL);
+    ASSERT(l->file != nullptr);
     gzip_reader_release(&l->gzip);
     gzip_reader_init(&l->gzip, l->file);
     l->gzip.at = offset;
@@ -235,7 +235,7 @@ int file_lines_measure(struct depot *d, struct archive_file *f,
     }
     /* Start near the end of the file, and go back in growing steps until we
      * find a line with a timestamp. */
-    for (uint64_t back = 1; l.file != NULL && f->until == 0 && offset > 0 &&
+    for (uint64_t back = 1; l.file != nullptr && f->until == 0 && offset > 0 &&
                             !file_lines_is_unread(l.rc);
          back *= 16) {
         offset = find_stream(l.file, offset - min_u64(offset, back - 1));

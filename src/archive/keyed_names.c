@@ -36,7 +36,7 @@ static void sign(const struct age_key *key, const char *purpose,
     struct bytes folder = {(const uint8_t *)path, archive_folder_len(path)};
     const char *slash = (const char *)text_find_last(folder, '/');
     AUTO_FREE char *text = xasprintf("raftexample %s %s", purpose,
-                                     slash == NULL ? path : slash + 1);
+                                     slash == nullptr ? path : slash + 1);
 
     age_hmac((struct bytes){key->secret, AGE_KEY_BYTES}, text_bytes(text), out);
 }
@@ -45,7 +45,7 @@ static void sign(const struct age_key *key, const char *purpose,
 
 char *keyed_folder_name(char *folder, const struct age_keys *keys)
 {
-    if (keys == NULL) {
+    if (keys == nullptr) {
         return folder;
     }
     char *name =
@@ -81,15 +81,15 @@ const struct age_key *keyed_find_key(const struct age_keys *keys,
 {
     uint64_t id;
 
-    if (keys == NULL || !get_id(path, &id)) {
-        return NULL;
+    if (keys == nullptr || !get_id(path, &id)) {
+        return nullptr;
     }
     for (size_t i = 0; i < keys->n; i++) {
         if (keys->items[i].id == id) {
             return &keys->items[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* --- files --- */
@@ -100,7 +100,7 @@ char *keyed_other_path(const struct age_keys *keys, const char *path)
     struct archive_file f;
     uint8_t mask[AGE_KEY_BYTES];
 
-    if (key == NULL || !archive_file_parse(path, &f) || f.is_old) {
+    if (key == nullptr || !archive_file_parse(path, &f) || f.is_old) {
         return xstrdup(path);
     }
     /* We derive the mask from the name with both checksums set to 0. That name

@@ -12,7 +12,8 @@
 static uint64_t restored_from(const struct runs *all, const struct run *run,
                               const struct run *claim)
 {
-    for (; run != NULL && run->origin != NULL; run = run_parent(all, run)) {
+    for (; run != nullptr && run->origin != nullptr;
+         run = run_parent(all, run)) {
         if (strcmp(run->origin->cluster, claim->cluster) == 0) {
             return run->origin->point.revision;
         }
@@ -64,7 +65,7 @@ static int add_end(const struct choice *c, const struct run *end,
     AUTO(archive_state_release) struct archive_state state = {};
 
     last.at = (struct archive_moment){};
-    for (const struct run *run = end; run != NULL; run = run->previous) {
+    for (const struct run *run = end; run != nullptr; run = run->previous) {
         run_set_add(&history, run);
     }
     int rc = archive_read_history(&last, c->all, &history, &state, em);
@@ -89,7 +90,8 @@ static int read_ends(struct catalog *catalog, const struct archive_query *q,
     choice_init(&choice, &all, q);
     for (size_t i = 0; rc == 0 && i < all.n; i++) {
         const struct run *run = &all.items[i];
-        uint64_t parted_at = run->next == NULL ? find_parting(&choice, run) : 0;
+        uint64_t parted_at =
+            run->next == nullptr ? find_parting(&choice, run) : 0;
 
         if (parted_at != 0) {
             rc = check_hidden(catalog, run, em);

@@ -87,23 +87,23 @@ static const char *own_name(const struct catalog_folder *folder)
 {
     const char *slash = strrchr(folder->name, '/');
 
-    return slash == NULL ? folder->name : slash + 1;
+    return slash == nullptr ? folder->name : slash + 1;
 }
 
 bool legacy_has_folder(const struct run *run, const char *name)
 {
-    for (size_t i = 0; name != NULL && i < run->files.n; i++) {
+    for (size_t i = 0; name != nullptr && i < run->files.n; i++) {
         if (strcmp(own_name(run->files.items[i].source->folder), name) == 0) {
             return true;
         }
     }
-    return name == NULL;
+    return name == nullptr;
 }
 
 bool legacy_may_follow(const struct run *earlier, const struct run *run)
 {
-    bool is_fork =
-        run->origin != NULL && strcmp(run->origin->cluster, run->cluster) == 0;
+    bool is_fork = run->origin != nullptr &&
+                   strcmp(run->origin->cluster, run->cluster) == 0;
 
     return !is_fork || earlier->last->folder == run->last->folder ||
            legacy_has_folder(earlier, run->origin->folder);
@@ -177,7 +177,7 @@ static const struct run_file *file_with(const struct run *run,
             return &run->files.items[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Return whether the new-format `run` and the old-format run `old` are parts of
@@ -195,7 +195,7 @@ static bool meets(struct catalog *c, const struct run *run,
     const struct run_file *a = file_with(old, end);
     const struct run_file *b = file_with(run, end);
 
-    if (a == NULL || b == NULL) {
+    if (a == nullptr || b == nullptr) {
         bool was_set_back =
             end < old->tip.revision &&
             run->last->f.until > old->last->f.until + RUN_OVERLAP_S;
@@ -274,7 +274,7 @@ static struct run take_run(const struct run_files *files, size_t *next,
     for (; *next < files->n; ++*next) {
         const struct run_file *file = &files->items[*next];
 
-        if (folder != NULL && file->source->folder != folder) {
+        if (folder != nullptr && file->source->folder != folder) {
             continue;
         }
         if (run.files.n == 0) {
@@ -301,9 +301,9 @@ void legacy_add_runs(struct runs *all, size_t first, struct run_files *files)
     run_files_sort(files);
     for (size_t i = 0; i < files->n; i++) {
         is_split |=
-            strchr(own_name(files->items[i].source->folder), '-') != NULL;
+            strchr(own_name(files->items[i].source->folder), '-') != nullptr;
     }
-    while (!is_split && (run = take_run(files, &next, NULL)).files.n > 0) {
+    while (!is_split && (run = take_run(files, &next, nullptr)).files.n > 0) {
         connect_forms(all, first, run);
     }
     for (size_t i = 0; is_split && i < c->n_folders; i++) {

@@ -141,7 +141,7 @@ size_t archive_folder_len(const char *name)
 {
     const char *slash = strrchr(name, '/');
 
-    return slash == NULL ? 0 : (size_t)(slash - name);
+    return slash == nullptr ? 0 : (size_t)(slash - name);
 }
 
 size_t archive_count_folders(const char *name)
@@ -165,7 +165,7 @@ bool archive_is_below(const char *name, const char *top)
 bool archive_file_parse(const char *name, struct archive_file *out)
 {
     const char *slash = strrchr(name, '/');
-    struct bytes in = text_bytes(slash == NULL ? name : slash + 1);
+    struct bytes in = text_bytes(slash == nullptr ? name : slash + 1);
     struct bytes kind = text_cut(&in, '-');
 
     *out =
@@ -183,7 +183,7 @@ bool archive_is_cluster(struct bytes name)
     size_t n = 0;
 
     while (n < name.len && name.data[n] != '\0' &&
-           strchr("0123456789abcdef", name.data[n]) != NULL) {
+           strchr("0123456789abcdef", name.data[n]) != nullptr) {
         n++;
     }
     return n == name.len && n == CLUSTER_ID_TEXT_SIZE - 1;

@@ -11,7 +11,7 @@
  * the query is not tied to a running cluster. */
 static bool may_mean_other_cluster(const struct reading *r)
 {
-    return r->all->catalog->is_whole && r->q->own.cluster == NULL;
+    return r->all->catalog->is_whole && r->q->own.cluster == nullptr;
 }
 
 /* Return whether `run` is only a trial restore, judging by the unreadable file
@@ -22,7 +22,7 @@ static bool shows_trial(const struct reading *r, const struct archive_file *f,
 {
     const struct head_parent *origin = run->origin;
 
-    return origin != NULL && archive_is_below(f->name, origin->cluster) &&
+    return origin != nullptr && archive_is_below(f->name, origin->cluster) &&
            f->to.revision > origin->point.revision &&
            run_is_unwritten(r->all, run);
 }
@@ -75,7 +75,7 @@ int reading_check_run(const struct reading *r, const struct run *run,
     }
     const struct catalog_file *plain = run_plain_end(r->all, run);
 
-    if (plain != NULL && !(plain->is_named && c->is_path_specific)) {
+    if (plain != nullptr && !(plain->is_named && c->is_path_specific)) {
         return reading_refuse_plain(r, run, plain, em);
     }
     return 0;

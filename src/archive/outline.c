@@ -63,7 +63,7 @@ static void end_block(struct outline *o)
 static bool may_merge(const struct outline *o, const struct archive_file *f,
                       int64_t size)
 {
-    bool is_exempt = o->exempt.folder != NULL &&
+    bool is_exempt = o->exempt.folder != nullptr &&
                      f->number >= o->exempt.number &&
                      archive_is_below(f->name, o->exempt.folder);
     bool is_sound = size > 0 && size < INT64_MAX / BLOCK_FILES;
@@ -90,11 +90,11 @@ static bool continues_series(const struct outline *o,
  * keep whichever of the two is newer, and return true. */
 static bool absorb_keyless(struct depot_listing *l, const char *name)
 {
-    struct depot_entry *last = l->n == 0 ? NULL : &l->items[l->n - 1];
+    struct depot_entry *last = l->n == 0 ? nullptr : &l->items[l->n - 1];
     struct archive_file kept;
     struct archive_file f;
 
-    if (last == NULL ||
+    if (last == nullptr ||
         strncmp(last->name, name, archive_folder_len(name) + 1) != 0 ||
         !archive_file_parse(last->name, &kept) ||
         !archive_file_parse(name, &f)) {

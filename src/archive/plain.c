@@ -27,13 +27,13 @@ static bool goes_further(const struct run_file *file,
  * named. */
 static const struct run_file *last_plain_file(const struct run *run)
 {
-    const struct run_file *last = NULL;
+    const struct run_file *last = nullptr;
 
     for (size_t i = 0; i < run->files.n; i++) {
         const struct run_file *file = &run->files.items[i];
 
         if (file->source->folder->is_plain &&
-            (last == NULL || goes_further(file, last))) {
+            (last == nullptr || goes_further(file, last))) {
             last = file;
         }
     }
@@ -60,8 +60,8 @@ const struct catalog_file *run_plain_end(const struct runs *all,
 {
     const struct run_file *plain = last_plain_file(run);
 
-    if (plain == NULL) {
-        return NULL;
+    if (plain == nullptr) {
+        return nullptr;
     }
     for (size_t i = run->files.n; i-- > 0;) {
         const struct run_file *file = &run->files.items[i];
@@ -69,7 +69,7 @@ const struct catalog_file *run_plain_end(const struct runs *all,
                         point_equal(file->f.to, run->tip);
 
         if (is_later && is_authentic(all->catalog, file)) {
-            return NULL;
+            return nullptr;
         }
     }
     return plain->source;
@@ -79,7 +79,7 @@ bool run_has_encrypted_successor(const struct runs *all, const struct run *run)
 {
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
         if (r != run && run_precedes(all, run, r) &&
-            run_plain_end(all, r) == NULL) {
+            run_plain_end(all, r) == nullptr) {
             return true;
         }
     }

@@ -105,7 +105,7 @@ static bool apply_change(struct playback *r, const struct line *l)
     if (is_checked && !is_next(r, &c)) {
         return false;
     }
-    if (r->cb != NULL) {
+    if (r->cb != nullptr) {
         r->cb(r->arg, &c, l);
     }
     /* A key with a lease is always stored, because a needed key may share

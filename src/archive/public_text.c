@@ -9,9 +9,9 @@
  * does not point to such a number. */
 static char *skip_number(char *at)
 {
-    size_t len = at == NULL ? 0 : strspn(at, "0123456789");
+    size_t len = at == nullptr ? 0 : strspn(at, "0123456789");
 
-    return len > 0 && at[len] == '-' ? at + len + 1 : NULL;
+    return len > 0 && at[len] == '-' ? at + len + 1 : nullptr;
 }
 
 /* `at` points to "REVISION-SUM" in a file name. Replace the SUM with "*".
@@ -19,21 +19,21 @@ static char *skip_number(char *at)
 static char *hide_point(char *at)
 {
     char *sum = skip_number(at);
-    size_t len = sum == NULL ? 0 : strspn(sum, "0123456789abcdef");
+    size_t len = sum == nullptr ? 0 : strspn(sum, "0123456789abcdef");
 
     if (len == 0) {
-        return NULL;
+        return nullptr;
     }
     sum[0] = '*';
     memmove(sum + 1, sum + len, strlen(sum + len) + 1);
-    return sum[1] == '-' ? sum + 2 : NULL;
+    return sum[1] == '-' ? sum + 2 : nullptr;
 }
 
 /* Hide the checksums in every file name that begins with `start`. Such a name
  * continues with a number, and then with `n_points` pairs of REVISION-SUM. */
 static void hide_in_names(char *text, const char *start, unsigned n_points)
 {
-    for (char *name = text; (name = strstr(name, start)) != NULL; name++) {
+    for (char *name = text; (name = strstr(name, start)) != nullptr; name++) {
         char *field = skip_number(name + strlen(start));
 
         for (unsigned i = 0; i < n_points; i++) {

@@ -59,7 +59,7 @@ static void find_later(const struct reading *r)
             leave_out(r, it, it->first.revision);
         }
     }
-    if (parent != NULL) {
+    if (parent != nullptr) {
         leave_out(r, parent, run->origin->point.revision);
     }
     r->out->later.has_rest = run_history_end(run)->has_rest;
@@ -68,7 +68,7 @@ static void find_later(const struct reading *r)
 /* Report that the newest changes in the archive cannot be read. */
 static void note_damage(const struct reading *r)
 {
-    const struct run *end = r->skipped != NULL ? r->skipped : r->replay.run;
+    const struct run *end = r->skipped != nullptr ? r->skipped : r->replay.run;
     struct buf *notes = &r->out->notes;
 
     run_print_problems(r->replay.run, notes);
@@ -92,7 +92,8 @@ static bool lacks_end(const struct reading *r)
     const struct replayer *p = &r->replay;
 
     return !p->is_reached && moment_is_last(&p->at) &&
-           (r->skipped != NULL || p->run->has_rest || !replayer_is_complete(p));
+           (r->skipped != nullptr || p->run->has_rest ||
+            !replayer_is_complete(p));
 }
 
 /* Members write their files independently, and merge them while we list them.
@@ -100,7 +101,7 @@ static bool lacks_end(const struct reading *r)
  * whether that may be all that we see. */
 static bool may_be_filled(const struct reading *r)
 {
-    const struct run *run = r->skipped != NULL ? r->skipped : r->replay.run;
+    const struct run *run = r->skipped != nullptr ? r->skipped : r->replay.run;
 
     return r->all->catalog->n_damaged == 0 && !run->has_rest &&
            r->q->now != 0 && r->q->now - run->seen <= FRESH_S;
@@ -128,7 +129,7 @@ static void add_notes(const struct reading *r)
     char known[TIME_TEXT_ZONE_SIZE];
     char until[TIME_TEXT_ZONE_SIZE];
 
-    if (p->lacks_ttl && r->q->cb == NULL) {
+    if (p->lacks_ttl && r->q->cb == nullptr) {
         buf_printf(&r->out->notes,
                    "keys with a TTL of %d seconds may have had another "
                    "one, which the archive lacks\n",
@@ -170,10 +171,10 @@ static void take_state(struct reading *r)
     struct archive_state *out = r->out;
     struct replayer *p = &r->replay;
 
-    ASSERT(p->store != NULL);
-    ASSERT(out->store == NULL);
+    ASSERT(p->store != nullptr);
+    ASSERT(out->store == nullptr);
     out->store = p->store;
-    p->store = NULL;
+    p->store = nullptr;
     out->revision = p->point.revision;
     out->sum = p->point.sum;
     out->second = p->second;
@@ -181,7 +182,7 @@ static void take_state(struct reading *r)
     out->is_partial = p->playback.is_partial;
     out->folder = catalog_path(c, p->source->source->folder->name);
     out->dir = path_of_state(r);
-    out->original.name = xstrdup(p->run->name == NULL ? "" : p->run->name);
+    out->original.name = xstrdup(p->run->name == nullptr ? "" : p->run->name);
     out->original.client_urls = xstrdup(p->run->clients);
     (void)snprintf(out->cluster, sizeof(out->cluster), "%s", p->run->cluster);
     for (size_t i = 0; i < r->all->n; i++) {
@@ -268,7 +269,7 @@ static int conclude(struct reading *r, enum replay_result result,
 {
     const struct replayer *p = &r->replay;
 
-    if (result == REPLAY_DONE && r->q->cb == NULL) {
+    if (result == REPLAY_DONE && r->q->cb == nullptr) {
         int rc = reading_check_run(r, p->run, p->point.revision, p->until, em);
 
         if (rc < 0) {
@@ -300,7 +301,7 @@ static bool leads_to(const struct run *run, const struct run *later)
     if (run_same_cluster(run, later)) {
         return true;
     }
-    return later->origin != NULL &&
+    return later->origin != nullptr &&
            strcmp(later->origin->cluster, run->cluster) == 0 &&
            run->tip.revision <= later->origin->point.revision;
 }
@@ -315,17 +316,17 @@ static int read_latest(struct reading *r, struct errmsg *em)
     while (claims->n > 0) {
         const struct run *run = choice_latest(&r->choice);
 
-        if (run == NULL) {
+        if (run == nullptr) {
             return reading_refuse_choice(r, &r->choice.claims, em);
         }
-        if (r->skipped != NULL && !leads_to(run, r->replay.run)) {
+        if (r->skipped != nullptr && !leads_to(run, r->replay.run)) {
             break;
         }
         result = replay_run(r, run);
         if (result != REPLAY_NO_BASE) {
             break;
         }
-        if (r->skipped == NULL) {
+        if (r->skipped == nullptr) {
             r->skipped = run;
         }
         run_set_remove(claims, run);
@@ -337,7 +338,7 @@ static int read_changes(struct reading *r, struct errmsg *em)
 {
     const struct run *run = choice_latest(&r->choice);
 
-    if (run == NULL) {
+    if (run == nullptr) {
         return reading_refuse_choice(r, &r->choice.claims, em);
     }
     /* We must check the run before we replay it, because we cannot take back
@@ -367,7 +368,7 @@ static bool differ_in_steps(const struct reading *r)
             return false;
         }
     }
-    return r->q->at.second == 0 && runs_latest(r->all, claims) != NULL;
+    return r->q->at.second == 0 && runs_latest(r->all, claims) != nullptr;
 }
 
 /* Refuse the query if no run matches it, or if unrelated clusters do. */
@@ -380,8 +381,8 @@ static int check_selection(const struct reading *r, struct errmsg *em)
         return reading_refuse_unread(r, em);
     }
     if (c->selected.n == 0) {
-        bool is_of_others =
-            r->all->n > 0 && (q->own.cluster != NULL || q->is_member != NULL);
+        bool is_of_others = r->all->n > 0 && (q->own.cluster != nullptr ||
+                                              q->is_member != nullptr);
 
         (void)errmsg_text(em, 0, "%s %s", q->dir,
                           is_of_others
@@ -400,7 +401,7 @@ static int check_selection(const struct reading *r, struct errmsg *em)
 
 static int read_claims(struct reading *r, struct errmsg *em)
 {
-    if (r->q->cb != NULL) {
+    if (r->q->cb != nullptr) {
         return read_changes(r, em);
     }
     if (moment_is_last(&r->q->at) || differ_in_steps(r)) {
@@ -553,8 +554,9 @@ bool archive_exists(struct vfs *fs, const char *dir)
 {
     AUTO(catalog_release) struct catalog all = {};
     struct errmsg em;
-    int rc = catalog_open(fs, NULL, NULL, dir, &all, &em);
-    bool exists = rc == -EACCES || rc == ERR_ARCHIVE_KEY || all.unread != NULL;
+    int rc = catalog_open(fs, nullptr, nullptr, dir, &all, &em);
+    bool exists =
+        rc == -EACCES || rc == ERR_ARCHIVE_KEY || all.unread != nullptr;
 
     for (size_t i = 0; i < all.n_folders; i++) {
         exists |= all.folders[i].is_named;
@@ -570,7 +572,7 @@ static int plan_latest(struct reading *r, struct archive_plan *out,
     const struct run *run = choice_latest(&r->choice);
     struct archive_span span;
 
-    if (run == NULL) {
+    if (run == nullptr) {
         return reading_refuse_choice(r, &r->choice.claims, em);
     }
     int rc = reading_check_run(r, run, run->tip.revision, run->until, em);

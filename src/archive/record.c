@@ -214,7 +214,7 @@ static bool take_time(struct parsing *p, int64_t *out)
 static bool take_flag(struct json_reader *r, bool *out)
 {
     *out = json_take_word(r, "true");
-    return *out || json_skip_value(r, NULL) == 0;
+    return *out || json_skip_value(r, nullptr) == 0;
 }
 
 /* Like text_is, but for a string literal, so that the compiler can inline the
@@ -276,7 +276,7 @@ static bool take_field(struct parsing *p, struct bytes name)
     if (IS(name, "users_base64")) {
         return take_bytes(p, true, &l->users, &p->has_users);
     }
-    return json_skip_value(r, NULL) == 0;
+    return json_skip_value(r, nullptr) == 0;
 }
 
 static bool take_object(struct parsing *p)
@@ -335,11 +335,12 @@ bool line_parse(struct bytes text, struct line_memory *m, struct line *out)
 
     *out = (struct line){.kind = LINE_MARK};
     buf_reset(b);
-    json_init(&p.r, text, NULL);
+    json_init(&p.r, text, nullptr);
     p.r.text = m->unescaped;
     /* Decoding never makes a string longer, so this is room for all strings in
      * the line. */
-    bool ok = buf_reserve(b, text.len + BASE64_ROOM) != NULL && take_object(&p);
+    bool ok =
+        buf_reserve(b, text.len + BASE64_ROOM) != nullptr && take_object(&p);
 
     m->unescaped = p.r.text;
     out->kind = kind_by_fields(&p);

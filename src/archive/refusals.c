@@ -35,7 +35,7 @@ static void add_choice(const struct reading *r, char *dir,
  * (plain.c). Return the warning that the user then needs, or "". */
 static const char *plain_warning(const struct reading *r, const struct run *run)
 {
-    return run_plain_end(r->all, run) != NULL
+    return run_plain_end(r->all, run) != nullptr
                ? " (not encrypted, so it may be forged)"
                : "";
 }
@@ -47,7 +47,7 @@ static void offer_run(const struct reading *r, const struct run *run)
     AUTO_BUF text = {};
 
     run_print(r->all, run, q->zone, &text);
-    add_choice(r, run_path(r->all, run), q->cb == NULL ? q->at : q->since,
+    add_choice(r, run_path(r->all, run), q->cb == nullptr ? q->at : q->since,
                xasprintf("%s%s", buf_cstr(&text), plain_warning(r, run)));
 }
 
@@ -74,7 +74,7 @@ static bool has_moment(const struct reading *r, const struct run *run)
     if (!choice_is_claimed(&r->choice, run)) {
         return false;
     }
-    if (r->q->cb != NULL) {
+    if (r->q->cb != nullptr) {
         return true;
     }
     if (!run_span(r->all, run, &span)) {
@@ -99,10 +99,10 @@ static bool ends_before(const struct run *run, const struct archive_moment *m)
  * false if there is no state to suggest. */
 static bool offer_nearest(const struct reading *r, const struct run *run)
 {
-    const struct run *oldest = NULL;
+    const struct run *oldest = nullptr;
     uint64_t first = 0;
 
-    for (; run != NULL; run = run->previous) {
+    for (; run != nullptr; run = run->previous) {
         struct archive_span span;
 
         if (!run_span(r->all, run, &span)) {
@@ -118,10 +118,10 @@ static bool offer_nearest(const struct reading *r, const struct run *run)
         oldest = run;
         first = span.first;
     }
-    if (oldest != NULL) {
+    if (oldest != nullptr) {
         offer_state(r, oldest, "the first state", first);
     }
-    return oldest != NULL;
+    return oldest != nullptr;
 }
 
 /* Suggest how to read the requested moment from the timeline that ends with
@@ -133,7 +133,7 @@ static void offer_timeline(const struct reading *r, const struct run *end,
 {
     bool is_offered = false;
 
-    for (const struct run *run = end; run != NULL; run = run->previous) {
+    for (const struct run *run = end; run != nullptr; run = run->previous) {
         bool is_tried = has_failed && (run_set_has(&r->choice.selected, run) ||
                                        run_set_has(&r->choice.claims, run));
 
@@ -170,7 +170,7 @@ static bool have_states(const struct runs *all, const struct run_set *runs)
 int reading_refuse_choice(const struct reading *r, const struct run_set *runs,
                           struct errmsg *em)
 {
-    if (r->q->cb == NULL && !have_states(r->all, runs)) {
+    if (r->q->cb == nullptr && !have_states(r->all, runs)) {
         return reading_refuse_moment(r, em);
     }
     for (size_t i = 0; i < runs->n; i++) {
@@ -186,7 +186,7 @@ int reading_refuse_choice(const struct reading *r, const struct run_set *runs,
 int reading_refuse_unread(const struct reading *r, struct errmsg *em)
 {
     for (size_t i = 0; i < r->all->n; i++) {
-        if (r->all->items[i].next == NULL) {
+        if (r->all->items[i].next == nullptr) {
             offer_timeline(r, &r->all->items[i], false);
         }
     }
@@ -207,7 +207,7 @@ int reading_refuse_plain(const struct reading *r, const struct run *run,
     for (size_t i = 0; i < claims->n; i++) {
         const struct run *other = claims->items[i];
 
-        if (run_plain_end(r->all, other) == NULL &&
+        if (run_plain_end(r->all, other) == nullptr &&
             !run_set_has(claims, other->next)) {
             offer_timeline(r, other, false);
         }
@@ -233,7 +233,7 @@ static int refuse_moment(const struct reading *r, struct errmsg *em)
     for (size_t i = 0; selected->n > 0 && i < r->all->n; i++) {
         const struct run *run = &r->all->items[i];
 
-        if (run->next == NULL &&
+        if (run->next == nullptr &&
             (run_set_has(selected, run) ||
              run_same_family(r->all, run, selected->items[0]))) {
             offer_timeline(r, run, true);
@@ -274,7 +274,7 @@ int reading_refuse_hidden(const struct reading *r, const struct run *run,
                           uint64_t revision, const struct archive_file *newer,
                           struct errmsg *em)
 {
-    if (r->q->cb == NULL) {
+    if (r->q->cb == nullptr) {
         offer_state(r, run, "the last state that can be read", revision);
     }
     int rc = catalog_refuse_hidden(r->all->catalog, newer, em);
@@ -313,7 +313,7 @@ static int refuse_list(const struct reading *r, struct errmsg *em)
             xasprintf("the changes after revision %" PRIu64, hole->resumed));
     }
     /* An undo needs all changes up to the present, whatever its period is. */
-    if (hole->has_earlier && r->q->own.cluster == NULL) {
+    if (hole->has_earlier && r->q->own.cluster == nullptr) {
         const struct errmsg why = *em;
 
         return errmsg_text(em, rc,
@@ -330,7 +330,7 @@ int reading_refuse_damage(const struct reading *r, struct errmsg *em)
     struct buf text = {};
 
     ASSERT(r->hole.exists);
-    if (r->q->cb == NULL) {
+    if (r->q->cb == nullptr) {
         buf_printf(&text,
                    "the last state that can be read, revision %" PRIu64
                    ", %zu keys",
@@ -345,8 +345,8 @@ int reading_refuse_damage(const struct reading *r, struct errmsg *em)
         buf_release(&text);
     }
     kvstore_free(out->store);
-    out->store = NULL;
-    if (r->q->cb != NULL) {
+    out->store = nullptr;
+    if (r->q->cb != nullptr) {
         return refuse_list(r, em);
     }
     return errmsg_text(em, ERR_NOT_FOUND,

@@ -35,7 +35,7 @@ bool run_begins_empty(const struct run *run)
 bool run_follows_gap(const struct run *run)
 {
     if (run->files.items[0].f.is_old) {
-        return run->previous != NULL;
+        return run->previous != nullptr;
     }
     return !point_is_first(run->first);
 }
@@ -76,7 +76,7 @@ static const struct head_parent *origin_of(const struct catalog *c,
             return &head->parent;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static void identify(const struct runs *all, struct run *run)
@@ -88,15 +88,15 @@ static void identify(const struct runs *all, struct run *run)
         const struct file_head *head =
             &run->files.items[i].source->folder->head;
 
-        if (head->name != NULL || head->clients != NULL) {
+        if (head->name != nullptr || head->clients != nullptr) {
             run->name = head->name;
             run->clients = head->clients;
         }
-        if (run->origin == NULL && head->parent.cluster[0] != '\0') {
+        if (run->origin == nullptr && head->parent.cluster[0] != '\0') {
             run->origin = &head->parent;
         }
     }
-    if (run->origin == NULL) {
+    if (run->origin == nullptr) {
         run->origin = origin_of(all->catalog, run->cluster);
     }
 }
@@ -121,7 +121,7 @@ bool run_descends(const struct runs *all, const struct run *run,
 {
     const struct head_parent *origin = run->origin;
 
-    for (size_t i = 0; origin != NULL && i <= all->n; i++) {
+    for (size_t i = 0; origin != nullptr && i <= all->n; i++) {
         if (is_of_origin(all, ancestor, origin)) {
             return true;
         }
@@ -136,7 +136,7 @@ static const char *original_cluster(const struct runs *all,
     const struct head_parent *origin = run->origin;
     const char *id = run->cluster;
 
-    for (size_t i = 0; origin != NULL && i <= all->n; i++) {
+    for (size_t i = 0; origin != nullptr && i <= all->n; i++) {
         id = origin->cluster;
         origin = origin_of(all->catalog, id);
     }
@@ -159,7 +159,7 @@ bool run_same_family(const struct runs *all, const struct run *a,
 void run_correct(const struct run *run, bool is_old, uint64_t revision,
                  int64_t *second, int64_t *latest)
 {
-    if (run->times[is_old] != NULL) {
+    if (run->times[is_old] != nullptr) {
         corrections_apply(run->times[is_old], revision, second, latest);
     }
 }
@@ -198,7 +198,7 @@ static void choose_corrections(struct run *run)
         if ((!in->has_head && !f->is_old) || f->to.revision < *end) {
             continue;
         }
-        if (*best == NULL || f->to.revision > *end ||
+        if (*best == nullptr || f->to.revision > *end ||
             is_older_list(*best, &in->head.corrections)) {
             *best = &in->head.corrections;
             *end = f->to.revision;
@@ -217,8 +217,8 @@ static void take_later_corrections(const struct runs *all, struct run *run)
             continue;
         }
         for (size_t form = 0; form < ARRAY_LEN(r->times); form++) {
-            if (r->times[form] != NULL &&
-                (run->times[form] == NULL ||
+            if (r->times[form] != nullptr &&
+                (run->times[form] == nullptr ||
                  is_older_list(run->times[form], r->times[form]))) {
                 run->times[form] = r->times[form];
             }
@@ -288,7 +288,7 @@ static void find_times(const struct runs *all, struct run *run)
 
 int64_t run_last_second(const struct run *run, int64_t now)
 {
-    bool may_go_on = run->is_quiet && !run->has_rest && run->next == NULL;
+    bool may_go_on = run->is_quiet && !run->has_rest && run->next == nullptr;
 
     if (!may_go_on || run->until == 0) {
         return run->until;
@@ -338,7 +338,7 @@ bool run_precedes(const struct runs *all, const struct run *a,
 const struct run *runs_latest(const struct runs *all, const struct run_set *set)
 {
     if (set->n == 0) {
-        return NULL;
+        return nullptr;
     }
     const struct run *latest = set->items[0];
 
@@ -351,7 +351,7 @@ const struct run *runs_latest(const struct runs *all, const struct run_set *set)
         const struct run *run = set->items[i];
 
         if (run != latest && !run_precedes(all, run, latest)) {
-            return NULL;
+            return nullptr;
         }
     }
     return latest;
@@ -370,14 +370,14 @@ static void link_previous(struct runs *all, struct run *run)
         }
     }
     run->previous = runs_latest(all, &earlier);
-    if (run->previous != NULL) {
+    if (run->previous != nullptr) {
         all->items[run->previous - all->items].next = run;
     }
 }
 
 const struct run *run_history_end(const struct run *run)
 {
-    while (run->next != NULL) {
+    while (run->next != nullptr) {
         run = run->next;
     }
     return run;
@@ -405,7 +405,7 @@ static bool may_be_parent(const struct runs *all, const struct run *parent,
 {
     const struct head_parent *origin = run->origin;
 
-    if (origin == NULL || !begins_earlier(parent, run) ||
+    if (origin == nullptr || !begins_earlier(parent, run) ||
         !is_of_origin(all, parent, origin)) {
         return false;
     }
@@ -431,7 +431,7 @@ bool run_is_parent(const struct runs *all, const struct run *parent,
 const struct run *run_parent(const struct runs *all, const struct run *run)
 {
     AUTO(run_set_release) struct run_set may = {};
-    const struct run *parent = NULL;
+    const struct run *parent = nullptr;
 
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
         if (may_be_parent(all, r, run)) {
@@ -440,12 +440,12 @@ const struct run *run_parent(const struct runs *all, const struct run *run)
     }
     bool needs_proof = may.n > 1 && run->origin->point.sum != 0;
 
-    for (size_t i = 0; needs_proof && parent == NULL && i < may.n; i++) {
+    for (size_t i = 0; needs_proof && parent == nullptr && i < may.n; i++) {
         if (run_has_point(all, may.items[i], run->origin->point)) {
             parent = may.items[i];
         }
     }
-    if (parent == NULL) {
+    if (parent == nullptr) {
         parent = runs_latest(all, &may);
     }
     return parent;
@@ -453,7 +453,7 @@ const struct run *run_parent(const struct runs *all, const struct run *run)
 
 bool run_begins_at_origin(const struct run *run, bool with_users)
 {
-    if (run->origin == NULL || run->origin->point.revision == 0) {
+    if (run->origin == nullptr || run->origin->point.revision == 0) {
         return false;
     }
     /* In the old format, a member's second folder, such as ID-2, starts at the
@@ -473,12 +473,12 @@ static bool leaves_out_changes(const struct runs *all, const struct run *run)
 {
     const struct head_parent *origin = run->origin;
 
-    if (origin == NULL || origin->point.revision == 0 ||
+    if (origin == nullptr || origin->point.revision == 0 ||
         strcmp(origin->cluster, run->cluster) == 0) {
         return false;
     }
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
-        if (r->next == NULL && r->tip.revision >= origin->point.revision &&
+        if (r->next == nullptr && r->tip.revision >= origin->point.revision &&
             !legacy_same_point(r->tip, origin->point) &&
             is_of_origin(all, r, origin)) {
             return true;
@@ -524,7 +524,7 @@ static enum writes search_history(struct catalog *c, const struct run *run)
 {
     bool is_whole = point_is_first(run->first) || legacy_is_whole(run);
 
-    for (; run != NULL; run = run->previous) {
+    for (; run != nullptr; run = run->previous) {
         for (size_t i = run->files.n; i-- > 0;) {
             const struct run_file *file = &run->files.items[i];
             enum writes writes = search_file(c, file);
@@ -582,7 +582,8 @@ void runs_relate(struct runs *all)
         link_previous(all, run);
     }
     for (struct run *run = all->items; run < end; run++) {
-        run->may_be_trial = run->next == NULL && leaves_out_changes(all, run) &&
+        run->may_be_trial = run->next == nullptr &&
+                            leaves_out_changes(all, run) &&
                             search_history(all->catalog, run) != WRITES_FOUND;
     }
 }

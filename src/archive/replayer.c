@@ -45,7 +45,7 @@ void doubt_add(struct doubt *d, const struct line *l)
 
 static void warn(const struct replayer *r, const struct errmsg *em)
 {
-    if (r->notes != NULL && em->text[0] != '\0') {
+    if (r->notes != nullptr && em->text[0] != '\0') {
         buf_printf(r->notes, "%s\n", em->text);
     }
 }
@@ -59,7 +59,7 @@ static bool has_unproven_after(const struct run *run,
 {
     for (size_t i = 0; i < run->files.n; i++) {
         const struct run_file *file = &run->files.items[i];
-        bool is_older = base != NULL && file != base &&
+        bool is_older = base != nullptr && file != base &&
                         file->f.to.revision <= base->f.to.revision &&
                         file->f.until <= base->f.until;
 
@@ -75,13 +75,13 @@ static bool has_unproven_after(const struct run *run,
 static void begin(struct replayer *r, struct kvstore *store,
                   const struct run_file *base)
 {
-    ASSERT(store != NULL);
+    ASSERT(store != nullptr);
     if (store != r->store) {
         kvstore_free(r->store);
     }
     r->store = store;
     r->base = base;
-    if (base != NULL) {
+    if (base != nullptr) {
         r->source = base;
         r->point = base->f.to;
     } else {
@@ -135,27 +135,27 @@ static void begin_empty(struct replayer *r)
     struct kvstore *store = kvstore_new(0);
 
     kvstore_begin_revisions(store);
-    begin(r, store, NULL);
+    begin(r, store, nullptr);
 }
 
 static bool load_from_parent(struct replayer *r)
 {
-    ASSERT(r->run->origin != NULL);
+    ASSERT(r->run->origin != nullptr);
     struct point origin = r->run->origin->point;
     AUTO(replayer_release)
     struct replayer parent = {.all = r->all,
                               .run = run_parent(r->all, r->run),
                               .at.revision = origin.revision,
                               .stop = origin};
-    bool is_found = parent.run != NULL &&
+    bool is_found = parent.run != nullptr &&
                     replayer_restore(&parent) == REPLAY_DONE &&
                     (origin.sum == 0 || point_equal(parent.point, origin));
 
     if (is_found) {
         kvstore_go_on_at(parent.store, r->run->first.revision);
-        begin(r, parent.store, NULL);
+        begin(r, parent.store, nullptr);
         r->playback.has_guessed = parent.lacks_ttl;
-        parent.store = NULL;
+        parent.store = nullptr;
     }
     return is_found;
 }
@@ -166,7 +166,8 @@ bool replayer_load_first(struct replayer *r)
         begin_empty(r);
         return true;
     }
-    return run_begins_at_origin(r->run, r->cb == NULL) && load_from_parent(r);
+    return run_begins_at_origin(r->run, r->cb == nullptr) &&
+           load_from_parent(r);
 }
 
 void replayer_keep_store(struct replayer *r)
@@ -174,9 +175,9 @@ void replayer_keep_store(struct replayer *r)
     bool was_unproven = r->is_unproven;
     uint64_t first = r->playback.first;
 
-    ASSERT(r->store != NULL);
+    ASSERT(r->store != nullptr);
     kvstore_skip_to(r->store, r->run->first.revision);
-    begin(r, r->store, NULL);
+    begin(r, r->store, nullptr);
     r->is_unproven |= was_unproven;
     r->playback.first = first;
 }
@@ -264,7 +265,7 @@ bool replayer_line(struct replayer *r, uint64_t limit)
 {
     struct line *l = &r->line;
 
-    ASSERT(r->store != NULL);
+    ASSERT(r->store != nullptr);
     r->is_reached = r->stop.sum != 0 && point_equal(r->point, r->stop);
     if (r->is_reached || !chain_next(&r->chain, l)) {
         return false;
@@ -291,7 +292,7 @@ bool replayer_line(struct replayer *r, uint64_t limit)
 
 void replayer_end(struct replayer *r)
 {
-    if (r->users.len > 0 && r->cb == NULL) {
+    if (r->users.len > 0 && r->cb == nullptr) {
         legacy_load_users(r->all->catalog, r->run, r->at.second, r->store);
     }
     r->lacks_ttl = playback_end(&r->playback);
@@ -322,10 +323,10 @@ static bool has_moment(const struct replayer *r)
 
 enum replay_result replayer_result(const struct replayer *r)
 {
-    if (r->store == NULL) {
+    if (r->store == nullptr) {
         return REPLAY_NO_BASE;
     }
-    if (r->chain.is_wrong && r->cb == NULL) {
+    if (r->chain.is_wrong && r->cb == nullptr) {
         return REPLAY_WRONG;
     }
     if (!has_moment(r)) {
@@ -363,7 +364,7 @@ static bool leads_to_stop(const struct replayer *r)
  * and still be newer. We only find out when its lines never lead to r->stop. */
 static bool has_missed_stop(const struct replayer *r)
 {
-    ASSERT(r->base != NULL);
+    ASSERT(r->base != nullptr);
     return r->stop.sum != 0 && r->base->f.to.revision == r->stop.revision &&
            !leads_to_stop(r);
 }
@@ -392,5 +393,5 @@ void replayer_release(struct replayer *r)
     chain_close(&r->chain);
     buf_release(&r->users);
     kvstore_free(r->store);
-    r->store = NULL;
+    r->store = nullptr;
 }

@@ -125,7 +125,7 @@ void run_files_read_ahead(const struct run_files *files, struct depot *d)
 void runs_add(struct runs *all, struct run run)
 {
     ASSERT(run.files.n > 0);
-    ASSERT(run.last != NULL);
+    ASSERT(run.last != nullptr);
     run_files_sort(&run.files);
     all->items = xgrow(all->items, &all->cap, all->n + 1, sizeof(run));
     all->items[all->n++] = run;
@@ -282,7 +282,7 @@ static struct run_file cut_at(struct run_file file, struct point p,
  * with both ends of the file. */
 static void link_point(struct graph *g, struct run_file file, struct point p)
 {
-    ASSERT(file.source != NULL);
+    ASSERT(file.source != nullptr);
     ASSERT(joints_have(&g->loose, p));
     run_files_add(&g->edges, cut_at(file, p, 0));
     run_files_add(&g->edges,
@@ -441,7 +441,7 @@ static void visit(struct graph *g, struct run *run, struct point p,
             return;
         }
         j->is_taken = true;
-        if (edge->source != NULL) {
+        if (edge->source != nullptr) {
             run_files_add(&run->files, *edge);
         }
         if (has_lines(&edge->f)) {

@@ -28,7 +28,7 @@ static bool has_first_state(const struct runs *all, const struct run *run)
     }
     const struct run *parent = run_parent(all, run);
 
-    if (parent == NULL || !run_is_parent(all, parent, run)) {
+    if (parent == nullptr || !run_is_parent(all, parent, run)) {
         return false;
     }
     struct point origin = run->origin->point;
@@ -95,14 +95,14 @@ void runs_print_spans(const struct runs *all, const struct run_set *runs,
 
 const struct file_head *run_next_member(const struct run *run, uint64_t id)
 {
-    const struct file_head *next = NULL;
+    const struct file_head *next = nullptr;
 
     for (size_t i = run->files.n; i-- > 0;) {
         const struct file_head *head =
             &run->files.items[i].source->folder->head;
 
-        if (head->urls != NULL && head->member > id &&
-            (next == NULL || head->member < next->member)) {
+        if (head->urls != nullptr && head->member > id &&
+            (next == nullptr || head->member < next->member)) {
             next = head;
         }
     }
@@ -113,7 +113,7 @@ void run_print_members(const struct run *run, struct buf *b)
 {
     const struct file_head *m = run_next_member(run, 0);
 
-    for (const char *before = " "; m != NULL; before = ",") {
+    for (const char *before = " "; m != nullptr; before = ",") {
         buf_printf(b, "%s%" PRIu64 "=%s", before, m->member, m->urls);
         m = run_next_member(run, m->member);
     }
@@ -155,7 +155,7 @@ void run_print(const struct runs *all, const struct run *run,
     char from[TIME_TEXT_ZONE_SIZE];
     char to[TIME_TEXT_ZONE_SIZE];
 
-    buf_append_str(b, run->name == NULL ? "cluster" : run->name);
+    buf_append_str(b, run->name == nullptr ? "cluster" : run->name);
     run_print_members(run, b);
     buf_printf(b, " from %s to %s, revision %" PRIu64,
                time_text_print_in(run->began, zone, from),

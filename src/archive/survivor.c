@@ -49,7 +49,7 @@ find_hidden_after(const struct catalog *c, const char *id, uint64_t revision)
             return f;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 void survivor_find_archived(struct vfs *fs, const char *archive,
@@ -61,7 +61,7 @@ void survivor_find_archived(struct vfs *fs, const char *archive,
     AUTO(catalog_release) struct catalog all = {};
     struct errmsg em;
     uint64_t revision = 0;
-    int rc = catalog_open(fs, NULL, keys, archive, &all, &em);
+    int rc = catalog_open(fs, nullptr, keys, archive, &all, &em);
 
     cluster_id_print(cluster, id);
     legacy_measure_files(&all);
@@ -77,7 +77,7 @@ void survivor_find_archived(struct vfs *fs, const char *archive,
         out->why = em;
     } else if (all.read_rc < 0) {
         out->why = all.why;
-    } else if (hidden != NULL) {
+    } else if (hidden != nullptr) {
         (void)catalog_refuse_hidden(&all, hidden, &out->why);
     } else if (revision == 0) {
         (void)errmsg_text(&out->why, 0,
@@ -96,7 +96,7 @@ void survivor_describe(struct last_write last, int64_t now, const char *archive,
         survivor_put_age(out, now - last.second);
         buf_append_str(out, " ago");
     }
-    if (archive == NULL) {
+    if (archive == nullptr) {
         return;
     }
     if (archived->revision > last.revision) {

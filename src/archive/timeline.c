@@ -187,8 +187,8 @@ static void begin_leg(struct loading *l)
     const struct replayer *r = &w->replay;
 
     if (w->boundary == WALK_RESTORE) {
-        ASSERT(w->left != NULL);
-        ASSERT(r->run->origin != NULL);
+        ASSERT(w->left != nullptr);
+        ASSERT(r->run->origin != nullptr);
         note_lost(l, w->left, r->run);
     }
     if (w->has_kept_store) {
@@ -200,7 +200,7 @@ static void begin_leg(struct loading *l)
     }
     kvstore_keep_loaded(r->store);
     begin_times(l, r->point.revision,
-                r->base != NULL ? r->base->f.until : r->run->began);
+                r->base != nullptr ? r->base->f.until : r->run->began);
 }
 
 /* Return the time until which the replayed state was current. If we stopped at
@@ -237,7 +237,7 @@ static void load_legs(struct loading *l, const struct run *shown)
         has_state |= r->run == shown && r->point.revision >= l->q->revision;
     }
     bool is_whole =
-        w->todo.n == 0 && r->run->next == NULL && replayer_is_complete(r);
+        w->todo.n == 0 && r->run->next == nullptr && replayer_is_complete(r);
 
     if (!is_whole && !l->is_over && has_state) {
         note_left_out(l, "after", r->point.revision, cause_of_gap(l));
@@ -266,7 +266,7 @@ static bool has_path(const struct runs *all, const struct run *run,
 static const struct run *find_shown(const struct loading *l)
 {
     struct point point = {l->q->revision, l->q->sum};
-    const struct run *found = NULL;
+    const struct run *found = nullptr;
 
     for (size_t i = l->all->n; i-- > 0;) {
         const struct run *run = &l->all->items[i];
@@ -279,7 +279,7 @@ static const struct run *find_shown(const struct loading *l)
         if (has_path(l->all, run, l->q->history)) {
             return run;
         }
-        if (found == NULL && point.sum != 0 && !point_is_first(point)) {
+        if (found == nullptr && point.sum != 0 && !point_is_first(point)) {
             found = run;
         }
     }
@@ -299,7 +299,7 @@ static const struct run *find_last(const struct loading *l,
             child->origin->point.revision >= l->q->revision &&
             run_precedes(l->all, run, child) &&
             run_parent(l->all, child) == run &&
-            run_plain_end(l->all, child) == NULL) {
+            run_plain_end(l->all, child) == nullptr) {
             return find_last(l, child);
         }
     }
@@ -311,7 +311,7 @@ static void load(struct loading *l)
     const struct run *shown = find_shown(l);
     struct replayer *r = &l->walk.replay;
 
-    if (shown == NULL) {
+    if (shown == nullptr) {
         return;
     }
     *r = (struct replayer){.all = l->all,
@@ -328,7 +328,7 @@ static void load(struct loading *l)
     }
     if (!r->is_unproven) {
         l->out->store = r->store;
-        r->store = NULL;
+        r->store = nullptr;
     }
     replayer_release(r);
     walk_release(&l->walk);
@@ -341,7 +341,7 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
     struct errmsg em;
     int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, &em);
 
-    *out = (struct timeline){.store = NULL};
+    *out = (struct timeline){.store = nullptr};
     revision_times_init(&out->origins);
     if (rc == 0) {
         runs_find(&catalog, &all);
@@ -349,7 +349,7 @@ void timeline_read(const struct timeline_query *q, struct timeline *out)
         runs_release(&all);
         rc = catalog_error(&catalog, &em);
     }
-    if (rc < 0 && strstr(buf_cstr(&out->notes), em.text) == NULL) {
+    if (rc < 0 && strstr(buf_cstr(&out->notes), em.text) == nullptr) {
         buf_printf(&out->notes, "%s\n", em.text);
     }
 }

@@ -63,8 +63,9 @@ static void compare_with_past(const struct runs *all, const struct run *run,
          find_difference(store, past.store, &key))) {
         AUTO_FREE char *path = catalog_path(all->catalog, base->f.name);
         AUTO_FREE char *earlier =
-            past.base == NULL ? xstrdup("earlier files")
-                              : catalog_path(all->catalog, past.base->f.name);
+            past.base == nullptr
+                ? xstrdup("earlier files")
+                : catalog_path(all->catalog, past.base->f.name);
         AUTO_FREE char *text =
             xasprintf("%s and %s disagree about the key %s, which suggests "
                       "damaged memory. Check it with export --at %" PRIu64
@@ -143,7 +144,7 @@ void run_print_problems(const struct run *run, struct buf *b)
     for (size_t i = 0; i < run->files.n; i++) {
         const char *problem = run->files.items[i].source->problem;
 
-        if (problem != NULL && strstr(buf_cstr(b), problem) == NULL) {
+        if (problem != nullptr && strstr(buf_cstr(b), problem) == nullptr) {
             buf_printf(b, "%s\n", problem);
         }
     }

@@ -41,7 +41,7 @@ bool backup_read_head(const uint8_t block[BACKUP_BLOCK], uint64_t *len)
         return false;
     }
     at = strstr((const char *)block, name);
-    if (at == NULL) {
+    if (at == nullptr) {
         return false;
     }
     for (at += sizeof(name) - 1; *at >= '0' && *at <= '9'; at++) {
@@ -69,7 +69,7 @@ int64_t backup_read_time(const uint8_t block[BACKUP_BLOCK])
     ASSERT(block[BACKUP_BLOCK - 1] == '\0');
     const char *at = strstr((const char *)block, name);
 
-    if (at == NULL) {
+    if (at == nullptr) {
         return 0;
     }
     struct bytes rest = text_bytes(at + strlen(name));
@@ -114,8 +114,8 @@ struct backup_hash *backup_hash_begin(void)
     struct backup_hash *h = xcalloc(1, sizeof(*h));
 
     h->ctx = EVP_MD_CTX_new();
-    ASSERT(h->ctx != NULL);
-    int ok = EVP_DigestInit_ex(h->ctx, EVP_sha256(), NULL);
+    ASSERT(h->ctx != nullptr);
+    int ok = EVP_DigestInit_ex(h->ctx, EVP_sha256(), nullptr);
     ASSERT(ok == 1);
     return h;
 }
@@ -129,8 +129,8 @@ void backup_hash_add(struct backup_hash *h, const void *data, size_t len)
 
 void backup_hash_end(struct backup_hash *h, uint8_t out[BACKUP_HASH])
 {
-    if (out != NULL) {
-        int ok = EVP_DigestFinal_ex(h->ctx, out, NULL);
+    if (out != nullptr) {
+        int ok = EVP_DigestFinal_ex(h->ctx, out, nullptr);
 
         ASSERT(ok == 1);
     }

@@ -49,7 +49,7 @@ static int find_content(const uint8_t head[BACKUP_BLOCK], uint64_t size,
         out->is_unhashed = size % BACKUP_BLOCK == 0;
         out->len = size - (out->is_unhashed ? 0 : BACKUP_HASH);
         is_complete = out->len % BACKUP_BLOCK == 0;
-    } else if (packer != NULL) {
+    } else if (packer != nullptr) {
         return errmsg_text(em, ERR_DAMAGED,
                            "%s is packed with %s: unpack it first", path,
                            packer);
@@ -109,7 +109,7 @@ static int read_at(struct pass *p, uint8_t *out, size_t len, uint64_t off)
     if (n != (int64_t)len) {
         return n < 0 ? (int)n : ERR_DAMAGED;
     }
-    if (p->hash != NULL && off <= p->n_hashed && p->n_hashed < off + len) {
+    if (p->hash != nullptr && off <= p->n_hashed && p->n_hashed < off + len) {
         size_t n_known = (size_t)(p->n_hashed - off);
 
         backup_hash_add(p->hash, out + n_known, len - n_known);
@@ -122,7 +122,7 @@ static int read_at(struct pass *p, uint8_t *out, size_t len, uint64_t off)
 /* Add the bytes up to `end` that nobody has read yet to the checksum. */
 static int hash_up_to(struct pass *p, uint64_t end)
 {
-    if (p->hash == NULL || p->n_hashed >= end) {
+    if (p->hash == nullptr || p->n_hashed >= end) {
         return 0;
     }
     AUTO_FREE uint8_t *chunk = xmalloc(CHUNK_BYTES);
@@ -160,7 +160,7 @@ static int end_hash(struct pass *p, uint64_t size, uint8_t out[BACKUP_HASH])
     int rc = hash_up_to(p, size);
 
     backup_hash_end(p->hash, out);
-    p->hash = NULL;
+    p->hash = nullptr;
     return rc;
 }
 
@@ -187,7 +187,7 @@ static int verify_hash(struct pass *p, struct errmsg *em)
 int backup_file_append_hash(struct vfs_file *file, uint64_t size)
 {
     const struct backup_file b = {.file = file, .len = size};
-    struct pass p = begin_pass(&b, NULL);
+    struct pass p = begin_pass(&b, nullptr);
     uint8_t hash[BACKUP_HASH];
 
     p.hash = backup_hash_begin();
@@ -273,7 +273,7 @@ static int read_metadata(struct pass *p, struct backup_origin *origin,
     origin->cluster = snap->identity;
     origin->index = snap->index;
     origin->term = snap->term;
-    if (lineage != NULL) {
+    if (lineage != nullptr) {
         lineage_decode((struct bytes){snap->lineage, snap->lineage_len},
                        lineage);
     }
@@ -322,11 +322,11 @@ int backup_file_origin(struct vfs_file *file, const char *path,
     if (rc < 0 || b.is_database) {
         return rc;
     }
-    struct pass p = begin_pass(&b, NULL);
+    struct pass p = begin_pass(&b, nullptr);
 
     rc = find_data(&p, em);
     rc = rc < 0 ? rc : kv_content_revision(read_data, &p, &out->revision, em);
-    rc = rc < 0 ? rc : read_metadata(&p, out, NULL, em);
+    rc = rc < 0 ? rc : read_metadata(&p, out, nullptr, em);
     return rc < 0 ? errmsg_prefix(em, rc, "%s", path) : 0;
 }
 
@@ -374,7 +374,7 @@ static int check_database(struct pass *p, struct errmsg *em)
     int rc = bolt_reader_open(&r, &p->base, p->b->len, em);
 
     for (size_t i = 0; i < ARRAY_LEN(buckets) && rc == 0; i++) {
-        rc = bolt_reader_each(&r, buckets[i], skip_entry, NULL);
+        rc = bolt_reader_each(&r, buckets[i], skip_entry, nullptr);
         rc = rc == ERR_NOT_FOUND && i > 0 ? 0 : rc;
     }
     return rc == ERR_NOT_FOUND
@@ -392,7 +392,7 @@ static int check_snapshot(struct pass *p, struct errmsg *em)
     rc = rc < 0 ? rc : kv_content_check(c, read_data, p, em);
     kv_content_free(c);
     kvstore_free(store);
-    return rc < 0 ? rc : read_metadata(p, &origin, NULL, em);
+    return rc < 0 ? rc : read_metadata(p, &origin, nullptr, em);
 }
 
 int backup_file_check(const struct backup_file *b, struct errmsg *em)

@@ -43,7 +43,7 @@ static int open_scratch(const char *scratch_dir, struct vfs_file **out,
                         struct errmsg *em)
 {
     AUTO_FREE char *dir = xstrdup(scratch_dir);
-    AUTO_FREE char *part = NULL;
+    AUTO_FREE char *part = nullptr;
 
     while (!vfs_exists(vfs_posix(), dir)) {
         char *parent = vfs_parent(dir);
@@ -87,7 +87,7 @@ static int open_pipe(const struct backup_query *q, struct vfs_file **out,
     FILE *in = is_file ? fopen(path, "rb") : stdin;
     int rc;
 
-    if (in == NULL) {
+    if (in == nullptr) {
         return errmsg_set(em, -errno, "open %s", path);
     }
     rc = open_scratch(q->scratch_dir, out, em);
@@ -107,8 +107,8 @@ static int open_pipe(const struct backup_query *q, struct vfs_file **out,
 static int download(const struct backup_query *q, struct vfs_file **out,
                     struct errmsg *em)
 {
-    struct vfs_file *object = NULL;
-    struct depot *d = NULL;
+    struct vfs_file *object = nullptr;
+    struct depot *d = nullptr;
     const char *name;
     int rc = depot_open_parent(q->from, &d, &name, em);
 
@@ -248,7 +248,7 @@ static int load(struct vfs_file *file, const struct backup_query *q,
     rc = s->file.is_database ? load_database(q, s, em)
                              : backup_file_load(&s->file, s->store, &s->origin,
                                                 &s->lineage, em);
-    s->file.file = NULL; /* backup_state_read closes it */
+    s->file.file = nullptr; /* backup_state_read closes it */
     if (rc < 0) {
         return rc;
     }
@@ -269,12 +269,12 @@ int backup_state_read(const struct backup_query *q, struct backup_state *out,
     if (rc < 0) {
         return rc;
     }
-    ASSERT(l.stored != NULL);
+    ASSERT(l.stored != nullptr);
     l.top = l.stored;
     rc = maybe_decrypt(q, &l, em);
     rc = rc < 0 ? rc : maybe_unpack(q, &l, em);
     rc = rc < 0 ? rc : load(l.top, q, out, em);
-    out->is_encrypted = l.decrypted != NULL;
+    out->is_encrypted = l.decrypted != nullptr;
     (void)vfs_close(l.unpacked);
     (void)vfs_close(l.decrypted);
     (void)vfs_close(l.stored);
@@ -286,7 +286,7 @@ void backup_state_release(struct backup_state *s)
     lineage_release(&s->lineage);
     buf_release(&s->client_urls);
     kvstore_free(s->store);
-    s->store = NULL;
+    s->store = nullptr;
 }
 
 bool backup_state_recognizes(const char *path)
@@ -304,7 +304,7 @@ bool backup_state_recognizes(const char *path)
     bool is_known =
         vfs_size(file) > 0 && vfs_pread(file, head, sizeof(head), 0) > 0 &&
         (backup_read_head(head, &len) || etcd_database_begins(head) ||
-         packer_of((struct bytes){head, sizeof(head)}) != NULL ||
+         packer_of((struct bytes){head, sizeof(head)}) != nullptr ||
          age_probe(file) == 1);
 
     (void)vfs_close(file);

@@ -153,7 +153,7 @@ static int read_node(struct bolt_reader *r, uint64_t page, struct bytes *out)
     if (n_pages > (NODE_BYTES_MAX - r->held) / r->page_size) {
         return damaged(r, page, "the page is too large");
     }
-    *out = (struct bytes){NULL, (size_t)(n_pages * r->page_size)};
+    *out = (struct bytes){nullptr, (size_t)(n_pages * r->page_size)};
     p = xmalloc(out->len);
     out->data = p;
     rc = r->file->ops->read(r->file, p, out->len, page * r->page_size, r->em);

@@ -197,13 +197,13 @@ static int fill(struct saving *s, const char *bucket,
     if (strcmp(bucket, "meta") == 0) {
         return put_metadata(s, kv_view_compacted(view), db);
     }
-    if (users != NULL && strcmp(bucket, "auth") == 0) {
+    if (users != nullptr && strcmp(bucket, "auth") == 0) {
         return put_auth(s, users, db);
     }
-    if (users != NULL && strcmp(bucket, "authRoles") == 0) {
+    if (users != nullptr && strcmp(bucket, "authRoles") == 0) {
         return put_names(s, &users->roles, false);
     }
-    if (users != NULL && strcmp(bucket, "authUsers") == 0) {
+    if (users != nullptr && strcmp(bucket, "authUsers") == 0) {
         return put_names(s, &users->users, true);
     }
     return 0;

@@ -61,8 +61,8 @@ static int compress_input(struct gzip_writer *w, int flush)
         ASSERT(rc != Z_STREAM_ERROR);
         n = CHUNK_BYTES - w->z.avail_out;
         if (n > 0 && w->rc == 0) {
-            w->rc = w->file == NULL ? buf_append(w->memory, w->out, n)
-                                    : vfs_pwrite(w->file, w->out, n, w->at);
+            w->rc = w->file == nullptr ? buf_append(w->memory, w->out, n)
+                                       : vfs_pwrite(w->file, w->out, n, w->at);
             w->at += n;
         }
     } while (w->z.avail_out == 0 && rc != Z_STREAM_END && w->rc == 0);
@@ -89,7 +89,7 @@ int gzip_end(struct gzip_writer *w)
     }
     (void)deflateEnd(&w->z);
     xfree(w->out);
-    w->out = NULL;
+    w->out = nullptr;
     return w->rc;
 }
 
@@ -97,7 +97,7 @@ void gzip_append(struct buf *b, struct bytes text, enum gzip_effort effort)
 {
     struct gzip_writer w;
 
-    gzip_begin(&w, NULL, 0, effort);
+    gzip_begin(&w, nullptr, 0, effort);
     w.memory = b;
     (void)gzip_put(&w, text);
     (void)gzip_end(&w);
@@ -122,7 +122,7 @@ void gzip_reader_release(struct gzip_reader *r)
 {
     (void)inflateEnd(&r->z);
     xfree(r->in);
-    r->in = NULL;
+    r->in = nullptr;
 }
 
 /* Refill the input buffer from the file. Returns ERR_EOF if nothing is left. */
@@ -173,7 +173,7 @@ int gzip_read_part(struct gzip_reader *r, struct buf *b)
     while (n > 0) {
         uint8_t *p = buf_reserve(b, CHUNK_BYTES);
 
-        n = p == NULL ? ERR_TOO_LARGE : gzip_read(r, p, CHUNK_BYTES);
+        n = p == nullptr ? ERR_TOO_LARGE : gzip_read(r, p, CHUNK_BYTES);
         buf_commit(b, n > 0 ? (size_t)n : 0);
     }
     if (n < 0) {

@@ -12,7 +12,7 @@ static struct addr numeric(const struct sockaddr *sa)
 {
     struct addr a = {.port = 0};
 
-    if (sa != NULL) {
+    if (sa != nullptr) {
         (void)uv_ip_name(sa, a.host, sizeof(a.host));
     }
     return a;
@@ -46,7 +46,8 @@ static bool is_local(const struct addrinfo *a)
     if (getifaddrs(&all) != 0) {
         return can_bind(a);
     }
-    for (const struct ifaddrs *i = all; i != NULL && !found; i = i->ifa_next) {
+    for (const struct ifaddrs *i = all; i != nullptr && !found;
+         i = i->ifa_next) {
         struct addr own = numeric(i->ifa_addr);
 
         found = addr_compare(&own, &wanted) == ADDR_SAME;
@@ -60,10 +61,10 @@ int local_host_check(const struct addr *a)
     struct addrinfo *all;
     bool is_here = false;
 
-    if (getaddrinfo(a->host, NULL, NULL, &all) != 0) {
+    if (getaddrinfo(a->host, nullptr, nullptr, &all) != 0) {
         return UV_EAI_NONAME;
     }
-    for (const struct addrinfo *ai = all; ai != NULL && !is_here;
+    for (const struct addrinfo *ai = all; ai != nullptr && !is_here;
          ai = ai->ai_next) {
         is_here = is_local(ai);
     }

@@ -177,7 +177,7 @@ struct cluster_identity new_cluster_identity(const char *origin)
 
 static bool has_random_id(const struct new_cluster *c, const struct options *o)
 {
-    return c->origin == NULL && o->n_cluster == 1;
+    return c->origin == nullptr && o->n_cluster == 1;
 }
 
 static struct cluster_identity random_identity(const struct new_cluster *c)
@@ -194,7 +194,7 @@ static void set_identity(struct content *content, const struct new_cluster *c,
 {
     if (has_random_id(c, o)) {
         snap->identity = random_identity(c);
-    } else if (c->origin != NULL) {
+    } else if (c->origin != nullptr) {
         snap->identity = new_cluster_identity(c->origin);
     } else {
         snap->identity = identity_from(hash_state(content, o, snap));
@@ -269,7 +269,7 @@ static void set_lineage(const struct new_cluster *c, struct old_state old,
     struct buf encoded = {};
 
     ASSERT(cluster_identity_has_id(&snap->identity));
-    if (c->lineage != NULL) {
+    if (c->lineage != nullptr) {
         lineage_copy(&l, c->lineage);
     }
     lineage_begin(&l, epoch, old.has_data);
@@ -381,7 +381,8 @@ static int open_disk(const struct new_cluster *c, const struct options *o,
         .snap_dir = o->snap_dir,
         .id = o->id,
         .replaces_data = true,
-        .new_snapshot_bytes = c->store == NULL ? 0 : estimate_bytes(c->store),
+        .new_snapshot_bytes =
+            c->store == nullptr ? 0 : estimate_bytes(c->store),
     };
     struct raftnode_recovered found;
     int rc = persist_open(&po, out, &found, em);
@@ -431,10 +432,11 @@ int new_cluster_replace(const struct new_cluster *given,
     int closed;
     int rc;
 
-    if (c.fs == NULL) {
+    if (c.fs == nullptr) {
         c.fs = vfs_posix();
         c.now_us = clock_us();
-        (void)uv_random(NULL, NULL, &c.chance, sizeof(c.chance), 0, NULL);
+        (void)uv_random(nullptr, nullptr, &c.chance, sizeof(c.chance), 0,
+                        nullptr);
     }
     rc = open_disk(&c, o, lg, &disk, em);
     if (rc < 0) {
@@ -452,7 +454,7 @@ int new_cluster_replace(const struct new_cluster *given,
              ? rc
              : seam.set_note(seam.ctx, NOTE_RESTORED, max_u64(c.now_us, 1), em);
     rc = rc < 0 ? rc : write_state(&c, o, old, disk, em);
-    closed = persist_close(disk, rc == 0 ? em : NULL);
+    closed = persist_close(disk, rc == 0 ? em : nullptr);
     return rc < 0 ? rc : closed;
 }
 
@@ -471,8 +473,8 @@ int new_cluster_join(const struct options *o, const struct logger *lg,
     }
     seam = persist_seam(disk);
     rc = seam.set_note(seam.ctx, NOTE_JOINING, clock_us(), em);
-    rc = rc < 0 ? rc : offline_write(disk, NULL, NULL, 1, em);
-    closed = persist_close(disk, rc == 0 ? em : NULL);
+    rc = rc < 0 ? rc : offline_write(disk, nullptr, nullptr, 1, em);
+    closed = persist_close(disk, rc == 0 ? em : nullptr);
     return rc < 0 ? rc : closed;
 }
 
@@ -531,7 +533,7 @@ static int hold_node(const char *dir, struct vfs_file **lock, struct errmsg *em)
 int new_cluster_write(const struct new_cluster *c, const struct options *o,
                       const struct logger *lg, struct errmsg *em)
 {
-    struct vfs_file *lock = NULL;
+    struct vfs_file *lock = nullptr;
     int rc = hold_node(o->data_dir, &lock, em);
 
     rc = rc < 0 ? rc : new_cluster_check(o, em);
@@ -559,7 +561,7 @@ int new_cluster_write(const struct new_cluster *c, const struct options *o,
 static const char *next_step(const struct new_cluster *c,
                              const struct options *o)
 {
-    if (o->given.members != NULL && !o->given.has_ids) {
+    if (o->given.members != nullptr && !o->given.has_ids) {
         return "next: start the nodes on all machines. Do not run this command "
                "on the others: they start empty, and join this one";
     }
@@ -570,7 +572,7 @@ static const char *next_step(const struct new_cluster *c,
         return "next: start it with this --data-dir, and with --members or the "
                "same --id and --cluster";
     }
-    if (c->next != NULL) {
+    if (c->next != nullptr) {
         return c->next;
     }
     return "next: run this command for the other members, with the same source "
@@ -583,7 +585,7 @@ void new_cluster_report(const struct new_cluster *c, const struct options *o)
     (void)printf("member %" PRIu64 " of a new cluster of %zu has %zu keys in "
                  "%s, ",
                  o->id, o->n_cluster, kvstore_len(c->store), o->wal_dir);
-    if (c->moment != NULL) {
+    if (c->moment != nullptr) {
         (void)printf("%s\n", c->moment);
     } else {
         (void)printf("as of entry %" PRIu64 " of the old log\n", c->index);

@@ -28,5 +28,5 @@ const char *packer_of(struct bytes head)
             return packers[i].program;
         }
     }
-    return NULL;
+    return nullptr;
 }

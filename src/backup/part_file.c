@@ -32,7 +32,7 @@ static bool is_part(const char *name)
 static bool written_at(const char *path, int64_t *out)
 {
     uv_fs_t req;
-    int rc = uv_fs_stat(NULL, &req, path, NULL);
+    int rc = uv_fs_stat(nullptr, &req, path, nullptr);
 
     *out = req.statbuf.st_mtim.tv_sec;
     uv_fs_req_cleanup(&req);
@@ -69,7 +69,7 @@ int part_file_open(const char *dir, char **path, struct vfs_file **file,
     do {
         uint64_t id = 0;
 
-        (void)uv_random(NULL, NULL, &id, sizeof(id), 0, NULL);
+        (void)uv_random(nullptr, nullptr, &id, sizeof(id), 0, nullptr);
         *path = xasprintf("%s/" NAME_BEGIN "%016" PRIx64 NAME_END, dir, id);
         rc = vfs_open(vfs_posix(), *path,
                       VFS_READ | VFS_WRITE | VFS_CREATE | VFS_EXCL | VFS_BULK,
@@ -77,7 +77,7 @@ int part_file_open(const char *dir, char **path, struct vfs_file **file,
         if (rc < 0) {
             (void)errmsg_set(em, rc, "write %s", *path);
             xfree(*path);
-            *path = NULL;
+            *path = nullptr;
         }
     } while (rc == -EEXIST);
     if (rc == 0 && written_at(*path, &now)) {

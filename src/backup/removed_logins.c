@@ -22,7 +22,7 @@ static bool change(const struct removal *r, struct auth_change c)
 {
     const struct user *root = users_find(kvstore_users(r->store), ROOT);
 
-    c.by = root == NULL ? 0 : root->id;
+    c.by = root == nullptr ? 0 : root->id;
     return kvstore_change_users(r->store, &c) == 0;
 }
 
@@ -42,7 +42,7 @@ static void remove_files(const struct removal *r, const struct user *user,
     for (size_t i = 0; i < user->n_certificates; i++) {
         const struct user_certificate *c = &user->certificates[i];
 
-        if (user_find_certificate(later, c->fingerprint) == NULL) {
+        if (user_find_certificate(later, c->fingerprint) == nullptr) {
             kvstore_end_certificate(r->store, user->base.name, c->fingerprint);
             report(r, user->base.name, "the file ");
             buf_append_str(r->out, user_file_id_of(c->fingerprint).text);
@@ -90,7 +90,7 @@ static void narrow_user(const struct removal *r, const struct user *user)
     struct bytes name = user->base.name;
     const struct user *later = users_find(r->later, name);
 
-    if (later != NULL) {
+    if (later != nullptr) {
         remove_files(r, user, later);
         remove_password(r, user, later);
         remove_memberships(r, user, later);
@@ -150,7 +150,7 @@ static void narrow_role(const struct removal *r, const struct role *role)
     struct bytes name = role->base.name;
     const struct role *later = users_find_role(r->later, name);
 
-    if (later != NULL) {
+    if (later != nullptr) {
         for (size_t i = 0; i < role->n; i++) {
             narrow_permission(r, later, &role->permissions[i]);
         }
@@ -165,7 +165,7 @@ void removed_logins_apply(struct kvstore *s, const struct users *later,
 {
     const struct removal r = {s, later, spares_root, out};
 
-    if (kvstore_users(s) == NULL) {
+    if (kvstore_users(s) == nullptr) {
         return;
     }
     /* We go through a copy, because the changes move the store's own lists. */

@@ -12,7 +12,7 @@ int restore_enable_users(struct kvstore *store, struct errmsg *em)
     const struct auth_change on = {.kind = AUTH_ENABLE};
     int rc;
 
-    if (kvstore_users(store) == NULL) {
+    if (kvstore_users(store) == nullptr) {
         return errmsg_text(em, ERR_DAMAGED,
                            "authentication is enabled, but the backup has no "
                            "users: use another backup");
@@ -38,7 +38,7 @@ int restore_backup(const struct restore *r, const struct logger *lg,
         struct new_cluster c = {
             .store = s.store, .index = s.origin.index, .term = s.origin.term};
 
-        if (r->origin != NULL) {
+        if (r->origin != nullptr) {
             c.origin = r->origin;
             c.index = r->at.index;
             c.term = r->at.term;

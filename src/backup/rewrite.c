@@ -39,8 +39,8 @@ int rewrite_finish(struct rewrite *r, struct new_cluster c,
     c.lineage = &r->found.lineage;
     c.is_recovery = true;
     c.is_survivor = true;
-    c.parent = (struct new_cluster_parent){.is_recorded = parent == NULL};
-    if (parent != NULL) {
+    c.parent = (struct new_cluster_parent){.is_recorded = parent == nullptr};
+    if (parent != nullptr) {
         new_cluster_set_parent(&c, parent);
     }
     int rc =

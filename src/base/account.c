@@ -20,7 +20,7 @@ struct payer *payer_new(struct account *a)
 
 struct payer *payer_ref(struct payer *p)
 {
-    if (p != NULL) {
+    if (p != nullptr) {
         p->refs++;
     }
     return p;
@@ -28,7 +28,7 @@ struct payer *payer_ref(struct payer *p)
 
 void payer_unref(struct payer *p)
 {
-    if (p == NULL || --p->refs > 0) {
+    if (p == nullptr || --p->refs > 0) {
         return;
     }
     ASSERT(p->bytes == 0 && p->lent == 0);
@@ -39,7 +39,7 @@ void payer_unref(struct payer *p)
 
 void payer_set_base(struct payer *p, size_t base)
 {
-    if (p != NULL) {
+    if (p != nullptr) {
         p->account->bases = p->account->bases - p->base + base;
         p->account->used = p->account->used - p->base + base;
         p->base = base;
@@ -61,7 +61,7 @@ size_t payer_weight(const struct payer *p)
  * payers, each of them gets less. */
 bool payer_can_afford(const struct payer *p, enum payer_use use, size_t bytes)
 {
-    if (p == NULL) {
+    if (p == nullptr) {
         return true;
     }
     const struct account *a = p->account;

@@ -81,7 +81,7 @@ void payer_set_base(struct payer *p, size_t base);
  * know the previous amount. */
 static inline void payer_count(struct payer *p, size_t *held, size_t bytes)
 {
-    if (p != NULL) {
+    if (p != nullptr) {
         p->bytes = p->bytes - *held + bytes;
         p->account->used = p->account->used - *held + bytes;
         *held = bytes;
@@ -111,17 +111,17 @@ static inline size_t account_piece(const struct account *a)
  * at most `max`. */
 static inline size_t payer_piece(const struct payer *p, size_t max)
 {
-    return p == NULL ? max : min_size(account_piece(p->account), max);
+    return p == nullptr ? max : min_size(account_piece(p->account), max);
 }
 
 /* Return how much output a connection may queue before its responses have to
  * wait. The result is at most `max`. */
 static inline size_t payer_queue_max(const struct payer *p, size_t max)
 {
-    return p == NULL ? max
-                     : min_size(max_size(account_free(p->account) / 4,
-                                         ACCOUNT_QUEUE_MIN),
-                                max);
+    return p == nullptr ? max
+                        : min_size(max_size(account_free(p->account) / 4,
+                                            ACCOUNT_QUEUE_MIN),
+                                   max);
 }
 
 /* Return whether the account is over its limit. Work for clients must then wait
@@ -129,7 +129,7 @@ static inline size_t payer_queue_max(const struct payer *p, size_t max)
  * first. */
 static inline bool payer_must_yield(const struct payer *p)
 {
-    return p != NULL && p->account->used > p->account->limit;
+    return p != nullptr && p->account->used > p->account->limit;
 }
 
 enum payer_use {

@@ -113,7 +113,7 @@ struct advisor {
 static inline int advise(const struct advisor *a, enum situation s, int rc,
                          struct errmsg *em)
 {
-    if (a->complete != NULL && em != NULL) {
+    if (a->complete != nullptr && em != nullptr) {
         a->complete(a->ctx, s, rc, em);
     }
     return rc;

@@ -15,10 +15,10 @@ void flag_names_set(flag_renamer *fn)
 
 int flag_names_format(char *out, size_t size, const char *fmt, va_list ap)
 {
-    AUTO_FREE char *renamed = NULL;
+    AUTO_FREE char *renamed = nullptr;
     int len;
 
-    if (renamer != NULL) {
+    if (renamer != nullptr) {
         renamed = renamer(fmt);
         fmt = renamed;
     }
@@ -31,7 +31,7 @@ char *flag_names_vasprintf(const char *fmt, va_list ap)
     va_list again;
 
     va_copy(again, ap);
-    size_t size = (size_t)flag_names_format(NULL, 0, fmt, ap) + 1;
+    size_t size = (size_t)flag_names_format(nullptr, 0, fmt, ap) + 1;
     char *text = xmalloc(size);
 
     (void)flag_names_format(text, size, fmt, again);
@@ -41,10 +41,10 @@ char *flag_names_vasprintf(const char *fmt, va_list ap)
 
 struct errmsg flag_names_in(const char *text)
 {
-    AUTO_FREE char *renamed = renamer != NULL ? renamer(text) : NULL;
+    AUTO_FREE char *renamed = renamer != nullptr ? renamer(text) : nullptr;
     struct errmsg out;
 
     (void)snprintf(out.text, sizeof(out.text), "%s",
-                   renamed != NULL ? renamed : text);
+                   renamed != nullptr ? renamed : text);
     return out;
 }

@@ -18,7 +18,7 @@ static int take_json_text(struct json_reader *r, struct bytes *out)
 
     json_skip_space(r);
     out->data = r->p;
-    rc = json_skip_value(r, NULL);
+    rc = json_skip_value(r, nullptr);
     out->len = (size_t)(r->p - out->data);
     return rc;
 }
@@ -28,7 +28,7 @@ static int take_field(struct json_reader *r, void *ctx)
     struct lookup *l = ctx;
 
     return text_is(buf_bytes(&r->text), l->name) ? take_json_text(r, &l->value)
-                                                 : json_skip_value(r, NULL);
+                                                 : json_skip_value(r, nullptr);
 }
 
 struct bytes json_field(struct bytes object, const char *name)
@@ -37,7 +37,7 @@ struct bytes json_field(struct bytes object, const char *name)
     struct json_reader r;
     int rc;
 
-    json_init(&r, object.len > 0 ? object : l.value, NULL);
+    json_init(&r, object.len > 0 ? object : l.value, nullptr);
     rc = json_take_items(&r, "{}", take_field, &l);
     json_release(&r);
     return rc == 0 ? l.value : text_bytes("");
@@ -87,7 +87,7 @@ bool json_value_string(struct bytes value, struct buf *out)
     AUTO(json_release) struct json_reader r = {};
     bool ok;
 
-    json_init(&r, value, NULL);
+    json_init(&r, value, nullptr);
     ok = json_take_string(&r) == 0 &&
          buf_append(out, r.text.data, r.text.len) == 0;
     return ok;
@@ -137,7 +137,7 @@ void json_index_read(struct bytes object, struct json_index *out)
     AUTO(json_release) struct json_reader r = {};
 
     *out = (struct json_index){};
-    json_init(&r, object.len > 0 ? object : text_bytes(""), NULL);
+    json_init(&r, object.len > 0 ? object : text_bytes(""), nullptr);
     if (json_take_items(&r, "{}", index_field, out) != 0) {
         json_index_release(out);
     }
@@ -173,7 +173,7 @@ bool json_field_take_item(struct bytes *array, struct bytes *out)
     AUTO(json_release) struct json_reader r = {};
     bool ok;
 
-    json_init(&r, array->len > 0 ? *array : text_bytes(""), NULL);
+    json_init(&r, array->len > 0 ? *array : text_bytes(""), nullptr);
     ok = (json_take(&r, '[') || json_take(&r, ',')) &&
          take_json_text(&r, out) == 0;
     *array = (struct bytes){r.p, (size_t)(r.end - r.p)};

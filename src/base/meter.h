@@ -18,7 +18,7 @@ struct meter {
 static inline void meter_count(const struct meter *m, const char *what,
                                uint64_t done, uint64_t total, const char *unit)
 {
-    if (m != NULL) {
+    if (m != nullptr) {
         m->show(what, done, total, unit);
     }
 }

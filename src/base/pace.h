@@ -37,7 +37,7 @@ struct pacer {
  * false if pacing is turned off. `p` may be NULL. */
 static inline bool pace_step(struct pacer *p, uint64_t bytes)
 {
-    if (p == NULL || p->sleep_ms == NULL) {
+    if (p == nullptr || p->sleep_ms == nullptr) {
         return false;
     }
     uint64_t due = __atomic_load_n(&p->due, __ATOMIC_RELAXED);

@@ -54,7 +54,7 @@ static struct bytes take_from_value(struct rope *r, size_t max,
         r->value_done = 0;
         r->loans_done++;
     }
-    if (l->encode == NULL) {
+    if (l->encode == nullptr) {
         return part;
     }
     buf_reset(scratch);

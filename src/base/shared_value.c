@@ -31,7 +31,7 @@ void shared_value_drop(void *value)
     }
     if (v->n_loans == 0) {
         free_value(v);
-    } else if (v->account != NULL) {
+    } else if (v->account != nullptr) {
         v->account->orphaned += v->bytes.len;
         v->account->used += v->bytes.len;
     }
@@ -41,7 +41,7 @@ void shared_value_lend(struct shared_value *v, struct payer *to)
 {
     ASSERT(v->n_keepers > 0);
     v->n_loans++;
-    if (to != NULL) {
+    if (to != nullptr) {
         v->account = to->account;
         v->account->lent += v->bytes.len;
         to->lent += v->bytes.len;
@@ -50,14 +50,14 @@ void shared_value_lend(struct shared_value *v, struct payer *to)
 
 void shared_value_give_back(struct shared_value *v, struct payer *from)
 {
-    if (from != NULL) {
+    if (from != nullptr) {
         v->account->lent -= v->bytes.len;
         from->lent -= v->bytes.len;
     }
     if (--v->n_loans > 0 || v->n_keepers > 0) {
         return;
     }
-    if (v->account != NULL) {
+    if (v->account != nullptr) {
         v->account->orphaned -= v->bytes.len;
         v->account->used -= v->bytes.len;
     }

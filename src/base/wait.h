@@ -67,11 +67,11 @@ static inline void wait_leave(struct waiter *w)
 static inline struct waiter *wait_first(const struct wait_queue *q)
 {
     if (wait_is_empty(q)) {
-        return NULL;
+        return nullptr;
     }
     struct waiter *w = container_of(q->waiters.next, struct waiter, link);
 
-    return payer_must_yield(w->payer) ? NULL : w;
+    return payer_must_yield(w->payer) ? nullptr : w;
 }
 
 /* Like wait_first, but also move the waiter to the back. Repeated calls thus
@@ -80,7 +80,7 @@ static inline struct waiter *wait_rotate(struct wait_queue *q)
 {
     struct waiter *w = wait_first(q);
 
-    if (w != NULL) {
+    if (w != nullptr) {
         list_move_back(&q->waiters, &w->link);
     }
     return w;
@@ -89,7 +89,7 @@ static inline struct waiter *wait_rotate(struct wait_queue *q)
 /* Return whether the queue is stopped because clients use too much memory. */
 static inline bool wait_is_stopped(const struct wait_queue *q)
 {
-    return !wait_is_empty(q) && wait_first(q) == NULL;
+    return !wait_is_empty(q) && wait_first(q) == nullptr;
 }
 
 #endif /* SRC_BASE_WAIT_H */

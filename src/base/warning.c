@@ -192,7 +192,7 @@ void warning_add(struct warning_list *list, enum warning_code code,
     const char *remedy = warning_kind_of(code)->remedy;
     va_list ap;
 
-    ASSERT(remedy != NULL);
+    ASSERT(remedy != nullptr);
     va_start(ap, fmt);
     add_warning_once(list, code, flag_names_in(remedy).text, fmt, ap);
     va_end(ap);
@@ -203,7 +203,7 @@ void warning_add_with_remedy(struct warning_list *list, enum warning_code code,
 {
     va_list ap;
 
-    ASSERT(warning_kind_of(code)->remedy == NULL);
+    ASSERT(warning_kind_of(code)->remedy == nullptr);
     va_start(ap, fmt);
     add_warning_once(list, code, remedy, fmt, ap);
     va_end(ap);
@@ -217,7 +217,7 @@ const struct warning *warning_find(const struct warning_list *list,
             return &list->items[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const char *warning_put(const struct warning *w, struct buf *line)

@@ -55,7 +55,7 @@ bool command_line_set_moment(const struct flag *f, const char *v, void *field)
 
     return command_line_set_word(f, v, field) &&
            (text_get_u64(text_bytes(v), INT64_MAX, &revision) ||
-            time_text_parse(text_bytes(v), (int64_t)time(NULL), &second));
+            time_text_parse(text_bytes(v), (int64_t)time(nullptr), &second));
 }
 
 bool command_line_set_ttl(const struct flag *f, const char *v, void *field)
@@ -112,13 +112,14 @@ bool command_line_set_lifetime(const struct flag *, const char *v, void *field)
  * leave the most similar name in *t. */
 static const struct flag *find_flag(const struct flag *flags, struct typo *t)
 {
-    for (const struct flag *f = flags; f != NULL && f->name != NULL; f++) {
+    for (const struct flag *f = flags; f != nullptr && f->name != nullptr;
+         f++) {
         if (text_is(t->typed, f->name)) {
             return f;
         }
         typo_compare(t, f->name);
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Set aside the server flag at argv[i], and its value, for options_parse.
@@ -163,26 +164,27 @@ static int take_flag(struct parser *p, size_t *i)
 
     (void)options_split(arg, &t.typed, &value);
     f = find_flag(c->command->flags, &t);
-    if (f != NULL) {
+    if (f != nullptr) {
         return flag_read(f, c->argv, (size_t)c->argc, i, c, p->em);
     }
-    f = c->command->with_url == NULL ? NULL : find_flag(connection_flags, &t);
+    f = c->command->with_url == nullptr ? nullptr
+                                        : find_flag(connection_flags, &t);
     /* Some flags, such as --cert, are valid for both clients and servers. We
      * don't know yet which is meant, so we record them for both. */
-    if (c->command->takes_member_flags && flag_named(t.typed) != NULL) {
+    if (c->command->takes_member_flags && flag_named(t.typed) != nullptr) {
         size_t last = keep_member_flag(c, *i);
 
-        if (f == NULL) {
+        if (f == nullptr) {
             p->member_flag = arg;
             *i = last;
             return 0;
         }
     }
-    if (c->command->takes_member_flags && t.meant == NULL) {
+    if (c->command->takes_member_flags && t.meant == nullptr) {
         t.meant = options_similar_flag(t.typed);
     }
-    return f != NULL ? flag_read(f, c->argv, (size_t)c->argc, i, c, p->em)
-                     : refuse_flag(p, arg, t.meant);
+    return f != nullptr ? flag_read(f, c->argv, (size_t)c->argc, i, c, p->em)
+                        : refuse_flag(p, arg, t.meant);
 }
 
 /* Save the connection flags in c->typed_connection. This must run before
@@ -190,11 +192,11 @@ static int take_flag(struct parser *p, size_t *i)
  * replace it with a placeholder. */
 static void record_connection(struct command_line *c)
 {
-    for (const struct flag *f = connection_flags; f->name != NULL; f++) {
+    for (const struct flag *f = connection_flags; f->name != nullptr; f++) {
         const char *value;
 
         memcpy(&value, (const char *)c + f->field, sizeof(value));
-        if (value != NULL) {
+        if (value != nullptr) {
             buf_printf(&c->typed_connection, " --%s", f->name);
             text_put_shell_word(&c->typed_connection,
                                 value == c->to.token ? "TOKEN" : value);
@@ -209,11 +211,11 @@ static void record_connection(struct command_line *c)
 static int check_typography(const char *arg, struct errmsg *em)
 {
     struct bytes name;
-    const char *value = NULL;
+    const char *value = nullptr;
     const char *why = options_typographic(
-        options_split(arg, &name, &value) && value != NULL ? value : arg);
+        options_split(arg, &name, &value) && value != nullptr ? value : arg);
 
-    return why == NULL ? 0 : errmsg_text(em, ERR_USAGE, "%s: %s", arg, why);
+    return why == nullptr ? 0 : errmsg_text(em, ERR_USAGE, "%s: %s", arg, why);
 }
 
 static int refuse_without_program(struct errmsg *em)
@@ -238,7 +240,7 @@ static int read_arguments(struct parser *p)
     if (rc == 0 && dashes == c->argc && words_need_program(c->command)) {
         return refuse_without_program(p->em);
     }
-    for (size_t i = strchr(c->command->name, ' ') == NULL ? 2 : 3;
+    for (size_t i = strchr(c->command->name, ' ') == nullptr ? 2 : 3;
          rc == 0 && i < (size_t)c->argc; i++) {
         const char *arg = c->argv[i];
 
@@ -256,7 +258,7 @@ static int read_arguments(struct parser *p)
             p->words[p->n_words++] = arg;
         }
     }
-    if (rc == 0 && c->program == NULL && words_need_program(c->command)) {
+    if (rc == 0 && c->program == nullptr && words_need_program(c->command)) {
         return refuse_without_program(p->em);
     }
     return rc;
@@ -267,20 +269,20 @@ static int read_arguments(struct parser *p)
 static bool may_have_url(const struct parser *p, options_getenv *env, void *ctx)
 {
     const struct command_line *c = p->c;
-    bool has_variables = c->credentials.env_path != NULL ||
-                         c->credentials.login_path != NULL ||
-                         env(ctx, client_variables[CLIENT_LOGIN]) != NULL ||
-                         env(ctx, client_variables[CLIENT_URL]) != NULL;
+    bool has_variables = c->credentials.env_path != nullptr ||
+                         c->credentials.login_path != nullptr ||
+                         env(ctx, client_variables[CLIENT_LOGIN]) != nullptr ||
+                         env(ctx, client_variables[CLIENT_URL]) != nullptr;
 
     return !c->command->takes_member_flags || p->n_words > 0 ||
-           (p->member_flag == NULL && has_variables);
+           (p->member_flag == nullptr && has_variables);
 }
 
 static bool has_archive_key_flag(const struct cli_command *command)
 {
     struct typo t = {.typed = text_bytes("archive-key")};
 
-    return find_flag(command->flags, &t) != NULL;
+    return find_flag(command->flags, &t) != nullptr;
 }
 
 /* Return whether the user typed the server flag named `flag`. */
@@ -308,15 +310,16 @@ static bool has_member_flag(const struct command_line *c, const char *flag)
 static enum env_file_kind kind_of_env_file(const struct command_line *c,
                                            options_getenv *env, void *ctx)
 {
-    if (c->command->without_url == NULL || !has_archive_key_flag(c->command)) {
+    if (c->command->without_url == nullptr ||
+        !has_archive_key_flag(c->command)) {
         return ENV_FILE_OF_CLIENT;
     }
     bool has_members = has_member_flag(c, "id") ||
                        has_member_flag(c, "cluster") ||
                        has_member_flag(c, "members") ||
-                       env(ctx, "RAFTEXAMPLE_CLUSTER") != NULL;
+                       env(ctx, "RAFTEXAMPLE_CLUSTER") != nullptr;
     bool creates_member = c->command->takes_member_flags && !c->in_place &&
-                          c->etcd_snapshot == NULL;
+                          c->etcd_snapshot == nullptr;
 
     return creates_member && !has_members ? ENV_FILE_OF_NODE
                                           : ENV_FILE_OF_EITHER;
@@ -331,8 +334,8 @@ static int read_variables(const struct parser *p, options_getenv *env,
 
     found->needs_secret = p->c->command->needs_secret;
     found->env_kind = kind_of_env_file(p->c, env, ctx);
-    if (p->c->command->with_url == NULL) {
-        return found->env_path == NULL
+    if (p->c->command->with_url == nullptr) {
+        return found->env_path == nullptr
                    ? 0
                    : env_file_read(found->env_path, found->env_kind,
                                    &found->env_file, p->em);
@@ -345,7 +348,7 @@ static int read_variables(const struct parser *p, options_getenv *env,
 /* Return whether the command reads or writes an archive or a backup. */
 static bool uses_archive_key(const struct command_line *c)
 {
-    bool has_files = c->n_urls == 0 || c->from != NULL ||
+    bool has_files = c->n_urls == 0 || c->from != nullptr ||
                      strcmp(c->command->name, "backup") == 0;
 
     return has_files && !c->in_place && has_archive_key_flag(c->command);
@@ -358,7 +361,7 @@ static int find_archive_key(struct command_line *c, options_getenv *env,
                             void *ctx, struct errmsg *em)
 {
     if (!uses_archive_key(c)) {
-        return c->archive_key == NULL
+        return c->archive_key == nullptr
                    ? 0
                    : errmsg_text(em, ERR_USAGE,
                                  "--archive-key has no effect here, because "
@@ -367,8 +370,9 @@ static int find_archive_key(struct command_line *c, options_getenv *env,
     const char *values[] = {c->credentials.env_file.values[CLIENT_ARCHIVE_KEY],
                             env(ctx, client_variables[CLIENT_ARCHIVE_KEY])};
 
-    for (size_t i = 0; c->archive_key == NULL && i < ARRAY_LEN(values); i++) {
-        if (values[i] != NULL && values[i][0] != '\0') {
+    for (size_t i = 0; c->archive_key == nullptr && i < ARRAY_LEN(values);
+         i++) {
+        if (values[i] != nullptr && values[i][0] != '\0') {
             c->archive_key = values[i];
         }
     }
@@ -382,10 +386,10 @@ static void take_key_of_node(struct command_line *c, options_getenv *env,
                              void *ctx)
 {
     bool has_key_variable =
-        c->credentials.env_file.values[CLIENT_ARCHIVE_KEY] != NULL ||
-        env(ctx, client_variables[CLIENT_ARCHIVE_KEY]) != NULL;
+        c->credentials.env_file.values[CLIENT_ARCHIVE_KEY] != nullptr ||
+        env(ctx, client_variables[CLIENT_ARCHIVE_KEY]) != nullptr;
 
-    if (c->archive_key == NULL && !has_key_variable) {
+    if (c->archive_key == nullptr && !has_key_variable) {
         c->archive_key = local_node_archive_key(&c->node);
     }
 }
@@ -395,12 +399,12 @@ static void take_key_of_node(struct command_line *c, options_getenv *env,
 static int find_local_node(struct command_line *c, options_getenv *env,
                            void *ctx, struct errmsg *em)
 {
-    if (c->node.path != NULL) {
+    if (c->node.path != nullptr) {
         return local_node_read(&c->node, &c->to.tls, em);
     }
     if (c->credentials.env_file.is_of_node) {
         local_node_use_file(&c->node, &c->credentials.env_file);
-    } else if (c->credentials.env_path == NULL) {
+    } else if (c->credentials.env_path == nullptr) {
         local_node_use_environment(&c->node, env, ctx);
     }
     return 0;
@@ -436,10 +440,10 @@ int command_line_parse(const struct cli_command *command, int argc,
     if (rc == 0) {
         rc = find_archive_key(out, env, env_ctx, em);
     }
-    if (rc == 0 && out->node.path != NULL) {
+    if (rc == 0 && out->node.path != nullptr) {
         take_key_of_node(out, env, env_ctx);
     }
-    if (rc == 0 && out->n_urls > 0 && p.member_flag != NULL) {
+    if (rc == 0 && out->n_urls > 0 && p.member_flag != nullptr) {
         rc = errmsg_text(
             em, ERR_USAGE,
             "%s is a flag of a member: leave out either it or the URL",
@@ -480,7 +484,7 @@ static const char *read_variable(void *ctx, const char *name)
     struct variables *a = ctx;
     const char *value = a->env(a->ctx, name);
 
-    if (value != NULL) {
+    if (value != nullptr) {
         return value;
     }
     a->lacks_id |= strcmp(name, "RAFTEXAMPLE_ID") == 0;
@@ -488,7 +492,7 @@ static const char *read_variable(void *ctx, const char *name)
     if (a->is_of_service && strcmp(name, ENV_FILE_DATA_DIR) == 0) {
         return ENV_FILE_SERVICE_DIR;
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Find this machine in --members, as a starting node does. `o` then describes a
@@ -497,8 +501,8 @@ static int find_self(struct options *o, struct errmsg *em)
 {
     int rc = 0;
 
-    for (size_t i = 0; modules[i] != NULL && rc == 0; i++) {
-        if (modules[i]->settle != NULL) {
+    for (size_t i = 0; modules[i] != nullptr && rc == 0; i++) {
+        if (modules[i]->settle != nullptr) {
             rc = modules[i]->settle(o, em);
         }
     }
@@ -533,7 +537,7 @@ int command_line_member(const struct command_line *c, options_getenv *env,
     enum options_result result = options_parse(c->member_argc, c->member_argv,
                                                read_variable, &vars, out, em);
 
-    if (out->given.members != NULL && !out->given.has_ids) {
+    if (out->given.members != nullptr && !out->given.has_ids) {
         return result == OPTIONS_RUN ? find_self(out, em) : ERR_USAGE;
     }
     /* A node whose settings lack --id or --cluster runs with their defaults, so

@@ -202,7 +202,7 @@ struct cli_command {
     {name, value,     0, help, want, set, offsetof(struct command_line, f),    \
      1,    UINT64_MAX}
 #define SWITCH(name, f, help)                                                  \
-    COMMAND_FLAG(name, NULL, f, help, "true or false", flag_set_bool)
+    COMMAND_FLAG(name, nullptr, f, help, "true or false", flag_set_bool)
 #define WORD(name, value, f, help)                                             \
     COMMAND_FLAG(name, value, f, help, "a value", command_line_set_word)
 #define NUMBER(name, value, f, help)                                           \

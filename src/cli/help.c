@@ -11,14 +11,14 @@ void help_put_names(struct buf *out)
 {
     size_t line = 0; /* where the current line begins in `out` */
 
-    for (const struct cli_command *c = cli_commands; c->name != NULL; c++) {
-        bool is_last = c[1].name == NULL || c[1].heading != NULL;
+    for (const struct cli_command *c = cli_commands; c->name != nullptr; c++) {
+        bool is_last = c[1].name == nullptr || c[1].heading != nullptr;
         size_t width = out->len - line + strlen(" ,") + strlen(c->name);
 
-        if (c->heading != NULL) {
+        if (c->heading != nullptr) {
             buf_printf(out, "%s:", c->heading);
         }
-        if (c->heading != NULL || width > SCREEN_WIDTH) {
+        if (c->heading != nullptr || width > SCREEN_WIDTH) {
             line = out->len + 1;
             buf_append_str(out, "\n ");
         }
@@ -32,14 +32,14 @@ void help_put_names(struct buf *out)
 
 void help_put_list(struct buf *out, const char *group)
 {
-    size_t len = group == NULL ? 0 : strlen(group);
+    size_t len = group == nullptr ? 0 : strlen(group);
 
-    for (const struct cli_command *c = cli_commands; c->name != NULL; c++) {
-        if (group == NULL && c->heading != NULL) {
+    for (const struct cli_command *c = cli_commands; c->name != nullptr; c++) {
+        if (group == nullptr && c->heading != nullptr) {
             buf_printf(out, "%s%s:\n", c == cli_commands ? "" : "\n",
                        c->heading);
         }
-        if (group == NULL ||
+        if (group == nullptr ||
             (strncmp(c->name, group, len) == 0 && c->name[len] == ' ')) {
             buf_printf(out, "  %-*s%s\n", HELP_COLUMN - 2, c->name, c->summary);
         }
@@ -54,7 +54,7 @@ static bool put_flags(struct buf *out, const struct flag *flags)
 {
     bool has_moment = false;
 
-    for (const struct flag *f = flags; f->name != NULL; f++) {
+    for (const struct flag *f = flags; f->name != nullptr; f++) {
         flag_put_help(out, f, HELP_COLUMN);
         has_moment |= f->set == command_line_set_moment;
     }
@@ -73,16 +73,16 @@ void help_put_command(struct buf *out, const struct cli_command *c,
     if (!is_whole) {
         return;
     }
-    if (c->short_arguments != NULL) {
+    if (c->short_arguments != nullptr) {
         buf_printf(out, "or:      raftexample %s %s\n", c->name,
                    c->short_arguments);
     }
     buf_printf(out, "         %s\n", c->summary);
-    if (c->flags != NULL) {
+    if (c->flags != nullptr) {
         buf_append_byte(out, '\n');
         has_moment = put_flags(out, c->flags);
     }
-    if (c->details != NULL) {
+    if (c->details != nullptr) {
         buf_printf(out, "\n%s\n", c->details);
     }
     if (has_moment) {
@@ -90,7 +90,7 @@ void help_put_command(struct buf *out, const struct cli_command *c,
                             "14:02\", a revision, or 10m for\n"
                             "10 minutes ago.\n");
     }
-    if (c->with_url != NULL) {
+    if (c->with_url != nullptr) {
         buf_append_str(out, "\nURL is the client URL of any member, such as "
                             "localhost:12380 or https://db1:443.\n"
                             "Of a list URL,URL the first healthy member is "

@@ -15,7 +15,7 @@ static const char *find_path(const struct local_node *n, enum client_variable v)
 {
     const char *path = n->settings.values[v];
 
-    return path != NULL && *path != '\0' ? path : NULL;
+    return path != nullptr && *path != '\0' ? path : nullptr;
 }
 
 int local_node_read(struct local_node *n, struct tls_files *tls,
@@ -27,7 +27,7 @@ int local_node_read(struct local_node *n, struct tls_files *tls,
         return rc;
     }
     local_node_use_file(n, &n->settings);
-    if (tls->secret == NULL && tls->ca == NULL && tls->cert == NULL) {
+    if (tls->secret == nullptr && tls->ca == nullptr && tls->cert == nullptr) {
         tls->secret = find_path(n, CLIENT_SECRET);
     }
     return 0;
@@ -42,8 +42,8 @@ void local_node_use_file(struct local_node *n, struct env_file *file)
 void local_node_use_environment(struct local_node *n, options_getenv *env,
                                 void *ctx)
 {
-    if (env(ctx, "RAFTEXAMPLE_MEMBERS") != NULL ||
-        env(ctx, "RAFTEXAMPLE_CLUSTER") != NULL) {
+    if (env(ctx, "RAFTEXAMPLE_MEMBERS") != nullptr ||
+        env(ctx, "RAFTEXAMPLE_CLUSTER") != nullptr) {
         n->env = env;
         n->env_ctx = ctx;
     }
@@ -58,7 +58,7 @@ static int parse_settings(struct local_node *n, struct options *out,
                           struct errmsg *em)
 {
     static char program[] = "raftexample";
-    char *const argv[] = {program, NULL};
+    char *const argv[] = {program, nullptr};
 
     if (options_parse(1, argv, n->env, n->env_ctx, out, em) != OPTIONS_RUN) {
         return ERR_INVALID;
@@ -72,12 +72,12 @@ static int parse_settings(struct local_node *n, struct options *out,
  * present the node's own. */
 static void add_tls_files(struct tls_files *tls, const struct tls_files *node)
 {
-    if (tls->ca == NULL) {
+    if (tls->ca == nullptr) {
         /* With --auto-tls, clients don't verify the node's certificate. */
         tls->is_auto = node->is_auto;
-        tls->ca = node->is_auto ? NULL : node->cert;
+        tls->ca = node->is_auto ? nullptr : node->cert;
     }
-    if (tls->cert == NULL && node->ca != NULL) {
+    if (tls->cert == nullptr && node->ca != nullptr) {
         tls->cert = node->cert;
         tls->key = node->key;
     }

@@ -10,7 +10,7 @@ static int check_zone(struct errmsg *em)
 {
     const char *zone = time_text_unknown_zone();
 
-    if (zone == NULL) {
+    if (zone == nullptr) {
         return 0;
     }
     return errmsg_text(
@@ -30,7 +30,7 @@ static int check_moment(const char *flag, const char *typed, int64_t now,
     char last[TIME_TEXT_ZONE_SIZE];
     int64_t second = 0;
 
-    if (typed == NULL || !time_text_is_local(text_bytes(typed))) {
+    if (typed == nullptr || !time_text_is_local(text_bytes(typed))) {
         return 0;
     }
     /* When daylight saving time ends, one hour of local time occurs twice. If

@@ -55,7 +55,7 @@ static void name_cluster(const struct command_line *line)
     const char *url = line->to.url;
 
     if (line->url_source == URL_FROM_VARIABLE) {
-        bool is_from_file = found->env_file.values[CLIENT_URL] != NULL;
+        bool is_from_file = found->env_file.values[CLIENT_URL] != nullptr;
 
         (void)fprintf(stderr, "cluster: %s (from %s)\n", url,
                       found->has_url_of_login ? found->login_path
@@ -71,7 +71,7 @@ static void name_cluster(const struct command_line *line)
 
 static bool is_stdin(const char *path)
 {
-    return path != NULL &&
+    return path != nullptr &&
            (strcmp(path, "-") == 0 || strcmp(path, "/dev/stdin") == 0);
 }
 
@@ -103,7 +103,7 @@ static int run_with_url(struct command_line *line, struct errmsg *em)
                  : 0;
 
     rc = rc < 0 ? rc : c->with_url(line, em);
-    if (c->on_etcd != NULL && real_etcd_has_refused(&line->to, rc)) {
+    if (c->on_etcd != nullptr && real_etcd_has_refused(&line->to, rc)) {
         return errmsg_text(em, ERR_REFUSED,
                            "%s runs etcd, and this command works only with "
                            "raftexample: %s",
@@ -116,7 +116,7 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
 {
     const struct cli_command *c = line->command;
     struct errmsg news;
-    int rc = local_time_check(line, (int64_t)time(NULL), em);
+    int rc = local_time_check(line, (int64_t)time(nullptr), em);
 
     rc = rc < 0 ? rc : read_keys(line, em);
     if (rc == 0 && line->n_urls > 1 && !c->tries_all && !line->follow) {
@@ -131,7 +131,7 @@ static int run_parsed(struct command_line *line, struct errmsg *em)
     if (c->names_cluster) {
         name_cluster(line);
     }
-    ASSERT(line->n_urls == 0 || c->with_url != NULL);
+    ASSERT(line->n_urls == 0 || c->with_url != nullptr);
     return line->n_urls > 0 ? run_with_url(line, em) : c->without_url(line, em);
 }
 
@@ -159,13 +159,13 @@ static int run_command(const struct cli_command *c, int argc, char *const *argv,
     (void)snprintf(title, sizeof(title), "raftexample %s", c->name);
     interruption_init();
     job_reap_all_children();
-    int rc = command_line_parse(c, argc, argv, options_environment, NULL, &line,
-                                &em);
+    int rc = command_line_parse(c, argc, argv, options_environment, nullptr,
+                                &line, &em);
 
     if (!c->runs_for_long && !line.follow) {
         memory_guard_start(title);
     }
-    if (c->prepare != NULL) {
+    if (c->prepare != nullptr) {
         c->prepare(&line);
     }
     rc = rc < 0 ? ERR_USAGE : env_file_export(&line.credentials.env_file, &em);
@@ -192,7 +192,7 @@ static const struct cli_command *find_command(int argc, char *const *argv,
 {
     size_t len = strlen(argv[1]);
 
-    for (const struct cli_command *c = cli_commands; c->name != NULL; c++) {
+    for (const struct cli_command *c = cli_commands; c->name != nullptr; c++) {
         if (strncmp(c->name, argv[1], len) != 0 ||
             len != strcspn(c->name, " ")) {
             continue;
@@ -203,7 +203,7 @@ static const struct cli_command *find_command(int argc, char *const *argv,
         }
         *is_group = true;
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Return the name of the command that the user probably meant by `typed`, or
@@ -212,9 +212,9 @@ static const char *find_similar(const char *typed)
 {
     struct typo t = {.typed = text_bytes(typed)};
 
-    for (const struct cli_command *c = cli_commands; c->name != NULL; c++) {
+    for (const struct cli_command *c = cli_commands; c->name != nullptr; c++) {
         struct bytes rest =
-            text_bytes(c->other_names == NULL ? "" : c->other_names);
+            text_bytes(c->other_names == nullptr ? "" : c->other_names);
         struct bytes name;
 
         while (text_take_element(&rest, &name)) {
@@ -233,13 +233,13 @@ static void report_unknown(int argc, char *const *argv, bool is_group)
     const char *meant;
 
     (void)snprintf(two, sizeof(two), "%s %s", argv[1], argc > 2 ? argv[2] : "");
-    meant = is_group ? NULL : find_similar(argv[1]);
-    meant = meant != NULL ? meant : find_similar(two);
+    meant = is_group ? nullptr : find_similar(argv[1]);
+    meant = meant != nullptr ? meant : find_similar(two);
     (void)fprintf(stderr, "raftexample: %s: no such command: %s%s%s\n",
                   is_group ? two : argv[1],
-                  meant == NULL ? "raftexample --help lists them"
-                                : "did you mean \"",
-                  meant == NULL ? "" : meant, meant == NULL ? "" : "\"?");
+                  meant == nullptr ? "raftexample --help lists them"
+                                   : "did you mean \"",
+                  meant == nullptr ? "" : meant, meant == nullptr ? "" : "\"?");
 }
 
 static bool has_help_flag(int argc, char *const *argv)
@@ -264,18 +264,19 @@ static int run(int argc, char **argv)
     AUTO_BUF help = {};
     int status = wants_help ? 0 : 2;
 
-    if (argc < 2 || argv[1][0] == '-' || options_typographic(argv[1]) != NULL) {
+    if (argc < 2 || argv[1][0] == '-' ||
+        options_typographic(argv[1]) != nullptr) {
         return -1;
     }
     c = find_command(argc, argv, &is_group);
-    if (c != NULL && wants_help) {
+    if (c != nullptr && wants_help) {
         help_put_command(&help, c, true);
-    } else if (c != NULL) {
+    } else if (c != nullptr) {
         status = run_command(c, argc, argv, &help);
     } else if (is_group && (argc == 2 || argv[2][0] == '-')) {
         help_put_list(&help, argv[1]);
     } else if (wants_help && strcmp(argv[1], "commands") == 0) {
-        help_put_list(&help, NULL);
+        help_put_list(&help, nullptr);
     } else {
         report_unknown(argc, argv, is_group);
         status = 2;

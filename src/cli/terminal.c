@@ -29,8 +29,8 @@ bool terminal_confirm(const char *question)
     progress_line_clear();
     (void)fflush(stdout);
     (void)fprintf(stderr, "%s? [y/N] ", question);
-    answer = f == NULL ? EOF : fgetc(f);
-    if (f != NULL && !is_typed) {
+    answer = f == nullptr ? EOF : fgetc(f);
+    if (f != nullptr && !is_typed) {
         (void)fclose(f);
     }
     return answer == 'y' || answer == 'Y';
@@ -42,8 +42,8 @@ bool terminal_has_color(void)
     const char *term = getenv("TERM");
 
     return uv_guess_handle(1) == UV_TTY &&
-           (no_color == NULL || *no_color == '\0') &&
-           (term == NULL || strcmp(term, "dumb") != 0);
+           (no_color == nullptr || *no_color == '\0') &&
+           (term == nullptr || strcmp(term, "dumb") != 0);
 }
 
 int terminal_allow_closed_pipe(int rc)

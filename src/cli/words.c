@@ -33,10 +33,10 @@ static struct cli_argument find_argument(struct bytes name)
 {
     const struct cli_argument *a = cli_arguments;
 
-    while (a->name != NULL && !text_is(name, a->name)) {
+    while (a->name != nullptr && !text_is(name, a->name)) {
         a++;
     }
-    ASSERT(a->name != NULL);
+    ASSERT(a->name != nullptr);
     return *a;
 }
 
@@ -77,11 +77,12 @@ static bool has_scheme(const char *text)
 static bool is_address(const char *text)
 {
     size_t host = *text == '['
-                      ? strcspn(text, "]") + (strchr(text, ']') != NULL)
+                      ? strcspn(text, "]") + (strchr(text, ']') != nullptr)
                       : strspn(text, LETTERS DIGITS ".-_");
     size_t port = text[host] == ':' ? strspn(text + host + 1, DIGITS) : 0;
 
-    return host > 0 && port > 0 && strchr("/,", text[host + 1 + port]) != NULL;
+    return host > 0 && port > 0 &&
+           strchr("/,", text[host + 1 + port]) != nullptr;
 }
 
 /* Return whether the host of an address is localhost or an IP address. */
@@ -91,22 +92,22 @@ static bool is_plainly_host(const char *address)
 
     return *address == '[' || strncmp(address, "localhost:", 10) == 0 ||
            (strspn(address, DIGITS ".") == len &&
-            memchr(address, '.', len) != NULL);
+            memchr(address, '.', len) != nullptr);
 }
 
 bool words_may_be_url(const char *word)
 {
-    if (strchr(word, ':') == NULL) {
+    if (strchr(word, ':') == nullptr) {
         return false;
     }
-    return (word[0] != '/' && strstr(word, "://") != NULL) ||
+    return (word[0] != '/' && strstr(word, "://") != nullptr) ||
            (is_address(word) &&
-            (is_plainly_host(word) || strchr(word, '/') != NULL));
+            (is_plainly_host(word) || strchr(word, '/') != nullptr));
 }
 
 static bool ends_with_program(const char *arguments)
 {
-    return arguments != NULL && strstr(arguments, " -- COMMAND") != NULL;
+    return arguments != nullptr && strstr(arguments, " -- COMMAND") != nullptr;
 }
 
 bool words_need_program(const struct cli_command *command)
@@ -120,7 +121,7 @@ static bool is_bare_url(const char *word)
 {
     const char *last = strrchr(word, ',');
 
-    last = last == NULL ? word : last + 1;
+    last = last == nullptr ? word : last + 1;
     if (has_scheme(last)) {
         return strlen(endpoint_path(last)) <= 1;
     }
@@ -146,10 +147,11 @@ static size_t first_url_len(const char *list)
 {
     const char *comma = strchr(list, ',');
 
-    while (comma != NULL && !has_scheme(comma + 1) && !is_address(comma + 1)) {
+    while (comma != nullptr && !has_scheme(comma + 1) &&
+           !is_address(comma + 1)) {
         comma = strchr(comma + 1, ',');
     }
-    return comma == NULL ? strlen(list) : (size_t)(comma - list);
+    return comma == nullptr ? strlen(list) : (size_t)(comma - list);
 }
 
 /* Return the scheme for a URL that begins with HOST:PORT. We only assume plain
@@ -161,9 +163,10 @@ static const char *implied_scheme(const struct command_line *c,
     AUTO_FREE char *url =
         xasprintf("http://%.*s", (int)strcspn(address, "/,"), address);
     struct addr a;
-    bool is_local = addr_parse_typed_url(text_bytes(url), &a, NULL) == 0 &&
+    bool is_local = addr_parse_typed_url(text_bytes(url), &a, nullptr) == 0 &&
                     addr_is_loopback(&a);
-    bool has_tls = tls->secret != NULL || tls->ca != NULL || tls->cert != NULL;
+    bool has_tls =
+        tls->secret != nullptr || tls->ca != nullptr || tls->cert != nullptr;
 
     return is_local && !has_tls ? "http://" : "https://";
 }
@@ -218,7 +221,7 @@ static bool is_archive(const struct command_line *c, const char *word)
 
     /* If RAFTEXAMPLE_URL is set, a path such as /home/ could also be a key
      * prefix. So we require that it really contains an archive. */
-    if (c->credentials.url != NULL && word[0] != '.') {
+    if (c->credentials.url != nullptr && word[0] != '.') {
         return archive_exists(vfs_posix(), word);
     }
     /* We also accept a single file from an archive. Our error messages suggest
@@ -233,7 +236,7 @@ static bool is_archive(const struct command_line *c, const char *word)
  * accept any file or pipe, and report any problem when we read it. */
 static bool is_backup(const struct command_line *c, const char *word)
 {
-    bool may_be_key = c->credentials.url != NULL && word[0] != '.' &&
+    bool may_be_key = c->credentials.url != nullptr && word[0] != '.' &&
                       !text_starts_with(text_bytes(word), "/dev/fd/") &&
                       strcmp(word, "/dev/stdin") != 0;
     enum vfs_kind kind;
@@ -252,7 +255,7 @@ static void put_choice(struct buf *b, const struct command_line *c,
 {
     for (int i = 0; i < c->argc; i++) {
         text_put_shell_word(b, c->argv[i] == word ? first : c->argv[i]);
-        if (c->argv[i] == word && second != NULL) {
+        if (c->argv[i] == word && second != nullptr) {
             text_put_shell_word(b, second);
         }
     }
@@ -267,7 +270,7 @@ static int refuse_ambiguous(const struct command_line *c, const char *word,
     buf_append_str(&b, "for keys of that URL:\n ");
     put_choice(&b, c, word, c->credentials.url, word);
     buf_printf(&b, "\nfor the %s:\n ", is_path ? "archive" : "member");
-    put_choice(&b, c, word, is_path ? word : url, is_path ? "/" : NULL);
+    put_choice(&b, c, word, is_path ? word : url, is_path ? "/" : nullptr);
     (void)errmsg_text(em, ERR_USAGE,
                       "\"%s\" has two meanings, because RAFTEXAMPLE_URL is "
                       "set\n%s",
@@ -290,7 +293,7 @@ static int judge_first(const struct command_line *c, const struct form *f,
     if (is_bucket && takes_archive(f)) {
         return FIRST_IS_PATH;
     }
-    if (word[0] != '/' && strstr(word, "://") != NULL) {
+    if (word[0] != '/' && strstr(word, "://") != nullptr) {
         return FIRST_IS_URL;
     }
     is_path = takes_archive(f) && is_archive(c, word);
@@ -300,11 +303,11 @@ static int judge_first(const struct command_line *c, const struct form *f,
     if (!is_path && !is_address(word)) {
         return FIRST_IS_OTHER;
     }
-    if (c->credentials.url == NULL || !f->has_key || n == f->n ||
+    if (c->credentials.url == nullptr || !f->has_key || n == f->n ||
         (is_path ? word[0] == '.' : is_plainly_host(word))) {
         return is_path ? FIRST_IS_PATH : FIRST_IS_URL;
     }
-    return n < f->n_required && strchr(word, '/') == NULL
+    return n < f->n_required && strchr(word, '/') == nullptr
                ? FIRST_IS_OTHER
                : refuse_ambiguous(c, word, is_path, em);
 }
@@ -343,7 +346,7 @@ static bool may_be_missing_archive(const char *word)
     const char *slash = strchr(word + 1, '/');
     enum vfs_kind kind;
 
-    if (slash == NULL) {
+    if (slash == nullptr) {
         return true;
     }
     AUTO_FREE char *top = xasprintf("%.*s", (int)(slash - word), word);
@@ -393,9 +396,9 @@ static int take_omitted_url(struct command_line *c, const struct form *f,
     const struct env_file *file = &c->credentials.env_file;
     /* --env-file takes priority over the environment, whose URL may be that of
      * another cluster. */
-    bool prefers_node = file->is_of_node && file->values[CLIENT_URL] == NULL;
+    bool prefers_node = file->is_of_node && file->values[CLIENT_URL] == nullptr;
 
-    if (c->credentials.url != NULL && !prefers_node) {
+    if (c->credentials.url != nullptr && !prefers_node) {
         c->url_source = URL_FROM_VARIABLE;
         c->words[0] = c->credentials.url;
         return take_urls(c, c->words[0], em) < 0
@@ -412,7 +415,7 @@ static int take_omitted_url(struct command_line *c, const struct form *f,
         return errmsg_text(em, ERR_USAGE,
                            "RAFTEXAMPLE_URL is empty: " COMMAND_URL_ADVICE);
     }
-    if (c->node.env != NULL) {
+    if (c->node.env != nullptr) {
         return take_url_of_node(c, f, typed, n, em);
     }
     if (n > 0 && takes_archive(f)) {
@@ -490,14 +493,15 @@ int words_assign(struct command_line *c, const char *const *typed, size_t n,
 {
     struct form f = read_form(c->command->arguments);
     size_t i = 0;
-    int rc =
-        c->command->with_url == NULL ? 0 : take_first(c, &f, typed, n, &i, em);
+    int rc = c->command->with_url == nullptr
+                 ? 0
+                 : take_first(c, &f, typed, n, &i, em);
     size_t n_set = (size_t)rc;
 
     if (rc < 0) {
         return rc;
     }
-    if (c->command->short_arguments != NULL) {
+    if (c->command->short_arguments != nullptr) {
         struct form shorter = read_form(c->command->short_arguments);
 
         f = n_set + (n - i) == shorter.n ? shorter : f;
@@ -517,6 +521,6 @@ int words_assign(struct command_line *c, const char *const *typed, size_t n,
         return errmsg_text(em, ERR_USAGE, "%s is missing",
                            f.arguments[n_set].name);
     }
-    c->prefix = f.has_key ? c->words[1] : NULL;
+    c->prefix = f.has_key ? c->words[1] : nullptr;
     return 0;
 }

@@ -105,7 +105,7 @@ static void note_restore(struct cluster_lock *l, uint64_t before)
 {
     uint64_t wait_ms = min_u64(l->ttl_ms, RESTORE_WAIT_MAX_MS);
     int64_t at_s = restored_at_s(l->view.revision);
-    int64_t age_s = (int64_t)time(NULL) - at_s;
+    int64_t age_s = (int64_t)time(nullptr) - at_s;
     bool is_recent =
         age_s >= -RESTORE_AHEAD_MAX_S && age_s <= (int64_t)(wait_ms / 1000);
 

@@ -43,7 +43,7 @@ static int open_connection(struct known_names *names, struct connection **out,
         return errmsg_set(em, rc, "set up the event loop");
     }
     c->net = http_net_new(&c->loop, &silent);
-    if (names != NULL) {
+    if (names != nullptr) {
         http_net_share_names(c->net, names);
     }
     (void)uv_prepare_init(&c->loop, &c->flusher);
@@ -58,7 +58,7 @@ static int open_connection(struct known_names *names, struct connection **out,
 static void free_connection(struct connection *c)
 {
     connection_drop(c);
-    uv_close((uv_handle_t *)&c->flusher, NULL);
+    uv_close((uv_handle_t *)&c->flusher, nullptr);
     (void)uv_run(&c->loop, UV_RUN_DEFAULT);
     http_net_free(c->net);
     (void)uv_run(&c->loop, UV_RUN_DEFAULT); /* let c->net close its timer */
@@ -79,7 +79,7 @@ static bool is_open_to(const struct connection *c, const struct addr *addr)
 
 void connection_aim(struct connection *c, const struct http_client_options *o)
 {
-    uint64_t n_reloads = o->filter == NULL ? 0 : o->filter->n_reloads;
+    uint64_t n_reloads = o->filter == nullptr ? 0 : o->filter->n_reloads;
 
     if (is_open_to(c, &o->addr) && c->n_reloads == n_reloads) {
         return;
@@ -93,7 +93,7 @@ void connection_aim(struct connection *c, const struct http_client_options *o)
 void connection_drop(struct connection *c)
 {
     http_client_close(c->client);
-    c->client = NULL;
+    c->client = nullptr;
 }
 
 /* --- taking and giving back --- */
@@ -106,8 +106,8 @@ static struct connection *find_idle(struct connection_pool *pool,
 {
     struct connection *closed = nullptr;
 
-    for (struct connection *c = pool->first; c != NULL; c = c->next) {
-        if (c->user != NULL) {
+    for (struct connection *c = pool->first; c != nullptr; c = c->next) {
+        if (c->user != nullptr) {
             continue;
         }
         if (!pool->keeps_idle &&
@@ -126,16 +126,17 @@ static struct connection *find_idle(struct connection_pool *pool,
 int connection_take(struct connection_pool *pool, const struct addr *addr,
                     void *user, struct connection **out, struct errmsg *em)
 {
-    struct connection *c = pool == NULL ? NULL : find_idle(pool, addr);
+    struct connection *c = pool == nullptr ? nullptr : find_idle(pool, addr);
 
-    if (c == NULL) {
-        int rc = open_connection(pool == NULL ? NULL : &pool->names, &c, em);
+    if (c == nullptr) {
+        int rc =
+            open_connection(pool == nullptr ? nullptr : &pool->names, &c, em);
 
         if (rc < 0) {
             return rc;
         }
-        ASSERT(c != NULL);
-        if (pool != NULL) {
+        ASSERT(c != nullptr);
+        if (pool != nullptr) {
             c->pool = pool;
             c->next = pool->first;
             pool->first = c;
@@ -149,12 +150,12 @@ int connection_take(struct connection_pool *pool, const struct addr *addr,
 
 void connection_give_back(struct connection *c)
 {
-    if (c->pool == NULL) {
+    if (c->pool == nullptr) {
         free_connection(c);
         return;
     }
     (void)uv_run(&c->loop, UV_RUN_NOWAIT);
-    c->user = NULL;
+    c->user = nullptr;
     c->idle_since_ms = platform_uptime_ms();
 }
 
@@ -187,7 +188,7 @@ void connection_pool_prepare(struct connection_pool *pool,
     struct connection *c;
 
     if (lookup_is_due(&pool->names, addr) &&
-        connection_take(pool, addr, pool, &c, NULL) == 0) {
+        connection_take(pool, addr, pool, &c, nullptr) == 0) {
         lookup_begin(c->net, addr->host);
         connection_give_back(c);
     }
@@ -195,7 +196,7 @@ void connection_pool_prepare(struct connection_pool *pool,
 
 bool connection_pool_is_resolving(const struct connection_pool *pool)
 {
-    for (const struct connection *c = pool->first; c != NULL; c = c->next) {
+    for (const struct connection *c = pool->first; c != nullptr; c = c->next) {
         if (lookup_is_running(c->net)) {
             return true;
         }
@@ -206,7 +207,7 @@ bool connection_pool_is_resolving(const struct connection_pool *pool)
 void connection_pool_keep_only(struct connection_pool *pool,
                                const struct addr *addr)
 {
-    for (struct connection *c = pool->first; c != NULL; c = c->next) {
+    for (struct connection *c = pool->first; c != nullptr; c = c->next) {
         if (c->user == nullptr && (addr == nullptr || !is_open_to(c, addr))) {
             connection_drop(c);
             (void)uv_run(&c->loop, UV_RUN_NOWAIT);
@@ -216,7 +217,7 @@ void connection_pool_keep_only(struct connection_pool *pool,
 
 void connection_pool_free(struct connection_pool *pool)
 {
-    if (pool == NULL) {
+    if (pool == nullptr) {
         return;
     }
     connection_pool_keep_only(pool, nullptr);
@@ -224,7 +225,7 @@ void connection_pool_free(struct connection_pool *pool)
     if (connection_pool_is_resolving(pool)) {
         return;
     }
-    while (pool->first != NULL) {
+    while (pool->first != nullptr) {
         struct connection *c = pool->first;
 
         pool->first = c->next;

@@ -22,13 +22,13 @@ static bool is_token(const char *text)
 
 static int check_together(const struct endpoint *to, struct errmsg *em)
 {
-    if ((to->tls.cert == NULL) != (to->tls.key == NULL)) {
+    if ((to->tls.cert == nullptr) != (to->tls.key == nullptr)) {
         return errmsg_text(em, ERR_INVALID,
                            "--cert and --key must be set together, or the "
                            "variables RAFTEXAMPLE_CLIENT_CERT and "
                            "RAFTEXAMPLE_CLIENT_KEY");
     }
-    if (to->token != NULL && !is_token(to->token)) {
+    if (to->token != nullptr && !is_token(to->token)) {
         return errmsg_text(em, ERR_INVALID,
                            "--token: a token can only have visible ASCII "
                            "characters, and no blanks or line ends");
@@ -45,14 +45,15 @@ static const char *read_env_file(void *ctx, const char *name)
             return f->values[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool has_credentials(const struct credentials *c,
                             const struct endpoint *to)
 {
-    return c->login_path != NULL || to->tls.secret != NULL ||
-           to->tls.cert != NULL || to->token != NULL || to->login != NULL;
+    return c->login_path != nullptr || to->tls.secret != nullptr ||
+           to->tls.cert != nullptr || to->token != nullptr ||
+           to->login != nullptr;
 }
 
 /* Get all variables. An empty one counts as missing. */
@@ -61,8 +62,8 @@ static void get_variables(options_getenv *env, void *ctx,
 {
     for (size_t i = 0; i < CLIENT_N_VARIABLES; i++) {
         values[i] = env(ctx, client_variables[i]);
-        if (values[i] != NULL && *values[i] == '\0') {
-            values[i] = NULL;
+        if (values[i] != nullptr && *values[i] == '\0') {
+            values[i] = nullptr;
         }
     }
 }
@@ -73,10 +74,10 @@ static int take_user(struct login *login, struct endpoint *to,
                      const char *const *values, struct errmsg *em)
 {
     to->token = values[CLIENT_TOKEN];
-    if (values[CLIENT_USER] == NULL && values[CLIENT_PASSWORD] == NULL) {
+    if (values[CLIENT_USER] == nullptr && values[CLIENT_PASSWORD] == nullptr) {
         return 0;
     }
-    if (to->token != NULL) {
+    if (to->token != nullptr) {
         return errmsg_text(em, ERR_INVALID,
                            "RAFTEXAMPLE_TOKEN and RAFTEXAMPLE_USER are both "
                            "set: remove one of them");
@@ -94,37 +95,37 @@ static int take_user(struct login *login, struct endpoint *to,
 static int take_variables(struct credentials *c, struct endpoint *to,
                           options_getenv *env, void *ctx, struct errmsg *em)
 {
-    bool uses_secret = c->needs_secret || to->tls.secret != NULL;
+    bool uses_secret = c->needs_secret || to->tls.secret != nullptr;
     const char *values[CLIENT_N_VARIABLES];
 
     get_variables(env, ctx, values);
     /* If --env-file sets an empty URL, we must not fall back to the URL in the
      * environment, which may be another cluster. */
-    if (c->url == NULL && !c->has_empty_url) {
+    if (c->url == nullptr && !c->has_empty_url) {
         c->url = values[CLIENT_URL];
-        c->has_empty_url =
-            c->url == NULL && env(ctx, client_variables[CLIENT_URL]) != NULL;
+        c->has_empty_url = c->url == nullptr &&
+                           env(ctx, client_variables[CLIENT_URL]) != nullptr;
     }
     if (!has_credentials(c, to)) {
         c->login_path = values[CLIENT_LOGIN];
     }
-    if (c->login_path != NULL && !c->needs_secret) {
+    if (c->login_path != nullptr && !c->needs_secret) {
         return 0;
     }
-    if (to->tls.secret == NULL) {
+    if (to->tls.secret == nullptr) {
         to->tls.secret = values[CLIENT_SECRET];
     }
-    if (to->tls.ca == NULL) {
+    if (to->tls.ca == nullptr) {
         to->tls.ca = values[CLIENT_CACERT];
     }
     if (uses_secret) {
         return 0;
     }
-    if (to->tls.cert == NULL && to->tls.key == NULL) {
+    if (to->tls.cert == nullptr && to->tls.key == nullptr) {
         to->tls.cert = values[CLIENT_CERT];
         to->tls.key = values[CLIENT_KEY];
     }
-    if (to->token != NULL || to->login != NULL) {
+    if (to->token != nullptr || to->login != nullptr) {
         return 0;
     }
     return take_user(&c->login, to, values, em);
@@ -138,23 +139,23 @@ static int use_login_file(struct credentials *c, struct endpoint *to,
     if (rc < 0) {
         return rc;
     }
-    if (c->url == NULL && !c->has_empty_url && c->login_file.urls.len > 0) {
+    if (c->url == nullptr && !c->has_empty_url && c->login_file.urls.len > 0) {
         c->url = buf_cstr(&c->login_file.urls);
         c->has_url_of_login = true;
     }
     if (c->needs_secret) {
         return 0;
     }
-    if (to->tls.secret != NULL || to->tls.cert != NULL) {
+    if (to->tls.secret != nullptr || to->tls.cert != nullptr) {
         return errmsg_text(em, ERR_INVALID,
                            "--login and %s are two different logins: leave out "
                            "one of them",
-                           to->tls.secret != NULL ? "--secret" : "--cert");
+                           to->tls.secret != nullptr ? "--secret" : "--cert");
     }
     c->warn_at_s = login_file_last_third_s(&c->login_file);
     to->login_file = &c->login_file;
     to->tls.cert = to->tls.key = c->login_path;
-    to->tls.ca = to->tls.ca != NULL ? to->tls.ca : c->login_path;
+    to->tls.ca = to->tls.ca != nullptr ? to->tls.ca : c->login_path;
     return 0;
 }
 
@@ -167,17 +168,17 @@ int credentials_find(struct credentials *c, struct endpoint *to,
     to->loaded = &c->tls;
     to->pool = c->pool = connection_pool_new();
     to->long_text = &c->long_text;
-    if (c->env_path != NULL) {
-        bool has_flag = to->token != NULL;
+    if (c->env_path != nullptr) {
+        bool has_flag = to->token != nullptr;
 
         rc = env_file_read(c->env_path, c->env_kind, &c->env_file, em);
         rc = rc < 0 ? rc
                     : take_variables(c, to, read_env_file, &c->env_file, em);
         c->has_user_of_file =
-            !has_flag && (to->token != NULL || to->login != NULL);
+            !has_flag && (to->token != nullptr || to->login != nullptr);
     }
     rc = rc < 0 ? rc : take_variables(c, to, env, env_ctx, em);
-    if (rc == 0 && c->login_path != NULL) {
+    if (rc == 0 && c->login_path != nullptr) {
         rc = use_login_file(c, to, em);
     }
     return rc < 0 ? rc : check_together(to, em);
@@ -202,13 +203,13 @@ void credentials_release(struct credentials *c)
 bool credentials_expire_soon(const struct endpoint *to, struct errmsg *news)
 {
     struct credentials *c = to->credentials;
-    uint64_t now_s = (uint64_t)time(NULL);
+    uint64_t now_s = (uint64_t)time(nullptr);
     struct login_file file;
 
-    if (c == NULL || to->login_file == NULL || now_s < c->warn_at_s) {
+    if (c == nullptr || to->login_file == nullptr || now_s < c->warn_at_s) {
         return false;
     }
-    bool is_read = login_file_read(c->login_path, &file, NULL) == 0;
+    bool is_read = login_file_read(c->login_path, &file, nullptr) == 0;
     uint64_t third_s = is_read ? login_file_last_third_s(&file) : 0;
     bool is_due = is_read && now_s >= third_s && now_s <= file.pem.end_s;
 
@@ -231,8 +232,8 @@ static bool can_read_user_again(const struct credentials *c)
 
 bool credentials_are_in_files(const struct endpoint *to)
 {
-    return to->tls.cert != NULL || to->tls.secret != NULL ||
-           (to->credentials != NULL && can_read_user_again(to->credentials));
+    return to->tls.cert != nullptr || to->tls.secret != nullptr ||
+           (to->credentials != nullptr && can_read_user_again(to->credentials));
 }
 
 static bool is_same_user(const struct login *a, const struct login *b)
@@ -247,16 +248,17 @@ static void read_user_again(struct credentials *c, struct endpoint *to)
     struct endpoint found = {};
     struct login login = {};
     struct env_file file;
-    int rc = env_file_read(c->env_path, c->env_kind, &file, NULL);
+    int rc = env_file_read(c->env_path, c->env_kind, &file, nullptr);
 
     if (rc == 0) {
         get_variables(read_env_file, &file, values);
-        rc = take_user(&login, &found, values, NULL);
+        rc = take_user(&login, &found, values, nullptr);
     }
-    bool is_new = found.token != NULL ? is_token(found.token)
-                                      : found.login != NULL &&
-                                            (to->login == NULL ||
-                                             !is_same_user(&login, to->login));
+    bool is_new =
+        found.token != nullptr
+            ? is_token(found.token)
+            : found.login != nullptr &&
+                  (to->login == nullptr || !is_same_user(&login, to->login));
 
     if (rc < 0 || !is_new) {
         env_file_release(&file);
@@ -267,14 +269,14 @@ static void read_user_again(struct credentials *c, struct endpoint *to)
     c->login = login;
     c->renewed_env = file;
     to->token = found.token;
-    to->login = found.login == NULL ? NULL : &c->login;
+    to->login = found.login == nullptr ? nullptr : &c->login;
 }
 
 static void read_login_file_again(struct credentials *c, struct endpoint *to)
 {
     struct login_file file;
 
-    if (login_file_read(c->login_path, &file, NULL) < 0) {
+    if (login_file_read(c->login_path, &file, nullptr) < 0) {
         login_file_release(&file);
         return;
     }
@@ -287,10 +289,10 @@ void credentials_read_again(struct endpoint *to)
 {
     struct credentials *c = to->credentials;
 
-    if (c != NULL && to->login_file != NULL) {
+    if (c != nullptr && to->login_file != nullptr) {
         read_login_file_again(c, to);
     }
-    if (c != NULL && can_read_user_again(c)) {
+    if (c != nullptr && can_read_user_again(c)) {
         read_user_again(c, to);
     }
 }

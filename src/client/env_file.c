@@ -46,7 +46,7 @@ static bool is_only_of_nodes(const char *name)
 {
     char variable[OPTIONS_VARIABLE_MAX];
 
-    for (size_t i = 0; flag_at(i) != NULL; i++) {
+    for (size_t i = 0; flag_at(i) != nullptr; i++) {
         options_variable(text_bytes(flag_at(i)->name), variable);
         if (strcmp(name, variable) == 0) {
             return find_variable(name) == CLIENT_N_VARIABLES;
@@ -64,7 +64,7 @@ static const char *take_text(struct bytes *list)
 
 const char *env_file_get(const struct env_file *f, const char *name)
 {
-    const char *found = NULL;
+    const char *found = nullptr;
 
     for (struct bytes rest = buf_bytes(&f->pairs); rest.len > 0;) {
         bool is_match = strcmp(take_text(&rest), name) == 0;
@@ -192,7 +192,7 @@ static void unset_rivals(const struct env_file *f)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rivals); i++) {
-        if (env_file_get(f, rivals[i].setting) != NULL) {
+        if (env_file_get(f, rivals[i].setting) != nullptr) {
             (void)unsetenv(rivals[i].rival);
         }
     }

@@ -52,7 +52,7 @@ struct errmsg error_text_quote(struct buf *long_text, struct bytes body)
     bool is_long = strlen(text) > QUOTED_MAX;
     struct errmsg quote;
 
-    if (is_long && long_text != NULL) {
+    if (is_long && long_text != nullptr) {
         buf_reset(long_text);
         buf_append_str(long_text, text);
     }
@@ -65,7 +65,7 @@ void error_text_print(struct buf *long_text, const char *title,
 {
     const char *at = strstr(message, LONG_TEXT);
 
-    if (at == NULL || long_text == NULL || long_text->len == 0) {
+    if (at == nullptr || long_text == nullptr || long_text->len == 0) {
         (void)fprintf(stderr, "%s: %s\n", title, message);
         return;
     }

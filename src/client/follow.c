@@ -31,7 +31,7 @@ bool follow_is_open(const struct follow *f)
 static int tell_caller(struct follow *f, enum follow_kind kind,
                        struct bytes json, struct errmsg *em)
 {
-    if (f->on_event != NULL) {
+    if (f->on_event != nullptr) {
         return f->on_event(f->ctx, kind, json, em);
     }
     return kind == FOLLOW_PUT || kind == FOLLOW_DELETE ? FOLLOW_STOP : 0;
@@ -58,8 +58,9 @@ int follow_report(struct follow *f, enum follow_kind kind, struct bytes json,
 static void maybe_call_on_due(struct follow *f)
 {
     if (platform_uptime_ms() >= f->due_ms) {
-        f->result = f->on_due == NULL ? FOLLOW_DUE
-                                      : f->on_due(f->ctx, &f->due_ms, &f->why);
+        f->result = f->on_due == nullptr
+                        ? FOLLOW_DUE
+                        : f->on_due(f->ctx, &f->due_ms, &f->why);
     }
 }
 

@@ -20,7 +20,7 @@ static bool find_reason(const struct endpoint *to, struct buf *body,
     AUTO_BUF reason = {};
 
     (void)json_field_string(buf_bytes(body), "reason", &reason);
-    if (reason.len == 0 && at != NULL) {
+    if (reason.len == 0 && at != nullptr) {
         buf_append_str(&reason, at + strlen(failed));
     }
     *why = error_text_quote(to->long_text, text_bytes(buf_cstr(&reason)));
@@ -39,7 +39,7 @@ static int check_within(const struct endpoint *to, bool alive,
     int status;
     int rc;
 
-    anonymous.login = NULL;
+    anonymous.login = nullptr;
     rc = http_call(&anonymous, &c, &a, em);
     status = a.status;
     if (http_call_is_tls_alert(rc)) {
@@ -79,7 +79,7 @@ size_t health_find(const struct endpoint *to, char *const *urls, size_t n,
 
         for (size_t i = 0; i < n; i++) {
             member.url = urls[i];
-            member.long_text = i == 0 ? to->long_text : NULL;
+            member.long_text = i == 0 ? to->long_text : nullptr;
             int rc =
                 check_within(&member, alive, limit_ms, i == 0 ? why : &ignored);
 
@@ -129,10 +129,10 @@ static struct tls_files client_files(const struct tls_files *own)
 {
     struct tls_files f = {.is_auto = true};
 
-    if (own->ca != NULL && own->secret != NULL) {
+    if (own->ca != nullptr && own->secret != nullptr) {
         f.secret = own->secret;
-    } else if (own->ca != NULL) {
-        bool has_other = own->dial_cert != NULL;
+    } else if (own->ca != nullptr) {
+        bool has_other = own->dial_cert != nullptr;
 
         f.dial_cert = has_other ? own->dial_cert : own->cert;
         f.dial_key = has_other ? own->dial_key : own->key;
@@ -153,7 +153,7 @@ int health_print_own(const struct options *o, bool alive, struct errmsg *em)
 
     if (addr_is_any(&a)) {
         (void)snprintf(a.host, sizeof(a.host), "%s",
-                       strchr(a.host, ':') != NULL ? "::1" : "127.0.0.1");
+                       strchr(a.host, ':') != nullptr ? "::1" : "127.0.0.1");
     }
     addr_print_url(&a, url);
     int rc = health_print(&to, alive, em);

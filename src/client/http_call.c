@@ -23,7 +23,7 @@ static int send_as_user(const struct endpoint *to, const struct http_call *c,
 int http_call(const struct endpoint *to, const struct http_call *c,
               struct http_answer *out, struct errmsg *em)
 {
-    if (to->token != NULL || to->login == NULL) {
+    if (to->token != nullptr || to->login == nullptr) {
         return http_exchange(to, c, out, em);
     }
     int rc = send_as_user(to, c, out, em);

@@ -56,10 +56,10 @@ static void finish_call(struct running_call *r, int rc)
         connection_drop(r->conn);
     }
     uv_stop(&r->conn->loop);
-    uv_close((uv_handle_t *)&r->timer, NULL);
+    uv_close((uv_handle_t *)&r->timer, nullptr);
     uv_close((uv_handle_t *)&r->stepper, nullptr);
     if (r->has_waker) {
-        uv_close((uv_handle_t *)&r->waker, NULL);
+        uv_close((uv_handle_t *)&r->waker, nullptr);
     }
 }
 
@@ -67,7 +67,7 @@ static void on_time_over(uv_timer_t *h)
 {
     struct running_call *r = h->data;
     const struct call_limit *limit = r->to->limit;
-    uint64_t more_ms = limit->extend == NULL ? 0 : limit->extend(limit->ctx);
+    uint64_t more_ms = limit->extend == nullptr ? 0 : limit->extend(limit->ctx);
 
     /* If we got no processor for all that time, our output has not even left,
      * so the server is not to blame. */
@@ -147,7 +147,7 @@ static void on_response(void *ctx, const struct http_head *head)
         (void)log_position_parse(http_head_field(head, LOG_POSITION_FIELD),
                                  r->to->position);
     }
-    if (r->c->field != NULL) {
+    if (r->c->field != nullptr) {
         struct bytes value = http_head_field(head, r->c->field);
 
         buf_append(&r->answer->field, value.data, value.len);
@@ -184,10 +184,10 @@ static int take_piece(struct running_call *r, struct bytes piece)
     if (rc < 0) {
         return rc;
     }
-    if (a->status == 200 && c->on_line != NULL) {
+    if (a->status == 200 && c->on_line != nullptr) {
         return take_lines(r, piece);
     }
-    if (a->status == 200 && c->on_body != NULL) {
+    if (a->status == 200 && c->on_body != nullptr) {
         return c->on_body(c->ctx, piece, r->em);
     }
     rc = buf_append(&a->body, piece.data, piece.len);
@@ -220,7 +220,7 @@ static const char *find_remedy(int rc)
         return "the server does not trust the CA that issued the certificate "
                "in --cert: use a certificate of a CA that the server accepts";
     default:
-        return NULL;
+        return nullptr;
     }
 }
 
@@ -228,12 +228,13 @@ static void on_end(void *ctx, int rc, const char *why)
 {
     struct running_call *r = call_on(ctx);
     /* With the secret, `why` already has the advice that fits. */
-    bool is_explained = r->to->tls.covers_http ||
-                        (r->to->tls.secret != NULL && r->to->tls.cert == NULL &&
-                         rc == ERR_TLS_ALERT_UNKNOWN_CA);
-    const char *remedy = is_explained ? NULL : find_remedy(rc);
+    bool is_explained =
+        r->to->tls.covers_http ||
+        (r->to->tls.secret != nullptr && r->to->tls.cert == nullptr &&
+         rc == ERR_TLS_ALERT_UNKNOWN_CA);
+    const char *remedy = is_explained ? nullptr : find_remedy(rc);
 
-    if (remedy != NULL) {
+    if (remedy != nullptr) {
         errmsg_text(r->em, rc, "%s: %s", r->to->url,
                     flag_names_in(remedy).text);
     } else if (rc == ERR_TLS_UNKNOWN_CA) {
@@ -242,7 +243,7 @@ static void on_end(void *ctx, int rc, const char *why)
     } else if (rc < 0) {
         errmsg_text(r->em, rc, "%s: %s", r->to->url, why);
     }
-    if (rc < 0 && r->to->login_file != NULL) {
+    if (rc < 0 && r->to->login_file != nullptr) {
         login_file_explain_failure(r->to->login_file, r->to->url, rc, r->em);
     }
     finish_call(r, rc < 0 ? rc : refuse_foreign(r));
@@ -255,7 +256,7 @@ static void put_authorization(struct buf *fields, const struct endpoint *to,
 {
     bool is_etcd_api = text_starts_with(text_bytes(target), "/v3/");
 
-    if (to->token != NULL) {
+    if (to->token != nullptr) {
         buf_printf(fields, "Authorization: %s%s\r\n",
                    is_etcd_api ? "" : "Bearer ", to->token);
     }
@@ -266,7 +267,7 @@ static void send_request(struct running_call *r, const struct addr *addr,
 {
     static const struct http_client_ops ops = {
         .on_response = on_response, .on_body = on_body, .on_end = on_end};
-    const char *body = r->c->body == NULL ? "" : r->c->body;
+    const char *body = r->c->body == nullptr ? "" : r->c->body;
     size_t len = r->c->body_len > 0 ? r->c->body_len : strlen(body);
     uint64_t silence_ms = r->c->silence_ms == 0 ? SILENCE_MS : r->c->silence_ms;
     AUTO_BUF fields = {};
@@ -284,7 +285,7 @@ static void send_request(struct running_call *r, const struct addr *addr,
         buf_printf(&fields, LOG_POSITION_FIELD ": %s\r\n",
                    log_position_print(*r->to->position).text);
     }
-    if (r->c->fields != NULL) {
+    if (r->c->fields != nullptr) {
         buf_append_str(&fields, r->c->fields);
     }
     http_client_request(r->conn->client,
@@ -293,7 +294,7 @@ static void send_request(struct running_call *r, const struct addr *addr,
                             .target = r->c->target,
                             .fields = buf_cstr(&fields),
                             .body = {(const uint8_t *)body, len},
-                            .has_body = r->c->body != NULL,
+                            .has_body = r->c->body != nullptr,
                             .read_timeout_ms = silence_ms,
                         });
 }
@@ -333,7 +334,7 @@ const char *endpoint_path(const char *url)
 {
     const char *host = strstr(url, "://");
 
-    return host == NULL || strncmp(url, "unix", 4) == 0
+    return host == nullptr || strncmp(url, "unix", 4) == 0
                ? ""
                : host + 3 + strcspn(host + 3, "/");
 }
@@ -357,7 +358,7 @@ int endpoint_addr(const struct endpoint *to, struct addr *out,
 
 static bool would_reveal_login(const struct endpoint *to, const struct addr *a)
 {
-    bool has_login = to->token != NULL || to->login != NULL;
+    bool has_login = to->token != nullptr || to->login != nullptr;
 
     return to->hides_login && has_login && !a->is_tls && !addr_is_loopback(a);
 }
@@ -369,25 +370,26 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
     struct tls_options to_tls = {
         /* No server requires a certificate that the node has generated itself,
          * so we do not send it. */
-        .cert = to->tls.is_auto ? NULL : to->tls.cert,
-        .key = to->tls.is_auto ? NULL : to->tls.key,
+        .cert = to->tls.is_auto ? nullptr : to->tls.cert,
+        .key = to->tls.is_auto ? nullptr : to->tls.key,
         .dial_cert = to->tls.dial_cert,
         .dial_key = to->tls.dial_key,
         .ca = to->tls.ca,
         .secret = to->tls.secret,
-        .hosts = to->tls.member_host == NULL ? NULL : &to->tls.member_host,
-        .n_hosts = to->tls.member_host != NULL,
+        .hosts =
+            to->tls.member_host == nullptr ? nullptr : &to->tls.member_host,
+        .n_hosts = to->tls.member_host != nullptr,
         .covers_http = to->tls.covers_http,
         .allows_plain = to->tls.allows_plain,
-        .trusts_all = to->tls.is_auto && to->tls.ca == NULL,
+        .trusts_all = to->tls.is_auto && to->tls.ca == nullptr,
         .what = "server",
     };
-    struct tls *own = NULL;
-    struct tls **tls = to->loaded != NULL ? to->loaded : &own;
+    struct tls *own = nullptr;
+    struct tls **tls = to->loaded != nullptr ? to->loaded : &own;
     struct addr addr;
     int rc;
 
-    ASSERT(to->pool == NULL || to->loaded != NULL);
+    ASSERT(to->pool == nullptr || to->loaded != nullptr);
     *out = (struct http_answer){};
     buf_init(&out->body, BODY_MAX);
     buf_init(&out->field, HEAD_MAX);
@@ -407,11 +409,11 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
     bool needs_tls = addr.is_tls || to->tls.covers_http;
 
     /* Callers take an error of the system for one of the network. */
-    if (needs_tls && *tls == NULL && tls_new(&to_tls, tls, em) < 0) {
+    if (needs_tls && *tls == nullptr && tls_new(&to_tls, tls, em) < 0) {
         rc = ERR_INVALID;
     }
     if (rc == 0) {
-        rc = run_request(&r, &addr, needs_tls ? *tls : NULL);
+        rc = run_request(&r, &addr, needs_tls ? *tls : nullptr);
     }
     if (rc == 0 && out->status >= 400) {
         out->refusal = refusal_of(buf_bytes(&out->body));

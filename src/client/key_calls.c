@@ -108,7 +108,7 @@ static int read_spelling(const struct endpoint *to, const struct names *s,
     buf_release(&end);
     if (rc == 0 && (is_prefix ? (*out)->count == 0 : (*out)->n_kvs == 0)) {
         cluster_free(*out);
-        *out = NULL;
+        *out = nullptr;
     }
     return rc == ERR_PERMISSION_DENIED && i > 0 ? 0 : rc;
 }
@@ -119,9 +119,9 @@ int key_get(const struct endpoint *to, struct bytes key,
     AUTO(names_release) struct names s = {};
     int rc = 0;
 
-    *out = NULL;
+    *out = nullptr;
     names_init_for(&s, to, key);
-    for (size_t i = 0; i < s.n && rc == 0 && *out == NULL; i++) {
+    for (size_t i = 0; i < s.n && rc == 0 && *out == nullptr; i++) {
         rc = read_spelling(to, &s, i, false, out, em);
     }
     return rc;
@@ -199,7 +199,7 @@ static bool may_be_refused(struct bytes path)
 {
     return text_starts_with(path, "/v1/") || text_starts_with(path, "/v2/") ||
            page_paths_may_include(path) ||
-           foreign_api_find_option(path, (struct bytes){}) != NULL;
+           foreign_api_find_option(path, (struct bytes){}) != nullptr;
 }
 
 /* Return whether `key` can serve as a URL path as it is, so that a PUT writes
@@ -246,7 +246,7 @@ static int write_to_path(const struct endpoint *to, const struct key_write *w,
     rc = cluster_call(to, &call, &a, em);
     out->n_keys = rc == 0;
     out->revision =
-        a.field.len > 0 ? strtoull(buf_cstr(&a.field) + 1, NULL, 10) : 0;
+        a.field.len > 0 ? strtoull(buf_cstr(&a.field) + 1, nullptr, 10) : 0;
     http_answer_release(&a);
     buf_release(&path);
     buf_release(&fields);
@@ -352,7 +352,7 @@ int key_write(const struct endpoint *to, const struct key_write *w,
                    : rc;
     }
     rc = note_unsent(key_get(to, key, &found, em), em);
-    if (found != NULL) {
+    if (found != nullptr) {
         key = etcd_key(found->kvs[0]);
     }
     /* The client may be allowed to write a key that it cannot read. */
@@ -456,12 +456,12 @@ int key_count(const struct endpoint *to, struct bytes prefix,
     *out = (struct key_count){.revision = UINT64_MAX};
     names_init_for(&s, to, prefix);
     for (size_t i = 0; i < (s.has_path ? s.n : 1) && rc == 0; i++) {
-        Etcd__RangeResponse *r = NULL;
+        Etcd__RangeResponse *r = nullptr;
 
         if (!s.has_path || !is_included(&s, i)) {
             rc = read_spelling(to, &s, i, true, &r, em);
         }
-        if (r != NULL) {
+        if (r != nullptr) {
             out->n_keys += (uint64_t)r->count;
             out->revision =
                 min_u64(out->revision, (uint64_t)r->header->revision);

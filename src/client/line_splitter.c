@@ -31,7 +31,7 @@ int line_splitter_add(void *lines, struct bytes piece, struct errmsg *em)
     const uint8_t *end;
     int rc = 0;
 
-    while (rc == 0 && (end = text_find(piece, '\n')) != NULL) {
+    while (rc == 0 && (end = text_find(piece, '\n')) != nullptr) {
         struct bytes line = {piece.data, (size_t)(end - piece.data)};
 
         piece = (struct bytes){end + 1, piece.len - line.len - 1};

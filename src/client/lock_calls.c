@@ -194,8 +194,8 @@ static void read_queue(const struct lock_keys *k,
                        const Etcd__RangeResponse *queue,
                        const Etcd__KeyValue *ours, struct lock_view *view)
 {
-    const Etcd__KeyValue *oldest = NULL;
-    const Etcd__KeyValue *newest = NULL;
+    const Etcd__KeyValue *oldest = nullptr;
+    const Etcd__KeyValue *newest = nullptr;
 
     for (size_t i = 0; i < queue->n_kvs; i++) {
         const Etcd__KeyValue *kv = queue->kvs[i];
@@ -203,14 +203,16 @@ static void read_queue(const struct lock_keys *k,
         if (!is_ahead(k, kv, ours)) {
             continue;
         }
-        if (oldest == NULL || kv->create_revision < oldest->create_revision) {
+        if (oldest == nullptr ||
+            kv->create_revision < oldest->create_revision) {
             oldest = kv;
         }
-        if (newest == NULL || kv->create_revision > newest->create_revision) {
+        if (newest == nullptr ||
+            kv->create_revision > newest->create_revision) {
             newest = kv;
         }
     }
-    if (newest != NULL) {
+    if (newest != nullptr) {
         describe_writer(&view->holder, oldest);
         set_obstacle(view, newest);
     }

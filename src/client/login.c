@@ -15,14 +15,14 @@ int login_init(struct login *l, const char *user, const char *password,
 {
     const char *colon;
 
-    user = user == NULL ? "" : user;
-    colon = password == NULL ? strchr(user, ':') : NULL;
+    user = user == nullptr ? "" : user;
+    colon = password == nullptr ? strchr(user, ':') : nullptr;
     *l = (struct login){.user = text_bytes(user)};
-    if (colon != NULL) {
+    if (colon != nullptr) {
         l->user.len = (size_t)(colon - user);
         password = colon + 1;
     }
-    if (password == NULL || *password == '\0' || l->user.len == 0) {
+    if (password == nullptr || *password == '\0' || l->user.len == 0) {
         return errmsg_text(em, ERR_INVALID,
                            "RAFTEXAMPLE_USER must be NAME:PASSWORD, or a name "
                            "whose password is in RAFTEXAMPLE_PASSWORD");

@@ -24,8 +24,8 @@ static int add_url(struct login_file *f, struct bytes url, size_t number,
     struct addr addr;
 
     /* A certificate only logs in over TLS. */
-    if (addr_parse_url(url, &addr, NULL) < 0 || !addr.is_tls ||
-        text_find(url, ',') != NULL || text_find(url, '\0') != NULL) {
+    if (addr_parse_url(url, &addr, nullptr) < 0 || !addr.is_tls ||
+        text_find(url, ',') != nullptr || text_find(url, '\0') != nullptr) {
         return errmsg_text(em, ERR_INVALID,
                            "%s, line %zu: write one URL of the form "
                            "https://host:port",
@@ -61,14 +61,14 @@ int login_file_parse(const char *path, struct bytes text,
     const char *missing = !out->pem.has_key          ? "key"
                           : out->pem.holder.len == 0 ? "user's certificate"
                           : out->pem.cas.len == 0    ? "CA"
-                                                     : NULL;
+                                                     : nullptr;
 
-    if (missing != NULL && *pem_explain_mishap(text) != '\0') {
+    if (missing != nullptr && *pem_explain_mishap(text) != '\0') {
         return errmsg_text(em, ERR_INVALID,
                            "%s cannot be used as a login file%s", path,
                            pem_explain_mishap(text));
     }
-    if (missing != NULL) {
+    if (missing != nullptr) {
         return errmsg_text(em, ERR_INVALID,
                            "%s is not a login file, because it has no %s: use "
                            "the whole file NAME.pem that raftexample user add "
@@ -116,7 +116,7 @@ void login_file_release(struct login_file *f)
 
 static bool has_expired(const struct login_file *f)
 {
-    return (uint64_t)time(NULL) >= f->pem.end_s;
+    return (uint64_t)time(nullptr) >= f->pem.end_s;
 }
 
 static int advise(const struct login_file *f, struct errmsg *em)

@@ -15,7 +15,7 @@ bool real_etcd_is_at(const struct endpoint *to)
     AUTO(http_answer_release) struct http_answer a = {};
     struct errmsg ignored;
 
-    anonymous.login = NULL;
+    anonymous.login = nullptr;
     return http_call(&anonymous, &c, &a, &ignored) == 0 && a.status == 200 &&
            json_field(buf_bytes(&a.body), "memstats").len > 0 &&
            json_field(buf_bytes(&a.body), "raft.status").len > 0;

@@ -55,7 +55,7 @@ static bool has_our_value(const struct registration *r,
 static enum registration_state state_of(const struct registration *r,
                                         const Etcd__KeyValue *kv)
 {
-    if (kv == NULL) {
+    if (kv == nullptr) {
         return REGISTRATION_FREE;
     }
     if (kv->lease == 0) {
@@ -86,14 +86,14 @@ static int look(struct registration *r, Etcd__RangeResponse **found,
     if (rc < 0) {
         return rc;
     }
-    const Etcd__KeyValue *kv = *found == NULL ? NULL : (*found)->kvs[0];
-    struct bytes name = kv == NULL ? r->key : etcd_key(kv);
+    const Etcd__KeyValue *kv = *found == nullptr ? nullptr : (*found)->kvs[0];
+    struct bytes name = kv == nullptr ? r->key : etcd_key(kv);
 
     set_state(r, state_of(r, kv));
     r->looked_ms = platform_uptime_ms();
     buf_reset(&r->stored);
     buf_append(&r->stored, name.data, name.len);
-    if (kv != NULL) {
+    if (kv != nullptr) {
         r->revision = (uint64_t)(*found)->header->revision;
     }
     return 0;
@@ -155,7 +155,7 @@ static int may_take_over(const struct registration *r, const Etcd__KeyValue *kv,
 {
     struct lease_times t;
 
-    ASSERT(kv != NULL);
+    ASSERT(kv != nullptr);
     if (has_our_value(r, kv) && !r->has_used_lease) {
         return 1;
     }
@@ -183,7 +183,7 @@ static int write_key(struct registration *r, const Etcd__KeyValue *kv,
         .value = r->value,
         .lease = r->lease,
         .has_condition = true,
-        .if_revision = kv == NULL ? 0 : (uint64_t)kv->mod_revision};
+        .if_revision = kv == nullptr ? 0 : (uint64_t)kv->mod_revision};
 
     r->has_taken_over = r->state == REGISTRATION_TAKEN;
     rc = key_write(&r->cluster->to, &w, &change, em);
@@ -216,7 +216,7 @@ static bool is_surely_ours(const struct registration *r)
 static int try_keep(void *ctx, struct errmsg *em)
 {
     struct registration *r = ctx;
-    Etcd__RangeResponse *found = NULL;
+    Etcd__RangeResponse *found = nullptr;
     int rc = renew(r, em);
 
     if (rc < 0 || is_surely_ours(r)) {
@@ -224,7 +224,8 @@ static int try_keep(void *ctx, struct errmsg *em)
     }
     rc = look(r, &found, em);
     if (rc == 0) {
-        rc = write_if_allowed(r, found == NULL ? NULL : found->kvs[0], em);
+        rc =
+            write_if_allowed(r, found == nullptr ? nullptr : found->kvs[0], em);
     }
     cluster_free(found);
     return rc;
@@ -256,7 +257,7 @@ int registration_withdraw(struct registration *r, uint64_t until_ms,
     if (rc == 0) {
         forget_lease(r);
         r->state = REGISTRATION_FREE;
-        r->loss = NULL;
+        r->loss = nullptr;
     }
     return rc;
 }

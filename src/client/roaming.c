@@ -96,7 +96,7 @@ void roaming_init(struct roaming *r, const char *title,
     }
     plan_review(r, REVIEW_MS);
     r->has_urls_of_login =
-        first->login_file != NULL &&
+        first->login_file != nullptr &&
         url_ring_has_given(&r->ring, buf_bytes(&first->login_file->urls));
     r->to.url = r->ring.current;
     r->to.limit = &r->limit;
@@ -112,7 +112,7 @@ void roaming_release(struct roaming *r)
 
 static void say(const struct roaming *r, const char *text)
 {
-    if (r->title != NULL && !r->is_silent) {
+    if (r->title != nullptr && !r->is_silent) {
         error_text_print(r->to.long_text, r->title, text);
     }
 }
@@ -156,7 +156,7 @@ static bool is_connected(struct roaming *r)
 static bool is_url_trusted(const struct roaming *r)
 {
     return url_ring_is_at_given(&r->ring) ||
-           (r->last_good != NULL && strcmp(r->to.url, r->last_good) == 0);
+           (r->last_good != nullptr && strcmp(r->to.url, r->last_good) == 0);
 }
 
 static void look_up_members(struct roaming *r)
@@ -166,7 +166,7 @@ static void look_up_members(struct roaming *r)
 
     for (size_t i = 0; i < r->ring.n; i++) {
         member.url = r->ring.urls[i];
-        if (endpoint_addr(&member, &addr, NULL) == 0) {
+        if (endpoint_addr(&member, &addr, nullptr) == 0) {
             connection_pool_prepare(r->to.pool, &addr);
         }
     }
@@ -304,7 +304,7 @@ int roaming_check(struct roaming *r, uint64_t until_ms, struct errmsg *em)
         return 0;
     }
     int rc =
-        r->last_good == NULL ? list_and_measure(r, em) : list_members(r, em);
+        r->last_good == nullptr ? list_and_measure(r, em) : list_members(r, em);
 
     if (rc == 0) {
         xfree(r->last_good);
@@ -409,7 +409,7 @@ void roaming_note_progress(struct roaming *r)
 {
     struct errmsg news;
 
-    if (r->title != NULL && credentials_expire_soon(&r->to, &news)) {
+    if (r->title != nullptr && credentials_expire_soon(&r->to, &news)) {
         error_text_print(r->to.long_text, r->title, news.text);
     }
     if (r->trouble.is_said) {
@@ -422,7 +422,7 @@ void roaming_note_progress(struct roaming *r)
     uint64_t pause_ms = r->ring.n == 1 ? LIST_ALONE_MS : LIST_MS;
 
     if (platform_uptime_ms() >= r->listed_ms + pause_ms &&
-        list_and_measure(r, NULL) < 0) {
+        list_and_measure(r, nullptr) < 0) {
         r->is_checked = r->cluster == NO_CLUSTER_ID;
     } else if (platform_uptime_ms() >= r->review_ms &&
                r->to.choice == nullptr) {
@@ -492,7 +492,7 @@ static bool awaits_new_login(const struct roaming *r)
  * first request. */
 static bool is_starting(const struct roaming *r)
 {
-    return r->last_good == NULL && !r->has_worked &&
+    return r->last_good == nullptr && !r->has_worked &&
            (r->trouble.n_failures < r->ring.n_given ||
             (connection_pool_is_resolving(r->to.pool) &&
              platform_uptime_ms() < r->began_ms + FIRST_LOOKUP_MS));
@@ -512,7 +512,7 @@ static int give_up(struct roaming *r, struct errmsg *em)
 
     t->n_refusals = 0; /* the caller may try again */
     *em = t->why;
-    if (t->weight == WEIGHT_REFUSAL || r->title == NULL) {
+    if (t->weight == WEIGHT_REFUSAL || r->title == nullptr) {
         return t->rc;
     }
     return errmsg_prefix(em, t->rc, "the cluster is not available");

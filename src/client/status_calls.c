@@ -25,7 +25,7 @@ bool client_get_status(const struct endpoint *to, uint64_t silence_ms,
     bool ok;
 
     *out = (struct node_status){};
-    ok = http_call(to, &c, &a, NULL) == 0 && a.status == 200 &&
+    ok = http_call(to, &c, &a, nullptr) == 0 && a.status == 200 &&
          node_status_read(buf_bytes(&a.body), out);
     return ok;
 }
@@ -76,10 +76,10 @@ static int fetch(const struct endpoint *to, struct http_answer *a,
         .method = "GET", .target = "/", .fields = ACCEPT};
     struct endpoint anonymous = *to;
 
-    anonymous.login = NULL;
+    anonymous.login = nullptr;
     int rc = cluster_call(&anonymous, &c, a, em);
 
-    if (a->status != 401 || to->login == NULL ||
+    if (a->status != 401 || to->login == nullptr ||
         !text_starts_with(text_bytes(to->url), "https://")) {
         return rc;
     }

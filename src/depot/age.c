@@ -263,7 +263,7 @@ int age_open(struct vfs_file *file, const char *path,
     r->content.ops = &ops;
     r->file = file;
     r->number = NO_CHUNK;
-    int rc = keys == NULL ? ERR_ARCHIVE_KEY : read_start(r, keys);
+    int rc = keys == nullptr ? ERR_ARCHIVE_KEY : read_start(r, keys);
 
     if (rc == 0) {
         *out = &r->content;

@@ -13,9 +13,10 @@
 
 bool age_crypto_is_available(void)
 {
-    EVP_CIPHER *cipher = EVP_CIPHER_fetch(NULL, "ChaCha20-Poly1305", NULL);
-    EVP_KEYEXCH *exchange = EVP_KEYEXCH_fetch(NULL, "X25519", NULL);
-    bool is_available = cipher != NULL && exchange != NULL;
+    EVP_CIPHER *cipher =
+        EVP_CIPHER_fetch(nullptr, "ChaCha20-Poly1305", nullptr);
+    EVP_KEYEXCH *exchange = EVP_KEYEXCH_fetch(nullptr, "X25519", nullptr);
+    bool is_available = cipher != nullptr && exchange != nullptr;
 
     EVP_CIPHER_free(cipher);
     EVP_KEYEXCH_free(exchange);
@@ -32,9 +33,9 @@ static void must_succeed(int result)
 static EVP_PKEY *import_secret(const struct age_key *key)
 {
     EVP_PKEY *imported = EVP_PKEY_new_raw_private_key(
-        EVP_PKEY_X25519, NULL, key->secret, AGE_KEY_BYTES);
+        EVP_PKEY_X25519, nullptr, key->secret, AGE_KEY_BYTES);
 
-    ASSERT(imported != NULL);
+    ASSERT(imported != nullptr);
     return imported;
 }
 
@@ -51,12 +52,12 @@ bool age_agree(const struct age_key *own, const uint8_t peer[AGE_KEY_BYTES],
                uint8_t out[AGE_KEY_BYTES])
 {
     EVP_PKEY *ours = import_secret(own);
-    EVP_PKEY *theirs =
-        EVP_PKEY_new_raw_public_key(EVP_PKEY_X25519, NULL, peer, AGE_KEY_BYTES);
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new(ours, NULL);
+    EVP_PKEY *theirs = EVP_PKEY_new_raw_public_key(EVP_PKEY_X25519, nullptr,
+                                                   peer, AGE_KEY_BYTES);
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new(ours, nullptr);
     size_t len = AGE_KEY_BYTES;
 
-    ASSERT(theirs != NULL);
+    ASSERT(theirs != nullptr);
     must_succeed(EVP_PKEY_derive_init(ctx));
     bool has_agreed = EVP_PKEY_derive_set_peer(ctx, theirs) == 1 &&
                       EVP_PKEY_derive(ctx, out, &len) == 1;
@@ -71,9 +72,9 @@ bool age_agree(const struct age_key *own, const uint8_t peer[AGE_KEY_BYTES],
 void age_hmac(struct bytes key, struct bytes text, uint8_t out[AGE_KEY_BYTES])
 {
     const uint8_t *result = HMAC(EVP_sha256(), key.data, (int)key.len,
-                                 text.data, text.len, out, NULL);
+                                 text.data, text.len, out, nullptr);
 
-    ASSERT(result != NULL);
+    ASSERT(result != nullptr);
 }
 
 /* We only need one block of output, so HKDF's extract and expand steps each
@@ -100,9 +101,9 @@ void age_encrypt(const uint8_t key[AGE_KEY_BYTES],
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     int n;
 
-    ASSERT(ctx != NULL);
+    ASSERT(ctx != nullptr);
     must_succeed(
-        EVP_EncryptInit_ex(ctx, EVP_chacha20_poly1305(), NULL, key, nonce));
+        EVP_EncryptInit_ex(ctx, EVP_chacha20_poly1305(), nullptr, key, nonce));
     must_succeed(EVP_EncryptUpdate(ctx, data, &n, data, (int)len));
     must_succeed(EVP_EncryptFinal_ex(ctx, data + len, &n));
     must_succeed(EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_AEAD_GET_TAG, AGE_TAG_BYTES,
@@ -117,9 +118,9 @@ bool age_decrypt(const uint8_t key[AGE_KEY_BYTES],
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     int n;
 
-    ASSERT(ctx != NULL);
+    ASSERT(ctx != nullptr);
     must_succeed(
-        EVP_DecryptInit_ex(ctx, EVP_chacha20_poly1305(), NULL, key, nonce));
+        EVP_DecryptInit_ex(ctx, EVP_chacha20_poly1305(), nullptr, key, nonce));
     must_succeed(EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_AEAD_SET_TAG, AGE_TAG_BYTES,
                                      data + len));
     must_succeed(EVP_DecryptUpdate(ctx, data, &n, data, (int)len));

@@ -115,7 +115,7 @@ static bool take_prefix(struct bytes *in, const char *prefix)
 
 static bool take_whole_line(struct bytes *in, struct bytes *line)
 {
-    bool is_whole = text_find(*in, '\n') != NULL;
+    bool is_whole = text_find(*in, '\n') != nullptr;
 
     *line = text_cut(in, '\n');
     return is_whole;

@@ -80,7 +80,7 @@ static bool decode_key(struct bytes line, const char *prefix,
         const uint8_t *found =
             text_find(digits, (char)text_lower(line.data[i]));
 
-        if (found == NULL) {
+        if (found == nullptr) {
             return false;
         }
         uint32_t digit = (uint32_t)(found - digits.data);
@@ -254,7 +254,7 @@ static int add_keys(struct age_keys *keys, struct bytes text,
  * notice the cloning. */
 static void fill_from_kernel(void *, uint8_t *out, size_t len)
 {
-    int rc = uv_random(NULL, NULL, out, len, 0, NULL);
+    int rc = uv_random(nullptr, nullptr, out, len, 0, nullptr);
 
     ASSERT(rc == 0);
 }
@@ -263,7 +263,7 @@ static void add_temporary_key(struct age_keys *keys)
 {
     struct age_key *key = &keys->items[keys->n++];
 
-    fill_from_kernel(NULL, key->secret, AGE_KEY_BYTES);
+    fill_from_kernel(nullptr, key->secret, AGE_KEY_BYTES);
     age_complete_key(key);
 }
 
@@ -314,8 +314,8 @@ static bool is_pipe(const char *path, FILE *file)
 static int read_file(const char *path, bool accepts_public,
                      struct age_keys **out, struct errmsg *em)
 {
-    *out = NULL;
-    if (path == NULL) {
+    *out = nullptr;
+    if (path == nullptr) {
         return 0;
     }
     if (secrets_has_key(path)) {
@@ -324,13 +324,14 @@ static int read_file(const char *path, bool accepts_public,
     }
     FILE *file = fopen(path, "re");
 
-    if (file == NULL && text_starts_with(text_bytes(path), PUBLIC_PREFIX "1")) {
+    if (file == nullptr &&
+        text_starts_with(text_bytes(path), PUBLIC_PREFIX "1")) {
         return errmsg_set(em, -errno,
                           "--archive-key needs the name of a file, not the "
                           "public key itself: open %s",
                           path);
     }
-    if (file == NULL) {
+    if (file == nullptr) {
         return errmsg_set(em, -errno, "--archive-key %s", path);
     }
     AUTO_FREE uint8_t *text = xmalloc(FILE_MAX);
@@ -345,7 +346,7 @@ static int read_file(const char *path, bool accepts_public,
     } else {
         rc = parse(path, (struct bytes){text, len}, accepts_public, out, em);
     }
-    if (*out != NULL) {
+    if (*out != nullptr) {
         (*out)->is_from_pipe = is_pipe(path, file);
     }
     (void)fclose(file);
@@ -366,8 +367,8 @@ int age_keys_read_for_writing(const char *path, struct age_keys **out,
 
 struct age_keys *age_keys_copy(const struct age_keys *keys)
 {
-    if (keys == NULL) {
-        return NULL;
+    if (keys == nullptr) {
+        return nullptr;
     }
     struct age_keys *copy = xmalloc(sizeof(*copy));
 
@@ -378,7 +379,7 @@ struct age_keys *age_keys_copy(const struct age_keys *keys)
 
 void age_keys_free(struct age_keys *keys)
 {
-    if (keys != NULL) {
+    if (keys != nullptr) {
         OPENSSL_cleanse(keys->items, sizeof(keys->items));
         xfree(keys->path);
         xfree(keys);
@@ -389,7 +390,7 @@ void age_keys_free(struct age_keys *keys)
 
 void age_keys_put_flag(struct buf *command, const struct age_keys *keys)
 {
-    if (keys != NULL) {
+    if (keys != nullptr) {
         buf_append_str(command, " --archive-key");
         text_put_shell_word(command,
                             keys->is_from_pipe ? "KEY-FILE" : keys->path);
@@ -399,7 +400,7 @@ void age_keys_put_flag(struct buf *command, const struct age_keys *keys)
 int age_keys_refuse(const struct age_keys *keys, const char *path,
                     struct errmsg *em)
 {
-    if (keys == NULL) {
+    if (keys == nullptr) {
         return errmsg_text(em, ERR_ARCHIVE_KEY,
                            "--archive-key FILE is missing, and %s is encrypted",
                            path);

@@ -25,7 +25,7 @@ struct parser {
 int aws_setting_refuse(const struct aws_setting *s, const char *why,
                        struct errmsg *em)
 {
-    if (s->path == NULL) {
+    if (s->path == nullptr) {
         return errmsg_text(em, ERR_INVALID, "%s %s", s->key, why);
     }
     return errmsg_text(em, ERR_INVALID, "%s, line %zu: %s %s", s->path, s->line,
@@ -45,7 +45,7 @@ static char *trim(char *text)
 {
     size_t len = strlen(text);
 
-    while (len > 0 && strchr(BLANKS, text[len - 1]) != NULL) {
+    while (len > 0 && strchr(BLANKS, text[len - 1]) != nullptr) {
         text[--len] = '\0';
     }
     return text + strspn(text, BLANKS);
@@ -73,7 +73,7 @@ static int add_pair(struct parser *p, const char *parent, char *line,
     bool is_below = parent[0] != '\0';
     char *end = strpbrk(line, is_below ? "=" : "=:");
 
-    if (end == NULL || end == line) {
+    if (end == nullptr || end == line) {
         return refuse_line(p, "write it as KEY = VALUE, or remove it", em);
     }
     *end = '\0';
@@ -102,9 +102,10 @@ static int parse_line(struct parser *p, char *text, struct errmsg *em)
     if (line[0] == '\0' || line[0] == '#' || line[0] == ';') {
         return 0;
     }
-    struct aws_setting *open = p->f->n == 0 ? NULL : &p->f->settings[p->open];
+    struct aws_setting *open =
+        p->f->n == 0 ? nullptr : &p->f->settings[p->open];
 
-    if (open != NULL && open->key[0] != '\0' && indent > p->indent) {
+    if (open != nullptr && open->key[0] != '\0' && indent > p->indent) {
         if (open->value[0] == '\0') {
             return add_pair(p, open->key, line, em);
         }
@@ -115,13 +116,13 @@ static int parse_line(struct parser *p, char *text, struct errmsg *em)
 
     p->open = p->f->n;
     p->indent = indent;
-    if (line[0] == '[' && bracket != NULL && bracket > line + 1) {
+    if (line[0] == '[' && bracket != nullptr && bracket > line + 1) {
         *bracket = '\0';
         p->section = line + 1;
         add(p, "", "", "");
         return 0;
     }
-    if (p->section == NULL) {
+    if (p->section == nullptr) {
         return refuse_line(p, "begin with a section, such as [default]", em);
     }
     return add_pair(p, "", line, em);
@@ -230,7 +231,7 @@ struct aws_setting aws_file_get(const struct aws_file *f, const char *section,
 {
     struct aws_setting own = find(f, section, "", key);
 
-    return own.value != NULL ? own : find(f, DEFAULTS, "", key);
+    return own.value != nullptr ? own : find(f, DEFAULTS, "", key);
 }
 
 struct aws_setting aws_file_get_below(const struct aws_file *f,

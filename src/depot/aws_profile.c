@@ -21,10 +21,10 @@ static bool take_word(const char **text, struct buf *out)
     char quote = '\0';
 
     buf_reset(out);
-    for (; *c != '\0' && (quote != '\0' || strchr(" \t", *c) == NULL); c++) {
-        bool is_escape =
-            *c == '\\' && c[1] != '\0' &&
-            (quote == '\0' || (quote == '"' && strchr("\"\\", c[1]) != NULL));
+    for (; *c != '\0' && (quote != '\0' || strchr(" \t", *c) == nullptr); c++) {
+        bool is_escape = *c == '\\' && c[1] != '\0' &&
+                         (quote == '\0' ||
+                          (quote == '"' && strchr("\"\\", c[1]) != nullptr));
 
         if (is_escape) {
             buf_append_byte(out, (uint8_t)c[1]);
@@ -161,7 +161,7 @@ void aws_profile_release(struct aws_profile *p)
 static struct aws_setting get_in(const struct aws_section *section,
                                  const char *key)
 {
-    if (section == NULL) {
+    if (section == nullptr) {
         return (struct aws_setting){.key = key};
     }
     return aws_file_get(section->file, section->name, key);
@@ -173,7 +173,7 @@ static struct aws_setting get_below(const struct aws_section *section,
 {
     struct aws_setting above = get_in(section, parent);
 
-    if (above.value == NULL) {
+    if (above.value == nullptr) {
         return (struct aws_setting){.key = key};
     }
     return aws_file_get_below(section->file, &above, key);
@@ -186,11 +186,11 @@ static const struct aws_section *section_with(const struct aws_profile *p,
     for (size_t i = 0; i < p->n_sections; i++) {
         const struct aws_section *section = &p->sections[i];
 
-        if (!section->is_shadowed && get_in(section, key).value != NULL) {
+        if (!section->is_shadowed && get_in(section, key).value != nullptr) {
             return section;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 struct aws_setting aws_profile_get(const struct aws_profile *p, const char *key)
@@ -208,7 +208,7 @@ struct aws_setting aws_profile_get_s3(const struct aws_profile *p,
 
 static bool has_text(struct aws_setting s)
 {
-    return s.value != NULL && s.value[0] != '\0';
+    return s.value != nullptr && s.value[0] != '\0';
 }
 
 /* Find the endpoint that is indented below the key `service`. */
@@ -243,13 +243,13 @@ static int endpoint_of_services(const struct aws_profile *p,
             !is_section_of(s->section, "services", services->value)) {
             continue;
         }
-        if (section.name != NULL && strcmp(section.name, s->section) != 0) {
+        if (section.name != nullptr && strcmp(section.name, s->section) != 0) {
             return aws_setting_refuse(services, "names two sections: join them",
                                       em);
         }
         section.name = s->section;
     }
-    if (section.name == NULL) {
+    if (section.name == nullptr) {
         return aws_setting_refuse(services,
                                   "names a section [services NAME] that is "
                                   "missing or empty: correct the name",
@@ -288,7 +288,7 @@ int aws_profile_endpoint(const struct aws_profile *p, const char *service,
     int rc = endpoint_below(section_with(p, service), service, &below, em);
 
     *out = (struct aws_setting){};
-    if (rc == 0 && services.value != NULL) {
+    if (rc == 0 && services.value != nullptr) {
         rc = endpoint_of_services(p, &services, service, out, em);
     }
     if (rc < 0) {
@@ -301,7 +301,7 @@ int aws_profile_endpoint(const struct aws_profile *p, const char *service,
         *out = below;
     }
     if (!has_text(*out)) {
-        out->value = NULL;
+        out->value = nullptr;
         return check_shadowed(p, service, em);
     }
     if (has_text(below) && strcmp(below.value, out->value) != 0) {
@@ -328,7 +328,8 @@ static int check_method(const struct aws_profile *p,
         {"sso_account_id", true}, {"sso_role_name", true},
         {"login_session", false}, {"credential_process", false},
     };
-    bool is_in_credentials = source != NULL && source->file == &p->credentials;
+    bool is_in_credentials =
+        source != nullptr && source->file == &p->credentials;
 
     for (size_t i = 0; i < ARRAY_LEN(methods); i++) {
         struct aws_setting s = aws_profile_get(p, methods[i].key);
@@ -353,10 +354,10 @@ int aws_profile_keys(const struct aws_profile *p, struct aws_profile_keys *out,
     out->id = get_in(source, KEY_ID);
     out->secret = get_in(source, "aws_secret_access_key");
     out->token = get_in(source, "aws_security_token");
-    if (out->token.value == NULL) {
+    if (out->token.value == nullptr) {
         out->token = get_in(source, "aws_session_token");
     }
-    if (rc == 0 && source != NULL &&
+    if (rc == 0 && source != nullptr &&
         (!has_text(out->id) || !has_text(out->secret))) {
         return aws_setting_refuse(
             &out->id,

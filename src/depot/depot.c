@@ -42,15 +42,15 @@ int depot_open_parent(const char *url, struct depot **out, const char **name,
 {
     const char *slash = strrchr(strstr(url, "://") + 3, '/');
 
-    *name = slash == NULL ? url + strlen(url) : slash + 1;
+    *name = slash == nullptr ? url + strlen(url) : slash + 1;
     AUTO_FREE char *parent = xasprintf("%.*s", (int)(*name - url), url);
 
-    return depot_open(parent, vfs_posix(), NULL, out, em);
+    return depot_open(parent, vfs_posix(), nullptr, out, em);
 }
 
 void depot_close(struct depot *d)
 {
-    if (d != NULL) {
+    if (d != nullptr) {
         xfree(d->location);
         d->ops->close(d);
     }
@@ -59,7 +59,7 @@ void depot_close(struct depot *d)
 void depot_cancel(struct depot *d)
 {
     __atomic_store_n(&d->is_cancelled, true, __ATOMIC_RELAXED);
-    if (d->inner != NULL) {
+    if (d->inner != nullptr) {
         depot_cancel(d->inner);
     }
 }
@@ -77,7 +77,7 @@ int depot_make_folder(struct depot *d, const char *folder, struct errmsg *em)
 {
     int rc = depot_check(d, em);
 
-    return rc < 0 || d->ops->make_folder == NULL
+    return rc < 0 || d->ops->make_folder == nullptr
                ? rc
                : d->ops->make_folder(d, folder, em);
 }
@@ -147,7 +147,7 @@ int depot_read(struct depot *d, const char *name, struct vfs_file **out,
 
 void depot_read_ahead(struct depot *d, const char *const *names, size_t n)
 {
-    if (d->ops->read_ahead != NULL) {
+    if (d->ops->read_ahead != nullptr) {
         d->ops->read_ahead(d, names, n);
     }
 }
@@ -173,9 +173,9 @@ int depot_get(struct depot *d, const char *name, struct buf *out,
 
     if (n > 0) {
         uint8_t *p =
-            (uint64_t)n < SIZE_MAX / 2 ? buf_reserve(out, (size_t)n) : NULL;
+            (uint64_t)n < SIZE_MAX / 2 ? buf_reserve(out, (size_t)n) : nullptr;
 
-        n = p == NULL ? ERR_TOO_LARGE : vfs_pread(f, p, (size_t)n, 0);
+        n = p == nullptr ? ERR_TOO_LARGE : vfs_pread(f, p, (size_t)n, 0);
     }
     (void)vfs_close(f);
     if (n > 0) {

@@ -153,7 +153,7 @@ static int commit_part(struct depot_upload *u)
     int rc = part_result(p, vfs_sync_result(vfs_datasync(p->file)), "sync");
     int closed = vfs_close(p->file);
 
-    p->file = NULL;
+    p->file = nullptr;
     rc = rc < 0 ? rc : part_result(p, closed, "close");
     if (rc < 0) {
         return rc;

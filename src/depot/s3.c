@@ -51,7 +51,7 @@ static int visit_key(const struct pages *p, const char *key, uint64_t size,
 static int visit_entered(struct pages *p, char *key, size_t len,
                          struct errmsg *em)
 {
-    if (p->entered != NULL &&
+    if (p->entered != nullptr &&
         text_is((struct bytes){(uint8_t *)key, len}, p->entered)) {
         return 0;
     }
@@ -68,7 +68,7 @@ static int visit_object(struct pages *p, struct bytes item, struct errmsg *em)
     uint64_t size;
     int rc;
 
-    if (p->scan->is_shallow && slash != NULL) {
+    if (p->scan->is_shallow && slash != nullptr) {
         rc = visit_entered(p, key, (size_t)(slash - key), em);
     } else if (text_ends_in(key, "/")) {
         rc = 0; /* skip the folder markers that some programs create */
@@ -125,13 +125,13 @@ static int visit_page(struct pages *p, struct errmsg *em)
     }
     p->has_escapes = s3_has_escaped_keys(xml);
     xfree(p->entered);
-    p->entered = NULL;
+    p->entered = nullptr;
     for (size_t n = s3_xml_count(xml, "Contents"); rc == 0 && n > 0; n--) {
         rc = visit_object(p, s3_xml_next(&rest, "Contents"), em);
     }
     rest = p->scan->is_shallow ? xml : text_bytes("");
     while (rc == 0 &&
-           (item = s3_xml_next(&rest, "CommonPrefixes")).data != NULL) {
+           (item = s3_xml_next(&rest, "CommonPrefixes")).data != nullptr) {
         AUTO_FREE char *folder = s3_xml_key(item, "Prefix", p->has_escapes);
 
         rc = visit_key(p, folder, 0, em);
@@ -145,7 +145,7 @@ static int request_page(const struct pages *p, struct errmsg *em)
 {
     AUTO_BUF query = {};
 
-    if (p->token[0] != '\0' && p->entered == NULL) {
+    if (p->token[0] != '\0' && p->entered == nullptr) {
         s3_escape(&query, "continuation-token=", p->token, "");
         buf_append_byte(&query, '&');
     }
@@ -154,7 +154,7 @@ static int request_page(const struct pages *p, struct errmsg *em)
     }
     s3_escape(&query, "encoding-type=url&list-type=2&prefix=", p->prefix, "");
     /* Skip the remaining files in the subfolder that the server has entered. */
-    if (p->entered != NULL) {
+    if (p->entered != nullptr) {
         s3_escape(&query, "&start-after=", p->entered, "");
         buf_append_byte(&query, '/' + 1);
     }
@@ -203,7 +203,7 @@ static void close_bucket(struct depot *d)
 {
     AUTO_FREE struct s3 *s = s3_of(d);
 
-    s3_read_ahead(d, NULL, 0);
+    s3_read_ahead(d, nullptr, 0);
     s3_http_close(&s->system);
     s3_keys_release(&s->keys);
     buf_release(&s->x.head);
@@ -234,7 +234,7 @@ int s3_open(const char *url, struct vfs *fs, const struct s3_system *system,
 
     s->depot.ops = &ops;
     s->fs = fs;
-    s->system = system != NULL ? *system : s3_http_open(s);
+    s->system = system != nullptr ? *system : s3_http_open(s);
     s->system.part_bytes =
         s->system.part_bytes == 0 ? PART_BYTES : s->system.part_bytes;
     buf_init(&s->x.answer, s->system.part_bytes + 8 * MiB);

@@ -81,14 +81,14 @@ static struct s3_exchange *find_ahead(struct s3 *s, const char *name)
         i++;
     }
     if (i == a->files.n) {
-        return NULL;
+        return nullptr;
     }
     if (i >= a->end) {
         fetch_batch(s, i);
     }
     struct s3_exchange *x = &a->batch[i - a->first];
 
-    return x->status == 0 ? NULL : x;
+    return x->status == 0 ? nullptr : x;
 }
 
 /* --- reading a file --- */
@@ -205,7 +205,7 @@ int s3_read(struct depot *d, const char *name, struct vfs_file **out,
 
     *f = (struct download){{&ops}, s3_of(d), xstrdup(name), .size = 0};
     struct s3_exchange *ahead = find_ahead(f->s, name);
-    bool has_part = ahead != NULL && take_part(f, 0, ahead);
+    bool has_part = ahead != nullptr && take_part(f, 0, ahead);
     int rc = has_part ? 0 : fetch_part(f, 0, em);
 
     if (rc < 0) {

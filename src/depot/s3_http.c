@@ -72,10 +72,10 @@ static void on_s3_end(void *ctx, int rc, const char *why)
                     is_distrusted ? "; for a private CA, set AWS_CA_BUNDLE"
                                   : "");
         http_client_close(c->client);
-        c->client = NULL;
+        c->client = nullptr;
         c->x->status = 0;
     }
-    c->x = NULL;
+    c->x = nullptr;
     if (--c->h->n_running == 0) {
         uv_stop(&c->h->loop);
     }
@@ -105,7 +105,7 @@ static void check_exchange(struct channel *c)
         c->progress_len = c->x->answer.len;
         c->progress_ms = now_ms;
     }
-    if (depot_check(&c->h->s->depot, NULL) < 0) {
+    if (depot_check(&c->h->s->depot, nullptr) < 0) {
         on_s3_end(c, ERR_STOPPED, "stopped");
     } else if (is_download && now_ms > c->progress_ms + SILENCE_MS) {
         on_s3_end(c, ERR_TIMED_OUT, "wait for the response: timed out");
@@ -117,7 +117,7 @@ static void on_poll(uv_timer_t *timer)
     struct s3_http *h = container_of(timer, struct s3_http, poll);
 
     for (size_t i = 0; i < S3_PARALLEL_MAX; i++) {
-        if (h->channels[i].x != NULL) {
+        if (h->channels[i].x != nullptr) {
             check_exchange(&h->channels[i]);
         }
     }
@@ -127,9 +127,10 @@ static void on_poll(uv_timer_t *timer)
  * one. */
 static struct bytes proxy_variable(const char *lower, const char *upper)
 {
-    const char *value = getenv(lower) != NULL ? getenv(lower) : getenv(upper);
+    const char *value =
+        getenv(lower) != nullptr ? getenv(lower) : getenv(upper);
 
-    return text_trim(text_bytes(value == NULL ? "" : value));
+    return text_trim(text_bytes(value == nullptr ? "" : value));
 }
 
 /* Return whether NO_PROXY exempts this host. It can list "*", the host itself,
@@ -171,7 +172,7 @@ static int set_proxy(struct http_client_options *o, struct errmsg *em)
     url = (struct bytes){url.data + scheme, url.len - scheme};
     bool is_http = !depot_is_url((const char *)url.data);
     struct bytes user =
-        text_find(url, '@') != NULL ? text_cut(&url, '@') : text_bytes("");
+        text_find(url, '@') != nullptr ? text_cut(&url, '@') : text_bytes("");
     AUTO_FREE char *plain = xasprintf("http://%.*s", (int)url.len, url.data);
     bool is_valid = is_http && s3_parse_url(text_bytes(plain), &o->proxy, &url);
     AUTO_FREE char *login = xasprintf("%.*s", (int)user.len, user.data);
@@ -197,8 +198,8 @@ static const char *find_cas(const struct s3 *s)
                                         "/etc/pki/tls/certs/ca-bundle.crt",
                                         "/etc/ssl/ca-bundle.pem",
                                         "/etc/ssl/cert.pem"};
-    bool is_set = s->ca_file != NULL || getenv("SSL_CERT_FILE") != NULL ||
-                  getenv("SSL_CERT_DIR") != NULL;
+    bool is_set = s->ca_file != nullptr || getenv("SSL_CERT_FILE") != nullptr ||
+                  getenv("SSL_CERT_DIR") != nullptr;
 
     for (size_t i = 0; !is_set && i < ARRAY_LEN(usual); i++) {
         if (vfs_exists(s->fs, usual[i])) {
@@ -222,7 +223,7 @@ static int open_client(struct channel *c, const struct s3_exchange *x,
     struct s3_http *h = c->h;
 
     if ((!x->avoids_proxy && set_proxy(&o, em) < 0) ||
-        (to->is_tls && h->tls == NULL &&
+        (to->is_tls && h->tls == nullptr &&
          tls_new(&(struct tls_options){.ca = find_cas(h->s), .lg = &silent},
                  &h->tls, em) < 0)) {
         return ERR_REFUSED;
@@ -237,7 +238,7 @@ static int open_client(struct channel *c, const struct s3_exchange *x,
 
 static int prepare_loop(struct s3_http *h, struct errmsg *em)
 {
-    if (h->net == NULL) {
+    if (h->net == nullptr) {
         int rc = uv_loop_init(&h->loop);
 
         if (rc < 0) {
@@ -258,7 +259,7 @@ static int prepare_loop(struct s3_http *h, struct errmsg *em)
 static void begin_exchange(struct channel *c, struct s3_exchange *x,
                            struct errmsg *em)
 {
-    bool can_reuse = c->client != NULL && addr_equal(&c->to, &x->to) &&
+    bool can_reuse = c->client != nullptr && addr_equal(&c->to, &x->to) &&
                      !x->needs_new_connection;
 
     c->rc = can_reuse ? 0 : open_client(c, x, em);
@@ -308,11 +309,11 @@ static void exchange_all(void *ctx, struct s3_exchange *all, size_t n)
 {
     struct s3_http *h = ctx;
 
-    if (prepare_loop(h, NULL) < 0) {
+    if (prepare_loop(h, nullptr) < 0) {
         return;
     }
     for (size_t i = 0; i < n; i++) {
-        begin_exchange(&h->channels[i], &all[i], NULL);
+        begin_exchange(&h->channels[i], &all[i], nullptr);
     }
     await_exchanges(h);
 }
@@ -324,14 +325,14 @@ static const char *get_variable(void *, const char *name)
 
 static int64_t get_time(void *)
 {
-    return time(NULL);
+    return time(nullptr);
 }
 
 static void pause_for(void *ctx, unsigned ms)
 {
     struct s3_http *h = ctx;
 
-    for (unsigned i = 0; i < ms && depot_check(&h->s->depot, NULL) == 0;
+    for (unsigned i = 0; i < ms && depot_check(&h->s->depot, nullptr) == 0;
          i += POLL_MS) {
         uv_sleep(POLL_MS);
     }
@@ -353,14 +354,14 @@ struct s3_system s3_http_open(struct s3 *s)
 void s3_http_close(const struct s3_system *system)
 {
     AUTO_FREE struct s3_http *h =
-        system->exchange == exchange ? system->ctx : NULL;
+        system->exchange == exchange ? system->ctx : nullptr;
 
-    if (h != NULL && h->net != NULL) {
+    if (h != nullptr && h->net != nullptr) {
         for (size_t i = 0; i < S3_PARALLEL_MAX; i++) {
             http_client_close(h->channels[i].client);
         }
-        uv_close((uv_handle_t *)&h->poll, NULL);
-        uv_close((uv_handle_t *)&h->flush, NULL);
+        uv_close((uv_handle_t *)&h->poll, nullptr);
+        uv_close((uv_handle_t *)&h->flush, nullptr);
         (void)uv_run(&h->loop, UV_RUN_DEFAULT);
         http_net_free(h->net);
         (void)uv_run(&h->loop, UV_RUN_DEFAULT);

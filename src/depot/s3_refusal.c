@@ -78,14 +78,14 @@ static const struct refusal known[] = {
 static const struct refusal *find_known(struct bytes xml, const char *code)
 {
     AUTO_FREE char *message = s3_xml_text(xml, "Message");
-    const struct refusal *found = NULL;
+    const struct refusal *found = nullptr;
 
-    for (size_t i = 0; found == NULL && i < ARRAY_LEN(known); i++) {
+    for (size_t i = 0; found == nullptr && i < ARRAY_LEN(known); i++) {
         const struct refusal *row = &known[i];
 
-        if (strstr(code, row->code) != NULL &&
-            (row->message == NULL ||
-             strcasestr(message, row->message) != NULL)) {
+        if (strstr(code, row->code) != nullptr &&
+            (row->message == nullptr ||
+             strcasestr(message, row->message) != nullptr)) {
             found = row;
         }
     }
@@ -116,7 +116,7 @@ static const char *advise_on_status(int status, const char *code)
     if (code[0] == '\0' && status != 416 && status < 500) {
         return "check AWS_ENDPOINT_URL and the proxy: this is not S3";
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Append `before`, followed by the text of the response's <tag> element. Some
@@ -128,11 +128,11 @@ static void put_quoted(const struct s3 *s, const char *before, const char *tag,
     const char *secrets[] = {s->keys.secret, s->keys.token};
 
     for (size_t i = 0; i < ARRAY_LEN(secrets); i++) {
-        char *at = secrets[i] == NULL || secrets[i][0] == '\0'
-                       ? NULL
+        char *at = secrets[i] == nullptr || secrets[i][0] == '\0'
+                       ? nullptr
                        : strstr(text, secrets[i]);
 
-        *(at != NULL ? at : text + strlen(text)) = '\0';
+        *(at != nullptr ? at : text + strlen(text)) = '\0';
     }
     size_t end = out->len + QUOTE_MAX;
 
@@ -169,22 +169,22 @@ int s3_explain_refusal(const struct s3 *s, struct errmsg *em)
     AUTO_FREE char *code = s3_xml_text(xml, "Code");
     const struct refusal *row = find_known(xml, code);
     int status = s->x.status;
-    int rc = row != NULL ? row->rc : error_of_status(status);
+    int rc = row != nullptr ? row->rc : error_of_status(status);
     const char *advice =
-        row != NULL ? row->advice : advise_on_status(status, code);
+        row != nullptr ? row->advice : advise_on_status(status, code);
     struct bytes region = find_other_region(s);
     AUTO_BUF text = {};
 
     buf_printf(&text, "%s responds %d", s->x.to.host, status);
     put_quoted(s, " ", "Code", &text);
-    if (advice == NULL || strcmp(code, "AccessDenied") == 0) {
+    if (advice == nullptr || strcmp(code, "AccessDenied") == 0) {
         /* The message may name the policy. */
         put_quoted(s, ", ", "Message", &text);
     }
     if (region.len > 0) {
         buf_append_str(&text, ": the region is wrong: set AWS_REGION to ");
         text_put_shown(&text, region);
-    } else if (advice != NULL) {
+    } else if (advice != nullptr) {
         buf_printf(&text, ": %s", advice);
     }
     errmsg_text(em, rc, "%s", buf_cstr(&text));

@@ -43,7 +43,7 @@ static bool is_success(const struct s3_exchange *x, const char *end)
         return s3_field(head, "etag").len > 0 ||
                s3_field(head, "content-range").len > 0;
     }
-    return end == NULL || s3_skip_past(&answer, end);
+    return end == nullptr || s3_skip_past(&answer, end);
 }
 
 int s3_transmit(struct s3 *s, struct s3_exchange x, struct errmsg *em)
@@ -96,7 +96,7 @@ void s3_try_all(struct s3 *s, const struct s3_request *requests, size_t n,
     struct buf fields[S3_PARALLEL_MAX] = {{0}};
 
     ASSERT(n <= S3_PARALLEL_MAX);
-    if (s3_find_keys(s, NULL) < 0) {
+    if (s3_find_keys(s, nullptr) < 0) {
         return;
     }
     for (size_t i = 0; i < n; i++) {
@@ -121,7 +121,7 @@ static bool adopt_clock(struct s3 *s)
     struct tm tm = {};
 
     (void)snprintf(text, sizeof(text), "%.*s", (int)date.len, date.data);
-    if (strptime(text, "%a, %d %b %Y %H:%M:%S", &tm) == NULL) {
+    if (strptime(text, "%a, %d %b %Y %H:%M:%S", &tm) == nullptr) {
         return false;
     }
     int64_t skew_s = (int64_t)timegm(&tm) - s->system.now_s(s->system.ctx);
@@ -206,7 +206,7 @@ int s3_call(struct s3 *s, struct s3_request r, struct errmsg *em)
     } else if (rc == -EAGAIN) {
         rc = -EIO;
     }
-    if (r.name == NULL) {
+    if (r.name == nullptr) {
         return errmsg_prefix(em, rc, "LIST %s/", s->depot.location);
     }
     return errmsg_prefix(em, rc, "%s %s/%s", r.method, s->depot.location,

@@ -31,12 +31,12 @@ static const char *variable(const struct s3 *s, const char *name)
 {
     const char *value = s->system.variable(s->system.ctx, name);
 
-    return value == NULL || value[0] == '\0' ? NULL : value;
+    return value == nullptr || value[0] == '\0' ? nullptr : value;
 }
 
 static const char *either(const char *first, const char *second)
 {
-    return first != NULL ? first : second;
+    return first != nullptr ? first : second;
 }
 
 /* Copy `v` without its leading and trailing white space. Returns NULL if
@@ -47,7 +47,7 @@ static char *copy_trimmed(struct bytes v)
         v.len--;
     }
     v = text_trim(v);
-    return v.len == 0 ? NULL : xasprintf("%.*s", (int)v.len, v.data);
+    return v.len == 0 ? nullptr : xasprintf("%.*s", (int)v.len, v.data);
 }
 
 static char *copy_variable(const struct s3 *s, const char *name)
@@ -60,8 +60,8 @@ static char *copy_variable(const struct s3 *s, const char *name)
 /* Return the name of the variable that selects the profile. */
 static const char *profile_variable(const struct s3 *s)
 {
-    return variable(s, "AWS_PROFILE") != NULL ? "AWS_PROFILE"
-                                              : "AWS_DEFAULT_PROFILE";
+    return variable(s, "AWS_PROFILE") != nullptr ? "AWS_PROFILE"
+                                                 : "AWS_DEFAULT_PROFILE";
 }
 
 static const char *profile_name(const struct s3 *s)
@@ -76,23 +76,23 @@ static int read_file(const struct s3 *s, const char *path_variable,
 {
     const char *given = variable(s, path_variable);
     AUTO_FREE char *path =
-        given != NULL
+        given != nullptr
             ? xstrdup(given)
             : xasprintf("%s/.aws/%s", either(variable(s, "HOME"), ""), name);
-    AUTO_FREE uint8_t *data = NULL;
+    AUTO_FREE uint8_t *data = nullptr;
     size_t len = 0;
     enum vfs_kind kind;
     int rc = vfs_read_file(s->fs, path, MiB, &data, &len, em);
 
-    if (rc == -ENOENT && given != NULL &&
-        (given[0] == '~' || strchr(given, '$') != NULL)) {
+    if (rc == -ENOENT && given != nullptr &&
+        (given[0] == '~' || strchr(given, '$') != nullptr)) {
         /* The AWS CLI expands such a path, and may find a file there. */
         rc = errmsg_text(em, ERR_INVALID,
                          "%s has a ~ or a $, which is not expanded: set it to "
                          "the full path",
                          path_variable);
     } else if (rc == 0 || rc == -ENOENT ||
-               (given == NULL && vfs_stat(s->fs, path, &kind) < 0)) {
+               (given == nullptr && vfs_stat(s->fs, path, &kind) < 0)) {
         /* A service often may not enter its home directory, so we treat that
          * like a missing file. */
         rc = aws_file_parse(path, (struct bytes){data, len}, out, em);
@@ -133,7 +133,7 @@ static struct aws_setting variable_or(const struct s3 *s, const char *name,
 {
     const char *value = variable(s, name);
 
-    if (value == NULL || value[strspn(value, " \t\r\n")] == '\0') {
+    if (value == nullptr || value[strspn(value, " \t\r\n")] == '\0') {
         return fallback;
     }
     return (struct aws_setting){.key = name, .value = value};
@@ -148,7 +148,7 @@ static struct aws_setting variable_or(const struct s3 *s, const char *name,
 static int copy_value(struct aws_setting from, char **out, struct errmsg *em)
 {
     *out = copy_trimmed(text_bytes(either(from.value, "")));
-    if (*out != NULL && flag_is_quoted(*out)) {
+    if (*out != nullptr && flag_is_quoted(*out)) {
         return aws_setting_refuse(&from, "has quotes around it: remove them",
                                   em);
     }
@@ -158,7 +158,7 @@ static int copy_value(struct aws_setting from, char **out, struct errmsg *em)
 /* Return whether a switch is set to true, or was probably meant to be. */
 static bool may_be_on(struct aws_setting s)
 {
-    return s.value != NULL && strcasestr(s.value, "true") != NULL;
+    return s.value != nullptr && strcasestr(s.value, "true") != nullptr;
 }
 
 /* --- endpoints --- */
@@ -175,8 +175,8 @@ bool s3_parse_url(struct bytes url, struct addr *out, struct bytes *path)
     char *with_port =
         xasprintf("%.*s:%d", (int)len, url.data, is_tls ? 443 : 80);
     bool is_valid =
-        addr_parse_url((struct bytes){url.data, len}, out, NULL) == 0 ||
-        addr_parse_url(text_bytes(with_port), out, NULL) == 0;
+        addr_parse_url((struct bytes){url.data, len}, out, nullptr) == 0 ||
+        addr_parse_url(text_bytes(with_port), out, nullptr) == 0;
 
     xfree(with_port);
     *path = (struct bytes){url.data + len, url.len - len};
@@ -226,13 +226,13 @@ static int find_endpoint(const struct s3 *s, const struct aws_profile *p,
     *out =
         variable_or(s, is_s3 ? "AWS_ENDPOINT_URL_S3" : "AWS_ENDPOINT_URL_STS",
                     variable_or(s, "AWS_ENDPOINT_URL", (struct aws_setting){}));
-    if (out->value == NULL) {
+    if (out->value == nullptr) {
         rc = aws_profile_endpoint(p, is_s3 ? "s3" : "sts", out, em);
     }
     if (rc < 0) {
         return rc;
     }
-    if (out->value == NULL) {
+    if (out->value == nullptr) {
         return check_variants(s, p, is_s3, em);
     }
     if (may_be_on(ignores)) {
@@ -251,14 +251,14 @@ static int is_in_host(const struct s3 *s, const struct aws_profile *p,
                       const char *bucket, bool is_amazon, struct errmsg *em)
 {
     struct aws_setting given = aws_profile_get_s3(p, "addressing_style");
-    AUTO_FREE char *style = NULL;
+    AUTO_FREE char *style = nullptr;
 
-    if (given.value == NULL) {
+    if (given.value == nullptr) {
         given = aws_profile_get(p, "addressing_style");
     }
     int rc = copy_value(variable_or(s, "AWS_S3_ADDRESSING_STYLE", given),
                         &style, em);
-    bool is = style != NULL && strcmp(style, "auto") != 0
+    bool is = style != nullptr && strcmp(style, "auto") != 0
                   ? strcmp(style, "virtual") == 0
                   : is_amazon && bucket[strspn(bucket, NAME_CHARS)] == '\0';
 
@@ -272,7 +272,7 @@ static bool place_bucket(const char *url, const char *bucket, bool is_virtual,
 {
     struct bytes path;
     bool is_valid = s3_parse_url(text_bytes(url), &out->addr, &path) &&
-                    strpbrk(url, "?# \r\n") == NULL;
+                    strpbrk(url, "?# \r\n") == nullptr;
 
     if (is_valid && is_virtual) {
         struct addr a = out->addr;
@@ -293,14 +293,14 @@ static int set_endpoint(const struct s3 *s, const struct aws_profile *p,
 {
     bool is_s3 = bucket[0] != '\0';
     struct aws_setting given;
-    AUTO_FREE char *url = NULL;
+    AUTO_FREE char *url = nullptr;
     int rc = find_endpoint(s, p, is_s3, &given, em);
 
     rc = rc < 0 ? rc : copy_value(given, &url, em);
     if (rc == 0 && is_s3) {
-        rc = is_in_host(s, p, bucket, url == NULL, em);
+        rc = is_in_host(s, p, bucket, url == nullptr, em);
     }
-    if (rc >= 0 && url == NULL) {
+    if (rc >= 0 && url == nullptr) {
         given = (struct aws_setting){.key = "the region's endpoint"};
         url = xasprintf("https://%s.%s.amazonaws.com%s", is_s3 ? "s3" : "sts",
                         s->region,
@@ -323,8 +323,8 @@ static int set_region(struct s3 *s, const struct aws_profile *p,
     given.value = either(given.value, "us-east-1");
     int rc = copy_value(given, &s->region, em);
 
-    if (rc == 0 &&
-        (s->region == NULL || strpbrk(s->region, "/.:@ ,#;\t\r\n") != NULL)) {
+    if (rc == 0 && (s->region == nullptr ||
+                    strpbrk(s->region, "/.:@ ,#;\t\r\n") != nullptr)) {
         return aws_setting_refuse(
             &given, "is not the name of a region, such as us-east-1", em);
     }
@@ -338,8 +338,8 @@ static int set_login(struct s3 *s, const struct aws_profile *p,
     struct aws_setting role = aws_profile_get(p, "role_arn");
 
     /* The AWS CLI would prefer this role to the web identity. */
-    if (role.value != NULL && variable(s, "AWS_ACCESS_KEY_ID") == NULL &&
-        aws_profile_get(p, "web_identity_token_file").value == NULL) {
+    if (role.value != nullptr && variable(s, "AWS_ACCESS_KEY_ID") == nullptr &&
+        aws_profile_get(p, "web_identity_token_file").value == nullptr) {
         return aws_setting_refuse(
             &role, "is not supported: remove it, and set AWS_ROLE_ARN", em);
     }
@@ -355,10 +355,10 @@ int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
     s->prefix =
         name[len] == '/' ? xasprintf("%s/", name + len + 1) : xstrdup("");
     char *path = xasprintf("/%.*s/%s", len, name, s->prefix);
-    bool is_valid = (name[len] == '/' || name[len] == '\0') &&
-                    strpbrk(name, "?\r\n") == NULL &&
-                    strstr(path, "//") == NULL && strstr(path, "/./") == NULL &&
-                    strstr(path, "/../") == NULL;
+    bool is_valid =
+        (name[len] == '/' || name[len] == '\0') &&
+        strpbrk(name, "?\r\n") == nullptr && strstr(path, "//") == nullptr &&
+        strstr(path, "/./") == nullptr && strstr(path, "/../") == nullptr;
 
     xfree(path);
     /* The URL may contain keys, so we leave it out of the message. */
@@ -376,7 +376,7 @@ int s3_configure(struct s3 *s, const char *url, struct errmsg *em)
     rc = rc < 0 ? rc : copy_value(ca, &s->ca_file, em);
     rc = rc < 0 ? rc : set_region(s, &profile, em);
     rc = rc < 0 ? rc : set_endpoint(s, &profile, bucket, &s->bucket, em);
-    if (rc == 0 && variable(s, TOKEN_FILE) != NULL) {
+    if (rc == 0 && variable(s, TOKEN_FILE) != nullptr) {
         rc = set_login(s, &profile, em);
     }
     aws_profile_release(&profile);
@@ -397,8 +397,8 @@ void s3_keys_release(struct s3_keys *k)
 static int take_keys(struct s3 *s, struct s3_keys k, struct errmsg *em)
 {
     if (either(k.id, "")[0] == '\0' || either(k.secret, "")[0] == '\0' ||
-        strpbrk(k.id, "\r\n") != NULL ||
-        strpbrk(either(k.token, ""), "\r\n") != NULL) {
+        strpbrk(k.id, "\r\n") != nullptr ||
+        strpbrk(either(k.token, ""), "\r\n") != nullptr) {
         s3_keys_release(&k);
         return errmsg_text(em, -EACCES,
                            "no credentials: set AWS_ACCESS_KEY_ID and "
@@ -418,7 +418,7 @@ static int read_token(const struct s3 *s, const char *name, char **out,
     uint8_t *data;
     size_t len;
 
-    *out = NULL;
+    *out = nullptr;
     if (vfs_read_file(s->fs, variable(s, name), MiB, &data, &len, em) < 0) {
         return errmsg_prefix(em, -EACCES, "%s", name);
     }
@@ -446,7 +446,7 @@ static int assume_role(struct s3 *s, struct errmsg *em)
 
     buf_append_str(&body,
                    "Action=AssumeRoleWithWebIdentity&Version=2011-06-15");
-    if (variable(s, "AWS_ROLE_ARN") != NULL) { /* MinIO needs no role */
+    if (variable(s, "AWS_ROLE_ARN") != nullptr) { /* MinIO needs no role */
         s3_escape(&body, "&RoleArn=", variable(s, "AWS_ROLE_ARN"), "");
     }
     s3_escape(&body, "&RoleSessionName=", either(session, "raftexample"), "");
@@ -477,7 +477,7 @@ struct agent_answer {
 static void on_agent_member(void *ctx, const struct json_member *m)
 {
     struct agent_answer *a = ctx;
-    char **field = NULL;
+    char **field = nullptr;
 
     if (text_is(m->name, "AccessKeyId")) {
         field = &a->keys.id;
@@ -489,7 +489,7 @@ static void on_agent_member(void *ctx, const struct json_member *m)
                !time_text_parse(m->value, 0, &a->expiry)) {
         a->expiry = 0;
     }
-    if (field != NULL && *field == NULL && m->is_string) {
+    if (field != nullptr && *field == nullptr && m->is_string) {
         *field = copy_trimmed(m->value);
     }
 }
@@ -515,7 +515,7 @@ static int take_agent_keys(struct s3 *s, struct errmsg *em)
         s3_keys_release(&a.keys);
         return errmsg_text(em, -EACCES, "the response is not a JSON object");
     }
-    if (take_keys(s, a.keys, NULL) < 0) {
+    if (take_keys(s, a.keys, nullptr) < 0) {
         return errmsg_text(em, -EACCES, "the response has no valid keys");
     }
     return a.expiry <= now
@@ -532,15 +532,16 @@ static int call_agent(struct s3 *s, const char *token, struct errmsg *em)
     struct bytes path;
 
     if (!s3_parse_url(text_bytes(url), &x.to, &path) ||
-        strpbrk(url, " \r\n") != NULL) {
+        strpbrk(url, " \r\n") != nullptr) {
         return errmsg_text(
             em, -EACCES, "set it to a URL of the form http://HOST[:PORT]/PATH");
     }
-    if (token != NULL && strpbrk(token, "\r\n") != NULL) {
+    if (token != nullptr && strpbrk(token, "\r\n") != nullptr) {
         return errmsg_text(em, -EACCES, "the token has more than one line");
     }
-    AUTO_FREE char *fields =
-        token == NULL ? xstrdup("") : xasprintf("Authorization: %s\r\n", token);
+    AUTO_FREE char *fields = token == nullptr
+                                 ? xstrdup("")
+                                 : xasprintf("Authorization: %s\r\n", token);
 
     x.target = path.len == 0 ? "/" : (const char *)path.data;
     x.fields = fields;
@@ -550,10 +551,10 @@ static int call_agent(struct s3 *s, const char *token, struct errmsg *em)
 /* Log in at the agent [AWS SDKs and Tools, Container credential provider]. */
 static int log_in_at_agent(struct s3 *s, struct errmsg *em)
 {
-    AUTO_FREE char *token = NULL;
+    AUTO_FREE char *token = nullptr;
     int rc = 0;
 
-    if (variable(s, AGENT_TOKEN_FILE) != NULL) {
+    if (variable(s, AGENT_TOKEN_FILE) != nullptr) {
         rc = read_token(s, AGENT_TOKEN_FILE, &token, em);
     } else {
         token = copy_variable(s, AGENT_TOKEN);
@@ -605,20 +606,20 @@ int s3_find_keys(struct s3 *s, struct errmsg *em)
     struct aws_profile_keys keys;
     int rc;
 
-    if (variable(s, "AWS_ACCESS_KEY_ID") != NULL) {
+    if (variable(s, "AWS_ACCESS_KEY_ID") != nullptr) {
         keys.id = variable_or(s, "AWS_ACCESS_KEY_ID", none);
         keys.secret = variable_or(s, "AWS_SECRET_ACCESS_KEY", none);
         keys.token = variable_or(s, "AWS_SESSION_TOKEN", none);
         return take_settings(s, &keys, em);
     }
-    if (variable(s, TOKEN_FILE) != NULL) {
+    if (variable(s, TOKEN_FILE) != nullptr) {
         return maybe_log_in(s, assume_role, em);
     }
     /* Read the files each time, because other programs renew the keys. */
     if (read_profile(s, &profile, em) < 0 ||
         aws_profile_keys(&profile, &keys, em) < 0) {
         rc = -EACCES;
-    } else if (keys.id.value == NULL && variable(s, AGENT_URI) != NULL) {
+    } else if (keys.id.value == nullptr && variable(s, AGENT_URI) != nullptr) {
         rc = maybe_log_in(s, log_in_at_agent, em);
     } else {
         rc = take_settings(s, &keys, em);

@@ -44,11 +44,11 @@ static void print_signature(const struct s3 *s, const char *scope,
         struct bytes part = text_cut(&rest, '/');
 
         (void)HMAC(EVP_sha256(), key.data, (int)key.len, part.data, part.len,
-                   hash, NULL);
+                   hash, nullptr);
         key = (struct bytes){memcpy(derived, hash, sizeof(hash)), sizeof(hash)};
     }
     (void)HMAC(EVP_sha256(), key.data, (int)key.len, (const uint8_t *)text,
-               strlen(text), hash, NULL);
+               strlen(text), hash, nullptr);
     s3_print_hex((struct bytes){hash, sizeof(hash)}, out);
 }
 
@@ -77,7 +77,7 @@ static void put_authorization(const struct s3 *s, struct bytes canonical,
 static void put_path(const struct s3 *s, const char *name, struct buf *out)
 {
     buf_append_str(out, s->bucket.path);
-    if (name != NULL) {
+    if (name != nullptr) {
         s3_escape(out, "/", s->prefix, "/");
         s3_escape(out, "", name, "/");
     } else if (out->len == 0) {
@@ -103,7 +103,7 @@ void s3_compose(const struct s3 *s, const struct s3_request *r,
     const struct field fields[] = {
         {"content-md5", r->content_md5},
         {"host", host},
-        {"if-none-match", r->keeps_existing ? "*" : NULL},
+        {"if-none-match", r->keeps_existing ? "*" : nullptr},
         {"range", r->range},
         {"x-amz-content-sha256", body_hash},
         {"x-amz-date", timestamp},
@@ -112,8 +112,8 @@ void s3_compose(const struct s3 *s, const struct s3_request *r,
 
     put_path(s, r->name, target);
     buf_printf(&canonical, "%s\n%s\n%s\n", r->method, buf_cstr(target),
-               r->query == NULL ? "" : r->query);
-    if (r->query != NULL) {
+               r->query == nullptr ? "" : r->query);
+    if (r->query != nullptr) {
         buf_printf(target, "?%s", r->query);
     }
     for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
@@ -121,7 +121,7 @@ void s3_compose(const struct s3 *s, const struct s3_request *r,
 
         /* The signature requires the fields to be sorted by name. */
         ASSERT(i == 0 || strcmp(fields[i - 1].name, f->name) < 0);
-        if (f->value == NULL || f->value[0] == '\0') {
+        if (f->value == nullptr || f->value[0] == '\0') {
             continue;
         }
         buf_printf(&canonical, "%s:%s\n", f->name, f->value);

@@ -14,8 +14,8 @@ void s3_escape(struct buf *out, const char *before, const char *text,
 {
     buf_append_str(out, before);
     for (const uint8_t *c = (const uint8_t *)text; *c != '\0'; c++) {
-        if ((*c < 128 && isalnum(*c)) || strchr("-._~", *c) != NULL ||
-            strchr(kept, *c) != NULL) {
+        if ((*c < 128 && isalnum(*c)) || strchr("-._~", *c) != nullptr ||
+            strchr(kept, *c) != nullptr) {
             buf_append_byte(out, *c);
         } else {
             buf_printf(out, "%%%02X", *c);
@@ -68,12 +68,13 @@ struct bytes s3_field(struct bytes lines, const char *name)
 bool s3_skip_past(struct bytes *v, const char *text)
 {
     size_t len = strlen(text);
-    const uint8_t *at = v->len == 0 ? NULL : memmem(v->data, v->len, text, len);
+    const uint8_t *at =
+        v->len == 0 ? nullptr : memmem(v->data, v->len, text, len);
 
-    if (at != NULL) {
+    if (at != nullptr) {
         *v = (struct bytes){at + len, v->len - (size_t)(at - v->data) - len};
     }
-    return at != NULL;
+    return at != nullptr;
 }
 
 /* A tag of XML, without its attributes and the prefix of its namespace. */
@@ -87,7 +88,7 @@ struct tag {
 /* Advance *xml past the next tag. Returns false if there is none. */
 static bool take_tag(struct bytes *xml, struct tag *out)
 {
-    if (!s3_skip_past(xml, "<") || text_find(*xml, '>') == NULL) {
+    if (!s3_skip_past(xml, "<") || text_find(*xml, '>') == nullptr) {
         return false;
     }
     struct bytes inside = text_cut(xml, '>');
@@ -187,7 +188,7 @@ char *s3_xml_key(struct bytes item, const char *tag, bool has_escapes)
 
     if (has_escapes) {
         /* Amazon sends a space as "+". */
-        for (char *c = key; (c = strchr(c, '+')) != NULL; c++) {
+        for (char *c = key; (c = strchr(c, '+')) != nullptr; c++) {
             *c = ' ';
         }
         (void)s3_unescape(key);

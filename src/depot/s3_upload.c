@@ -54,7 +54,7 @@ static bool put_md5(struct buf *out, struct bytes v)
 {
     uint8_t md5[MD5_BYTES];
 
-    return EVP_Digest(v.data, v.len, md5, NULL, EVP_md5(), NULL) &&
+    return EVP_Digest(v.data, v.len, md5, nullptr, EVP_md5(), nullptr) &&
            buf_append(out, md5, sizeof(md5)) == 0;
 }
 
@@ -100,7 +100,7 @@ static bool is_listed(struct s3_upload *u)
     s3_escape(&query, "", u->name, "");
     struct s3_request r = {"GET", .query = buf_cstr(&query),
                            .end = "</ListBucketResult>"};
-    int rc = s3_call(s, r, NULL);
+    int rc = s3_call(s, r, nullptr);
 
     buf_release(&query);
     if (rc < 0) {
@@ -114,7 +114,7 @@ static bool is_listed(struct s3_upload *u)
     AUTO_FREE char *etag = s3_xml_text(item, "ETag");
 
     print_etag(u, expected);
-    return strcmp(key, our_key) == 0 && strstr(etag, expected) != NULL;
+    return strcmp(key, our_key) == 0 && strstr(etag, expected) != nullptr;
 }
 
 /* Download `file`, and compare each part's MD5 with what we sent. The caller
@@ -154,7 +154,7 @@ static enum owner find_owner(struct s3_upload *u)
     }
     /* A missing file proves nothing. The store may still be joining the parts,
      * which can take minutes. */
-    if (s3_read(&u->s->depot, u->name, &file, NULL) < 0) {
+    if (s3_read(&u->s->depot, u->name, &file, nullptr) < 0) {
         return OWNER_UNKNOWN;
     }
     enum owner owner = vfs_size(file) == (int64_t)u->upload.size
@@ -173,7 +173,7 @@ static enum owner find_owner(struct s3_upload *u)
  * more requests would only delay our report. */
 static bool is_in_doubt(const struct s3_upload *u, int rc)
 {
-    bool is_plain_put = u->id == NULL && !u->upload.keeps_existing;
+    bool is_plain_put = u->id == nullptr && !u->upload.keeps_existing;
 
     if (rc == 0 || !u->s->may_have_succeeded) {
         return false;
@@ -263,7 +263,7 @@ static int begin_parts(struct s3_upload *u)
 static int send_part(struct s3_upload *u)
 {
     AUTO_BUF query = {};
-    int rc = u->id == NULL ? begin_parts(u) : 0;
+    int rc = u->id == nullptr ? begin_parts(u) : 0;
 
     if (rc < 0) {
         return rc;
@@ -313,7 +313,7 @@ int s3_upload_commit(struct depot_upload *upload)
     struct s3_upload *u = upload_of(upload);
     int rc;
 
-    if (u->id == NULL) {
+    if (u->id == nullptr) {
         rc = put_body(
             u, (struct s3_request){"PUT", u->name,
                                    .keeps_existing = upload->keeps_existing});
@@ -349,9 +349,9 @@ void s3_upload_release(struct depot_upload *upload)
 {
     AUTO_FREE struct s3_upload *u = upload_of(upload);
 
-    if (upload->rc < 0 && u->id != NULL) {
+    if (upload->rc < 0 && u->id != nullptr) {
         /* If this fails too, depot_sweep aborts the upload later. */
-        (void)abort_upload(u->s, u->name, u->id, NULL);
+        (void)abort_upload(u->s, u->name, u->id, nullptr);
     }
     buf_release(&u->part);
     buf_release(&u->completion);
@@ -378,14 +378,14 @@ int s3_sweep(struct depot *d, const char *folder, struct errmsg *em)
     AUTO_FREE uint8_t *listing = buf_detach(&s->x.answer, &xml.len);
 
     xml.data = listing;
-    while (rc == 0 && (item = s3_xml_next(&xml, "Upload")).data != NULL) {
+    while (rc == 0 && (item = s3_xml_next(&xml, "Upload")).data != nullptr) {
         AUTO_FREE char *key = s3_xml_text(item, "Key");
         AUTO_FREE char *id = s3_xml_text(item, "UploadId");
 
         /* A store may list uploads outside our prefix, and we must not abort
          * those. Nor is an upload ours if its name has a line break. */
         if (text_starts_with(text_bytes(key), prefix) &&
-            strpbrk(key, "\r\n") == NULL) {
+            strpbrk(key, "\r\n") == nullptr) {
             rc = abort_upload(s, key + strlen(s->prefix), id, em);
         }
     }

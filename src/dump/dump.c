@@ -76,7 +76,7 @@ static int print_end(struct dump *d, const char *dir,
                      const struct errmsg *em)
 {
     struct dump_end end = {
-        .file = d->file[0] != '\0' ? d->file : NULL,
+        .file = d->file[0] != '\0' ? d->file : nullptr,
         .offset = rec->tail_offset,
         .state = DUMP_END_CLEAN,
     };
@@ -210,8 +210,8 @@ static int read_content(struct dump_snapshot *s, struct errmsg *em)
     if (s->is_notice) {
         return 0;
     }
-    return s->store != NULL ? read_store(s, em)
-                            : read_pairs(s->snap, count_pair, &s->keys, em);
+    return s->store != nullptr ? read_store(s, em)
+                               : read_pairs(s->snap, count_pair, &s->keys, em);
 }
 
 /* Print a snapshot file and, if it is valid, its content. */
@@ -219,12 +219,12 @@ static void print_snapshot(struct dump *d, struct dump_snapshot *s)
 {
     struct errmsg em = {{0}};
 
-    if (s->snap != NULL && read_content(s, &em) < 0) {
-        s->snap = NULL;
+    if (s->snap != nullptr && read_content(s, &em) < 0) {
+        s->snap = nullptr;
         s->why = em.text;
     }
     format_snapshot(&d->out, s);
-    if (s->snap == NULL) {
+    if (s->snap == nullptr) {
         note_error(d, ERR_DAMAGED, s->why);
         return;
     }
@@ -233,7 +233,7 @@ static void print_snapshot(struct dump *d, struct dump_snapshot *s)
     }
     d->whole = xrealloc_array(d->whole, d->n_whole + 1, sizeof(*d->whole));
     d->whole[d->n_whole++] = raft_snapshot_id(s->snap);
-    if (s->store != NULL) {
+    if (s->store != nullptr) {
         print_store(d, s->store);
         return;
     }
@@ -247,10 +247,10 @@ static void dump_snapshot_file(struct dump *d, const char *dir,
                                const char *name)
 {
     struct dump_snapshot s = {.file = name};
-    struct raft_snapshot *snap = NULL;
+    struct raft_snapshot *snap = nullptr;
     struct errmsg em = {{0}};
     struct entry_id id;
-    struct raft_file *file = NULL;
+    struct raft_file *file = nullptr;
     uint64_t size = 0;
     char *path;
     int rc;
@@ -274,12 +274,12 @@ static void dump_snapshot_file(struct dump *d, const char *dir,
     if (rc == 0) {
         s.snap = snap;
         s.is_notice = !text_ends_in(name, snapshot_suffix(snap));
-        s.store = text_ends_in(name, ".snap2") ? kvstore_new(0) : NULL;
+        s.store = text_ends_in(name, ".snap2") ? kvstore_new(0) : nullptr;
     }
     print_snapshot(d, &s);
     kvstore_free(s.store);
     raft_snapshot_unref(snap);
-    if (file != NULL) {
+    if (file != nullptr) {
         file->ops->close(file);
     }
     xfree(path);
@@ -324,10 +324,10 @@ static void print_start(struct dump *d, const struct replay *log)
 {
     struct raft_snapshot *none;
     struct entry_id start;
-    int rc = replay_choose_start(log, find_whole, d, &none, &start, NULL);
+    int rc = replay_choose_start(log, find_whole, d, &none, &start, nullptr);
 
     ASSERT(rc == 0);
-    format_start(&d->out, start.index >= log->base.index ? &start : NULL);
+    format_start(&d->out, start.index >= log->base.index ? &start : nullptr);
 }
 
 /* Dump one member, given its log and snapshot directories. Pass NULL for a
@@ -338,11 +338,11 @@ static void dump_member(struct dump *d, const char *wal, const char *snap)
     int rc = ERR_WAL_NOT_FOUND;
 
     format_member(&d->out, wal, snap);
-    if (wal != NULL) {
+    if (wal != nullptr) {
         rc = dump_wal(d, wal, &rec);
     }
     d->n_whole = 0;
-    if (snap != NULL) {
+    if (snap != nullptr) {
         dump_snapshots(d, snap);
     }
     if (rc == 0) {
@@ -357,8 +357,8 @@ static void dump_pair_of_dirs(struct dump *d, const char *wal)
 {
     AUTO_FREE char *snap = xasprintf("%s" SNAP_DIR, wal);
 
-    dump_member(d, vfs_exists(d->o->fs, wal) ? wal : NULL,
-                vfs_exists(d->o->fs, snap) ? snap : NULL);
+    dump_member(d, vfs_exists(d->o->fs, wal) ? wal : nullptr,
+                vfs_exists(d->o->fs, snap) ? snap : nullptr);
 }
 
 /* Return whether the first `len` bytes of `name` have the form "raftexample-N",
@@ -410,7 +410,7 @@ static int dump_path(struct dump *d, const char *path)
     if (rc < 0) {
         return errmsg_set(d->em, rc, "list %s", path);
     }
-    base = base == NULL ? path : base + 1;
+    base = base == nullptr ? path : base + 1;
     for (size_t i = 0; i < names.n; i++) {
         struct entry_id id;
 
@@ -420,7 +420,7 @@ static int dump_path(struct dump *d, const char *path)
     if (has_wal || is_member_name(base, strlen(base))) {
         dump_pair_of_dirs(d, path);
     } else if (has_snap || text_ends_in(path, SNAP_DIR)) {
-        dump_member(d, NULL, path);
+        dump_member(d, nullptr, path);
     } else if (dump_all(d, path, &names) == 0) {
         rc = errmsg_text(d->em, ERR_NOT_FOUND,
                          "%s has no log, no snapshots and no directory " //
@@ -439,7 +439,7 @@ int dump_run(const struct dump_options *o, struct errmsg *em)
         .em = em,
     };
     size_t len = strlen(o->path);
-    AUTO_FREE char *path = NULL;
+    AUTO_FREE char *path = nullptr;
     int rc;
 
     while (len > 1 && o->path[len - 1] == '/') {

@@ -66,8 +66,8 @@ static bool format_content(struct out *o, const struct record *rec)
         if (raft_entry_decode(data, &e) < 0) {
             return false;
         }
-        out_open(o, "entry", NULL, "{");
-        out_string(o, "kind", NULL, "entry");
+        out_open(o, "entry", nullptr, "{");
+        out_string(o, "kind", nullptr, "entry");
         format_entry(o, e);
         out_close(o, "}");
         raft_entry_unref(e);
@@ -117,16 +117,16 @@ void format_record(struct out *o, uint64_t off, const struct record *rec,
     const char *name = names[rec->pb.type];
     (void)snprintf(sum, sizeof(sum), "%08" PRIx32, rec->pb.crc);
     out_begin(o, "record");
-    out_number(o, "offset", NULL, off);
-    out_number(o, "size", NULL, rec->size);
-    out_string(o, "crc", NULL, sum);
-    out_string(o, "crc_state", NULL, states[crc].name);
-    out_string(o, "record", NULL, name);
+    out_number(o, "offset", nullptr, off);
+    out_number(o, "size", nullptr, rec->size);
+    out_string(o, "crc", nullptr, sum);
+    out_string(o, "crc_state", nullptr, states[crc].name);
+    out_string(o, "record", nullptr, name);
     out_words(o, "%10" PRIu64 " %8" PRIu64 "  %s  %-8s  ", off, rec->size, sum,
               states[crc].words);
     if (!format_content(o, rec)) {
         out_words(o, "%s that cannot be decoded", name);
-        out_bytes(o, NULL, ": ", rec->pb.data);
+        out_bytes(o, nullptr, ": ", rec->pb.data);
     }
     out_end(o);
 }
@@ -142,11 +142,11 @@ void format_end(struct out *o, const struct dump_end *end)
     };
 
     out_begin(o, "end");
-    out_string(o, "file", NULL, end->file);
-    out_number(o, "offset", NULL, end->offset);
-    out_string(o, "state", NULL, states[end->state].name);
+    out_string(o, "file", nullptr, end->file);
+    out_number(o, "offset", nullptr, end->offset);
+    out_string(o, "state", nullptr, states[end->state].name);
     out_words(o, "%10" PRIu64 " %s", end->offset, states[end->state].words);
-    if (end->why != NULL) {
+    if (end->why != nullptr) {
         out_words(o, ": %s", end->why);
     }
     if (end->state == DUMP_END_TORN) {
@@ -155,8 +155,8 @@ void format_end(struct out *o, const struct dump_end *end)
         out_words(o, " complete or partial records, which a node would remove "
                      "at its start");
     }
-    if (end->why != NULL) {
-        out_string(o, "why", NULL, end->why);
+    if (end->why != nullptr) {
+        out_string(o, "why", nullptr, end->why);
     }
     out_end(o);
 }
@@ -172,9 +172,9 @@ void format_log(struct out *o, const struct replay *log)
     format_hard_state(o, &log->hs);
     out_end(o);
     out_begin(o, "log");
-    out_number(o, "base_index", NULL, log->base.index);
-    out_number(o, "base_term", NULL, log->base.term);
-    out_number(o, "last_index", NULL, last);
+    out_number(o, "base_index", nullptr, log->base.index);
+    out_number(o, "base_term", nullptr, log->base.term);
+    out_number(o, "last_index", nullptr, last);
     out_words(o, "valid log: %zu entries", log->entries.len);
     if (log->entries.len > 0) {
         out_words(o, ", %" PRIu64 " to %" PRIu64, log->base.index + 1, last);
@@ -202,13 +202,13 @@ void format_log(struct out *o, const struct replay *log)
 void format_start(struct out *o, const struct entry_id *m)
 {
     out_begin(o, "start");
-    if (m == NULL) {
+    if (m == nullptr) {
         out_words(o, "\na node cannot start here");
-        out_string(o, "index", NULL, NULL);
+        out_string(o, "index", nullptr, nullptr);
     } else if (m->index == 0) {
         out_words(o, "\na node would start from the beginning");
-        out_number(o, "index", NULL, m->index);
-        out_number(o, "term", NULL, m->term);
+        out_number(o, "index", nullptr, m->index);
+        out_number(o, "term", nullptr, m->term);
     } else {
         out_words(o, "\na node would start from the snapshot");
         out_number(o, "index", " at index ", m->index);
@@ -225,7 +225,7 @@ static void format_amounts(struct out *o, const struct dump_snapshot *s)
         out_number(o, "keys", ", ", s->keys);
         out_words(o, " keys");
     }
-    if (s->store != NULL) {
+    if (s->store != nullptr) {
         out_number(o, "revision", ", revision ", kvstore_revision(s->store));
         out_number(o, "compacted", ", compacted ", kvstore_compacted(s->store));
         out_number(o, "leases", ", ", kvstore_n_leases(s->store));
@@ -236,7 +236,7 @@ static void format_amounts(struct out *o, const struct dump_snapshot *s)
 static void format_ids(struct out *o, const char *name, const char *words,
                        const struct id_list *l)
 {
-    out_open(o, name, l->n > 0 ? words : NULL, "[");
+    out_open(o, name, l->n > 0 ? words : nullptr, "[");
     for (size_t i = 0; i < l->n; i++) {
         out_number(o, "", " ", l->ids[i]);
     }
@@ -245,9 +245,9 @@ static void format_ids(struct out *o, const char *name, const char *words,
 
 static void format_members(struct out *o, const struct raft_snapshot *snap)
 {
-    out_open(o, "members", NULL, "[");
+    out_open(o, "members", nullptr, "[");
     for (size_t i = 0; i < snap->n_members; i++) {
-        out_open(o, "", NULL, "{");
+        out_open(o, "", nullptr, "{");
         out_number(o, "id", "\n  member ", snap->members[i].id);
         out_bytes(o, "url", ": ", text_bytes(snap->members[i].url));
         out_close(o, "}");
@@ -289,16 +289,16 @@ static void format_state(struct out *o, const struct dump_snapshot *s)
 
 void format_snapshot(struct out *o, const struct dump_snapshot *s)
 {
-    const char *state = s->snap == NULL ? "damaged"
-                        : s->is_notice  ? "notice"
-                                        : "ok";
+    const char *state = s->snap == nullptr ? "damaged"
+                        : s->is_notice     ? "notice"
+                                           : "ok";
 
     out_begin(o, "snapshot");
     out_string(o, "file", "\nsnapshot ", s->file);
     out_number(o, "size", ", ", s->size);
     out_words(o, " bytes: ");
-    out_string(o, "state", NULL, state);
-    if (s->snap == NULL) {
+    out_string(o, "state", nullptr, state);
+    if (s->snap == nullptr) {
         out_string(o, "why", "DAMAGED: ", s->why);
     } else if (s->is_notice && !o->to->json) {
         out_words(o, "a placeholder; the content is in the %s",
@@ -351,11 +351,11 @@ void format_key(struct out *o, const struct kv_pair *pair)
 void format_change(struct out *o, const struct kv_change *change)
 {
     out_begin(o, "change");
-    out_number(o, NULL, "  change ", change->revision);
+    out_number(o, nullptr, "  change ", change->revision);
     out_string(o, "change", ": ", change->is_deletion ? "delete" : "put");
     out_base64(o, "key", " ", change->pair.key);
     if (change->is_deletion) {
-        out_number(o, "revision", NULL, change->revision);
+        out_number(o, "revision", nullptr, change->revision);
     } else {
         format_version(o, &change->pair);
     }

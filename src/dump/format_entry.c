@@ -43,12 +43,12 @@ static void format_compare(struct out *o, const char *words,
                                   : (struct out_label){"UNKNOWN", " ? "};
     struct out_label target = c->target < ARRAY_LEN(targets)
                                   ? targets[c->target]
-                                  : (struct out_label){NULL, "?"};
+                                  : (struct out_label){nullptr, "?"};
 
     out_open(o, "", words, "{");
     out_words(o, "%s of ", target.words);
     format_keys(o, "", c->key, c->range_end);
-    out_string(o, "result", NULL, result.name);
+    out_string(o, "result", nullptr, result.name);
     if (c->target == TXN_VALUE) {
         out_base64(o, target.name, result.words, c->value);
     } else if (c->target == TXN_LEASE) {
@@ -56,8 +56,8 @@ static void format_compare(struct out *o, const char *words,
     } else {
         out_signed(o, target.name, result.words, c->number);
     }
-    if (target.name == NULL) {
-        out_number(o, "target", NULL, c->target);
+    if (target.name == nullptr) {
+        out_number(o, "target", nullptr, c->target);
     }
     out_close(o, "}");
 }
@@ -67,8 +67,8 @@ static void format_range(struct out *o, const struct txn_range *r)
     format_keys(o, "range ", r->key, r->range_end);
     out_maybe_signed(o, "limit", r->limit);
     out_maybe_signed(o, "revision", r->revision);
-    out_maybe_number(o, "sort_order", NULL, r->order);
-    out_maybe_number(o, "sort_target", NULL, r->target);
+    out_maybe_number(o, "sort_order", nullptr, r->order);
+    out_maybe_number(o, "sort_target", nullptr, r->target);
     out_maybe_flag(o, "serializable", r->serializable);
     out_maybe_flag(o, "keys_only", r->keys_only);
     out_maybe_flag(o, "count_only", r->count_only);
@@ -101,7 +101,7 @@ static void format_op(struct out *o, const char *words, const struct txn_op *op)
     };
 
     out_open(o, "", words, "{");
-    out_open(o, names[op->kind], NULL, "{");
+    out_open(o, names[op->kind], nullptr, "{");
     switch (op->kind) {
     case TXN_OP_NONE:
         out_words(o, "nothing");
@@ -128,7 +128,7 @@ static void format_op(struct out *o, const char *words, const struct txn_op *op)
 static void format_ops(struct out *o, const char *name, const char *words,
                        const struct txn_ops *ops)
 {
-    out_open(o, name, NULL, "[");
+    out_open(o, name, nullptr, "[");
     for (size_t i = 0; i < ops->n; i++) {
         format_op(o, i == 0 ? words : "; ", &ops->items[i]);
     }
@@ -137,7 +137,7 @@ static void format_ops(struct out *o, const char *name, const char *words,
 
 static void format_txn(struct out *o, const struct txn *t)
 {
-    out_open(o, "compare", NULL, "[");
+    out_open(o, "compare", nullptr, "[");
     for (size_t i = 0; i < t->n_compares; i++) {
         format_compare(o, i == 0 ? " if " : " and ", &t->compares[i]);
     }
@@ -152,7 +152,7 @@ static void format_leases(struct out *o, const struct command_revoke *c)
 {
     char id[17];
 
-    out_open(o, "leases", NULL, "[");
+    out_open(o, "leases", nullptr, "[");
     for (size_t i = 0; i < c->n; i++) {
         out_id(o, "", " ", (uint64_t)c->ids[i]);
     }
@@ -162,7 +162,7 @@ static void format_leases(struct out *o, const struct command_revoke *c)
         return;
     }
     /* c->times holds pairs of a lease id and its remaining time. */
-    out_open(o, "left_ms", NULL, "{");
+    out_open(o, "left_ms", nullptr, "{");
     for (size_t i = 0; i < c->n_times; i += 2) {
         (void)snprintf(id, sizeof(id), "%016" PRIx64, c->times[i]);
         out_words(o, "; %s", id);
@@ -176,7 +176,7 @@ static void format_leases(struct out *o, const struct command_revoke *c)
  * revoking leases, and we then print the purpose, too. */
 static void format_revoke(struct out *o, const struct command *c)
 {
-    const char *purpose = NULL;
+    const char *purpose = nullptr;
 
     switch (command_revoke_purpose(c)) {
     case REVOKE_LEASES:
@@ -201,7 +201,7 @@ static void format_revoke(struct out *o, const struct command *c)
         purpose = "clock_step";
         break;
     }
-    if (purpose != NULL) {
+    if (purpose != nullptr) {
         out_string(o, "purpose", " as ", purpose);
     }
     format_leases(o, &c->revoke);
@@ -238,10 +238,10 @@ static void format_auth(struct out *o, const struct auth_change *c)
     out_maybe_base64(o, "role", ", role ", c->role);
     out_maybe_base64(o, "key", ", keys ", c->key);
     out_maybe_base64(o, "range_end", " to ", c->range_end);
-    out_maybe_number(o, "right", NULL, c->right);
+    out_maybe_number(o, "right", nullptr, c->right);
     out_maybe_number(o, "permissions", ", permissions ", c->n_permissions);
     out_maybe_number(o, "admin", ", admin ", c->is_admin);
-    out_maybe_base64(o, "fingerprint", NULL, c->certificate.fingerprint);
+    out_maybe_base64(o, "fingerprint", nullptr, c->certificate.fingerprint);
     out_maybe_base64(o, "issuer", ", signed by ", c->certificate.issuer);
     out_maybe_number(o, "end", ", until ", c->certificate.end_s);
     out_maybe_number(o, "secrets", ", secrets ", c->n_secrets);
@@ -296,9 +296,9 @@ static void format_command_content(struct out *o, const struct command *c)
         format_auth(o, &c->auth);
         break;
     case COMMAND_ALARM:
-        out_number(o, "member", NULL, c->alarm.member);
+        out_number(o, "member", nullptr, c->alarm.member);
         out_number(o, "alarm", " ", c->alarm.kind);
-        out_number(o, "on", NULL, c->alarm.is_on);
+        out_number(o, "on", nullptr, c->alarm.is_on);
         out_words(o, " of member %" PRIu64 " %s", c->alarm.member,
                   c->alarm.is_on ? "on" : "off");
         break;
@@ -325,16 +325,16 @@ void format_attributes(struct out *o, struct bytes attributes)
 
     for (; attributes_take(&attributes, &m); n++) {
         if (n == 0) {
-            out_open(o, "names", NULL, "[");
+            out_open(o, "names", nullptr, "[");
         }
-        out_open(o, "", NULL, "{");
+        out_open(o, "", nullptr, "{");
         out_number(o, "id", ", ", m.id);
         out_bytes(o, "name", " is ", m.name);
         out_bytes(o, "client_urls", " at ", m.client_urls);
         out_maybe_number(o, "release", " with release 0.", m.abilities.release);
         out_maybe_number(o, "max_data", " and max_data ", m.abilities.max_data);
-        out_maybe_number(o, "room", NULL, m.abilities.room);
-        out_maybe_number(o, "disk", NULL, m.abilities.disk);
+        out_maybe_number(o, "room", nullptr, m.abilities.room);
+        out_maybe_number(o, "disk", nullptr, m.abilities.disk);
         out_close(o, "}");
     }
     out_close(o, n > 0 ? "]" : "");
@@ -345,7 +345,7 @@ void format_attributes(struct out *o, struct bytes attributes)
 static void format_type(struct out *o, const char *name, uint64_t request_id)
 {
     out_string(o, "type", ": ", name);
-    out_maybe_id(o, "id", NULL, request_id);
+    out_maybe_id(o, "id", nullptr, request_id);
 }
 
 /* In the text format, append the request id, unless it is 0. */
@@ -438,7 +438,7 @@ static bool format_conf_change(struct out *o, struct bytes data)
     }
     format_type(o, "conf_change", c.id);
     format_node(o, c.type, c.node_id);
-    out_bytes(o, "context", c.context.len > 0 ? " " : NULL, c.context);
+    out_bytes(o, "context", c.context.len > 0 ? " " : nullptr, c.context);
     format_request_id(o, c.id);
     identity = conf_change_identity(data);
     format_identity(o, &identity);
@@ -457,14 +457,14 @@ static bool format_conf_change_v2(struct out *o, struct bytes data)
     format_type(o, "conf_change_v2", 0);
     out_number(o, "transition", " transition ", c.transition);
     out_words(o, ":");
-    out_open(o, "changes", NULL, "[");
+    out_open(o, "changes", nullptr, "[");
     for (size_t i = 0; i < c.n_changes; i++) {
-        out_open(o, "", NULL, "{");
+        out_open(o, "", nullptr, "{");
         format_node(o, c.changes[i].type, c.changes[i].node_id);
         out_close(o, "}");
     }
     out_close(o, "]");
-    out_bytes(o, "context", NULL, c.context);
+    out_bytes(o, "context", nullptr, c.context);
     conf_change_v2_release(&c);
     return true;
 }
@@ -501,6 +501,6 @@ void format_entry(struct out *o, const struct raft_entry *e)
         format_type(o, "unknown", 0);
         out_number(o, "entry_type", " payload of type ", e->type);
         out_hex(o, "data_hex", data);
-        out_bytes(o, NULL, ": ", data);
+        out_bytes(o, nullptr, ": ", data);
     }
 }

@@ -61,13 +61,13 @@ int main(int argc, char **argv)
             return 0;
         } else if (arg[0] == '-') {
             return usage_error(argv[i], "unknown flag");
-        } else if (o.path != NULL) {
+        } else if (o.path != nullptr) {
             return usage_error(arg, "one argument too many");
         } else {
             o.path = arg;
         }
     }
-    if (o.path == NULL) {
+    if (o.path == nullptr) {
         return usage_error("DIR", "this argument is missing");
     }
     return run(&o);

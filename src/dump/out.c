@@ -32,10 +32,10 @@ static bool out_field(struct out *o, const char *name, const char *suffix,
     struct buf *b = &o->line;
 
     if (!o->to->json) {
-        buf_append_str(b, words != NULL ? words : "");
-        return words != NULL;
+        buf_append_str(b, words != nullptr ? words : "");
+        return words != nullptr;
     }
-    if (name == NULL) {
+    if (name == nullptr) {
         return false;
     }
     if (b->data[b->len - 1] != '{' && b->data[b->len - 1] != '[') {
@@ -51,7 +51,7 @@ void out_begin(struct out *o, const char *kind)
 {
     if (o->to->json) {
         buf_append_byte(&o->line, '{');
-        out_string(o, "kind", NULL, kind);
+        out_string(o, "kind", nullptr, kind);
     }
 }
 
@@ -101,7 +101,7 @@ void out_id(struct out *o, const char *name, const char *words, uint64_t id)
 
 void out_flag(struct out *o, const char *name, const char *words, bool v)
 {
-    if (out_field(o, name, "", v ? words : NULL) && o->to->json) {
+    if (out_field(o, name, "", v ? words : nullptr) && o->to->json) {
         buf_append_str(&o->line, v ? "true" : "false");
     }
 }
@@ -113,8 +113,8 @@ void out_string(struct out *o, const char *name, const char *words,
         return;
     }
     if (!o->to->json) {
-        buf_append_str(&o->line, s != NULL ? s : "none");
-    } else if (s == NULL) {
+        buf_append_str(&o->line, s != nullptr ? s : "none");
+    } else if (s == nullptr) {
         buf_append_str(&o->line, "null");
     } else {
         (void)json_put_as_go(&o->line, text_bytes(s));
@@ -176,7 +176,7 @@ void out_base64(struct out *o, const char *name, const char *words,
 
 void out_hex(struct out *o, const char *name, struct bytes v)
 {
-    if (out_field(o, name, "", NULL)) {
+    if (out_field(o, name, "", nullptr)) {
         buf_append_byte(&o->line, '"');
         put_hex(&o->line, v);
         buf_append_byte(&o->line, '"');
@@ -196,7 +196,7 @@ void out_maybe_number(struct out *o, const char *name, const char *words,
 void out_maybe_signed(struct out *o, const char *name, int64_t v)
 {
     if (v != 0) {
-        out_signed(o, name, NULL, v);
+        out_signed(o, name, nullptr, v);
     }
 }
 
@@ -211,7 +211,7 @@ void out_maybe_id(struct out *o, const char *name, const char *words,
 void out_maybe_flag(struct out *o, const char *name, bool v)
 {
     if (v) {
-        out_flag(o, name, NULL, v);
+        out_flag(o, name, nullptr, v);
     }
 }
 

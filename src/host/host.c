@@ -17,8 +17,8 @@ uint64_t host_random(void)
 
     /* We cannot go on without a random number. Members that use the same number
      * would mix up their requests. */
-    if (uv_random(NULL, NULL, &n, sizeof(n), 0, NULL) < 0) {
-        log_fatal(NULL, "the operating system provides no random numbers");
+    if (uv_random(nullptr, nullptr, &n, sizeof(n), 0, nullptr) < 0) {
+        log_fatal(nullptr, "the operating system provides no random numbers");
     }
     return n;
 }
@@ -44,7 +44,8 @@ void host_init(struct host *h)
     h->process = host_random();
     h->log_pool = job_pool_open(h->loop, 1);
     h->work_pool = job_pool_open(h->loop, h->n_worker_threads);
-    worker_init_brief(&h->log_worker, h, h->uses_host_run ? &h->standby : NULL);
+    worker_init_brief(&h->log_worker, h,
+                      h->uses_host_run ? &h->standby : nullptr);
     h->net = http_net_new(h->loop, h->lg);
 }
 
@@ -62,7 +63,7 @@ void host_break(struct host *h, const char *why)
 bool host_try(const struct host *h, void (*fn)(void *arg), void *arg,
               struct errmsg *why)
 {
-    if (h->user.broken == NULL) {
+    if (h->user.broken == nullptr) {
         fn(arg);
         return true;
     }
@@ -140,7 +141,7 @@ int host_open_node(struct host *h, struct raftnode_config *cfg,
     cfg->tick_ms = h->tick_ms;
     cfg->lg = h->lg;
     cfg->peers_seam = host_peers(h);
-    if (h->persist != NULL) {
+    if (h->persist != nullptr) {
         cfg->persist_seam = persist_seam(h->persist);
     }
     cfg->worker = host_new_worker(h, false);
@@ -150,8 +151,8 @@ int host_open_node(struct host *h, struct raftnode_config *cfg,
         host_timer_seam(&h->commit_timer, raftnode_on_commit_timer);
     cfg->id_base = host_random();
     cfg->seed = host_random();
-    (void)uv_random(NULL, NULL, cfg->new_cluster_id,
-                    sizeof(cfg->new_cluster_id), 0, NULL);
+    (void)uv_random(nullptr, nullptr, cfg->new_cluster_id,
+                    sizeof(cfg->new_cluster_id), 0, nullptr);
     return raftnode_new(cfg, found, &h->node, em);
 }
 
@@ -199,7 +200,7 @@ void host_stop(struct host *h)
     (void)uv_timer_stop(&h->node_timer.handle);
     (void)uv_timer_stop(&h->sync_timer.handle);
     (void)uv_timer_stop(&h->commit_timer.handle);
-    if (h->node != NULL) {
+    if (h->node != nullptr) {
         (void)host_guard(h, stop_node, h);
     }
 }
@@ -209,7 +210,7 @@ static void on_handle_closed(uv_handle_t *handle)
     struct host *h = handle->data;
 
     h->n_closing--;
-    if (h->n_closing == 0 && h->on_closed != NULL) {
+    if (h->n_closing == 0 && h->on_closed != nullptr) {
         h->on_closed(h);
     }
 }
@@ -227,7 +228,7 @@ void host_close_when_idle(struct host *h)
         (uv_handle_t *)&h->idle,
     };
 
-    if (h->net != NULL || h->needs_workers || host_is_working(h, false) ||
+    if (h->net != nullptr || h->needs_workers || host_is_working(h, false) ||
         host_is_working(h, true)) {
         return;
     }
@@ -239,22 +240,22 @@ void host_close_when_idle(struct host *h)
     worker_close(&h->log_worker, on_handle_closed);
     job_pool_close(h->log_pool);
     job_pool_close(h->work_pool);
-    h->log_pool = NULL;
-    h->work_pool = NULL;
+    h->log_pool = nullptr;
+    h->work_pool = nullptr;
 }
 
 static void on_net_closed(void *ctx)
 {
     struct host *h = ctx;
 
-    h->net = NULL;
+    h->net = nullptr;
 }
 
 static void on_transport_closed(void *ctx)
 {
     struct host *h = ctx;
 
-    h->transport = NULL;
+    h->transport = nullptr;
     http_net_close(h->net, on_net_closed, h);
 }
 
@@ -263,7 +264,7 @@ void host_close(struct host *h, void (*on_closed)(struct host *h))
     h->on_closed = on_closed;
     h->is_closing = true;
     host_await_end(h);
-    if (h->transport != NULL) {
+    if (h->transport != nullptr) {
         transport_close(h->transport, on_transport_closed, h);
     } else {
         on_transport_closed(h);
@@ -273,7 +274,7 @@ void host_close(struct host *h, void (*on_closed)(struct host *h))
 int host_free(struct host *h, struct errmsg *em)
 {
     raftnode_free(h->node);
-    h->node = NULL;
+    h->node = nullptr;
     return persist_close(h->persist, em);
 }
 
@@ -281,7 +282,7 @@ static void close_data(void *arg)
 {
     struct host *h = arg;
 
-    (void)persist_close(h->persist, NULL);
+    (void)persist_close(h->persist, nullptr);
 }
 
 /* Wait for all jobs and end the threads, without running the event loop. We
@@ -289,9 +290,9 @@ static void close_data(void *arg)
  * so we repeat until none is left. */
 static void end_jobs(struct host *h)
 {
-    bool has_jobs = h->log_pool != NULL;
+    bool has_jobs = h->log_pool != nullptr;
 
-    if (h->net != NULL) {
+    if (h->net != nullptr) {
         http_net_end_threads(h->net);
     }
     while (has_jobs) {

@@ -82,7 +82,7 @@ static struct raft_file *on_new_file(void *ctx, uint64_t len)
     struct host *h = ctx;
     struct raft_file *file = persist_new_file(h->persist, len);
 
-    if (h->node != NULL && !h->is_broken) {
+    if (h->node != nullptr && !h->is_broken) {
         raftnode_tap_snapshot(h->node, file, len);
     }
     return file;
@@ -99,16 +99,16 @@ static const char *own_url(void *ctx)
 {
     const struct host *h = ctx;
     const char *url =
-        h->node == NULL || h->is_broken ? NULL : members_own_url(h->node);
+        h->node == nullptr || h->is_broken ? nullptr : members_own_url(h->node);
 
-    return url != NULL ? url : h->url;
+    return url != nullptr ? url : h->url;
 }
 
 static struct member_name name_of_peer(void *ctx, uint64_t id)
 {
     const struct host *h = ctx;
 
-    if (h->node == NULL || h->is_broken) {
+    if (h->node == nullptr || h->is_broken) {
         return member_name_of_id(id);
     }
     return raftnode_name(h->node, id);
@@ -119,11 +119,11 @@ static void on_hello(void *ctx, struct hello *out)
     struct host *h = ctx;
 
     *out = (struct hello){.takes = h->level, .id = h->id};
-    if (h->node != NULL && !h->is_broken) {
+    if (h->node != nullptr && !h->is_broken) {
         members_hello(h->node, out);
     }
     out->process = h->process;
-    if (h->user.hello != NULL) {
+    if (h->user.hello != nullptr) {
         h->user.hello(h, out);
     }
 }
@@ -132,8 +132,8 @@ static void on_peer_hello(void *ctx, const struct hello *its)
 {
     struct host *h = ctx;
 
-    if (h->node != NULL && !h->is_broken) {
-        if (h->user.hear != NULL) {
+    if (h->node != nullptr && !h->is_broken) {
+        if (h->user.hear != nullptr) {
             h->user.hear(h, its);
         }
         members_report_hello(h->node, its);
@@ -164,7 +164,7 @@ static void peers_send(void *ctx, const struct raft_message *messages, size_t n)
 
 static const char *dialed_url(struct host *h, uint64_t id, const char *url)
 {
-    return h->user.dialed_url == NULL ? url : h->user.dialed_url(h, id, url);
+    return h->user.dialed_url == nullptr ? url : h->user.dialed_url(h, id, url);
 }
 
 static void peers_remove(void *ctx, uint64_t id)
@@ -222,8 +222,8 @@ char *host_check_url(void *, struct bytes url)
     /* Refuse URLs of UNIX sockets, which other machines cannot reach. This must
      * never change, because all members must accept the same membership
      * changes, also when they replay an old log. */
-    if (addr_parse_url(url, &addr, NULL) < 0 || addr.is_unix) {
-        return NULL;
+    if (addr_parse_url(url, &addr, nullptr) < 0 || addr.is_unix) {
+        return nullptr;
     }
     addr_print_url(&addr, printed);
     return xstrdup(printed);
@@ -234,8 +234,9 @@ enum url_relation host_compare_urls(void *, const char *a, const char *b)
     struct addr x;
     struct addr y;
 
-    if (addr_parse_url(text_bytes(a), &x, NULL) < 0 ||
-        addr_parse_url(text_bytes(b), &y, NULL) < 0 || x.is_tls != y.is_tls) {
+    if (addr_parse_url(text_bytes(a), &x, nullptr) < 0 ||
+        addr_parse_url(text_bytes(b), &y, nullptr) < 0 ||
+        x.is_tls != y.is_tls) {
         return URLS_DIFFERENT;
     }
     switch (addr_compare(&x, &y)) {

@@ -70,12 +70,12 @@ static void set_tick_timer(struct host *h)
  * loop does not wait for input. */
 static void do_work(struct host *h)
 {
-    if (h->user.feed != NULL) {
+    if (h->user.feed != nullptr) {
         h->user.feed(h);
     }
     bool more = raftnode_process(h->node);
 
-    if (h->user.turn != NULL) {
+    if (h->user.turn != nullptr) {
         more = h->user.turn(h, more);
     }
     if (more && !h->is_stopped) {
@@ -98,7 +98,7 @@ static void run_turn(void *arg)
     if (!h->is_stopped) {
         set_tick_timer(h);
     }
-    if (h->user.turn_took != NULL) {
+    if (h->user.turn_took != nullptr) {
         measure_turn(h);
     }
 }
@@ -119,7 +119,7 @@ static void on_prepare(uv_prepare_t *t)
 {
     struct host *h = t->data;
 
-    if (h->net != NULL) {
+    if (h->net != nullptr) {
         host_turn(h);
     }
     if (h->is_stopped) {
@@ -139,11 +139,11 @@ void host_await_end(struct host *h)
 static void do_upkeep(struct host *h)
 {
     h->upkeep_ms = uv_now(h->loop) + UPKEEP_EVERY_MS;
-    if (h->moves_leader && h->persist != NULL) {
+    if (h->moves_leader && h->persist != nullptr) {
         host_measure_delays(h, &h->delays);
     }
     transport_tick(h->transport);
-    if (h->user.upkeep != NULL) {
+    if (h->user.upkeep != nullptr) {
         h->user.upkeep(h);
     }
 }

@@ -13,7 +13,7 @@ static void finish_worker_job(void *arg)
 {
     struct worker *w = arg;
 
-    w->work = NULL;
+    w->work = nullptr;
     w->done(w->arg);
 }
 
@@ -36,7 +36,7 @@ void worker_init_brief(struct worker *w, struct host *h, struct standby *sb)
 
 void worker_close(struct worker *w, uv_close_cb cb)
 {
-    ASSERT(w->work == NULL);
+    ASSERT(w->work == nullptr);
     uv_close((uv_handle_t *)&w->late, cb);
 }
 
@@ -54,7 +54,7 @@ static void on_job_done(void *arg)
     struct worker *w = arg;
 
     if (w->has_failed) {
-        w->work = NULL;
+        w->work = nullptr;
         host_break(w->host, w->why.text);
     } else {
         host_end_job(w->host, finish_worker_job, w);
@@ -66,12 +66,12 @@ static void worker_run(void *ctx, bool brief, void (*work_fn)(void *arg),
 {
     struct worker *w = ctx;
 
-    ASSERT(w->work == NULL);
-    ASSERT(w->host->log_pool != NULL); /* the pools are still open */
+    ASSERT(w->work == nullptr);
+    ASSERT(w->host->log_pool != nullptr); /* the pools are still open */
     w->work = work_fn;
     w->done = done;
     w->arg = arg;
-    w->is_due = brief && (w->standby != NULL || w->may_block);
+    w->is_due = brief && (w->standby != nullptr || w->may_block);
     if (w->is_due) {
         uv_stop(w->host->loop);
     } else {
@@ -102,7 +102,7 @@ void worker_close_file(struct host *h, struct vfs_file *file)
 {
     struct closing *c;
 
-    if (h->work_pool == NULL) { /* the host is closed */
+    if (h->work_pool == nullptr) { /* the host is closed */
         (void)vfs_close(file);
         return;
     }

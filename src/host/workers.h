@@ -41,7 +41,7 @@ struct worker {
 
 static inline bool worker_is_busy(const struct worker *w)
 {
-    return w->work != NULL;
+    return w->work != nullptr;
 }
 
 /* Initialize a worker that does small writes of the log on the thread of the

@@ -34,7 +34,7 @@ int key_versions_open(const struct kvstore *s, struct bytes key,
     }
     moment = kv_moment_of(st);
     newest = tree_find(moment->view.keys, key);
-    if (newest == NULL) {
+    if (newest == nullptr) {
         kv_moment_unref(moment);
         return ERR_NOT_FOUND;
     }
@@ -49,7 +49,7 @@ int key_versions_open(const struct kvstore *s, struct bytes key,
 
 void key_versions_close(struct key_versions *c)
 {
-    if (c != NULL) {
+    if (c != nullptr) {
         kv_moment_unref(c->moment);
         xfree(c);
     }
@@ -65,7 +65,7 @@ uint64_t key_versions_revision(const struct key_versions *c)
 static const struct item *older(const struct key_versions *c)
 {
     return item_mod(c->next) > c->moment->view.compacted ? item_before(c->next)
-                                                         : NULL;
+                                                         : nullptr;
 }
 
 int key_versions_next(struct key_versions *c, size_t *n, struct kv_change *out)
@@ -77,14 +77,14 @@ int key_versions_next(struct key_versions *c, size_t *n, struct kv_change *out)
     }
     /* A transaction can put and delete the same key in one revision. We only
      * return the last change in each revision. */
-    while (c->next != NULL && item_mod(c->next) >= c->before) {
+    while (c->next != nullptr && item_mod(c->next) >= c->before) {
         if (*n == 0) {
             return ERR_PENDING;
         }
         --*n;
         c->next = older(c);
     }
-    if (c->next == NULL) {
+    if (c->next == nullptr) {
         return 0;
     }
     item = c->next;

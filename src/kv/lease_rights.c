@@ -39,7 +39,8 @@ static void set_bytes(struct lease_rights *l, struct bytes *field,
 {
     l->bytes = l->bytes - field->len + v.len;
     xfree((void *)(uintptr_t)field->data);
-    *field = (struct bytes){v.len == 0 ? NULL : xmemdup(v.data, v.len), v.len};
+    *field =
+        (struct bytes){v.len == 0 ? nullptr : xmemdup(v.data, v.len), v.len};
 }
 
 void lease_rights_init(struct lease_rights *l, uint64_t seed)
@@ -54,7 +55,7 @@ void lease_rights_reset(struct lease_rights *l)
     struct result *r;
     size_t pos = 0;
 
-    while ((r = map_next(&l->results, &pos)) != NULL) {
+    while ((r = map_next(&l->results, &pos)) != nullptr) {
         set_bytes(l, &r->id, (struct bytes){});
         set_bytes(l, &r->failed, (struct bytes){});
         xfree(r);
@@ -72,8 +73,8 @@ static void put_result_id(struct buf *b, const struct users *u,
 {
     uint64_t numbers[] = {
         lease->serial,
-        u == NULL ? 1 : u->lowered_at, /* new users begin with 1 */
-        u != NULL && u->are_on,
+        u == nullptr ? 1 : u->lowered_at, /* new users begin with 1 */
+        u != nullptr && u->are_on,
         t->kind,
     };
 
@@ -95,7 +96,7 @@ static struct result *result_for(struct kv_state *st, const struct lease *lease,
     }
     put_result_id(&id, st->users, lease, t);
     r = map_find(&l->results, buf_bytes(&id));
-    if (r == NULL) {
+    if (r == nullptr) {
         r = xcalloc(1, sizeof(*r));
         l->bytes += sizeof(*r) + 2 * sizeof(struct map_slot);
         set_bytes(l, &r->id, buf_bytes(&id));
@@ -117,16 +118,16 @@ static const struct item *find_failing(const struct lease *lease, uint64_t n,
             return item;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool fails_again(const struct kv_state *st, int64_t id,
                         const struct result *r, const struct key_test *t)
 {
     const struct item *item =
-        r->failed.len == 0 ? NULL : kv_state_find(st, r->failed);
+        r->failed.len == 0 ? nullptr : kv_state_find(st, r->failed);
 
-    return item != NULL && item_lease(item) == id &&
+    return item != nullptr && item_lease(item) == id &&
            !t->passes(t->arg, r->failed);
 }
 
@@ -139,14 +140,14 @@ bool kvstore_test_lease_keys(const struct kvstore *s, int64_t id,
     struct result *r;
 
     if (!kvstore_lease_has_many(s, id, FEW_KEYS)) {
-        return lease == NULL || find_failing(lease, FEW_KEYS, t) == NULL;
+        return lease == nullptr || find_failing(lease, FEW_KEYS, t) == nullptr;
     }
     r = result_for(st, lease, t);
     if (fails_again(st, id, r, t)) {
         return false;
     }
     failing = find_failing(lease, lease->n_attached - r->n_passed, t);
-    if (failing != NULL) {
+    if (failing != nullptr) {
         set_bytes(&st->leases.rights, &r->failed, item_key(failing));
         return false;
     }

@@ -21,7 +21,7 @@ struct lease_lists {
 
 void lease_schedule_init(struct lease_schedule *s)
 {
-    *s = (struct lease_schedule){.lists = NULL};
+    *s = (struct lease_schedule){.lists = nullptr};
     list_init(&s->added);
     list_init(&s->inherited);
     list_init(&s->due);
@@ -31,12 +31,12 @@ void lease_schedule_init(struct lease_schedule *s)
 void lease_schedule_release(struct lease_schedule *s)
 {
     xfree(s->lists);
-    s->lists = NULL;
+    s->lists = nullptr;
 }
 
 static struct lease_lists *lists_of(struct lease_schedule *s)
 {
-    if (s->lists != NULL) {
+    if (s->lists != nullptr) {
         return s->lists;
     }
     s->lists = xmalloc(sizeof(*s->lists));
@@ -63,7 +63,7 @@ void lease_schedule_restart(struct lease_schedule *s)
     list_splice(&s->inherited, &s->added);
     list_splice(&s->inherited, &s->due);
     list_splice(&s->inherited, &s->ending);
-    if (s->lists == NULL) {
+    if (s->lists == nullptr) {
         return;
     }
     for (size_t i = 0; i < SLOTS; i++) {
@@ -91,7 +91,8 @@ static struct lease_timer *pop_timer(struct list *timers)
 {
     struct list *first = list_pop_front(timers);
 
-    return first == NULL ? NULL : container_of(first, struct lease_timer, link);
+    return first == nullptr ? nullptr
+                            : container_of(first, struct lease_timer, link);
 }
 
 /* --- leases to examine --- */
@@ -112,7 +113,7 @@ void lease_schedule_advance(struct lease_schedule *s, uint64_t now)
     uint64_t first = s->now / SLOT_MS;
     uint64_t end = min_u64(now / SLOT_MS + 1, first + SLOTS);
 
-    for (uint64_t slot = first; s->lists != NULL && slot < end; slot++) {
+    for (uint64_t slot = first; s->lists != nullptr && slot < end; slot++) {
         list_splice(&s->due, &s->lists->wheel[slot % SLOTS]);
     }
     s->now = now;
@@ -122,9 +123,9 @@ struct lease_timer *lease_schedule_next(struct lease_schedule *s)
 {
     struct lease_timer *t = pop_timer(&s->added);
 
-    t = t != NULL ? t : pop_timer(&s->due);
-    t = t != NULL ? t : pop_timer(&s->inherited);
-    if (t != NULL) {
+    t = t != nullptr ? t : pop_timer(&s->due);
+    t = t != nullptr ? t : pop_timer(&s->inherited);
+    if (t != nullptr) {
         lease_schedule_refresh(s, t);
     }
     return t;
@@ -153,10 +154,10 @@ void lease_schedule_queue(struct lease_schedule *s, struct lease_timer *t,
 struct lease_timer *lease_schedule_take(struct lease_schedule *s,
                                         enum lease_task task)
 {
-    struct lease_timer *t = NULL;
+    struct lease_timer *t = nullptr;
 
     ASSERT(task < LEASE_TASK_NONE);
-    for (size_t rank = 0; s->lists != NULL && t == NULL && rank < RANKS;
+    for (size_t rank = 0; s->lists != nullptr && t == nullptr && rank < RANKS;
          rank++) {
         t = pop_timer(&s->lists->queues[task][rank]);
     }
@@ -173,7 +174,8 @@ bool lease_schedule_has_tasks(struct lease_schedule *s)
     if (!s->may_have_tasks) {
         return false;
     }
-    for (size_t task = 0; s->lists != NULL && task < LEASE_TASK_NONE; task++) {
+    for (size_t task = 0; s->lists != nullptr && task < LEASE_TASK_NONE;
+         task++) {
         for (size_t rank = 0; rank < RANKS; rank++) {
             if (!list_is_empty(&s->lists->queues[task][rank])) {
                 return true;

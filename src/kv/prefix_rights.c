@@ -50,7 +50,7 @@ bool prefix_rights_can_type(struct bytes word)
 
     buf_release(&shown);
     return is_plain && word.len > 0 && word.data[0] != '-' &&
-           text_find(word, '*') == NULL;
+           text_find(word, '*') == nullptr;
 }
 
 static bool is_for_all_keys(const struct permission *p)
@@ -99,7 +99,7 @@ permission_for(const struct role *role, struct bytes key, struct bytes end)
     size_t pos = role_find_permission(
         role, &(struct permission){.key = key, .end = end}, &is_there);
 
-    return is_there ? &role->permissions[pos] : NULL;
+    return is_there ? &role->permissions[pos] : nullptr;
 }
 
 /* Return whether `p`, which is for one key, is the first half of a prefix such
@@ -117,7 +117,7 @@ static bool is_first_half(const struct role *role, const struct permission *p)
     buf_release(&folder);
     buf_release(&end);
     return prefix_rights_can_type(p->key) && !ends_in_slash(p->key) &&
-           second != NULL &&
+           second != nullptr &&
            (second->right == p->right || second->right == PERMISSION_BOTH);
 }
 
@@ -130,7 +130,7 @@ static bool is_second_half(const struct role *role, const struct permission *p)
     const struct permission *first = permission_for(
         role, (struct bytes){p->key.data, p->key.len - 1}, text_bytes(""));
 
-    return first != NULL && first->right == p->right &&
+    return first != nullptr && first->right == p->right &&
            is_first_half(role, first);
 }
 
@@ -145,7 +145,7 @@ void prefix_rights_each(const struct role *role, prefix_right_cb *cb, void *arg)
         if (p->right == PERMISSION_WRITE ||
             (p->end.len == 0 && !is_first_half(role, p)) ||
             !prefix_rights_nearest(p, &prefix)) {
-            cb(arg, p, NULL);
+            cb(arg, p, nullptr);
         } else if (!is_second_half(role, p)) {
             cb(arg, p, buf_cstr(&prefix));
         }

@@ -43,7 +43,7 @@ static size_t subfolder_len(struct bytes key, size_t len)
         return 0;
     }
     for (size_t i = len + 1; i < end; i++) {
-        if (text_find(text_bytes(":-_."), (char)key.data[i - 1]) != NULL ||
+        if (text_find(text_bytes(":-_."), (char)key.data[i - 1]) != nullptr ||
             (key.data[i] >= '0' && key.data[i] <= '9')) {
             return i;
         }
@@ -85,7 +85,7 @@ static struct kv_prefix *take_samples(const struct tree_node *root, size_t *n)
 {
     size_t n_keys = tree_count(root);
     size_t step = n_keys <= KV_PREFIXES_EXACT_KEYS ? 1 : n_keys / SAMPLES;
-    struct kv_prefix *samples = NULL;
+    struct kv_prefix *samples = nullptr;
     unsigned n_ends[DEPTHS] = {};
     size_t cap = 0;
     struct rng rng;

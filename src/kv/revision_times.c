@@ -36,11 +36,11 @@ static struct origin_author *ref_author(struct revision_times *o,
     struct origin_author *a;
 
     if (name.len == 0) {
-        return NULL;
+        return nullptr;
     }
     name.len = name.len < AUTHOR_MAX ? name.len : AUTHOR_MAX;
     a = map_find(&o->authors, name);
-    if (a == NULL) {
+    if (a == nullptr) {
         a = xcalloc(1, sizeof(*a) + name.len);
         a->len = name.len;
         memcpy(a->name, name.data, name.len);
@@ -52,7 +52,7 @@ static struct origin_author *ref_author(struct revision_times *o,
 
 static void unref_author(struct revision_times *o, struct origin_author *a)
 {
-    if (a != NULL && --a->n_rows == 0) {
+    if (a != nullptr && --a->n_rows == 0) {
         xfree(map_take(&o->authors, name_of_author(a)));
     }
 }
@@ -61,7 +61,7 @@ struct bytes origin_author_name(const struct origin_row *row)
 {
     struct bytes none = {};
 
-    return row->author == NULL ? none : name_of_author(row->author);
+    return row->author == nullptr ? none : name_of_author(row->author);
 }
 
 /* --- creating and releasing the table --- */
@@ -414,7 +414,7 @@ const struct origin_row *revision_times_find(const struct revision_times *o,
 {
     size_t after = row_after(o, revision);
 
-    return after == o->first ? NULL : &o->rows[after - 1];
+    return after == o->first ? nullptr : &o->rows[after - 1];
 }
 
 const struct origin_row *revision_times_next(const struct revision_times *o,
@@ -422,7 +422,7 @@ const struct origin_row *revision_times_next(const struct revision_times *o,
 {
     size_t after = row_after(o, revision);
 
-    return after == o->end ? NULL : &o->rows[after];
+    return after == o->end ? nullptr : &o->rows[after];
 }
 
 struct origin_row revision_times_widen(const struct revision_times *o,
@@ -455,7 +455,7 @@ static const struct origin_row *row_since(const struct revision_times *o,
             hi = mid;
         }
     }
-    return lo == o->end ? NULL : &o->rows[lo];
+    return lo == o->end ? nullptr : &o->rows[lo];
 }
 
 struct revision_times_moment revision_times_at(const struct revision_times *o,
@@ -467,9 +467,10 @@ struct revision_times_moment revision_times_at(const struct revision_times *o,
     if (o->doubt != 0 && second > o->doubt) {
         const struct origin_row *row = row_since(o, o->doubt + 1, false);
 
-        m.first =
-            m.first == NULL || (row != NULL && row < m.first) ? row : m.first;
-        m.last = NULL;
+        m.first = m.first == nullptr || (row != nullptr && row < m.first)
+                      ? row
+                      : m.first;
+        m.last = nullptr;
     }
     return m;
 }
@@ -503,7 +504,7 @@ static void encode_rows(const struct revision_times *o, size_t begin,
     uint64_t n_authors = 0;
 
     for (size_t i = begin; i < o->end; i++) {
-        if (o->rows[i].author != NULL) {
+        if (o->rows[i].author != nullptr) {
             o->rows[i].author->number = 0;
         }
     }
@@ -512,14 +513,15 @@ static void encode_rows(const struct revision_times *o, size_t begin,
     for (size_t i = begin; i < o->end; i++) {
         const struct origin_row *row = &o->rows[i];
         struct origin_author *a = row->author;
-        bool is_new = a != NULL && a->number == 0;
+        bool is_new = a != nullptr && a->number == 0;
 
         if (is_new) {
             a->number = ++n_authors;
         }
         record_put_varint(b, row->revision - before.revision);
         record_put_varint(b, row->second - before.second);
-        record_put_varint(b, 2 * (a == NULL ? 0 : a->number) + row->ends_lease);
+        record_put_varint(b,
+                          2 * (a == nullptr ? 0 : a->number) + row->ends_lease);
         if (is_new) {
             record_put_bytes(b, name_of_author(a));
         }
@@ -619,7 +621,7 @@ static bool take_author(struct numbered *authors, struct bytes *in,
         }
         authors->n++;
     }
-    ASSERT(authors->names != NULL);
+    ASSERT(authors->names != nullptr);
     *out = authors->names[number - 1];
     return true;
 }

@@ -48,7 +48,7 @@ static int write_json(struct kv_view *v, kv_view_sink *sink, void *arg)
 
     v->bytes = 0;
     tree_seek(&c, v->keys, (struct bytes){});
-    while (rc == 0 && (item = tree_next(&c)) != NULL) {
+    while (rc == 0 && (item = tree_next(&c)) != nullptr) {
         buf_append_str(&piece, before);
         (void)json_put_as_go(&piece, item_key(item));
         buf_append_byte(&piece, ':');
@@ -102,7 +102,7 @@ static void write_metadata(const struct kv_view *v, struct record_writer *w)
     uint64_t version = RECORDS_WITH_DELETIONS;
 
     version += v->max_data > 0 ? RECORDS_WITH_LIMIT : 0;
-    version += v->users != NULL ? RECORDS_WITH_USERS : 0;
+    version += v->users != nullptr ? RECORDS_WITH_USERS : 0;
     version += v->alarms.n > 0 ? RECORDS_WITH_ALARMS : 0;
     record_put_varint(b, version);
     record_put_varint(b, v->revision);
@@ -137,7 +137,7 @@ static const struct item *next_item_of_section(struct kv_encoder *e)
 {
     const struct item *later = tree_next(&e->ahead);
 
-    if (later != NULL) {
+    if (later != nullptr) {
         prefetch_bytes(later, 3 * CACHE_LINE_BYTES);
     }
     return tree_next(&e->cursor);
@@ -155,14 +155,14 @@ uint64_t kv_view_add_lease_table(struct kv_view *view, uint64_t since)
  * table is complete. */
 static bool write_lease_table(struct kv_encoder *e)
 {
-    const struct item *item = NULL;
+    const struct item *item = nullptr;
     AUTO_BUF piece = {};
 
     if (e->table_len == 0) {
         buf_append(&piece, LEASE_TABLE_HEAD, LEASE_TABLE_HEAD_SIZE);
     }
     while (piece.len < PIECE_BYTES &&
-           (item = next_item_of_section(e)) != NULL) {
+           (item = next_item_of_section(e)) != nullptr) {
         struct lease_record record = lease_record_of(item);
 
         put_be(buf_reserve(&piece, LEASE_LEFT_SIZE),
@@ -174,7 +174,7 @@ static bool write_lease_table(struct kv_encoder *e)
         e->w.rc = e->w.sink(e->w.arg, buf_bytes(&piece));
         e->table_len += piece.len;
     }
-    return item != NULL;
+    return item != nullptr;
 }
 
 /* The next five functions write one item of their section. They return false if
@@ -193,7 +193,7 @@ static bool write_lease(struct kv_encoder *e)
 {
     const struct item *item = next_item_of_section(e);
 
-    if (item == NULL) {
+    if (item == nullptr) {
         return false;
     }
     struct buf *b = record_begin_item(&e->w, 'L');
@@ -209,14 +209,14 @@ static bool write_pair(struct kv_encoder *e)
 {
     const struct item *item = next_item_of_section(e);
 
-    if (item != NULL && item_exists(item)) {
+    if (item != nullptr && item_exists(item)) {
         struct buf *b = record_begin_item(&e->w, 'K');
 
         record_put_bytes(b, item_key(item));
         put_item_version(b, item);
         e->n_keys++;
     }
-    return item != NULL;
+    return item != nullptr;
 }
 
 /* Here we only write deletions from before the last compaction (deletions.h).
@@ -230,7 +230,7 @@ static bool write_deletion(struct kv_encoder *e)
     }
     const struct item *item = next_item_of_section(e);
 
-    if (item != NULL && !item_exists(item) &&
+    if (item != nullptr && !item_exists(item) &&
         item->stamp >= v->deletions_since && item->stamp < v->compacted) {
         struct buf *b = record_begin_item(&e->w, 'D');
 
@@ -238,7 +238,7 @@ static bool write_deletion(struct kv_encoder *e)
         record_put_bytes(b, item_key(item));
         e->n_deletions++;
     }
-    return item != NULL;
+    return item != nullptr;
 }
 
 /* For each change, we write only the value that it replaced. The reader finds
@@ -259,7 +259,7 @@ static bool write_change(struct kv_encoder *e)
     }
     const struct item *item = e->block->items[at];
     const struct item *before = item_before(item);
-    bool has_before = before != NULL && item_exists(before);
+    bool has_before = before != nullptr && item_exists(before);
     struct buf *b = record_begin_item(&e->w, 'H');
 
     record_put_varint(b, (item_exists(item) ? 0U : CHANGE_DELETION) |
@@ -341,7 +341,7 @@ struct kv_encoder *kv_encoder_new(const struct kv_view *view,
 
 void kv_encoder_free(struct kv_encoder *e)
 {
-    if (e != NULL) {
+    if (e != nullptr) {
         record_writer_release(&e->w);
         xfree(e);
     }

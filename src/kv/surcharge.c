@@ -60,7 +60,7 @@ static void measure_put(const struct kv_state *st, const struct txn_put *p,
     e->n_writes++;
     if (p->ignore_value) {
         const struct item *item = kv_state_find(st, p->key);
-        uint64_t len = item == NULL ? 0 : item->value_len;
+        uint64_t len = item == nullptr ? 0 : item->value_len;
 
         e->copies = true;
         e->copied += len;

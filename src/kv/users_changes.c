@@ -17,7 +17,7 @@ static struct users *own_users(struct kvstore *s)
 {
     struct users *u = s->state->users;
 
-    if (u == NULL) {
+    if (u == nullptr) {
         s->state->users = users_new();
     } else if (u->refs > 1) {
         s->state->users = users_copy(u);
@@ -56,7 +56,7 @@ static int add_user(struct users *u, const struct auth_change *c)
     if (c->name.len == 0) {
         return ERR_USER_EMPTY;
     }
-    if (user_by_name(u, c->name, &pos) != NULL) {
+    if (user_by_name(u, c->name, &pos) != nullptr) {
         return ERR_USER_EXISTS;
     }
     user = users_insert_user(u, pos, c->name);
@@ -72,7 +72,7 @@ static int delete_user(struct users *u, const struct auth_change *c)
     if (u->are_on && key_compare(c->name, ROOT) == 0) {
         return ERR_AUTH_MANAGEMENT;
     }
-    if (user_by_name(u, c->name, &pos) == NULL) {
+    if (user_by_name(u, c->name, &pos) == nullptr) {
         return ERR_USER_NOT_FOUND;
     }
     users_remove_user(u, pos);
@@ -81,9 +81,9 @@ static int delete_user(struct users *u, const struct auth_change *c)
 
 static int change_password(struct users *u, const struct auth_change *c)
 {
-    struct user *user = user_by_name(u, c->name, NULL);
+    struct user *user = user_by_name(u, c->name, nullptr);
 
-    if (user == NULL) {
+    if (user == nullptr) {
         return ERR_USER_NOT_FOUND;
     }
     set_password(u, user, c);
@@ -93,17 +93,17 @@ static int change_password(struct users *u, const struct auth_change *c)
 /* Grant a role to a user. The role "root" need not exist, as in etcd. */
 static int grant_role(struct users *u, const struct auth_change *c)
 {
-    struct user *user = user_by_name(u, c->name, NULL);
+    struct user *user = user_by_name(u, c->name, nullptr);
     size_t pos;
 
-    if (user == NULL) {
+    if (user == nullptr) {
         return ERR_USER_NOT_FOUND;
     }
     if (key_compare(c->role, ROOT) != 0 &&
-        role_by_name(u, c->role, NULL) == NULL) {
+        role_by_name(u, c->role, nullptr) == nullptr) {
         return ERR_ROLE_NOT_FOUND;
     }
-    if (names_find(&user->roles, c->role, &pos) != NULL) {
+    if (names_find(&user->roles, c->role, &pos) != nullptr) {
         return 0;
     }
     users_insert_membership(u, user, pos, c->role);
@@ -118,8 +118,8 @@ static int revoke_role(struct users *u, const struct auth_change *c)
         key_compare(c->role, ROOT) == 0) {
         return ERR_AUTH_MANAGEMENT;
     }
-    user = user_by_name(u, c->name, NULL);
-    if (user == NULL) {
+    user = user_by_name(u, c->name, nullptr);
+    if (user == nullptr) {
         return ERR_USER_NOT_FOUND;
     }
     return users_remove_role_of(u, user, c->role) ? CHANGE_LOWERS
@@ -135,7 +135,7 @@ static int add_role(struct users *u, const struct auth_change *c)
     if (c->name.len == 0) {
         return ERR_ROLE_EMPTY;
     }
-    if (role_by_name(u, c->name, &pos) != NULL) {
+    if (role_by_name(u, c->name, &pos) != nullptr) {
         return ERR_ROLE_EXISTS;
     }
     users_insert_role(u, pos, c->name);
@@ -149,7 +149,7 @@ static int delete_role(struct users *u, const struct auth_change *c)
     if (u->are_on && key_compare(c->name, ROOT) == 0) {
         return ERR_AUTH_MANAGEMENT;
     }
-    if (role_by_name(u, c->name, &pos) == NULL) {
+    if (role_by_name(u, c->name, &pos) == nullptr) {
         return ERR_ROLE_NOT_FOUND;
     }
     users_remove_role(u, pos);
@@ -166,8 +166,8 @@ static int grant_permission(struct users *u, const struct auth_change *c)
     if (!permission_is_valid(&p)) {
         return ERR_AUTH_MANAGEMENT;
     }
-    role = role_by_name(u, c->name, NULL);
-    if (role == NULL) {
+    role = role_by_name(u, c->name, nullptr);
+    if (role == nullptr) {
         return ERR_ROLE_NOT_FOUND;
     }
     pos = role_find_permission(role, &p, &is_there);
@@ -182,11 +182,11 @@ static int grant_permission(struct users *u, const struct auth_change *c)
 static int revoke_permission(struct users *u, const struct auth_change *c)
 {
     struct permission p = {.key = c->key, .end = c->range_end};
-    struct role *role = role_by_name(u, c->name, NULL);
+    struct role *role = role_by_name(u, c->name, nullptr);
     bool is_there;
     size_t pos;
 
-    if (role == NULL) {
+    if (role == nullptr) {
         return ERR_ROLE_NOT_FOUND;
     }
     pos = role_find_permission(role, &p, &is_there);
@@ -267,7 +267,7 @@ static void add_role_to_user(struct users *u, struct user *user,
 {
     size_t pos;
 
-    if (names_find(&user->roles, role, &pos) == NULL) {
+    if (names_find(&user->roles, role, &pos) == nullptr) {
         users_insert_membership(u, user, pos, role);
     }
 }
@@ -292,7 +292,8 @@ static bool replace_rights(struct users *u, struct user *user,
         has_lost = delete_role(u, &own) > 0;
     } else {
         (void)add_role(u, &own); /* it may already exist */
-        has_lost = replace_permissions(u, role_by_name(u, own.name, NULL), c);
+        has_lost =
+            replace_permissions(u, role_by_name(u, own.name, nullptr), c);
         add_role_to_user(u, user, own.name);
     }
     if (c->is_admin) {
@@ -320,7 +321,7 @@ static size_t first_to_expire(const struct user *user)
 static void add_certificate(struct users *u, struct user *user,
                             const struct auth_certificate *c, size_t most)
 {
-    if (user_find_certificate(user, c->fingerprint.data) != NULL) {
+    if (user_find_certificate(user, c->fingerprint.data) != nullptr) {
         return;
     }
     if (user->n_certificates >= most) {
@@ -336,7 +337,7 @@ static int add_login(struct users *u, const struct auth_change *c,
                      size_t most_certificates)
 {
     bool has_rights = c->n_permissions > 0 || c->is_admin;
-    bool is_new = user_by_name(u, c->name, NULL) == NULL;
+    bool is_new = user_by_name(u, c->name, nullptr) == nullptr;
     bool has_lost = false;
 
     if (!is_valid_login(c)) {
@@ -349,7 +350,7 @@ static int add_login(struct users *u, const struct auth_change *c,
         (void)add_user(
             u, &(struct auth_change){.name = c->name, .no_password = true});
     }
-    struct user *user = user_by_name(u, c->name, NULL);
+    struct user *user = user_by_name(u, c->name, nullptr);
 
     if (has_rights) {
         has_lost = replace_rights(u, user, c);
@@ -377,13 +378,13 @@ static bool keeps_rights(const struct users *u, const struct user *user,
     struct users *scratch = users_new();
 
     users_insert_role(scratch, 0, name);
-    struct role *named = role_by_name(scratch, name, NULL);
+    struct role *named = role_by_name(scratch, name, nullptr);
 
     add_permissions(scratch, named, c);
     bool is_same = c->is_admin == user_is_root(user) &&
                    roles_are_equal(named, user_has_role(user, name)
                                               ? users_find_role(u, name)
-                                              : NULL);
+                                              : nullptr);
 
     users_unref(scratch);
     return is_same;
@@ -393,12 +394,12 @@ static bool keeps_rights(const struct users *u, const struct user *user,
  * logins. */
 static int issue_login(struct users *u, const struct auth_change *c)
 {
-    const struct user *user = user_by_name(u, c->name, NULL);
+    const struct user *user = user_by_name(u, c->name, nullptr);
 
-    if (user != NULL && is_valid_login(c) && !keeps_rights(u, user, c)) {
+    if (user != nullptr && is_valid_login(c) && !keeps_rights(u, user, c)) {
         return ERR_OTHER_RIGHTS;
     }
-    if (user != NULL && c->secret.len == 0 &&
+    if (user != nullptr && c->secret.len == 0 &&
         user->n_certificates == USER_CERTIFICATES_MAX &&
         user->certificates[first_to_expire(user)].end_s >= c->now_s) {
         return ERR_TOO_MANY_LOGINS;
@@ -408,10 +409,10 @@ static int issue_login(struct users *u, const struct auth_change *c)
 
 static int remove_login(struct users *u, const struct auth_change *c)
 {
-    struct user *user = user_by_name(u, c->name, NULL);
+    struct user *user = user_by_name(u, c->name, nullptr);
     struct bytes id = c->certificate.fingerprint;
 
-    if (user == NULL) {
+    if (user == nullptr) {
         return ERR_USER_NOT_FOUND;
     }
     for (size_t i = 0; id.len == USER_FILE_ID_BYTES && i < user->n_certificates;
@@ -430,9 +431,9 @@ static int remove_login(struct users *u, const struct auth_change *c)
  * CHANGE_LOWERS. */
 static int end_old_logins(struct users *u, const struct auth_change *c)
 {
-    struct user *user = user_by_name(u, c->name, NULL);
+    struct user *user = user_by_name(u, c->name, nullptr);
 
-    if (user == NULL) {
+    if (user == nullptr) {
         return ERR_USER_NOT_FOUND;
     }
     if (user->n_certificates <= 1) {
@@ -448,10 +449,10 @@ void kvstore_end_certificate(struct kvstore *s, struct bytes name,
                              const uint8_t fingerprint[USER_FINGERPRINT_SIZE])
 {
     struct users *u = own_users(s);
-    struct user *user = user_by_name(u, name, NULL);
+    struct user *user = user_by_name(u, name, nullptr);
     const struct user_certificate *c = user_find_certificate(user, fingerprint);
 
-    ASSERT(c != NULL);
+    ASSERT(c != nullptr);
     users_remove_certificate(u, user, (size_t)(c - user->certificates));
     u->lowered_at = ++u->revision;
 }
@@ -525,12 +526,12 @@ static int record_secrets(struct users *u, const struct auth_change *c)
  * signing key makes all earlier tokens invalid. */
 static int enable(struct users *u, const struct auth_change *c)
 {
-    const struct user *root = user_by_name(u, ROOT, NULL);
+    const struct user *root = user_by_name(u, ROOT, nullptr);
 
     if (u->are_on) {
         return 0;
     }
-    if (root == NULL) {
+    if (root == nullptr) {
         return ERR_NO_ROOT_USER;
     }
     if (!user_is_root(root)) {
@@ -549,7 +550,7 @@ static int close_cluster(struct users *u, const struct auth_change *c)
         return 0;
     }
     (void)add_user(u, &(struct auth_change){.name = ROOT, .no_password = true});
-    add_role_to_user(u, user_by_name(u, ROOT, NULL), ROOT);
+    add_role_to_user(u, user_by_name(u, ROOT, nullptr), ROOT);
 
     int rc = enable(u, c);
 
@@ -559,7 +560,7 @@ static int close_cluster(struct users *u, const struct auth_change *c)
 
 bool kvstore_drop_users_secret(struct kvstore *s)
 {
-    if (s->state->users == NULL || s->state->users->secret.len == 0) {
+    if (s->state->users == nullptr || s->state->users->secret.len == 0) {
         return false;
     }
     users_set_secret(own_users(s), (struct bytes){});
@@ -588,7 +589,7 @@ static int check_root(const struct users *u, const struct auth_change *c)
         return ERR_USER_EMPTY;
     }
     user = users_by_id(u, c->by);
-    if (user == NULL) {
+    if (user == nullptr) {
         return ERR_AUTH_OLD; /* the user was deleted or has a new password */
     }
     return user_is_root(user) ? 0 : ERR_PERMISSION_DENIED;
@@ -638,7 +639,7 @@ static int carry_out_change(struct users *u, const struct auth_change *c)
 
 int kvstore_change_users(struct kvstore *s, const struct auth_change *c)
 {
-    bool had_users = s->state->users != NULL;
+    bool had_users = s->state->users != nullptr;
     struct users *u = own_users(s);
     int rc = check_root(u, c);
 
@@ -649,7 +650,7 @@ int kvstore_change_users(struct kvstore *s, const struct auth_change *c)
         /* Remove the empty struct that own_users has created, so that a change
          * without effect leaves no trace in snapshots. */
         users_unref(u);
-        s->state->users = NULL;
+        s->state->users = nullptr;
     }
     if (rc > 0) {
         u->revision++;

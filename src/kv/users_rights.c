@@ -61,7 +61,7 @@ static void make_spans(const struct users *u, const struct user *user,
         const struct role *role =
             users_find_role(u, user->roles.items[i]->name);
 
-        for (size_t k = 0; role != NULL && k < role->n; k++) {
+        for (size_t k = 0; role != nullptr && k < role->n; k++) {
             const struct permission *p = &role->permissions[k];
 
             if (p->right != right && p->right != PERMISSION_BOTH) {
@@ -131,8 +131,8 @@ const struct spans *kvstore_spans(const struct kvstore *s, uint64_t id,
 {
     struct user *user = user_by_id(s->state->users, id);
 
-    return user == NULL || user_is_root(user)
-               ? NULL
+    return user == nullptr || user_is_root(user)
+               ? nullptr
                : spans_of(s->state->users, user, right);
 }
 
@@ -142,7 +142,7 @@ bool kvstore_permits(const struct kvstore *s, uint64_t id,
 {
     struct user *user = user_by_id(s->state->users, id);
 
-    return user != NULL && permits(s->state->users, user, right, key, end);
+    return user != nullptr && permits(s->state->users, user, right, key, end);
 }
 
 /* --- rights of users to change leases --- */
@@ -197,12 +197,12 @@ int kvstore_check_leases(const struct kvstore *s, const struct command *c)
     bool ok = true;
 
     /* A certificate has only its user's rights, even while users are off. */
-    bool has_certificate = user != NULL && user->n_certificates > 0;
+    bool has_certificate = user != nullptr && user->n_certificates > 0;
 
     if (c->user == 0 || !(kvstore_has_users_on(s) || has_certificate)) {
         return 0;
     }
-    if (user == NULL) {
+    if (user == nullptr) {
         return ERR_AUTH_OLD; /* the user was deleted or has a new password */
     }
     if (user_is_root(user)) {

@@ -42,7 +42,7 @@ static int64_t distance(int64_t a, int64_t b)
 /* Return our own wall-clock time in ms since 1970, or 0 if it is unknown. */
 static uint64_t read_wall_clock(const struct time_keeper *t)
 {
-    return t->clock_ms == NULL ? 0 : t->clock_ms(t->ctx);
+    return t->clock_ms == nullptr ? 0 : t->clock_ms(t->ctx);
 }
 
 /* --- readings of other members' clocks --- */
@@ -54,14 +54,14 @@ static struct member_clock *find_clock(const struct clocks *c, uint64_t id)
             return &c->items[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static struct member_clock *find_or_add_clock(struct clocks *c, uint64_t id)
 {
     struct member_clock *clock = find_clock(c, id);
 
-    if (clock == NULL) {
+    if (clock == nullptr) {
         c->items = xrealloc_array(c->items, c->n + 1, sizeof(*c->items));
         clock = &c->items[c->n++];
         *clock = (struct member_clock){.id = id};
@@ -79,7 +79,7 @@ void machine_report_clock(struct raftnode *rn, uint64_t id, uint64_t wall_ms,
 {
     struct kv_machine *m = machine_of(rn);
 
-    if (m->times.steady_ms == NULL || wall_ms == 0) {
+    if (m->times.steady_ms == nullptr || wall_ms == 0) {
         return;
     }
     struct member_clock *clock = find_or_add_clock(&m->times.clocks, id);
@@ -93,7 +93,7 @@ void machine_confirm_clock(struct raftnode *rn, uint64_t id)
 {
     struct time_keeper *t = &machine_of(rn)->times;
 
-    if (t->clock_ms == NULL || t->steady_ms == NULL) {
+    if (t->clock_ms == nullptr || t->steady_ms == nullptr) {
         return;
     }
     struct member_clock *clock = find_or_add_clock(&t->clocks, id);
@@ -113,10 +113,11 @@ bool machine_clock_ahead(const struct raftnode *rn, uint64_t id,
     const struct member_clock *c = find_clock(&t->clocks, id);
 
     *ahead_ms = 0;
-    if (c == NULL || !c->is_measured || !roster_has(raftnode_roster(rn), id)) {
+    if (c == nullptr || !c->is_measured ||
+        !roster_has(raftnode_roster(rn), id)) {
         return false;
     }
-    ASSERT(t->steady_ms != NULL); /* or we would have no reading */
+    ASSERT(t->steady_ms != nullptr); /* or we would have no reading */
     uint64_t wall = read_wall_clock(t);
     uint64_t steady = t->steady_ms(t->ctx);
 
@@ -298,7 +299,7 @@ struct clock_time clocks_move(const struct kv_machine *m)
     const struct time_keeper *t = &m->times;
 
     ASSERT(t->clocks.moved != 0);
-    ASSERT(t->steady_ms != NULL);
+    ASSERT(t->steady_ms != nullptr);
     return period_of(&t->clocks, t->steady_ms(t->ctx), -t->clocks.moved,
                      CLOCK_MOVED_BACK, CLOCK_MOVED);
 }
@@ -340,7 +341,7 @@ struct clock_time clocks_read(struct kv_machine *m)
     struct known_clocks known;
     int64_t agreed;
 
-    if (wall < 1000 || t->steady_ms == NULL) {
+    if (wall < 1000 || t->steady_ms == nullptr) {
         return (struct clock_time){wall / 1000, wall / 1000, CLOCK_USUAL};
     }
     uint64_t steady = t->steady_ms(t->ctx);
@@ -380,7 +381,7 @@ bool clocks_are_lacking(void *machine)
     for (size_t i = 0; i < c->n; i++) {
         n += machine_clock_ahead(m->rn, c->items[i].id, &ahead);
     }
-    return m->times.steady_ms != NULL &&
+    return m->times.steady_ms != nullptr &&
            n <= roster_size(raftnode_roster(m->rn)) / 2;
 }
 
@@ -389,7 +390,7 @@ uint64_t clocks_slowest(struct kv_machine *m)
     struct time_keeper *t = &m->times;
     uint64_t now = clocks_read(m).earliest;
 
-    if (t->steady_ms == NULL || now == 0) {
+    if (t->steady_ms == nullptr || now == 0) {
         return now;
     }
     return min_u64(now, second_of(t->clocks.lowest, t->steady_ms(t->ctx)));
@@ -397,7 +398,7 @@ uint64_t clocks_slowest(struct kv_machine *m)
 
 uint64_t clocks_steady_ms(const struct kv_machine *m)
 {
-    if (m->times.steady_ms == NULL) {
+    if (m->times.steady_ms == nullptr) {
         return raftnode_now(m->rn) * m->cfg->tick_ms;
     }
     return m->times.steady_ms(m->times.ctx);

@@ -50,9 +50,9 @@ static uint64_t clock_of_fixed(void *ctx)
 
 static void take_data(struct kv_machine *m, struct fixed_data *data)
 {
-    ASSERT(data->store != NULL);
+    ASSERT(data->store != nullptr);
     kvstore_move(m->store, data->store);
-    data->store = NULL;
+    data->store = nullptr;
     revision_times_release(&m->times.origins);
     m->times = (struct time_keeper){
         .origins = data->origins, .clock_ms = clock_of_fixed, .ctx = m};
@@ -69,7 +69,7 @@ struct machine machine_new_fixed(const struct machine_config *cfg,
     take_data(m, data);
     m->shown = data->shown;
     out.check = check_fixed;
-    out.first_entry = NULL;
+    out.first_entry = nullptr;
     out.tick = tick_fixed;
     out.turn = turn_fixed;
     out.adopt = adopt_fixed;

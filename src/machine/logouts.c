@@ -38,7 +38,8 @@ static const struct token_id *oldest_if_full(const struct logouts *l,
     size_t first = position_of(l, (struct token_id){.user = user});
     size_t last = first + LOGOUTS_MAX - 1;
 
-    return last < l->n && l->items[last].user == user ? &l->items[first] : NULL;
+    return last < l->n && l->items[last].user == user ? &l->items[first]
+                                                      : nullptr;
 }
 
 bool logouts_cover(const struct logouts *l, struct token_id token)
@@ -46,7 +47,7 @@ bool logouts_cover(const struct logouts *l, struct token_id token)
     const struct token_id *oldest = oldest_if_full(l, token.user);
     size_t pos = position_of(l, token);
 
-    return (oldest != NULL && is_before(token, *oldest)) ||
+    return (oldest != nullptr && is_before(token, *oldest)) ||
            (pos < l->n && !is_before(token, l->items[pos]));
 }
 
@@ -54,7 +55,7 @@ uint64_t logouts_free_time(const struct logouts *l, struct token_id wanted)
 {
     const struct token_id *oldest = oldest_if_full(l, wanted.user);
 
-    if (oldest != NULL) {
+    if (oldest != nullptr) {
         wanted.made_s = max_u64(wanted.made_s, oldest->made_s);
     }
     while (logouts_cover(l, wanted)) {
@@ -75,7 +76,7 @@ static void insert(struct logouts *l, size_t pos, struct token_id token)
 void logouts_add(struct logouts *l, struct token_id token,
                  const struct users *users)
 {
-    if (users_by_id(users, token.user) == NULL || logouts_cover(l, token)) {
+    if (users_by_id(users, token.user) == nullptr || logouts_cover(l, token)) {
         return;
     }
     const struct token_id *displaced = oldest_if_full(l, token.user);
@@ -83,7 +84,7 @@ void logouts_add(struct logouts *l, struct token_id token,
 
     for (size_t i = 0; i < l->n; i++) {
         if (&l->items[i] != displaced &&
-            users_by_id(users, l->items[i].user) != NULL) {
+            users_by_id(users, l->items[i].user) != nullptr) {
             l->items[n_kept++] = l->items[i];
         }
     }

@@ -59,7 +59,7 @@ static void warn_of_unlisted(const struct raftnode *rn,
     uint64_t absent = find_absent_voter(rn);
     AUTO_BUF remedy = {};
 
-    if (absent == 0 || copy.url == NULL ||
+    if (absent == 0 || copy.url == nullptr ||
         !raftnode_is_connected(rn, copy.id)) {
         warning_add(list, WARNING_COPY_NOT_LISTED,
                     "%s is a copy without a vote, because the leader's "

@@ -24,14 +24,14 @@ const struct cluster_parent *machine_parent(const struct raftnode *rn)
      * That is not a parent, so we ignore it. */
     if (!cluster_identity_has_id(&p->cluster) ||
         cluster_identity_same_id(&p->cluster, members_identity(rn))) {
-        return NULL;
+        return nullptr;
     }
     return p;
 }
 
 void machine_offer_parent(struct raftnode *rn, const struct cluster_parent *p)
 {
-    if (machine_parent(rn) == NULL) {
+    if (machine_parent(rn) == nullptr) {
         machine_of(rn)->parent.value = *p;
     }
 }
@@ -64,7 +64,7 @@ void parent_save(const struct kv_machine *m, struct raft_snapshot *snap)
 {
     struct buf b = {};
 
-    if (machine_parent(m->rn) != NULL) {
+    if (machine_parent(m->rn) != nullptr) {
         encode_parent(&m->parent.value, &b);
         snap->parent_len = (uint32_t)b.len;
         snap->parent = buf_detach(&b, &(size_t){});
@@ -110,7 +110,7 @@ void parent_tick(struct kv_machine *m)
 {
     struct parent_keeper *k = &m->parent;
 
-    if (machine_parent(m->rn) == NULL || raftnode_now(m->rn) < k->retry_at ||
+    if (machine_parent(m->rn) == nullptr || raftnode_now(m->rn) < k->retry_at ||
         !can_propose_parent(m)) {
         return;
     }

@@ -284,7 +284,7 @@ static const struct history_step *step_to_point(const struct step_keeper *k,
     size_t i = step_after(k, p);
 
     if (i == first_step_since(k, p.revision)) {
-        return NULL;
+        return nullptr;
     }
     ASSERT(i > 0);
     return &k->items[i - 1];
@@ -297,14 +297,15 @@ bool machine_has_point(const struct raftnode *rn, struct point p)
     if (first == 0) {
         return false;
     }
-    return first == p.sum || step_to_point(&machine_of(rn)->steps, p) != NULL;
+    return first == p.sum ||
+           step_to_point(&machine_of(rn)->steps, p) != nullptr;
 }
 
 int64_t machine_point_second(const struct raftnode *rn, struct point p)
 {
     const struct history_step *step = step_to_point(&machine_of(rn)->steps, p);
 
-    if (step != NULL) {
+    if (step != nullptr) {
         return step->second;
     }
     return machine_origin_of(rn, p.revision).second;

@@ -27,20 +27,20 @@ static int resolve(uv_loop_t *loop, const struct addr *a,
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
                              .ai_flags = AI_PASSIVE};
     char service[8];
-    const struct addrinfo *best = NULL;
+    const struct addrinfo *best = nullptr;
 
     (void)snprintf(service, sizeof(service), "%u", (unsigned)a->port);
-    int rc = uv_getaddrinfo(loop, &req, NULL, a->host, service, &hints);
+    int rc = uv_getaddrinfo(loop, &req, nullptr, a->host, service, &hints);
     if (rc != 0) {
         return rc;
     }
-    for (const struct addrinfo *ai = req.addrinfo; ai != NULL;
+    for (const struct addrinfo *ai = req.addrinfo; ai != nullptr;
          ai = ai->ai_next) {
-        if (best == NULL || rank(ai) > rank(best)) {
+        if (best == nullptr || rank(ai) > rank(best)) {
             best = ai;
         }
     }
-    ASSERT(best != NULL);
+    ASSERT(best != nullptr);
     ASSERT(best->ai_addrlen <= sizeof(*out));
     memcpy(out, best->ai_addr, best->ai_addrlen);
     uv_freeaddrinfo(req.addrinfo);
@@ -68,10 +68,10 @@ bool bind_address_is_loopback(const struct addr *a)
     if (a->is_unix) {
         return true;
     }
-    if (getaddrinfo(a->host, NULL, &hints, &all) != 0) {
+    if (getaddrinfo(a->host, nullptr, &hints, &all) != 0) {
         return addr_is_loopback(a);
     }
-    for (const struct addrinfo *ai = all; ai != NULL; ai = ai->ai_next) {
+    for (const struct addrinfo *ai = all; ai != nullptr; ai = ai->ai_next) {
         is_local &= is_loopback(ai->ai_addr);
     }
     freeaddrinfo(all);

@@ -17,8 +17,8 @@ struct certified *certified_new(enum certified_kind kind, struct bytes name)
 
 struct certified *certified_copy(const struct certified *c)
 {
-    if (c == NULL) {
-        return NULL;
+    if (c == nullptr) {
+        return nullptr;
     }
     struct certified *copy = certified_new(c->kind, text_bytes(c->name));
 

@@ -97,6 +97,6 @@ void http_guard_request(const struct http_guard *g, struct http_exchange *x,
 
     *q = (struct held_request){.guard = *g, .x = x, .client = c};
     buf_append(&q->authorization, authorization.data, authorization.len);
-    http_exchange_set_ops(x, &ops, NULL);
+    http_exchange_set_ops(x, &ops, nullptr);
     http_exchange_set_data(x, q);
 }

@@ -12,7 +12,7 @@ struct bytes http_conn_host(struct http_conn *c)
     const char *peer = http_conn_peer(c);
     const char *colon = strrchr(peer, ':');
 
-    return (struct bytes){(const uint8_t *)peer, colon == NULL
+    return (struct bytes){(const uint8_t *)peer, colon == nullptr
                                                      ? strlen(peer)
                                                      : (size_t)(colon - peer)};
 }
@@ -49,13 +49,13 @@ void http_clients_count(const struct http_listener *l, struct http_clients *out)
     list_for_each (it, &l->conns) {
         struct http_conn *c = &container_of(it, struct server_conn, node)->c;
 
-        if (c->carrier != NULL) {
+        if (c->carrier != nullptr) {
             continue; /* an HTTP/2 request; we count its session instead */
         }
         struct bytes host = http_conn_host(c);
         struct http_client_use *use = map_find(&by_host, host);
 
-        if (use == NULL) {
+        if (use == nullptr) {
             use = &all[n++];
             memcpy(use->host, host.data, host.len);
             (void)map_put(&by_host, use);

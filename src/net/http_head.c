@@ -14,7 +14,7 @@ static size_t find_field(const struct http_head *h, const char *name,
     size_t len = strlen(name);
     size_t n = 0;
 
-    *value = (struct bytes){NULL, 0};
+    *value = (struct bytes){nullptr, 0};
     for (size_t i = 0; i < h->n_fields; i++) {
         if (h->fields[i].name.len == len &&
             text_alike(h->fields[i].name, name) && n++ == 0) {
@@ -37,7 +37,7 @@ bool http_take_element(struct bytes *list, struct bytes *out)
     bool is_quoted = false;
     size_t n = 0;
 
-    if (list->data == NULL) {
+    if (list->data == nullptr) {
         return false;
     }
     while (n < list->len && (is_quoted || list->data[n] != ',')) {
@@ -138,7 +138,7 @@ static bool is_valid_host(struct bytes v)
     if (v.len > 0 && v.data[0] == '[') {
         const uint8_t *close = text_find(v, ']');
 
-        n = close == NULL ? 0 : (size_t)(close - v.data) + 1;
+        n = close == nullptr ? 0 : (size_t)(close - v.data) + 1;
         for (size_t i = 1; i + 1 < n; i++) {
             struct bytes c = {v.data + i, 1};
 
@@ -177,7 +177,7 @@ bool http_head_check(struct http_syntax *s, struct http_head *h)
                                   "Host is not a host name with a port");
     }
     h->host = h->host.len > 0 ? h->host : host;
-    if (expect.data != NULL && h->minor > 0) {
+    if (expect.data != nullptr && h->minor > 0) {
         if (!text_alike(expect, "100-continue")) {
             return http_syntax_refuse(s, 417,
                                       "only 100-continue can be expected");

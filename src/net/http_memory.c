@@ -20,7 +20,7 @@ void http_net_take_buf(struct http_net *net, struct buf *b)
 {
     size_t limit = buf_limit(b);
 
-    ASSERT(b->data == NULL);
+    ASSERT(b->data == nullptr);
     /* When memory is short, do not hand out a large buffer, since the caller
      * may only need a few bytes. */
     if (net->n_pool > 0 &&
@@ -38,7 +38,7 @@ void http_net_give_buf(struct http_net *net, struct buf *b)
     size_t limit = buf_limit(b);
 
     buf_reset(b);
-    if (b->data == NULL || b->cap > HTTP_POOL_BUF_MAX ||
+    if (b->data == nullptr || b->cap > HTTP_POOL_BUF_MAX ||
         net->n_pool == HTTP_POOL_BUFS ||
         net->pool_bytes + b->cap >
             min_size(HTTP_POOL_BYTES_MAX, net->account.limit / 16)) {
@@ -76,7 +76,7 @@ struct account *http_net_account(struct http_net *net)
 
 size_t http_conn_held(const struct http_conn *c)
 {
-    return c->payer == NULL ? 0 : c->payer->base + payer_weight(c->payer);
+    return c->payer == nullptr ? 0 : c->payer->base + payer_weight(c->payer);
 }
 
 /* After this many reads and writes, we consider a connection to be in real use,
@@ -92,7 +92,7 @@ static bool is_often_active(const struct http_conn *c)
  * memory is charged to the session. */
 static bool is_payer(const struct http_conn *c)
 {
-    return c->payer != NULL && c->carrier == NULL;
+    return c->payer != nullptr && c->carrier == nullptr;
 }
 
 struct census {
@@ -151,7 +151,7 @@ static struct http_conn *middle_of_crowd(struct http_net *net,
         }
         n_older -= is_in_crowd;
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Choose the next connection to close. Returns NULL if we will be within the
@@ -162,16 +162,16 @@ static struct http_conn *next_to_end(struct http_net *net)
     struct census all = take_census(net);
 
     if (net->account.used <= net->account.limit + all.closed_bytes) {
-        return NULL;
+        return nullptr;
     }
-    return all.largest != NULL ? all.largest : middle_of_crowd(net, &all);
+    return all.largest != nullptr ? all.largest : middle_of_crowd(net, &all);
 }
 
 void http_net_balance(struct http_net *net)
 {
     struct http_conn *c;
 
-    while ((c = next_to_end(net)) != NULL) {
+    while ((c = next_to_end(net)) != nullptr) {
         http_net_warn(net, &net->ended_limit,
                       "client %s: closing the connection, which holds %s, "
                       "because all clients together may hold %s of memory. The "
@@ -180,7 +180,7 @@ void http_net_balance(struct http_net *net)
                       http_conn_peer(c), size_text_of(http_conn_held(c)).text,
                       size_text_of(net->account.limit).text);
         net->account.n_ended++;
-        if (c->state == HTTP_CONN_OPEN && c->ops->on_no_memory != NULL) {
+        if (c->state == HTTP_CONN_OPEN && c->ops->on_no_memory != nullptr) {
             c->ops->on_no_memory(c);
         }
         if (c->writing) { /* a reset frees the kernel's send buffer */

@@ -16,13 +16,13 @@
 void server_body_count(struct server_conn *sc)
 {
     payer_count(sc->c.payer, &sc->counted,
-                sc->body.cap + (sc->c.carrier != NULL ? sizeof(*sc) : 0));
+                sc->body.cap + (sc->c.carrier != nullptr ? sizeof(*sc) : 0));
 }
 
 void server_body_drop(struct server_conn *sc)
 {
-    sc->whole = (struct bytes){NULL, 0};
-    if (sc->body.data != NULL || sc->counted > 0) {
+    sc->whole = (struct bytes){nullptr, 0};
+    if (sc->body.data != nullptr || sc->counted > 0) {
         http_net_give_buf(sc->c.net, &sc->body);
         server_body_count(sc);
     }
@@ -33,8 +33,8 @@ void server_body_drop(struct server_conn *sc)
 /* Return the length of the body that the client has announced, or -1. */
 static int64_t body_len(const struct server_conn *sc)
 {
-    return sc->c.carrier != NULL ? sc->carried_len
-                                 : sc->parser.head.content_length;
+    return sc->c.carrier != nullptr ? sc->carried_len
+                                    : sc->parser.head.content_length;
 }
 
 static bool is_too_long(const struct server_conn *sc)
@@ -48,7 +48,7 @@ static bool is_too_long(const struct server_conn *sc)
 static void refuse_body(struct server_conn *sc)
 {
     const struct http_exchange *x = sc->current;
-    bool has_flag = x->limit_flag != NULL;
+    bool has_flag = x->limit_flag != nullptr;
     char text[100];
 
     (void)snprintf(text, sizeof(text),
@@ -163,7 +163,7 @@ void http_exchange_on_promise(struct upload *up)
     }
     restart_deadline(sc);
     server_conn_update_deadline(sc);
-    if (sc->c.carrier_ctx != NULL) {
+    if (sc->c.carrier_ctx != nullptr) {
         sc->c.carrier->hold(sc->c.carrier_ctx, false);
     } else if (sc->c.paused) {
         http_conn_todo(&sc->c);
@@ -184,7 +184,7 @@ static bool take_piece(struct server_conn *sc, size_t n)
     if (!uploads_take(&sc->l->uploads, up, sc->body.len + n, (size_t)len)) {
         return false;
     }
-    if (upload_is_waiting(up) && sc->c.carrier_ctx != NULL) {
+    if (upload_is_waiting(up) && sc->c.carrier_ctx != nullptr) {
         sc->c.carrier->hold(sc->c.carrier_ctx, true);
     }
     count_progress(sc, n);
@@ -195,7 +195,7 @@ void server_body_add(struct server_conn *sc, struct bytes piece)
 {
     struct http_exchange *x = sc->current;
 
-    ASSERT(x != NULL);
+    ASSERT(x != nullptr);
     ASSERT(sc->body.len <= x->body_limit);
     size_t room = x->body_limit - sc->body.len;
 
@@ -215,7 +215,7 @@ void server_body_add(struct server_conn *sc, struct bytes piece)
                            "too many uploads are in progress: try again later");
         return;
     }
-    if (sc->body.data == NULL) {
+    if (sc->body.data == nullptr) {
         http_net_take_buf(sc->c.net, &sc->body);
     }
     buf_append(&sc->body, piece.data, piece.len);
@@ -228,8 +228,8 @@ uint8_t *http_keep_body(struct http_exchange *x)
     struct server_conn *sc = x->sc;
     size_t len;
 
-    if (sc->whole.data != NULL || sc->body.data == NULL) {
-        return NULL;
+    if (sc->whole.data != nullptr || sc->body.data == nullptr) {
+        return nullptr;
     }
     http_release_body(x);
     return buf_detach(&sc->body, &len);
@@ -239,11 +239,11 @@ void server_body_end(struct server_conn *sc)
 {
     struct http_exchange *x = sc->current;
     struct bytes body =
-        sc->whole.data != NULL ? sc->whole : buf_bytes(&sc->body);
+        sc->whole.data != nullptr ? sc->whole : buf_bytes(&sc->body);
 
-    sc->current = NULL;
+    sc->current = nullptr;
     sc->body_deadline_ms = HTTP_NEVER;
-    if (x == NULL) {
+    if (x == nullptr) {
         return; /* the response has already begun */
     }
     if (!x->keep_alive) {

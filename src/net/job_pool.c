@@ -32,7 +32,7 @@ static void run_next_job(struct job_pool *p)
 {
     struct list *oldest = list_pop_front(&p->waiting);
 
-    ASSERT(oldest != NULL);
+    ASSERT(oldest != nullptr);
     struct pool_job *j = container_of(oldest, struct pool_job, link);
 
     j->has_begun = true;
@@ -76,7 +76,7 @@ static int grow_to(struct job_pool *p, size_t n)
             break;
         }
     }
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    (void)pthread_sigmask(SIG_SETMASK, &before, nullptr);
     return rc;
 }
 
@@ -121,7 +121,7 @@ static bool report_finished_jobs(struct job_pool *p)
     if (list_is_empty(&finished)) {
         return false;
     }
-    while ((it = list_pop_front(&finished)) != NULL) {
+    while ((it = list_pop_front(&finished)) != nullptr) {
         struct pool_job *j = container_of(it, struct pool_job, link);
 
         p->n_jobs--;
@@ -240,7 +240,7 @@ bool job_pool_cancel(struct job_pool *p, struct pool_job *j)
 
 void job_pool_close(struct job_pool *p)
 {
-    if (p != NULL) {
+    if (p != nullptr) {
         p->is_closing = true;
         maybe_release_loop(p);
     }

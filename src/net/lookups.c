@@ -58,7 +58,7 @@ static uint64_t precise_ms(void)
 /* Forget the answer at *at, and all older ones. */
 static void forget_names_from(struct known_name **at)
 {
-    while (*at != NULL) {
+    while (*at != nullptr) {
         AUTO_FREE struct known_name *name = *at;
 
         *at = name->older;
@@ -76,7 +76,7 @@ static void remember_answer(struct known_names *names, const struct lookup *l)
     struct known_name **expired = &names->newest;
     uint64_t now = precise_ms();
 
-    while (*expired != NULL && (*expired)->until_ms > now) {
+    while (*expired != nullptr && (*expired)->until_ms > now) {
         expired = &(*expired)->older;
     }
     forget_names_from(expired);
@@ -94,12 +94,12 @@ const struct address_list *lookup_recall(const struct http_net *net,
     uint64_t now = precise_ms();
 
     for (const struct known_name *name = net->names->newest;
-         name != NULL && name->until_ms > now; name = name->older) {
+         name != nullptr && name->until_ms > now; name = name->older) {
         if (strcmp(name->host, host) == 0) {
             return &name->addresses;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* --- answers that we keep --- */
@@ -107,9 +107,9 @@ const struct address_list *lookup_recall(const struct http_net *net,
 static struct known_name *find_name(const struct known_names *names,
                                     const char *host)
 {
-    struct known_name *name = names->keeps_answers ? names->newest : NULL;
+    struct known_name *name = names->keeps_answers ? names->newest : nullptr;
 
-    while (name != NULL && strcmp(name->host, host) != 0) {
+    while (name != nullptr && strcmp(name->host, host) != 0) {
         name = name->older;
     }
     return name;
@@ -120,7 +120,7 @@ static struct known_name *find_or_add_name(struct known_names *names,
 {
     struct known_name *name = find_name(names, l->host);
 
-    if (name == NULL) {
+    if (name == nullptr) {
         name = xcalloc(1, sizeof(*name));
         memcpy(name->host, l->host, sizeof(name->host));
         name->older = names->newest;
@@ -134,7 +134,8 @@ const struct address_list *lookup_last_answer(const struct http_net *net,
 {
     const struct known_name *name = find_name(net->names, host);
 
-    return name != NULL && name->addresses.n > 0 ? &name->addresses : NULL;
+    return name != nullptr && name->addresses.n > 0 ? &name->addresses
+                                                    : nullptr;
 }
 
 bool lookup_is_due(const struct known_names *names, const struct addr *addr)
@@ -147,7 +148,7 @@ bool lookup_is_due(const struct known_names *names, const struct addr *addr)
         uv_ip6_addr(addr->host, 0, &literal.v6) == 0) {
         return false;
     }
-    return name == NULL || precise_ms() >= name->asked_ms + DUE_MS;
+    return name == nullptr || precise_ms() >= name->asked_ms + DUE_MS;
 }
 
 /* --- code that runs on a worker thread --- */
@@ -176,11 +177,11 @@ static const struct addrinfo *add_next_of_family(struct address_list *out,
                                                  const struct addrinfo *ai,
                                                  int family)
 {
-    while (ai != NULL && ai->ai_family != family) {
+    while (ai != nullptr && ai->ai_family != family) {
         ai = ai->ai_next;
     }
-    if (ai == NULL || out->n == ADDRESSES_MAX) {
-        return NULL;
+    if (ai == nullptr || out->n == ADDRESSES_MAX) {
+        return nullptr;
     }
     ASSERT(ai->ai_addrlen <= sizeof(out->items[0]));
     memcpy(&out->items[out->n++], ai->ai_addr, ai->ai_addrlen);
@@ -197,7 +198,7 @@ static void interleave_families(const struct addrinfo *all,
     const struct addrinfo *first = all;
     const struct addrinfo *second = all;
 
-    while (first != NULL || second != NULL) {
+    while (first != nullptr || second != nullptr) {
         first = add_next_of_family(out, first, first_family);
         second = add_next_of_family(out, second, second_family);
     }
@@ -208,7 +209,7 @@ static void look_up(void *arg)
     struct lookup *l = arg;
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *all;
-    int result = getaddrinfo(l->host, NULL, &hints, &all);
+    int result = getaddrinfo(l->host, nullptr, &hints, &all);
 
     if (result != 0) {
         l->rc = lookup_error(result);
@@ -246,10 +247,10 @@ static void on_looked_up(void *arg)
                       "server in /etc/resolv.conf answers",
                       l->host, (double)took_ms / 1000);
     }
-    while ((it = list_pop_front(&l->waiters)) != NULL) {
+    while ((it = list_pop_front(&l->waiters)) != nullptr) {
         struct lookup_waiter *w = container_of(it, struct lookup_waiter, link);
 
-        w->lookup = NULL;
+        w->lookup = nullptr;
         w->on_answer(w, l->rc, &l->found);
     }
     free_lookup(l);
@@ -304,21 +305,22 @@ bool lookup_is_awaited(const struct http_net *net)
 uint64_t lookup_join(struct http_net *net, const char *host,
                      struct lookup_waiter *w)
 {
-    ASSERT(w->lookup == NULL);
+    ASSERT(w->lookup == nullptr);
     w->lookup = find_or_begin_lookup(net, host);
     list_push_back(&w->lookup->waiters, &w->link);
-    return w->lookup->begun_ms +
-           (lookup_last_answer(net, host) != NULL ? NEW_ANSWER_MS : HANGS_MS);
+    return w->lookup->begun_ms + (lookup_last_answer(net, host) != nullptr
+                                      ? NEW_ANSWER_MS
+                                      : HANGS_MS);
 }
 
 void lookup_leave(struct lookup_waiter *w)
 {
     struct lookup *l = w->lookup;
 
-    if (l == NULL) {
+    if (l == nullptr) {
         return;
     }
-    w->lookup = NULL;
+    w->lookup = nullptr;
     list_remove(&w->link);
     if (list_is_empty(&l->waiters) &&
         job_pool_cancel(l->net->lookup_pool, &l->job)) {

@@ -329,7 +329,7 @@ void rcvbuf_pool_limit(struct rcvbuf_pool *p, size_t limit, uint64_t now_ms)
 void rcvbuf_join(struct rcvbuf *r, struct rcvbuf_pool *p, int fd,
                  uint64_t now_ms)
 {
-    ASSERT(r->pool == NULL);
+    ASSERT(r->pool == nullptr);
     *r = (struct rcvbuf){.pool = p, .fd = fd};
     list_init(&r->node);
     p->n_sockets++;
@@ -341,7 +341,7 @@ void rcvbuf_join(struct rcvbuf *r, struct rcvbuf_pool *p, int fd,
 
 void rcvbuf_leave(struct rcvbuf *r)
 {
-    if (r->pool != NULL) {
+    if (r->pool != nullptr) {
         record_size(r, 0);
         r->pool->n_sockets--;
         r->pool->n_paused -= r->held > 0;
@@ -399,7 +399,7 @@ static void adapt(struct rcvbuf *r, uint64_t now_ms)
 
 void rcvbuf_on_read(struct rcvbuf *r, size_t n, uint64_t now_ms)
 {
-    if (r->pool == NULL) {
+    if (r->pool == nullptr) {
         return;
     }
     r->excess = bytes_beyond(r->excess, n);
@@ -421,7 +421,7 @@ void rcvbuf_on_read(struct rcvbuf *r, size_t n, uint64_t now_ms)
 
 void rcvbuf_pause(struct rcvbuf *r)
 {
-    if (r->pool == NULL || r->held > 0) {
+    if (r->pool == nullptr || r->held > 0) {
         return;
     }
     size_t size = r->is_fixed ? r->size : kernel_size(r->fd);

@@ -28,7 +28,7 @@ void events_record(const struct raftnode *rn, enum event_kind kind,
     char text[EVENT_TEXT_SIZE];
     va_list ap;
 
-    if (rn->listener.hear == NULL) {
+    if (rn->listener.hear == nullptr) {
         return;
     }
     va_start(ap, fmt);

@@ -10,7 +10,7 @@ void follower_begin(struct raftnode *rn, uint64_t id)
 {
     struct follower *f = roster_follower(&rn->roster, id);
 
-    ASSERT(f != NULL);
+    ASSERT(f != nullptr);
     *f = (struct follower){
         .silent_since = rn->now,
         .stall.moved_at = rn->now,
@@ -32,7 +32,7 @@ void follower_on_message(struct raftnode *rn, const struct raft_message *m)
         return;
     }
     struct follower *f = roster_follower(&rn->roster, m->from);
-    if (f == NULL || m->term != rn->term) {
+    if (f == nullptr || m->term != rn->term) {
         return;
     }
     f->has_responded = true;
@@ -47,7 +47,8 @@ bool follower_responded_within(const struct raftnode *rn, uint64_t id,
 {
     const struct follower *f = roster_follower(&rn->roster, id);
 
-    return f != NULL && f->has_responded && rn->now - f->silent_since <= ticks;
+    return f != nullptr && f->has_responded &&
+           rn->now - f->silent_since <= ticks;
 }
 
 bool follower_responded_after(const struct raftnode *rn, uint64_t id,
@@ -55,14 +56,14 @@ bool follower_responded_after(const struct raftnode *rn, uint64_t id,
 {
     const struct follower *f = roster_follower(&rn->roster, id);
 
-    return f != NULL && f->has_responded && f->silent_since > tick;
+    return f != nullptr && f->has_responded && f->silent_since > tick;
 }
 
 uint64_t follower_silence(const struct raftnode *rn, uint64_t id)
 {
     const struct follower *f = roster_follower(&rn->roster, id);
 
-    ASSERT(f != NULL);
+    ASSERT(f != nullptr);
     return rn->now - f->silent_since;
 }
 
@@ -70,5 +71,5 @@ bool follower_is_joining(const struct raftnode *rn, uint64_t id)
 {
     const struct follower *f = roster_follower(&rn->roster, id);
 
-    return f != NULL && f->is_joining;
+    return f != nullptr && f->is_joining;
 }

@@ -50,7 +50,7 @@ bool raftnode_has_cluster_state(const struct raftnode *rn, const char **why)
                "members have joined";
         return false;
     }
-    *why = rn->report.lacks_room != NULL ? rn->report.lacks_room
+    *why = rn->report.lacks_room != nullptr ? rn->report.lacks_room
            : rn->soft.lead == RAFT_NONE
                ? "this node joins a cluster, and waits for a leader that sends "
                  "it the log: is it a member there? Ask another node"
@@ -111,7 +111,7 @@ bool raftnode_healthy(const struct raftnode *rn, const char **why)
                "the listed nodes";
         return false;
     }
-    if (rn->report.lacks_room != NULL) {
+    if (rn->report.lacks_room != nullptr) {
         *why = rn->report.lacks_room;
         return false;
     }

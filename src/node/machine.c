@@ -97,7 +97,7 @@ static bool distrust_nobody(void *, uint64_t id)
 void machine_fill_in(struct machine *m)
 {
 #define DEFAULT(field, function)                                               \
-    (m->field = m->field == NULL ? (function) : m->field)
+    (m->field = m->field == nullptr ? (function) : m->field)
     DEFAULT(begin_level_3, ignore_new_level);
     DEFAULT(check, accept_request);
     DEFAULT(can_apply, accept_entry);

@@ -31,7 +31,7 @@ struct node_observer {
 static inline void observe(const struct node_observer *o, enum node_event e,
                            uint64_t value)
 {
-    if (o->observe != NULL) {
+    if (o->observe != nullptr) {
         o->observe(o->ctx, e, value);
     }
 }

@@ -13,7 +13,7 @@ const char *peer_list_url(const struct raftnode_peer *list, size_t n,
             return list[i].url;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static int compare_peers(const void *a, const void *b)

@@ -160,7 +160,7 @@ const struct volume *raftnode_volume(const struct raftnode *rn)
 
 const char *raftnode_why_failed(const struct raftnode *rn)
 {
-    return rn->condition == RAFTNODE_FAILED ? rn->why.text : NULL;
+    return rn->condition == RAFTNODE_FAILED ? rn->why.text : nullptr;
 }
 
 enum log_level log_level_of_change(const struct raftnode *rn)

@@ -19,7 +19,7 @@ static char **copy_environment(void)
 {
     size_t n = 0;
 
-    while (environ[n] != NULL) {
+    while (environ[n] != nullptr) {
         n++;
     }
     char **copy = xcalloc(n + 1, sizeof(*copy));
@@ -30,16 +30,17 @@ static char **copy_environment(void)
 
 void inherited_save(void)
 {
-    if (variables != NULL) {
+    if (variables != nullptr) {
         return;
     }
     variables = copy_environment();
-    (void)sigprocmask(SIG_BLOCK, NULL, &blocked);
+    (void)sigprocmask(SIG_BLOCK, nullptr, &blocked);
     (void)sigemptyset(&ignored);
     for (int number = 1; number < NSIG; number++) {
         struct sigaction now;
 
-        if (sigaction(number, NULL, &now) == 0 && now.sa_handler == SIG_IGN) {
+        if (sigaction(number, nullptr, &now) == 0 &&
+            now.sa_handler == SIG_IGN) {
             (void)sigaddset(&ignored, number);
         }
     }
@@ -47,12 +48,12 @@ void inherited_save(void)
 
 void inherited_restore(void)
 {
-    ASSERT(variables != NULL);
+    ASSERT(variables != nullptr);
     environ = variables;
     vfs_posix_restore_umask();
     for (int number = 1; number < NSIG; number++) {
         (void)signal(number,
                      sigismember(&ignored, number) == 1 ? SIG_IGN : SIG_DFL);
     }
-    (void)sigprocmask(SIG_SETMASK, &blocked, NULL);
+    (void)sigprocmask(SIG_SETMASK, &blocked, nullptr);
 }

@@ -21,7 +21,7 @@ void *refuse_dlopen(const char *file, int mode)
 {
     (void)file;
     (void)mode;
-    return NULL;
+    return nullptr;
 }
 
 /* Make OpenSSL ignore the host's openssl.cnf, unless the user sets
@@ -50,7 +50,7 @@ void *refuse_libc_dlopen(const char *file,
 void *refuse_libc_dlopen(const char *file, int mode)
 {
     /* Before 2.34, glibc cannot even read /etc/hosts without a module. */
-    return __GLIBC_PREREQ(2, 34) ? NULL : libc_dlopen(file, mode);
+    return __GLIBC_PREREQ(2, 34) ? nullptr : libc_dlopen(file, mode);
 }
 
 /* Resolve host names with the two services that are built into glibc, whatever

@@ -100,7 +100,7 @@ int vfs_sync_parent(struct vfs *fs, const char *path, struct errmsg *em)
 
 int vfs_sync_found(struct vfs *fs, const char *path)
 {
-    int rc = vfs_sync_result(vfs_sync_parent(fs, path, NULL));
+    int rc = vfs_sync_result(vfs_sync_parent(fs, path, nullptr));
 
     return rc == -EACCES || rc == -EPERM || rc == -EROFS ? 0 : rc;
 }
@@ -186,10 +186,10 @@ int vfs_unlink_paced(struct vfs *fs, const char *path, struct pacer *pace)
     int64_t left = vfs_size(f);
     int rc = vfs_unlink(fs, path);
 
-    if (rc == 0 && f->ops->is_orphan != NULL && f->ops->is_orphan(f)) {
+    if (rc == 0 && f->ops->is_orphan != nullptr && f->ops->is_orphan(f)) {
         /* Make the deletion durable first. Otherwise a crash could bring the
          * file back after we have truncated it. */
-        rc = vfs_sync_parent(fs, path, NULL);
+        rc = vfs_sync_parent(fs, path, nullptr);
         do {
             left -= (int64_t)PACE_PIECE_BYTES;
         } while (rc == 0 && left > 0 && vfs_truncate(f, (uint64_t)left) == 0 &&

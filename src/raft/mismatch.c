@@ -60,7 +60,7 @@ static int check_terms(const struct raft_log *l, const struct raft_snapshot *s,
 {
     int rc = 0;
 
-    if (s == NULL || raft_log_last_entry_id(l).term <= 1) {
+    if (s == nullptr || raft_log_last_entry_id(l).term <= 1) {
         return 0;
     }
     for (size_t i = 0; rc == 0 && i < s->n_terms; i++) {
@@ -116,7 +116,7 @@ int rawnode_check_log(const struct rawnode *raw, const struct raft_message *m,
 void raft_count_mismatch(struct raft *r, uint64_t from)
 {
     if (r->n_mismatches < MISMATCHES_MAX &&
-        tracker_progress(&r->trk, from) != NULL) {
+        tracker_progress(&r->trk, from) != nullptr) {
         r->n_mismatches++;
     }
 }

@@ -197,7 +197,7 @@ static int http_status(enum rpc_status status)
 /* End an error object. If access was denied, `reason` explains why. */
 static void end_error(struct buf *b, const char *reason)
 {
-    if (reason != NULL) {
+    if (reason != nullptr) {
         buf_append_str(b, ",\"refusal\":");
         (void)json_put_text(b, reason);
     }
@@ -399,7 +399,7 @@ static int take_requests(struct gateway_call *gc, struct bytes body,
         body = text_bytes("{}");
     }
     rc = gateway_receive(&gc->call, body, &gc->is_over, em);
-    if (rc == 0 && !gc->is_over && m->on_half_close != NULL) {
+    if (rc == 0 && !gc->is_over && m->on_half_close != nullptr) {
         m->on_half_close(&gc->call);
     }
     return rc;
@@ -490,12 +490,13 @@ static struct bytes path_of(struct bytes target)
             return (struct bytes){path.data + len, path.len - len};
         }
     }
-    return (struct bytes){NULL, 0};
+    return (struct bytes){nullptr, 0};
 }
 
 bool gateway_serves(const struct http_head *head)
 {
-    return text_is(head->method, "POST") && path_of(head->target).data != NULL;
+    return text_is(head->method, "POST") &&
+           path_of(head->target).data != nullptr;
 }
 
 bool gateway_asks_for_stream(const struct http_head *head)
@@ -513,8 +514,8 @@ bool gateway_asks_for_stream(const struct http_head *head)
  * 10.1.5]. */
 static bool is_of_command(const struct http_head *head)
 {
-    return http_head_field(head, "User-Agent").data == NULL &&
-           http_head_field(head, "Accept-Encoding").data == NULL;
+    return http_head_field(head, "User-Agent").data == nullptr &&
+           http_head_field(head, "Accept-Encoding").data == nullptr;
 }
 
 const struct rpc_method *
@@ -523,8 +524,8 @@ gateway_find_method(const struct rpc_services *services,
 {
     struct bytes path = path_of(head->target);
 
-    if (path.data == NULL) {
-        return NULL;
+    if (path.data == nullptr) {
+        return nullptr;
     }
     /* etcd also serves some lease methods under kv/lease/. */
     if (text_starts_with(path, "kv/lease/")) {
@@ -534,16 +535,17 @@ gateway_find_method(const struct rpc_services *services,
     if (text_is(path, "maintenance/hashkv")) {
         path.len -= 2;
     }
-    for (const struct rpc_service *s = services->table; s->name != NULL; s++) {
-        for (const struct rpc_method *m = s->methods; m->name != NULL; m++) {
-            if (m->path != NULL && text_is(path, m->path) &&
+    for (const struct rpc_service *s = services->table; s->name != nullptr;
+         s++) {
+        for (const struct rpc_method *m = s->methods; m->name != nullptr; m++) {
+            if (m->path != nullptr && text_is(path, m->path) &&
                 (!m->is_for_commands || is_of_command(head))) {
                 *service = s->name;
                 return m;
             }
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool wants_frames(const struct rpc_method *m,
@@ -563,10 +565,10 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
 
     ASSERT(gateway_serves(head));
     m = gateway_find_method(services, head, &service);
-    if (m == NULL) {
+    if (m == nullptr) {
         AUTO_BUF b = {};
 
-        put_error(&b, RPC_NOT_FOUND, "Not Found", NULL);
+        put_error(&b, RPC_NOT_FOUND, "Not Found", nullptr);
         respond(x, 404, nullptr, buf_bytes(&b));
         return;
     }
@@ -586,7 +588,7 @@ void gateway_take(const struct rpc_services *services, struct http_exchange *x,
     gc->call.client.is_at_loopback = http_exchange_is_at_loopback(x);
     gc->x = x;
     rpc_report_begin(&gc->call);
-    http_exchange_set_ops(x, &exchange_ops, NULL);
+    http_exchange_set_ops(x, &exchange_ops, nullptr);
     http_exchange_set_data(x, gc);
     count_call(gc);
     /* Leave room for base64, which turns every three bytes into four. */

@@ -180,7 +180,7 @@ static void send_last_goaway(struct http2_session *s)
     s->drain = DRAIN_LAST;
     (void)nghttp2_submit_goaway(s->ng, NGHTTP2_FLAG_NONE,
                                 nghttp2_session_get_last_proc_stream_id(s->ng),
-                                NGHTTP2_NO_ERROR, NULL, 0);
+                                NGHTTP2_NO_ERROR, nullptr, 0);
 }
 
 /* If the client answers the PING that followed our first GOAWAY, it has seen
@@ -216,7 +216,7 @@ static int on_frame(nghttp2_session *ng, const nghttp2_frame *frame, void *ctx)
         }
     }
     st = nghttp2_session_get_stream_user_data(ng, id);
-    if (st == NULL || st->input_ended) {
+    if (st == nullptr || st->input_ended) {
         return 0;
     }
     if (is_head && frame->headers.cat == NGHTTP2_HCAT_HEADERS &&
@@ -238,7 +238,7 @@ static int on_data_chunk(nghttp2_session *ng, uint8_t flags, int32_t id,
 
     (void)flags;
     (void)nghttp2_session_consume_connection(ng, len);
-    if (st != NULL) {
+    if (st != nullptr) {
         http2_stream_input(st, (struct bytes){data, len});
     } else {
         (void)nghttp2_session_consume_stream(ng, id, len);
@@ -278,7 +278,7 @@ static int on_frame_sent(nghttp2_session *ng, const nghttp2_frame *frame,
     if ((frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
         (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
         st = nghttp2_session_get_stream_user_data(ng, frame->hd.stream_id);
-        if (st != NULL && !st->input_ended) {
+        if (st != nullptr && !st->input_ended) {
             http2_stream_discard_rest(st);
         }
     }
@@ -291,7 +291,7 @@ static int on_stream_close(nghttp2_session *ng, int32_t id, uint32_t code,
     struct http2_stream *st = nghttp2_session_get_stream_user_data(ng, id);
 
     (void)code;
-    if (st != NULL) {
+    if (st != nullptr) {
         st->ops->on_close(st);
     }
     return 0;
@@ -321,7 +321,7 @@ static void *ng_realloc(void *p, size_t size, void *)
 
 static nghttp2_session *new_ng(struct http2_session *s)
 {
-    nghttp2_mem mem = {NULL, ng_malloc, ng_free, ng_calloc, ng_realloc};
+    nghttp2_mem mem = {nullptr, ng_malloc, ng_free, ng_calloc, ng_realloc};
     nghttp2_session_callbacks *callbacks;
     nghttp2_option *option;
     nghttp2_session *ng;
@@ -487,7 +487,7 @@ static void http2_on_deadline(struct http_conn *c)
     }
     if (!s->has_pinged && silence >= PING_AFTER_MS) {
         s->has_pinged = true;
-        (void)nghttp2_submit_ping(s->ng, NGHTTP2_FLAG_NONE, NULL);
+        (void)nghttp2_submit_ping(s->ng, NGHTTP2_FLAG_NONE, nullptr);
     }
     if (s->ping_ack_due_ms <= http2_now(s)) {
         (void)send_ping_ack(s);
@@ -627,6 +627,6 @@ struct http2 *http2_new(const struct rpc_services *services)
 
 void http2_free(struct http2 *h)
 {
-    ASSERT(h == NULL || h->n_streams == 0);
+    ASSERT(h == nullptr || h->n_streams == 0);
     xfree(h);
 }

@@ -40,7 +40,7 @@ static struct bytes page_next_line(struct bytes *text)
 {
     const uint8_t *end = text_find(*text, '\r');
 
-    ASSERT(end != NULL);
+    ASSERT(end != nullptr);
     struct bytes line = {text->data, (size_t)(end - text->data)};
     *text = (struct bytes){end + 2, text->len - line.len - 2};
     return line;
@@ -60,7 +60,7 @@ static void page_put_head(struct page *p, struct bytes *out)
     while ((line = page_next_line(out)).len > 0) {
         const uint8_t *colon = text_find(line, ':');
 
-        ASSERT(colon != NULL && n < ARRAY_LEN(fields));
+        ASSERT(colon != nullptr && n < ARRAY_LEN(fields));
         struct bytes name = {line.data, (size_t)(colon - line.data)};
         if (text_alike(name, "transfer-encoding")) {
             p->is_chunked = true;
@@ -93,7 +93,7 @@ static void page_on_output(void *ctx, struct bytes out)
     }
     while (p->is_chunked && out.len > 0) {
         const char *digits = (const char *)page_next_line(&out).data;
-        size_t len = strtoul(digits, NULL, 16);
+        size_t len = strtoul(digits, nullptr, 16);
 
         http2_stream_write(&p->st, (struct bytes){out.data, len});
         out = (struct bytes){out.data + len + 2, out.len - len - 2};
@@ -128,7 +128,7 @@ static void page_on_gone(void *ctx)
 {
     struct page *p = ctx;
 
-    p->c = NULL;
+    p->c = nullptr;
     if (!p->has_ended) {
         http2_stream_reset(&p->st, NGHTTP2_INTERNAL_ERROR);
     }
@@ -145,7 +145,7 @@ static const struct http_carrier_ops page_carrier_ops = {
 
 static void page_take(struct page *p, struct bytes in)
 {
-    if (p->c != NULL && p->c->state == HTTP_CONN_OPEN) {
+    if (p->c != nullptr && p->c->state == HTTP_CONN_OPEN) {
         http_conn_take(p->c, in);
     }
 }
@@ -172,7 +172,7 @@ static void page_on_room(struct http2_stream *st)
 {
     struct page *p = page_of_stream(st);
 
-    if (p->c != NULL) {
+    if (p->c != nullptr) {
         http_conn_dirty(p->c);
     }
 }
@@ -181,8 +181,8 @@ static void page_on_close(struct http2_stream *st)
 {
     AUTO_FREE struct page *p = page_of_stream(st);
 
-    if (p->c != NULL) {
-        p->c->carrier_ctx = NULL;
+    if (p->c != nullptr) {
+        p->c->carrier_ctx = nullptr;
         http_conn_close(p->c);
     }
     http2_stream_release(st);
@@ -217,10 +217,10 @@ static void page_write_head(const struct http2_head *h, struct buf *out)
 
     page_append(out, http2_field(h, ":method"));
     buf_append_str(out, " ");
-    page_append(out, path.data != NULL ? path : authority);
+    page_append(out, path.data != nullptr ? path : authority);
     buf_append_str(out, " HTTP/1.1\r\nHost: ");
     page_append(out,
-                authority.data != NULL ? authority : http2_field(h, "host"));
+                authority.data != nullptr ? authority : http2_field(h, "host"));
     buf_append_str(out, "\r\nConnection: close\r\n"
                         "Transfer-Encoding: chunked\r\n");
     for (size_t i = 0; i < h->n; i++) {
@@ -274,7 +274,7 @@ void page_begin(struct http2_session *s, int32_t id)
                     "this kind of gRPC is not supported\n");
         return;
     }
-    if (services->elsewhere != NULL && !services->is_waiting) {
+    if (services->elsewhere != nullptr && !services->is_waiting) {
         AUTO_FREE char *text =
             xasprintf("%s\n", services->elsewhere(services->ctx));
 

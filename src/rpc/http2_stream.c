@@ -68,7 +68,7 @@ void http2_stream_init(struct http2_stream *st, struct http2_session *s,
     list_push_back(&s->streams, &st->node);
     http_session_set_idle(s->c, false);
     list_init(&st->timed_link);
-    waiter_init(&st->waiter, NULL);
+    waiter_init(&st->waiter, nullptr);
     s->h->n_streams++;
     (void)nghttp2_session_set_stream_user_data(s->ng, id, st);
 }
@@ -174,7 +174,8 @@ void http2_streams_serve(struct http2_session *s)
 {
     struct waiter *first;
 
-    while ((first = wait_first(&s->waiting)) != NULL && session_has_room(s)) {
+    while ((first = wait_first(&s->waiting)) != nullptr &&
+           session_has_room(s)) {
         struct http2_stream *st =
             container_of(first, struct http2_stream, waiter);
 
@@ -216,11 +217,11 @@ static void submit_trailers(struct http2_stream *st)
         (void)snprintf(digits, sizeof(digits), "%d", st->status);
         fields[0] = http2_nv(text_bytes("grpc-status"), text_bytes(digits));
     }
-    if (st->text != NULL) {
+    if (st->text != nullptr) {
         fields[1] = http2_nv(text_bytes("grpc-message"), text_bytes(st->text));
     }
     (void)nghttp2_submit_trailer(st->s->ng, st->id, fields,
-                                 st->text == NULL ? 1 : 2);
+                                 st->text == nullptr ? 1 : 2);
 }
 
 void http2_stream_move_output(struct http2_stream *st, struct buf *to, size_t n)
@@ -273,15 +274,15 @@ void http2_stream_respond(struct http2_stream *st, const nghttp2_nv *fields,
     nghttp2_data_provider body = {.source = {.ptr = st}, .read_callback = pull};
 
     (void)nghttp2_submit_response(st->s->ng, st->id, fields, n,
-                                  has_body ? &body : NULL);
+                                  has_body ? &body : nullptr);
     http2_wake(st->s);
 }
 
 void http2_stream_send_interim(struct http2_stream *st,
                                const nghttp2_nv *fields, size_t n)
 {
-    (void)nghttp2_submit_headers(st->s->ng, NGHTTP2_FLAG_NONE, st->id, NULL,
-                                 fields, n, NULL);
+    (void)nghttp2_submit_headers(st->s->ng, NGHTTP2_FLAG_NONE, st->id, nullptr,
+                                 fields, n, nullptr);
     http2_wake(st->s);
 }
 
@@ -302,7 +303,7 @@ void http2_stream_write(struct http2_stream *st, struct bytes data)
     if (data.len == 0 || st->s->c->state == HTTP_CONN_CLOSING) {
         return;
     }
-    if (st->out.data == NULL) {
+    if (st->out.data == nullptr) {
         http_net_take_buf(st->s->c->net, &st->out);
     }
     if (st->out_pos > st->out.len / 2) {
@@ -458,7 +459,7 @@ void http2_stream_end_input(struct http2_stream *st)
         return;
     }
     st->input_ended = true;
-    st->ops->on_data(st, (struct bytes){NULL, 0}, true);
+    st->ops->on_data(st, (struct bytes){nullptr, 0}, true);
 }
 
 /* We could simply reset the stream here [RFC 9113 8.1], but curl 7.88 would

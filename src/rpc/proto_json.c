@@ -69,8 +69,8 @@ static const char *read_whole(struct bytes number, uint64_t *v)
 {
     int64_t exponent = cut_exponent(&number);
     const uint8_t *point = text_find(number, '.');
-    int64_t n_digits = (int64_t)number.len - (point != NULL);
-    int64_t n_whole = point == NULL ? n_digits : point - number.data;
+    int64_t n_digits = (int64_t)number.len - (point != nullptr);
+    int64_t n_whole = point == nullptr ? n_digits : point - number.data;
     int64_t n = 0; /* digits read so far */
 
     n_whole += exponent;
@@ -94,7 +94,7 @@ static const char *read_whole(struct bytes number, uint64_t *v)
             return "the number is out of range";
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Read an integer, with or without quotes. */
@@ -123,11 +123,12 @@ static int take_integer(struct json_reader *r, ProtobufCType type,
     }
     negative = number.data[0] == '-';
     number = (struct bytes){number.data + negative, number.len - negative};
-    why = text_get_u64(number, UINT64_MAX, &v) ? NULL : read_whole(number, &v);
-    if (why == NULL && !in_range(type, negative, v)) {
+    why =
+        text_get_u64(number, UINT64_MAX, &v) ? nullptr : read_whole(number, &v);
+    if (why == nullptr && !in_range(type, negative, v)) {
         why = "the number is out of range";
     }
-    if (why != NULL) {
+    if (why != nullptr) {
         return json_fail(r, why);
     }
     *out = negative ? 0 - v : v;
@@ -147,7 +148,7 @@ static int take_enum(struct json_reader *r, const ProtobufCEnumDescriptor *d,
         const ProtobufCEnumValue *v =
             protobuf_c_enum_descriptor_get_value_by_name(d, buf_cstr(&r->text));
 
-        if (v == NULL) {
+        if (v == nullptr) {
             return json_fail(r, "an unknown name");
         }
         *out = (uint64_t)(int64_t)v->value;
@@ -180,7 +181,7 @@ static int take_value(struct json_reader *r, const ProtobufCFieldDescriptor *f,
         at = pb_begin_message(out, f->id);
         if (rc == 0 && f->type == PROTOBUF_C_TYPE_STRING) {
             /* Services read these fields as C strings. */
-            rc = text_find(text, '\0') != NULL
+            rc = text_find(text, '\0') != nullptr
                      ? json_fail(r, "a character U+0000 in a text")
                      : rc;
             buf_append(out, text.data, text.len);
@@ -217,7 +218,7 @@ static bool is_name_of(struct bytes name, const char *field)
         char c = *p;
 
         if (c == '_' && p[1] >= 'a' && p[1] <= 'z' &&
-            text_find(name, '_') == NULL) {
+            text_find(name, '_') == nullptr) {
             c = (char)(*++p - 'a' + 'A');
         }
         if (at == name.len || name.data[at] != (uint8_t)c) {
@@ -235,7 +236,7 @@ json_find_field(const ProtobufCMessageDescriptor *d, struct bytes name)
             return &d->fields[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Our state while we convert one JSON object to a message. */
@@ -284,8 +285,8 @@ static int take_field(struct json_reader *r, void *ctx)
     uint64_t bit;
 
     to->f = json_find_field(to->d, buf_bytes(&r->text));
-    if (to->f == NULL) {
-        return json_skip_value(r, NULL);
+    if (to->f == nullptr) {
+        return json_skip_value(r, nullptr);
     }
     bit = UINT64_C(1) << (to->f - to->d->fields);
     if ((to->named & bit) != 0) {
@@ -334,7 +335,7 @@ int json_read_message(const ProtobufCMessageDescriptor *d, struct bytes *in,
 /* Write a piece of text, or only count it if we are measuring. */
 static inline void put(struct json_writer *w, const void *text, size_t len)
 {
-    if (w->out == NULL) {
+    if (w->out == nullptr) {
         w->measured += len;
     } else {
         buf_inline_append(w->out, text, len);
@@ -363,7 +364,7 @@ static void put_enum(struct json_writer *w, const ProtobufCEnumDescriptor *d,
 {
     const ProtobufCEnumValue *e = protobuf_c_enum_descriptor_get_value(d, v);
 
-    if (e != NULL) {
+    if (e != nullptr) {
         put_str(w, "\"");
         put_str(w, e->name);
         put_str(w, "\"");
@@ -376,7 +377,7 @@ static void put_text(struct json_writer *w, struct bytes text)
 {
     AUTO_BUF scratch = {}; /* stays empty unless we are measuring */
 
-    (void)json_put_bytes(w->out != NULL ? w->out : &scratch, text);
+    (void)json_put_bytes(w->out != nullptr ? w->out : &scratch, text);
     w->measured += scratch.len;
 }
 
@@ -443,7 +444,7 @@ static void put_name(struct json_writer *w, const ProtobufCFieldDescriptor *f)
 static void open_message(struct json_writer *w,
                          const ProtobufCMessageDescriptor *d, uint64_t len)
 {
-    if (w->in->inner == NULL) {
+    if (w->in->inner == nullptr) {
         w->in->inner = xcalloc(1, sizeof(*w->in->inner));
     }
     struct json_level *l = w->in->inner;
@@ -485,7 +486,7 @@ static void write_bytes(struct json_writer *w, struct pb_reader *r)
 {
     size_t n = (size_t)min_u64(w->bytes_left, (uint64_t)(r->end - r->p));
 
-    if (w->out == NULL) {
+    if (w->out == nullptr) {
         w->measured += (n + 2) / 3 * 4;
     } else {
         text_put_base64(w->out, (struct bytes){r->p, n});
@@ -520,7 +521,7 @@ static void write_field(struct json_writer *w, struct pb_reader *r)
 
     ASSERT(ok);
     f = field_with_number(w->in->d, v.number);
-    ASSERT(f != NULL);
+    ASSERT(f != nullptr);
     put_name(w, f);
     note_written(w, (uint64_t)(r->p - from) + len);
     if (f->type == PROTOBUF_C_TYPE_MESSAGE) {
@@ -564,10 +565,10 @@ void json_end(struct json_writer *w)
 
 void json_abandon(struct json_writer *w)
 {
-    while (w->message.inner != NULL) {
+    while (w->message.inner != nullptr) {
         AUTO_FREE struct json_level *l = w->message.inner;
 
         w->message.inner = l->inner;
     }
-    w->in = NULL;
+    w->in = nullptr;
 }

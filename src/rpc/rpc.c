@@ -25,9 +25,9 @@ static size_t json_len_of(const ProtobufCMessageDescriptor *d,
     struct rope rest = *r;
     struct json_writer meter;
 
-    json_begin(&meter, d, NULL);
+    json_begin(&meter, d, nullptr);
     while (!rope_is_done(&rest)) {
-        json_write_fields(&meter, rope_take(&rest, SIZE_MAX, NULL));
+        json_write_fields(&meter, rope_take(&rest, SIZE_MAX, nullptr));
     }
     json_end(&meter);
     return meter.measured;
@@ -46,7 +46,7 @@ bool rpc_write_rope(struct rpc_call *call, struct rope *r)
         if (!rpc_has_room(call)) {
             return false;
         }
-        rpc_write(call, rope_take(r, rpc_piece(call), NULL));
+        rpc_write(call, rope_take(r, rpc_piece(call), nullptr));
     }
     return true;
 }
@@ -58,7 +58,7 @@ static void *allocate_within(void *budget, size_t size)
     size_t *left = budget;
 
     if (size > *left || *left - size < BLOCK_OVERHEAD) {
-        return NULL;
+        return nullptr;
     }
     *left -= size + BLOCK_OVERHEAD;
     return xmalloc(size);
@@ -80,12 +80,12 @@ void *rpc_unpack(const struct rpc_call *call, struct bytes message)
 
     return protobuf_c_message_unpack(
         call->method->request, &allocator, message.len,
-        message.data == NULL ? (const uint8_t *)"" : message.data);
+        message.data == nullptr ? (const uint8_t *)"" : message.data);
 }
 
 static bool has_strings(const ProtobufCMessageDescriptor *d)
 {
-    for (unsigned i = 0; d != NULL && i < d->n_fields; i++) {
+    for (unsigned i = 0; d != nullptr && i < d->n_fields; i++) {
         if (d->fields[i].type == PROTOBUF_C_TYPE_STRING) {
             return true;
         }
@@ -106,8 +106,8 @@ bool rpc_has_valid_strings(const ProtobufCMessageDescriptor *d,
         const ProtobufCFieldDescriptor *field =
             protobuf_c_message_descriptor_get_field(d, f.number);
 
-        if (field != NULL && field->type == PROTOBUF_C_TYPE_STRING &&
-            (text_find(f.bytes, '\0') != NULL || !text_is_utf8(f.bytes))) {
+        if (field != nullptr && field->type == PROTOBUF_C_TYPE_STRING &&
+            (text_find(f.bytes, '\0') != nullptr || !text_is_utf8(f.bytes))) {
             return false;
         }
     }
@@ -120,14 +120,14 @@ static struct bytes find_key(const ProtobufCMessageDescriptor *d,
                              struct bytes message, unsigned depth_left)
 {
     struct pb_reader r = pb_reader_of(message);
-    struct bytes key = {NULL, 0};
+    struct bytes key = {nullptr, 0};
     struct pb_field f;
 
     while (key.len == 0 && pb_next(&r, &f) > 0) {
         const ProtobufCFieldDescriptor *field =
             protobuf_c_message_descriptor_get_field(d, f.number);
 
-        if (field == NULL || f.wire != PB_BYTES) {
+        if (field == nullptr || f.wire != PB_BYTES) {
             continue;
         }
         if (field->type == PROTOBUF_C_TYPE_MESSAGE && depth_left > 0) {

@@ -197,7 +197,7 @@ static inline void rpc_begin(struct rpc_call *call, struct bytes authorization,
     const struct rpc_services *s = call->services;
 
     call->ctx = s->ctx;
-    if (s->identify != NULL) {
+    if (s->identify != nullptr) {
         s->identify(call, authorization, peer, certified);
     }
 }
@@ -239,11 +239,11 @@ static inline void rpc_begin_message(struct rpc_call *call, size_t len)
 {
     const struct rpc_services *s = call->services;
 
-    if (s != NULL && s->traffic != NULL) {
+    if (s != nullptr && s->traffic != nullptr) {
         s->traffic->sent += len;
     }
     call->sent += len;
-    if (s != NULL && call->asked_ns != 0) {
+    if (s != nullptr && call->asked_ns != 0) {
         s->on_answer(s->observer, call);
     }
     call->carrier->begin_message(call, len);
@@ -257,7 +257,7 @@ static inline void rpc_begin_message(struct rpc_call *call, size_t len)
  * carrier did not know it, it would have to buffer the whole message. */
 static inline bool rpc_needs_json_len(const struct rpc_call *call)
 {
-    return call->carrier->announce_json != NULL && call->method->sends_many;
+    return call->carrier->announce_json != nullptr && call->method->sends_many;
 }
 
 /* Like rpc_begin_message, but also pass on the message's length in JSON. The
@@ -317,7 +317,7 @@ static inline void rpc_report_begin(const struct rpc_call *call)
 {
     const struct rpc_services *s = call->services;
 
-    if (s->on_begin != NULL) {
+    if (s->on_begin != nullptr) {
         s->on_begin(s->observer, call);
     }
 }
@@ -326,10 +326,10 @@ static inline void rpc_report_begin(const struct rpc_call *call)
  * deadline has passed. */
 static inline void rpc_cancel(struct rpc_call *call)
 {
-    if (call->data != NULL) {
-        (call->on_cancel != NULL ? call->on_cancel
-                                 : call->method->on_cancel)(call);
-        call->data = NULL;
+    if (call->data != nullptr) {
+        (call->on_cancel != nullptr ? call->on_cancel
+                                    : call->method->on_cancel)(call);
+        call->data = nullptr;
     }
 }
 
@@ -340,7 +340,7 @@ static inline void rpc_report_end(const struct rpc_call *call,
 {
     const struct rpc_services *s = call->services;
 
-    if (s != NULL && s->on_end != NULL && call->method != NULL) {
+    if (s != nullptr && s->on_end != nullptr && call->method != nullptr) {
         s->on_end(s->observer, call, status);
     }
 }
@@ -374,7 +374,8 @@ static inline void rpc_refuse(struct rpc_call *call, bool moves,
                               const char *text)
 {
     rpc_report_end(call, RPC_UNAVAILABLE);
-    if (call->carrier->refuse == NULL || !call->carrier->refuse(call, moves)) {
+    if (call->carrier->refuse == nullptr ||
+        !call->carrier->refuse(call, moves)) {
         call->carrier->end(call, RPC_UNAVAILABLE, text);
     }
 }
@@ -405,7 +406,7 @@ static inline bool rpc_admit_size(struct rpc_call *call, size_t len)
 {
     const struct rpc_services *s = call->services;
 
-    return len <= RPC_SMALL_MAX || s->permit_large == NULL ||
+    return len <= RPC_SMALL_MAX || s->permit_large == nullptr ||
            s->permit_large(call);
 }
 
@@ -416,17 +417,17 @@ static inline void rpc_deliver(struct rpc_call *call, struct bytes message)
     const struct rpc_method *method = call->method;
     ProtobufCMessage *m;
 
-    if (method->on_message != NULL) {
+    if (method->on_message != nullptr) {
         method->on_message(call, message);
         return;
     }
     m = rpc_unpack(call, message);
-    if (m == NULL) {
+    if (m == nullptr) {
         rpc_end(call, RPC_INTERNAL, "grpc: the request cannot be decoded");
         return;
     }
     method->on_request(call, m);
-    protobuf_c_message_free_unpacked(m, NULL);
+    protobuf_c_message_free_unpacked(m, nullptr);
 }
 
 /* Carriers call this for each incoming request. We validate it, check
@@ -435,7 +436,7 @@ static inline void rpc_receive(struct rpc_call *call, struct bytes message)
 {
     const struct rpc_services *s = call->services;
 
-    if (s->traffic != NULL) {
+    if (s->traffic != nullptr) {
         s->traffic->received += message.len;
     }
     if (!rpc_has_valid_strings(call->method->request, message)) {
@@ -444,7 +445,7 @@ static inline void rpc_receive(struct rpc_call *call, struct bytes message)
                 "byte");
         return;
     }
-    if (s->permit == NULL || s->permit(call, message)) {
+    if (s->permit == nullptr || s->permit(call, message)) {
         rpc_deliver(call, message);
     }
 }
@@ -453,7 +454,7 @@ static inline void rpc_receive(struct rpc_call *call, struct bytes message)
 static inline void rpc_reply(struct rpc_call *call, struct bytes message)
 {
     rpc_send(call, message);
-    rpc_end(call, RPC_OK, NULL);
+    rpc_end(call, RPC_OK, nullptr);
 }
 
 #endif /* SRC_RPC_RPC_H */

@@ -312,7 +312,7 @@ static void take_message(struct websocket *ws)
     }
     ws->in_message = false;
     gateway_reset_buf(&ws->message);
-    http_session_set_idle(ws->c, ws->call.data == NULL);
+    http_session_set_idle(ws->c, ws->call.data == nullptr);
 }
 
 /* Handle a frame once we have its whole payload. */
@@ -468,7 +468,7 @@ static void ws_on_drain(struct http_conn *c)
 {
     struct websocket *ws = c->session;
 
-    if (!ws->is_over && ws->call.data == NULL) {
+    if (!ws->is_over && ws->call.data == nullptr) {
         cancel_call(ws, CLOSE_GOING_AWAY);
     }
 }
@@ -544,7 +544,8 @@ static bool write_fields(const struct http_head *h, struct buf *out)
     buf_reset(&b);
     buf_append(&b, key.data, key.len);
     buf_append_str(&b, guid);
-    ok = ok && EVP_Digest(b.data, b.len, hash, NULL, EVP_sha1(), NULL) == 1;
+    ok = ok &&
+         EVP_Digest(b.data, b.len, hash, nullptr, EVP_sha1(), nullptr) == 1;
     buf_append_str(out, "Upgrade: websocket\r\nConnection: Upgrade\r\n"
                         "Sec-WebSocket-Accept: ");
     text_put_base64(out, (struct bytes){hash, sizeof(hash)});
@@ -577,8 +578,8 @@ static bool is_foreign_page(struct http_exchange *x, const struct http_head *h)
 
     post.method = text_bytes("POST");
     xfree(x->gate_fields); /* `admit` may allocate new ones */
-    x->gate_fields = NULL;
-    return gate != NULL && gate->admit != NULL &&
+    x->gate_fields = nullptr;
+    return gate != nullptr && gate->admit != nullptr &&
            !gate->admit(gate->sites, x, &post);
 }
 
@@ -589,8 +590,8 @@ static void open_websocket(struct rpc_call *call, struct http_exchange *x,
     struct http_conn *c = http_exchange_upgrade(x, fields);
     struct websocket *ws;
 
-    if (c == NULL) {
-        refuse(x, 400, NULL, "this request cannot open a WebSocket\n");
+    if (c == nullptr) {
+        refuse(x, 400, nullptr, "this request cannot open a WebSocket\n");
         return;
     }
     ws = xcalloc(1, sizeof(*ws));
@@ -618,14 +619,14 @@ bool websocket_take(const struct rpc_services *services,
         return false;
     }
     call.method = gateway_find_method(services, head, &call.service);
-    if (call.method == NULL || !call.method->takes_many) {
+    if (call.method == nullptr || !call.method->takes_many) {
         return false;
     }
     if (!text_is(http_head_field(head, "Sec-WebSocket-Version"), "13")) {
         refuse(x, 426, "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n",
                "only version 13 of WebSockets is supported\n");
     } else if (!write_fields(head, &fields)) {
-        refuse(x, 400, NULL, "Sec-WebSocket-Key is not valid\n");
+        refuse(x, 400, nullptr, "Sec-WebSocket-Key is not valid\n");
     } else if (!is_foreign_page(x, head)) {
         open_websocket(&call, x, head, buf_cstr(&fields));
     }

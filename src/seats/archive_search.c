@@ -41,8 +41,8 @@ static bool has_our_folder(const struct archive_search *s,
         if (!f->is_named) {
             continue;
         }
-        if (f->head.urls == NULL ||
-            seat_list_find(s->list, f->head.urls) != NULL) {
+        if (f->head.urls == nullptr ||
+            seat_list_find(s->list, f->head.urls) != nullptr) {
             return true;
         }
     }
@@ -54,7 +54,7 @@ static bool has_our_folder(const struct archive_search *s,
 static int search_catalog(const struct archive_search *s, struct catalog *all,
                           struct errmsg *em)
 {
-    if (all->unread != NULL) {
+    if (all->unread != nullptr) {
         return errmsg_text(em, ERR_DAMAGED, "%s", all->unread);
     }
     if (has_our_folder(s, all)) {
@@ -79,7 +79,7 @@ static enum archive_search_result look(struct archive_search *s)
 {
     struct catalog all;
     struct errmsg em;
-    int rc = catalog_open(s->fs, NULL, s->keys, s->archive, &all, &em);
+    int rc = catalog_open(s->fs, nullptr, s->keys, s->archive, &all, &em);
 
     /* A missing directory is normal before the first start, because the node
      * creates it. Buckets are not created automatically, so a missing bucket
@@ -161,7 +161,7 @@ static void refuse_plain(struct archive_search *s, const char *path)
 
 static bool is_listed(const void *list, const char *urls)
 {
-    return seat_list_find(list, urls) != NULL;
+    return seat_list_find(list, urls) != nullptr;
 }
 
 static struct archive_query query_of(const struct archive_search *s)
@@ -240,7 +240,7 @@ void archive_search_run(void *archive_search)
     struct archive_search *s = archive_search;
 
     ASSERT(!s->is_done);
-    ASSERT(s->state.store == NULL);
+    ASSERT(s->state.store == nullptr);
     /* Start with the message for a successful search. Any failure below
      * replaces it. */
     explain(s,
@@ -258,5 +258,5 @@ void archive_search_release(struct archive_search *s)
 {
     archive_state_release(&s->state);
     xfree(s->why);
-    s->why = NULL;
+    s->why = nullptr;
 }

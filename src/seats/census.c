@@ -41,7 +41,7 @@ static const struct contact *find_any_history(const struct contacts *all)
             return c;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static void choose_own_line(struct census *s, const struct contacts *all)
@@ -59,17 +59,17 @@ static void choose_with_history(struct census *s, const struct contacts *all)
     const struct seat_report *own = &all->self->r;
 
     choose_own_line(s, all);
-    if (s->rival == NULL) {
+    if (s->rival == nullptr) {
         return;
     }
     const struct contact *winner = sides_find_winner(all);
 
-    if (winner == NULL || reports_on_one_line(own, contact_shown(winner)) ||
+    if (winner == nullptr || reports_on_one_line(own, contact_shown(winner)) ||
         !report_may_yield(own, contact_shown(winner))) {
         return;
     }
     s->line = winner;
-    s->rival = NULL;
+    s->rival = nullptr;
 }
 
 /* Return whether we had stopped for the history in `r`. If our files were
@@ -90,9 +90,9 @@ static void choose_without_history(struct census *s, const struct contacts *all)
 {
     const struct contact *winner = sides_find_winner(all);
 
-    if (winner == NULL) {
+    if (winner == nullptr) {
         s->line = find_any_history(all);
-        if (s->line != NULL) {
+        if (s->line != nullptr) {
             s->rival = sides_find_obstacle(all, contact_shown(s->line));
         }
     } else if (report_may_yield(&all->self->r, contact_shown(winner)) &&
@@ -112,12 +112,12 @@ static void add_silent(struct census *s, const struct contact *self,
                        const struct contact *c)
 {
     const struct seat *member = seat_list_find(&self->r.members, c->url);
-    bool is_voter = member != NULL && member->is_voter;
+    bool is_voter = member != nullptr && member->is_voter;
 
-    if (self->seat != NULL && c->seat != NULL && c->seat > self->seat) {
+    if (self->seat != nullptr && c->seat != nullptr && c->seat > self->seat) {
         s->is_later_silent = true;
     }
-    if (c->seat == NULL && self->r.state != SEAT_EMPTY && !is_voter) {
+    if (c->seat == nullptr && self->r.state != SEAT_EMPTY && !is_voter) {
         return;
     }
     if (s->n_silent++ == 0) {
@@ -127,7 +127,7 @@ static void add_silent(struct census *s, const struct contact *self,
 
 static bool is_on_line(const struct census *s, const struct contact *c)
 {
-    if (s->line == NULL || s->line == c) {
+    if (s->line == nullptr || s->line == c) {
         return true;
     }
     return reports_on_one_line(contact_shown(s->line), &c->r);
@@ -135,7 +135,7 @@ static bool is_on_line(const struct census *s, const struct contact *c)
 
 static void keep_better(const struct contact **best, const struct contact *c)
 {
-    if (*best == NULL || report_is_better(&c->r, &(*best)->r)) {
+    if (*best == nullptr || report_is_better(&c->r, &(*best)->r)) {
         *best = c;
     }
 }
@@ -154,7 +154,7 @@ static void add_with_files(struct census *s, const struct contact *c)
         keep_better(&s->unseated, c);
     } else if (!leads) {
         keep_better(&s->best, c);
-    } else if (s->leader == NULL || c->r.term > s->leader->r.term) {
+    } else if (s->leader == nullptr || c->r.term > s->leader->r.term) {
         s->leader = c;
     }
 }
@@ -167,11 +167,11 @@ static void add_listed(struct census *s, const struct seat_report *own,
         s->differs = c;
     }
     if (c->r.state == SEAT_EMPTY && !c->r.is_copy &&
-        (s->founder == NULL || c->seat < s->founder->seat)) {
+        (s->founder == nullptr || c->seat < s->founder->seat)) {
         s->founder = c;
     }
-    if ((s->objector == NULL || s->objector->r.restores) &&
-        c->r.refusal != NULL && c->r.refusal[0] != '\0') {
+    if ((s->objector == nullptr || s->objector->r.restores) &&
+        c->r.refusal != nullptr && c->r.refusal[0] != '\0') {
         s->objector = c;
     }
     s->awaits_init |= c->r.awaits_init;
@@ -191,7 +191,7 @@ static void add_responding(struct census *s, struct contacts *all,
 {
     const struct seat *leader = seat_list_find_id(&c->r.members, c->r.leader);
 
-    if (leader != NULL) {
+    if (leader != nullptr) {
         s->is_led_from_here |=
             contacts_meet(all, text_bytes(leader->url)) == all->self;
     }
@@ -223,12 +223,12 @@ find_member(const struct census *s, const struct contacts *all, uint64_t id)
             return c;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool has_all_writes(const struct census *s, const struct contact *c)
 {
-    if (s->unseated != NULL && report_lacks_writes(&c->r, &s->unseated->r)) {
+    if (s->unseated != nullptr && report_lacks_writes(&c->r, &s->unseated->r)) {
         return false;
     }
     return !report_lacks_writes(&c->r, &s->best->r);
@@ -259,7 +259,7 @@ static void count_voters(struct census *s, const struct contacts *all)
         const struct contact *c = find_member(s, all, m->id);
 
         s->n_voters += m->is_voter;
-        if (m->is_voter && c != NULL) {
+        if (m->is_voter && c != nullptr) {
             s->n_with_data++;
             s->has_candidate |= has_all_writes(s, c);
         } else if (m->is_voter) {
@@ -280,14 +280,14 @@ static void count(struct census *s, struct contacts *all)
             add_silent(s, all->self, c);
             continue;
         }
-        if (c->seat != NULL) {
+        if (c->seat != nullptr) {
             add_listed(s, &all->self->r, c);
         }
         if (!sides_is_stranger(all, &c->r)) {
             add_responding(s, all, c);
         }
     }
-    if (s->best != NULL) {
+    if (s->best != nullptr) {
         count_voters(s, all);
     }
 }

@@ -23,16 +23,16 @@ struct contact *contacts_meet(struct contacts *all, struct bytes url)
     struct addr a;
     size_t n = 0;
 
-    if (addr_parse_url(url, &a, NULL) < 0 || a.is_unix) {
-        return NULL;
+    if (addr_parse_url(url, &a, nullptr) < 0 || a.is_unix) {
+        return nullptr;
     }
     addr_print_url(&a, text);
-    for (; *at != NULL && strcmp((*at)->url, text) != 0; at = &(*at)->next) {
+    for (; *at != nullptr && strcmp((*at)->url, text) != 0; at = &(*at)->next) {
         if (++n == all->cfg->list->n + CALLERS_MAX) {
-            return NULL;
+            return nullptr;
         }
     }
-    if (*at == NULL) {
+    if (*at == nullptr) {
         *at = xcalloc(1, sizeof(**at));
         memcpy((*at)->url, text, strlen(text));
         (*at)->seat = seat_list_find(all->cfg->list, text);
@@ -47,7 +47,7 @@ void contacts_meet_members(struct contacts *all)
     const struct seat_list *members = &all->self->r.members;
 
     for (size_t i = 0; i < members->n; i++) {
-        if (seat_list_find(all->cfg->list, members->items[i].url) == NULL) {
+        if (seat_list_find(all->cfg->list, members->items[i].url) == nullptr) {
             (void)contacts_meet(all, text_bytes(members->items[i].url));
         }
     }
@@ -57,7 +57,7 @@ void contacts_init(struct contacts *all, const struct waiting_config *cfg)
 {
     *all = (struct contacts){.cfg = cfg};
     (void)contacts_meet(all, text_bytes(cfg->url));
-    ASSERT(all->self != NULL);
+    ASSERT(all->self != nullptr);
     all->self->r = (struct seat_report){.state = SEAT_EMPTY,
                                         .process = cfg->process,
                                         .url = xstrdup(cfg->url),
@@ -84,7 +84,7 @@ static void drop_contact(struct contact **at)
 
 void contacts_release(struct contacts *all)
 {
-    while (all->self != NULL) {
+    while (all->self != nullptr) {
         drop_contact(&all->self);
     }
     xfree(all->in_touch.ids);
@@ -95,14 +95,14 @@ static bool has_expired(const struct contacts *all, const struct contact *c)
     bool is_awaited =
         c->kept.state != 0 || (c->had_data && all->self->r.state == SEAT_EMPTY);
 
-    return c->seat == NULL && !is_awaited && c->until < all->now;
+    return c->seat == nullptr && !is_awaited && c->until < all->now;
 }
 
 void contacts_tick(struct contacts *all)
 {
     all->self->known_at = ++all->now;
     for_each_contact (c, all) {
-        while (c->next != NULL && has_expired(all, c->next)) {
+        while (c->next != nullptr && has_expired(all, c->next)) {
             drop_contact(&c->next);
         }
     }
@@ -129,7 +129,7 @@ uint64_t contacts_call(struct contacts *all, const char *url, struct bytes post)
 
 static bool may_ask(const struct contacts *all, const struct contact *c)
 {
-    return c != NULL && c != all->self && c->call == 0;
+    return c != nullptr && c != all->self && c->call == 0;
 }
 
 static void record_request(struct contacts *all, struct contact *c,
@@ -172,7 +172,7 @@ void contacts_ask_if_due(struct contacts *all, struct contact *c)
 
 void contacts_announce(struct contacts *all)
 {
-    for (struct contact *c = all->self->next; c != NULL; c = c->next) {
+    for (struct contact *c = all->self->next; c != nullptr; c = c->next) {
         c->must_hail = true;
     }
 }
@@ -186,7 +186,7 @@ static bool awaits_news(const struct contacts *all, const struct contact *c)
 
 void contacts_follow_up(struct contacts *all)
 {
-    for (struct contact *c = all->self->next; c != NULL; c = c->next) {
+    for (struct contact *c = all->self->next; c != nullptr; c = c->next) {
         if (c->call != 0) {
             continue;
         }
@@ -201,7 +201,7 @@ void contacts_follow_up(struct contacts *all)
 
 void contacts_abandon_calls(struct contacts *all)
 {
-    for (struct contact *c = all->self->next; c != NULL; c = c->next) {
+    for (struct contact *c = all->self->next; c != nullptr; c = c->next) {
         c->asked_at = c->call = 0;
     }
 }

@@ -57,7 +57,7 @@ struct contacts {
 
 /* NOLINTBEGIN(bugprone-macro-parentheses): the macro declares `c` */
 #define for_each_contact(c, all)                                               \
-    for (struct contact *c = (all)->self; c != NULL; c = c->next)
+    for (struct contact *c = (all)->self; c != nullptr; c = c->next)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
 /* Create contacts for our own process and for all nodes in --members. Our own

@@ -21,7 +21,8 @@ static void describe_members(struct seat_report *r, const struct raftnode *rn)
     for (size_t i = 0; i < roster_size(raftnode_roster(rn)); i++) {
         uint64_t id = roster_at(raftnode_roster(rn), i).id;
         const char *url = addresses_dialed(rn, id);
-        struct seat *s = seat_list_add(&r->members, url != NULL ? url : "", "");
+        struct seat *s =
+            seat_list_add(&r->members, url != nullptr ? url : "", "");
 
         s->id = id;
         s->is_voter = !raftnode_is_learner(rn, id);
@@ -90,7 +91,7 @@ void describe_node(struct waiting *w)
     struct seat_report *r = w->self;
     const struct raftnode *rn = w->rn;
 
-    if (rn == NULL) {
+    if (rn == nullptr) {
         return;
     }
     if (cluster_identity_has_id(members_identity(rn))) {
@@ -116,7 +117,7 @@ void describe_ended_node(struct waiting *w)
     struct seat_report *r = w->self;
 
     describe_node(w);
-    if (w->rn != NULL && r->is_loaded) {
+    if (w->rn != nullptr && r->is_loaded) {
         r->n_unsure = machine_count_unapplied_writes(w->rn);
     }
     r->leader = RAFT_NONE;
@@ -130,8 +131,8 @@ void describe_files(struct waiting *w)
     struct seat_report *r = w->self;
     struct offline_state s;
     struct errmsg em;
-    int rc =
-        offline_read(d->cfg.fs, NULL, d->log_dir, d->snap_dir, false, &s, &em);
+    int rc = offline_read(d->cfg.fs, nullptr, d->log_dir, d->snap_dir, false,
+                          &s, &em);
 
     if (rc < 0) {
         log_warn(w->cfg.lg, "these files cannot be compared: %s", em.text);

@@ -47,9 +47,9 @@ static int open_file(struct seat_dir *d, enum seat_file which,
 {
     static const char *const names[SEAT_FILES] = SEAT_FILE_NAMES;
     struct path path = path_of(d->cfg.data_dir, names[which]);
-    struct vfs_file *file = NULL;
+    struct vfs_file *file = nullptr;
 
-    if (d->files[which] != NULL && vfs_is_at(d->files[which], path.text)) {
+    if (d->files[which] != nullptr && vfs_is_at(d->files[which], path.text)) {
         return 0;
     }
     int rc = vfs_open(d->cfg.fs, path.text, VFS_READ | VFS_WRITE | VFS_CREATE,
@@ -115,7 +115,7 @@ static int find_dirs(struct seat_dir *d, struct errmsg *em)
 {
     int rc = find_id(d, em);
 
-    ASSERT(d->log_dir == NULL);
+    ASSERT(d->log_dir == nullptr);
     d->log_dir = xasprintf("%s/raftexample-%" PRIu64, d->cfg.wal_dir, d->id);
     d->snap_dir =
         xasprintf("%s/raftexample-%" PRIu64 "-snap", d->cfg.data_dir, d->id);
@@ -356,8 +356,8 @@ int seat_dir_inspect(struct seat_dir *d, struct errmsg *em)
     }
     d->state = find_state(d, has);
     if (d->state == SEAT_DIR_DAMAGED && d->is_set_back &&
-        note_read(d->cfg.fs, d->snap_dir, NOTE_SET_BACK, &d->lost_index, NULL) <
-            0) {
+        note_read(d->cfg.fs, d->snap_dir, NOTE_SET_BACK, &d->lost_index,
+                  nullptr) < 0) {
         d->lost_index = 0;
     }
     if (d->state == SEAT_DIR_DAMAGED || d->state == SEAT_DIR_WORN) {
@@ -392,7 +392,8 @@ bool seat_dir_read_url(struct vfs *fs, const char *data_dir,
 {
     struct seat_dir d = {
         .cfg = {.fs = fs, .data_dir = data_dir, .wal_dir = data_dir}};
-    bool is_read = find_dirs(&d, NULL) == 0 && seat_note_read(&d, NULL) == 0;
+    bool is_read =
+        find_dirs(&d, nullptr) == 0 && seat_note_read(&d, nullptr) == 0;
 
     memcpy(out, d.url, sizeof(d.url));
     forget_content(&d);
@@ -404,6 +405,6 @@ void seat_dir_close(struct seat_dir *d)
     forget_content(d);
     for (size_t i = 0; i < SEAT_FILES; i++) {
         (void)vfs_close(d->files[i]);
-        d->files[i] = NULL;
+        d->files[i] = nullptr;
     }
 }

@@ -66,7 +66,7 @@ int seat_dir_remove(struct vfs *fs, const char *dir, struct errmsg *em)
 static uint64_t size_of(struct vfs *fs, const char *path)
 {
     AUTO(vfs_names_release) struct vfs_names names = {};
-    struct vfs_file *file = NULL;
+    struct vfs_file *file = nullptr;
     uint64_t sum = 0;
 
     if (vfs_list_sorted(fs, path, &names) < 0 &&
@@ -164,7 +164,7 @@ static bool is_recent_damage(const struct seat_dir *d, const char *name,
     if (!text_get_u64(text_bytes(name), UINT64_MAX, &id) || id == d->id) {
         return false;
     }
-    if (note_read(d->cfg.fs, PATH(d->cfg.data_dir, ASIDE), name, &at, NULL) <
+    if (note_read(d->cfg.fs, PATH(d->cfg.data_dir, ASIDE), name, &at, nullptr) <
         0) {
         return false;
     }

@@ -74,7 +74,7 @@ static int create_empty_log(const struct seat_dir *d, const char *dir,
 {
     struct wal_options o = {
         .fs = d->cfg.fs, .dir = dir, .segment_bytes = d->cfg.segment_bytes};
-    struct wal *wal = NULL;
+    struct wal *wal = nullptr;
     int rc = wal_create(&o, &wal, em);
 
     if (rc < 0) {
@@ -95,7 +95,7 @@ static int write_draft(struct seat_dir *d, const struct newcomer *m,
     if (rc == 0) {
         rc = vfs_make_dirs(d->cfg.fs, snap.text, em);
     }
-    if (rc == 0 && m->state != NULL) {
+    if (rc == 0 && m->state != nullptr) {
         struct options o = seat_dir_sole_member(&self, log.text, snap.text);
         struct new_cluster c = *m->state;
 
@@ -207,7 +207,7 @@ int seat_dir_restore(struct seat_dir *d, const char *url,
                                   .n_members = 1},
                          .state = &c};
 
-    ASSERT(s->store != NULL);
+    ASSERT(s->store != nullptr);
     warn_of_losses(d, s);
     memcpy(c.parent.cluster, s->cluster, sizeof(s->cluster));
     return create(d, &m, em);

@@ -50,7 +50,7 @@ static inline const char *last_name_of(const char *path)
 {
     const char *slash = strrchr(path, '/');
 
-    ASSERT(slash != NULL);
+    ASSERT(slash != nullptr);
     return slash + 1;
 }
 

@@ -79,7 +79,7 @@ static void take_members(struct seat_dir *d, struct bytes *line)
     size_t n_most = line->len / 2 + 1;
     uint64_t id;
 
-    ASSERT(d->members == NULL);
+    ASSERT(d->members == nullptr);
     d->members = xcalloc(n_most, sizeof(*d->members));
     while (text_get_u64(text_cut(line, '='), UINT64_MAX, &id)) {
         struct bytes url = text_cut(line, ' ');
@@ -92,7 +92,7 @@ static void take_members(struct seat_dir *d, struct bytes *line)
 
 int seat_note_read(struct seat_dir *d, struct errmsg *em)
 {
-    uint8_t *data = NULL;
+    uint8_t *data = nullptr;
     size_t len = 0;
     int rc = vfs_read_file(d->cfg.fs, PATH(d->snap_dir, "seat"), MiB, &data,
                            &len, em);
@@ -133,8 +133,8 @@ int seat_dir_set_url(struct seat_dir *d, const char *url, struct errmsg *em)
 
 static bool is_writable(struct vfs *fs, const char *dir)
 {
-    return note_write(fs, dir, "seat.tmp", 1, NULL) == 0 &&
-           note_write(fs, dir, "seat.tmp", 0, NULL) == 0;
+    return note_write(fs, dir, "seat.tmp", 1, nullptr) == 0 &&
+           note_write(fs, dir, "seat.tmp", 0, nullptr) == 0;
 }
 
 bool seat_dir_may_have_bad_sector(const struct seat_dir *d, int rc)
@@ -216,7 +216,7 @@ int seat_dir_write_histories(struct seat_dir *d, struct bytes content,
 {
     struct vfs *fs = d->cfg.fs;
     struct path draft = path_of(d->snap_dir, "histories.new");
-    struct vfs_file *file = NULL;
+    struct vfs_file *file = nullptr;
     int rc =
         vfs_open(fs, draft.text, VFS_WRITE | VFS_CREATE | VFS_TRUNC, &file);
 
@@ -240,7 +240,7 @@ int seat_dir_read_histories(const struct seat_dir *d, struct buf *out,
                             struct errmsg *em)
 {
     for (int i = 0; i < BAD_SECTOR_TRIES; i++) {
-        uint8_t *data = NULL;
+        uint8_t *data = nullptr;
         size_t len = 0;
         int rc = vfs_read_file(d->cfg.fs, PATH(d->snap_dir, "histories"),
                                16 * MiB, &data, &len, em);

@@ -102,7 +102,7 @@ static int write_recovered(struct seat_dir *d, struct rewrite *r,
     put_old_members(&r->found.roster, &removed);
     c.attributes = buf_bytes(&removed);
     seat_dir_set_system(d, &c);
-    return rewrite_finish(r, c, is_new ? NULL : &d->cluster, em);
+    return rewrite_finish(r, c, is_new ? nullptr : &d->cluster, em);
 }
 
 /* --- the steps --- */
@@ -169,5 +169,5 @@ int seat_dir_recover(struct seat_dir *d, const char *url,
 int seat_dir_repeat_recovery(struct seat_dir *d, struct errmsg *em)
 {
     ASSERT(d->url[0] != '\0');
-    return rewrite(d, d->url, true, NULL, 0, em);
+    return rewrite(d, d->url, true, nullptr, 0, em);
 }

@@ -61,8 +61,8 @@ static void take_seat(struct waiting *w)
     struct peer_set peers = {};
     struct errmsg em;
 
-    ASSERT(w->rn == NULL);
-    if (own == NULL || own->id != r->granted) {
+    ASSERT(w->rn == nullptr);
+    if (own == nullptr || own->id != r->granted) {
         return;
     }
     /* Check the leader again, because the reply may come from a different
@@ -101,7 +101,7 @@ static void take_reply(struct waiting *w, const struct seat_report *r,
     w->post = 0;
     seat_report_release(&w->reply);
     w->reply = *r;
-    if (failure != NULL) {
+    if (failure != nullptr) {
         xfree(w->reply.refusal);
         w->reply.refusal = xstrdup(failure);
     } else if (r->granted != 0) {
@@ -114,17 +114,17 @@ static void take_reply(struct waiting *w, const struct seat_report *r,
 static void take_report(struct waiting *w, struct contact *c,
                         struct seat_report *r, const char *failure)
 {
-    if (failure != NULL) {
+    if (failure != nullptr) {
         (void)snprintf(c->failure, sizeof(c->failure), "%s", failure);
         seat_report_release(r);
     } else if (strcmp(r->url, c->url) != 0) {
         (void)snprintf(c->failure, sizeof(c->failure), "its process runs as %s",
                        r->url);
         seat_report_release(r);
-    } else if (w->leader != NULL) {
+    } else if (w->leader != nullptr) {
         seat_leader_saw(w->leader, c->url, r);
     }
-    if (c->seat != NULL &&
+    if (c->seat != nullptr &&
         (r->process != c->r.process || r->state != c->r.state ||
          (r->has_permission && !c->r.has_permission))) {
         waiting_doubt(w);
@@ -146,13 +146,14 @@ void waiting_answer(struct waiting *w, uint64_t call, struct bytes body,
 
     ASSERT(call != 0);
     w->has_news = true;
-    if (failure == NULL && (seat_report_decode(body, &r) < 0 || r.state == 0)) {
+    if (failure == nullptr &&
+        (seat_report_decode(body, &r) < 0 || r.state == 0)) {
         failure = "its response is malformed";
     }
     /* Releases before 0.8 leave out fields that we decide by, so their data
      * could look like none. We treat such a node as if it had not answered. It
      * then counts as one that may have data. */
-    if (failure == NULL && !r.counts_writes) {
+    if (failure == nullptr && !r.counts_writes) {
         seat_report_release(&r);
         failure = SEAT_TOO_OLD;
     }
@@ -177,13 +178,13 @@ void waiting_called(struct waiting *w, struct bytes from, bool is_raft)
 
     /* A node that sends raft messages has data, which may belong to our
      * cluster. So we put off creating a new one. */
-    if (is_raft && (c == NULL || !is_harmless(w, &c->r))) {
+    if (is_raft && (c == nullptr || !is_harmless(w, &c->r))) {
         w->called_at = w->all.now;
         waiting_doubt(w);
     }
     /* The caller may be hailing us, for example because it can now give us a
      * member id. */
-    if (!is_raft && c != NULL) {
+    if (!is_raft && c != nullptr) {
         c->has_called = w->may_post = w->has_news = true;
     }
 }
@@ -210,7 +211,7 @@ int waiting_post(struct waiting *w, struct bytes body, bool may_be_guest,
         (void)errmsg_text(&v.why, 0, "the leader has just started");
     } else if (w->phase == PHASE_SERVING && sides_is_stranger(&w->all, &r)) {
         (void)errmsg_text(&v.why, 0, "the leader lists other machines");
-    } else if (w->phase == PHASE_SERVING && w->leader != NULL) {
+    } else if (w->phase == PHASE_SERVING && w->leader != nullptr) {
         seat_leader_ask(w->leader, &r, may_be_guest, &v);
     }
     /* If we gave our URL, the asker would repeat its request at once, and we

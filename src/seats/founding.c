@@ -43,7 +43,7 @@ static void report_look(struct waiting *w)
 
     switch (s->result) {
     case ARCHIVE_SEARCH_NONE:
-        object(w, NULL, false);
+        object(w, nullptr, false);
         w->self->archived = (struct archived_state){};
         return;
     case ARCHIVE_SEARCH_UNKNOWN:
@@ -97,12 +97,12 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
     const struct seat_dir_config *d = &w->cfg.dir->cfg;
     struct founding *f = &w->founding;
 
-    if (f->is_looking || w->cfg.archive == NULL) {
+    if (f->is_looking || w->cfg.archive == nullptr) {
         return;
     }
     archive_search_release(&f->search);
     f->search = (struct archive_search){
-        .fs = d->archive_fs != NULL ? d->archive_fs : d->fs,
+        .fs = d->archive_fs != nullptr ? d->archive_fs : d->fs,
         .archive = w->cfg.archive,
         .keys = w->cfg.archive_keys,
         .list = w->cfg.list,
@@ -111,7 +111,7 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
         .needs_state = needs_state,
     };
     f->is_looking = true;
-    if (w->cfg.run_aside != NULL) {
+    if (w->cfg.run_aside != nullptr) {
         w->cfg.run_aside(archive_search_run, &f->search);
         return;
     }
@@ -121,7 +121,7 @@ void founding_look_at_archive(struct waiting *w, bool needs_state)
 
 void founding_begin(struct waiting *w)
 {
-    if (w->cfg.archive != NULL) {
+    if (w->cfg.archive != nullptr) {
         object(w, "waiting for a response from its archive", false);
         w->self->archived.is_unknown = true;
         founding_look_at_archive(w, false);
@@ -168,7 +168,7 @@ static void found_empty_cluster(struct waiting *w)
 
 static bool has_read_state(const struct founding *f)
 {
-    return !f->is_looking && f->search.state.store != NULL;
+    return !f->is_looking && f->search.state.store != nullptr;
 }
 
 /* Restore our archive. Reading it can take minutes, so the first call only
@@ -242,7 +242,7 @@ static bool run_second_round(struct waiting *w, const struct census *s,
     if (w->all.now < from) {
         return false;
     }
-    for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
+    for (struct contact *c = w->all.self->next; c != nullptr; c = c->next) {
         if (c->known_at < from || c->known_call <= w->doubted_call) {
             contacts_ask(&w->all, c);
             is_complete = false;
@@ -299,7 +299,7 @@ struct restorer {
 
 static bool is_listed_and_empty(const struct contact *c)
 {
-    return c->seat != NULL && c->r.state == SEAT_EMPTY;
+    return c->seat != nullptr && c->r.state == SEAT_EMPTY;
 }
 
 static bool has_archived(const struct contact *c)
@@ -331,13 +331,13 @@ static bool is_clearly_later(int64_t second, int64_t other)
 
 static const struct contact *find_newest(struct contacts *all)
 {
-    const struct contact *newest = NULL;
+    const struct contact *newest = nullptr;
 
     for_each_contact (c, all) {
         if (!has_archived(c)) {
             continue;
         }
-        if (newest == NULL || has_newer_archive(c, newest)) {
+        if (newest == nullptr || has_newer_archive(c, newest)) {
             newest = c;
         }
     }
@@ -349,7 +349,7 @@ static const struct contact *find_newest(struct contacts *all)
  * a bucket. We choose the first of them that is allowed to restore. */
 static void compare_with_newest(struct restorer *r, const struct contact *c)
 {
-    ASSERT(r->newest != NULL);
+    ASSERT(r->newest != nullptr);
     const struct archived_state *newest = &r->newest->r.archived;
 
     if (!point_equal(c->r.archived.point, newest->point)) {
@@ -361,7 +361,7 @@ static void compare_with_newest(struct restorer *r, const struct contact *c)
     if (!c->r.restores || c->r.is_copy) {
         return;
     }
-    if (r->chosen == NULL || c->seat < r->chosen->seat) {
+    if (r->chosen == nullptr || c->seat < r->chosen->seat) {
         r->chosen = c;
     }
 }
@@ -440,16 +440,16 @@ static void explain_unable(struct waiting *w, const struct contact *newest,
 static void decide_restore(struct waiting *w, const struct census *s,
                            const struct restorer *r)
 {
-    ASSERT(r->newest != NULL);
-    if (r->unknown != NULL) {
+    ASSERT(r->newest != nullptr);
+    if (r->unknown != nullptr) {
         explain_objection(w, r->unknown);
         return;
     }
-    if (r->rival != NULL) {
+    if (r->rival != nullptr) {
         explain_rival(w, r);
         return;
     }
-    if (r->chosen == NULL) {
+    if (r->chosen == nullptr) {
         explain_unable(w, r->newest, s->founder);
         return;
     }
@@ -471,10 +471,10 @@ static void decide_restore(struct waiting *w, const struct census *s,
 static bool goes_by_archives(const struct seat_report *first,
                              const struct restorer *r)
 {
-    bool objects = first->refusal != NULL && first->refusal[0] != '\0';
+    bool objects = first->refusal != nullptr && first->refusal[0] != '\0';
 
     if (!objects) {
-        return r->chosen != NULL;
+        return r->chosen != nullptr;
     }
     return first->restores && first->archived.point.revision != 0;
 }
@@ -483,14 +483,14 @@ void founding_decide(struct waiting *w, const struct census *s)
 {
     struct restorer r = find_restorer(&w->all);
 
-    if (s->differs != NULL) {
+    if (s->differs != nullptr) {
         explain_other_list(w, s->differs);
-    } else if (s->founder == NULL) {
+    } else if (s->founder == nullptr) {
         waiting_say(w, CAUSE_LISTS,
                     "all members have --copy, so none can create a cluster");
     } else if (goes_by_archives(&s->founder->r, &r)) {
         decide_restore(w, s, &r);
-    } else if (s->objector != NULL && !s->founder->r.restores) {
+    } else if (s->objector != nullptr && !s->founder->r.restores) {
         explain_objection(w, s->objector);
     } else if (s->awaits_init && !s->is_permitted && !s->founder->r.restores) {
         /* The second round must come after the permission, because a node may

@@ -62,12 +62,12 @@ static void run_look(void *arg)
 
 static void begin_look(struct waiting *w)
 {
-    if (w->cfg.archive == NULL || is_looking(w)) {
+    if (w->cfg.archive == nullptr || is_looking(w)) {
         return;
     }
     w->recovery.look =
         (struct archive_look){&w->cfg, w->self->cluster, .is_running = true};
-    if (w->cfg.run_aside != NULL) {
+    if (w->cfg.run_aside != nullptr) {
         w->cfg.run_aside(run_look, &w->recovery.look);
     } else {
         run_look(&w->recovery.look);
@@ -80,13 +80,14 @@ static void begin_look(struct waiting *w)
  * Otherwise return NULL. */
 static const char *own_refusal(const struct waiting *w)
 {
-    if (w->rn != NULL && raftnode_leader(w->rn) != RAFT_NONE) {
+    if (w->rn != nullptr && raftnode_leader(w->rn) != RAFT_NONE) {
         return "the cluster has a leader";
     }
-    if (w->rn == NULL && (w->self->commit == 0 || w->all.self->seat == NULL)) {
+    if (w->rn == nullptr &&
+        (w->self->commit == 0 || w->all.self->seat == nullptr)) {
         return "this member has no usable data";
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Answer the command once the recovered node serves, or has had to close. */
@@ -94,13 +95,13 @@ static void maybe_answer(struct waiting *w)
 {
     struct recovery *rec = &w->recovery;
 
-    if (w->rn != NULL && w->phase != PHASE_SERVING) {
+    if (w->rn != nullptr && w->phase != PHASE_SERVING) {
         return;
     }
-    if (w->rn == NULL) {
+    if (w->rn == nullptr) {
         buf_printf(&rec->answer, "\nbut it does not serve: %s", w->st.reason);
     }
-    seat_dir_answer(w->cfg.dir, w->rn != NULL, buf_cstr(&rec->answer));
+    seat_dir_answer(w->cfg.dir, w->rn != nullptr, buf_cstr(&rec->answer));
     rec->is_starting = false;
 }
 
@@ -113,7 +114,7 @@ enum seat_recover in_place_poll(struct waiting *w)
     enum seat_recover request = seat_dir_request(w->cfg.dir);
     const char *refusal = own_refusal(w);
 
-    if (request != SEAT_RECOVER_NONE && refusal != NULL) {
+    if (request != SEAT_RECOVER_NONE && refusal != nullptr) {
         seat_dir_answer(w->cfg.dir, false, refusal);
         request = SEAT_RECOVER_NONE;
     }
@@ -154,13 +155,13 @@ static bool check_rivals(struct waiting *w, enum seat_recover request,
     }
     const struct contact *c = sides_find_serving_rival(&w->all, w->self);
 
-    if (c == NULL && !chooses(request)) {
+    if (c == nullptr && !chooses(request)) {
         c = sides_find_loser(&w->all, w->self);
     }
-    if (c != NULL) {
+    if (c != nullptr) {
         conflict_explain(&w->all, w->all.self, c, why);
     }
-    return c == NULL;
+    return c == nullptr;
 }
 
 /* Refuse if the cluster can elect a leader, because it then needs no recovery.
@@ -170,15 +171,15 @@ static bool check_rivals(struct waiting *w, enum seat_recover request,
 static bool check_need(const struct waiting *w, const struct census *s,
                        bool overrules, struct buf *why)
 {
-    bool can_elect = census_can_elect(s) && s->rival == NULL;
+    bool can_elect = census_can_elect(s) && s->rival == nullptr;
 
-    if (s->leader != NULL || (can_elect && !overrules)) {
+    if (s->leader != nullptr || (can_elect && !overrules)) {
         buf_append_str(why, "enough voters have data to elect a leader");
         return false;
     }
-    if (w->rn == NULL && w->phase != PHASE_STOPPED && !overrules) {
+    if (w->rn == nullptr && w->phase != PHASE_STOPPED && !overrules) {
         buf_append_str(why, w->st.reason);
-        if (w->st.cause == CAUSE_ABSENT && s->best != NULL) {
+        if (w->st.cause == CAUSE_ABSENT && s->best != nullptr) {
             buf_printf(why,
                        ". If it is lost for good, run on %s: ", s->best->name);
             in_place_put_command(&s->best->r, why);
@@ -191,7 +192,7 @@ static bool check_need(const struct waiting *w, const struct census *s,
 
 static bool is_ahead(const struct waiting *w, const struct contact *c)
 {
-    return c != NULL && reports_order_logs(&c->r, w->self) > 0;
+    return c != nullptr && reports_order_logs(&c->r, w->self) > 0;
 }
 
 /* Refuse unless we have the newest log in our history. If several logs are
@@ -202,7 +203,7 @@ static bool check_log(const struct waiting *w, const struct census *s,
 {
     bool has_better = s->best != w->all.self;
 
-    ASSERT(s->best != NULL || overrules);
+    ASSERT(s->best != nullptr || overrules);
     if (overrules) {
         has_better = is_ahead(w, s->best);
     }
@@ -226,13 +227,13 @@ static bool check_log(const struct waiting *w, const struct census *s,
 
 static const struct contact *find_unknown(const struct census *s)
 {
-    return s->silent != NULL ? s->silent : s->closed;
+    return s->silent != nullptr ? s->silent : s->closed;
 }
 
 static bool check_all_known(const struct census *s, enum seat_recover request,
                             struct buf *why)
 {
-    if (find_unknown(s) != NULL && !forces(request)) {
+    if (find_unknown(s) != nullptr && !forces(request)) {
         buf_printf(why,
                    "%s does not run, and may have newer data: start it, "
                    "or add --force if it is lost for good",
@@ -245,7 +246,7 @@ static bool check_all_known(const struct census *s, enum seat_recover request,
 static bool check_request(struct waiting *w, const struct census *s,
                           enum seat_recover request, struct buf *why)
 {
-    bool overrules = chooses(request) && (w->rn == NULL || has_rival(w));
+    bool overrules = chooses(request) && (w->rn == nullptr || has_rival(w));
 
     return (!has_rival(w) || check_rivals(w, request, why)) &&
            check_need(w, s, overrules, why) &&
@@ -259,7 +260,7 @@ static void mark_others(struct waiting *w)
     struct recovery *rec = &w->recovery;
 
     rec->n_marks = 0;
-    for (struct contact *c = w->all.self->next; c != NULL; c = c->next) {
+    for (struct contact *c = w->all.self->next; c != nullptr; c = c->next) {
         if (sides_heeds(&w->all, c)) {
             rec->marks = xrealloc_array(rec->marks, rec->n_marks + 1,
                                         sizeof(*rec->marks));
@@ -288,7 +289,7 @@ static void announce_losses(struct waiting *w, const struct census *s)
         buf_append_byte(out, '\n');
     }
     buf_release(&losses);
-    if (find_unknown(s) != NULL) {
+    if (find_unknown(s) != nullptr) {
         buf_printf(out,
                    "%s was not compared: if it returns with writes that "
                    "this member lacks, it waits for you\n",
@@ -346,7 +347,7 @@ int in_place_run(struct waiting *w, struct errmsg *em)
     struct recovery *rec = &w->recovery;
 
     ASSERT(w->phase == PHASE_RECOVERING);
-    ASSERT(w->rn == NULL);
+    ASSERT(w->rn == nullptr);
     int rc = seat_dir_recover(d, w->cfg.url, rec->marks, rec->n_marks, em);
 
     rec->requested_at = 0;

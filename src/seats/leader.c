@@ -103,7 +103,7 @@ struct seat_leader *seat_leader_new(struct raftnode *rn,
 
 void seat_leader_free(struct seat_leader *l)
 {
-    if (l == NULL) {
+    if (l == nullptr) {
         return;
     }
     for (size_t i = 0; i < l->n_claims; i++) {
@@ -170,7 +170,8 @@ static bool keeps_vote(const struct raftnode *rn, const struct claim *c)
 static bool is_substitute(const struct seat_leader *l,
                           const struct roster_member *m)
 {
-    bool is_listed = m->url != NULL && seat_list_find(l->list, m->url) != NULL;
+    bool is_listed =
+        m->url != nullptr && seat_list_find(l->list, m->url) != nullptr;
 
     return !is_listed && !raftnode_is_copy(l->rn, m->id) &&
            !has_same_list(l->rn, m->id) &&
@@ -217,7 +218,7 @@ static bool gets_vote(const struct seat_leader *l, const struct claim *c,
     if (keeps_vote(l->rn, c)) {
         return true;
     }
-    if (seat_list_find(l->list, c->url) == NULL) {
+    if (seat_list_find(l->list, c->url) == nullptr) {
         return false;
     }
     return has_free_vote(l, was_removed);
@@ -310,7 +311,7 @@ static void remove_holder(struct raftnode *rn, struct claim *c,
     }
     c->n_replaced++;
     c->is_vacated = true;
-    propose_change(rn, CONF_CHANGE_REMOVE_NODE, m->id, NULL);
+    propose_change(rn, CONF_CHANGE_REMOVE_NODE, m->id, nullptr);
 }
 
 /* Remove the old member `m` if that is allowed, so that a new one can take its
@@ -360,8 +361,8 @@ static bool has_files_of(const struct seat_leader *l,
     if (is_plain_copy(l->rn, m->id) && !asker->is_copy) {
         return false;
     }
-    return seat_list_find(l->list, m->url) == NULL &&
-           seat_list_find(&asker->list, m->url) == NULL;
+    return seat_list_find(l->list, m->url) == nullptr &&
+           seat_list_find(&asker->list, m->url) == nullptr;
 }
 
 /* Find a member that has moved to the asker's URL, but is still recorded in the
@@ -372,7 +373,7 @@ static struct roster_member moved_holder(const struct seat_leader *l,
     for (size_t i = 0; i < roster_size(raftnode_roster(l->rn)); i++) {
         struct roster_member m = roster_at(raftnode_roster(l->rn), i);
 
-        if (m.url != NULL &&
+        if (m.url != nullptr &&
             (strcmp(addresses_dialed(l->rn, m.id), asker->url) == 0 ||
              has_files_of(l, asker, &m))) {
             return m;
@@ -496,7 +497,8 @@ static bool lists_most_voters(const struct raftnode *rn,
     for (size_t i = 0; i < voters->n; i++) {
         const char *url = roster_url(raftnode_roster(rn), voters->ids[i]);
 
-        n_listed += url != NULL && seat_list_find(&asker->list, url) != NULL;
+        n_listed +=
+            url != nullptr && seat_list_find(&asker->list, url) != nullptr;
     }
     return 2 * n_listed > voters->n;
 }
@@ -535,7 +537,7 @@ static const char *refusal_of(const struct seat_leader *l,
 {
     const struct raftnode *rn = l->rn;
     bool is_new = holder_of(rn, asker->url) == RAFT_NONE;
-    bool is_listed = seat_list_find(l->list, asker->url) != NULL;
+    bool is_listed = seat_list_find(l->list, asker->url) != nullptr;
 
     if (members_leading_term(rn) == 0) {
         return "the leader has changed";
@@ -562,7 +564,7 @@ static const char *refusal_of(const struct seat_leader *l,
     if (roster_size(raftnode_roster(rn)) + is_new > MEMBERS_MAX) {
         return "the cluster has too many members";
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Return whether a request of `process` would wait neither for our look at its
@@ -602,7 +604,7 @@ const char *seat_leader_take_ready(struct seat_leader *l)
             return c->url;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
@@ -610,8 +612,8 @@ void seat_leader_ask(struct seat_leader *l, const struct seat_report *asker,
 {
     const char *why = refusal_of(l, asker, may_be_guest);
 
-    *out = (struct seat_verdict){.needs_look = why == NULL};
-    if (why == NULL) {
+    *out = (struct seat_verdict){.needs_look = why == nullptr};
+    if (why == nullptr) {
         why = answer(l, asker, out);
     }
     (void)errmsg_text(&out->why, 0, "%s", why);
@@ -763,7 +765,7 @@ static void remove_unlisted(struct raftnode *rn, const struct id_list *listed)
     }
     log_info(raftnode_logger(rn), "no voter lists member %s any more",
              raftnode_name(rn, id).text);
-    propose_change(rn, CONF_CHANGE_REMOVE_NODE, id, NULL);
+    propose_change(rn, CONF_CHANGE_REMOVE_NODE, id, nullptr);
 }
 
 /* Record in the log that all nodes of a new cluster have joined. From then on,
@@ -813,7 +815,7 @@ static void follow_list(const struct seat_leader *l, const struct holders *h)
         /* This update turns the guest into an ordinary learner, which
          * learners.c will then promote. */
         if (has_free_vote(l, true)) {
-            propose_change(l->rn, CONF_CHANGE_UPDATE_NODE, h->guest, NULL);
+            propose_change(l->rn, CONF_CHANGE_UPDATE_NODE, h->guest, nullptr);
         }
         return;
     }

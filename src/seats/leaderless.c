@@ -35,7 +35,7 @@ static void say_asking(struct waiting *w, const struct contact *leader)
 {
     const struct seat_report *reply = &w->reply;
 
-    if (reply->refusal == NULL) {
+    if (reply->refusal == nullptr) {
         waiting_say(w, CAUSE_SEAT, "%s; asking %s for a member id",
                     w->problem.text, leader->name);
     } else if (!reply->is_held) {
@@ -56,8 +56,8 @@ static void ask_for_seat(struct waiting *w, const struct contact *leader)
     const struct seat *holder = seat_list_find(&leader->r.members, w->cfg.url);
     struct buf post;
 
-    ASSERT(w->rn == NULL);
-    if (w->replaced == 0 && holder != NULL) {
+    ASSERT(w->rn == nullptr);
+    if (w->replaced == 0 && holder != nullptr) {
         w->replaced = holder->id;
     }
     say_asking(w, leader);
@@ -79,15 +79,15 @@ static void decide_with_leader(struct waiting *w, const struct contact *leader)
     bool is_ours = reports_on_one_line(w->self, r);
     bool is_removed = is_ours && was_removed_by(w->self, r);
     bool is_unknown = is_ours && !is_removed &&
-                      seat_list_find_id(&r->members, w->self->id) == NULL;
+                      seat_list_find_id(&r->members, w->self->id) == nullptr;
 
     if (is_unknown && !has_nothing_to_lose(w->self, r)) {
         waiting_say(w, CAUSE_CONFLICT,
                     "the others do not know member %s: were they set back?",
                     w->all.self->name);
-    } else if (w->rn == NULL && !report_may_yield(w->self, r)) {
+    } else if (w->rn == nullptr && !report_may_yield(w->self, r)) {
         conflict_say(w, w->all.self, leader);
-    } else if (w->rn == NULL) {
+    } else if (w->rn == nullptr) {
         ask_for_seat(w, leader);
     } else if (is_removed) {
         waiting_give_up(
@@ -118,7 +118,7 @@ static bool needs_recovery(const struct census *s)
     if (2 * (s->n_with_data + s->n_silent) <= s->n_voters) {
         return true;
     }
-    return s->silent == NULL && s->closed == NULL && !s->has_candidate;
+    return s->silent == nullptr && s->closed == nullptr && !s->has_candidate;
 }
 
 /* Append why no leader can be elected, and how the operator can keep all data.
@@ -135,7 +135,7 @@ static void put_cause_of_recovery(const struct waiting *w,
                    "all voters lack writes that %s has. Check their "
                    "volumes. If they were set back",
                    survivor->name);
-    } else if (s->misplaced != NULL) {
+    } else if (s->misplaced != nullptr) {
         const struct seat *owner =
             seat_list_find_id(&s->best->r.members, s->misplaced->r.id);
 
@@ -163,13 +163,13 @@ static void advise_recovery(struct waiting *w, const struct census *s)
     const struct contact *survivor = s->best;
     AUTO_BUF text = {};
 
-    ASSERT(survivor != NULL);
+    ASSERT(survivor != nullptr);
     /* Mention the problem with our own files first, because repairing them may
      * save writes. */
     if (w->phase == PHASE_UNUSABLE) {
         buf_printf(&text, "%s; ", w->problem.text);
     }
-    if (s->unseated != NULL &&
+    if (s->unseated != nullptr &&
         reports_order_logs(&s->unseated->r, &survivor->r) > 0) {
         survivor = s->unseated;
     }
@@ -205,31 +205,31 @@ static bool knows_further_writes(const struct waiting *w,
  * return true. */
 static bool explain_conflict(struct waiting *w, const struct census *s)
 {
-    const struct contact *other = NULL;
+    const struct contact *other = nullptr;
 
-    if (s->rival != NULL) {
+    if (s->rival != nullptr) {
         conflict_say(w, s->line, s->rival);
         return true;
     }
     if (w->phase == PHASE_AWAY) {
         other = moving_find_original(w);
     }
-    if (other != NULL) {
+    if (other != nullptr) {
         conflict_say(w, w->all.self, other);
         return true;
     }
     /* The history that we follow wins, but it needs a recovery, which would
      * discard writes on another node. */
-    if (needs_recovery(s) && s->line != NULL &&
+    if (needs_recovery(s) && s->line != nullptr &&
         report_has_history(contact_shown(s->line))) {
         other = knows_further_writes(w, s->line)
                     ? w->all.self
                     : sides_find_loser(&w->all, contact_shown(s->line));
     }
-    if (other != NULL) {
+    if (other != nullptr) {
         conflict_say(w, s->line, other);
     }
-    return other != NULL;
+    return other != nullptr;
 }
 
 /* Tell the operator what to do when no node has usable data. `own` is appended
@@ -237,7 +237,7 @@ static bool explain_conflict(struct waiting *w, const struct census *s)
 static void explain_no_data(struct waiting *w, const struct census *s,
                             const char *own)
 {
-    if (s->unseated != NULL) {
+    if (s->unseated != nullptr) {
         AUTO_BUF command = {};
 
         in_place_put_command(&s->unseated->r, &command);
@@ -246,7 +246,7 @@ static void explain_no_data(struct waiting *w, const struct census *s,
                     "machine its own address and volume again, or run on %s: "
                     "%s --choose%s",
                     s->unseated->name, buf_cstr(&command), own);
-    } else if (s->used != NULL) {
+    } else if (s->used != nullptr) {
         AUTO_BUF command = {};
 
         in_place_put_recover(&s->used->r, &command);
@@ -268,16 +268,16 @@ static void explain_silent(struct waiting *w, const struct census *s,
     AUTO_BUF others = {};
 
     for_each_contact (c, &w->all) {
-        if (c != s->silent && c->seat != NULL && c->r.state == 0) {
+        if (c != s->silent && c->seat != nullptr && c->r.state == 0) {
             buf_printf(&others, "%s%s", others.len == 0 ? "; also for " : ", ",
                        c->name);
         }
     }
-    if (s->silent->seat == NULL && s->silent->had_data &&
+    if (s->silent->seat == nullptr && s->silent->had_data &&
         w->phase == PHASE_EMPTY) {
         buf_append_str(&others, ". If it is gone for good, restart this node");
     }
-    waiting_say(w, s->best != NULL ? CAUSE_LEADER : CAUSE_MEMBERS,
+    waiting_say(w, s->best != nullptr ? CAUSE_LEADER : CAUSE_MEMBERS,
                 "waiting for %s, which may have data: %s%s%s", s->silent->name,
                 s->silent->failure, buf_cstr(&others), own);
 }
@@ -286,7 +286,7 @@ static void explain_silent(struct waiting *w, const struct census *s,
  * may well be running, so we must not ask the operator to start one of them. */
 static bool is_cut_off(const struct waiting *w, const struct census *s)
 {
-    return w->rn != NULL && s->silent != NULL && s->n_voters > 0 &&
+    return w->rn != nullptr && s->silent != nullptr && s->n_voters > 0 &&
            2 * s->n_with_data <= s->n_voters;
 }
 
@@ -303,8 +303,8 @@ static void explain_away(struct waiting *w)
 
 static bool has_data(const struct census *s)
 {
-    return s->best != NULL &&
-           (s->n_voters > 0 || s->closed != NULL || s->best->r.commit != 0);
+    return s->best != nullptr &&
+           (s->n_voters > 0 || s->closed != nullptr || s->best->r.commit != 0);
 }
 
 static void explain_no_leader(struct waiting *w, const struct census *s)
@@ -314,7 +314,7 @@ static void explain_no_leader(struct waiting *w, const struct census *s)
     if (explain_conflict(w, s)) {
         return;
     }
-    if (w->rn == NULL) {
+    if (w->rn == nullptr) {
         (void)snprintf(own, sizeof(own), "; %s", w->problem.text);
     }
     if (s->is_led_from_here && w->all.now < waiting_timeouts(w, 3)) {
@@ -331,7 +331,7 @@ static void explain_no_leader(struct waiting *w, const struct census *s)
         advise_recovery(w, s);
     } else if (is_cut_off(w, s)) {
         waiting_lack_majority(w);
-    } else if (s->silent != NULL) {
+    } else if (s->silent != nullptr) {
         explain_silent(w, s, own);
     } else if (w->phase == PHASE_AWAY && s->n_voters == 0) {
         explain_away(w);
@@ -359,7 +359,7 @@ static struct census look_around(struct waiting *w)
 void leaderless_follow_move(struct waiting *w)
 {
     (void)look_around(w);
-    (void)moving_try(w, NULL);
+    (void)moving_try(w, nullptr);
 }
 
 /* Return whether we may create a new cluster. All nodes must answer that they
@@ -367,16 +367,16 @@ void leaderless_follow_move(struct waiting *w)
  * it can never finish because too many of its voters have lost their disks. */
 static bool may_found(const struct census *s)
 {
-    return s->silent == NULL && s->used == NULL &&
+    return s->silent == nullptr && s->used == nullptr &&
            2 * s->n_with_data <= s->n_voters;
 }
 
 static bool may_have_moved(const struct waiting *w, const struct census *s)
 {
-    if (w->rn == NULL && w->phase != PHASE_AWAY) {
+    if (w->rn == nullptr && w->phase != PHASE_AWAY) {
         return false;
     }
-    return s->leader == NULL || reports_on_one_line(w->self, &s->leader->r);
+    return s->leader == nullptr || reports_on_one_line(w->self, &s->leader->r);
 }
 
 void leaderless_decide(struct waiting *w, enum seat_recover request)
@@ -385,7 +385,7 @@ void leaderless_decide(struct waiting *w, enum seat_recover request)
 
     w->st.is_leaderless = s.known_at > 0 && !s.is_led;
     w->st.awaits_later = s.is_later_silent && w->st.is_leaderless;
-    w->st.lists_differ = s.differs != NULL;
+    w->st.lists_differ = s.differs != nullptr;
     if (!may_found(&s)) {
         waiting_doubt(w);
     }
@@ -397,7 +397,7 @@ void leaderless_decide(struct waiting *w, enum seat_recover request)
     if (may_have_moved(w, &s) && moving_try(w, s.leader)) {
         return;
     }
-    if (s.leader != NULL && s.rival == NULL) {
+    if (s.leader != nullptr && s.rival == nullptr) {
         decide_with_leader(w, s.leader);
     } else if (may_found(&s)) {
         founding_decide(w, &s);

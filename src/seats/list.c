@@ -67,7 +67,7 @@ static bool is_valid_name(struct bytes name)
 static int add_typed(struct seat_list *l, struct addr *addrs, struct bytes text,
                      struct errmsg *em)
 {
-    bool has_name = text_find(text, '=') != NULL;
+    bool has_name = text_find(text, '=') != nullptr;
     struct bytes typed = text_bytes("");
     char name[ADDR_HOST_MAX] = "";
     char url[ADDR_URL_MAX];
@@ -107,7 +107,7 @@ static const char *default_name(const struct seat_list *l,
     const char *slashes = strstr(l->items[i].url, "//");
     bool needs_port = host[strspn(host, DIGITS)] == '\0';
 
-    ASSERT(slashes != NULL);
+    ASSERT(slashes != nullptr);
     for (size_t j = 0; j < l->n; j++) {
         needs_port |= j != i && strcmp(host, addrs[j].host) == 0;
     }
@@ -195,7 +195,7 @@ const struct seat *seat_list_find(const struct seat_list *l, const char *url)
             return &l->items[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const struct seat *seat_list_find_id(const struct seat_list *l, uint64_t id)
@@ -205,14 +205,14 @@ const struct seat *seat_list_find_id(const struct seat_list *l, uint64_t id)
             return &l->items[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const char *seat_list_name(const struct seat_list *l, const char *url)
 {
     const struct seat *s = seat_list_find(l, url);
 
-    return s == NULL ? url : s->name;
+    return s == nullptr ? url : s->name;
 }
 
 uint64_t seat_list_hash(const struct seat_list *l)

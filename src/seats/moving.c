@@ -34,7 +34,7 @@ bool moving_has_outrun(const struct seat_report *r,
 static bool is_covered(const struct waiting *w, const struct seat_report *r)
 {
     for_each_contact (c, &w->all) {
-        if (c->seat != NULL && report_has_data_of(&c->r, r) &&
+        if (c->seat != nullptr && report_has_data_of(&c->r, r) &&
             !report_lacks_entries(&c->r, r)) {
             return true;
         }
@@ -54,7 +54,7 @@ const struct contact *moving_find_original(const struct waiting *w)
             return c;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* --- whether the members have moved --- */
@@ -66,7 +66,7 @@ static bool is_left_behind(struct waiting *w, const struct contact *leader)
 {
     const struct seat *own = seat_list_find_id(&leader->r.members, w->self->id);
 
-    if (own == NULL) {
+    if (own == nullptr) {
         return false;
     }
     bool is_known_here = strcmp(own->url, w->cfg.url) == 0;
@@ -79,8 +79,8 @@ static bool is_left_behind(struct waiting *w, const struct contact *leader)
     /* Also poll the URL that the leader has for us. If our data is a copy, the
      * original may be running there. */
     (void)contacts_meet(&w->all, text_bytes(own->url));
-    return leader->seat != NULL && !is_known_here &&
-           (dialed == NULL || strcmp(dialed, leader->url) != 0);
+    return leader->seat != nullptr && !is_known_here &&
+           (dialed == nullptr || strcmp(dialed, leader->url) != 0);
 }
 
 /* Return whether every node in --members has answered. Other contacts may be
@@ -88,7 +88,7 @@ static bool is_left_behind(struct waiting *w, const struct contact *leader)
 static bool has_asked_all(const struct waiting *w)
 {
     for_each_contact (c, &w->all) {
-        if (c->known_at == 0 || (c->seat != NULL && c->r.state == 0)) {
+        if (c->known_at == 0 || (c->seat != nullptr && c->r.state == 0)) {
             return false;
         }
     }
@@ -121,8 +121,8 @@ static bool find_members(const struct waiting *w, struct peer_set *found)
     for_each_contact (c, &w->all) {
         const struct seat *m = seat_list_find_id(&w->self->members, c->r.id);
 
-        if (c->seat != NULL && report_has_data_of(&c->r, w->self)) {
-            differs |= m != NULL && strcmp(m->url, c->url) != 0;
+        if (c->seat != nullptr && report_has_data_of(&c->r, w->self)) {
+            differs |= m != nullptr && strcmp(m->url, c->url) != 0;
             peer_set_add(found, c->r.id, c->url);
         }
     }
@@ -131,11 +131,11 @@ static bool find_members(const struct waiting *w, struct peer_set *found)
 
 static bool may_move(struct waiting *w, const struct contact *leader)
 {
-    if (w->all.self->seat == NULL) {
+    if (w->all.self->seat == nullptr) {
         return false;
     }
-    if (leader != NULL ? !is_left_behind(w, leader)
-                       : moving_find_original(w) != NULL) {
+    if (leader != nullptr ? !is_left_behind(w, leader)
+                          : moving_find_original(w) != nullptr) {
         return false;
     }
     return has_asked_all(w) && !has_member_twice(w);
@@ -145,13 +145,13 @@ bool moving_try(struct waiting *w, const struct contact *leader)
 {
     struct errmsg em;
 
-    ASSERT(w->rn != NULL || w->phase == PHASE_AWAY);
+    ASSERT(w->rn != nullptr || w->phase == PHASE_AWAY);
     ASSERT(w->moved.n == 0);
     if (!may_move(w, leader)) {
         return false;
     }
-    bool differs =
-        find_members(w, &w->moved) || w->phase == PHASE_AWAY || leader != NULL;
+    bool differs = find_members(w, &w->moved) || w->phase == PHASE_AWAY ||
+                   leader != nullptr;
 
     if (!differs || 2 * w->moved.n <= w->cfg.list->n) {
         w->moved.n = 0;

@@ -119,7 +119,7 @@ static bool is_news(const struct waiting *w, enum waiting_cause cause,
  * ready. */
 static void maybe_log_restart_hint(const struct waiting *w)
 {
-    if (causes[w->st.cause].needs_settings && w->cfg.restart_hint != NULL) {
+    if (causes[w->st.cause].needs_settings && w->cfg.restart_hint != nullptr) {
         log_warn(w->cfg.lg,
                  "if you change a setting, restart all members together: %s",
                  w->cfg.restart_hint);
@@ -211,7 +211,7 @@ static bool is_connected_member(const struct waiting *w, const char *url)
 {
     const struct seat *member = seat_list_find(&w->self->members, url);
 
-    return w->rn != NULL && member != NULL &&
+    return w->rn != nullptr && member != nullptr &&
            raftnode_is_connected(w->rn, member->id);
 }
 
@@ -220,8 +220,8 @@ const struct seat_report *waiting_report_of(struct waiting *w, const char *url,
 {
     struct contact *c = contacts_meet(&w->all, text_bytes(url));
 
-    if (c == NULL || c == w->all.self || is_connected_member(w, url)) {
-        return NULL;
+    if (c == nullptr || c == w->all.self || is_connected_member(w, url)) {
+        return nullptr;
     }
     if (c->asked_at == 0 ||
         (w->all.now - c->asked_at) * w->cfg.tick_ms >= ASK_AGAIN_MS) {
@@ -229,5 +229,5 @@ const struct seat_report *waiting_report_of(struct waiting *w, const char *url,
     }
     *is_asking |=
         c->call != 0 && (w->all.now - c->asked_at) * w->cfg.tick_ms < ANSWER_MS;
-    return c->r.state != 0 ? &c->r : NULL;
+    return c->r.state != 0 ? &c->r : nullptr;
 }

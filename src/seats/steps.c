@@ -15,10 +15,10 @@ static void recall_askers(struct waiting *w)
 {
     const char *url;
 
-    while ((url = seat_leader_take_ready(w->leader)) != NULL) {
+    while ((url = seat_leader_take_ready(w->leader)) != nullptr) {
         struct contact *c = contacts_meet(&w->all, text_bytes(url));
 
-        if (c != NULL) {
+        if (c != nullptr) {
             c->must_hail = w->has_news = true;
         }
     }
@@ -74,7 +74,7 @@ bool waiting_step(struct waiting *w)
         return false;
     }
     w->has_acted = false;
-    if (w->rn != NULL) {
+    if (w->rn != nullptr) {
         step_running(w);
     } else {
         step_closed(w);

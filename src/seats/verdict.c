@@ -17,14 +17,14 @@ bool side_covers(const struct side *x, const struct side *y)
     size_t n_covered = 0;
 
     for (size_t i = 0; i < own->n; i++) {
-        n_covered += seat_list_find(x->members, own->items[i].url) != NULL;
+        n_covered += seat_list_find(x->members, own->items[i].url) != nullptr;
     }
     for (size_t i = 0; i < other->n; i++) {
         const char *url = other->items[i].url;
 
-        if (seat_list_find(own, url) == NULL) {
+        if (seat_list_find(own, url) == nullptr) {
             n_addresses++;
-            n_covered += seat_list_find(x->members, url) != NULL;
+            n_covered += seat_list_find(x->members, url) != nullptr;
         }
     }
     return 2 * n_covered > n_addresses;

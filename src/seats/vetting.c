@@ -40,7 +40,7 @@ static struct contact *dialed_contact(struct waiting *w,
 {
     const char *url = addresses_dialed(w->rn, a->id);
 
-    return url == NULL ? NULL : contacts_meet(&w->all, text_bytes(url));
+    return url == nullptr ? nullptr : contacts_meet(&w->all, text_bytes(url));
 }
 
 /* Find the contact whose report came from this peer, or return NULL. We match
@@ -55,7 +55,7 @@ static const struct contact *find_response(const struct waiting *w,
             return c;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool has_parted(const struct waiting *w, const struct seat_report *r)
@@ -73,7 +73,7 @@ static void ask_for_report(struct waiting *w, const struct admission *a,
     bool is_urgent = age_of(w, a) < waiting_timeouts(w, 1);
 
     for_each_contact (c, &w->all) {
-        bool is_likely = c == dialed || dialed == NULL || c->r.id == a->id;
+        bool is_likely = c == dialed || dialed == nullptr || c->r.id == a->id;
 
         if (is_likely && c->known_call < a->first_call) {
             contacts_ask(&w->all, c);
@@ -101,13 +101,13 @@ static void vet_newcomer(struct waiting *w, const struct admission *a,
     if (a->first_call == 0) {
         admission_set_first_call(w->rn, a->id, w->all.n_calls + 1);
     }
-    if (c != NULL) {
+    if (c != nullptr) {
         if (c->known_call >= a->first_call && !report_is_loading(&c->r)) {
             admit(w, a);
             return;
         }
     } else if (age_of(w, a) > waiting_timeouts(w, UNREACHED_TIMEOUTS) &&
-               (dialed == NULL || dialed->known_at != 0)) {
+               (dialed == nullptr || dialed->known_at != 0)) {
         admit(w, a);
         return;
     }
@@ -120,10 +120,10 @@ static void vet_peers(struct waiting *w)
         w->self->leader != RAFT_NONE && w->self->term != w->vetted_term;
     const struct admission *a;
 
-    for (size_t i = 0; (a = admission_at(w->rn, i)) != NULL; i++) {
+    for (size_t i = 0; (a = admission_at(w->rn, i)) != nullptr; i++) {
         const struct contact *c = find_response(w, a);
 
-        if (c != NULL && has_parted(w, &c->r)) {
+        if (c != nullptr && has_parted(w, &c->r)) {
             admission_decide(w->rn, a->id, false);
         } else if (a->state == ADMISSION_UNCOMPARED) {
             vet_newcomer(w, a, c);
@@ -142,11 +142,11 @@ static void doubt_peers(struct waiting *w)
 {
     const struct admission *a;
 
-    for (size_t i = 0; (a = admission_at(w->rn, i)) != NULL; i++) {
+    for (size_t i = 0; (a = admission_at(w->rn, i)) != nullptr; i++) {
         const struct contact *c = find_response(w, a);
 
         admission_doubt(w->rn, a->id,
-                        c != NULL && c->r.lost_index == 0 &&
+                        c != nullptr && c->r.lost_index == 0 &&
                             c->r.last_index <
                                 rollback_position_of(w->rn, a->id));
     }
@@ -156,7 +156,7 @@ bool vetting_has_newcomer(const struct waiting *w)
 {
     const struct admission *a;
 
-    for (size_t i = 0; (a = admission_at(w->rn, i)) != NULL; i++) {
+    for (size_t i = 0; (a = admission_at(w->rn, i)) != nullptr; i++) {
         if (a->state == ADMISSION_UNCOMPARED && a->first_call == 0) {
             return true;
         }
@@ -184,7 +184,8 @@ bool vetting_has_heard_all(const struct waiting *w, uint64_t n_timeouts)
     if (w->all.now - w->started_at > waiting_timeouts(w, n_timeouts)) {
         return true;
     }
-    for (const struct contact *c = w->all.self->next; c != NULL; c = c->next) {
+    for (const struct contact *c = w->all.self->next; c != nullptr;
+         c = c->next) {
         if (report_names(w->self, c->url) &&
             (c->known_at == 0 || report_is_loading(&c->r))) {
             return false;
@@ -234,7 +235,7 @@ static uint64_t find_required_index(const struct waiting *w)
 
 void vetting_step(struct waiting *w)
 {
-    ASSERT(w->rn != NULL);
+    ASSERT(w->rn != nullptr);
     if (w->phase != PHASE_LOADING) {
         vet_peers(w);
         doubt_peers(w);

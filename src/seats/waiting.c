@@ -114,8 +114,8 @@ static void set_problem(struct waiting *w, const char *why, const char *detail)
 
     (void)errmsg_text(&w->problem, 0, "%s%s", why, detail);
     if (strcmp(old.text, w->problem.text) != 0) {
-        log_at(w->cfg.lg, w->all.self->seat == NULL ? LOG_INFO : LOG_WARN, "%s",
-               w->problem.text);
+        log_at(w->cfg.lg, w->all.self->seat == nullptr ? LOG_INFO : LOG_WARN,
+               "%s", w->problem.text);
     }
 }
 
@@ -135,7 +135,7 @@ static void use_foreign_files(struct waiting *w)
     const char *url = w->cfg.dir->url;
     const struct seat *owner = seat_list_find(w->cfg.list, url);
 
-    if (owner != NULL) {
+    if (owner != nullptr) {
         struct errmsg why;
 
         (void)errmsg_text(&why, 0,
@@ -172,7 +172,7 @@ void waiting_use_directory(struct waiting *w)
     struct seat_dir *d = w->cfg.dir;
     struct errmsg em;
 
-    ASSERT(w->rn == NULL);
+    ASSERT(w->rn == nullptr);
     if (d->state == SEAT_DIR_EMPTY) {
         return;
     }
@@ -236,14 +236,14 @@ size_t waiting_vacant(const struct waiting *w)
 {
     size_t n = 0;
 
-    if (w->rn == NULL) {
+    if (w->rn == nullptr) {
         return 0;
     }
     for (size_t i = 0; i < roster_size(raftnode_roster(w->rn)); i++) {
         const char *url =
             addresses_dialed(w->rn, roster_at(raftnode_roster(w->rn), i).id);
 
-        n += url != NULL && seat_list_find(w->cfg.list, url) != NULL;
+        n += url != nullptr && seat_list_find(w->cfg.list, url) != nullptr;
     }
     return w->cfg.list->n - min_size(n, w->cfg.list->n);
 }
@@ -314,7 +314,7 @@ void waiting_decide_closed(struct waiting *w, enum seat_recover request)
     if (!phase_wants_seat(w->phase)) {
         return;
     }
-    if (w->all.self->seat == NULL && !w->self->is_disputed) {
+    if (w->all.self->seat == nullptr && !w->self->is_disputed) {
         waiting_say(w, CAUSE_LEFT,
                     "%s has left the cluster, and can be switched off: %s",
                     w->cfg.url, w->problem.text);
@@ -329,7 +329,7 @@ void waiting_decide_closed(struct waiting *w, enum seat_recover request)
 
 bool waiting_is_order_done(const struct waiting *w)
 {
-    if (w->rn != NULL) {
+    if (w->rn != nullptr) {
         return w->st.order == WAITING_OPEN;
     }
     return w->st.order == WAITING_CLOSE;
@@ -349,7 +349,7 @@ void waiting_tick(struct waiting *w)
     if (!waiting_is_order_done(w)) {
         return; /* guard_tick has just ordered the node to close */
     }
-    if (w->rn != NULL) {
+    if (w->rn != nullptr) {
         tick_running(w, in_place_poll(w));
     } else if (phase_wants_seat(w->phase)) {
         waiting_decide_closed(w, in_place_poll(w));
@@ -367,7 +367,7 @@ struct waiting *waiting_new(const struct waiting_config *cfg)
     w->cfg = *cfg;
     contacts_init(&w->all, &w->cfg);
     w->self = &w->all.self->r;
-    bool has_path = cfg->path != NULL && seat_report_allows(cfg->path);
+    bool has_path = cfg->path != nullptr && seat_report_allows(cfg->path);
 
     w->self->path = xstrdup(has_path ? cfg->path : "");
     (void)errmsg_text(&w->problem, 0, "%s has no data", w->all.self->name);
@@ -381,7 +381,7 @@ struct waiting *waiting_new(const struct waiting_config *cfg)
 
 void waiting_free(struct waiting *w)
 {
-    if (w == NULL) {
+    if (w == nullptr) {
         return;
     }
     archive_search_release(&w->founding.search);
@@ -401,12 +401,12 @@ const struct waiting_status *waiting_status(const struct waiting *w)
 
 size_t waiting_arriving(const struct waiting *w, const char *urls[MEMBERS_MAX])
 {
-    return w->leader == NULL ? 0 : seat_leader_arriving(w->leader, urls);
+    return w->leader == nullptr ? 0 : seat_leader_arriving(w->leader, urls);
 }
 
 uint64_t waiting_replacements(const struct waiting *w, const char *url)
 {
-    return w->leader == NULL ? 0 : seat_leader_replacements(w->leader, url);
+    return w->leader == nullptr ? 0 : seat_leader_replacements(w->leader, url);
 }
 
 static const char *name_in_list(const void *list, const char *url)
@@ -438,18 +438,19 @@ void waiting_configure(struct waiting *w, struct raftnode_config *cfg)
     cfg->id = d->id;
     cfg->join = d->n_members != 1;
     cfg->goes_by_data = cfg->can_be_dialed = true;
-    cfg->seat = (struct raftnode_seat){.list = seat_list_hash(w->cfg.list),
-                                       .is_listed = w->all.self->seat != NULL,
-                                       .cluster = d->cluster,
-                                       .name_at = name_in_list,
-                                       .names = w->cfg.list,
-                                       .shown = w->shown};
+    cfg->seat =
+        (struct raftnode_seat){.list = seat_list_hash(w->cfg.list),
+                               .is_listed = w->all.self->seat != nullptr,
+                               .cluster = d->cluster,
+                               .name_at = name_in_list,
+                               .names = w->cfg.list,
+                               .shown = w->shown};
 }
 
 void waiting_started(struct waiting *w, struct raftnode *rn)
 {
     ASSERT(w->phase == PHASE_OPENING);
-    ASSERT(w->rn == NULL);
+    ASSERT(w->rn == nullptr);
     w->rn = rn;
     w->leader = seat_leader_new(rn, w->cfg.list, w->cfg.cluster_name);
     w->moved.n = 0;
@@ -515,14 +516,14 @@ void waiting_ended(struct waiting *w, int rc, const char *why)
 
     describe_ended_node(w);
     seat_leader_free(w->leader);
-    w->leader = NULL;
-    w->rn = NULL;
+    w->leader = nullptr;
+    w->rn = nullptr;
     w->all.in_touch.n = 0;
     contacts_abandon_calls(&w->all);
     if (w->phase == PHASE_FAILED) {
         return;
     }
-    if (rn == NULL) {
+    if (rn == nullptr) {
         fail_start(w, rc, why);
         return;
     }

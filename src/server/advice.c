@@ -53,7 +53,7 @@ static const char *remedy(int rc)
         return "this member is already running: stop that process, or set the "
                "--id and --data-dir of another member";
     default:
-        return NULL;
+        return nullptr;
     }
 }
 
@@ -69,14 +69,14 @@ static void explain_error(const struct options *o, int rc, bool stops,
                                 "; give the user of this process, uid %u, read "
                                 "and write access, for example with chown -R",
                                 vfs_posix_user());
-    } else if (is_of_device(rc) && o->given.members != NULL) {
+    } else if (is_of_device(rc) && o->given.members != nullptr) {
         (void)errmsg_add_advice(text, rc, "; check the disk (see dmesg)");
     } else if (is_of_device(rc)) {
         (void)errmsg_add_advice(text, rc,
                                 "; if the disk has failed (see dmesg), run %s; "
                                 "otherwise check its connection%s",
                                 replace_command(o), restart);
-    } else if (remedy(rc) != NULL) {
+    } else if (remedy(rc) != nullptr) {
         (void)errmsg_add_advice(text, rc, "; %s%s",
                                 flag_names_in(remedy(rc)).text, restart);
     }
@@ -272,10 +272,10 @@ static const char *const etcd_endings[ARRAY_LEN(endings)] = {
 static void append_ending(const struct options *o, enum situation s,
                           struct errmsg *em)
 {
-    if ((size_t)s >= ARRAY_LEN(endings) || endings[s] == NULL) {
+    if ((size_t)s >= ARRAY_LEN(endings) || endings[s] == nullptr) {
         return;
     }
-    if (o->is_etcd && etcd_endings[s] != NULL) {
+    if (o->is_etcd && etcd_endings[s] != nullptr) {
         (void)errmsg_add_advice(em, 0, "%s", etcd_endings[s]);
     } else {
         (void)errmsg_add_advice(em, 0, "%s", flag_names_in(endings[s]).text);
@@ -309,7 +309,8 @@ static void explain_single_node(const struct options *o, int rc,
             "--cluster %" PRIu64
             "=%s (add --moved if this URL is new); the others "
             "then log how to join it",
-            o->id, url != NULL && strlen(url) < ARGUMENT_MAX / 2 ? url : "URL");
+            o->id,
+            url != nullptr && strlen(url) < ARGUMENT_MAX / 2 ? url : "URL");
     }
     (void)errmsg_add_advice(
         em, rc,
@@ -326,13 +327,14 @@ static void explain_damaged_log(const struct options *o, int rc,
 {
     AUTO_BUF dir = {};
 
-    text_put_shell_word(&dir, o->data_dir != NULL ? o->data_dir : "DATA-DIR");
+    text_put_shell_word(&dir,
+                        o->data_dir != nullptr ? o->data_dir : "DATA-DIR");
     (void)errmsg_add_advice(
         em, rc,
         ": run %s. If this is the only member, restore a backup "
         "or an archive, or see what can be saved: %stry raftexample recover %s",
         replace_command(o),
-        o->given.wal_dir != NULL ? "move the log into --data-dir, and " : "",
+        o->given.wal_dir != nullptr ? "move the log into --data-dir, and " : "",
         dir.len < ARGUMENT_MAX ? buf_cstr(&dir) : "DATA-DIR");
 }
 
@@ -377,15 +379,15 @@ static void complete_text(void *ctx, enum situation s, int rc,
     const struct options *o = ctx;
     uint64_t restored;
 
-    if (o->given.members != NULL && !needs_operator_with_members(s)) {
+    if (o->given.members != nullptr && !needs_operator_with_members(s)) {
         return;
     }
     /* NOTE_RESTORED exists from a restore until the cluster has had its first
      * leader. */
     if ((s == SITUATION_NODE_OF_OTHER_CLUSTER ||
          s == SITUATION_URL_OF_OTHER_CLUSTER) &&
-        note_read(vfs_posix(), o->snap_dir, NOTE_RESTORED, &restored, NULL) ==
-            0 &&
+        note_read(vfs_posix(), o->snap_dir, NOTE_RESTORED, &restored,
+                  nullptr) == 0 &&
         restored != 0) {
         (void)errmsg_add_advice(
             em, rc,

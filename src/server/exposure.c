@@ -52,7 +52,7 @@ static int report_open_port(const struct options *o, const char *port,
                       "the %s port %s is not on loopback, and would be open to "
                       "other machines",
                       port, strstr(url, "://") + 3);
-    if (modules[0] == NULL) {
+    if (modules[0] == nullptr) {
         return errmsg_add_advice(
             em, ERR_INVALID,
             ": protect it with --secret, which needs a build with modules, or "
@@ -80,15 +80,15 @@ int exposure_check(struct options *o, struct errmsg *em)
     struct exposed metrics =
         find_exposed(&o->metrics_addr, &o->more_metrics_addrs);
 
-    if (peers.any != NULL && !tls_files_verify_others(&o->peer_tls)) {
+    if (peers.any != nullptr && !tls_files_verify_others(&o->peer_tls)) {
         return report_open_port(o, "peer", peers.any, "--peer-ca", em);
     }
-    if (clients.plain != NULL) {
+    if (clients.plain != nullptr) {
         return report_open_port(o, "client", clients.plain,
                                 "--cert and https://", em);
     }
     /* With --client-ca, the handshake has already demanded a certificate. */
-    o->needs_login = clients.any != NULL && o->client_tls.ca == NULL;
-    o->exposes_metrics = metrics.any != NULL;
+    o->needs_login = clients.any != nullptr && o->client_tls.ca == nullptr;
+    o->exposes_metrics = metrics.any != nullptr;
     return 0;
 }

@@ -21,7 +21,7 @@ bool secrets_has_key(const char *value)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(marks); i++) {
-        if (strstr(value, marks[i]) != NULL) {
+        if (strstr(value, marks[i]) != nullptr) {
             return true;
         }
     }
@@ -38,7 +38,7 @@ bool secrets_may_be_content(const char *path)
     for (size_t at = 0; at < len; at += strcspn(path + at, "/") + 1) {
         size_t n = strcspn(path + at, "/");
 
-        has_long_run |= n >= LONG_NAME && memchr(path + at, '.', n) == NULL;
+        has_long_run |= n >= LONG_NAME && memchr(path + at, '.', n) == nullptr;
     }
     return secrets_has_key(path) || len >= LONG_PATH ||
            (has_long_run && path[0] != '/');
@@ -53,7 +53,7 @@ static bool may_be_login(const char *word, size_t len)
     const char *rest = (const char *)text_find_last(text, ':') + 1;
 
     rest += strspn(rest, "0123456789");
-    return memchr(word, '@', len) != NULL ||
+    return memchr(word, '@', len) != nullptr ||
            (rest < word + len && *rest != '/');
 }
 
@@ -65,7 +65,7 @@ static const char *find_login(const char *text)
         size_t len = strcspn(text, " \"");
         const char *colon = memchr(text, ':', len);
 
-        if (colon != NULL && may_be_login(text, len)) {
+        if (colon != nullptr && may_be_login(text, len)) {
             return strncmp(colon, "://", 3) == 0 ? colon + 3 : text;
         }
         text += max_size(len, 1);
@@ -82,7 +82,7 @@ static const char *end_of_login(const char *login)
     const char *at = strrchr(login, '@');
     const char *colon = login + strcspn(login, ": \"");
 
-    return at == NULL && *colon == ':' &&
+    return at == nullptr && *colon == ':' &&
                    strcspn(colon + 1, ": \"") >= LONG_PASSWORD
                ? colon + strcspn(colon, " \"")
                : at;
@@ -93,7 +93,7 @@ const char *secrets_hide_logins(struct errmsg *em)
     const char *login = find_login(em->text);
     const char *end = end_of_login(login);
 
-    if (end != NULL) {
+    if (end != nullptr) {
         (void)errmsg_text(em, 0, "%.*s***%s", (int)(login - em->text), em->text,
                           end);
     }

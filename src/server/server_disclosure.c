@@ -12,8 +12,8 @@ const struct access_client *disclosure_anybody(const struct server *s)
 {
     static const struct access_client anybody = {.peer = "?"};
 
-    return s->o->client_tls.ca != NULL || s->o->exposes_metrics ? NULL
-                                                                : &anybody;
+    return s->o->client_tls.ca != nullptr || s->o->exposes_metrics ? nullptr
+                                                                   : &anybody;
 }
 
 bool disclosure_allows(const struct server *s,
@@ -22,7 +22,7 @@ bool disclosure_allows(const struct server *s,
 {
     static const struct bytes all = {(const uint8_t *)"", 1};
 
-    if (client == NULL) {
+    if (client == nullptr) {
         return false;
     }
     return http_gate_is_open(&s->gate) ||

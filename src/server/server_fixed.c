@@ -18,7 +18,7 @@
 static const char *no_environment(void *, const char *name)
 {
     (void)name;
-    return NULL;
+    return nullptr;
 }
 
 int server_fixed_options(const char *host, const char *port, struct options *o,
@@ -32,7 +32,8 @@ int server_fixed_options(const char *host, const char *port, struct options *o,
     for (size_t i = 0; i < ARRAY_LEN(words); i++) {
         argv[i] = (char *)(uintptr_t)words[i];
     }
-    result = options_parse(ARRAY_LEN(words), argv, no_environment, NULL, o, em);
+    result =
+        options_parse(ARRAY_LEN(words), argv, no_environment, nullptr, o, em);
     o->listen_addr = (struct addr){.port = 0};
     return result == OPTIONS_RUN ? 0 : ERR_INVALID;
 }
@@ -49,8 +50,8 @@ void server_fixed_recover(const struct options *o,
     snap->always_one = true;
     snap->identity =
         (struct cluster_identity){.level = o->level, .origin = o->level};
-    (void)uv_random(NULL, NULL, snap->identity.id, sizeof(snap->identity.id), 0,
-                    NULL);
+    (void)uv_random(nullptr, nullptr, snap->identity.id,
+                    sizeof(snap->identity.id), 0, nullptr);
     id_list_push(&snap->conf_state.voters, o->id);
     snap->members = xcalloc(1, sizeof(*snap->members));
     snap->n_members = 1;
@@ -90,7 +91,7 @@ void server_fixed_begin(struct server *s)
 
     f->s = s;
     f->on_open(f, s->own_client_urls[0]);
-    if (f->read_more != NULL) {
+    if (f->read_more != nullptr) {
         /* Pass true, so that the process can exit without waiting for this
          * job. */
         struct raftnode_worker w = host_new_worker(&s->host, true);

@@ -49,14 +49,14 @@ static const char *find_dir_in_memory(const struct options *o)
 {
     const char *dirs[] = {o->wal_dir, o->snap_dir, o->archive};
 
-    for (size_t i = 0; i < ARRAY_LEN(dirs) && o->fixed == NULL; i++) {
-        bool is_local = dirs[i] != NULL && strstr(dirs[i], "://") == NULL;
+    for (size_t i = 0; i < ARRAY_LEN(dirs) && o->fixed == nullptr; i++) {
+        bool is_local = dirs[i] != nullptr && strstr(dirs[i], "://") == nullptr;
 
         if (is_local && vfs_takes_memory(vfs_posix(), dirs[i])) {
             return dirs[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Find our memory limit, minus the share for files on a tmpfs. Returns false if
@@ -65,7 +65,7 @@ static bool find_limit(const char *dir_in_memory, struct memory_limit *out)
 {
     bool is_found = memory_find_limit("", out);
 
-    if (dir_in_memory != NULL) {
+    if (dir_in_memory != nullptr) {
         memory_set_aside_files(out);
     }
     return is_found;
@@ -112,7 +112,7 @@ void server_memory_init(struct server *s)
     s->dir_in_memory = find_dir_in_memory(s->o);
     (void)find_limit(s->dir_in_memory, &s->memory_limit);
     make_budget(s);
-    if (s->dir_in_memory != NULL) {
+    if (s->dir_in_memory != nullptr) {
         log_info(s->lg,
                  "%s is on a tmpfs or ramfs, whose files count as memory of "
                  "the container: they get %s of it, and the node the other "
@@ -163,7 +163,7 @@ static void follow_limit(struct server *s)
     struct machine_config cfg = server_machine_config(s->o, &s->budget);
 
     machine_resize(s->host.node, &cfg);
-    if (s->host.transport != NULL) {
+    if (s->host.transport != nullptr) {
         transport_limit_queues(s->host.transport, (size_t)s->budget.queue);
     }
 }

@@ -52,7 +52,7 @@ void typo_compare(struct typo *t, const char *name)
     /* If there are too many mistakes, we take it for a different word. */
     distance = count_mistakes(t->typed, name, len);
     if (distance <= 1 + t->typed.len / 7 && distance < t->typed.len &&
-        (t->meant == NULL || distance < t->distance)) {
+        (t->meant == nullptr || distance < t->distance)) {
         t->meant = name;
         t->distance = distance;
     }

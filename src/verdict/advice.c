@@ -41,8 +41,8 @@ static void add_absent_nodes(const struct survey *s, struct names *names)
     struct seat_list list = member_lists_read(s->leader);
 
     for (size_t i = 0; i < list.n; i++) {
-        if (member_lists_holder(s, list.items[i].url) == NULL &&
-            survey_find_listed(s, list.items[i].url) == NULL) {
+        if (member_lists_holder(s, list.items[i].url) == nullptr &&
+            survey_find_listed(s, list.items[i].url) == nullptr) {
             add_name(names, list.items[i].name);
         }
     }
@@ -117,14 +117,14 @@ static void advise_first_start(const struct survey *s,
     }
     buf_printf(&a->text, "If member %s has never run, let it join%s.",
                m->listed.label,
-               s->port_flags == NULL
+               s->port_flags == nullptr
                    ? ", with the same flags for TLS and logins as the others"
                    : "");
     buf_printf(&a->command, "raftexample --id %" PRI_MEMBER " --cluster",
                m->listed.id);
     text_put_shell_word(&a->command, buf_cstr(&cluster));
     buf_printf(&a->command, " --join --port PORT --data-dir DIR%s",
-               s->port_flags != NULL ? s->port_flags : "");
+               s->port_flags != nullptr ? s->port_flags : "");
 }
 
 /* --- changes of the members --- */
@@ -191,7 +191,7 @@ static char *choose_url(const struct survey *s, const char *url)
             st = s->members[i].status;
         }
     }
-    return st == s->own && url != NULL
+    return st == s->own && url != nullptr
                ? xstrdup(url)
                : json_value_text(node_status_field(st, "client_url"));
 }
@@ -249,7 +249,7 @@ void verdict_advise(const struct survey *s, const char *url, struct verdict *v)
         buf_append_str(&verdict_add_advice(v)->text,
                        "No voter has data that can be trusted. Restore a "
                        "backup, or disarm the alarm if you have raised it.");
-    } else if (s->leader != NULL && s->spare + n_corrupt >= 0) {
+    } else if (s->leader != nullptr && s->spare + n_corrupt >= 0) {
         /* A corrupt voter serves no clients, but it still confirms changes of
          * the members. */
         advise_changes(s, url, v);

@@ -57,10 +57,10 @@ static int count_live_voters(const struct survey *s)
 
     for (size_t i = 0; i < s->n_members; i++) {
         const struct survey_member *m = &s->members[i];
-        bool answers_leader = s->leader != NULL && m->listed.is_connected &&
+        bool answers_leader = s->leader != nullptr && m->listed.is_connected &&
                               m->state != SURVEY_UNKNOWN;
 
-        n += m->is_voter && (m->status != NULL || answers_leader);
+        n += m->is_voter && (m->status != nullptr || answers_leader);
     }
     return n;
 }
@@ -136,11 +136,11 @@ static const struct survey_node *find_rejoining(const struct survey *s)
         const struct survey_node *node = &s->listed[i];
 
         if (node->wait.cause == SURVEY_FOR_SEAT &&
-            member_lists_holder(s, node->url) == NULL) {
+            member_lists_holder(s, node->url) == nullptr) {
             return node;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Judge a cluster that has a leader, and enough running voters. */
@@ -150,13 +150,13 @@ static void judge_working(const struct survey *s, const struct tally *t,
     const struct survey_node *rejoining = find_rejoining(s);
     uint64_t n_vacant = member_lists_count_vacant(s);
 
-    if (t->corrupt != NULL) {
+    if (t->corrupt != nullptr) {
         verdict_announce(v, VERDICT_BAD, "an alarm is on",
                          "Member %s has corrupt data",
                          t->corrupt->listed.label);
     } else if (t->n_ill > 0) {
         announce_ill(s, t, v);
-    } else if (rejoining != NULL && (n_vacant == 1 || s->is_changing)) {
+    } else if (rejoining != nullptr && (n_vacant == 1 || s->is_changing)) {
         verdict_announce(v, VERDICT_WARN, NOT_ALL_UP, "Member %s is " FETCHING,
                          rejoining->name);
     } else if (t->n_unknown > 0 || s->is_changing) {
@@ -166,10 +166,10 @@ static void judge_working(const struct survey *s, const struct tally *t,
             v, VERDICT_WARN, NOT_ALL_UP, "%" PRIu64 " listed %s yet", n_vacant,
             n_vacant == 1 ? "node is not a member" : "nodes are not members");
     } else if (s->n_members > 1) {
-        verdict_announce(v, VERDICT_GOOD, NULL, "All %zu members are up",
+        verdict_announce(v, VERDICT_GOOD, nullptr, "All %zu members are up",
                          s->n_members);
     } else {
-        verdict_announce(v, VERDICT_GOOD, NULL, "The only member is up");
+        verdict_announce(v, VERDICT_GOOD, nullptr, "The only member is up");
     }
     explain_safety(s, t, v);
 }
@@ -200,10 +200,10 @@ void verdict_judge_members(const struct survey *s, struct verdict *v)
 
     if (n_live + t.n_unknown_voters < majority) {
         verdict_announce(v, VERDICT_BAD,
-                         s->leader == NULL ? NO_LEADER : NOT_ALL_UP,
+                         s->leader == nullptr ? NO_LEADER : NOT_ALL_UP,
                          "No majority");
         explain_no_majority(s, &t, v);
-    } else if (s->leader != NULL) {
+    } else if (s->leader != nullptr) {
         judge_working(s, &t, v);
     } else if (t.n_unknown_voters > 0) {
         announce_unknown(v);
@@ -223,7 +223,7 @@ static const struct survey_node *find_serving(const struct survey *s)
             return &s->listed[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 void verdict_judge_waiting(const struct survey *s, struct verdict *v)
@@ -238,7 +238,7 @@ void verdict_judge_waiting(const struct survey *s, struct verdict *v)
     if (s->wait.cause == SURVEY_FOR_SEAT || s->wait.cause == SURVEY_FOR_VOTE) {
         verdict_announce(v, VERDICT_WARN, fault, "This node is " FETCHING);
         explain_progress(v, s->wait.progress);
-    } else if (serving != NULL || s->n_listed == 0) {
+    } else if (serving != nullptr || s->n_listed == 0) {
         verdict_announce(v, VERDICT_WARN, fault, "This node is waiting");
     } else if (s->n_listed == 1) {
         verdict_announce(v, VERDICT_WARN, fault,
@@ -247,7 +247,7 @@ void verdict_judge_waiting(const struct survey *s, struct verdict *v)
         verdict_announce(v, VERDICT_WARN, fault,
                          "All %zu nodes that answer are waiting", s->n_listed);
     }
-    if (serving != NULL) {
+    if (serving != nullptr) {
         verdict_explain(v, "To see the members, ask %s.", serving->name);
     }
 }

@@ -13,9 +13,10 @@ struct seat_list member_lists_read(const struct node_status *st)
     AUTO_BUF text = {};
     AUTO_BUF shown = {};
 
-    if (st != NULL && json_value_string(node_status_field(st, "list"), &text)) {
+    if (st != nullptr &&
+        json_value_string(node_status_field(st, "list"), &text)) {
         text_put_shown(&shown, buf_bytes(&text));
-        if (seat_list_parse(buf_cstr(&shown), &list, NULL) < 0) {
+        if (seat_list_parse(buf_cstr(&shown), &list, nullptr) < 0) {
             ASSERT(list.n == 0);
         }
     }
@@ -30,7 +31,7 @@ const struct survey_member *member_lists_holder(const struct survey *s,
             return &s->members[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Return whether `list` names a node that is not a full member. Such a node is
@@ -42,7 +43,7 @@ static bool has_outsider(const struct survey *s, const struct seat_list *list)
         const struct survey_member *m =
             member_lists_holder(s, list->items[i].url);
 
-        if (m == NULL || m->listed.is_guest) {
+        if (m == nullptr || m->listed.is_guest) {
             return true;
         }
     }
@@ -55,12 +56,13 @@ static bool has_outsider(const struct survey *s, const struct seat_list *list)
 static bool is_successor(const struct survey *s, const struct survey_member *m,
                          const struct seat_list *list)
 {
-    if (seat_list_find(list, m->listed.url) != NULL || !has_outsider(s, list)) {
+    if (seat_list_find(list, m->listed.url) != nullptr ||
+        !has_outsider(s, list)) {
         return false;
     }
     AUTO(seat_list_release) struct seat_list own = member_lists_read(m->status);
 
-    return seat_list_find(&own, m->listed.url) != NULL &&
+    return seat_list_find(&own, m->listed.url) != nullptr &&
            !has_outsider(s, &own);
 }
 
@@ -81,13 +83,13 @@ uint64_t member_lists_count_vacant(const struct survey *s)
 {
     AUTO(seat_list_release)
     struct seat_list list = member_lists_read(s->leader);
-    uint64_t n = s->leader == NULL ? 0 : s->leader->vacant;
+    uint64_t n = s->leader == nullptr ? 0 : s->leader->vacant;
 
     if (find_successor(s, &list) < s->n_members) {
         for (size_t i = 0; i < s->n_members && n > 0; i++) {
             const struct listed_member *m = &s->members[i].listed;
 
-            n -= !m->is_guest && seat_list_find(&list, m->url) == NULL;
+            n -= !m->is_guest && seat_list_find(&list, m->url) == nullptr;
         }
     }
     return n;

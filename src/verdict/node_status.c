@@ -131,7 +131,7 @@ bool node_status_warns(const struct node_status *st, enum warning_code code)
     struct bytes item;
     char text[64];
 
-    if (st == NULL) {
+    if (st == nullptr) {
         return false;
     }
     struct bytes all = node_status_field(st, "warning_details");
@@ -153,7 +153,7 @@ const struct listed_member *node_status_find(const struct node_status *st,
             return &st->members[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 void node_status_release(struct node_status *st)

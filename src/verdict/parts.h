@@ -22,7 +22,7 @@ void verdict_explain(struct verdict *v, const char *fmt, ...) PRINTF_LIKE(2, 3);
  * Otherwise we must not suggest anything that writes or changes the members. */
 static inline bool verdict_can_write(const struct survey *s)
 {
-    return s->leader != NULL && s->spare >= 0;
+    return s->leader != nullptr && s->spare >= 0;
 }
 
 /* Return whether the member is receiving data, or is about to. */

@@ -129,7 +129,7 @@ void verdict_judge_protection(const struct survey *s,
     struct protection_report r = {};
 
     for (size_t i = 0; i < s->n_members; i++) {
-        if (s->members[i].status != NULL) {
+        if (s->members[i].status != nullptr) {
             add_member(&r, s->members[i].status);
             p->is_overdue |=
                 node_status_warns(s->members[i].status, WARNING_BACKUP_OLD);

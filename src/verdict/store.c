@@ -27,13 +27,13 @@ static const struct survey_member *find_warning(const struct survey *s,
             return &s->members[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool is_full(const struct survey *s)
 {
     for (size_t i = 0; i < s->n_members; i++) {
-        if (s->members[i].status != NULL && s->members[i].status->is_full) {
+        if (s->members[i].status != nullptr && s->members[i].status->is_full) {
             return true;
         }
     }
@@ -48,19 +48,19 @@ static struct shortage find_shortage(const struct survey *s,
     uint64_t room = store->limit - min_u64(store->bytes, store->limit);
     struct shortage out = {VERDICT_BAD, FULL, .effect = {REFUSED}};
 
-    if (find_warning(s, WARNING_ALARM_NOSPACE) != NULL) {
+    if (find_warning(s, WARNING_ALARM_NOSPACE) != nullptr) {
         out.fault = "an alarm is on";
         (void)errmsg_text(&out.headline, 0, "The alarm NOSPACE is on");
-    } else if (disk != NULL || memory != NULL) {
-        const char *label = (disk != NULL ? disk : memory)->listed.label;
+    } else if (disk != nullptr || memory != nullptr) {
+        const char *label = (disk != nullptr ? disk : memory)->listed.label;
 
         (void)errmsg_text(&out.headline, 0, "The %s of member %s is full",
-                          disk != NULL ? "disk" : "memory", label);
+                          disk != nullptr ? "disk" : "memory", label);
         (void)errmsg_text(&out.effect, 0,
                           "Member %s refuses writes that add data.", label);
     } else if (is_full(s)) {
         (void)errmsg_text(&out.headline, 0, "The store is full");
-    } else if (find_warning(s, WARNING_LARGE_WRITE_REFUSED) != NULL) {
+    } else if (find_warning(s, WARNING_LARGE_WRITE_REFUSED) != nullptr) {
         out.severity = VERDICT_WARN;
         out.fault = "the store had no room for a write";
         (void)errmsg_text(&out.headline, 0,

@@ -74,11 +74,11 @@ static const struct node_status *status_of(const struct survey *s, uint64_t id)
         const struct node_status *st = &s->statuses[i];
 
         if (st->id == id &&
-            (s->own == NULL || strcmp(st->cluster, s->own->cluster) == 0)) {
+            (s->own == nullptr || strcmp(st->cluster, s->own->cluster) == 0)) {
             return st;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Return the current leader's id, or 0. A deposed leader that is cut off still
@@ -91,7 +91,7 @@ static uint64_t latest_leader(const struct survey *s)
     for (size_t i = 0; i < s->n_statuses; i++) {
         const struct node_status *st = status_of(s, s->statuses[i].id);
 
-        if (st != NULL && st->leader != 0 &&
+        if (st != nullptr && st->leader != 0 &&
             (st->term > latest->term || latest->leader == 0)) {
             latest = st;
         }
@@ -103,11 +103,11 @@ static uint64_t latest_leader(const struct survey *s)
  * That status can be a second older than the asked member's. */
 static bool has_changed_since_leader(const struct survey *s)
 {
-    if (s->leader == NULL || s->own->commit <= s->leader->commit) {
+    if (s->leader == nullptr || s->own->commit <= s->leader->commit) {
         return false;
     }
     for (size_t i = 0; i < s->own->n_members; i++) {
-        if (node_status_find(s->leader, s->own->members[i].id) == NULL) {
+        if (node_status_find(s->leader, s->own->members[i].id) == nullptr) {
             return true;
         }
     }
@@ -195,7 +195,7 @@ static struct survey_node *find_listed(const struct survey *s, const char *url)
             return &s->listed[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const struct survey_node *survey_find_listed(const struct survey *s,
@@ -214,7 +214,7 @@ static void read_arriving(struct bytes items, struct survey *s)
     while (s->n_listed < MEMBERS_MAX && json_field_take_item(&items, &item)) {
         AUTO_FREE char *url = json_field_text(item, "url");
 
-        if (find_listed(s, url) == NULL) {
+        if (find_listed(s, url) == nullptr) {
             read_node(item, s);
         }
         struct survey_wait *wait = &find_listed(s, url)->wait;
@@ -230,7 +230,7 @@ void survey_add_listed(struct survey *s, const struct survey *other)
     for (size_t i = 0; i < other->n_listed; i++) {
         const struct survey_node *node = &other->listed[i];
 
-        if (survey_find_listed(s, node->url) == NULL) {
+        if (survey_find_listed(s, node->url) == nullptr) {
             survey_add_node(s, node->name, node->url, copy_wait(node->wait));
         }
     }
@@ -251,12 +251,12 @@ static struct survey_wait wait_of(const struct survey *s,
     const struct survey_node *node = survey_find_listed(s, m->listed.url);
     struct survey_wait answered = answer_of(s, m->listed.id).wait;
 
-    if (m->status != NULL) {
+    if (m->status != nullptr) {
         return survey_read_wait(&m->status->fields, "waits_for");
     }
     /* The asked member may not have polled a node that has just started, or was
      * just added. It may still have heard from it as a node of --members. */
-    if (node != NULL && (is_new(m) || node->wait.cause == SURVEY_FOR_SEAT) &&
+    if (node != nullptr && (is_new(m) || node->wait.cause == SURVEY_FOR_SEAT) &&
         answered.reason[0] == '\0') {
         return copy_wait(node->wait);
     }
@@ -271,7 +271,7 @@ static bool is_joining(const struct survey *s, const struct survey_member *m)
     const struct listed_member *here = node_status_find(s->own, m->listed.id);
     enum survey_cause cause = m->wait.cause;
 
-    if (s->leader == NULL || m->status != NULL) {
+    if (s->leader == nullptr || m->status != nullptr) {
         return false;
     }
     if (cause == SURVEY_FOR_SEAT || cause == SURVEY_FOR_VOTE) {
@@ -284,7 +284,7 @@ static bool is_joining(const struct survey *s, const struct survey_member *m)
      * it. */
     return m->listed.is_connected ||
            (s->own->has_seat && (cause != SURVEY_FOR_OTHER ||
-                                 (here != NULL && here->is_connected)));
+                                 (here != nullptr && here->is_connected)));
 }
 
 /* Return the state of a member for which we have no current status. */
@@ -309,7 +309,7 @@ static bool misses_voter(const struct node_status *st, uint64_t id)
 {
     const struct listed_member *m = node_status_find(st, id);
 
-    return m != NULL && m->is_cut_off && strcmp(m->role, "voter") == 0;
+    return m != nullptr && m->is_cut_off && strcmp(m->role, "voter") == 0;
 }
 
 /* Two followers that have no link with each other both answer the leader. But
@@ -335,7 +335,7 @@ static enum survey_state state_of_answering(const struct survey *s,
 {
     const struct listed_member *here = node_status_find(s->own, m->listed.id);
 
-    if (m->listed.is_cut_off || here == NULL || here->is_cut_off ||
+    if (m->listed.is_cut_off || here == nullptr || here->is_cut_off ||
         is_apart_from_follower(s, m)) {
         return SURVEY_UNREACHABLE;
     }
@@ -361,13 +361,13 @@ static void add_member(struct survey *s, const struct listed_member *listed,
                                    : listed->role;
     m->is_corrupt = node_status_warns(m->status, WARNING_ALARM_CORRUPT);
     m->wait = wait_of(s, m);
-    m->state = is_joining(s, m)    ? SURVEY_CATCHING_UP
-               : m->status == NULL ? state_of_silent(s, m)
-                                   : state_of_answering(s, m);
+    m->state = is_joining(s, m)       ? SURVEY_CATCHING_UP
+               : m->status == nullptr ? state_of_silent(s, m)
+                                      : state_of_answering(s, m);
     s->n_voters += m->is_voter;
     s->spare += m->is_voter && m->state == SURVEY_UP;
     s->is_complete &=
-        m->status != NULL || (listed->is_cut_off && !s->is_asking);
+        m->status != nullptr || (listed->is_cut_off && !s->is_asking);
 }
 
 /* Fill in s->members. We take the details of each from the leader if we can,
@@ -375,15 +375,15 @@ static void add_member(struct survey *s, const struct listed_member *listed,
 static void add_members(struct survey *s, uint64_t leader)
 {
     const struct node_status *newest =
-        s->leader == NULL || s->is_changing ? s->own : s->leader;
+        s->leader == nullptr || s->is_changing ? s->own : s->leader;
 
     s->members = xcalloc(newest->n_members, sizeof(*s->members));
     for (size_t i = 0; i < newest->n_members; i++) {
         const struct listed_member *listed = &newest->members[i];
         const struct listed_member *better =
-            s->is_changing ? node_status_find(s->leader, listed->id) : NULL;
+            s->is_changing ? node_status_find(s->leader, listed->id) : nullptr;
 
-        add_member(s, better != NULL ? better : listed, leader);
+        add_member(s, better != nullptr ? better : listed, leader);
     }
     s->spare -= s->n_voters / 2 + 1;
 }
@@ -403,18 +403,18 @@ static bool has_unknown_voter(const struct survey *s)
 static enum survey_restart restart_of(const struct survey *s,
                                       const struct survey_member *m)
 {
-    bool is_allowed = s->leader != NULL && m->listed.is_safe &&
+    bool is_allowed = s->leader != nullptr && m->listed.is_safe &&
                       !s->is_changing && m->state != SURVEY_UNKNOWN;
 
     /* A restart does not mend corrupt data, so nothing should suggest one. */
-    if (m->is_corrupt || (m->status != NULL && m->listed.is_unsafe)) {
+    if (m->is_corrupt || (m->status != nullptr && m->listed.is_unsafe)) {
         return SURVEY_RESTART_UNSAFE;
     }
     if (is_allowed && s->spare >= (m->is_voter && m->state == SURVEY_UP)) {
         return SURVEY_RESTART_SAFE;
     }
     /* The leader counts on a voter that we know is not up. */
-    if (is_allowed && m->status != NULL && !has_unknown_voter(s)) {
+    if (is_allowed && m->status != nullptr && !has_unknown_voter(s)) {
         return SURVEY_RESTART_UNSAFE;
     }
     return SURVEY_RESTART_UNKNOWN;
@@ -426,14 +426,14 @@ bool survey_evaluate(struct survey *s, uint64_t own_id)
 {
     s->is_complete = !s->is_asking_listed;
     s->own = status_of(s, own_id);
-    if (s->own == NULL) {
+    if (s->own == nullptr) {
         return false;
     }
     uint64_t leader = latest_leader(s);
     const struct node_status *named = status_of(s, leader);
 
-    s->leader = named != NULL && named->leader == leader ? named : NULL;
-    if (s->leader != NULL) {
+    s->leader = named != nullptr && named->leader == leader ? named : nullptr;
+    if (s->leader != nullptr) {
         read_arriving(node_status_field(s->leader, "arriving"), s);
     }
     s->is_changing = has_changed_since_leader(s);
@@ -452,7 +452,7 @@ const struct survey_member *survey_find(const struct survey *s, uint64_t id)
             return &s->members[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 void survey_release(struct survey *s)
@@ -499,7 +499,7 @@ static void read_answer(struct bytes first, const struct json_index *page,
     bool is_stale =
         id != json_value_u64(json_index_find(page, "id")) &&
         (age_ms >= SURVEY_OVERDUE_MS ||
-         memmem(first.data, first.len, item.data, item.len) != NULL);
+         memmem(first.data, first.len, item.data, item.len) != nullptr);
 
     (void)json_value_string(json_index_find(&fields, "status"), &status);
     survey_add_answer(s, id, buf_bytes(&status), is_stale,
@@ -522,7 +522,7 @@ bool survey_read(struct bytes first, struct bytes page, struct survey *s)
         .is_asking_listed =
             text_is(json_index_find(&fields, "asking_listed"), "true"),
         .wait = survey_read_wait(&fields, "message"),
-        .port_flags = flags.len > 0 ? json_value_text(flags) : NULL,
+        .port_flags = flags.len > 0 ? json_value_text(flags) : nullptr,
     };
     while (s->n_answers < MEMBERS_MAX &&
            json_field_take_item(&members, &item)) {

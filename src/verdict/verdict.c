@@ -41,7 +41,7 @@ void verdict_announce(struct verdict *v, enum verdict_severity severity,
 {
     va_list ap;
 
-    ASSERT((severity == VERDICT_GOOD) == (fault == NULL));
+    ASSERT((severity == VERDICT_GOOD) == (fault == nullptr));
     v->severity = severity;
     v->fault = fault;
     buf_reset(&v->headline);
@@ -98,7 +98,7 @@ static void describe_member(const struct survey *s,
                                        ? ", safe to restart"
                                        : ", do not restart");
     }
-    out->has_lag = s->leader != NULL && m->status != NULL;
+    out->has_lag = s->leader != nullptr && m->status != nullptr;
     if (out->has_lag) {
         out->lag =
             s->leader->commit - min_u64(s->leader->commit, m->listed.match);
@@ -116,7 +116,7 @@ void verdict_judge(const struct survey *s, const char *url, struct verdict *v)
     for (size_t i = 0; i < s->n_members; i++) {
         describe_member(s, &s->members[i], &v->members[i]);
     }
-    if (s->own == NULL) {
+    if (s->own == nullptr) {
         verdict_judge_waiting(s, v);
     } else {
         verdict_judge_members(s, v);

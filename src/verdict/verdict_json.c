@@ -49,7 +49,7 @@ static void put_own_words(struct buf *b, const struct node_status *st)
 static void put_name(struct buf *b, const struct survey_member *m,
                      enum verdict_reader reader)
 {
-    if (reader == VERDICT_FOR_SCRIPT && m->status != NULL) {
+    if (reader == VERDICT_FOR_SCRIPT && m->status != nullptr) {
         put_string(b, "name", text_bytes(m->status->name));
     } else if (reader != VERDICT_FOR_SCRIPT || m->listed.is_named) {
         put_string(b, "name", text_bytes(m->listed.label));
@@ -88,7 +88,8 @@ void verdict_put_members(struct buf *b, const struct survey *s,
         } else {
             buf_append_str(b, ",\"lag\":null");
         }
-        if (m->status != NULL && (is_self || reader != VERDICT_FOR_STRANGER)) {
+        if (m->status != nullptr &&
+            (is_self || reader != VERDICT_FOR_STRANGER)) {
             put_own_words(b, m->status);
         }
         buf_append_byte(b, '}');
@@ -155,7 +156,7 @@ void verdict_put_json(struct buf *b, const struct survey *s,
 {
     AUTO(verdict_release) struct verdict v = {};
 
-    verdict_judge(s, NULL, &v);
+    verdict_judge(s, nullptr, &v);
     begin_object(b, v.severity);
     put_string(b, "headline", buf_bytes(&v.headline));
     put_string(b, "detail", buf_bytes(&v.detail));
@@ -163,7 +164,7 @@ void verdict_put_json(struct buf *b, const struct survey *s,
     verdict_put_members(b, s, &v, reader);
     verdict_put_advice(b, &v);
     put_warnings(b, &v, reader);
-    if (s->own != NULL) {
+    if (s->own != nullptr) {
         put_store(b, &v.store);
         put_protection(b, &v.protection);
     } else {

@@ -14,8 +14,9 @@
 /* Return the array of a member's warnings, which is empty without a status. */
 static struct bytes warnings_of(const struct survey_member *m)
 {
-    return m->status == NULL ? text_bytes("")
-                             : node_status_field(m->status, "warning_details");
+    return m->status == nullptr
+               ? text_bytes("")
+               : node_status_field(m->status, "warning_details");
 }
 
 static bool has_item(struct bytes array, struct bytes wanted)
@@ -133,10 +134,10 @@ static void warn_of_members(const struct survey *s, struct verdict *v)
         struct bytes rest = reported[i];
         struct bytes item;
 
-        if (st != NULL && !st->is_healthy) {
+        if (st != nullptr && !st->is_healthy) {
             warn_of(s, m, "is not healthy: ", st->reason, v);
         }
-        if (st != NULL && s->leader != NULL &&
+        if (st != nullptr && s->leader != nullptr &&
             strcmp(st->version, s->leader->version) != 0) {
             warn_of(s, m, "runs another version than the leader", "", v);
         }
@@ -189,8 +190,8 @@ static void warn_of_listed(const struct survey *s, struct verdict *v)
     for (size_t i = 0; i < s->n_listed; i++) {
         const struct survey_node *node = &s->listed[i];
         const struct survey_member *m = member_lists_holder(s, node->url);
-        bool has_spoken =
-            m != NULL && (m->wait.reason[0] != '\0' || verdict_is_fetching(m));
+        bool has_spoken = m != nullptr &&
+                          (m->wait.reason[0] != '\0' || verdict_is_fetching(m));
 
         if (node->wait.reason[0] != '\0' && !has_spoken) {
             buf_printf(&verdict_add_warning(v)->text, "node %s says: %s",
@@ -201,7 +202,7 @@ static void warn_of_listed(const struct survey *s, struct verdict *v)
 
 void verdict_warn(const struct survey *s, struct verdict *v)
 {
-    if (s->own != NULL) {
+    if (s->own != nullptr) {
         warn_of_two_voters(s, v);
         warn_of_members(s, v);
         warn_of_lists(s, v);

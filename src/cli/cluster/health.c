@@ -34,7 +34,7 @@ static size_t read_proc(unsigned long pid, const char *name, char *text)
 
     (void)snprintf(path, sizeof(path), "/proc/%lu/%s", pid, name);
     f = fopen(path, "rb");
-    if (f != NULL) {
+    if (f != nullptr) {
         len = fread(text, 1, TEXT_MAX, f);
         (void)fclose(f);
     }
@@ -94,8 +94,8 @@ static void take_environment(unsigned long pid, char *text)
         char *next = at + strlen(at) + 1;
         char *value = strchr(at, '=');
 
-        if (value != NULL && (strncmp(at, "RAFTEXAMPLE_", 12) == 0 ||
-                              strncmp(at, "ETCD_", 5) == 0)) {
+        if (value != nullptr && (strncmp(at, "RAFTEXAMPLE_", 12) == 0 ||
+                                 strncmp(at, "ETCD_", 5) == 0)) {
             *value = '\0';
             (void)setenv(at, value + 1, 1);
         }
@@ -126,9 +126,9 @@ static int check_own(int argc, char *const *argv, bool alive, struct errmsg *em)
 {
     AUTO(options_release) struct options o = {};
 
-    return options_parse(argc, argv, options_environment, NULL, &o, em) ==
+    return options_parse(argc, argv, options_environment, nullptr, &o, em) ==
                        OPTIONS_RUN &&
-                   (o.given.members == NULL || modules_check(&o, em) == 0)
+                   (o.given.members == nullptr || modules_check(&o, em) == 0)
                ? health_print_own(&o, alive, em)
                : ERR_USAGE;
 }
@@ -137,7 +137,7 @@ static bool is_name(const char *path, const char *name)
 {
     const char *slash = strrchr(path, '/');
 
-    return strcmp(slash == NULL ? path : slash + 1, name) == 0;
+    return strcmp(slash == nullptr ? path : slash + 1, name) == 0;
 }
 
 /* Skip past the program name in the command line `text`, and return the
@@ -175,7 +175,7 @@ static int check_first_process(bool alive, struct errmsg *em)
     for (; at < end && n < ARGS_MAX; at += strlen(at) + 1) {
         args[n++] = at;
     }
-    args[n] = NULL;
+    args[n] = nullptr;
     return is_etcd ? modules_run(n, args) : check_own(n, args, alive, em);
 }
 

@@ -90,7 +90,7 @@ int init_run(const struct command_line *c, struct errmsg *em)
     };
     struct progress p = {.to = c->to};
 
-    p.to.login = NULL; /* an empty node has no users */
+    p.to.login = nullptr; /* an empty node has no users */
     while (health_check(&p.to, false, em) < 0) {
         int rc = p.has_data ? 0 : permit(&p, em);
 

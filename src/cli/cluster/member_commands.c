@@ -91,10 +91,10 @@ static void put_member(struct buf *b, bool is_json, bool has_seats,
 
         if (is_json) {
             buf_printf(b, "%c\"%s\":", at == 0 ? '{' : ',', names[i]);
-            (void)(cells[i] == NULL ? buf_append_str(b, "null")
-                                    : json_put_text(b, cells[i]));
+            (void)(cells[i] == nullptr ? buf_append_str(b, "null")
+                                       : json_put_text(b, cells[i]));
         } else {
-            text_put_shown(b, text_bytes(cells[i] == NULL ? "?" : cells[i]));
+            text_put_shown(b, text_bytes(cells[i] == nullptr ? "?" : cells[i]));
             buf_printf(b, "%*s",
                        at == n - 1    ? 0
                        : b->len < end ? (int)(end - b->len)
@@ -111,7 +111,7 @@ static int print_list(const struct command_line *c,
 {
     AUTO(survey_release) struct survey s = {};
     AUTO_BUF b = {};
-    int rc = survey_take(&c->to, SURVEY_MS, &s, NULL);
+    int rc = survey_take(&c->to, SURVEY_MS, &s, nullptr);
     bool has_seats = rc == 0 && s.own->has_seat;
 
     if (!c->json) {
@@ -124,23 +124,24 @@ static int print_list(const struct command_line *c,
     for (size_t i = 0; i < list->n_members; i++) {
         const Etcd__Member *m = list->members[i];
         const struct survey_member *seen =
-            rc == 0 ? survey_find(&s, m->id) : NULL;
-        const char *role = seen != NULL      ? seen->role
+            rc == 0 ? survey_find(&s, m->id) : nullptr;
+        const char *role = seen != nullptr   ? seen->role
                            : m->id == leader ? "leader"
                            : m->islearner    ? "learner"
                                              : "voter";
         char id[24];
 
         (void)snprintf(id, sizeof(id), "%" PRI_MEMBER, m->id);
-        put_member(&b, c->json, has_seats,
-                   (const char *[]){
-                       id,
-                       c->json ? role : survey_role_word(role),
-                       m->n_peerurls > 0 ? m->peerurls[0] : NULL,
-                       m->n_clienturls > 0 ? m->clienturls[0] : NULL,
-                       seen != NULL ? survey_state_name(seen->state) : NULL,
-                       m->name[0] != '\0' ? m->name : NULL,
-                   });
+        put_member(
+            &b, c->json, has_seats,
+            (const char *[]){
+                id,
+                c->json ? role : survey_role_word(role),
+                m->n_peerurls > 0 ? m->peerurls[0] : nullptr,
+                m->n_clienturls > 0 ? m->clienturls[0] : nullptr,
+                seen != nullptr ? survey_state_name(seen->state) : nullptr,
+                m->name[0] != '\0' ? m->name : nullptr,
+            });
     }
     return key_text_print(&b, em);
 }
@@ -172,19 +173,20 @@ static void print_protection(const struct endpoint *to, const char *peer_url)
 {
     struct addr peer;
 
-    if (to->tls.secret != NULL) {
+    if (to->tls.secret != nullptr) {
         (void)printf(" --secret FILE");
         return;
     }
     if (strncmp(peer_url, "https:", 6) == 0) {
         (void)printf(" --peer-cert FILE --peer-key FILE --peer-ca FILE");
-    } else if (addr_parse_typed_url(text_bytes(peer_url), &peer, NULL) == 0 &&
+    } else if (addr_parse_typed_url(text_bytes(peer_url), &peer, nullptr) ==
+                   0 &&
                !addr_is_loopback(&peer)) {
         (void)printf(" --insecure");
     }
     if (strncmp(to->url, "https:", 6) == 0) {
         (void)printf(" --cert FILE --key FILE%s",
-                     to->tls.cert != NULL ? " --client-ca FILE" : "");
+                     to->tls.cert != nullptr ? " --client-ca FILE" : "");
     }
 }
 
@@ -220,7 +222,7 @@ static void warn_of_two(const struct command_line *c,
     for (size_t i = 0; i < list->n_members; i++) {
         n += !list->members[i]->islearner && list->members[i]->id != id;
     }
-    if (n == 1 && !c->copy && c->words[3] == NULL) {
+    if (n == 1 && !c->copy && c->words[3] == nullptr) {
         (void)fprintf(stderr,
                       "warning: with two voters, all writes stop if one of "
                       "them fails: add a third member. If there are only two "
@@ -243,7 +245,7 @@ int member_add_and_print(const struct command_line *c, uint64_t id,
     const Etcd__Member *known = cluster_find(list, id);
 
     rc = cluster_add(&c->to, list, id, peer_url, is_copy, em);
-    if (rc == 0 && known != NULL && known->n_clienturls > 0) {
+    if (rc == 0 && known != nullptr && known->n_clienturls > 0) {
         (void)printf("member %" PRIu64
                      " has already run%s, and must keep its directory. If that "
                      "is lost, run raftexample member replace\n",
@@ -287,15 +289,15 @@ static int check_vote(const struct command_line *c, struct errmsg *em)
 
     if (rc < 0) {
         rc = errmsg_prefix(em, rc, "cannot tell whether member %s votes", name);
-    } else if (m != NULL && strcmp(m->role, "learner") == 0) {
+    } else if (m != nullptr && strcmp(m->role, "learner") == 0) {
         rc = errmsg_text(em, ERR_PENDING,
                          "member %s has to catch up: start it if it is not "
                          "running",
                          name);
-    } else if (m == NULL || !m->is_voter || m->listed.is_copy) {
+    } else if (m == nullptr || !m->is_voter || m->listed.is_copy) {
         rc = errmsg_text(
             em, ERR_CHANGED, "member %s was %s in the meantime", name,
-            m != NULL && m->listed.is_copy ? "demoted" : "removed");
+            m != nullptr && m->listed.is_copy ? "demoted" : "removed");
     }
     return rc;
 }

@@ -98,20 +98,20 @@ static int find_members(struct replacement *r, struct errmsg *em)
         r->successor = survey_find(&r->s, r->new_id);
         return 0;
     }
-    if (r->s.leader == NULL) {
+    if (r->s.leader == nullptr) {
         return errmsg_text(
             em, ERR_NO_LEADER,
             "no leader answers: a replacement needs a majority of the voters");
     }
     r->successor = member_lists_holder(&r->s, r->url);
-    r->old = NULL;
+    r->old = nullptr;
     for (size_t i = 0; i < r->s.n_members; i++) {
         const struct survey_member *m = &r->s.members[i];
 
         if (m == r->successor || m->listed.is_guest || !is_called(m, r->name)) {
             continue;
         }
-        if (r->old != NULL) {
+        if (r->old != nullptr) {
             return errmsg_text(em, ERR_USAGE,
                                "several members have the name \"%s\": give the "
                                "id from raftexample member list %s",
@@ -142,7 +142,7 @@ static bool was_started_as_successor(const struct replacement *r)
     AUTO(seat_list_release)
     struct seat_list list = member_lists_read(r->successor->status);
 
-    return list.n > 0 && seat_list_find(&list, r->old->listed.url) == NULL;
+    return list.n > 0 && seat_list_find(&list, r->old->listed.url) == nullptr;
 }
 
 /* --- checks before the first change --- */
@@ -154,7 +154,7 @@ static int take_url(struct replacement *r, struct errmsg *em)
     const char *word = r->c->words[r->new_id != 0 ? 3 : 2];
     struct seat_list list = {};
 
-    if (r->new_id == 0 && seat_list_parse(word, &list, NULL) < 0) {
+    if (r->new_id == 0 && seat_list_parse(word, &list, nullptr) < 0) {
         return errmsg_text(em, ERR_USAGE,
                            "PEER-URL is missing: \"%s\" is not a URL that "
                            "other members can dial, such as http://db4:12379",
@@ -170,7 +170,7 @@ static int take_url(struct replacement *r, struct errmsg *em)
 /* Refuse mistyped ids. */
 static int check_ids(const struct replacement *r, struct errmsg *em)
 {
-    if (r->old != NULL || r->successor != NULL) {
+    if (r->old != nullptr || r->successor != nullptr) {
         return 0;
     }
     return errmsg_text(
@@ -187,7 +187,7 @@ static int check_ids(const struct replacement *r, struct errmsg *em)
  * voter's --members. */
 static int check_name(const struct replacement *r, struct errmsg *em)
 {
-    bool is_member = r->successor != NULL && !r->successor->listed.is_guest;
+    bool is_member = r->successor != nullptr && !r->successor->listed.is_guest;
     bool is_listed = false;
 
     if (!r->s.leader->has_seat) {
@@ -201,7 +201,7 @@ static int check_name(const struct replacement *r, struct errmsg *em)
         is_listed |=
             r->s.members[i].is_voter && lists_name(&r->s.members[i], r->name);
     }
-    if (r->old == NULL && !is_listed && !is_member) {
+    if (r->old == nullptr && !is_listed && !is_member) {
         return errmsg_text(
             em, ERR_USAGE,
             "no voter or copy has the name \"%s\": see raftexample member list "
@@ -209,7 +209,7 @@ static int check_name(const struct replacement *r, struct errmsg *em)
             "raftexample member promote",
             r->name, r->c->to.url);
     }
-    if (r->old != NULL && is_member && !was_started_as_successor(r)) {
+    if (r->old != nullptr && is_member && !was_started_as_successor(r)) {
         return errmsg_text(
             em, ERR_INVALID,
             "%s is the URL of member %s: give the URL of a new machine. To do "
@@ -226,13 +226,14 @@ static bool has_default_name(const struct listed_member *m)
 {
     struct addr a;
 
-    if (!m->is_named || addr_parse_url(text_bytes(m->url), &a, NULL) < 0) {
+    if (!m->is_named || addr_parse_url(text_bytes(m->url), &a, nullptr) < 0) {
         return true;
     }
     const char *host_and_port = strrchr(m->url, '/');
 
     return strcmp(m->label, a.host) == 0 ||
-           (host_and_port != NULL && strcmp(m->label, host_and_port + 1) == 0);
+           (host_and_port != nullptr &&
+            strcmp(m->label, host_and_port + 1) == 0);
 }
 
 /* Print the --members list for the new machine. If the old member had a custom
@@ -252,7 +253,7 @@ static void print_start(const struct replacement *r)
         }
         (void)printf("%s,", m->listed.url);
     }
-    if (r->old != NULL && !has_default_name(&r->old->listed)) {
+    if (r->old != nullptr && !has_default_name(&r->old->listed)) {
         (void)printf("%s=", r->old->listed.label);
     }
     (void)puts(r->url);
@@ -357,7 +358,7 @@ static void announce(const struct replacement *r)
 
 static int step_with_names(const struct replacement *r, struct errmsg *em)
 {
-    if (r->successor == NULL) {
+    if (r->successor == nullptr) {
         announce(r);
         return errmsg_text(em, ERR_PENDING,
                            "there is no node at %s yet. If it runs, its log "
@@ -369,7 +370,7 @@ static int step_with_names(const struct replacement *r, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    if (r->old == NULL) {
+    if (r->old == nullptr) {
         return r->successor->listed.is_guest ? set_vote(r, true, em) : 0;
     }
     /* The new member should be a permanent non-voter exactly if the old one
@@ -396,7 +397,7 @@ static int step_with_names(const struct replacement *r, struct errmsg *em)
  * rejects the URL, because the old member still has it. */
 static int free_url(const struct replacement *r, struct errmsg *em)
 {
-    if (r->old->status != NULL) {
+    if (r->old->status != nullptr) {
         return errmsg_text(em, ERR_INVALID,
                            "member %s runs at %s: stop it, and repeat "
                            "this command; or give the new member another URL",
@@ -413,7 +414,8 @@ static int free_url(const struct replacement *r, struct errmsg *em)
 /* Add the new member. That succeeds if it has been added before. */
 static int add_successor(struct replacement *r, struct errmsg *em)
 {
-    bool needs_url = r->old != NULL && strcmp(r->old->listed.url, r->url) == 0;
+    bool needs_url =
+        r->old != nullptr && strcmp(r->old->listed.url, r->url) == 0;
     int rc = needs_url ? free_url(r, em) : 0;
 
     if (rc == 0) {
@@ -430,7 +432,7 @@ static bool has_vote(const struct survey_member *m)
 {
     const struct listed_member *own = node_status_find(m->status, m->listed.id);
 
-    return m->is_voter && own != NULL && strcmp(own->role, "voter") == 0;
+    return m->is_voter && own != nullptr && strcmp(own->role, "voter") == 0;
 }
 
 static int step_with_ids(struct replacement *r, struct errmsg *em)
@@ -438,7 +440,7 @@ static int step_with_ids(struct replacement *r, struct errmsg *em)
     if (!r->is_added) {
         return add_successor(r, em);
     }
-    if (r->successor == NULL) {
+    if (r->successor == nullptr) {
         return ++r->n_misses < MISSES_MAX
                    ? await_change(0, em)
                    : errmsg_text(em, ERR_CHANGED,
@@ -454,7 +456,7 @@ static int step_with_ids(struct replacement *r, struct errmsg *em)
     if (rc == 0 && !r->is_copy && !has_vote(r->successor)) {
         rc = errmsg_text(em, ERR_PENDING, "the new member does not vote yet");
     }
-    return rc < 0 || r->old == NULL
+    return rc < 0 || r->old == nullptr
                ? rc
                : remove_old(r, ". " MEMBER_REMOVED_ADVICE, em);
 }
@@ -464,7 +466,7 @@ static int step_with_ids(struct replacement *r, struct errmsg *em)
 /* With --members, we never remove a member that runs. */
 static int check_old_is_down(const struct replacement *r, struct errmsg *em)
 {
-    if (r->new_id != 0 || r->old == NULL || r->old->status == NULL) {
+    if (r->new_id != 0 || r->old == nullptr || r->old->status == nullptr) {
         return 0;
     }
     return errmsg_text(
@@ -480,14 +482,15 @@ static void begin(struct replacement *r)
 {
     /* If an earlier, interrupted run has already removed the old member, the
      * new one keeps its current role. */
-    const struct survey_member *model = r->old != NULL ? r->old : r->successor;
+    const struct survey_member *model =
+        r->old != nullptr ? r->old : r->successor;
 
     r->has_begun = true;
-    r->is_copy = model != NULL && model->listed.is_copy;
-    r->index = (r->s.leader != NULL ? r->s.leader : r->s.own)->commit;
-    if (r->new_id == 0 && r->successor == NULL) {
+    r->is_copy = model != nullptr && model->listed.is_copy;
+    r->index = (r->s.leader != nullptr ? r->s.leader : r->s.own)->commit;
+    if (r->new_id == 0 && r->successor == nullptr) {
         print_start(r);
-    } else if (r->old == NULL) {
+    } else if (r->old == nullptr) {
         (void)printf("there is no old member %s to remove\n", r->name);
     }
 }
@@ -495,7 +498,7 @@ static void begin(struct replacement *r)
 /* Returns ERR_PENDING if there is more to do. */
 static int take_step(struct replacement *r, struct errmsg *em)
 {
-    int rc = r->members != NULL ? 0 : take_url(r, em);
+    int rc = r->members != nullptr ? 0 : take_url(r, em);
 
     rc = rc < 0 ? rc : find_members(r, em);
     if (rc == 0 && !r->has_begun) {
@@ -516,7 +519,7 @@ static int take_step(struct replacement *r, struct errmsg *em)
  * cause. */
 static bool may_pass(const struct replacement *r, int rc)
 {
-    bool has_responded = r->members != NULL;
+    bool has_responded = r->members != nullptr;
 
     return rc == ERR_NO_LEADER ||
            (has_responded &&

@@ -23,7 +23,7 @@ static void print_signers(const struct endpoint *to)
 {
     const struct secret *s = tls_secret(*to->loaded);
 
-    if (s != NULL && secret_ca_name(s, 1) != NULL) {
+    if (s != nullptr && secret_ca_name(s, 1) != nullptr) {
         (void)printf("the first secret in %s signs as \"%s\", and the second "
                      "as \"%s\"\n",
                      to->tls.secret, secret_ca_name(s, 0),

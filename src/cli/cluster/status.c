@@ -50,12 +50,12 @@ static void release_report(struct report *r)
 static bool tells_more(const struct report *r, const struct survey *s, int rc)
 {
     if (rc == 0) {
-        return r->s.own == NULL || s->leader != NULL;
+        return r->s.own == nullptr || s->leader != nullptr;
     }
     bool is_waiting =
         s->n_listed > 0 || (rc == ERR_NO_LEADER && s->wait.reason[0] != '\0');
 
-    return !r->has_survey && s->own == NULL && is_waiting;
+    return !r->has_survey && s->own == nullptr && is_waiting;
 }
 
 /* Ask each URL in turn for a survey, and stop at the first that reaches a
@@ -68,7 +68,7 @@ static int survey_any(const struct command_line *c, bool skips_silent,
     int rc = 0;
 
     release_report(r);
-    for (size_t i = 0; i < c->n_urls && r->s.leader == NULL; i++) {
+    for (size_t i = 0; i < c->n_urls && r->s.leader == nullptr; i++) {
         struct survey s;
 
         to.url = c->urls[i];
@@ -96,14 +96,14 @@ static int make_report(const struct command_line *c, struct report *r,
     bool has_choice = c->n_urls > 1;
     int rc = survey_any(c, has_choice, r, em);
 
-    if (r->s.own == NULL && has_choice) {
+    if (r->s.own == nullptr && has_choice) {
         rc = survey_any(c, false, r, em); /* retry the slow ones too */
     }
     if (!r->has_survey) {
         return rc;
     }
     verdict_judge(&r->s, r->asked.url, &r->v);
-    if (r->s.own != NULL) {
+    if (r->s.own != nullptr) {
         return 0;
     }
     /* Until it finishes, --wait prints only error messages. So in that case we
@@ -166,7 +166,7 @@ static void put_table(struct buf *b, const struct report *r)
         buf_printf(b, row, width, m->listed.label, survey_role_word(m->role),
                    has_color ? color : "", survey_state_name(m->state),
                    has_color ? "\033[0m" : "", judged->has_lag ? lag : "-",
-                   m->status != NULL ? m->status->version : "-",
+                   m->status != nullptr ? m->status->version : "-",
                    restarts[m->restart], m->listed.url);
     }
 }
@@ -177,7 +177,7 @@ static void put_text(struct buf *b, struct report *r)
 
     put_summary(b, v);
     buf_append_byte(b, '\n');
-    if (r->s.own != NULL) {
+    if (r->s.own != nullptr) {
         put_table(b, r);
         buf_printf(b, "\nProtection: %s\n", buf_cstr(&v->protection.text));
         status_put_use(b, &r->s, &r->asked, false);
@@ -230,12 +230,12 @@ static void put_json(struct buf *b, struct report *r)
     AUTO_BUF line = {};
 
     buf_printf(b, "{\"ok\":%s,\"severity\":\"%s\",\"summary\":",
-               v->fault == NULL ? "true" : "false",
+               v->fault == nullptr ? "true" : "false",
                verdict_severity_name(v->severity));
     put_summary(&line, v);
     (void)json_put_bytes(b, buf_bytes(&line));
     verdict_put_members(b, &r->s, v, VERDICT_FOR_SCRIPT);
-    if (r->s.own != NULL) {
+    if (r->s.own != nullptr) {
         put_protection(b, &v->protection);
         status_put_use(b, &r->s, &r->asked, true);
     }
@@ -286,8 +286,8 @@ static int check_restart(const struct survey *s, uint64_t id, struct errmsg *em)
     const struct survey_member *m = survey_find(s, id);
     size_t n_voters = 0; /* includes learners that are catching up */
 
-    if (m == NULL) {
-        return errmsg_text(em, s->leader == NULL ? ERR_PENDING : ERR_REFUSED,
+    if (m == nullptr) {
+        return errmsg_text(em, s->leader == nullptr ? ERR_PENDING : ERR_REFUSED,
                            "there is no member %" PRI_MEMBER, id);
     }
     if (m->restart == SURVEY_RESTART_SAFE) {
@@ -302,7 +302,7 @@ static int check_restart(const struct survey *s, uint64_t id, struct errmsg *em)
     for (size_t i = 0; i < s->n_members; i++) {
         n_voters += !s->members[i].listed.is_copy;
     }
-    if (s->leader != NULL && m->is_voter && n_voters < 3) {
+    if (s->leader != nullptr && m->is_voter && n_voters < 3) {
         return errmsg_text(em, ERR_REFUSED,
                            "writes stop while member %s restarts, "
                            "because the cluster has fewer than three voters",
@@ -311,8 +311,8 @@ static int check_restart(const struct survey *s, uint64_t id, struct errmsg *em)
     return errmsg_text(em, ERR_PENDING,
                        "member %s may not be restarted now: %s",
                        m->listed.label,
-                       s->leader == NULL ? "no leader answers"
-                                         : "too few other voters are up");
+                       s->leader == nullptr ? "no leader answers"
+                                            : "too few other voters are up");
 }
 
 /* Return whether --wait should try again after the result `rc`. */
@@ -326,7 +326,7 @@ static bool may_change(int rc)
  * another reason while one of them is missing, and once that command runs. */
 static bool awaits_init(const struct report *r)
 {
-    return r->has_survey && r->s.own == NULL &&
+    return r->has_survey && r->s.own == nullptr &&
            text_starts_with(text_bytes(r->s.wait.reason), INIT_ALL_EMPTY);
 }
 
@@ -350,10 +350,10 @@ int status_run(const struct command_line *c, struct errmsg *em)
     }
     do {
         rc = make_report(c, &r, em);
-        if (rc == 0 && c->may_restart != NULL) {
+        if (rc == 0 && c->may_restart != nullptr) {
             rc = member_find_id(&r.asked, c->may_restart, &id, em);
             rc = rc < 0 ? rc : check_restart(&r.s, id, em);
-        } else if (rc == 0 && r.v.fault != NULL) {
+        } else if (rc == 0 && r.v.fault != nullptr) {
             rc = errmsg_text(em, ERR_PENDING, "%s", r.v.fault);
         }
     } while (c->wait && may_change(rc) &&

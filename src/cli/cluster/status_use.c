@@ -94,13 +94,13 @@ static void put_tables(struct buf *b, const struct survey *s,
     for (size_t i = 0; i < s->n_members; i++) {
         const struct node_status *st = s->members[i].status;
 
-        if (st != NULL &&
+        if (st != nullptr &&
             (json_field_u64(buf_bytes(&st->json), "watches") > 0 ||
              json_field_u64(buf_bytes(&st->json), "connections") > 1)) {
             put_clients(b, st, clients_of(s, st, names));
         }
     }
-    if (b->len > len && why_not != NULL) {
+    if (b->len > len && why_not != nullptr) {
         buf_printf(b, "\nPrefixes and clients are not shown: %s\n", why_not);
     }
 }
@@ -132,7 +132,7 @@ static void put_fields(struct buf *b, const struct survey *s,
     for (size_t i = 0; i < s->n_members; i++) {
         const struct node_status *st = s->members[i].status;
 
-        if (st == NULL) {
+        if (st == nullptr) {
             continue;
         }
         buf_printf(b, "%s{\"id\":\"%" PRI_MEMBER "\"", comma, st->id);
@@ -160,13 +160,13 @@ void status_put_use(struct buf *b, const struct survey *s,
     AUTO(http_answer_release) struct http_answer a = {};
     struct errmsg why;
 
-    if (s->leader == NULL) {
-        asked.login = NULL; /* a login would fail without a leader */
+    if (s->leader == nullptr) {
+        asked.login = nullptr; /* a login would fail without a leader */
     }
     int rc = cluster_call(&asked, &call, &a, &why);
     if (is_json) {
         put_fields(b, s, buf_bytes(&a.body));
     } else {
-        put_tables(b, s, buf_bytes(&a.body), rc < 0 ? why.text : NULL);
+        put_tables(b, s, buf_bytes(&a.body), rc < 0 ? why.text : nullptr);
     }
 }

@@ -78,7 +78,7 @@ static const struct secret *secret_of(const struct adding *a)
 static bool is_safe_file_name(const char *name)
 {
     for (const char *p = name; *p != '\0'; p++) {
-        if (!isalnum((unsigned char)*p) && strchr("._-@", *p) == NULL) {
+        if (!isalnum((unsigned char)*p) && strchr("._-@", *p) == nullptr) {
             return false;
         }
     }
@@ -114,7 +114,7 @@ static int check_arguments(const struct command_line *c, struct errmsg *em)
 {
     int rc = check_name(c->words[1], em);
 
-    if (rc == 0 && c->to.tls.secret == NULL) {
+    if (rc == 0 && c->to.tls.secret == nullptr) {
         return errmsg_text(em, ERR_USAGE,
                            "this command signs with the cluster's secret: set "
                            "RAFTEXAMPLE_SECRET or --secret to its file");
@@ -243,7 +243,7 @@ static int check_rights(const struct adding *a, struct errmsg *em)
 static bool user_file_has_ca(const struct pem_summary *pem,
                              const struct secret *s)
 {
-    for (size_t i = 0; secret_ca_name(s, i) != NULL; i++) {
+    for (size_t i = 0; secret_ca_name(s, i) != nullptr; i++) {
         if (pem_summary_has_ca(pem, secret_ca_name(s, i))) {
             return true;
         }
@@ -277,7 +277,7 @@ static void compare_with_old_file(struct user_file *f,
 {
     struct pem_summary old;
     AUTO_BUF text = {};
-    bool is_read = text_file_read_raw(f->path, FILE_MAX, &text, NULL) == 0;
+    bool is_read = text_file_read_raw(f->path, FILE_MAX, &text, nullptr) == 0;
 
     pem_summarize(buf_bytes(&text), &old);
     f->replaces =
@@ -352,7 +352,7 @@ static int user_file_prepare(struct user_file *f, const char *path,
 /* Give a prepared file its name. Does nothing if f->is_current is set. */
 static int user_file_install(struct user_file *f, struct errmsg *em)
 {
-    if (f->temporary == NULL) {
+    if (f->temporary == nullptr) {
         return 0;
     }
     int rc = vfs_rename(vfs_posix(), f->temporary, f->path);
@@ -361,14 +361,14 @@ static int user_file_install(struct user_file *f, struct errmsg *em)
         return errmsg_set(em, rc, "write %s", f->path);
     }
     xfree(f->temporary);
-    f->temporary = NULL;
+    f->temporary = nullptr;
     return vfs_sync_names(vfs_posix(), ".", em);
 }
 
 /* Delete the file unless it was installed. */
 static void user_file_release(struct user_file *f)
 {
-    if (f->temporary != NULL) {
+    if (f->temporary != nullptr) {
         (void)vfs_unlink(vfs_posix(), f->temporary);
     }
     xfree(f->temporary);
@@ -384,7 +384,7 @@ static int collect_cas(struct adding *a, struct errmsg *em)
     const char *path = a->c->to.tls.ca;
     struct pem_summary given;
     AUTO_BUF text = {};
-    int rc = path == NULL ? 0 : text_file_read_raw(path, MiB, &text, em);
+    int rc = path == nullptr ? 0 : text_file_read_raw(path, MiB, &text, em);
 
     pem_summarize(buf_bytes(&text), &given);
     if (!user_file_has_ca(&given, secret_of(a))) {
@@ -443,7 +443,7 @@ static int check_replaced_file(const struct adding *a, struct errmsg *em)
 
 static int prepare_certificate(struct adding *a, struct errmsg *em)
 {
-    uint64_t now_s = (uint64_t)time(NULL);
+    uint64_t now_s = (uint64_t)time(nullptr);
     const struct secret_holder holder = {
         .kind = CERTIFIED_USER,
         .name = a->name,
@@ -498,7 +498,7 @@ static int prepare_browser_ca(struct adding *a, struct errmsg *em)
 static int prepare_password(struct adding *a, struct errmsg *em)
 {
     uint8_t bytes[PASSWORD_BYTES];
-    int rc = uv_random(NULL, NULL, bytes, sizeof(bytes), 0, NULL);
+    int rc = uv_random(nullptr, nullptr, bytes, sizeof(bytes), 0, nullptr);
 
     if (rc < 0) {
         return errmsg_set(em, rc, "make a random password");
@@ -527,7 +527,7 @@ static int prepare(struct adding *a, struct errmsg *em)
 {
     int rc = user_members_find(a->c, &a->members, em);
 
-    if (rc == 0 && secret_of(a) == NULL) {
+    if (rc == 0 && secret_of(a) == nullptr) {
         return errmsg_text(em, ERR_USAGE,
                            "%s: the secret only logs in over TLS: start the "
                            "nodes with --secret, and use https://",
@@ -567,7 +567,7 @@ static bool are_users_off(const struct command_line *c)
     Etcd__AuthStatusResponse *status;
     bool are_off = cluster_post(&c->to, "/v3/auth/status", "{}",
                                 &etcd__auth_status_response__descriptor,
-                                &status, NULL) == 0 &&
+                                &status, nullptr) == 0 &&
                    !status->enabled;
 
     cluster_free(status);

@@ -97,7 +97,7 @@ static const struct permission *held_for(const struct change *ch,
     bool is_there;
     size_t pos = role_find_permission(ch->held.own, p, &is_there);
 
-    return is_there ? &ch->held.own->permissions[pos] : NULL;
+    return is_there ? &ch->held.own->permissions[pos] : nullptr;
 }
 
 /* --- granting --- */
@@ -113,10 +113,10 @@ static int grant(struct change *ch, struct errmsg *em)
         const struct permission *old = held_for(ch, &p);
 
         /* etcd's call replaces the right for a range, but we only add. */
-        if (old != NULL && old->right != p.right) {
+        if (old != nullptr && old->right != p.right) {
             p.right = PERMISSION_BOTH;
         }
-        if (old == NULL || old->right != p.right) {
+        if (old == nullptr || old->right != p.right) {
             rc = add_permission(ch, &p, em);
         }
     }
@@ -147,7 +147,7 @@ static void find_rest(const struct change *ch, struct user_rights *rest)
         .is_admin = ch->held.is_admin && !ch->named.is_admin,
         .roles = users_copy(ch->held.roles),
     };
-    rest->own = role_by_name(rest->roles, ch->held.own->base.name, NULL);
+    rest->own = role_by_name(rest->roles, ch->held.own->base.name, nullptr);
     for (size_t i = 0; i < ch->named.own->n; i++) {
         const struct permission *p = &ch->named.own->permissions[i];
         bool is_there;
@@ -175,7 +175,7 @@ static bool holds_each(const struct change *ch, const struct prefix_list *list,
         for (size_t k = 0; k < one.own->n; k++) {
             const struct permission *p = held_for(ch, &one.own->permissions[k]);
 
-            holds_part |= p != NULL && p->right == right;
+            holds_part |= p != nullptr && p->right == right;
         }
         holds_all &= holds_part;
     }
@@ -218,7 +218,7 @@ static int revoke_rights(struct change *ch, struct errmsg *em)
     for (size_t i = 0; rc == 0 && i < named->n; i++) {
         const struct permission *p = held_for(ch, &named->permissions[i]);
 
-        if (p != NULL && p->right == named->permissions[i].right) {
+        if (p != nullptr && p->right == named->permissions[i].right) {
             rc = remove_permission(ch, p, em);
         }
     }
@@ -261,7 +261,7 @@ static void report(const struct change *ch, bool adds)
         after = (struct user_rights){.is_admin = ch->held.is_admin ||
                                                  ch->named.is_admin,
                                      .roles = users_copy(ch->held.roles)};
-        after.own = role_by_name(after.roles, ch->held.own->base.name, NULL);
+        after.own = role_by_name(after.roles, ch->held.own->base.name, nullptr);
         for (size_t i = 0; i < ch->named.own->n; i++) {
             users_widen_role(after.roles, after.own,
                              &ch->named.own->permissions[i]);

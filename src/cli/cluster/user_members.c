@@ -44,7 +44,7 @@ static void add_url(struct text_set *urls, const char *text,
 
     if (urls->n == COMMAND_URLS_MAX ||
         !text_starts_with(text_bytes(text), "http") ||
-        addr_parse_typed_url(text_bytes(text), &addr, NULL) < 0 ||
+        addr_parse_typed_url(text_bytes(text), &addr, nullptr) < 0 ||
         (addr_is_loopback(&addr) && !takes_loopback)) {
         return;
     }
@@ -133,7 +133,7 @@ bool user_members_await(const struct command_line *c,
         const Etcd__Member *member = m->list->members[i];
         /* The member that has confirmed a change has also applied it. One
          * without a URL has never served. */
-        bool has_it = (m->list->header != NULL &&
+        bool has_it = (m->list->header != nullptr &&
                        member->id == m->list->header->member_id) ||
                       member->n_clienturls == 0 || confirms(c, member);
 
@@ -150,7 +150,7 @@ bool user_members_await(const struct command_line *c,
 static void add_host(struct text_set *hosts, const char *host)
 {
     for (const char *p = host; *p != '\0'; p++) {
-        if (!isalnum((unsigned char)*p) && strchr(".-_:", *p) == NULL) {
+        if (!isalnum((unsigned char)*p) && strchr(".-_:", *p) == nullptr) {
             return;
         }
     }
@@ -166,7 +166,7 @@ static void add_reported_hosts(struct text_set *hosts,
         json_field_text(buf_bytes(&st->json), "certificate_hosts");
     char *rest = list;
 
-    while (rest != NULL) {
+    while (rest != nullptr) {
         add_host(hosts, strsep(&rest, ","));
     }
 }
@@ -175,7 +175,7 @@ static void guess_hosts(struct text_set *hosts, const struct listed_member *m)
 {
     struct addr addr;
 
-    if (addr_parse_url(text_bytes(m->url), &addr, NULL) == 0) {
+    if (addr_parse_url(text_bytes(m->url), &addr, nullptr) == 0) {
         add_host(hosts, addr_server_name(&addr));
     }
     log_warn(&command_logger,
@@ -195,7 +195,7 @@ int user_members_hosts(const struct command_line *c, struct text_set *out,
     add_host(out, "localhost");
     add_host(out, "127.0.0.1");
     for (size_t i = 0; rc == 0 && i < s.n_members; i++) {
-        if (s.members[i].status != NULL) {
+        if (s.members[i].status != nullptr) {
             add_reported_hosts(out, s.members[i].status);
         } else {
             guess_hosts(out, &s.members[i].listed);

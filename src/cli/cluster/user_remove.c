@@ -85,7 +85,7 @@ static int remove_logins(const struct command_line *c, struct errmsg *em)
     enum refusal why = REFUSAL_OTHER;
     int rc;
 
-    if (c->file != NULL) {
+    if (c->file != nullptr) {
         rc = remove_file(c, &why, em);
     } else if (c->old) {
         rc = remove_old_files(c, &why, em);
@@ -99,7 +99,7 @@ static void report(const struct command_line *c, bool is_confirmed)
 {
     const char *name = c->words[1];
 
-    if (c->file != NULL) {
+    if (c->file != nullptr) {
         (void)printf("user %s has lost the login file %s\n", name, c->file);
     } else if (c->old) {
         (void)printf("user %s has only its newest login file now\n", name);
@@ -118,7 +118,7 @@ int user_remove(const struct command_line *c, struct errmsg *em)
                            "root is whoever has the secret: to lock somebody "
                            "out, replace the secret");
     }
-    if (c->file != NULL && c->old) {
+    if (c->file != nullptr && c->old) {
         return errmsg_text(em, ERR_USAGE, "leave out either --file or --old");
     }
     int rc = user_members_find(c, &members, em);

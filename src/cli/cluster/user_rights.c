@@ -15,10 +15,10 @@ static struct role *role_named(struct user_rights *r, const char *name)
 {
     size_t pos;
 
-    if (role_by_name(r->roles, text_bytes(name), &pos) == NULL) {
+    if (role_by_name(r->roles, text_bytes(name), &pos) == nullptr) {
         users_insert_role(r->roles, pos, text_bytes(name));
     }
-    return role_by_name(r->roles, text_bytes(name), NULL);
+    return role_by_name(r->roles, text_bytes(name), nullptr);
 }
 
 static const struct role *role_at(const struct user_rights *r, size_t i)
@@ -54,12 +54,12 @@ static int check_prefixes(const struct prefix_list *list, bool grants,
                 "/ alone may come from an empty variable, so nothing was "
                 "granted: for all keys, write '" KEY_PREFIX_ALL "'");
         }
-        if (star != NULL && star[1] != '\0') {
+        if (star != nullptr && star[1] != '\0') {
             return errmsg_text(em, ERR_USAGE,
                                "%s: a * can only be at the end of a prefix",
                                prefix);
         }
-        if (prefix[0] == '-' || strstr(prefix, ",/") != NULL) {
+        if (prefix[0] == '-' || strstr(prefix, ",/") != nullptr) {
             return errmsg_text(em, ERR_USAGE,
                                "%s: write one prefix, such as /shop/, after "
                                "each --read and --write",
@@ -123,13 +123,13 @@ static struct bytes bytes_of(ProtobufCBinaryData data)
 static int read_role(struct user_rights *r, const struct command_line *c,
                      const char *name, struct errmsg *em)
 {
-    Etcd__AuthRoleGetResponse *got = NULL;
+    Etcd__AuthRoleGetResponse *got = nullptr;
     struct role *role = role_named(r, name);
     int rc = get(c, "/v3/auth/role/get", "role", name,
                  &etcd__auth_role_get_response__descriptor, &got, em);
 
     r->has_own_role |= role == r->own;
-    for (size_t i = 0; got != NULL && i < got->n_perm; i++) {
+    for (size_t i = 0; got != nullptr && i < got->n_perm; i++) {
         const Etcd__Permission *p = got->perm[i];
 
         users_widen_role(r->roles, role,
@@ -144,13 +144,13 @@ static int read_role(struct user_rights *r, const struct command_line *c,
 int user_rights_read(struct user_rights *r, const struct command_line *c,
                      struct errmsg *em)
 {
-    Etcd__AuthRolesResponse *got = NULL;
+    Etcd__AuthRolesResponse *got = nullptr;
     int rc = get(c, "/v3/auth/user/get", "name", c->words[1],
                  &etcd__auth_roles_response__descriptor, &got, em);
 
     user_rights_init(r, c);
-    r->exists = got != NULL;
-    for (size_t i = 0; got != NULL && rc == 0 && i < got->n_roles; i++) {
+    r->exists = got != nullptr;
+    for (size_t i = 0; got != nullptr && rc == 0 && i < got->n_roles; i++) {
         if (strcmp(got->roles[i], ROOT_NAME) == 0) {
             r->is_admin = true;
         } else {
@@ -195,7 +195,7 @@ bool user_rights_cover(const struct user_rights *r, const struct permission *p)
 
 static void put_right(void *b, const struct permission *p, const char *prefix)
 {
-    if (prefix != NULL) {
+    if (prefix != nullptr) {
         prefix_rights_put_flag(b, p->right, prefix);
         return;
     }
@@ -231,7 +231,7 @@ static void put_uncovered(void *arg, const struct permission *p,
 {
     const struct flag_list *list = arg;
 
-    if (prefix != NULL && !role_covers(list->covering, p)) {
+    if (prefix != nullptr && !role_covers(list->covering, p)) {
         prefix_rights_put_flag(list->out, p->right, prefix);
     }
 }

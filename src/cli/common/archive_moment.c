@@ -21,9 +21,9 @@ struct archive_moment archive_moment_of(const char *text)
 {
     struct archive_moment m = {};
 
-    if (text != NULL &&
+    if (text != nullptr &&
         !text_get_u64(text_bytes(text), INT64_MAX, &m.revision) &&
-        time_text_parse(text_bytes(text), (int64_t)time(NULL), &m.second)) {
+        time_text_parse(text_bytes(text), (int64_t)time(nullptr), &m.second)) {
         m.second += m.second == 0; /* 0 would mean the last state */
     }
     return m;
@@ -31,12 +31,12 @@ struct archive_moment archive_moment_of(const char *text)
 
 struct time_zone archive_moment_zone(const struct command_line *c)
 {
-    const char *typed = c->at != NULL       ? c->at
-                        : c->target != NULL ? c->target
-                        : c->since != NULL  ? c->since
-                                            : c->until;
+    const char *typed = c->at != nullptr       ? c->at
+                        : c->target != nullptr ? c->target
+                        : c->since != nullptr  ? c->since
+                                               : c->until;
 
-    return time_text_zone(text_bytes(typed == NULL ? "" : typed));
+    return time_text_zone(text_bytes(typed == nullptr ? "" : typed));
 }
 
 struct archive_query archive_moment_query(const struct command_line *c)
@@ -44,9 +44,9 @@ struct archive_query archive_moment_query(const struct command_line *c)
     return (struct archive_query){
         .fs = vfs_posix(),
         .keys = c->keys,
-        .dir = c->from != NULL ? c->from : c->words[0],
+        .dir = c->from != nullptr ? c->from : c->words[0],
         .at = archive_moment_of(c->at),
-        .now = (int64_t)time(NULL),
+        .now = (int64_t)time(nullptr),
         .zone = archive_moment_zone(c),
         .meter = &progress_line,
     };
@@ -81,7 +81,7 @@ void archive_moment_suggest(const struct command_line *c, const char *dir,
                             struct archive_moment at, uint64_t id,
                             struct buf *b)
 {
-    const char *flag = c->target != NULL                          ? "to"
+    const char *flag = c->target != nullptr                       ? "to"
                        : strcmp(c->command->name, "changes") == 0 ? "since"
                                                                   : "at";
     char time[TIME_TEXT_ZONE_SIZE];
@@ -93,16 +93,16 @@ void archive_moment_suggest(const struct command_line *c, const char *dir,
         bool is_flag = options_split(c->argv[i], &name, &value);
 
         if (is_flag && text_is(name, flag)) {
-            i += value == NULL;
+            i += value == nullptr;
         } else if (is_flag && text_is(name, "archive-key")) {
-            i += value == NULL;
+            i += value == nullptr;
             age_keys_put_flag(b, c->keys);
         } else if (is_flag && text_is(name, "id") && id != 0) {
-            i += value == NULL;
+            i += value == nullptr;
             buf_printf(b, " --id %" PRIu64, id);
-        } else if (c->from != NULL ? is_flag && text_is(name, "from")
-                                   : c->argv[i] == c->words[0]) {
-            i += is_flag && value == NULL;
+        } else if (c->from != nullptr ? is_flag && text_is(name, "from")
+                                      : c->argv[i] == c->words[0]) {
+            i += is_flag && value == nullptr;
             buf_append_str(b, is_flag ? " --from" : "");
             text_put_shell_word(b, dir);
             if (at.second != 0) {
@@ -148,7 +148,7 @@ int archive_moment_read(const struct command_line *c,
 {
     int rc = archive_read(q, out, em);
 
-    if (out->may_be_filled && q->cb == NULL) {
+    if (out->may_be_filled && q->cb == nullptr) {
         archive_state_release(out);
         uv_sleep(FILL_MS);
         rc = archive_read(q, out, em);
@@ -166,10 +166,10 @@ void archive_moment_describe(const struct command_line *c,
         buf_printf(b, ", written at %s",
                    time_text_print_in(s->second, archive_moment_zone(c), time));
     }
-    if (s->folder != NULL) {
+    if (s->folder != nullptr) {
         buf_printf(b, ", from %s", s->folder);
     }
-    if (s->original.name != NULL && s->original.name[0] != '\0') {
+    if (s->original.name != nullptr && s->original.name[0] != '\0') {
         buf_printf(b, " of the cluster %s", s->original.name);
     }
 }

@@ -75,7 +75,7 @@ static void report(const struct bulk_lookup *l, struct bulk_key *const *keys,
                (order = key_compare(etcd_key(r->kvs[at]), keys[i]->name)) < 0) {
             at++;
         }
-        l->found_cb(l->ctx, keys[i], order == 0 ? r->kvs[at] : NULL);
+        l->found_cb(l->ctx, keys[i], order == 0 ? r->kvs[at] : nullptr);
     }
 }
 

@@ -52,7 +52,7 @@ static void test_unchanged(void *search, struct bulk_key *k,
     struct search *s = search;
 
     s->is_true &=
-        k->revision == (then == NULL ? 0 : (uint64_t)then->mod_revision);
+        k->revision == (then == nullptr ? 0 : (uint64_t)then->mod_revision);
 }
 
 /* Implements bulk_found_cb. */
@@ -62,9 +62,9 @@ static void test_written(void *search, struct bulk_key *k,
     struct search *s = search;
 
     if (k->action == BULK_DELETE) {
-        s->is_true &= then == NULL;
+        s->is_true &= then == nullptr;
     } else {
-        s->is_true &= then != NULL &&
+        s->is_true &= then != nullptr &&
                       (uint64_t)then->mod_revision == s->lookup.at &&
                       bytes_equal(k->value, etcd_value(then));
     }

@@ -25,7 +25,7 @@ bool change_line_get_base64(struct buf *out, struct bytes text)
     AUTO_BUF joined = {};
     bool ok;
 
-    if (text_find(text, '\n') == NULL) {
+    if (text_find(text, '\n') == nullptr) {
         return text_get_base64(out, text);
     }
     for (size_t i = 0; i < text.len; i++) {
@@ -123,7 +123,7 @@ static void take_member(void *ctx, const struct json_member *m)
         l->is_kept = text_is(m->value, "true");
     } else if (text_is(m->name, "leased")) {
         l->is_leased = text_is(m->value, "true");
-    } else if (r->other != NULL) {
+    } else if (r->other != nullptr) {
         r->other(r->ctx, m);
     }
 }

@@ -55,7 +55,7 @@ MUST_CHECK int change_line_take(struct change_line *l, struct json_reader *json,
  * object with a key. */
 static inline bool change_line_read(struct change_line *l, struct bytes text)
 {
-    return change_line_parse(l, text, NULL, NULL) && l->has_key;
+    return change_line_parse(l, text, nullptr, nullptr) && l->has_key;
 }
 
 #endif /* SRC_CLI_COMMON_CHANGE_LINE_H */

@@ -31,7 +31,7 @@ static void print_local(int64_t second, char out[CHANGE_TIME_SIZE])
     bool is_repeated = time_text_twin(second) != second;
     struct tm tm;
 
-    if (localtime_r(&t, &tm) == NULL ||
+    if (localtime_r(&t, &tm) == nullptr ||
         strftime(out, CHANGE_TIME_SIZE, is_repeated ? "%F %T%z" : "%F %T",
                  &tm) == 0) {
         out[0] = '\0';
@@ -82,7 +82,7 @@ void change_text_add_name(char *list, size_t size, struct bytes name)
     AUTO_BUF b = {};
 
     text_put_quoted(&b, name);
-    if (len + 2 + b.len < size && strstr(list, buf_cstr(&b)) == NULL) {
+    if (len + 2 + b.len < size && strstr(list, buf_cstr(&b)) == nullptr) {
         (void)snprintf(list + len, size - len, "%s%s", len > 0 ? ", " : "",
                        buf_cstr(&b));
     }
@@ -92,7 +92,7 @@ void change_text_add_name(char *list, size_t size, struct bytes name)
 
 static bool is_one_line(struct bytes v)
 {
-    return text_find(v, '\n') == NULL;
+    return text_find(v, '\n') == nullptr;
 }
 
 static void put_cut(struct buf *b, struct bytes line, bool is_whole)

@@ -16,8 +16,8 @@ static void handle(int number, void (*handler)(int))
                                    .sa_flags = SA_RESTART};
     struct sigaction now;
 
-    if (sigaction(number, NULL, &now) == 0 && now.sa_handler != SIG_IGN) {
-        (void)sigaction(number, &next, NULL);
+    if (sigaction(number, nullptr, &now) == 0 && now.sa_handler != SIG_IGN) {
+        (void)sigaction(number, &next, nullptr);
     }
 }
 
@@ -41,7 +41,7 @@ void interruption_end_by(int number)
     (void)signal(number, SIG_DFL);
     (void)sigemptyset(&just_this);
     (void)sigaddset(&just_this, number);
-    (void)pthread_sigmask(SIG_UNBLOCK, &just_this, NULL);
+    (void)pthread_sigmask(SIG_UNBLOCK, &just_this, nullptr);
     (void)raise(number);
     _exit(128 + number);
 }

@@ -36,12 +36,12 @@ void key_prefix_release(struct key_prefix *p)
 
 struct bytes key_prefix_of(const struct key_prefix *p, struct bytes key)
 {
-    return p->aliases != NULL              ? aliases_prefix_of(p->aliases, key)
+    return p->aliases != nullptr           ? aliases_prefix_of(p->aliases, key)
            : key_begins_with(key, p->text) ? p->text
-                                           : (struct bytes){NULL, 0};
+                                           : (struct bytes){nullptr, 0};
 }
 
 struct bytes key_prefix_common(const struct key_prefix *p)
 {
-    return p->aliases != NULL ? aliases_common(p->aliases) : p->text;
+    return p->aliases != nullptr ? aliases_common(p->aliases) : p->text;
 }

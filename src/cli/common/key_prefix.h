@@ -32,7 +32,7 @@ struct bytes key_prefix_of(const struct key_prefix *p, struct bytes key);
 static inline bool key_prefix_covers(const struct key_prefix *p,
                                      struct bytes key)
 {
-    return key_prefix_of(p, key).data != NULL;
+    return key_prefix_of(p, key).data != nullptr;
 }
 
 /* Return the leading bytes that all encodings of the prefix have in common. */

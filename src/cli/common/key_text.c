@@ -14,7 +14,7 @@
 static bool is_mistaken(const char *word)
 {
     return word[0] == '-' || strncmp(word, "$'", 2) == 0 ||
-           options_typographic(word) != NULL || words_may_be_url(word);
+           options_typographic(word) != nullptr || words_may_be_url(word);
 }
 
 void key_text_put(struct buf *b, struct bytes key)
@@ -29,7 +29,7 @@ void key_text_put(struct buf *b, struct bytes key)
     buf_append_str(b, "$'");
     for (size_t i = 0; i < key.len; i++) {
         uint8_t c = key.data[i];
-        bool is_plain = c >= ' ' && c < 0x7f && strchr("\\':", c) == NULL;
+        bool is_plain = c >= ' ' && c < 0x7f && strchr("\\':", c) == nullptr;
 
         buf_printf(b, is_plain ? "%c" : "\\x%02x", c);
     }

@@ -30,7 +30,7 @@ static struct text split_lines(struct bytes v)
 
     while (v.len > 0) {
         const uint8_t *end = text_find(v, '\n');
-        size_t len = end == NULL ? v.len : (size_t)(end + 1 - v.data);
+        size_t len = end == nullptr ? v.len : (size_t)(end + 1 - v.data);
 
         t.lines = xgrow(t.lines, &cap, t.n + 1, sizeof(*t.lines));
         t.lines[t.n++] = (struct bytes){v.data, len};
@@ -41,7 +41,8 @@ static struct text split_lines(struct bytes v)
 
 static struct text part(const struct text *t, size_t from, size_t n)
 {
-    return n == 0 ? (struct text){NULL, 0} : (struct text){t->lines + from, n};
+    return n == 0 ? (struct text){nullptr, 0}
+                  : (struct text){t->lines + from, n};
 }
 
 /* --- finding the changed lines, in order --- */

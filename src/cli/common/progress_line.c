@@ -28,7 +28,8 @@ static bool can_draw(void)
 {
     const char *term = getenv("TERM");
 
-    return isatty(STDERR_FILENO) && (term == NULL || strcmp(term, "dumb") != 0);
+    return isatty(STDERR_FILENO) &&
+           (term == nullptr || strcmp(term, "dumb") != 0);
 }
 
 /* A job in the background would draw over what the user is typing. */

@@ -21,8 +21,8 @@
  * not, or a negative error. */
 static int find_object(const char *url, struct errmsg *em)
 {
-    struct depot *d = NULL;
-    struct vfs_file *file = NULL;
+    struct depot *d = nullptr;
+    struct vfs_file *file = nullptr;
     const char *name;
     int rc = depot_open_parent(url, &d, &name, em);
 
@@ -50,7 +50,7 @@ static bool is_backup(struct source *s)
      * backup. That way, the file is still useful without the rest of the
      * archive. */
     if (archive_file_parse(from, &file) &&
-        !(file.is_base && is_restore(s) && s->c->at == NULL)) {
+        !(file.is_base && is_restore(s) && s->c->at == nullptr)) {
         return false;
     }
     if (depot_is_url(from)) {
@@ -77,7 +77,7 @@ void source_open(struct source *s, const struct command_line *c)
     *s = (struct source){
         .c = c,
         .query = archive_moment_query(c),
-        .scratch_dir = temporary != NULL ? temporary : "/tmp",
+        .scratch_dir = temporary != nullptr ? temporary : "/tmp",
     };
     s->is_backup = is_backup(s);
 }
@@ -92,7 +92,7 @@ void source_close(struct source *s)
 
 static int refuse_moment(const struct source *s, struct errmsg *em)
 {
-    const char *flag = s->c->at != NULL ? "--at" : "--to";
+    const char *flag = s->c->at != nullptr ? "--at" : "--to";
 
     return errmsg_text(em, ERR_INVALID,
                        "%s is not the directory of an archive, which %s needs: "
@@ -110,7 +110,7 @@ static int check_encrypted(const struct source *s, struct errmsg *em)
     const char *from = s->query.dir;
     struct archive_file file;
 
-    if (s->c->keys == NULL || s->backup.is_encrypted || !is_restore(s) ||
+    if (s->c->keys == nullptr || s->backup.is_encrypted || !is_restore(s) ||
         !depot_is_url(from) || archive_file_parse(from, &file)) {
         return 0;
     }
@@ -127,7 +127,7 @@ static void warn_of_backup(const struct source *s)
 {
     const struct backup_state *b = &s->backup;
 
-    if (s->c->keys != NULL && !b->is_encrypted) {
+    if (s->c->keys != nullptr && !b->is_encrypted) {
         log_warn(&command_logger,
                  "%s is not encrypted, so --archive-key is not used",
                  s->query.dir);
@@ -154,7 +154,7 @@ static void take_backup(struct source *s)
     const struct cluster_identity *cluster = &s->backup.origin.cluster;
 
     state->store = s->backup.store;
-    s->backup.store = NULL;
+    s->backup.store = nullptr;
     if (!kvstore_has_revisions(state->store)) {
         kvstore_begin_revisions(state->store);
     }
@@ -175,7 +175,7 @@ static void take_backup(struct source *s)
 static int read_backup(struct source *s, struct errmsg *em)
 {
     const struct command_line *c = s->c;
-    const char *typed = c->at != NULL ? c->at : c->target;
+    const char *typed = c->at != nullptr ? c->at : c->target;
     const struct archive_moment moment = archive_moment_of(typed);
     const struct backup_query q = {
         .from = s->query.dir,
@@ -198,7 +198,7 @@ static int read_backup(struct source *s, struct errmsg *em)
     }
     warn_of_backup(s);
     take_backup(s);
-    if (typed != NULL && moment.revision != s->state.revision) {
+    if (typed != nullptr && moment.revision != s->state.revision) {
         return refuse_moment(s, em);
     }
     return 0;

@@ -69,7 +69,7 @@ struct bytes undo_advice_prefix_for(struct bytes key)
 {
     const uint8_t *mark = text_find(key, '?');
 
-    if (mark != NULL) {
+    if (mark != nullptr) {
         key.len = (size_t)(mark - key.data) + 1;
     }
     return key;

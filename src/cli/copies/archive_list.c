@@ -52,11 +52,11 @@ static void put_text(struct buf *b, const struct entry *e)
     char time[TIME_TEXT_ZONE_SIZE];
     struct buf times = {};
 
-    buf_printf(b, "%s%s%s", run->name == NULL ? "cluster" : run->name,
+    buf_printf(b, "%s%s%s", run->name == nullptr ? "cluster" : run->name,
                run->cluster[0] == '\0' ? "" : " ", run->cluster);
     run_print_members(run, b);
     buf_append_byte(b, '\n');
-    if (e->parent != NULL) {
+    if (e->parent != nullptr) {
         buf_printf(b, "  made from %s, began at %s%s\n", e->parent,
                    print_time(e->runs.items[0]->began, time),
                    run->may_be_trial ? ", without writes since then" : "");
@@ -97,7 +97,7 @@ static void put_text(struct buf *b, const struct entry *e)
 
 static void put_member(struct buf *b, const char *name, const char *v)
 {
-    if (v != NULL && v[0] != '\0') {
+    if (v != nullptr && v[0] != '\0') {
         buf_printf(b, ",\"%s\":", name);
         (void)json_put_text(b, v);
     }
@@ -158,13 +158,13 @@ static void put_json(struct buf *b, const struct entry *e)
     put_member(b, "cluster", run->cluster);
     put_member(b, "name", run->name);
     buf_append_str(b, ",\"urls\":[");
-    for (const char *comma = ""; f != NULL; comma = ",") {
+    for (const char *comma = ""; f != nullptr; comma = ",") {
         buf_append_str(b, comma);
         (void)json_put_text(b, f->urls);
         f = run_next_member(run, f->member);
     }
     buf_append_byte(b, ']');
-    if (e->parent != NULL) {
+    if (e->parent != nullptr) {
         put_member(b, "parent", e->parent);
     }
     put_time(b, "began", e->runs.items[0]->began);
@@ -184,7 +184,7 @@ static void put_json(struct buf *b, const struct entry *e)
 /* Add `run` and the runs before it to the entry. */
 static void add_runs(struct entry *e, const struct run *run)
 {
-    if (run->previous != NULL) {
+    if (run->previous != nullptr) {
         add_runs(e, run->previous);
     }
     run_set_add(&e->runs, run);
@@ -219,7 +219,7 @@ static bool is_broken(const struct entry *e, int rc, int64_t now)
 static void examine(struct entry *e, bool is_verified)
 {
     const struct archive_query q = {
-        .dir = e->dir, .now = (int64_t)time(NULL), .zone = LOCAL};
+        .dir = e->dir, .now = (int64_t)time(nullptr), .zone = LOCAL};
     struct errmsg em;
     int rc = archive_read_history(&q, e->all, &e->runs, &e->last, &em);
 
@@ -233,7 +233,7 @@ static void examine(struct entry *e, bool is_verified)
     if (!is_verified || e->last.is_damaged) {
         buf_append(&e->problems, e->last.notes.data, e->last.notes.len);
     }
-    e->is_plain = run_plain_end(e->all, e->end) != NULL;
+    e->is_plain = run_plain_end(e->all, e->end) != nullptr;
     if (e->is_plain && !run_has_encrypted_successor(e->all, e->end)) {
         buf_append_str(&e->problems, "the last file is not encrypted, so "
                                      "this timeline may be forged\n");
@@ -256,7 +256,7 @@ static bool put_history(struct buf *b, const struct command_line *c,
                       .dir = run_history_path(all, end)};
     const struct run *parent = run_parent(all, end);
 
-    e.parent = parent == NULL ? NULL : run_history_path(all, parent);
+    e.parent = parent == nullptr ? nullptr : run_history_path(all, parent);
     add_runs(&e, end);
     examine(&e, c->verify);
     (c->json ? put_json : put_text)(b, &e);
@@ -292,7 +292,7 @@ static bool print_histories(const struct command_line *c,
         is_sound = true;
         buf_reset(&b);
         for (size_t i = 0; i < all.n; i++) {
-            if (all.items[i].next == NULL) {
+            if (all.items[i].next == nullptr) {
                 is_sound &= put_history(&b, c, &all, &all.items[i]);
             }
         }
@@ -325,7 +325,7 @@ int archive_run(const struct command_line *c, struct errmsg *em)
 {
     AUTO(catalog_release) struct catalog catalog = {};
     int rc =
-        catalog_open(vfs_posix(), NULL, c->keys, c->words[0], &catalog, em);
+        catalog_open(vfs_posix(), nullptr, c->keys, c->words[0], &catalog, em);
 
     catalog.meter = &progress_line;
     rc = rc < 0 ? rc : list_catalog(c, &catalog, em);

@@ -81,12 +81,12 @@ static void begin_streaming(struct backup *b,
 {
     struct backup_origin sender = {};
 
-    if (header != NULL) {
+    if (header != nullptr) {
         put_be(sender.cluster.id, header->cluster_id, 8);
         sender.revision = (uint64_t)header->revision;
     }
     backup_target_begin_stream(&b->to, &sender);
-    backup_hash_end(b->hash, NULL);
+    backup_hash_end(b->hash, nullptr);
     b->hash = backup_hash_begin();
     b->is_verified = false;
 }
@@ -126,10 +126,10 @@ static int process_message(void *ctx, struct bytes message, struct errmsg *em)
     struct backup *b = ctx;
     Etcd__SnapshotResponse *m =
         (Etcd__SnapshotResponse *)protobuf_c_message_unpack(
-            &etcd__snapshot_response__descriptor, NULL, message.len,
+            &etcd__snapshot_response__descriptor, nullptr, message.len,
             message.data);
 
-    if (m == NULL) {
+    if (m == nullptr) {
         return refuse_response(b, em);
     }
     int rc = write_blob(b, m, em);
@@ -210,12 +210,12 @@ static void print_cluster_name(const struct endpoint *from)
     AUTO(http_answer_release) struct http_answer a = {};
     struct json_reader r;
     struct errmsg em;
-    const char *label = NULL;
+    const char *label = nullptr;
 
     if (http_call(from, &c, &a, &em) == 0 && a.status == 200) {
         label = strstr(buf_cstr(&a.body), begin);
     }
-    if (label != NULL) {
+    if (label != nullptr) {
         json_init(&r, text_bytes(label + strlen(begin)), &em);
         if (json_take_string(&r) == 0) {
             (void)printf(", cluster %s", buf_cstr(&r.text));
@@ -231,7 +231,7 @@ static int verify_stream(const struct backup *b, struct errmsg *em)
     if (b->is_verified) {
         return 0;
     }
-    if (b->to.bucket != NULL) {
+    if (b->to.bucket != nullptr) {
         return errmsg_text(em, ERR_DAMAGED,
                            "the backup from %s was not stored, because its "
                            "checksum is wrong: repeat this command",
@@ -347,7 +347,7 @@ static void report_stored(const struct endpoint *from)
 
 int backup_run(const struct command_line *c, struct errmsg *em)
 {
-    struct backup b = {.spares_node = c->node.path != NULL,
+    struct backup b = {.spares_node = c->node.path != nullptr,
                        .hash = backup_hash_begin()};
     int rc = backup_target_init(&b.to, c->words[1], c->keep, c->keys, em);
 
@@ -373,11 +373,11 @@ int backup_run(const struct command_line *c, struct errmsg *em)
     if (b.to.is_named) { /* even if we failed to delete an old backup */
         (void)printf("%s: %s, %schecksum verified", b.to.path,
                      size_text_of((uint64_t)b.to.size).text,
-                     c->keys == NULL ? "" : "encrypted, ");
+                     c->keys == nullptr ? "" : "encrypted, ");
         print_cluster_name(&b.from);
         (void)printf("\n");
     }
-    backup_hash_end(b.hash, NULL);
+    backup_hash_end(b.hash, nullptr);
     backup_target_release(&b.to);
     return rc;
 }

@@ -122,7 +122,7 @@ static int read_origin(struct vfs_file *file, const char *name,
                        const struct age_keys *keys, struct backup_origin *out,
                        struct errmsg *em)
 {
-    struct vfs_file *content = NULL;
+    struct vfs_file *content = nullptr;
 
     if (age_probe(file) != 1) {
         return backup_file_origin(file, name, out, em);
@@ -142,13 +142,13 @@ static bool is_backup_of(struct depot *d, const char *name,
     struct vfs_file *file;
     struct errmsg em;
 
-    if (depot_read(d, name, &file, NULL) < 0) {
+    if (depot_read(d, name, &file, nullptr) < 0) {
         return false;
     }
     int rc = read_origin(file, name, keys, o, &em);
 
     (void)vfs_close(file);
-    if (rc == ERR_ARCHIVE_KEY && keys != NULL && keys->n_public > 0) {
+    if (rc == ERR_ARCHIVE_KEY && keys != nullptr && keys->n_public > 0) {
         return is_named_after(name, cluster, o);
     }
     if (rc == ERR_ARCHIVE_KEY) {
@@ -189,10 +189,10 @@ int backup_keep_last(const char *dir, const char *path,
         return 0;
     }
     struct vfs_names names = {};
-    struct depot *d = NULL;
-    AUTO_FREE struct kept *others = NULL;
+    struct depot *d = nullptr;
+    AUTO_FREE struct kept *others = nullptr;
     size_t n_others = 0;
-    int result = depot_open(dir, vfs_posix(), NULL, &d, em);
+    int result = depot_open(dir, vfs_posix(), nullptr, &d, em);
 
     result = result < 0 ? result : list_names(d, &names, em);
     others = xcalloc(names.n + 1, sizeof(*others));

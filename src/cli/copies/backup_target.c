@@ -72,10 +72,10 @@ static int parse_destination(struct backup_target *out, const char *name,
 static void maybe_open_temporary(struct backup_target *t)
 {
     const char *given = getenv("TMPDIR");
-    const char *dir = given != NULL ? given : "/tmp";
+    const char *dir = given != nullptr ? given : "/tmp";
 
     if (!vfs_takes_memory(vfs_posix(), dir) &&
-        part_file_open(dir, &t->part, &t->file, NULL) == 0) {
+        part_file_open(dir, &t->part, &t->file, nullptr) == 0) {
         (void)vfs_unlink(vfs_posix(), t->part); /* the open file remains */
     }
 }
@@ -131,11 +131,11 @@ int backup_target_init(struct backup_target *out, const char *name,
     if (rc < 0) {
         return rc;
     }
-    if (out->path == NULL && out->dir == NULL) {
+    if (out->path == nullptr && out->dir == nullptr) {
         maybe_open_temporary(out);
         return 0;
     }
-    dir = out->dir != NULL ? xstrdup(out->dir) : vfs_parent(out->path);
+    dir = out->dir != nullptr ? xstrdup(out->dir) : vfs_parent(out->path);
     rc = part_file_open(dir, &out->part, &out->file, em);
     xfree(dir);
     return rc;
@@ -152,7 +152,7 @@ static int finish_upload(struct backup_target *t, struct errmsg *em)
     t->size = (int64_t)t->upload->size;
     int rc = depot_finish(t->upload, em);
 
-    t->upload = NULL;
+    t->upload = nullptr;
     t->is_named = rc == 0;
     return rc;
 }
@@ -161,10 +161,10 @@ static int finish_upload(struct backup_target *t, struct errmsg *em)
 static void abandon_writing(struct backup_target *t)
 {
     age_writer_free(t->age);
-    t->age = NULL;
-    if (t->upload != NULL) {
+    t->age = nullptr;
+    if (t->upload != nullptr) {
         depot_abandon(t->upload);
-        t->upload = NULL;
+        t->upload = nullptr;
     }
 }
 
@@ -175,7 +175,7 @@ void backup_target_release(struct backup_target *t)
         (void)vfs_close(t->content);
     }
     (void)vfs_close(t->file);
-    if (t->part != NULL) {
+    if (t->part != nullptr) {
         (void)vfs_unlink(vfs_posix(), t->part);
     }
     depot_close(t->bucket);
@@ -186,10 +186,10 @@ void backup_target_release(struct backup_target *t)
 /* Describe the write error `rc` in `em`, and return `rc`. */
 static int fail_write(const struct backup_target *t, int rc, struct errmsg *em)
 {
-    if (t->upload != NULL) {
+    if (t->upload != nullptr) {
         return errmsg_text(em, rc, "%s", t->upload->why.text);
     }
-    if (t->file == NULL) {
+    if (t->file == nullptr) {
         return errmsg_set(em, rc, "write the backup to the pipe");
     }
     return rc == -ENOSPC || rc == -EDQUOT
@@ -197,8 +197,8 @@ static int fail_write(const struct backup_target *t, int rc, struct errmsg *em)
                              "write %s: %s: free some space, or choose another "
                              "directory%s. The incomplete file was deleted",
                              t->part, err_str(rc),
-                             t->bucket != NULL ||
-                                     (t->path == NULL && t->dir == NULL)
+                             t->bucket != nullptr ||
+                                     (t->path == nullptr && t->dir == nullptr)
                                  ? " with the variable TMPDIR"
                                  : "")
                : errmsg_set(em, rc, "write %s", t->part);
@@ -229,10 +229,10 @@ static struct vfs_file *stdout_file(void)
 void backup_target_begin_stream(struct backup_target *t,
                                 const struct backup_origin *sender)
 {
-    if (t->bucket == NULL || t->upload != NULL) {
+    if (t->bucket == nullptr || t->upload != nullptr) {
         return;
     }
-    if (t->dir != NULL) {
+    if (t->dir != nullptr) {
         xfree(t->path);
         t->path = backup_keep_name(t->dir, sender);
     }
@@ -245,7 +245,7 @@ int backup_target_check_room(const struct backup_target *t, uint64_t size,
     uint64_t needed = (1 + NODE_ROOM_FACTOR) * size;
     struct vfs_space space;
 
-    if (t->dir == NULL || t->bucket != NULL ||
+    if (t->dir == nullptr || t->bucket != nullptr ||
         !vfs_space(vfs_posix(), t->dir, &space) || space.free >= needed) {
         return 0;
     }
@@ -263,7 +263,7 @@ static struct vfs_file *output_of(const struct backup_target *t)
     if (!backup_target_is_streamed(t)) {
         return t->file;
     }
-    return t->bucket != NULL ? &t->upload->file : stdout_file();
+    return t->bucket != nullptr ? &t->upload->file : stdout_file();
 }
 
 int backup_target_write(struct backup_target *t, struct bytes piece,
@@ -271,11 +271,12 @@ int backup_target_write(struct backup_target *t, struct bytes piece,
 {
     struct vfs_file *file = output_of(t);
 
-    if (t->keys != NULL && t->age == NULL) {
+    if (t->keys != nullptr && t->age == nullptr) {
         t->age = age_writer_new(t->keys, file);
     }
-    int rc = t->age != NULL ? age_writer_put(t->age, piece)
-                            : vfs_pwrite(file, piece.data, piece.len, t->len);
+    int rc = t->age != nullptr
+                 ? age_writer_put(t->age, piece)
+                 : vfs_pwrite(file, piece.data, piece.len, t->len);
 
     t->len += piece.len;
     return rc < 0 ? fail_write(t, rc, em) : 0;
@@ -283,7 +284,7 @@ int backup_target_write(struct backup_target *t, struct bytes piece,
 
 bool backup_target_can_reset(const struct backup_target *t)
 {
-    if (t->upload != NULL) {
+    if (t->upload != nullptr) {
         return t->upload->rc == 0;
     }
     return !backup_target_is_streamed(t) || t->len == 0;
@@ -301,7 +302,7 @@ int backup_target_reset(struct backup_target *t, struct errmsg *em)
 
 int backup_target_end(struct backup_target *t, struct errmsg *em)
 {
-    if (t->age == NULL) {
+    if (t->age == nullptr) {
         t->content = t->file;
         return 0;
     }
@@ -310,7 +311,7 @@ int backup_target_end(struct backup_target *t, struct errmsg *em)
     if (rc < 0) {
         return fail_write(t, rc, em);
     }
-    return t->file == NULL
+    return t->file == nullptr
                ? 0
                : age_open(t->file, t->part, t->keys, &t->content, em);
 }
@@ -324,7 +325,7 @@ static int take_name(struct backup_target *t, struct errmsg *em)
     struct vfs_file *place;
     int rc;
 
-    if (t->dir == NULL) {
+    if (t->dir == nullptr) {
         rc = vfs_open(fs, t->path, VFS_WRITE | VFS_CREATE | VFS_EXCL, &place);
         if (rc < 0) {
             return rc == -EEXIST ? refuse_existing(t->path, em)
@@ -335,13 +336,13 @@ static int take_name(struct backup_target *t, struct errmsg *em)
     rc = vfs_rename(fs, t->part, t->path);
     if (rc < 0) {
         (void)errmsg_set(em, rc, "rename %s to %s", t->part, t->path);
-        if (t->dir == NULL) {
+        if (t->dir == nullptr) {
             (void)vfs_unlink(fs, t->path);
         }
         return rc;
     }
     xfree(t->part);
-    t->part = NULL;
+    t->part = nullptr;
     t->size = vfs_size(t->file);
     t->is_named = true;
     return vfs_sync_result(vfs_sync_parent(fs, t->path, em));
@@ -380,16 +381,16 @@ static int check_replacement(struct vfs_file *content, const char *path,
 static int read_back(struct backup_target *t, struct backup_origin *o,
                      struct errmsg *em)
 {
-    struct vfs_file *object = NULL;
-    struct vfs_file *decrypted = NULL;
+    struct vfs_file *object = nullptr;
+    struct vfs_file *decrypted = nullptr;
     int rc = depot_read(t->bucket, strrchr(t->path, '/') + 1, &object, em);
 
-    if (rc == 0 && t->keys != NULL) {
+    if (rc == 0 && t->keys != nullptr) {
         rc = age_open(object, t->path, t->keys, &decrypted, em);
     }
     if (rc == 0) {
-        rc = check_replacement(t->keys != NULL ? decrypted : object, t->path, o,
-                               em);
+        rc = check_replacement(t->keys != nullptr ? decrypted : object, t->path,
+                               o, em);
     }
     (void)vfs_close(decrypted);
     (void)vfs_close(object);
@@ -419,9 +420,9 @@ int backup_target_finish(struct backup_target *t, struct errmsg *em)
     int rc;
 
     if (backup_target_is_streamed(t)) {
-        return t->bucket != NULL ? finish_streamed_upload(t, em) : 0;
+        return t->bucket != nullptr ? finish_streamed_upload(t, em) : 0;
     }
-    if (t->path == NULL && t->dir == NULL) {
+    if (t->path == nullptr && t->dir == nullptr) {
         rc = part_file_copy(t->file, stdout_file(), &progress_line);
         return rc < 0 ? errmsg_set(em, rc, "write the backup to the pipe") : 0;
     }
@@ -429,14 +430,14 @@ int backup_target_finish(struct backup_target *t, struct errmsg *em)
     if (rc < 0) {
         return fail_write(t, rc, em);
     }
-    if (t->dir != NULL) {
+    if (t->dir != nullptr) {
         rc = backup_file_origin(t->content, t->part, &o, em);
         if (rc < 0) {
             return rc;
         }
         t->path = backup_keep_name(t->dir, &o);
     }
-    rc = t->bucket != NULL ? upload(t, em) : take_name(t, em);
+    rc = t->bucket != nullptr ? upload(t, em) : take_name(t, em);
     return rc == 0 && t->keep > 0
                ? backup_keep_last(t->dir, t->path, &o, t->keep, t->keys, em)
                : rc;

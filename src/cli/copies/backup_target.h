@@ -51,7 +51,7 @@ void backup_target_release(struct backup_target *t);
 
 static inline bool backup_target_is_streamed(const struct backup_target *t)
 {
-    return t->file == NULL;
+    return t->file == nullptr;
 }
 
 /* Call this before writing the first piece of a streamed backup. If the

@@ -88,7 +88,7 @@ static int list_remaining(const struct command_line *c, struct exporter *e,
         return errmsg_text(em, ERR_DAMAGED, CLUSTER_NOT_A_MEMBER, c->to.url);
     }
     buf_append_str(&fields, "Accept: application/x-ndjson\r\n");
-    if (c->at != NULL || n_before > 0) {
+    if (c->at != nullptr || n_before > 0) {
         buf_printf(&fields, "X-Revision: %s\r\n", e->at);
     }
     call.fields = buf_cstr(&fields);
@@ -158,7 +158,7 @@ static int print_keys(const struct command_line *c, key_source *source,
     progress_line_clear();
     rc = rc < 0 ? rc : export_output_finish(em);
     if (rc == 0) {
-        history_explain_empty(NULL, history_prefix(c), n_keys > 0);
+        history_explain_empty(nullptr, history_prefix(c), n_keys > 0);
     }
     return rc;
 }
@@ -263,11 +263,11 @@ static int write_folder(const struct command_line *c, key_source *source,
 {
     int rc;
 
-    if (c->prefix == NULL || !text_ends_in(c->prefix, "/")) {
+    if (c->prefix == nullptr || !text_ends_in(c->prefix, "/")) {
         return errmsg_text(em, ERR_USAGE,
                            "--into needs a prefix that ends in a slash, such "
                            "as %s/",
-                           c->prefix == NULL ? "/config" : c->prefix);
+                           c->prefix == nullptr ? "/config" : c->prefix);
     }
     rc = write_files(c, source, em);
     /* If another export has created the folder meanwhile, we can now wait for
@@ -279,20 +279,20 @@ static int write_folder(const struct command_line *c, key_source *source,
 
 void export_prepare(const struct command_line *c)
 {
-    if (c->into == NULL) {
+    if (c->into == nullptr) {
         export_output_begin();
     }
 }
 
 int export_run(const struct command_line *c, struct errmsg *em)
 {
-    return c->into != NULL ? write_folder(c, list_cluster, em)
-                           : print_keys(c, list_cluster, em);
+    return c->into != nullptr ? write_folder(c, list_cluster, em)
+                              : print_keys(c, list_cluster, em);
 }
 
 int export_of_archive(const struct command_line *c, struct errmsg *em)
 {
-    if (c->into != NULL) {
+    if (c->into != nullptr) {
         return write_folder(c, list_archive, em);
     }
     int rc = print_keys(c, list_archive, em);

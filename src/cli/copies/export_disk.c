@@ -105,16 +105,16 @@ int disk_read_file(int parent, const char *name, struct buf *out)
 int disk_read_names(int parent, const char *name, struct buf *out)
 {
     int fd = openat(parent, name, DISK_OPEN_FOLDER);
-    DIR *d = fd < 0 ? NULL : fdopendir(fd);
+    DIR *d = fd < 0 ? nullptr : fdopendir(fd);
     const struct dirent *e;
     int rc;
 
-    if (d == NULL) {
+    if (d == nullptr) {
         rc = -errno;
         disk_close(fd);
         return rc;
     }
-    for (errno = 0; (e = readdir(d)) != NULL; errno = 0) {
+    for (errno = 0; (e = readdir(d)) != nullptr; errno = 0) {
         if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0) {
             buf_append(out, e->d_name, strlen(e->d_name) + 1);
         }

@@ -41,7 +41,8 @@ typedef int entry_step(struct writing *w, struct folder_entry *e);
 
 /* Like disk_result(call), for a call that changes the disk. */
 #define CHANGE(w, call)                                                        \
-    ((w)->f->before_change != NULL && (errno = -(w)->f->before_change()) != 0  \
+    ((w)->f->before_change != nullptr &&                                       \
+             (errno = -(w)->f->before_change()) != 0                           \
          ? -errno                                                              \
          : disk_result(call))
 

@@ -79,9 +79,9 @@ void export_output_begin(void)
     struct sigaction now;
 
     for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
-        if (sigaction(numbers[i], NULL, &now) == 0 &&
+        if (sigaction(numbers[i], nullptr, &now) == 0 &&
             now.sa_handler != SIG_IGN) {
-            (void)sigaction(numbers[i], &next, NULL);
+            (void)sigaction(numbers[i], &next, nullptr);
         }
     }
     (void)signal(SIGXFSZ, SIG_IGN); /* write() fails with EFBIG instead */

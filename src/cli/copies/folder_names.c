@@ -36,7 +36,7 @@ const char *folder_name_problem(struct bytes name)
     if (name.len == 0 || name.data[name.len - 1] == '/') {
         return "it ends in a slash";
     }
-    if (text_find(name, '\0') != NULL) {
+    if (text_find(name, '\0') != nullptr) {
         return "it has a zero byte";
     }
     if (name.len >= PATH_MAX) {
@@ -58,5 +58,5 @@ const char *folder_name_problem(struct bytes name)
             return "the name is reserved for git or for the export itself";
         }
     }
-    return NULL;
+    return nullptr;
 }

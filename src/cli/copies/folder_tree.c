@@ -52,7 +52,7 @@ static struct folder_entry *find_or_add(struct folder_tree *t,
     struct folder_entry *e =
         name.len == 0 ? &t->top : folder_tree_find(t, name);
 
-    if (e != NULL) {
+    if (e != nullptr) {
         return e;
     }
     const uint8_t *slash =
@@ -125,7 +125,7 @@ void folder_tree_add_key(struct folder_tree *t, struct bytes name,
     if (e != nullptr && e->is_wanted && !e->is_folder) {
         why = "this key exists twice, with different escapes in its prefix";
     }
-    if (why != NULL) {
+    if (why != nullptr) {
         folder_tree_add_problem(t, t->prefix, name, why);
         return;
     }

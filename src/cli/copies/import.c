@@ -110,7 +110,7 @@ static int take_line(void *import, struct change_line *l, struct errmsg *)
     struct bytes from = key_prefix_of(&im->from, buf_bytes(&l->key));
     struct bytes rest = {l->key.data + from.len, l->key.len - from.len};
 
-    if (from.data == NULL) {
+    if (from.data == nullptr) {
         (void)snprintf(l->problem, sizeof(l->problem),
                        "its key does not begin with %s", im->c->from);
     } else if (text_ends_in(target_of(im), "/") &&
@@ -140,7 +140,7 @@ static int read_file(struct import *im, struct errmsg *em)
     struct buf text = {};
     size_t n;
 
-    if (f == NULL) {
+    if (f == nullptr) {
         return errmsg_set(em, -errno, "%s", path);
     }
     while ((n = fread(buf_reserve(&text, 64 * KiB), 1, 64 * KiB, f)) > 0) {
@@ -231,7 +231,7 @@ static int check_flags(const struct import *im, struct errmsg *em)
     if (!im->is_folder && c->from != nullptr && c->target == nullptr) {
         return errmsg_text(em, ERR_USAGE, "--from needs --to");
     }
-    if (im->is_folder && (c->from != NULL || c->target == NULL ||
+    if (im->is_folder && (c->from != nullptr || c->target == nullptr ||
                           !text_ends_in(c->target, "/"))) {
         return errmsg_text(em, ERR_USAGE,
                            "%s is a folder: set --to to a prefix that ends "
@@ -265,8 +265,8 @@ static int check_for_pruning(const struct import *im, struct errmsg *em)
             "the %s has no key below %s, so nothing was changed: check the %s "
             "and the prefix of --prune%s",
             input, p->prune.typed, input,
-            im->c->target != NULL ? ", which applies to the names after --to"
-                                  : "");
+            im->c->target != nullptr ? ", which applies to the names after --to"
+                                     : "");
     }
     if (im->notes.is_partial) {
         return errmsg_text(em, ERR_REFUSED,
@@ -532,7 +532,7 @@ int import_run(const struct command_line *c, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    key_prefix_init(&im.from, c->from == NULL ? "" : c->from);
+    key_prefix_init(&im.from, c->from == nullptr ? "" : c->from);
     import_plan_init(&im.plan, c);
     im.plan.is_folder = im.is_folder;
     rc = run(&im, em);

@@ -149,7 +149,7 @@ static const char *decode_line(struct reading *g, const struct foreign *f)
         return "\"value\" is not base64, although \"flags\" marks an export of "
                "Consul";
     }
-    return l->key.len == 0 ? "the key is empty" : NULL;
+    return l->key.len == 0 ? "the key is empty" : nullptr;
 }
 
 /* The format decides whether a value is base64. If it changes within a file,
@@ -165,7 +165,7 @@ static const char *check_format(struct reading *g, const struct foreign *f)
         g->format = format;
     }
     if (format == g->format) {
-        return NULL;
+        return nullptr;
     }
     if (format == FORMAT_ETCD || g->format == FORMAT_ETCD) {
         return "only some keys have the fields of etcdctl, which mean base64: "
@@ -190,7 +190,7 @@ static void note_resemblance(struct reading *g, const uint8_t *at)
         l->has_base64 || l->revision > 0 || l->key.data[0] == '/' ||
         !change_line_get_base64(&decoded, buf_bytes(&l->value)) ||
         l->value.len < (decoded.len + 2) / 3 * 4;
-    if (g->encoded_text == NULL && decoded.len > 0 &&
+    if (g->encoded_text == nullptr && decoded.len > 0 &&
         text_is_utf8(buf_bytes(&decoded))) {
         g->encoded_text = at;
     }
@@ -203,8 +203,8 @@ static int take_key(struct reading *g, const struct foreign *f,
     const char *why = decode_line(g, f);
     int rc;
 
-    why = why != NULL ? why : check_format(g, f);
-    if (why != NULL) {
+    why = why != nullptr ? why : check_format(g, f);
+    if (why != nullptr) {
         return refuse(g, at, "", why);
     }
     note_resemblance(g, at);
@@ -222,7 +222,8 @@ static int take_object(struct reading *g, struct foreign *f, const uint8_t *at)
     bool is_key = l->has_key || l->has_value;
     int rc;
 
-    if (f->response_field != NULL && !f->is_response && f->unknown.len == 0) {
+    if (f->response_field != nullptr && !f->is_response &&
+        f->unknown.len == 0) {
         text_put_quoted(&f->unknown, text_bytes(f->response_field));
     }
     if (l->problem[0] != '\0') {
@@ -254,7 +255,7 @@ static int refuse_syntax(const struct reading *g, struct json_reader *r,
 {
     int rc = refuse(g, at, NOT_JSON, r->what);
 
-    r->what = NULL;
+    r->what = nullptr;
     return rc;
 }
 
@@ -262,7 +263,7 @@ static int refuse_syntax(const struct reading *g, struct json_reader *r,
 static int refuse_other(const struct reading *g, struct json_reader *r)
 {
     const uint8_t *at = r->p;
-    int rc = json_skip_value(r, NULL) < 0
+    int rc = json_skip_value(r, nullptr) < 0
                  ? refuse_syntax(g, r, at)
                  : refuse(g, at, "", CHANGE_LINE_EXPECTED);
 
@@ -307,7 +308,7 @@ static int read_values(struct reading *g, struct bytes text)
     AUTO(json_release) struct json_reader r = {};
     int rc = 0;
 
-    json_init(&r, text, NULL);
+    json_init(&r, text, nullptr);
     r.is_strict = true;
     for (skip_between_values(&r); rc == 0 && r.p < r.end;
          skip_between_values(&r)) {
@@ -315,7 +316,7 @@ static int read_values(struct reading *g, struct bytes text)
                          : take_value(&r, g);
         g->n_items = 0;
     }
-    if (rc < 0 && r.what != NULL) {
+    if (rc < 0 && r.what != nullptr) {
         rc = refuse(g, r.p, NOT_JSON, r.what);
     }
     return rc;
@@ -325,7 +326,7 @@ static int read_values(struct reading *g, struct bytes text)
 
 static bool is_text(struct bytes text)
 {
-    return text_is_utf8(text) && text_find(text, '\0') == NULL;
+    return text_is_utf8(text) && text_find(text, '\0') == nullptr;
 }
 
 /* Make sure that g->text is UTF-8. PowerShell writes UTF-16 when you redirect
@@ -336,7 +337,7 @@ static int check_encoding(struct reading *g, struct buf *copy)
         return 0;
     }
     buf_append(copy, g->text.data, g->text.len);
-    int rc = text_file_to_utf8("", copy, NULL);
+    int rc = text_file_to_utf8("", copy, nullptr);
 
     g->text = buf_bytes(copy);
     for (struct bytes rest = g->text; rest.len > 0;) {
@@ -367,7 +368,7 @@ static int check_complete(const struct reading *g)
 
 static int check_resemblance(const struct reading *g)
 {
-    if (g->is_unlike_consul || g->encoded_text == NULL) {
+    if (g->is_unlike_consul || g->encoded_text == nullptr) {
         return 0;
     }
     return refuse(g, g->encoded_text,
@@ -389,7 +390,7 @@ int import_file_read(struct bytes text, import_key_cb *cb, void *ctx,
     if (text.len == 0) {
         return 0;
     }
-    if (packer != NULL) {
+    if (packer != nullptr) {
         return refuse(&g, text.data,
                       "unpack this file first: it is packed with ", packer);
     }

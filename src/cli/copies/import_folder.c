@@ -51,8 +51,8 @@ static int fail(const struct walk *w, int rc, const char *why)
 static int get_stat(const char *path, bool follows_link, uv_stat_t *out)
 {
     uv_fs_t request;
-    int rc = follows_link ? uv_fs_stat(NULL, &request, path, NULL)
-                          : uv_fs_lstat(NULL, &request, path, NULL);
+    int rc = follows_link ? uv_fs_stat(nullptr, &request, path, nullptr)
+                          : uv_fs_lstat(nullptr, &request, path, nullptr);
 
     *out = request.statbuf;
     uv_fs_req_cleanup(&request);
@@ -66,7 +66,7 @@ static int check_link(struct walk *w)
     size_t root_len = strcmp(w->root, "/") == 0 ? 0 : strlen(w->root);
     char target[PATH_MAX];
 
-    if (realpath(buf_cstr(&w->path), target) == NULL) {
+    if (realpath(buf_cstr(&w->path), target) == nullptr) {
         int rc = -errno;
 
         return fail(w, rc,
@@ -100,10 +100,11 @@ static int take_file(struct walk *w, const uv_stat_t *st)
 
     w->checksum = crc32c(w->checksum, path, w->path.len);
     w->checksum = crc32c(w->checksum, facts, sizeof(facts));
-    if (w->cb == NULL) {
+    if (w->cb == nullptr) {
         return 0;
     }
-    rc = vfs_read_file(vfs_posix(), path, VALUE_SIZE_LIMIT, &data, &len, NULL);
+    rc = vfs_read_file(vfs_posix(), path, VALUE_SIZE_LIMIT, &data, &len,
+                       nullptr);
     if (rc < 0) {
         return fail(w, rc,
                     rc == ERR_TOO_LARGE ? "the file is too large for a value"
@@ -141,7 +142,7 @@ static int take_folder(struct walk *w, const struct ancestor *self)
     struct vfs_names entries;
     int rc;
 
-    for (const struct ancestor *a = self->parent; a != NULL; a = a->parent) {
+    for (const struct ancestor *a = self->parent; a != nullptr; a = a->parent) {
         if (a->st->st_dev == self->st->st_dev &&
             a->st->st_ino == self->st->st_ino) {
             return fail(w, ERR_REFUSED,
@@ -198,7 +199,7 @@ static int take_entry(struct walk *w, const struct ancestor *parent)
                     "a pipe, socket or device cannot be imported: move it out "
                     "of the folder");
     }
-    if (parent != NULL) {
+    if (parent != nullptr) {
         buf_append_byte(&w->path, '/');
     }
     return take_folder(w, &(struct ancestor){&st, parent});
@@ -212,7 +213,7 @@ static int walk_folder(struct walk *w)
     buf_printf(&w->path, "%s%s", w->dir, text_ends_in(w->dir, "/") ? "" : "/");
     w->name_at = w->path.len;
     w->checksum = 0;
-    rc = take_entry(w, NULL);
+    rc = take_entry(w, nullptr);
     buf_release(&w->path);
     return rc;
 }
@@ -224,7 +225,7 @@ int import_folder_read(const char *dir, import_folder_cb *cb, void *ctx,
     uint32_t first;
     int rc;
 
-    if (realpath(dir, w.root) == NULL) {
+    if (realpath(dir, w.root) == nullptr) {
         return errmsg_set(em, -errno, "%s", dir);
     }
     rc = walk_folder(&w);
@@ -232,7 +233,7 @@ int import_folder_read(const char *dir, import_folder_cb *cb, void *ctx,
         return rc;
     }
     first = w.checksum;
-    w.cb = NULL;
+    w.cb = nullptr;
     rc = walk_folder(&w);
     if (rc == 0 && w.checksum != first) {
         return errmsg_text(em, ERR_CHANGED,

@@ -17,14 +17,14 @@
 void import_plan_init(struct import_plan *p, const struct command_line *c)
 {
     *p = (struct import_plan){.c = c};
-    import_prune_init(&p->prune, c->prune.n > 0 ? c->prune.items[0] : NULL,
+    import_prune_init(&p->prune, c->prune.n > 0 ? c->prune.items[0] : nullptr,
                       &c->to);
 }
 
 static void forget_before(struct bulk_key *k)
 {
     xfree((void *)k->before.data);
-    k->before = (struct bytes){NULL, 0};
+    k->before = (struct bytes){nullptr, 0};
 }
 
 static void free_key(struct bulk_key *k)
@@ -116,7 +116,7 @@ static enum bulk_action action_for(const struct import_plan *p,
                                    const struct bulk_key *k,
                                    const Etcd__KeyValue *now)
 {
-    if (now == NULL) {
+    if (now == nullptr) {
         return k->is_in_input ? BULK_CREATE : BULK_KEEP;
     }
     /* A key with a lease is often a lock or a registration. If we wrote it,
@@ -142,10 +142,10 @@ static void on_found(void *plan, struct bulk_key *k, const Etcd__KeyValue *now)
     k->has_other_value =
         now != nullptr && !bytes_equal(k->value, etcd_value(now));
     k->action = action_for(plan, k, now);
-    k->revision = now == NULL ? 0 : (uint64_t)now->mod_revision;
-    k->has_lease = now != NULL && now->lease != 0;
+    k->revision = now == nullptr ? 0 : (uint64_t)now->mod_revision;
+    k->has_lease = now != nullptr && now->lease != 0;
     forget_before(k);
-    if (now != NULL && now->value.len > 0 &&
+    if (now != nullptr && now->value.len > 0 &&
         (k->action == BULK_CHANGE || k->action == BULK_DELETE)) {
         k->before = (struct bytes){xmemdup(now->value.data, now->value.len),
                                    now->value.len};

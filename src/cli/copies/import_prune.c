@@ -10,7 +10,7 @@ void import_prune_init(struct import_prune *p, const char *typed,
                        const struct endpoint *to)
 {
     *p = (struct import_prune){.typed = typed};
-    if (typed == NULL) {
+    if (typed == nullptr) {
         return;
     }
     if (strcmp(typed, "/*") == 0) {
@@ -22,7 +22,7 @@ void import_prune_init(struct import_prune *p, const char *typed,
 
     /* A real etcd treats a differently encoded prefix as a separate folder, so
      * we must not touch it. */
-    if (aliases == NULL || real_etcd_is_at(to)) {
+    if (aliases == nullptr || real_etcd_is_at(to)) {
         return;
     }
     for (size_t i = 0; i < aliases->all.n; i++) {

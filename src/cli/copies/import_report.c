@@ -175,7 +175,7 @@ static void put_deletions(struct buf *b, const struct import_plan *p,
         n_leased +=
             !p->keys[i]->is_in_input && is_left_to_holder(p, p->keys[i]);
     }
-    if (p->prune.typed != NULL) {
+    if (p->prune.typed != nullptr) {
         buf_printf(b, "%zu keys %s deleted\n", p->counts[BULK_DELETE], verb);
     }
     if (n_leased > 0) {

@@ -43,7 +43,7 @@ static struct bytes common_prefix(const struct import_plan *p)
     const uint8_t *slash = text_find_last(start, '/');
     size_t len = 0;
 
-    if (slash != NULL && slash != start.data) {
+    if (slash != nullptr && slash != start.data) {
         return (struct bytes){start.data, (size_t)(slash - start.data) + 1};
     }
     while (len < start.len && start.data[len] != '%' &&

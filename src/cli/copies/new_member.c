@@ -19,7 +19,7 @@ int new_member_create(const struct command_line *c,
     if (rc < 0) {
         return ERR_USAGE;
     }
-    rc = command_line_member(c, options_environment, NULL, &o, em);
+    rc = command_line_member(c, options_environment, nullptr, &o, em);
     rc = rc < 0 ? rc : service_dirs_check(c, &o, em);
     rc = rc < 0 ? rc : create(c, &o, em);
     options_release(&o);

@@ -76,7 +76,7 @@ static int find_log(const char *dir, char **out, struct errmsg *em)
                            "contains raftexample-N",
                            dir);
     }
-    *out = rc < 0 ? NULL : xasprintf("%s/raftexample-%" PRIu64, dir, id);
+    *out = rc < 0 ? nullptr : xasprintf("%s/raftexample-%" PRIu64, dir, id);
     return rc;
 }
 
@@ -91,7 +91,7 @@ static int find_member(const char *dir, struct old_member *out,
         return rc;
     }
     const char *slash = strrchr(out->wal_dir, '/');
-    const char *name = slash != NULL ? slash + 1 : out->wal_dir;
+    const char *name = slash != nullptr ? slash + 1 : out->wal_dir;
 
     out->id = max_u64(options_dir_id(name, &is_snap), 1);
     out->snap_dir = xasprintf("%s-snap", out->wal_dir);
@@ -116,11 +116,11 @@ static void put_age(const struct offline_state *s, const char *archive,
     struct last_write last = {kvstore_revision(s->store), s->written_at};
     struct archived_end archived = {};
 
-    if (archive != NULL) {
+    if (archive != nullptr) {
         survivor_find_archived(vfs_posix(), archive, keys, &s->identity,
                                &archived);
     }
-    survivor_describe(last, time(NULL), archive, keys, &archived, out);
+    survivor_describe(last, time(nullptr), archive, keys, &archived, out);
     buf_append_str(out, "\n");
 }
 
@@ -267,7 +267,7 @@ static void put_proposed_flags(const struct old_member *old,
 {
     const char *url = roster_url(&saved->roster, old->id);
     AUTO_FREE char *cluster =
-        xasprintf("%" PRIu64 "=%s", old->id, url != NULL ? url : "PEER-URL");
+        xasprintf("%" PRIu64 "=%s", old->id, url != nullptr ? url : "PEER-URL");
     AUTO_FREE char *dir = vfs_join(old->data_dir, SAVED_FOLDER);
 
     buf_printf(out, " --id %" PRIu64 " --cluster", old->id);
@@ -420,10 +420,10 @@ static bool maybe_offer_salvage(const struct command_line *l,
     struct offline_state s;
     struct errmsg why;
 
-    if (find_member(l->words[0], &old, NULL) < 0) {
+    if (find_member(l->words[0], &old, nullptr) < 0) {
         return false;
     }
-    int rc = read_undamaged(&old, NULL, &s, &why);
+    int rc = read_undamaged(&old, nullptr, &s, &why);
 
     offline_state_release(&s);
     if (is_damage(rc)) {
@@ -614,7 +614,7 @@ static int recover_in_place(const struct command_line *c, struct errmsg *em)
 {
     const char *dir = c->words[0];
     static const char *const names[] = SEAT_FILE_NAMES;
-    struct vfs_file *files[SEAT_FILES] = {NULL};
+    struct vfs_file *files[SEAT_FILES] = {nullptr};
     int rc = 0;
 
     for (size_t i = 0; i <= SEAT_REQUEST && rc == 0; i++) {
@@ -657,18 +657,18 @@ int recover_run(const struct command_line *c, struct errmsg *em)
         (void)errmsg_text(em, ERR_USAGE,
                           "--salvage never changes the old files, so it does "
                           "not work with --in-place");
-        return maybe_offer_salvage(c, NULL, em) ? ERR_DAMAGED : ERR_USAGE;
+        return maybe_offer_salvage(c, nullptr, em) ? ERR_DAMAGED : ERR_USAGE;
     }
     if (c->in_place) {
         rc = recover_in_place(c, em);
-        return rc < 0 && maybe_offer_salvage(c, NULL, em) ? ERR_DAMAGED : rc;
+        return rc < 0 && maybe_offer_salvage(c, nullptr, em) ? ERR_DAMAGED : rc;
     }
     /* A node with damaged files tells the operator to run this command without
      * any flags. So if the flags are missing, we check for damage before we
      * report a usage error. */
     rc = new_member_create(c, recover, em);
     return rc == ERR_USAGE && !has_member_flags &&
-                   maybe_offer_salvage(c, NULL, em)
+                   maybe_offer_salvage(c, nullptr, em)
                ? ERR_DAMAGED
                : rc;
 }

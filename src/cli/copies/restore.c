@@ -54,7 +54,7 @@ static int read_without_removed(struct source *s, bool has_secret,
 
     if (rc == 0 && last_rc == 0) {
         remove_logins(s, &last, has_secret, removed);
-    } else if (rc == 0 && kvstore_users(s->state.store) != NULL) {
+    } else if (rc == 0 && kvstore_users(s->state.store) != nullptr) {
         (void)errmsg_text(
             em, 0, "cannot tell which logins were removed later: %s", why.text);
         rc = errmsg_add_advice(em, last_rc,
@@ -97,7 +97,7 @@ static int read_state(struct source *s, bool has_secret, struct buf *removed,
 /* Append the flags that another command needs to read an archive as we do. */
 static void put_source_flags(const struct source *s, struct buf *out)
 {
-    if (s->c->credentials.env_path != NULL) {
+    if (s->c->credentials.env_path != nullptr) {
         buf_append_str(out, " --env-file");
         text_put_shell_word(out, s->c->credentials.env_path);
     }
@@ -167,14 +167,14 @@ static void list_logins(const struct source *s, struct buf *out)
 {
     const struct users *u = kvstore_users(s->state.store);
 
-    for (size_t i = 0; u != NULL && i < u->users.n; i++) {
+    for (size_t i = 0; u != nullptr && i < u->users.n; i++) {
         const struct user *user =
             container_of(u->users.items[i], struct user, base);
 
         for (size_t k = 0; k < user->n_certificates; k++) {
             const struct user_certificate *c = &user->certificates[k];
 
-            if (user_certificate_state(u, c, (uint64_t)time(NULL)) ==
+            if (user_certificate_state(u, c, (uint64_t)time(nullptr)) ==
                 LOGIN_VALID) {
                 buf_append_str(out, "\n  ");
                 text_put_shown(out, user->base.name);
@@ -244,7 +244,7 @@ static int confirm_logins(const struct source *s, struct errmsg *em)
 static void put_archive(const struct source *s, const struct options *o,
                         struct buf *out)
 {
-    if (s->is_backup && o->archive != NULL) {
+    if (s->is_backup && o->archive != nullptr) {
         buf_append_str(out, "\nthe archive may have them; before you start the "
                             "node, check with: raftexample archive");
         text_put_shell_word(out, o->archive);
@@ -333,7 +333,7 @@ static int restore_member(const struct command_line *c, const struct options *o,
     }
     source_open(&s, c);
     s.scratch_dir = o->data_dir;
-    rc = read_state(&s, o->client_tls.secret != NULL, &removed, em);
+    rc = read_state(&s, o->client_tls.secret != nullptr, &removed, em);
     if (rc == 0 && s.backup.needs_auth) {
         rc = restore_enable_users(s.state.store, em);
         rc = rc < 0 ? errmsg_prefix(em, rc, "%s", s.query.dir) : 0;
@@ -366,7 +366,7 @@ static int write_snapshot(const struct source *s, struct bytes removed,
         return rc;
     }
     buf_printf(&b, "%s%s has %zu keys in etcd's format, ", path,
-               s->c->keys == NULL ? "" : " is not encrypted, and",
+               s->c->keys == nullptr ? "" : " is not encrypted, and",
                kvstore_len(s->state.store));
     describe(s, &b);
     put_removed(removed, &b);
@@ -414,6 +414,7 @@ static int restore_snapshot(const struct command_line *c, struct errmsg *em)
 
 int restore_run(const struct command_line *c, struct errmsg *em)
 {
-    return c->etcd_snapshot != NULL ? restore_snapshot(c, em)
-                                    : new_member_create(c, restore_member, em);
+    return c->etcd_snapshot != nullptr
+               ? restore_snapshot(c, em)
+               : new_member_create(c, restore_member, em);
 }

@@ -38,7 +38,7 @@ static int give_to_service(const char *dir, struct errmsg *em)
     const struct passwd *user = getpwnam(SERVICE_USER);
     struct stat st;
 
-    if (geteuid() != 0 || user == NULL || stat(dir, &st) < 0 ||
+    if (geteuid() != 0 || user == nullptr || stat(dir, &st) < 0 ||
         st.st_uid != 0) {
         return 0;
     }
@@ -88,7 +88,7 @@ int service_dirs_make(const struct command_line *c, const struct options *o,
     }
     int rc = provide_dir(o->data_dir, em);
 
-    if (rc < 0 || o->given.wal_dir == NULL) {
+    if (rc < 0 || o->given.wal_dir == nullptr) {
         return rc;
     }
     return provide_dir(o->given.wal_dir, em);
@@ -121,18 +121,19 @@ int service_dirs_check(const struct command_line *c, const struct options *o,
     if (!f->is_of_node) {
         return 0;
     }
-    if (data == NULL && strcmp(o->data_dir, ENV_FILE_SERVICE_DIR) == 0) {
+    if (data == nullptr && strcmp(o->data_dir, ENV_FILE_SERVICE_DIR) == 0) {
         (void)printf("%s does not set " ENV_FILE_DATA_DIR ", so the directory "
                      "is that of the package's service, %s\n",
                      path, o->data_dir);
     }
-    data = data != NULL ? data : ENV_FILE_SERVICE_DIR;
+    data = data != nullptr ? data : ENV_FILE_SERVICE_DIR;
     compare(o->data_dir, data, ENV_FILE_DATA_DIR, path);
     int rc = empty_start_check_volume(o->data_dir, "/etc/fstab", em);
 
-    if (rc < 0 || o->given.wal_dir == NULL) {
+    if (rc < 0 || o->given.wal_dir == nullptr) {
         return rc;
     }
-    compare(o->given.wal_dir, wal != NULL ? wal : data, ENV_FILE_WAL_DIR, path);
+    compare(o->given.wal_dir, wal != nullptr ? wal : data, ENV_FILE_WAL_DIR,
+            path);
     return empty_start_check_volume(o->given.wal_dir, "/etc/fstab", em);
 }

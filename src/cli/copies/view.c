@@ -66,7 +66,7 @@ static bool has_state(const struct view *v)
     const struct kvstore *s = v->timeline.store;
     uint64_t revision = v->source.state.revision;
 
-    return s != NULL && kvstore_revision(s) >= revision &&
+    return s != nullptr && kvstore_revision(s) >= revision &&
            kvstore_compacted(s) <= revision && sum_of(s, revision) == v->sum;
 }
 
@@ -109,7 +109,7 @@ static bool read_timeline(struct server_fixed *node, struct fixed_data *out)
     out->second =
         v->timeline.second > out->second ? v->timeline.second : out->second;
     out->origins = v->timeline.origins;
-    v->timeline.store = NULL;
+    v->timeline.store = nullptr;
     revision_times_init(&v->timeline.origins);
     return true;
 }
@@ -126,7 +126,7 @@ static void print_notes(struct server_fixed *node)
 static int make_token(struct view *v, struct errmsg *em)
 {
     uint8_t bytes[TOKEN_BYTES];
-    int rc = uv_random(NULL, NULL, bytes, sizeof(bytes), 0, NULL);
+    int rc = uv_random(nullptr, nullptr, bytes, sizeof(bytes), 0, nullptr);
 
     if (rc < 0) {
         return errmsg_set(em, rc, "draw a token");
@@ -211,7 +211,7 @@ static int read_data(struct view *v, struct errmsg *em)
     }
     revision_times_init(&v->node.data.origins);
     set_data(v, v->source.state.store, &v->node.data);
-    v->source.state.store = NULL;
+    v->source.state.store = nullptr;
     return 0;
 }
 
@@ -223,8 +223,8 @@ int view_run(const struct command_line *c, struct errmsg *em)
     AUTO(options_release) struct options o = {};
     int rc = ERR_USAGE;
 
-    if (server_fixed_options(c->host == NULL ? "127.0.0.1" : c->host,
-                             c->port == NULL ? "12390" : c->port, &o,
+    if (server_fixed_options(c->host == nullptr ? "127.0.0.1" : c->host,
+                             c->port == nullptr ? "12390" : c->port, &o,
                              em) == 0) {
         server_begin_start();
         source_open(&v.source, c);
@@ -238,7 +238,7 @@ int view_run(const struct command_line *c, struct errmsg *em)
     if (rc == 0) {
         const char *name = v.source.state.original.name;
 
-        o.cluster_name = name == NULL || name[0] == '\0' ? NULL : name;
+        o.cluster_name = name == nullptr || name[0] == '\0' ? nullptr : name;
         rc = server_fixed_run(&v.node, &o, &command_logger);
     }
     return rc;

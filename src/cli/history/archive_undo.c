@@ -83,8 +83,8 @@ static struct bytes key_of(const void *item)
 static void set_version(struct version *v, const struct kv_pair *pair)
 {
     xfree(v->value);
-    *v = (struct version){.exists = pair != NULL};
-    if (pair != NULL) {
+    *v = (struct version){.exists = pair != nullptr};
+    if (pair != nullptr) {
         v->lease = pair->numbers.lease;
         v->has_private_lease = lease_id_is_private(v->lease, pair->numbers.mod);
         v->ttl = pair->ttl;
@@ -98,8 +98,8 @@ static void set_version(struct version *v, const struct kv_pair *pair)
  * that does not exist. */
 static bool is_version(const struct version *v, const struct kv_pair *pair)
 {
-    if (!v->exists || pair == NULL) {
-        return v->exists == (pair != NULL);
+    if (!v->exists || pair == nullptr) {
+        return v->exists == (pair != nullptr);
     }
     return v->lease == pair->numbers.lease &&
            bytes_equal((struct bytes){v->value, v->len}, pair->value);
@@ -125,11 +125,11 @@ static struct changed_key *find_key(struct archive_undo *u,
 {
     struct changed_key *k = map_find(&u->map, c->pair.key);
 
-    if (k == NULL) {
+    if (k == nullptr) {
         k = xcalloc(1, sizeof(*k) + c->pair.key.len);
         k->key_len = c->pair.key.len;
         memcpy(k->key, c->pair.key.data, k->key_len);
-        set_version(&k->then, c->has_before ? &c->before : NULL);
+        set_version(&k->then, c->has_before ? &c->before : nullptr);
         (void)map_put(&u->map, k);
         u->keys =
             xgrow(u->keys, &u->cap, u->n + 1, sizeof(struct changed_key *));
@@ -160,7 +160,7 @@ static void end_lease(struct changed_key *k, int64_t lease)
 static void take_selected(struct changed_key *k, const struct kv_change *c)
 {
     if (k->n_later > 0) {
-        set_version(&k->other, c->has_before ? &c->before : NULL);
+        set_version(&k->other, c->has_before ? &c->before : nullptr);
         k->has_other = true;
     }
     k->has_selected = true;
@@ -174,9 +174,9 @@ static void take_unselected(struct changed_key *k, const struct kv_change *c)
     k->is_switching =
         (is_first ? k->has_selected : k->is_switching) &&
         is_version(k->n_later % 2 == 1 ? restored_version(k) : &k->selected,
-                   c->is_deletion ? NULL : &c->pair);
+                   c->is_deletion ? nullptr : &c->pair);
     if (is_first && k->is_switching) {
-        set_version(&k->selected, c->has_before ? &c->before : NULL);
+        set_version(&k->selected, c->has_before ? &c->before : nullptr);
     }
 }
 
@@ -273,7 +273,7 @@ static int refuse_gap(struct archive_undo *u, struct archive_query q,
                       struct errmsg *em)
 {
     q.at = q.since;
-    q.cb = NULL;
+    q.cb = nullptr;
     archive_state_release(&u->state);
     const char *lack = archive_read(&q, &u->state, em) == 0
                            ? "has this state, but not all later changes: "
@@ -430,7 +430,7 @@ static int request(struct undo *undo, bool is_dry, struct history_printer *p,
                    struct errmsg *em)
 {
     struct archive_undo *u = container_of(undo, struct archive_undo, undo);
-    int rc = u->state.store != NULL ? 0 : read_archive(u, em);
+    int rc = u->state.store != nullptr ? 0 : read_archive(u, em);
 
     undo->revision = u->state.revision;
     for (size_t i = 0; rc == 0 && i < u->n; i++) {

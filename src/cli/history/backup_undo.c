@@ -68,7 +68,7 @@ static struct listed_key *find_or_add(struct backup_undo *u, struct bytes key)
 {
     struct listed_key *k = map_find(&u->map, key);
 
-    if (k == NULL) {
+    if (k == nullptr) {
         k = xcalloc(1, sizeof(*k));
         buf_append(&k->key, key.data, key.len);
         (void)map_put(&u->map, k);

@@ -50,7 +50,7 @@ static int take_version(void *ctx, struct bytes line, struct errmsg *em)
     struct change_line *l = &b->line;
     struct version *v;
 
-    if (!change_line_parse(l, line, NULL, NULL) || l->has_key ||
+    if (!change_line_parse(l, line, nullptr, nullptr) || l->has_key ||
         l->revision == 0) {
         return errmsg_text(em, ERR_REFUSED, CLUSTER_NOT_A_MEMBER, b->c->to.url);
     }
@@ -80,7 +80,7 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
 
     buf_append_str(&fields, "Accept: application/x-ndjson\r\n"
                             "X-Versions: " VERSIONS "\r\n");
-    if (at != NULL) {
+    if (at != nullptr) {
         buf_printf(&fields, "X-Revision: %s\r\n", at);
     }
     key_put_prefix_field(&fields, b->key);
@@ -91,7 +91,7 @@ static int read_versions(struct blame *b, const char *at, struct errmsg *em)
          (!text_get_u64(buf_bytes(&a.field), INT64_MAX, &b->revision) ||
           b->n == 0 || b->versions[0].version == 0))) {
         rc = errmsg_text(em, ERR_NOT_FOUND, "%s: there is no such key%s",
-                         b->c->prefix, at == NULL ? "" : " at this moment");
+                         b->c->prefix, at == nullptr ? "" : " at this moment");
     }
     return rc;
 }
@@ -109,7 +109,7 @@ static void forget_versions(struct blame *b)
 static int find_versions(struct blame *b, const struct key_prefix *typed,
                          const char *at, struct errmsg *em)
 {
-    size_t n = typed->aliases == NULL ? 0 : typed->aliases->all.n;
+    size_t n = typed->aliases == nullptr ? 0 : typed->aliases->all.n;
     struct errmsg ignored;
     int rc;
 
@@ -194,16 +194,16 @@ struct widths {
 static void put_writer(struct buf *b, const struct version *writer,
                        const struct version *oldest, const struct widths *w)
 {
-    struct bytes by = writer == NULL || writer->by.len == 0
+    struct bytes by = writer == nullptr || writer->by.len == 0
                           ? text_bytes("-")
                           : buf_bytes(&writer->by);
     AUTO_BUF time = {};
 
-    if (writer == NULL) {
-        ASSERT(oldest != NULL);
+    if (writer == nullptr) {
+        ASSERT(oldest != nullptr);
         buf_append_str(&time, "before ");
     }
-    put_time(&time, writer == NULL ? oldest : writer, writer == NULL);
+    put_time(&time, writer == nullptr ? oldest : writer, writer == nullptr);
     buf_printf(b, "%-*s  %-*.*s  ", w->time, buf_cstr(&time), w->by,
                (int)by.len, (const char *)by.data);
 }
@@ -214,7 +214,7 @@ static void put_json(struct buf *b, const struct version *writer, size_t number,
                      struct bytes text)
 {
     buf_append_byte(b, '{');
-    if (writer != NULL) {
+    if (writer != nullptr) {
         const struct revision_origin o = {.second = writer->second,
                                           .author = buf_bytes(&writer->by)};
 
@@ -235,7 +235,7 @@ static struct widths measure(const struct blame *b,
     bool has_before = lines->n_open > 0 && oldest->version > 1;
     struct widths w = {.time = has_before ? 26 : 19,
                        .by = 1,
-                       .number = snprintf(NULL, 0, "%zu", lines->n)};
+                       .number = snprintf(nullptr, 0, "%zu", lines->n)};
 
     for (size_t i = 0; i < b->n; i++) {
         int len = (int)b->versions[i].by.len;
@@ -258,7 +258,7 @@ static int print_lines(const struct blame *b, const struct line_blame *lines,
         size_t index = lines->writers[i];
         const struct version *writer = index > 0 ? &b->versions[index - 1]
                                        : oldest->version == 1 ? oldest
-                                                              : NULL;
+                                                              : nullptr;
 
         if (b->c->json) {
             put_json(&out, writer, i + 1, line);
@@ -313,7 +313,7 @@ int blame_run(const struct command_line *c, struct errmsg *em)
     }
     key_prefix_init(&typed, c->prefix);
     change_line_init(&b.line);
-    rc = find_versions(&b, &typed, c->at == NULL ? NULL : at, em);
+    rc = find_versions(&b, &typed, c->at == nullptr ? nullptr : at, em);
     rc = rc < 0 ? rc : blame_value(&b, em);
     forget_versions(&b);
     xfree(b.versions);

@@ -20,7 +20,8 @@ bool change_filter_take(struct change_filter *f, uint64_t revision,
         return false;
     }
     f->n_seen++;
-    if (f->by != NULL && !text_is(by, strcmp(f->by, "-") == 0 ? "" : f->by)) {
+    if (f->by != nullptr &&
+        !text_is(by, strcmp(f->by, "-") == 0 ? "" : f->by)) {
         change_text_add_name(f->authors, sizeof(f->authors),
                              by.len == 0 ? text_bytes("-") : by);
         return false;
@@ -41,7 +42,7 @@ int change_filter_check(const struct change_filter *f, const char *prefix,
             has_slash ? "" : ": if the keys begin with a slash, use /",
             has_slash ? "" : prefix);
     }
-    if (f->by == NULL || f->n_selected > 0) {
+    if (f->by == nullptr || f->n_selected > 0) {
         return 0;
     }
     return errmsg_text(

@@ -74,7 +74,7 @@ static bool accepts_age(const struct endpoint *to, const char *age)
         .method = "GET", .target = "/-", .fields = fields};
     AUTO(http_answer_release) struct http_answer a = {};
 
-    return http_call(to, &call, &a, NULL) == 0 &&
+    return http_call(to, &call, &a, nullptr) == 0 &&
            (a.status == 200 || a.status == 404);
 }
 
@@ -111,9 +111,9 @@ int history_moment(const struct endpoint *to, const char *flag,
                    const char *text, char out[HISTORY_MOMENT_SIZE],
                    struct errmsg *em)
 {
-    text = text == NULL ? "" : text;
+    text = text == nullptr ? "" : text;
     struct bytes v = text_bytes(text);
-    int64_t now = (int64_t)time(NULL);
+    int64_t now = (int64_t)time(nullptr);
     uint64_t revision;
     int64_t second;
     int64_t later;
@@ -123,7 +123,7 @@ int history_moment(const struct endpoint *to, const char *flag,
     if (text_get_u64(v, UINT64_MAX, &revision)) {
         (void)snprintf(out, HISTORY_MOMENT_SIZE, "%" PRIu64, revision);
     } else if (time_text_parse(v, now, &second)) {
-        if (to->url != NULL && time_text_parse(v, now + DAY, &later) &&
+        if (to->url != nullptr && time_text_parse(v, now + DAY, &later) &&
             later != second) {
             rc = relative_moment(to, flag, text, &second, em);
         }
@@ -135,10 +135,10 @@ int history_moment(const struct endpoint *to, const char *flag,
 int history_period(const struct command_line *c, struct history_period *out,
                    struct errmsg *em)
 {
-    const char *flag = c->target != NULL ? "--to" : "--since";
-    const char *text = c->target != NULL  ? c->target
-                       : c->since != NULL ? c->since
-                                          : "10m";
+    const char *flag = c->target != nullptr ? "--to" : "--since";
+    const char *text = c->target != nullptr  ? c->target
+                       : c->since != nullptr ? c->since
+                                             : "10m";
     struct archive_moment since;
     struct archive_moment until;
     int rc = history_moment(&c->to, flag, text, out->since, em);
@@ -155,7 +155,7 @@ int history_period(const struct command_line *c, struct history_period *out,
     out->start = since;
     out->start.revision += moment_is_last(&since);
     out->filter = (struct change_filter){.by = c->by, .until = until};
-    if (c->until != NULL &&
+    if (c->until != nullptr &&
         (until.second != 0 ? until.second < since.second
                            : until.revision < max_u64(since.revision, 1))) {
         return errmsg_text(em, ERR_USAGE,
@@ -226,18 +226,18 @@ static bool take_line(struct history_printer *p)
         return false;
     }
     p->n_received++;
-    if (p->activity != NULL) {
+    if (p->activity != nullptr) {
         meter_count(&progress_line, p->activity, p->n_received, 0, "changes");
     }
     if (p->n_received <= p->n_repeated ||
-        (p->filter != NULL && !is_selected(p))) {
+        (p->filter != nullptr && !is_selected(p))) {
         return false;
     }
     if (!p->line.is_kept) {
         p->n++;
         p->n_created += p->line.has_value && !p->line.has_before;
         p->n_deleted += !p->line.has_value;
-        if (p->on_key != NULL) {
+        if (p->on_key != nullptr) {
             p->on_key(p->ctx, buf_bytes(&p->line.key));
         }
     }
@@ -247,7 +247,7 @@ static bool take_line(struct history_printer *p)
 /* Append p->line to p->out, as text for people. */
 static void put_text(struct history_printer *p)
 {
-    if (p->n == 1 && p->heading != NULL) {
+    if (p->n == 1 && p->heading != nullptr) {
         buf_printf(&p->out, "%s\n", p->heading);
     }
     if (p->hides_values) {
@@ -305,18 +305,18 @@ static void set_line(struct change_line *l, const struct kv_change *c,
     change_line_reset(l);
     l->revision = c->revision;
     l->has_key = true;
-    l->has_before = sides.before != NULL;
-    l->has_value = sides.after != NULL;
+    l->has_before = sides.before != nullptr;
+    l->has_value = sides.after != nullptr;
     l->is_expiry = origin.is_expiry && !l->has_value;
     l->is_kept = view == CHANGE_KEPT;
     l->is_leased = l->is_kept && kv_undo_leaves_to_holder(c);
     buf_append(&l->key, c->pair.key.data, c->pair.key.len);
     buf_append(&l->by, origin.author.data, origin.author.len);
-    if (sides.before != NULL) {
+    if (sides.before != nullptr) {
         buf_append(&l->before, sides.before->value.data,
                    sides.before->value.len);
     }
-    if (sides.after != NULL) {
+    if (sides.after != nullptr) {
         buf_append(&l->value, sides.after->value.data, sides.after->value.len);
         l->ttl = sides.after->ttl;
     }
@@ -335,7 +335,7 @@ int history_print_change(struct history_printer *p, const struct kv_change *c,
         return 0;
     }
     if (p->is_json) {
-        change_json_put(&p->out, NULL, c, origin, view);
+        change_json_put(&p->out, nullptr, c, origin, view);
     } else {
         put_text(p);
     }
@@ -361,7 +361,7 @@ void history_print_rest(const struct history_printer *p)
 
 const char *history_prefix(const struct command_line *c)
 {
-    if (c->prefix == NULL) {
+    if (c->prefix == nullptr) {
         return "";
     }
     return strcmp(c->prefix, "/") == 0 && !c->is_exact ? "" : c->prefix;
@@ -436,9 +436,10 @@ void history_explain_empty(const struct change_filter *f, const char *prefix,
     const struct change_filter all = {};
     struct errmsg em;
 
-    if (change_filter_check(f == NULL ? &all : f, prefix, has_keys, &em) < 0) {
+    if (change_filter_check(f == nullptr ? &all : f, prefix, has_keys, &em) <
+        0) {
         (void)fprintf(stderr, "%s\n", em.text);
-    } else if (f != NULL) {
+    } else if (f != nullptr) {
         (void)fputs("no changes in this period\n", stderr);
     }
 }
@@ -473,8 +474,8 @@ int history_list(const struct command_line *c, struct history_period *period,
     (void)snprintf(fields, sizeof(fields),
                    "Accept: application/x-ndjson\r\nX-Since: %s\r\n%s%s%s",
                    period->since,
-                   c->until == NULL ? "" : "X-Until: ", period->until,
-                   c->until == NULL ? "" : "\r\n");
+                   c->until == nullptr ? "" : "X-Until: ", period->until,
+                   c->until == nullptr ? "" : "\r\n");
     p->filter = &period->filter;
     p->n_received = 0;
     rc = history_call_and_print(c, "GET", fields, p, revision, em);
@@ -498,7 +499,8 @@ static int list_from_oldest(const struct command_line *c, int rc,
 {
     struct times t;
 
-    if (get_times(&c->to, &t, NULL) == 0 && t.is_view && c->since == NULL &&
+    if (get_times(&c->to, &t, nullptr) == 0 && t.is_view &&
+        c->since == nullptr &&
         t.now < (uint64_t)archive_moment_of(period->since).second) {
         time_text_print((int64_t)t.now - 600, period->since);
         rc = history_list(c, period, p, revision, em);
@@ -619,7 +621,7 @@ int changes_run(const struct command_line *c, struct errmsg *em)
 {
     struct history_printer p;
 
-    if (c->follow && c->until != NULL) {
+    if (c->follow && c->until != nullptr) {
         return errmsg_text(
             em, ERR_USAGE,
             "--follow has no end: leave out --follow or --until");
@@ -630,7 +632,7 @@ int changes_run(const struct command_line *c, struct errmsg *em)
         return rc;
     }
     history_printer_init(&p, c->json, UINT64_MAX);
-    p.activity = c->follow ? NULL : "listing";
+    p.activity = c->follow ? nullptr : "listing";
     rc = c->follow ? list_and_follow(c, &p, em) : list_once(c, &p, em);
 
     history_printer_release(&p);

@@ -28,10 +28,10 @@ static void put_scope(struct buf *b, const struct undo *u)
         buf_printf(b, "X-Longer-Names: %s\r\n",
                    u->takes_longer_names ? "true" : "false");
     }
-    if (u->c->until != NULL) {
+    if (u->c->until != nullptr) {
         buf_printf(b, "X-Until: %s\r\n", u->period.until);
     }
-    if (by != NULL) {
+    if (by != nullptr) {
         buf_append_str(b, "X-Undo-By: {\"by_base64\":\"");
         text_put_base64(b, text_bytes(strcmp(by, "-") == 0 ? "" : by));
         buf_append_str(b, "\"}\r\n");
@@ -76,7 +76,7 @@ static int request(struct undo *u, bool is_dry, struct history_printer *p,
                              p->n, u->period.since);
     }
     return rc == 0 && p->n == 0 &&
-                   (c->by != NULL || history_prefix(c)[0] != '\0')
+                   (c->by != nullptr || history_prefix(c)[0] != '\0')
                ? count_changes(u, em)
                : rc;
 }

@@ -105,12 +105,12 @@ static bool is_json_line(struct bytes text)
     bool ok;
 
     if (text.len == 0 || (text.data[0] != '{' && text.data[0] != '[') ||
-        text_find(text, '\n') != NULL) {
+        text_find(text, '\n') != nullptr) {
         return false;
     }
     json_init(&r, text, &em);
     r.is_strict = true;
-    ok = json_skip_value(&r, NULL) == 0 && json_take_end(&r) == 0;
+    ok = json_skip_value(&r, nullptr) == 0 && json_take_end(&r) == 0;
     json_release(&r);
     return ok;
 }

@@ -22,7 +22,7 @@
 
 bool undo_is_partial(const struct undo *u)
 {
-    return u->c->by != NULL || u->c->until != NULL;
+    return u->c->by != nullptr || u->c->until != nullptr;
 }
 
 bool undo_covers(const struct undo *u, struct bytes key)
@@ -205,7 +205,8 @@ static void put_state(struct buf *b, const struct undo *u, uint64_t n)
 static void put_selection(struct buf *b, const struct undo *u, uint64_t n)
 {
     buf_append_str(b, "the changes of ");
-    text_put_shown(b, text_bytes(u->c->by != NULL ? u->c->by : "this period"));
+    text_put_shown(b,
+                   text_bytes(u->c->by != nullptr ? u->c->by : "this period"));
     buf_printf(b, " in %" PRIu64 " %s", n, keys_word(n));
 }
 
@@ -252,7 +253,7 @@ static bool has_exact_key(const struct undo *u)
     if (key_get(&u->c->to, buf_bytes(&u->key), &r, &em) < 0) {
         return true;
     }
-    bool has_key = r != NULL && undo_covers(u, etcd_key(r->kvs[0]));
+    bool has_key = r != nullptr && undo_covers(u, etcd_key(r->kvs[0]));
 
     cluster_free(r);
     return has_key;
@@ -333,7 +334,7 @@ static int read_period(struct undo *u, struct errmsg *em)
     const struct command_line *c = u->c;
     int rc;
 
-    if (c->target == NULL) {
+    if (c->target == nullptr) {
         return errmsg_text(
             em, ERR_USAGE,
             "--to is missing: set it to the time or revision to restore");

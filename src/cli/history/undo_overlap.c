@@ -39,7 +39,7 @@ static void take_key(void *ctx, struct bytes key)
 
 static void put_flag(struct buf *b, const char *flag, const char *value)
 {
-    if (value != NULL && value[0] != '\0') {
+    if (value != nullptr && value[0] != '\0') {
         text_put_shell_word(b, flag);
         text_put_shell_word(b, value);
     }
@@ -57,7 +57,7 @@ static void put_command(struct buf *b, const struct undo *u)
     put_flag(b, "--until", u->period.until);
     put_flag(b, "--by", c->by);
     put_flag(b, "--from", c->from);
-    put_flag(b, "--archive-key", c->from != NULL ? c->archive_key : NULL);
+    put_flag(b, "--archive-key", c->from != nullptr ? c->archive_key : nullptr);
     buf_append_str(b, c->dry_run ? " --dry-run" : "");
     buf_append_str(b, c->yes ? " --yes" : "");
     buf_append_str(b, c->json ? " --json" : "");

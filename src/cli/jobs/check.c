@@ -66,7 +66,7 @@ static void put_output(struct buf *b, const struct tail *t)
 static int start(struct check *c, uint64_t deadline_ms, int output,
                  struct errmsg *em)
 {
-    char *const argv[] = {"/bin/sh", "-c", (char *)c->command, NULL};
+    char *const argv[] = {"/bin/sh", "-c", (char *)c->command, nullptr};
     const struct job_options o = {.argv = argv,
                                   .output = output,
                                   .deadline_ms = deadline_ms,

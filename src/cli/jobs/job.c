@@ -53,9 +53,9 @@ static void catch_signals(struct job *j)
                                .sa_flags = SA_SIGINFO | SA_RESTART};
 
     for (size_t i = 0; i < JOB_N_SIGNALS; i++) {
-        (void)sigaction(passed_signals[i], NULL, &j->earlier[i]);
+        (void)sigaction(passed_signals[i], nullptr, &j->earlier[i]);
         if (j->earlier[i].sa_handler != SIG_IGN) {
-            (void)sigaction(passed_signals[i], &action, NULL);
+            (void)sigaction(passed_signals[i], &action, nullptr);
         }
     }
 }
@@ -63,7 +63,7 @@ static void catch_signals(struct job *j)
 static void restore_signals(const struct job *j)
 {
     for (size_t i = 0; i < JOB_N_SIGNALS; i++) {
-        (void)sigaction(passed_signals[i], &j->earlier[i], NULL);
+        (void)sigaction(passed_signals[i], &j->earlier[i], nullptr);
     }
 }
 
@@ -81,7 +81,7 @@ void job_reap_all_children(void)
      * exit status, because the guard sends its outcome through a pipe. */
     (void)signal(SIGCHLD, SIG_IGN);
     /* A script that has executed us may have left us some zombies already. */
-    while (waitpid(-1, NULL, WNOHANG) > 0) {
+    while (waitpid(-1, nullptr, WNOHANG) > 0) {
     }
 }
 
@@ -168,7 +168,7 @@ int job_start(struct job *j, const struct job_options *o, struct errmsg *em)
         close_end(&j->outcome[0]);
     }
     close_end(&j->outcome[1]);
-    (void)sigprocmask(SIG_SETMASK, &earlier, NULL);
+    (void)sigprocmask(SIG_SETMASK, &earlier, nullptr);
     return rc;
 }
 
@@ -233,7 +233,7 @@ int job_wait(struct job *j, struct job_outcome *out, struct errmsg *em)
 
     /* Our child is about to exit. Do not leave it to a process 1 that might
      * never reap it. */
-    while (has_outcome && waitpid(guard, NULL, 0) < 0 && errno == EINTR) {
+    while (has_outcome && waitpid(guard, nullptr, 0) < 0 && errno == EINTR) {
     }
     forget_guard(j);
     if (has_outcome) {

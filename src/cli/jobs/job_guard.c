@@ -108,7 +108,7 @@ static void redirect(int output)
         redirect(plan->o.output);
     }
     inherited_restore();
-    if (plan->o.variable == NULL || putenv(plan->o.variable) == 0) {
+    if (plan->o.variable == nullptr || putenv(plan->o.variable) == 0) {
         (void)execvp(argv[0], argv);
     }
 
@@ -302,10 +302,10 @@ static void listen_to_children(const int bell[2])
     (void)fcntl(bell[0], F_SETFL, O_NONBLOCK);
     (void)fcntl(bell[1], F_SETFL, O_NONBLOCK);
     child_bell = bell[1];
-    (void)sigaction(SIGCHLD, &action, NULL);
+    (void)sigaction(SIGCHLD, &action, nullptr);
     (void)sigemptyset(&child);
     (void)sigaddset(&child, SIGCHLD);
-    (void)sigprocmask(SIG_UNBLOCK, &child, NULL);
+    (void)sigprocmask(SIG_UNBLOCK, &child, nullptr);
 }
 
 static void watch_over(struct guard *g, int bell)

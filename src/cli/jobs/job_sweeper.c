@@ -28,7 +28,7 @@ static void ignore_signals(void)
         (void)signal(number, number == SIGCHLD ? SIG_DFL : SIG_IGN);
     }
     (void)sigemptyset(&none);
-    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+    (void)sigprocmask(SIG_SETMASK, &none, nullptr);
 }
 
 /* GCC's analyser takes the results of dup2 for descriptors that we leak. */
@@ -39,12 +39,12 @@ static void ignore_signals(void)
 [[noreturn]] static void become_sweeper(int input, int output)
 {
     /* The user's variables could change what the shell does. */
-    char *const no_variables[] = {NULL};
+    char *const no_variables[] = {nullptr};
 
     ignore_signals();
     if (dup2(input, STDIN_FILENO) >= 0 && dup2(output, STDOUT_FILENO) >= 0) {
-        (void)execle("/bin/sh", "sh", "-c", script, "job-sweeper", (char *)NULL,
-                     no_variables);
+        (void)execle("/bin/sh", "sh", "-c", script, "job-sweeper",
+                     (char *)nullptr, no_variables);
     }
     _exit(1);
 }

@@ -75,12 +75,12 @@ static int run_key_command(const struct command_line *c,
     struct buf shown = {};
     int rc;
 
-    key_text_get(&key, c->prefix != NULL ? c->prefix : "");
+    key_text_get(&key, c->prefix != nullptr ? c->prefix : "");
     cmd.key = buf_bytes(&key);
     key_text_put(&shown, cmd.key);
     cmd.shown = buf_cstr(&shown);
     rc = run(&cmd, em);
-    bool has_loss = rc == 0 && cmd.loss != NULL;
+    bool has_loss = rc == 0 && cmd.loss != nullptr;
 
     rc = rc < 0 ? rc : key_text_print(&cmd.out, em);
     if (has_loss) {
@@ -156,7 +156,7 @@ static int get_key(struct key_command *cmd, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    if (r == NULL) {
+    if (r == nullptr) {
         return report_missing(cmd, "", em);
     }
     put_found(cmd, r->kvs[0]);
@@ -298,7 +298,7 @@ static int list_only_key(struct listing *l, bool has_sizes, struct errmsg *em)
     AUTO_BUF line = {};
     int rc = key_get(&l->cmd->c->to, l->cmd->key, &r, em);
 
-    if (rc < 0 || r == NULL) {
+    if (rc < 0 || r == nullptr) {
         return rc == ERR_PERMISSION_DENIED ? 0 : rc;
     }
     const Etcd__KeyValue *kv = r->kvs[0];
@@ -478,14 +478,14 @@ static const char *loss_by_empty_value(struct key_command *cmd)
         /* We may have permission to write the key but not to read it. */
         return "the value is now empty";
     }
-    if (r == NULL) {
-        return NULL;
+    if (r == nullptr) {
+        return nullptr;
     }
     has_value = r->kvs[0]->value.len > 0;
     buf_append(&cmd->stored, r->kvs[0]->key.data, r->kvs[0]->key.len);
     cluster_free(r);
     return has_value ? "the new value is empty, so the old value is erased"
-                     : NULL;
+                     : nullptr;
 }
 
 static int put_key(struct key_command *cmd, struct errmsg *em)
@@ -496,10 +496,10 @@ static int put_key(struct key_command *cmd, struct errmsg *em)
     int rc = begin_write(cmd, &w, em);
 
     buf_init(&value, VALUE_SIZE_LIMIT);
-    if (rc == 0 && word == NULL && uv_guess_handle(0) == UV_TTY) {
+    if (rc == 0 && word == nullptr && uv_guess_handle(0) == UV_TTY) {
         rc = errmsg_text(em, ERR_USAGE,
                          "the value is missing: add it, or - to type it");
-    } else if (rc == 0 && (word == NULL || strcmp(word, "-") == 0)) {
+    } else if (rc == 0 && (word == nullptr || strcmp(word, "-") == 0)) {
         rc = read_stdin(&value, em);
         w.value = buf_bytes(&value);
     } else if (rc == 0) {

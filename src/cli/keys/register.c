@@ -96,7 +96,7 @@ static const char *why_registered(const struct service *s)
     if (s->standing == TAKEN || s->standing == HOLDS_DATA) {
         return ", because it has become free";
     }
-    return s->c->check != NULL ? ", because its check has passed" : "";
+    return s->c->check != nullptr ? ", because its check has passed" : "";
 }
 
 /* `was_ours` tells whether we had the key before this round. */
@@ -106,7 +106,7 @@ static void report_state(struct service *s, bool was_ours)
     case REGISTRATION_FREE:
         return; /* we have lost a race, and write it in the next round */
     case REGISTRATION_OURS:
-        if (s->key.loss != NULL) {
+        if (s->key.loss != nullptr) {
             s->standing = REGISTERED;
             say(s, "is registered again, because ", s->key.loss);
         } else if (was_ours) {
@@ -127,7 +127,7 @@ static void report_state(struct service *s, bool was_ours)
               "to register the service again, delete the key");
         break;
     }
-    s->key.loss = NULL;
+    s->key.loss = nullptr;
 }
 
 static void report_failure(struct service *s, int rc, const struct errmsg *why)
@@ -208,7 +208,7 @@ static void run_round(struct service *s)
 {
     uint64_t began_ms = platform_uptime_ms();
     AUTO_BUF why = {};
-    enum check_result result = s->c->check == NULL
+    enum check_result result = s->c->check == nullptr
                                    ? CHECK_PASSED
                                    : check_run(&s->check, s->ttl_ms / 3, &why);
 

@@ -108,7 +108,7 @@ static int print_changes(const struct command_line *c, struct errmsg *em)
 
     warn_of_missing_prefix(c);
     change_line_init(&w.change);
-    key_text_get(&name, c->prefix != NULL ? c->prefix : "");
+    key_text_get(&name, c->prefix != nullptr ? c->prefix : "");
     const struct bytes prefix = buf_bytes(&name);
 
     roaming_init(&cluster, "raftexample watch", &c->to, c->urls, c->n_urls);
@@ -276,5 +276,5 @@ static int watch_and_run(const struct command_line *c, struct errmsg *em)
 
 int watch_run(const struct command_line *c, struct errmsg *em)
 {
-    return c->program != NULL ? watch_and_run(c, em) : print_changes(c, em);
+    return c->program != nullptr ? watch_and_run(c, em) : print_changes(c, em);
 }

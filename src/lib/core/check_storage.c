@@ -151,8 +151,8 @@ static int save(const struct trial *t, const struct step *step, size_t writes)
     struct raft_entries entries = {};
     struct raft_snapshot *snap = make_snapshot(step);
     struct raft_ready rd = {
-        .hard_state = hard_state_is_empty(&step->hs) ? NULL : &step->hs,
-        .snapshot = check_storage_has_snapshot(t, step) ? NULL : snap,
+        .hard_state = hard_state_is_empty(&step->hs) ? nullptr : &step->hs,
+        .snapshot = check_storage_has_snapshot(t, step) ? nullptr : snap,
         .must_sync = true,
     };
     int rc = 1;
@@ -162,7 +162,7 @@ static int save(const struct trial *t, const struct step *step, size_t writes)
     rd.n_entries = entries.len;
     if (step->kind != OF_APPLICATION) {
         rc = t->user->save(t->user->ctx, &rd, writes);
-    } else if (t->user->compact != NULL && rd.snapshot != NULL) {
+    } else if (t->user->compact != nullptr && rd.snapshot != nullptr) {
         rc = t->user->compact(t->user->ctx, snap, writes);
     }
     raft_entries_release(&entries);
@@ -352,9 +352,9 @@ static int check_last(const struct trial *t, struct bounds b,
  * entries. */
 static int check_snapshot(const struct trial *t, struct bounds b)
 {
-    struct raft_snapshot *snap = NULL;
+    struct raft_snapshot *snap = nullptr;
     int rc = t->s->ops->snapshot(t->s, &snap);
-    uint64_t index = snap != NULL ? snap->index : 0;
+    uint64_t index = snap != nullptr ? snap->index : 0;
 
     raft_snapshot_unref(snap);
     if (rc == ERR_SNAPSHOT_TEMPORARILY_UNAVAILABLE) {
@@ -402,9 +402,10 @@ static int open_storage(struct trial *t, bool is_new)
     struct errmsg why = {{0}};
 
     t->s = t->user->open(t->user->ctx, is_new, &why);
-    return t->s != NULL ? 0
-                        : check_storage_broken(
-                              t, "the storage does not open: %.300s", why.text);
+    return t->s != nullptr
+               ? 0
+               : check_storage_broken(t, "the storage does not open: %.300s",
+                                      why.text);
 }
 
 static int restart(struct trial *t)
@@ -478,7 +479,7 @@ static int check_storage_step(const struct raft_storage_trial *user, size_t n,
         struct trial t = {.user = user, .em = em};
         int rc = check_storage_run(&t, n, writes);
 
-        if (t.s != NULL) {
+        if (t.s != nullptr) {
             user->crash(user->ctx);
         }
         if (rc != 0) {

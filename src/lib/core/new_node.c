@@ -17,10 +17,10 @@ static uint64_t stored_snapshot(const struct raft *r, bool *has_members)
 {
     struct raft_storage *s = r->log.storage;
     uint64_t index = r->log.applied;
-    struct raft_snapshot *snap = NULL;
+    struct raft_snapshot *snap = nullptr;
 
     *has_members = true;
-    if (s->ops->snapshot(s, &snap) == 0 && snap != NULL) {
+    if (s->ops->snapshot(s, &snap) == 0 && snap != nullptr) {
         index = max_u64(index, snap->index);
         *has_members = raft_has_members(r, &snap->conf_state);
     }

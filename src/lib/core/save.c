@@ -16,7 +16,7 @@ static int check_write(const struct raft_store *st,
                        const struct raftnode_write *w, struct errmsg *em)
 {
     if ((w->n_entries > 0 && w->entries[0]->index <= st->written.commit) ||
-        (w->snapshot != NULL &&
+        (w->snapshot != nullptr &&
          w->snapshot->index <= wal_kept_snapshots(st->wal)[0].index)) {
         return errmsg_text(
             em, ERR_INVALID,
@@ -47,7 +47,7 @@ static int purge(struct raft_store *st, struct errmsg *em)
 
     snapshotter_purge(&st->snapshotter, kept[0].index, kept, SNAPSHOTS_KEPT);
     if (rc == 0) {
-        rc = wal_released_delete(released, NULL, em);
+        rc = wal_released_delete(released, nullptr, em);
         wal_release_end(st->wal, released);
     }
     return rc;
@@ -62,7 +62,7 @@ static bool must_sync(const struct raft_store *st,
     const struct hard_state *old = &st->written;
     const struct hard_state *now = &w->hard_state;
 
-    return w->n_entries > 0 || w->snapshot != NULL ||
+    return w->n_entries > 0 || w->snapshot != nullptr ||
            (!hard_state_is_empty(now) &&
             (now->term != old->term || now->vote != old->vote ||
              old->commit < st->change_index));
@@ -81,7 +81,7 @@ static int write_files(struct raft_store *st, const struct raftnode_write *w,
     if (rc == 0 && must_sync(st, w)) {
         rc = wal_sync(st->wal, em);
     }
-    if (rc == 0 && w->snapshot != NULL) {
+    if (rc == 0 && w->snapshot != nullptr) {
         rc = purge(st, em);
     }
     store_record_written(st, &w->hard_state, w->entries, w->n_entries);
@@ -113,7 +113,7 @@ int raft_store_save(struct raft_store *st, const struct raft_ready *rd,
     };
     int rc;
 
-    if (rd->hard_state != NULL) {
+    if (rd->hard_state != nullptr) {
         w.hard_state = *rd->hard_state;
     }
     rc = write_files(st, &w, em);

@@ -20,7 +20,8 @@ static struct raft_snapshot *make_snapshot(const struct rawnode *raw,
     rawnode_basic_status(raw, &soft, &hard, &snap->index);
     rc = storage->ops->term(storage, snap->index, &snap->term);
     if (rc < 0) {
-        log_fatal(NULL, "term of applied entry %" PRIu64 " in the storage: %s",
+        log_fatal(nullptr,
+                  "term of applied entry %" PRIu64 " in the storage: %s",
                   snap->index, err_str(rc));
     }
     rawnode_conf_state(raw, &snap->conf_state);
@@ -36,7 +37,7 @@ struct raft_snapshot *raft_take_snapshot(const struct rawnode *raw,
     if (rawnode_is_applying(raw)) {
         log_error(raw->raft.lg,
                   "snapshot refused: the last Ready was not advanced yet");
-        return NULL;
+        return nullptr;
     }
     return make_snapshot(raw, storage, state);
 }

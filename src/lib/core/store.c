@@ -141,7 +141,7 @@ static int recover(struct raft_store *st, struct errmsg *em)
     if (rc < 0) {
         return rc;
     }
-    st->is_new = c.snapshot == NULL && c.entries.len == 0 &&
+    st->is_new = c.snapshot == nullptr && c.entries.len == 0 &&
                  hard_state_is_empty(&c.hard_state);
     rc = memory_storage_recover(&st->log, &c.hard_state, c.snapshot, &c.entries,
                                 em);
@@ -182,7 +182,7 @@ static int open_files(struct raft_store *st, const struct raft_store_options *o,
     if (rc == ERR_WAL_CUT_OFF) {
         rc = ERR_DAMAGED; /* the public API has only one code for damage */
     }
-    if (rc == ERR_DAMAGED && em != NULL) {
+    if (rc == ERR_DAMAGED && em != nullptr) {
         return errmsg_text(
             em, rc,
             "%s: put back files that were moved. Otherwise this member must "
@@ -199,7 +199,7 @@ int raft_store_open_on(struct vfs *fs, const struct raft_store_options *o,
     struct raft_store *st;
     int rc;
 
-    if (o->dir == NULL) {
+    if (o->dir == nullptr) {
         return errmsg_text(em, ERR_INVALID,
                            "raft_store_options.dir is not set");
     }
@@ -214,7 +214,7 @@ int raft_store_open_on(struct vfs *fs, const struct raft_store_options *o,
     init_log(st);
     rc = open_files(st, o, em);
     if (rc < 0) {
-        (void)raft_store_close(st, NULL);
+        (void)raft_store_close(st, nullptr);
         return rc;
     }
     *out = st;
@@ -231,7 +231,7 @@ int raft_store_close(struct raft_store *st, struct errmsg *em)
 {
     int rc;
 
-    if (st == NULL) {
+    if (st == nullptr) {
         return 0;
     }
     rc = wal_close(st->wal, em);

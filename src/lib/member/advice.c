@@ -66,17 +66,17 @@ static const char *const ADVICE[] = {
 
 static void complete_text(void *, enum situation s, int rc, struct errmsg *em)
 {
-    const char *advice = (size_t)s < ARRAY_LEN(ADVICE) ? ADVICE[s] : NULL;
+    const char *advice = (size_t)s < ARRAY_LEN(ADVICE) ? ADVICE[s] : nullptr;
 
     if (rc == ERR_LOCKED) {
         advice = ADVICE[SITUATION_OTHER_OWNER];
     }
-    if (advice != NULL) {
+    if (advice != nullptr) {
         (void)errmsg_add_advice(em, rc, ": %s", advice);
     }
 }
 
 struct advisor member_advisor(void)
 {
-    return (struct advisor){NULL, complete_text};
+    return (struct advisor){nullptr, complete_text};
 }

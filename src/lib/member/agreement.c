@@ -38,7 +38,7 @@ static uint64_t call_checksum(struct program *p)
     member_set_caller(p->rn);
     uint64_t sum = p->o.checksum(p->o.ctx);
 
-    member_set_caller(NULL);
+    member_set_caller(nullptr);
     return sum;
 }
 
@@ -50,7 +50,7 @@ static uint64_t call_checksum(struct program *p)
  * first kind. */
 static uint64_t first_sum(struct program *p)
 {
-    bool has_own = p->o.checksum != NULL;
+    bool has_own = p->o.checksum != nullptr;
     uint64_t sum = has_own ? call_checksum(p) : saved_sum(p);
 
     return sum == 0 && !has_own ? 0 : (announced(sum) / 4 + 1) * 2 + has_own;
@@ -84,7 +84,7 @@ static int check_first(struct program *p,
     bool is_unused = p->o.applied == 0 && !has_commands(&found->entries);
 
     p->is_founding = is_unused && !p->cfg->join;
-    if (found->snapshot != NULL || p->o.applied != 0) {
+    if (found->snapshot != nullptr || p->o.applied != 0) {
         return 0;
     }
     if (p->is_founding) {
@@ -110,7 +110,7 @@ int agreement_start(struct program *p, const struct raftnode_recovered *found,
     int rc;
 
     /* In a recovery the node has no disk, so we access the notes directly. */
-    if (d != NULL) {
+    if (d != nullptr) {
         rc = note_read(d->fs, d->snap_dir, NOTE_FIRST, first, em);
         rc = rc < 0 ? rc : check_first(p, found, em);
         /* The replay will also apply uncommitted commands, and a program with
@@ -182,7 +182,7 @@ void agreement_compare(void *program, uint64_t index)
 
     /* While we replay the log, a state on disk may be ahead of `index`, so its
      * checksum would not match. */
-    if (p->o.checksum == NULL || index < p->o.applied ||
+    if (p->o.checksum == nullptr || index < p->o.applied ||
         raftnode_is_replaying(rn)) {
         return;
     }
@@ -250,7 +250,7 @@ void agreement_tick(struct program *p)
     const char *why;
 
     measure_lag(p);
-    if (p->o.checksum != NULL &&
+    if (p->o.checksum != nullptr &&
         raftnode_get_condition(p->rn, &why) == RAFTNODE_RUNNING) {
         maybe_propose_check(p);
         if (p->report->checked != 0) {

@@ -83,9 +83,9 @@ void future_detach(struct call *c, const char *why)
 {
     struct etcdraft_member_future *f = c->future;
 
-    if (f != NULL) {
-        c->future = NULL;
-        c->done = NULL;
+    if (f != nullptr) {
+        c->future = nullptr;
+        c->done = nullptr;
         deliver(f, copy_failure(f, ETCDRAFT_MEMBER_ENDED, why));
     }
 }
@@ -169,7 +169,7 @@ static bool is_called_by_member(void)
     struct fatal_handler h = fatal_handler_set((struct fatal_handler){});
 
     (void)fatal_handler_set(h);
-    return h.fn != NULL;
+    return h.fn != nullptr;
 }
 
 static bool is_runner(const struct etcdraft_member *m)
@@ -182,14 +182,15 @@ static bool is_runner(const struct etcdraft_member *m)
  * arrived. The caller must hold f->lock. */
 static bool wait_until(struct etcdraft_member_future *f, uint64_t until_ns)
 {
-    for (uint64_t now; f->result == NULL && (now = uv_hrtime()) < until_ns;) {
+    for (uint64_t now;
+         f->result == nullptr && (now = uv_hrtime()) < until_ns;) {
         if (until_ns == UINT64_MAX) {
             uv_cond_wait(&f->has_result, &f->lock);
         } else {
             (void)uv_cond_timedwait(&f->has_result, &f->lock, until_ns - now);
         }
     }
-    return f->result != NULL;
+    return f->result != nullptr;
 }
 
 /* Give up waiting for `f`, and return a failure for the program (see
@@ -216,7 +217,7 @@ await_locked(struct etcdraft_member_future *f, int ms)
 {
     uint64_t now = uv_hrtime();
 
-    if (f->result != NULL) {
+    if (f->result != nullptr) {
         return f->result;
     }
     if (is_called_by_member()) {

@@ -11,7 +11,7 @@
 static bool get_peer(const struct etcdraft_member *m, uint64_t id,
                      struct transport_peer_status *out)
 {
-    return m->host.transport != NULL &&
+    return m->host.transport != nullptr &&
            transport_peer_status(m->host.transport, id, out);
 }
 
@@ -44,12 +44,12 @@ static int begin_addition(struct call *c)
 
     if (c->id == 0 || c->id >= RAFT_LOCAL_APPLY_THREAD) {
         c->why = "the id is 0 or too large";
-    } else if (url != NULL && before != NULL && strcmp(before, url) != 0 &&
-               raftnode_is_connected(rn, c->id)) {
+    } else if (url != nullptr && before != nullptr &&
+               strcmp(before, url) != 0 && raftnode_is_connected(rn, c->id)) {
         c->why = "a member with this id is running at another address: choose "
                  "an id that no member has had";
-    } else if (url != NULL) {
-        c->proceed = before == NULL ? begin_to_probe : c->proceed;
+    } else if (url != nullptr) {
+        c->proceed = before == nullptr ? begin_to_probe : c->proceed;
         rc = begin_change(c, REQUEST_ADD_MEMBER, url);
     }
     return rc;
@@ -57,12 +57,12 @@ static int begin_addition(struct call *c)
 
 static int begin_promotion(struct call *c)
 {
-    return begin_change(c, REQUEST_ADD_MEMBER, NULL);
+    return begin_change(c, REQUEST_ADD_MEMBER, nullptr);
 }
 
 static int begin_removal(struct call *c)
 {
-    return begin_change(c, REQUEST_REMOVE_MEMBER, NULL);
+    return begin_change(c, REQUEST_REMOVE_MEMBER, nullptr);
 }
 
 static void post_change(struct call *c, uint64_t id, enum learner_wish role)
@@ -74,7 +74,7 @@ static void post_change(struct call *c, uint64_t id, enum learner_wish role)
 
 static struct bytes with_nul(const char *text)
 {
-    text = text == NULL ? "" : text;
+    text = text == nullptr ? "" : text;
     return (struct bytes){(const uint8_t *)text, strlen(text) + 1};
 }
 
@@ -133,7 +133,7 @@ static void probe(struct call *c)
         list_remove(&c->link);
         list_push_back(&m->calls, &c->link);
         raftnode_init_member(m->host.node, &c->w.req, REQUEST_REMOVE_MEMBER,
-                             c->id, NULL, on_stranger_removed);
+                             c->id, nullptr, on_stranger_removed);
         raftnode_submit(m->host.node, &c->w.req);
         m->has_work = true;
     } else if (!is_peer || st.active || m->is_leaving || m->error != 0 ||
@@ -163,7 +163,7 @@ void member_watch_group(struct etcdraft_member *m)
         m->has_work |= raftnode_hand_over_to(m->host.node, m->successor);
         m->successor = 0;
     }
-    if (leader != m->leader && m->o.leader != NULL) {
+    if (leader != m->leader && m->o.leader != nullptr) {
         m->leader = leader;
         m->o.leader(m->o.ctx, leader);
     }
@@ -192,7 +192,7 @@ static const struct member_state *find_state(const struct members_state *st,
             return &st->items[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static uint32_t version_of(const struct etcdraft_member *m, uint64_t id)
@@ -222,19 +222,19 @@ etcdraft_member_list(struct etcdraft_member *m, size_t position)
     struct roster_member r;
 
     if (!member_has_node(m) || position >= roster_size(roster)) {
-        return NULL;
+        return nullptr;
     }
     r = roster_at(roster, position);
     members_get_state(rn, &st);
     is = find_state(&st, r.id);
     m->info = (struct etcdraft_member_info){
         .id = r.id,
-        .address = r.url == NULL ? "" : strstr(r.url, "://") + 3,
+        .address = r.url == nullptr ? "" : strstr(r.url, "://") + 3,
         .leads = r.id == raftnode_leader(rn),
         .votes = !raftnode_is_learner(rn, r.id),
-        .is_ready = is != NULL && is->lacks == MEMBER_LACKS_NOTHING &&
+        .is_ready = is != nullptr && is->lacks == MEMBER_LACKS_NOTHING &&
                     !is_behind(m, r.id),
-        .may_stop = is != NULL && is->may_restart,
+        .may_stop = is != nullptr && is->may_restart,
         .version = version_of(m, r.id),
     };
     members_state_release(&st);

@@ -58,7 +58,7 @@ bool member_is_inherited(const struct etcdraft_member *m)
 
 bool member_has_node(const struct etcdraft_member *m)
 {
-    return m->host.node != NULL && !m->host.is_broken &&
+    return m->host.node != nullptr && !m->host.is_broken &&
            !member_is_inherited(m);
 }
 
@@ -78,7 +78,7 @@ static void report_end(struct etcdraft_member *m)
 {
     if (m->error != 0 && !m->is_reported && !m->is_leaving) {
         m->is_reported = true;
-        if (m->o.ended != NULL) {
+        if (m->o.ended != nullptr) {
             m->o.ended(m->o.ctx, m->error);
         }
     }
@@ -104,16 +104,16 @@ static void check_condition(struct etcdraft_member *m)
 
 void etcdraft_member_fail(struct etcdraft_member *m, const char *why)
 {
-    struct raftnode *rn = m == NULL            ? member_caller()
+    struct raftnode *rn = m == nullptr         ? member_caller()
                           : member_has_node(m) ? m->host.node
-                                               : NULL;
+                                               : nullptr;
 
-    if (rn != NULL) {
-        raftnode_fail(rn, RAFTNODE_FAILED, "%s",
-                      why == NULL || why[0] == '\0' ? "the program has failed"
-                                                    : why);
+    if (rn != nullptr) {
+        raftnode_fail(
+            rn, RAFTNODE_FAILED, "%s",
+            why == nullptr || why[0] == '\0' ? "the program has failed" : why);
     }
-    if (rn != NULL && m != NULL) {
+    if (rn != nullptr && m != nullptr) {
         m->has_work = true;
         host_wake(&m->host);
     }
@@ -143,7 +143,7 @@ static void free_parts(struct etcdraft_member *m)
         log_error(&m->lg, "%s", em.text);
     }
     member_report_rest(m);
-    if (m->tls_ctx != NULL) {
+    if (m->tls_ctx != nullptr) {
         m->tls->close(m->tls_ctx);
     }
     member_free_options(m);
@@ -158,7 +158,7 @@ static void on_wake_closed(uv_handle_t *h)
         m->is_closed = true; /* etcdraft_member_close will free `m` */
         return;
     }
-    if (m->o.closed != NULL) {
+    if (m->o.closed != nullptr) {
         m->o.closed(m->o.ctx);
     }
     release(m);
@@ -176,7 +176,7 @@ static void on_host_closed(struct host *h)
     struct etcdraft_member *m = member_of(h);
 
     m->is_shut = true;
-    uv_close((uv_handle_t *)&m->mail, NULL);
+    uv_close((uv_handle_t *)&m->mail, nullptr);
     uv_close((uv_handle_t *)&m->timer, on_timer_closed);
 }
 
@@ -186,7 +186,7 @@ static void close_host(struct etcdraft_member *m)
         return;
     }
     (void)uv_timer_stop(&m->timer);
-    if (m->backup.state.image != NULL) {
+    if (m->backup.state.image != nullptr) {
         raftnode_machine(m->host.node)->stop(m->backup.state.image);
     }
     host_stop(&m->host);
@@ -207,7 +207,7 @@ static void on_timer(uv_timer_t *t)
 
 static void begin_to_leave(struct etcdraft_member *m)
 {
-    if (m->host.node == NULL || m->error == ETCDRAFT_MEMBER_FAILED) {
+    if (m->host.node == nullptr || m->error == ETCDRAFT_MEMBER_FAILED) {
         close_host(m);
     } else if (!m->host.is_stopped) {
         raftnode_drain(m->host.node);
@@ -283,7 +283,7 @@ static void on_broken(struct host *h, const char *why)
         (void)errmsg_text(&m->why, 0, "%s", why);
     }
     log_error(&m->lg, "%s", why);
-    member_set_caller(NULL);
+    member_set_caller(nullptr);
     member_end_calls(m);
     (void)uv_async_send(&m->wake);
 }
@@ -307,7 +307,7 @@ static void on_upkeep(struct host *h)
     struct etcdraft_member *m = member_of(h);
 
     log_full_disk(m);
-    if (m->tls != NULL && uv_now(h->loop) >= m->refresh_at_ms) {
+    if (m->tls != nullptr && uv_now(h->loop) >= m->refresh_at_ms) {
         m->refresh_at_ms = uv_now(h->loop) + REFRESH_MS;
         m->tls->refresh(m->tls_ctx, h->net);
     }
@@ -362,7 +362,7 @@ static void end_start(const struct start *s)
     (void)fatal_handler_set(s->outer);
     if (!s->has_returned) {
         s->m->lg = (struct logger){};
-        s->m->o.closed = NULL;
+        s->m->o.closed = nullptr;
         host_break(&s->m->host, THROWN);
         etcdraft_member_close(s->m);
     }
@@ -407,7 +407,7 @@ static void count_fork(void)
 
 static void watch_forks(void)
 {
-    (void)pthread_atfork(NULL, NULL, count_fork);
+    (void)pthread_atfork(nullptr, nullptr, count_fork);
 }
 
 static struct etcdraft_member *
@@ -423,7 +423,7 @@ new_member(const struct etcdraft_member_options *o)
     m->runner = future_thread_number();
     m->is_shut = true;
     m->o = *o;
-    if (o->log != NULL) {
+    if (o->log != nullptr) {
         m->lg = (struct logger){(enum log_level)(o->log_level + (int)LOG_INFO),
                                 on_line, m};
     }
@@ -441,13 +441,13 @@ open_member(const struct etcdraft_member_options *o, struct origin from)
     int rc;
 
     vfs_posix_fill_standard_files();
-    if (o->loop == NULL && (rc = uv_loop_init(&m->own_loop)) < 0) {
+    if (o->loop == nullptr && (rc = uv_loop_init(&m->own_loop)) < 0) {
         (void)errmsg_set(&m->why, rc, "the event loop cannot be created");
         fail_start(m);
         return m;
     }
     write_signals_catch();
-    m->host.loop = o->loop == NULL ? &m->own_loop : o->loop;
+    m->host.loop = o->loop == nullptr ? &m->own_loop : o->loop;
     rc = member_read_options(m, &m->why);
     init_host(m);
     if (rc < 0) {
@@ -468,7 +468,8 @@ struct etcdraft_member *
 etcdraft_member_restore(const struct etcdraft_member_options *o,
                         const char *path)
 {
-    return open_member(o, (struct origin){.backup = path == NULL ? "" : path});
+    return open_member(o,
+                       (struct origin){.backup = path == nullptr ? "" : path});
 }
 
 struct etcdraft_member *
@@ -542,7 +543,7 @@ static void run_callbacks(struct etcdraft_member *m, void (*run)(void *m))
         m, fatal_handler_set((struct fatal_handler){}), false};
     struct errmsg why;
 
-    m->is_running = m->o.loop == NULL;
+    m->is_running = m->o.loop == nullptr;
     if (!fence_run(run, m, &why)) {
         lose_loop(m, why.text);
     }
@@ -590,7 +591,7 @@ int etcdraft_member_run(struct etcdraft_member *m, int ms)
 
 void etcdraft_member_wake(struct etcdraft_member *m)
 {
-    if (m->host.loop != NULL && !member_is_inherited(m)) {
+    if (m->host.loop != nullptr && !member_is_inherited(m)) {
         (void)uv_async_send(&m->wake);
     }
 }
@@ -615,7 +616,7 @@ static void close_own_loop(struct etcdraft_member *m)
         m->is_shut = true;
         m->host.log_worker.may_block = false;
         (void)worker_run_here(&m->host.log_worker);
-        uv_walk(m->host.loop, close_socket, NULL);
+        uv_walk(m->host.loop, close_socket, nullptr);
         free_parts(m);
         return;
     }
@@ -626,11 +627,11 @@ static void close_own_loop(struct etcdraft_member *m)
 
 void etcdraft_member_close(struct etcdraft_member *m)
 {
-    if (m == NULL || member_is_inherited(m) ||
+    if (m == nullptr || member_is_inherited(m) ||
         is_nested(m, "etcdraft_member_close")) {
         return;
     }
-    if (m->host.loop == NULL) {
+    if (m->host.loop == nullptr) {
         member_report_rest(m);
         release(m);
         return;
@@ -654,19 +655,19 @@ const char *etcdraft_member_why(struct etcdraft_member *m)
     if (m->error != 0) {
         return m->why.text;
     }
-    if (m->host.node == NULL) {
+    if (m->host.node == nullptr) {
         return "the member is being closed";
     }
     if (!raftnode_healthy(m->host.node, &why)) {
         return why;
     }
     why = member_problem(m->host.node);
-    return why == NULL ? "" : why;
+    return why == nullptr ? "" : why;
 }
 
 int etcdraft_member_fd(const struct etcdraft_member *m)
 {
-    return m->host.loop == NULL ? -1 : uv_backend_fd(m->host.loop);
+    return m->host.loop == nullptr ? -1 : uv_backend_fd(m->host.loop);
 }
 
 int etcdraft_member_wait_ms(struct etcdraft_member *m)

@@ -31,10 +31,10 @@ static int open_transport(struct etcdraft_member *m, struct errmsg *em)
     };
 
     to.handler.page = no_page;
-    if (m->o.tls != NULL) {
+    if (m->o.tls != nullptr) {
         m->tls = m->o.tls();
         m->tls_ctx = m->tls->open(m, em);
-        if (m->tls_ctx == NULL) {
+        if (m->tls_ctx == nullptr) {
             return ERR_INVALID;
         }
         to.listener.filter = m->tls->filter(m->tls_ctx);
@@ -73,7 +73,7 @@ static int open_node(struct etcdraft_member *m,
     uint64_t tick_ms = m->host.tick_ms;
     uint64_t election_ticks = m->o.election_ms / tick_ms;
     struct raftnode_config cfg = {
-        .join = m->o.members == NULL || m->o.members[0] == '\0',
+        .join = m->o.members == nullptr || m->o.members[0] == '\0',
         .advisor = member_advisor(),
         .cluster = m->members,
         .n_cluster = m->n_members,
@@ -105,7 +105,7 @@ int member_open_parts(struct etcdraft_member *m, struct origin from,
         .program = &m->o,
         .url = m->url,
         .random = {host_random(), host_random()},
-        .check_others = m->o.force ? NULL : member_check_others_are_down,
+        .check_others = m->o.force ? nullptr : member_check_others_are_down,
         .ctx = m,
     };
     struct raftnode_recovered found;
@@ -115,7 +115,7 @@ int member_open_parts(struct etcdraft_member *m, struct origin from,
     m->host.heartbeat_ms = m->o.election_ms / HEARTBEATS;
     m->backup.worker = host_new_worker(&m->host, false);
     rc = rc < 0 ? rc : open_transport(m, em);
-    if (rc == 0 && from.backup != NULL) {
+    if (rc == 0 && from.backup != nullptr) {
         rc = rescue_restore(&r, from.backup, em);
     } else if (rc == 0 && from.is_recovered) {
         rc = rescue_recover(&r, em);

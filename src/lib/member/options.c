@@ -29,7 +29,7 @@ size_t etcdraft_member_options_size(void)
  * that case, so that the URLs stay the same while a group is being closed. */
 static const char *scheme_of(const struct etcdraft_member *m)
 {
-    return m->o.tls_cert == NULL ? "http" : "https";
+    return m->o.tls_cert == nullptr ? "http" : "https";
 }
 
 char *member_url(const struct etcdraft_member *m, struct bytes address,
@@ -38,13 +38,13 @@ char *member_url(const struct etcdraft_member *m, struct bytes address,
     AUTO_FREE char *text =
         xasprintf("%s://%.*s", scheme_of(m), (int)address.len,
                   (const char *)address.data);
-    char *url = NULL;
+    char *url = nullptr;
     struct addr a;
 
-    if (addr_parse_url(text_bytes(text), &a, NULL) == 0 && addr_is_any(&a)) {
+    if (addr_parse_url(text_bytes(text), &a, nullptr) == 0 && addr_is_any(&a)) {
         *why = "no other member can connect to this address: it belongs in the "
                "option listen";
-    } else if ((url = host_check_url(NULL, text_bytes(text))) == NULL) {
+    } else if ((url = host_check_url(nullptr, text_bytes(text))) == nullptr) {
         *why = "the address does not have the form HOST:PORT";
     }
     return url;
@@ -67,13 +67,13 @@ static int read_member(struct etcdraft_member *m, struct bytes item,
     struct bytes address = item;
     uint64_t id = 0;
     const char *why = "it does not have the form ID=HOST:PORT";
-    char *url = NULL;
+    char *url = nullptr;
 
-    if (text_find(item, '=') != NULL &&
+    if (text_find(item, '=') != nullptr &&
         text_get_u64(text_cut(&address, '='), UINT64_MAX, &id) && id > 0) {
         url = member_url(m, address, &why);
     }
-    if (url == NULL) {
+    if (url == nullptr) {
         return errmsg_text(em, ERR_INVALID, "members: \"%.*s\": %s",
                            (int)item.len, (const char *)item.data, why);
     }
@@ -83,7 +83,7 @@ static int read_member(struct etcdraft_member *m, struct bytes item,
 
 static int read_members(struct etcdraft_member *m, struct errmsg *em)
 {
-    struct bytes rest = text_bytes(m->o.members == NULL ? "" : m->o.members);
+    struct bytes rest = text_bytes(m->o.members == nullptr ? "" : m->o.members);
 
     while (rest.len > 0) {
         int rc = read_member(m, text_cut(&rest, ','), em);
@@ -122,19 +122,19 @@ static int check_addresses(const struct etcdraft_member *m, struct errmsg *em)
  * it in m->url, and in our own entry in m->members. */
 static int read_address(struct etcdraft_member *m, struct errmsg *em)
 {
-    struct raftnode_peer *own = NULL;
+    struct raftnode_peer *own = nullptr;
     const char *why;
 
     for (size_t i = 0; i < m->n_members; i++) {
         own = m->members[i].id == m->o.id ? &m->members[i] : own;
     }
-    if (m->o.address != NULL) {
+    if (m->o.address != nullptr) {
         m->url = member_url(m, text_bytes(m->o.address), &why);
-        if (m->url == NULL) {
+        if (m->url == nullptr) {
             return errmsg_text(em, ERR_INVALID, "address: \"%s\": %s",
                                m->o.address, why);
         }
-    } else if (own != NULL) {
+    } else if (own != nullptr) {
         m->url = xstrdup(own->url);
     } else {
         return errmsg_text(em, ERR_INVALID,
@@ -142,7 +142,7 @@ static int read_address(struct etcdraft_member *m, struct errmsg *em)
                            " is neither in address nor in members",
                            m->o.id);
     }
-    if (own != NULL) {
+    if (own != nullptr) {
         m->is_list_old = strcmp(own->url, m->url) != 0;
         xfree((void *)(uintptr_t)own->url);
         own->url = xstrdup(m->url);
@@ -163,18 +163,18 @@ static int read_listen(struct etcdraft_member *m, struct errmsg *em)
     struct addr own;
     int rc = addr_parse_url(text_bytes(m->url), &own, em);
 
-    if (rc < 0 || m->o.listen == NULL) {
+    if (rc < 0 || m->o.listen == nullptr) {
         m->listen = own;
     } else {
         rc = addr_parse_listen(m->o.listen, &own, &m->listen, em);
     }
-    m->listen.is_tls = m->o.tls != NULL;
+    m->listen.is_tls = m->o.tls != nullptr;
     return rc;
 }
 
 static int check_protection(struct etcdraft_member *m, struct errmsg *em)
 {
-    if (m->o.tls != NULL || m->o.insecure) {
+    if (m->o.tls != nullptr || m->o.insecure) {
         return 0;
     }
     if (bind_address_is_loopback(&m->listen)) {
@@ -194,24 +194,27 @@ static int check_protection(struct etcdraft_member *m, struct errmsg *em)
 static int check_functions(const struct etcdraft_member_options *o,
                            struct errmsg *em)
 {
-    const char *missing = NULL;
+    const char *missing = nullptr;
 
-    if (o->apply == NULL) {
+    if (o->apply == nullptr) {
         missing = "apply";
-    } else if (o->save == NULL) {
+    } else if (o->save == nullptr) {
         missing = "save";
-    } else if (o->load == NULL && o->prepare == NULL) {
+    } else if (o->load == nullptr && o->prepare == nullptr) {
         missing = "load";
-    } else if ((o->freeze == NULL) != (o->thaw == NULL)) {
-        missing = o->thaw == NULL ? "thaw" : "freeze";
-    } else if (o->prepare != NULL && (o->adopt == NULL || o->discard == NULL)) {
-        missing = o->adopt == NULL ? "adopt" : "discard";
-    } else if (o->prepare == NULL && (o->adopt != NULL || o->discard != NULL)) {
+    } else if ((o->freeze == nullptr) != (o->thaw == nullptr)) {
+        missing = o->thaw == nullptr ? "thaw" : "freeze";
+    } else if (o->prepare != nullptr &&
+               (o->adopt == nullptr || o->discard == nullptr)) {
+        missing = o->adopt == nullptr ? "adopt" : "discard";
+    } else if (o->prepare == nullptr &&
+               (o->adopt != nullptr || o->discard != nullptr)) {
         missing = "prepare";
     }
-    return missing == NULL ? 0
-                           : errmsg_text(em, ERR_INVALID,
-                                         "the function %s is missing", missing);
+    return missing == nullptr
+               ? 0
+               : errmsg_text(em, ERR_INVALID, "the function %s is missing",
+                             missing);
 }
 
 /* A program built for a later release may set options that we do not know. We
@@ -240,7 +243,7 @@ static int check_required(const struct etcdraft_member_options *o,
     if (o->id == 0) {
         return errmsg_text(em, ERR_INVALID, "id: the first member is 1");
     }
-    if (o->dir == NULL || o->dir[0] == '\0') {
+    if (o->dir == nullptr || o->dir[0] == '\0') {
         return errmsg_text(em, ERR_INVALID, "dir is missing");
     }
     if ((o->election_ms != 0 && o->election_ms < MILLIS_MIN) ||
@@ -249,8 +252,8 @@ static int check_required(const struct etcdraft_member_options *o,
                            "election_ms and request_ms must be at least %d",
                            MILLIS_MIN);
     }
-    if (o->tls == NULL && (o->secret != NULL || o->tls_cert != NULL ||
-                           o->tls_key != NULL || o->tls_ca != NULL)) {
+    if (o->tls == nullptr && (o->secret != nullptr || o->tls_cert != nullptr ||
+                              o->tls_key != nullptr || o->tls_ca != nullptr)) {
         return errmsg_text(em, ERR_INVALID,
                            "tls is missing, but files for TLS are set: set tls "
                            "to etcdraft_member_tls");

@@ -97,12 +97,12 @@ int rescue_write_backup(struct vfs *fs, const char *path,
         (void)vfs_close(file);
     }
     rc = rc < 0 ? rc : vfs_rename(fs, part, path);
-    rc = rc < 0 ? rc : vfs_sync_parent(fs, path, NULL);
+    rc = rc < 0 ? rc : vfs_sync_parent(fs, path, nullptr);
     if (rc < 0) {
         const char *why = member_explain_image(s->image);
 
         (void)errmsg_text(em, rc, "%s was not written: %s", path,
-                          why != NULL ? why : err_str(rc));
+                          why != nullptr ? why : err_str(rc));
         (void)vfs_unlink(fs, part);
     }
     return rc;
@@ -151,7 +151,7 @@ static int begin_group(const struct rescue *r, struct entry_id old,
     rc = note_write(po.fs, po.snap_dir, NOTE_RESTORED, 1, em);
     rc = rc < 0 ? rc : offline_write(disk, snap, state, snap->term, em);
     raft_snapshot_unref(snap);
-    int closed = persist_close(disk, rc == 0 ? em : NULL);
+    int closed = persist_close(disk, rc == 0 ? em : nullptr);
 
     return rc < 0 ? rc : closed;
 }
@@ -178,7 +178,7 @@ static int skip_state(void *, const struct raft_snapshot *,
 
 static void free_no_image(struct machine_image *image)
 {
-    ASSERT(image == NULL);
+    ASSERT(image == nullptr);
 }
 
 /* Replay the log to find out who the members are, and pass them to
@@ -199,7 +199,7 @@ static int check_logged_members(const struct rescue *r, struct errmsg *em)
         .free_image = free_no_image,
     };
     struct offline_node n;
-    int rc = offline_replay(d->fs, NULL, d->wal_dir, d->snap_dir, true,
+    int rc = offline_replay(d->fs, nullptr, d->wal_dir, d->snap_dir, true,
                             stateless, &n, em);
 
     if (rc == 0) {
@@ -224,7 +224,7 @@ int rescue_recover(const struct rescue *r, struct errmsg *em)
     }
     int rc = owner_check(d, em);
 
-    if (rc == 0 && r->check_others != NULL) {
+    if (rc == 0 && r->check_others != nullptr) {
         rc = check_logged_members(r, em);
     }
     rc = rc < 0 ? rc
@@ -240,7 +240,7 @@ int rescue_recover(const struct rescue *r, struct errmsg *em)
         (struct entry_id){.index = raftnode_applied(n.rn).index,
                           .term = n.term},
         &(struct snapshot_content){image, raftnode_machine(n.rn)->write}, em);
-    if (rc < 0 && member_explain_image(image) != NULL) {
+    if (rc < 0 && member_explain_image(image) != nullptr) {
         (void)errmsg_text(em, rc, "%s", member_explain_image(image));
     }
     r->program->applied =
@@ -259,7 +259,7 @@ static bool is_log_unused(const struct persist_options *d)
     struct wal_options wo = {.fs = d->fs, .dir = d->wal_dir};
     AUTO(recovery_release) struct recovery rec = {};
 
-    return recovery_inspect(&wo, NULL, &rec, NULL) == 0 &&
+    return recovery_inspect(&wo, nullptr, &rec, nullptr) == 0 &&
            rec.replay.entries.len == 0 && rec.replay.hs.term <= RESTORED_TERM;
 }
 
@@ -289,8 +289,9 @@ static bool has_failed_restore(const struct persist_options *d)
     uint64_t restored;
     uint64_t recovering;
 
-    if (note_read(d->fs, d->snap_dir, NOTE_RESTORED, &restored, NULL) < 0 ||
-        note_read(d->fs, d->snap_dir, NOTE_RECOVERING, &recovering, NULL) < 0) {
+    if (note_read(d->fs, d->snap_dir, NOTE_RESTORED, &restored, nullptr) < 0 ||
+        note_read(d->fs, d->snap_dir, NOTE_RECOVERING, &recovering, nullptr) <
+            0) {
         return false;
     }
     if (!restored || recovering || recovery_is_in_use(d->fs, d->wal_dir)) {
@@ -314,7 +315,7 @@ static int delete_files(struct vfs *fs, const char *dir, struct errmsg *em)
             AUTO_FREE char *path = vfs_join(dir, files.names[i - 1]);
 
             rc = vfs_unlink(fs, path);
-            rc = rc < 0 ? rc : vfs_sync_names(fs, dir, NULL);
+            rc = rc < 0 ? rc : vfs_sync_names(fs, dir, nullptr);
         }
     }
     return rc < 0 && rc != -ENOENT
@@ -422,7 +423,7 @@ int rescue_restore(const struct rescue *r, const char *path, struct errmsg *em)
     if (rc < 0) {
         return errmsg_set(em, rc, "open %s", path);
     }
-    if (r->check_others != NULL) {
+    if (r->check_others != nullptr) {
         rc = r->check_others(r->ctx, &(struct roster){}, em);
     }
     rc = rc < 0 ? rc : restore_file(r, file, path, em);

@@ -80,7 +80,7 @@ static void on_end(void *probe, const struct http_result *r)
 
 static bool needs_probe(const struct roll_call *c, const char *url)
 {
-    if (url == NULL || strcmp(url, c->m->url) == 0) {
+    if (url == nullptr || strcmp(url, c->m->url) == 0) {
         return false;
     }
     for (size_t i = 0; i < c->n_probes; i++) {
@@ -115,7 +115,7 @@ static void maybe_send_probe(struct roll_call *c, const char *url)
                                     .ops = &ops};
 
     if (!needs_probe(c, url) ||
-        addr_parse_url(text_bytes(url), &o.addr, NULL) < 0) {
+        addr_parse_url(text_bytes(url), &o.addr, nullptr) < 0) {
         return;
     }
     struct probe *p = &c->probes[c->n_probes++];
@@ -123,8 +123,8 @@ static void maybe_send_probe(struct roll_call *c, const char *url)
     o.ctx = p;
     /* Ignore the URL's scheme, because TLS may have been turned on or off since
      * it was written to the log. */
-    o.addr.is_tls = c->m->o.tls_cert != NULL;
-    if (c->m->tls != NULL) {
+    o.addr.is_tls = c->m->o.tls_cert != nullptr;
+    if (c->m->tls != nullptr) {
         o.filter = c->m->tls->filter(c->m->tls_ctx);
     }
     *p = (struct probe){.url = url, .client = http_client_new(c->net, &o)};
@@ -140,7 +140,7 @@ static const char *find_address(const struct roll_call *c,
             return strstr(c->probes[i].url, "://") + 3;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static int check_responses(const struct roll_call *c, struct errmsg *em)
@@ -148,7 +148,7 @@ static int check_responses(const struct roll_call *c, struct errmsg *em)
     const char *running = find_address(c, PRESENCE_MEMBER);
     const char *unclear = find_address(c, PRESENCE_UNCLEAR);
 
-    if (running == NULL && unclear == NULL) {
+    if (running == nullptr && unclear == nullptr) {
         return 0;
     }
     return errmsg_text(
@@ -157,12 +157,13 @@ static int check_responses(const struct roll_call *c, struct errmsg *em)
         "to continue in its group, use etcdraft_member_open. If "
         "that group is lost, stop its members first, or set the "
         "option force",
-        running != NULL ? "is" : "may be", running != NULL ? running : unclear);
+        running != nullptr ? "is" : "may be",
+        running != nullptr ? running : unclear);
 }
 
 static void on_net_closed(void *roll_call)
 {
-    ((struct roll_call *)roll_call)->net = NULL;
+    ((struct roll_call *)roll_call)->net = nullptr;
 }
 
 static void end_roll_call(struct roll_call *c)
@@ -172,7 +173,7 @@ static void end_roll_call(struct roll_call *c)
     }
     http_net_close(c->net, on_net_closed, c);
     (void)uv_run(&c->loop, UV_RUN_DEFAULT);
-    ASSERT(c->net == NULL);
+    ASSERT(c->net == nullptr);
     (void)uv_loop_close(&c->loop);
     xfree(c->probes);
 }
@@ -195,7 +196,7 @@ int member_check_others_are_down(void *member, const struct roster *logged,
     for (size_t i = 0; i < m->n_members; i++) {
         maybe_send_probe(&c, m->members[i].url);
     }
-    while (find_address(&c, PRESENCE_PENDING) != NULL) {
+    while (find_address(&c, PRESENCE_PENDING) != nullptr) {
         http_net_flush(c.net);
         (void)uv_run(&c.loop, UV_RUN_ONCE);
     }

@@ -40,7 +40,7 @@ struct image {
 
 static bool can_go_on(struct etcdraft_member_stream *s)
 {
-    if (s->rc == 0 && s->is_stopped != NULL && atomic_load(s->is_stopped)) {
+    if (s->rc == 0 && s->is_stopped != nullptr && atomic_load(s->is_stopped)) {
         s->rc = errmsg_set(&s->em, ERR_STOPPED, "the member is being closed");
     }
     return s->rc == 0;
@@ -52,12 +52,12 @@ int etcdraft_member_put(struct etcdraft_member_stream *to, const void *data,
     if (!can_go_on(to) || len == 0) {
         return to->rc;
     }
-    if (to->from != NULL) {
+    if (to->from != nullptr) {
         to->rc = errmsg_text(&to->em, ERR_INVALID,
                              "etcdraft_member_put needs a stream to write to");
-    } else if (to->memory != NULL) {
+    } else if (to->memory != nullptr) {
         to->rc = buf_append(to->memory, data, len);
-    } else if (to->sink != NULL) {
+    } else if (to->sink != nullptr) {
         to->rc = to->sink(to->sink_arg, (struct bytes){data, len});
     }
     return to->rc;
@@ -65,7 +65,7 @@ int etcdraft_member_put(struct etcdraft_member_stream *to, const void *data,
 
 uint64_t etcdraft_member_left(const struct etcdraft_member_stream *from)
 {
-    return from->from == NULL
+    return from->from == nullptr
                ? 0
                : raft_snapshot_data_len(from->from->snap) - from->from->pos;
 }
@@ -148,11 +148,11 @@ static struct machine_image *take_image(struct program *p, bool is_copy)
     i->is_copy = is_copy;
     member_end_batch(p->rn);
     put_head(p, is_ahead ? p->o.applied : p->last, &i->head);
-    if ((is_ahead && !is_copy) || raftnode_why_failed(p->rn) != NULL) {
+    if ((is_ahead && !is_copy) || raftnode_why_failed(p->rn) != nullptr) {
         i->rc = ERR_STOPPED;
-    } else if (p->o.freeze != NULL) {
+    } else if (p->o.freeze != nullptr) {
         i->frozen = p->o.freeze(p->o.ctx);
-        if (i->frozen == NULL) {
+        if (i->frozen == nullptr) {
             i->rc = errmsg_text(&i->why, ERR_INVALID,
                                 "the program could not freeze its state");
         }
@@ -176,7 +176,7 @@ const char *member_explain_image(const struct machine_image *image)
 {
     const char *why = ((const struct image *)image)->why.text;
 
-    return why[0] == '\0' ? NULL : why;
+    return why[0] == '\0' ? nullptr : why;
 }
 
 /* A sink that passes the data on to another sink, and computes its length and
@@ -226,7 +226,7 @@ static int write_state(void *image, int (*sink)(void *arg, struct bytes piece),
     int rc =
         i->rc < 0 ? i->rc : etcdraft_member_put(&s, i->head.data, i->head.len);
 
-    if (rc == 0 && i->frozen != NULL) {
+    if (rc == 0 && i->frozen != nullptr) {
         rc = write_frozen(i, &s, &m);
     } else if (rc == 0) {
         rc = etcdraft_member_put(&s, state.data, state.len);
@@ -263,12 +263,12 @@ uint64_t saved_sum(struct program *p)
 {
     struct measure m = {.sink = drop_piece};
     struct etcdraft_member_stream s = {.sink = measure_piece, .sink_arg = &m};
-    void *frozen = p->o.freeze == NULL ? NULL : p->o.freeze(p->o.ctx);
+    void *frozen = p->o.freeze == nullptr ? nullptr : p->o.freeze(p->o.ctx);
     struct errmsg em;
-    bool ok = (p->o.freeze == NULL || frozen != NULL) &&
-              save(p, frozen != NULL ? frozen : p->o.ctx, &s, &em) == 0;
+    bool ok = (p->o.freeze == nullptr || frozen != nullptr) &&
+              save(p, frozen != nullptr ? frozen : p->o.ctx, &s, &em) == 0;
 
-    if (frozen != NULL) {
+    if (frozen != nullptr) {
         p->o.thaw(p->o.ctx, frozen);
     }
     return ok ? ((uint64_t)m.len + 1) << 32 | m.crc : 0;
@@ -282,7 +282,7 @@ static struct machine_image *expect_state(void *ctx,
 {
     struct image *i = new_image(ctx);
 
-    ASSERT(fed == NULL);
+    ASSERT(fed == nullptr);
     i->snap = snap;
     i->reader.snap = snap;
     return &i->base;
@@ -353,11 +353,11 @@ static int prepare(struct image *i, struct etcdraft_member_stream *s,
 {
     const struct etcdraft_member_options *o = &i->p->o;
 
-    if (o->prepare == NULL) {
+    if (o->prepare == nullptr) {
         return 0;
     }
     i->prepared = o->prepare(o->ctx, s);
-    return check_loaded(s, i->prepared != NULL, em);
+    return check_loaded(s, i->prepared != nullptr, em);
 }
 
 static int read_state(struct machine_image *image, struct errmsg *em)
@@ -374,16 +374,16 @@ static void free_image(struct machine_image *image)
 {
     struct image *i = (struct image *)image;
 
-    if (i == NULL) {
+    if (i == nullptr) {
         return;
     }
-    if (i->snap == NULL && !i->is_copy) {
+    if (i->snap == nullptr && !i->is_copy) {
         count_result(i);
     }
-    if (i->frozen != NULL) {
+    if (i->frozen != nullptr) {
         i->p->o.thaw(i->p->o.ctx, i->frozen);
     }
-    if (i->prepared != NULL) {
+    if (i->prepared != nullptr) {
         i->p->o.discard(i->p->o.ctx, i->prepared);
     }
     once_release(&i->once);
@@ -399,16 +399,16 @@ static int replace_state(struct program *p, struct image *i, struct errmsg *em)
     int rc = 0;
 
     member_set_caller(p->rn);
-    if (i->prepared != NULL) {
+    if (i->prepared != nullptr) {
         p->o.adopt(p->o.ctx, i->prepared);
-        i->prepared = NULL;
+        i->prepared = nullptr;
     } else {
         rc = check_loaded(&s, p->o.load(p->o.ctx, &s) == 0, em);
     }
-    member_set_caller(NULL);
+    member_set_caller(nullptr);
     const char *why = raftnode_why_failed(p->rn);
 
-    return why == NULL ? rc : errmsg_text(em, ERR_INVALID, "%s", why);
+    return why == nullptr ? rc : errmsg_text(em, ERR_INVALID, "%s", why);
 }
 
 /* Return true if the program's own state on disk is at least as new as the
@@ -426,10 +426,10 @@ static int adopt_state(void *ctx, const struct raft_snapshot *snap,
     int rc = 0;
 
     member_end_batch(p->rn);
-    if (i == NULL) { /* the node is starting */
+    if (i == nullptr) { /* the node is starting */
         struct etcdraft_member_stream s;
 
-        image = expect_state(p, snap, NULL);
+        image = expect_state(p, snap, nullptr);
         i = (struct image *)image;
         s = (struct etcdraft_member_stream){.from = &i->reader};
         rc = read_head(i, &s, em);

@@ -187,7 +187,8 @@ static inline char *member_absolute(const char *path)
 {
     char here[PATH_MAX];
 
-    return path == NULL || path[0] == '/' || getcwd(here, sizeof(here)) == NULL
+    return path == nullptr || path[0] == '/' ||
+                   getcwd(here, sizeof(here)) == nullptr
                ? xstrdup(path)
                : xasprintf("%s/%s", here, path);
 }

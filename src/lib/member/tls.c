@@ -38,7 +38,7 @@ static void close_tls(void *ctx)
 
 static uint64_t now_s(void)
 {
-    return (uint64_t)time(NULL);
+    return (uint64_t)time(nullptr);
 }
 
 static int load_files(struct member_tls *t, bool insecure, struct errmsg *em)
@@ -50,8 +50,8 @@ static int load_files(struct member_tls *t, bool insecure, struct errmsg *em)
         .secret = t->secret,
         .hosts = &t->host,
         .n_hosts = 1,
-        .covers_http = t->secret != NULL,
-        .allows_plain = t->secret != NULL && insecure && t->ca == NULL,
+        .covers_http = t->secret != nullptr,
+        .allows_plain = t->secret != nullptr && insecure && t->ca == nullptr,
         .what = "peer",
         .lg = t->lg,
         .now_s = now_s,
@@ -60,8 +60,10 @@ static int load_files(struct member_tls *t, bool insecure, struct errmsg *em)
         .is_for_members = true,
     };
 
-    bool has_files = t->cert != NULL && t->key != NULL && t->ca != NULL;
-    bool has_secret = t->secret != NULL && t->cert == NULL && t->key == NULL;
+    bool has_files =
+        t->cert != nullptr && t->key != nullptr && t->ca != nullptr;
+    bool has_secret =
+        t->secret != nullptr && t->cert == nullptr && t->key == nullptr;
 
     if (!has_files && !has_secret) {
         return errmsg_text(em, ERR_INVALID,
@@ -84,7 +86,7 @@ static void *open_tls(const struct etcdraft_member *m, struct errmsg *em)
     if (addr_parse_url(text_bytes(m->url), &t->own, em) < 0 ||
         load_files(t, m->o.insecure != 0, em) < 0) {
         close_tls(t);
-        return NULL;
+        return nullptr;
     }
     return t;
 }

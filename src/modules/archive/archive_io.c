@@ -62,7 +62,7 @@ static int read_old_place(struct archive_io *s, struct errmsg *em)
         return rc == -ENOENT ? 0 : rc;
     }
     path = xasprintf("\"%s/%s/", s->depot->location, s->cluster);
-    s->was_there = memmem(text, len, path, strlen(path)) != NULL;
+    s->was_there = memmem(text, len, path, strlen(path)) != nullptr;
     xfree(path);
     xfree(text);
     return 0;
@@ -94,7 +94,7 @@ static int64_t newest_time(const struct archive_io *s)
 {
     int64_t newest;
 
-    return scan_all(s, &newest, NULL) == 0 ? newest : 0;
+    return scan_all(s, &newest, nullptr) == 0 ? newest : 0;
 }
 
 int archive_io_read_notes(struct archive_io *s, struct archive_io_notes *out,
@@ -250,7 +250,7 @@ void archive_io_take_stock(const struct archive_io *s, const char *folder,
                            struct depot_listing *l, size_t end)
 {
     /* We ignore errors, because leftover uploads do no harm. */
-    int ignored = depot_sweep(s->depot, folder, NULL);
+    int ignored = depot_sweep(s->depot, folder, nullptr);
 
     (void)ignored;
     for (size_t i = end - min_size(end, LAST_FILES); i < end; i++) {
@@ -455,8 +455,9 @@ int archive_io_put_base(const struct archive_io *s, struct own_file *file,
 static int try_deletion(const struct archive_io *s, const struct own_file *due,
                         struct errmsg *em)
 {
-    AUTO_FREE char *name = due != NULL ? archive_file_name(s->folder, &due->f)
-                                       : vfs_join(s->folder, "deletion-test");
+    AUTO_FREE char *name = due != nullptr
+                               ? archive_file_name(s->folder, &due->f)
+                               : vfs_join(s->folder, "deletion-test");
 
     return depot_delete(s->depot, name, em);
 }
@@ -506,8 +507,8 @@ int archive_io_delete(const struct archive_io *s, const struct own_file *files,
                     : note_write(s->data_fs, s->data_dir, NOTE_PASSED,
                                  (uint64_t)x->passed, em);
 
-    if (x->folder != NULL) {
-        rc = find_expired(s, x, n > 0 ? files : NULL, &expired, em);
+    if (x->folder != nullptr) {
+        rc = find_expired(s, x, n > 0 ? files : nullptr, &expired, em);
     }
     rc = rc < 0 ? rc : delete_listed(s, &expired.own, x, em);
     for (size_t i = 0; rc == 0 && i < n; i++) {

@@ -45,7 +45,8 @@ static bool is_of_member(const struct archive_file *f, uint64_t id)
 {
     const char *folder = strchr(f->name, '/');
 
-    return !f->is_old && folder != NULL && strtoull(folder + 1, NULL, 10) == id;
+    return !f->is_old && folder != nullptr &&
+           strtoull(folder + 1, nullptr, 10) == id;
 }
 
 static char *folder_of(const char *name)
@@ -232,20 +233,20 @@ static const struct archive_file *find_end(const struct archive *a,
                                            const struct archive_files *files)
 {
     uint64_t last = kvstore_revision(archive_store(a));
-    const struct archive_file *best = NULL;
-    const struct archive_file *tried = NULL;
+    const struct archive_file *best = nullptr;
+    const struct archive_file *tried = nullptr;
     unsigned n_tries = 0;
 
     for (size_t i = files->n; i-- > 0;) {
         const struct archive_file *f = &files->items[i];
 
         if (f->is_base || f->is_old || f->size <= 0 || f->to.revision > last ||
-            (best != NULL && (f->to.revision < best->to.revision ||
-                              (f->to.revision == best->to.revision &&
-                               f->until <= best->until)))) {
+            (best != nullptr && (f->to.revision < best->to.revision ||
+                                 (f->to.revision == best->to.revision &&
+                                  f->until <= best->until)))) {
             continue;
         }
-        if (tried == NULL ||
+        if (tried == nullptr ||
             !is_in_folder(f, tried->name, archive_folder_len(tried->name))) {
             n_tries = 0;
         } else if (n_tries == TRIES_MAX || point_equal(f->to, tried->to)) {
@@ -296,10 +297,10 @@ static void place_feed(struct archive *a, const struct archive_files *files)
 {
     const struct archive_file *end = find_end(a, files);
 
-    if (end != NULL && a->continued == NULL) {
+    if (end != nullptr && a->continued == nullptr) {
         a->continued = folder_of(end->name);
     }
-    if (end != NULL) {
+    if (end != nullptr) {
         go_on_at(a, end->to, end->until);
         return;
     }
@@ -381,7 +382,7 @@ static void fill_in(struct archive *a, const struct archive_files *files)
     }
     const struct archive_file *end = find_end(a, &earlier);
 
-    if (end == NULL) {
+    if (end == nullptr) {
         report_gap(a, &earlier, a->ahead_from.revision);
     } else if (end->to.revision < a->ahead_from.revision) {
         go_on_at(a, end->to, end->until);
@@ -467,7 +468,7 @@ static struct archive_file *find_own(const struct archive *a,
     AUTO_FREE char *name = archive_file_name(a->folder, &own->f);
     struct archive_file *f =
         files->n == 0
-            ? NULL
+            ? nullptr
             : bsearch(name, files->items, files->n, sizeof(*f), compare_name);
 
     return f;
@@ -518,18 +519,18 @@ static void check_own(struct archive *a, struct archive_files *files)
         const struct archive_file *f = &own.f;
         struct archive_file *found = find_own(a, files, &own);
 
-        if (found != NULL && found->size != f->size) {
+        if (found != nullptr && found->size != f->size) {
             /* Mark the file as damaged, even if it is only left over from a
              * failed deletion. */
             found->size = 0;
         }
         if (own.delete_ms != 0 || own.n_listings == a->n_listings ||
-            (found != NULL && found->size == f->size)) {
+            (found != nullptr && found->size == f->size)) {
             has_older |= own.delete_ms == 0 && !f->is_base;
             a->files[n++] = own;
             continue;
         }
-        if (found != NULL) {
+        if (found != nullptr) {
             own.delete_ms = a->now_ms + 1;
             a->files[n++] = own;
         }
@@ -607,31 +608,32 @@ static bool has_new_key(const struct archive *a,
                         const struct archive_files *files)
 {
     const struct age_keys *keys = a->o.keys;
-    const struct archive_file *base = NULL;
-    const struct archive_file *other = NULL;
+    const struct archive_file *base = nullptr;
+    const struct archive_file *other = nullptr;
 
-    if (keys == NULL) {
+    if (keys == nullptr) {
         return false;
     }
     for (size_t i = 0; i < files->n; i++) {
         const struct archive_file *f = &files->items[i];
 
         if (keyed_find_key(keys, f->name) != &keys->items[0]) {
-            other = other == NULL || f->until > other->until ? f : other;
+            other = other == nullptr || f->until > other->until ? f : other;
         } else if (f->is_base && f->size > 0) {
-            base = base == NULL || f->until > base->until ? f : base;
+            base = base == nullptr || f->until > base->until ? f : base;
         }
     }
-    if (base == NULL) {
+    if (base == nullptr) {
         return true;
     }
-    return other != NULL && other->until > base->until && !is_fresh(a, other);
+    return other != nullptr && other->until > base->until &&
+           !is_fresh(a, other);
 }
 
 static void check_base(struct archive *a, const struct archive_files *files)
 {
     struct point written = archive_written(a);
-    const struct archive_file *base = NULL;
+    const struct archive_file *base = nullptr;
     uint64_t bytes = 0;
     int64_t age;
 
@@ -639,12 +641,12 @@ static void check_base(struct archive *a, const struct archive_files *files)
         const struct archive_file *f = &files->items[i];
 
         if (f->is_base && !f->is_old && f->size > 0 &&
-            (base == NULL || f->to.revision > base->to.revision ||
+            (base == nullptr || f->to.revision > base->to.revision ||
              (f->to.revision == base->to.revision && f->until > base->until))) {
             base = f;
         }
     }
-    if (base == NULL || !archive_files_have_base(files, written)) {
+    if (base == nullptr || !archive_files_have_base(files, written)) {
         /* Other members' files may have gaps that our store can still fill, so
          * we archive its history again. */
         if (!a->needs_base && first_point(a).revision < written.revision &&
@@ -781,9 +783,9 @@ static void end_listing(struct archive *a)
          * uploads. For a bucket, the maintenance does that later. */
         a->must_sweep &= a->is_bucket;
         a->needs_file |= archive_has(a, ARCHIVE_CHANGES);
-        archive_report(a, ARCHIVE_LISTING, NULL);
+        archive_report(a, ARCHIVE_LISTING, nullptr);
         if (a->stands_by) {
-            archive_report(a, ARCHIVE_CHANGES, NULL);
+            archive_report(a, ARCHIVE_CHANGES, nullptr);
         }
         use_listing(a);
         a->has_notes = true;

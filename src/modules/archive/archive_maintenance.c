@@ -43,7 +43,7 @@ static void write_base(void *arg)
 static void end_base(struct archive *a)
 {
     raft_snapshot_unref(a->snap);
-    a->snap = NULL;
+    a->snap = nullptr;
     a->base_index = 0;
 }
 
@@ -55,7 +55,7 @@ static void on_base(void *arg)
     end_base(a);
     a->base_ms = a->now_ms + BASE_PAUSE_MS;
     if (a->maintenance.rc == 0) {
-        archive_report(a, ARCHIVE_BASES, NULL);
+        archive_report(a, ARCHIVE_BASES, nullptr);
         archive_add_file(a, &a->maintenance.file, a->n_files);
         /* The next listing shows whether the base leads to the last change. */
         a->needs_base = false;
@@ -105,10 +105,10 @@ static void maybe_begin_base(struct archive *a)
     if (a->now_ms < a->base_ms || latest == 0 || latest >= UINT32_MAX) {
         return;
     }
-    if (a->snap == NULL) {
+    if (a->snap == nullptr) {
         get_snapshot(a);
     }
-    if (a->snap == NULL || a->n_files == 0 || a->needs_file) {
+    if (a->snap == nullptr || a->n_files == 0 || a->needs_file) {
         return;
     }
     p = machine_snapshot_point(a->snap);
@@ -320,7 +320,7 @@ static void plan_expiry(struct archive *a)
         .passed = a->passed,
         /* If the disk is full, we may not have created our own folder yet. Then
          * we use the folder that we continued from. */
-        .folder = a->stands_by     ? NULL
+        .folder = a->stands_by     ? nullptr
                   : a->n_files > 0 ? a->folder
                                    : a->continued,
         .keep_s = a->o.keep_s,
@@ -333,7 +333,7 @@ static void sweep(void *arg)
     struct archive *a = arg;
 
     a->maintenance.rc =
-        depot_sweep(a->maintenance.io.depot, a->head.cluster, NULL);
+        depot_sweep(a->maintenance.io.depot, a->head.cluster, nullptr);
 }
 
 /* We ignore errors here, because leftover uploads only waste space. */

@@ -62,7 +62,7 @@ void archive_update_parent(struct archive *a)
 {
     const struct cluster_parent *p = machine_parent(a->o.node);
 
-    if (p != NULL) {
+    if (p != nullptr) {
         a->needs_file |= a->head.parent.cluster[0] == '\0';
         cluster_id_print(&p->cluster, a->head.parent.cluster);
         a->head.parent.point = p->point;

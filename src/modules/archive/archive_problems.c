@@ -28,7 +28,7 @@ const char *archive_problem(const struct archive *a)
         return "the files in the bucket are being listed";
     }
     return a->is_placed
-               ? NULL
+               ? nullptr
                : "it begins when the cluster has its id and uses --level 3";
 }
 
@@ -44,7 +44,7 @@ static bool is_recent(const struct archive *a, uint64_t ms)
 
 bool archive_is_ok(const struct archive *a)
 {
-    return archive_problem(a) == NULL && !is_recent(a, a->lost_ms);
+    return archive_problem(a) == nullptr && !is_recent(a, a->lost_ms);
 }
 
 void archive_report(struct archive *a, enum archive_trouble which,
@@ -63,9 +63,9 @@ void archive_report(struct archive *a, enum archive_trouble which,
     if (a->is_closed) {
         return; /* the jobs were cancelled */
     }
-    if (em == NULL && archive_has(a, which)) {
+    if (em == nullptr && archive_has(a, which)) {
         log_info(a->o.lg, "archive: %s", words[which][1]);
-    } else if (em != NULL && !archive_has(a, which)) {
+    } else if (em != nullptr && !archive_has(a, which)) {
         log_error(a->o.lg,
                   "archive: %s: %s until this is solved; clients are not "
                   "affected. Check %s",
@@ -75,7 +75,7 @@ void archive_report(struct archive *a, enum archive_trouble which,
                       : "the disk of the archive");
     }
     a->problems[which].text[0] = '\0';
-    if (em != NULL) {
+    if (em != nullptr) {
         a->problems[which] = *em;
     }
 }

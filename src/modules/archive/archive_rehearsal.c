@@ -85,7 +85,7 @@ void archive_key_file_has(struct archive *a, struct age_keys *keys)
 {
     struct rehearsal *r = &a->rehearsal;
 
-    ASSERT(a->o.keys != NULL);
+    ASSERT(a->o.keys != nullptr);
     if (!has_key(keys, &a->o.keys->items[0])) {
         struct errmsg why;
 
@@ -111,11 +111,11 @@ void archive_key_file_has(struct archive *a, struct age_keys *keys)
 static void use_next_keys(struct rehearsal *r)
 {
     ASSERT(!r->job.is_busy);
-    if (r->next_keys != NULL) {
+    if (r->next_keys != nullptr) {
         memcpy(r->keys->items, r->next_keys->items, sizeof(r->keys->items));
         r->keys->n = r->next_keys->n;
         age_keys_free(r->next_keys);
-        r->next_keys = NULL;
+        r->next_keys = nullptr;
     }
 }
 
@@ -165,11 +165,11 @@ static void begin_rehearsal(struct archive *a)
 
     use_next_keys(r);
     buf_reset(&r->urls);
-    buf_append_str(&r->urls, a->head.urls == NULL ? "" : a->head.urls);
+    buf_append_str(&r->urls, a->head.urls == nullptr ? "" : a->head.urls);
     for (size_t i = 0; i < roster_size(roster); i++) {
         const char *url = addresses_dialed(a->o.node, roster_at(roster, i).id);
 
-        if (url != NULL) {
+        if (url != nullptr) {
             buf_printf(&r->urls, ",%s", url);
         }
     }

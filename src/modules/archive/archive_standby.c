@@ -23,7 +23,7 @@
  * unencrypted files while we have a key. */
 static uint64_t bucket_sum(const struct archive *a)
 {
-    return archive_place_sum(a, a->o.keys != NULL);
+    return archive_place_sum(a, a->o.keys != nullptr);
 }
 
 /* Find another member that is uploading to our bucket. We prefer the leader,

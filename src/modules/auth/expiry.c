@@ -54,7 +54,7 @@ void expiry_add_warning(const struct users *u, uint64_t now_s,
     uint64_t first_s = UINT64_MAX;
     char time[TIME_TEXT_SIZE];
 
-    for (size_t i = 0; u != NULL && i < u->users.n; i++) {
+    for (size_t i = 0; u != nullptr && i < u->users.n; i++) {
         const struct user *user =
             container_of(u->users.items[i], struct user, base);
 
@@ -75,7 +75,7 @@ uint64_t expiry_latest_s(const struct users *u, uint64_t now_s)
 {
     uint64_t latest_s = 0;
 
-    for (size_t i = 0; u != NULL && i < u->users.n; i++) {
+    for (size_t i = 0; u != nullptr && i < u->users.n; i++) {
         const struct user *user =
             container_of(u->users.items[i], struct user, base);
 

@@ -53,7 +53,8 @@ bool is_same_hash(const char *a, const char *b)
 static bool hash_password(struct running_job *r)
 {
     const char *hash = crypt_r(r->password, r->setting, &r->data);
-    bool ok = hash != NULL && hash[0] == '$' && strlen(hash) < sizeof(r->hash);
+    bool ok =
+        hash != nullptr && hash[0] == '$' && strlen(hash) < sizeof(r->hash);
 
     if (ok) {
         memcpy(r->hash, hash, strlen(hash) + 1);
@@ -71,7 +72,7 @@ static void run_job(void *arg)
     struct running_job *r = &((struct logins *)arg)->running;
 
     r->ok = r->is_known || hash_password(r);
-    if (r->ok && r->username != NULL) {
+    if (r->ok && r->username != nullptr) {
         jwt_make(l->o.jwt, r->username, r->revision, l->o.now_s(), &r->token);
     }
 }
@@ -83,7 +84,7 @@ static bool has_lost_password(const struct logins *l, uint64_t id)
 {
     const struct user *user = users_by_id(users_of(l), id);
 
-    return user != NULL && !user_has_working_password(users_of(l), user);
+    return user != nullptr && !user_has_working_password(users_of(l), user);
 }
 
 /* Log a failed login. We include the name only if such a user exists, because
@@ -93,14 +94,14 @@ static void warn_of_login(struct logins *l, const struct password_job *job)
     const struct user *user = users_by_id(users_of(l), job->named);
     AUTO_BUF name = {};
 
-    if (user != NULL) {
+    if (user != nullptr) {
         buf_append_str(&name, " of ");
         text_put_quoted(&name, user->base.name);
     }
     log_warn_limited(l->o.lg, &l->failures[job->named % N_FAILURES],
                      uv_hrtime() / 1000000, "client %s: login%s failed: %s",
-                     job->peer == NULL ? "?" : job->peer, buf_cstr(&name),
-                     user == NULL ? "no such user"
+                     job->peer == nullptr ? "?" : job->peer, buf_cstr(&name),
+                     user == nullptr ? "no such user"
                      : user->password.len > 0 && has_lost_password(l, user->id)
                          ? "its password has ended with the old secret"
                          : "wrong password");
@@ -112,7 +113,7 @@ static void complete_job(struct logins *l, struct password_job *job, bool ok)
     if (!ok && job->hash[0] != '\0') {
         warn_of_login(l, job);
     }
-    if (ok && job->needs_token && l->o.jwt == NULL &&
+    if (ok && job->needs_token && l->o.jwt == nullptr &&
         kvstore_has_users_on(machine_store(l->node))) {
         logins_put_token(l, job->user, &job->token);
     }
@@ -155,14 +156,14 @@ static void on_job_done(void *arg)
     struct buf token = r->token;
 
     r->is_running = false;
-    r->job = NULL;
+    r->job = nullptr;
     r->token = (struct buf){};
     xfree(r->username);
-    r->username = NULL;
+    r->username = nullptr;
     if (!r->ok && !r->is_new) {
         note_failure(l, r);
     }
-    if (job == NULL) {
+    if (job == nullptr) {
         buf_release(&token);
     } else {
         if (r->is_new) {
@@ -197,7 +198,7 @@ static void start_job(struct logins *l, struct password_job *job)
     } else {
         memcpy(r->setting, job->hash, sizeof(r->setting));
     }
-    if (job->needs_token && l->o.jwt != NULL && user != NULL) {
+    if (job->needs_token && l->o.jwt != nullptr && user != nullptr) {
         r->username = xstrdup((const char *)user->base.name.data);
         r->revision = users_of(l)->revision;
     }
@@ -210,7 +211,7 @@ static void start_job(struct logins *l, struct password_job *job)
 static bool is_remembered(struct logins *l, struct password_job *job)
 {
     job->is_known = job->user != 0 && session_use(l, job->session) == job->user;
-    if (job->is_known ? job->needs_token && l->o.jwt != NULL
+    if (job->is_known ? job->needs_token && l->o.jwt != nullptr
                       : !has_failed(l, job)) {
         return false;
     }
@@ -223,7 +224,8 @@ static void run_jobs(struct logins *l)
 {
     struct list *it;
 
-    while (!l->running.is_running && (it = list_pop_front(&l->jobs)) != NULL) {
+    while (!l->running.is_running &&
+           (it = list_pop_front(&l->jobs)) != nullptr) {
         struct password_job *job = container_of(it, struct password_job, link);
 
         l->n_jobs--;
@@ -260,7 +262,7 @@ static int queue_job(struct logins *l, struct password_job *job,
  * after PASSWORD_MAX bytes, or after a 0 byte. */
 static bool fits_bcrypt(struct bytes password)
 {
-    return password.len <= PASSWORD_MAX && text_find(password, '\0') == NULL;
+    return password.len <= PASSWORD_MAX && text_find(password, '\0') == nullptr;
 }
 
 int logins_hash(struct logins *l, struct password_job *job,
@@ -309,12 +311,13 @@ int logins_check(struct logins *l, struct password_job *job, struct bytes name,
                  struct bytes password)
 {
     const struct user *user = users_find(users_of(l), name);
-    bool works = user != NULL && user_has_working_password(users_of(l), user);
+    bool works =
+        user != nullptr && user_has_working_password(users_of(l), user);
     bool can_match;
 
-    job->named = user == NULL ? 0 : user->id;
+    job->named = user == nullptr ? 0 : user->id;
     describe_attempt(job, name, password, works);
-    if (user != NULL && is_hash_of_etcd(user->password)) {
+    if (user != nullptr && is_hash_of_etcd(user->password)) {
         password.len = min_size(password.len, PASSWORD_MAX);
     }
     can_match = works && user->password.len < sizeof(job->hash) &&
@@ -343,8 +346,8 @@ int logins_check(struct logins *l, struct password_job *job, struct bytes name,
 void logins_forget(struct logins *l, struct password_job *job)
 {
     if (l->running.job == job) {
-        l->running.job = NULL;
-    } else if (job->link.next != NULL && !list_is_empty(&job->link)) {
+        l->running.job = nullptr;
+    } else if (job->link.next != nullptr && !list_is_empty(&job->link)) {
         list_remove(&job->link);
         l->n_jobs--;
     }

@@ -144,7 +144,7 @@ static void decide(struct peer_rules *p)
         return;
     }
     if (p->lacking == 0) {
-        access_suspend(p->o.access, NULL);
+        access_suspend(p->o.access, nullptr);
         log_info(lg, "this member serves clients again");
         return;
     }
@@ -169,7 +169,7 @@ static struct report *report_of(struct peer_rules *p, uint64_t id)
         }
     }
     if (p->n_reports == MEMBERS_MAX) {
-        return NULL;
+        return nullptr;
     }
     p->reports =
         xgrow(p->reports, &p->cap, p->n_reports + 1, sizeof(*p->reports));
@@ -195,7 +195,7 @@ void peer_rules_hear(struct peer_rules *p, const struct hello *its)
     }
     struct report *r = report_of(p, its->id);
 
-    if (r != NULL) {
+    if (r != nullptr) {
         r->rules = its->rules;
         decide(p);
     }
@@ -348,7 +348,7 @@ struct peer_rules *peer_rules_new(const struct peer_rules_options *o)
 
 void peer_rules_free(struct peer_rules *p)
 {
-    if (p != NULL) {
+    if (p != nullptr) {
         xfree(p->reports);
         xfree(p);
     }

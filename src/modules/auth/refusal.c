@@ -51,7 +51,7 @@ void refusal_put(struct buf *b, struct bytes name,
         buf_append_str(b, "a client without a login");
     }
     buf_append_str(b, " may not ");
-    if (wish->action != NULL) {
+    if (wish->action != nullptr) {
         buf_append_str(b, wish->action);
     } else if (wish->right >= ACCESS_MEMBERS) {
         buf_append_str(b, wish->right == ACCESS_MEMBERS
@@ -75,9 +75,9 @@ static bool put_grant(struct buf *b, struct bytes name,
     AUTO_BUF user = {};
 
     buf_append(&user, name.data, name.len);
-    bool is_possible = wish->action == NULL && wish->key.len <= KEY_SHOWN_MAX &&
-                       prefix_rights_can_type(name) &&
-                       prefix_rights_nearest(&wanted, &prefix);
+    bool is_possible =
+        wish->action == nullptr && wish->key.len <= KEY_SHOWN_MAX &&
+        prefix_rights_can_type(name) && prefix_rights_nearest(&wanted, &prefix);
 
     if (is_possible) {
         buf_append_str(b, "ask an administrator to run raftexample user grant");

@@ -60,7 +60,7 @@ static void put_password(struct buf *b, const struct users *u,
 
 static void put_right(void *b, const struct permission *p, const char *prefix)
 {
-    if (prefix == NULL) {
+    if (prefix == nullptr) {
         buf_append_str(b, "    ");
         permission_put(b, p);
     } else {
@@ -78,7 +78,7 @@ static void put_role(struct buf *b, const struct users *u, struct bytes name)
     text_put_quoted(b, name);
     if (text_is(name, ROOT_NAME)) {
         buf_append_str(b, ": everything\n");
-    } else if (role == NULL || role->n == 0) {
+    } else if (role == nullptr || role->n == 0) {
         buf_append_str(b, ": nothing\n");
     } else {
         buf_append_str(b, ":\n");
@@ -105,7 +105,7 @@ static void put_user(struct buf *b, const struct rights *r,
 
 static void put_who_needs_login(struct buf *b, const struct rights *r)
 {
-    if (r->users != NULL && r->users->are_on) {
+    if (r->users != nullptr && r->users->are_on) {
         buf_append_str(b, "clients must log in as users:\n");
         return;
     }
@@ -115,7 +115,7 @@ static void put_who_needs_login(struct buf *b, const struct rights *r)
                             "everything\n"
                           : "clients need no user: everybody who can connect "
                             "to the client port may do everything\n");
-    if (r->users != NULL && r->users->users.n > 0) {
+    if (r->users != nullptr && r->users->users.n > 0) {
         buf_append_str(b, "users and roles are disabled, and only limit the "
                           "login files that are listed:\n");
     }
@@ -128,7 +128,7 @@ void rights_put_text(const struct rights *r, struct buf *out)
         buf_printf(out, "secret \"%s\": everything\n",
                    secret_name_of(r->secrets.ids[i]).text);
     }
-    for (size_t i = 0; r->users != NULL && i < r->users->users.n; i++) {
+    for (size_t i = 0; r->users != nullptr && i < r->users->users.n; i++) {
         put_user(out, r,
                  container_of(r->users->users.items[i], struct user, base));
     }

@@ -43,7 +43,7 @@ static void put_right(void *b, const struct permission *p, const char *prefix)
     buf_printf(b, "\"read\":%s,\"write\":%s",
                p->right != PERMISSION_WRITE ? "true" : "false",
                p->right != PERMISSION_READ ? "true" : "false");
-    if (prefix != NULL) {
+    if (prefix != nullptr) {
         buf_append_str(b, ",\"prefix\":");
         (void)json_put_text(b, prefix);
         buf_append_byte(b, '}');
@@ -63,7 +63,7 @@ static void put_role(struct buf *b, const struct users *u, struct bytes name)
     begin_element(b, "{\"name\":");
     put_name(b, name);
     buf_append_str(b, ",\"rights\":[");
-    if (role != NULL) {
+    if (role != nullptr) {
         prefix_rights_each(role, put_right, b);
     }
     buf_append_str(b, "]}");
@@ -125,13 +125,13 @@ void rights_put_json(const struct rights *r, struct buf *out)
     const struct users *u = r->users;
 
     buf_printf(out, "{\"users_enabled\":%s,\"secrets\":[",
-               u != NULL && u->are_on ? "true" : "false");
+               u != nullptr && u->are_on ? "true" : "false");
     for (size_t i = 0; i < r->secrets.n; i++) {
         begin_element(out, "");
         (void)json_put_text(out, secret_name_of(r->secrets.ids[i]).text);
     }
     buf_append_str(out, "],\"users\":[");
-    for (size_t i = 0; u != NULL && i < u->users.n; i++) {
+    for (size_t i = 0; u != nullptr && i < u->users.n; i++) {
         put_user(out, r, container_of(u->users.items[i], struct user, base));
     }
     buf_append_str(out, "]}\n");

@@ -67,7 +67,7 @@ bool secret_record_needs_change(const struct raftnode *node,
     /* Only release 0.10 makes a record. So if there is one, we need not wait to
      * hear from members that have not started since a restore. */
     if (r->trusted.n == 0 &&
-        !members_run_release(node, AUTH_SECRETS_RELEASE, NULL)) {
+        !members_run_release(node, AUTH_SECRETS_RELEASE, nullptr)) {
         return false;
     }
     take_poll(node, own, &p);
@@ -90,7 +90,7 @@ bool secret_record_needs_change(const struct raftnode *node,
 bool secret_record_is_outdated(const struct users *u,
                                const struct hello_rules *own)
 {
-    return u != NULL && u->secrets.trusted.n > 0 && own->secrets[0] != 0 &&
+    return u != nullptr && u->secrets.trusted.n > 0 && own->secrets[0] != 0 &&
            !secret_set_has(&u->secrets.trusted, own->secrets[0]) &&
            !secret_set_has(&u->secrets.trusted, own->secrets[1]);
 }

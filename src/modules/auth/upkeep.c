@@ -57,7 +57,7 @@ static void take_step_to_close(struct upkeep *k, const struct users *u)
 {
     uint8_t key[LOGIN_SECRET_SIZE];
 
-    for (size_t i = 0; u != NULL && i < u->users.n; i++) {
+    for (size_t i = 0; u != nullptr && i < u->users.n; i++) {
         const struct user *user =
             container_of(u->users.items[i], struct user, base);
 
@@ -82,7 +82,7 @@ static void take_step_to_close(struct upkeep *k, const struct users *u)
 
 void upkeep_step(struct upkeep *k, uint64_t now_ms)
 {
-    if (k->node == NULL || k->is_waiting || now_ms < k->next_ms) {
+    if (k->node == nullptr || k->is_waiting || now_ms < k->next_ms) {
         return;
     }
     const struct kvstore *store = machine_store(k->node);

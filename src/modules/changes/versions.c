@@ -88,7 +88,7 @@ static int versions_next(struct httpapi_lines *l, size_t *n, struct buf *out)
 {
     struct versions *v = container_of(l, struct versions, lines);
     struct kv_change c;
-    int rc = v->reader == NULL ? begin(v) : 0;
+    int rc = v->reader == nullptr ? begin(v) : 0;
 
     if (rc < 0) {
         return rc;

@@ -36,7 +36,7 @@ static int64_t unpack(void **state, struct bytes *in, uint8_t *p, size_t len)
     z_stream *z = *state;
     int rc;
 
-    if (z == NULL) {
+    if (z == nullptr) {
         *state = z = xcalloc(1, sizeof(*z));
         rc = inflateInit2(z, RAW_DEFLATE);
         ASSERT(rc == Z_OK);

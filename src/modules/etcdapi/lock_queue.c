@@ -31,7 +31,7 @@ struct lock_queue *lock_queue_get(struct map *all, struct bytes name)
     buf_append(&prefix, name.data, name.len);
     buf_append_byte(&prefix, '/');
     q = map_find(all, buf_bytes(&prefix));
-    if (q == NULL) {
+    if (q == nullptr) {
         q = xmalloc(sizeof(*q));
         *q = (struct lock_queue){.all = all, .prefix = prefix};
         list_init(&q->places);
@@ -59,7 +59,7 @@ static size_t room_for_notes(const struct lock_queue *q)
 
 void lock_queue_unref(struct lock_queue *q)
 {
-    if (q == NULL) {
+    if (q == nullptr) {
         return;
     }
     q->refs--;

@@ -54,7 +54,7 @@ static void open_fragment(struct long_response *l)
     l->fragments = xgrow(l->fragments, &l->fragments_cap, l->n_fragments + 1,
                          sizeof(*l->fragments));
     l->fragments[l->n_fragments++] = (struct fragment){};
-    json_begin(&l->meter, l->rpc->method->answer, NULL);
+    json_begin(&l->meter, l->rpc->method->answer, nullptr);
 }
 
 static void close_fragment(struct long_response *l)
@@ -92,14 +92,14 @@ static void measure_rope(struct long_response *l, const struct rope *events)
      * original. */
     struct rope rest = *events;
     bool is_json = rpc_needs_json_len(l->rpc);
-    struct bytes piece = {NULL, 0};
+    struct bytes piece = {nullptr, 0};
     size_t left = 0; /* bytes left in the current event */
 
     while (piece.len > 0 || !rope_is_done(&rest)) {
         size_t n;
 
         if (piece.len == 0) {
-            piece = rope_take(&rest, SIZE_MAX, NULL);
+            piece = rope_take(&rest, SIZE_MAX, nullptr);
         }
         if (left == 0) {
             left = place_event(l, piece);
@@ -199,7 +199,7 @@ static void begin_fragment(struct long_response *l)
 
     pb_append_u64(&l->head, RESPONSE_FRAGMENT, l->n_begun < l->n_fragments);
     if (rpc_needs_json_len(l->rpc)) {
-        json_begin(&l->meter, l->rpc->method->answer, NULL);
+        json_begin(&l->meter, l->rpc->method->answer, nullptr);
         json_write_fields(&l->meter, buf_bytes(&l->head));
         json_end(&l->meter);
         /* We measured the head and the events as two JSON objects. Joining them
@@ -237,7 +237,7 @@ static enum outbox_progress send_long_part(struct outbox_message *m,
         return OUTBOX_FAILED;
     }
     while (!rope_is_done(&m->rope) && rpc_has_room(rpc)) {
-        write_events(l, rope_take(&m->rope, rpc_piece(rpc), NULL));
+        write_events(l, rope_take(&m->rope, rpc_piece(rpc), nullptr));
     }
     return rope_is_done(&m->rope) && is_response_read(l) ? OUTBOX_SENT
                                                          : OUTBOX_MORE;
@@ -295,7 +295,7 @@ struct long_response *long_response_new(struct rpc_call *rpc,
 
 void long_response_free(struct long_response *l)
 {
-    if (l != NULL) {
+    if (l != nullptr) {
         outbox_message_free(&l->m);
     }
 }

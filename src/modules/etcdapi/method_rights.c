@@ -21,7 +21,7 @@ enum {
     ELECTION_REQUEST_LEADER = 1, /* in ProclaimRequest and ResignRequest */
 };
 
-static const struct bytes NO_END = {NULL, 0};
+static const struct bytes NO_END = {nullptr, 0};
 
 /* Together, these give the range of all keys. An end of one 0 byte means that
  * there is no upper limit. */
@@ -32,7 +32,7 @@ static void note_denial(const struct rpc_call *rpc, struct access_wish wish)
 {
     struct denial *d = api_of(rpc)->denial;
 
-    if (d == NULL || d->wish.right != 0) {
+    if (d == nullptr || d->wish.right != 0) {
         return;
     }
     buf_append(&d->keys, wish.key.data, wish.key.len);
@@ -62,7 +62,7 @@ static enum access_verdict check(const struct rpc_call *rpc,
         access_check(api_of(rpc)->o.access, &rpc->client, right, key, end);
 
     if (v != ACCESS_GRANTED) {
-        note_denial(rpc, (struct access_wish){right, key, end, NULL});
+        note_denial(rpc, (struct access_wish){right, key, end, nullptr});
     }
     return v == ACCESS_NO_SUCH_USER && right < ACCESS_MEMBERS ? ACCESS_DENIED
                                                               : v;
@@ -477,7 +477,7 @@ static const struct user *user_of(const struct rpc_call *rpc)
     return has_users_on(rpc)
                ? users_by_id(kvstore_users(machine_store(api_of(rpc)->node)),
                              rpc->client.user)
-               : NULL;
+               : nullptr;
 }
 
 /* A user may look up its own roles and their permissions. Anything else needs
@@ -487,7 +487,7 @@ static enum access_verdict of_user_get(const struct rpc_call *rpc,
 {
     const struct user *user = user_of(rpc);
 
-    return user != NULL && key_compare(user->base.name, first_field(in)) == 0
+    return user != nullptr && key_compare(user->base.name, first_field(in)) == 0
                ? ACCESS_GRANTED
                : root_only(rpc, in);
 }
@@ -497,7 +497,7 @@ static enum access_verdict of_role_get(const struct rpc_call *rpc,
 {
     const struct user *user = user_of(rpc);
 
-    return user != NULL && user_has_role(user, first_field(in))
+    return user != nullptr && user_has_role(user, first_field(in))
                ? ACCESS_GRANTED
                : root_only(rpc, in);
 }
@@ -516,10 +516,10 @@ static enum access_verdict of_alarm(const struct rpc_call *rpc, struct bytes in)
 {
     Etcd__AlarmRequest *m = rpc_unpack(rpc, in);
     bool is_list =
-        m == NULL || m->action == ETCD__ALARM_REQUEST__ALARM_ACTION__GET;
+        m == nullptr || m->action == ETCD__ALARM_REQUEST__ALARM_ACTION__GET;
 
-    if (m != NULL) {
-        protobuf_c_message_free_unpacked(&m->base, NULL);
+    if (m != nullptr) {
+        protobuf_c_message_free_unpacked(&m->base, nullptr);
     }
     return is_list ? known(rpc, in) : check(rpc, ACCESS_MEMBERS, FIRST, NO_END);
 }

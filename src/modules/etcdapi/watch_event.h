@@ -46,7 +46,7 @@ struct event_filter {
 static inline bool event_is_wanted(const struct event_filter *f,
                                    const struct watch_event *e)
 {
-    return e->pair != NULL && /* a WATCH_SYNCED event has no pair */
+    return e->pair != nullptr && /* a WATCH_SYNCED event has no pair */
            !(e->kind == WATCH_DELETE ? f->no_deletions : f->no_puts);
 }
 
@@ -61,7 +61,7 @@ static inline void event_put(struct rope *r, const struct event_filter *f,
     const struct kv_pair *pair = is_deletion ? &key_only : e->pair;
     /* We cannot send the previous value if it has been compacted away. */
     bool has_before =
-        f->with_before && e->before != NULL && revision > f->compacted;
+        f->with_before && e->before != nullptr && revision > f->compacted;
     size_t size = (is_deletion ? pb_u64_size(1) : 0) + pair_size(pair, false) +
                   (has_before ? pair_size(e->before, false) : 0);
 

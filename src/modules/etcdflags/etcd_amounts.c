@@ -27,8 +27,8 @@ static bool amount_differs(const struct etcd_flags *f, const struct amount *a)
 {
     uint64_t given = 0;
     int rc = a->kind == AMOUNT_DURATION
-                 ? etcd_flag_duration(f, a->name, "", &given, NULL)
-                 : etcd_flag_number(f, a->name, "", &given, NULL);
+                 ? etcd_flag_duration(f, a->name, "", &given, nullptr)
+                 : etcd_flag_number(f, a->name, "", &given, nullptr);
 
     /* The node has started with this text, but it is not a plain amount, so we
      * cannot be honouring it. An example is a negative quota, which turns off
@@ -57,8 +57,8 @@ static struct amount retention_amount(const struct etcd_flags *f,
 
 static void warn_of_fixed(const struct etcd_flags *f, const struct logger *lg)
 {
-    for (const struct etcd_flag *s = etcd_table; s->name != NULL; s++) {
-        if (s->fate == FIXED && etcd_flag(f, s->name) != NULL) {
+    for (const struct etcd_flag *s = etcd_table; s->name != nullptr; s++) {
+        if (s->fate == FIXED && etcd_flag(f, s->name) != nullptr) {
             log_warn(lg, "--%s=%s is not in force: this node uses %s", s->name,
                      etcd_flag(f, s->name), s->text);
         }
@@ -91,7 +91,7 @@ void etcd_amounts_warn(const struct etcd_flags *f, const struct options *o,
         const struct amount *a = &amounts[i];
         const char *given = etcd_flag(f, a->name);
 
-        if (given != NULL && amount_differs(f, a)) {
+        if (given != nullptr && amount_differs(f, a)) {
             log_warn(lg,
                      "--%s=%s is not in force: this node uses %" PRIu64 "%s",
                      a->name, given, a->in_force,

@@ -47,7 +47,7 @@ static bool try_txn(struct trial *t, struct txn *txn)
     if (txn_check(txn, TXN_OPS_LIMIT) < 0) {
         return false;
     }
-    struct kv_txn *x = kv_txn_begin(t->store, txn, NULL);
+    struct kv_txn *x = kv_txn_begin(t->store, txn, nullptr);
     int rc = kv_txn_go_on(x, &n);
 
     kv_txn_free(x);
@@ -148,8 +148,8 @@ bool etcd_tail_changes_nothing(const struct etcd_log *log, struct kvstore *copy)
     for (size_t i = 0; is_same && i < log->n; i++) {
         const struct raft_entry *e = log->entries[i].whole;
 
-        if (e != NULL && e->index > log->applied && e->index <= log->commit &&
-            e->type == RAFT_ENTRY_NORMAL) {
+        if (e != nullptr && e->index > log->applied &&
+            e->index <= log->commit && e->type == RAFT_ENTRY_NORMAL) {
             is_same = try_request(&t, raft_entry_data(e)) &&
                       kvstore_revision(copy) == revision;
         }

@@ -26,7 +26,7 @@ static int put_aside_files(struct vfs *fs, const char *from, const char *to)
     if (rc < 0 || kind != VFS_DIR) {
         return rc < 0 ? rc : vfs_rename(fs, from, to);
     }
-    rc = vfs_make_dirs(fs, to, NULL);
+    rc = vfs_make_dirs(fs, to, nullptr);
     rc = rc < 0 ? rc : vfs_list_sorted(fs, from, &names);
     for (size_t i = 0; i < names.n && rc == 0; i++) {
         AUTO_FREE char *old = vfs_join(from, names.names[i]);
@@ -101,9 +101,9 @@ int put_aside_rest(struct vfs *fs, const char *data_dir, struct errmsg *em)
 /* Return whether both paths lead to the same directory. */
 static bool is_same_dir(const char *a, const char *b)
 {
-    char *real_a = realpath(a, NULL);
-    char *real_b = realpath(b, NULL);
-    bool is_same = real_a != NULL && real_b != NULL
+    char *real_a = realpath(a, nullptr);
+    char *real_b = realpath(b, nullptr);
+    bool is_same = real_a != nullptr && real_b != nullptr
                        ? strcmp(real_a, real_b) == 0
                        : strcmp(a, b) == 0;
 

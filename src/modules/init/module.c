@@ -38,11 +38,11 @@ static const struct flag flags[] = {
 
 static int settle(struct options *o, struct errmsg *em)
 {
-    if (o->if_empty == IF_EMPTY_RESTORE && o->given.members == NULL) {
+    if (o->if_empty == IF_EMPTY_RESTORE && o->given.members == nullptr) {
         return errmsg_text(em, ERR_INVALID,
                            "--if-empty restore needs --members");
     }
-    if (o->if_empty == IF_EMPTY_RESTORE && o->archive == NULL) {
+    if (o->if_empty == IF_EMPTY_RESTORE && o->archive == nullptr) {
         return errmsg_text(em, ERR_INVALID,
                            "--if-empty restore needs --archive");
     }
@@ -51,7 +51,7 @@ static int settle(struct options *o, struct errmsg *em)
 
 static int open_init(struct server *s, void **own, struct errmsg *)
 {
-    if (s->o->given.members == NULL) {
+    if (s->o->given.members == nullptr) {
         struct init *in = xcalloc(1, sizeof(*in));
 
         in->s = s;

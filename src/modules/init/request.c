@@ -55,12 +55,12 @@ static bool is_allowed(const struct options *o, const struct http_exchange *x,
     if (http_head_count(h, "Origin") > 0) {
         return false;
     }
-    if (cert != NULL &&
+    if (cert != nullptr &&
         (cert->kind == CERTIFIED_ROOT || cert->kind == CERTIFIED_BY_OWN_CA)) {
         return true;
     }
     return o->insecure ||
-           (o->client_tls.secret == NULL && http_exchange_is_at_loopback(x));
+           (o->client_tls.secret == nullptr && http_exchange_is_at_loopback(x));
 }
 
 static void respond(struct http_exchange *x, int status, const char *text)
@@ -86,7 +86,7 @@ bool init_answer(const struct options *o, struct http_exchange *x,
                 "--client-ca");
         return false;
     }
-    if (o->given.members != NULL && init_requested(h) == INIT_FORCED) {
+    if (o->given.members != nullptr && init_requested(h) == INIT_FORCED) {
         respond(x, INIT_REFUSED,
                 "--force is only for fixed ids. With --members, a new cluster "
                 "needs every listed node: start them all, or restart the "

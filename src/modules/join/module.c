@@ -50,7 +50,7 @@ static int find_members(const struct options *o, struct endpoint *to,
 {
     int rc = cluster_members(to, out, em);
 
-    if (rc < 0 && get_client_url(o, url, NULL) == 0) {
+    if (rc < 0 && get_client_url(o, url, nullptr) == 0) {
         to->url = url;
         rc = cluster_members(to, out, em);
     }
@@ -87,7 +87,7 @@ static bool is_voter(const struct node_status *st, uint64_t id)
 {
     const struct listed_member *m = node_status_find(st, id);
 
-    return st->level >= 3 && st->cluster[0] != '\0' && m != NULL &&
+    return st->level >= 3 && st->cluster[0] != '\0' && m != nullptr &&
            strcmp(m->role, "voter") == 0 && !m->is_awaited;
 }
 
@@ -141,7 +141,7 @@ static int add_self(struct options *o, struct endpoint to,
     if (rc == 0) {
         rc = add_others(o, list, em);
     }
-    if (rc == 0 && cluster_find(list, o->id) != NULL) {
+    if (rc == 0 && cluster_find(list, o->id) != nullptr) {
         rc = refuse_voter(o, em);
     }
     if (rc == 0) {
@@ -170,11 +170,11 @@ static struct endpoint join_endpoint(const struct options *o)
 
     /* The secret makes us root, which our own certificate would not. */
     if (to.tls.covers_http) {
-        to.tls.cert = to.tls.key = NULL;
+        to.tls.cert = to.tls.key = nullptr;
     }
     /* If no client CA is set, fall back to --peer-ca. The same CA has probably
      * issued the other member's client-facing certificate. */
-    if (to.tls.ca == NULL && o->peer_tls.ca != NULL) {
+    if (to.tls.ca == nullptr && o->peer_tls.ca != nullptr) {
         to.tls.ca = o->peer_tls.ca;
         to.ca_flag = "--peer-ca";
     }
@@ -206,11 +206,11 @@ static int prepare(struct options *o, const struct logger *lg,
 {
     int rc;
 
-    if (!o->join || o->given.members != NULL ||
+    if (!o->join || o->given.members != nullptr ||
         wal_exists(vfs_posix(), o->wal_dir)) {
         return 0;
     }
-    rc = o->join_url == NULL ? refuse_voter(o, em) : join_at_url(o, lg, em);
+    rc = o->join_url == nullptr ? refuse_voter(o, em) : join_at_url(o, lg, em);
     return rc < 0 ? errmsg_prefix(em, rc, "--join") : 0;
 }
 

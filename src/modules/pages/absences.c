@@ -31,7 +31,7 @@ static void descend(void *ctx, const struct json_member *m)
     if (m->is_string || !text_is(m->name, s->path[0])) {
         return;
     }
-    if (s->path[1] == NULL) {
+    if (s->path[1] == nullptr) {
         s->is_found = text_get_u64(m->value, AGE_MAX_MS, &s->age_ms);
         return;
     }
@@ -46,8 +46,8 @@ static bool find_age(struct bytes page, uint64_t id, const char *name,
                      int64_t *age_ms)
 {
     char id_text[24];
-    struct search s = {(const char *const[]){"absences", id_text, name, NULL},
-                       false, 0};
+    struct search s = {
+        (const char *const[]){"absences", id_text, name, nullptr}, false, 0};
 
     (void)snprintf(id_text, sizeof(id_text), "%" PRIu64, id);
     if (json_read_members(page, descend, &s) < 0 || !s.is_found) {

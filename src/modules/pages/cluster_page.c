@@ -47,7 +47,7 @@ void cluster_page_survey(const struct cluster_sources *from, struct survey *out)
 
         add_answer(out, id, page_of(from, id));
     }
-    if (from->add_listed != NULL) {
+    if (from->add_listed != nullptr) {
         from->add_listed(from->ctx, out);
     }
     (void)survey_evaluate(out, from->o->id);
@@ -78,7 +78,7 @@ static void put_members(struct buf *b, const struct cluster_sources *from,
         struct transport_page page = page_of(from, a->id);
 
         buf_printf(b, "%s{\"id\":\"%" PRIu64 "\"", i == 0 ? "" : ",", a->id);
-        if (from->o->given.members != NULL) {
+        if (from->o->given.members != nullptr) {
             buf_append_str(b, ",\"name\":");
             (void)json_put_text(b, raftnode_name(from->node, a->id).text);
         }
@@ -110,16 +110,16 @@ static char *port_flags_of(const struct options *o)
         bool is_set;
         const char *text;
     } flags[] = {
-        {o->client_tls.secret != NULL, " --secret FILE"},
+        {o->client_tls.secret != nullptr, " --secret FILE"},
         {o->insecure, " --insecure"},
         {o->peer_tls.is_auto, " --peer-auto-tls"},
-        {o->peer_tls.cert != NULL && !o->peer_tls.is_auto,
+        {o->peer_tls.cert != nullptr && !o->peer_tls.is_auto,
          " --peer-cert FILE --peer-key FILE"},
-        {o->peer_tls.ca != NULL, " --peer-ca FILE"},
+        {o->peer_tls.ca != nullptr, " --peer-ca FILE"},
         {o->client_tls.is_auto, " --auto-tls"},
-        {o->client_tls.cert != NULL && !o->client_tls.is_auto,
+        {o->client_tls.cert != nullptr && !o->client_tls.is_auto,
          " --cert FILE --key FILE"},
-        {o->client_tls.ca != NULL, " --client-ca FILE"},
+        {o->client_tls.ca != nullptr, " --client-ca FILE"},
     };
     AUTO_BUF b = {};
 

@@ -58,7 +58,7 @@ static int64_t written_ms(const char *dir, const char *name)
     int64_t ms = 0;
     uv_fs_t req;
 
-    if (uv_fs_stat(NULL, &req, path, NULL) == 0) {
+    if (uv_fs_stat(nullptr, &req, path, nullptr) == 0) {
         ms = (int64_t)req.statbuf.st_mtim.tv_sec * 1000 +
              req.statbuf.st_mtim.tv_nsec / 1000000;
     }
@@ -74,7 +74,7 @@ static int64_t age_of_log_ms(const char *dir, int64_t wall_ms)
     uv_dirent_t file;
     uv_fs_t req;
 
-    if (uv_fs_scandir(NULL, &req, dir, 0, NULL) > 0) {
+    if (uv_fs_scandir(nullptr, &req, dir, 0, nullptr) > 0) {
         while (uv_fs_scandir_next(&req, &file) == 0) {
             int64_t ms = written_ms(dir, file.name);
 
@@ -89,7 +89,8 @@ void outages_init(struct outages *o, const char *wal_dir,
                   struct outages_time now)
 {
     int64_t now_ms = now.ms;
-    int64_t age_ms = wal_dir == NULL ? 0 : age_of_log_ms(wal_dir, now.wall_ms);
+    int64_t age_ms =
+        wal_dir == nullptr ? 0 : age_of_log_ms(wal_dir, now.wall_ms);
 
     *o = (struct outages){
         .down = {now_ms - age_ms, now_ms},

@@ -12,7 +12,7 @@ void waiting_page_put(const struct waiting_page *w, struct buf *b)
 
     survey.wait.progress =
         (struct survey_progress){w->transfers.done_bytes, w->transfers.bytes};
-    if (w->add_listed != NULL) {
+    if (w->add_listed != nullptr) {
         w->add_listed(w->ctx, &survey);
     }
     buf_append_byte(b, '{');

@@ -39,7 +39,7 @@ static bool are_on_loopback(const struct addr *first,
 
 static int open_protection(struct server *s, void **out, struct errmsg *)
 {
-    if (s->o->fixed == NULL) { /* `raftexample view` needs no backups */
+    if (s->o->fixed == nullptr) { /* `raftexample view` needs no backups */
         struct own *own = xcalloc(1, sizeof(*own));
 
         own->s = s;

@@ -45,14 +45,14 @@ static const char *failure_of(const struct call *c, const struct http_result *r)
         return SEAT_TOO_OLD; /* on_end has not sent it */
     }
     if (r->status == 200) {
-        return NULL;
+        return nullptr;
     }
     if (r->rc == 0) {
         return refusal_of(r->body) == REFUSAL_NEEDS_TLS
                    ? "it uses TLS, but this node does not"
                    : "it does not run with --members";
     }
-    if (c->client != NULL && http_client_is_unresolved(c->client)) {
+    if (c->client != nullptr && http_client_is_unresolved(c->client)) {
         return "its name does not resolve";
     }
     return r->rc == ERR_TIMED_OUT ? "it does not answer" : r->why;
@@ -102,7 +102,7 @@ static struct call *find_idle_call(struct seating *g, const char *url)
             return c;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static struct call *new_call(struct seating *g, const char *url, uint64_t ticks)
@@ -114,8 +114,8 @@ static struct call *new_call(struct seating *g, const char *url, uint64_t ticks)
     c->g = g;
     (void)snprintf(c->url, sizeof(c->url), "%s", url);
     c->reuse_until_ms = now_ms() + REUSE_MS;
-    if (g->net != NULL &&
-        addr_parse_url(text_bytes(url), &co.addr, NULL) == 0 &&
+    if (g->net != nullptr &&
+        addr_parse_url(text_bytes(url), &co.addr, nullptr) == 0 &&
         !co.addr.is_unix) {
         co.filter = g->peer_port->filter;
         http_filter_expect(co.filter, text_bytes(url)); /* it may call back */
@@ -142,7 +142,7 @@ void calls_begin(void *ctx, uint64_t id, const char *from, const char *url,
                              .target = post.len > 0 ? "/version" : target};
 
     (void)snprintf(target, sizeof(target), SEAT_PATH "?from=%s", from);
-    if (c == NULL) {
+    if (c == nullptr) {
         c = new_call(g, url, ticks);
     }
     list_move_back(&g->calls, &c->link);
@@ -150,7 +150,7 @@ void calls_begin(void *ctx, uint64_t id, const char *from, const char *url,
     c->ticks_left = ticks;
     buf_reset(&c->post);
     buf_append(&c->post, post.data, post.len);
-    if (c->client != NULL) {
+    if (c->client != nullptr) {
         http_fetch(c->client, &r, SEAT_REPORT_MAX, on_end);
     }
 }
@@ -173,10 +173,10 @@ void calls_tick(struct seating *g)
     list_for_each_safe (it, &g->calls) {
         struct call *c = container_of(it, struct call, link);
 
-        if (c->client != NULL && http_client_is_warming_up(c->client)) {
+        if (c->client != nullptr && http_client_is_warming_up(c->client)) {
             continue;
         }
-        if (c->client == NULL || c->ticks_left-- <= 1) {
+        if (c->client == nullptr || c->ticks_left-- <= 1) {
             on_end(c, &(struct http_result){.rc = ERR_TIMED_OUT});
         }
     }
@@ -187,7 +187,7 @@ void calls_tick(struct seating *g)
  * incoming requests with it until then. */
 void calls_end_phase(struct seating *g)
 {
-    g->net = NULL;
+    g->net = nullptr;
     close_idle_calls(g, UINT64_MAX);
     buf_reset(&g->report);
     waiting_get(g->waiting, &g->report);
@@ -195,7 +195,7 @@ void calls_end_phase(struct seating *g)
         struct call *c = container_of(it, struct call, link);
 
         http_client_close(c->client);
-        c->client = NULL;
+        c->client = nullptr;
     }
 }
 
@@ -227,9 +227,9 @@ static void on_post(void *ctx, struct http_exchange *x, struct bytes body)
     struct seating *g = ctx;
     int rc = 0;
 
-    if (g->net != NULL) {
+    if (g->net != nullptr) {
         buf_reset(&g->report);
-        rc = waiting_post(g->waiting, body, http_exchange_data(x) != NULL,
+        rc = waiting_post(g->waiting, body, http_exchange_data(x) != nullptr,
                           &g->report);
     }
     respond(g, x, rc < 0 ? 400 : 200);
@@ -245,14 +245,14 @@ bool calls_take(void *ctx, struct http_exchange *x, const struct http_head *h)
         return false;
     }
     if (text_is(h->method, "POST")) {
-        bool may = g->net != NULL && may_be_guest(g, x);
+        bool may = g->net != nullptr && may_be_guest(g, x);
 
         http_exchange_set_ops(x, &ops, g);
-        http_exchange_set_data(x, may ? g : NULL);
+        http_exchange_set_data(x, may ? g : nullptr);
         http_accept_body(x, SEAT_REPORT_MAX);
         return true;
     }
-    if (g->net != NULL) {
+    if (g->net != nullptr) {
         if (text_is(text_cut(&query, '='), "from")) {
             waiting_called(g->waiting, query, false);
         }

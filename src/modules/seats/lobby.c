@@ -46,7 +46,7 @@ void seating_put_status(void *own, struct buf *body)
     buf_release(&list);
     buf_append_str(body, ",\"seat\":");
     (void)json_put_text(body, g->url);
-    if (g->net != NULL) {
+    if (g->net != nullptr) {
         put_arriving(g, body);
     }
     buf_printf(body, ",\"vacant\":%zu,\"cause\":\"%s\",\"waits_for\":",
@@ -70,7 +70,7 @@ void seating_put_metrics(void *own, struct buf *body)
     metric_head(
         body, "raftexample_replacements_total", "counter",
         "How often this leader has replaced the member with this name.");
-    for (size_t i = 0; g->net != NULL && i < g->list.n; i++) {
+    for (size_t i = 0; g->net != nullptr && i < g->list.n; i++) {
         buf_append_str(body, "raftexample_replacements_total{");
         metric_put_label(body, "name", g->list.items[i].name);
         buf_printf(body, "} %" PRIu64 "\n",
@@ -91,12 +91,12 @@ void seating_add_listed(void *ctx, struct survey *s)
                                    waiting_cause_word(g->status->cause)));
     /* While the data is loading, we run on a second thread, which must not send
      * requests. */
-    for (size_t i = 0; i < g->list.n && g->net != NULL; i++) {
+    for (size_t i = 0; i < g->list.n && g->net != nullptr; i++) {
         const struct seat *seat = &g->list.items[i];
         const struct seat_report *r =
             waiting_report_of(g->waiting, seat->url, &s->is_asking_listed);
 
-        if (r == NULL) {
+        if (r == nullptr) {
             continue;
         }
         /* The report of release 0.9 has no reason. Such a node must not pass
@@ -131,19 +131,19 @@ int seating_readyz(void *own, enum module_port, struct bytes path,
 {
     const struct seating *g = own;
 
-    if (body != NULL && text_is(path, "/health") &&
+    if (body != nullptr && text_is(path, "/health") &&
         (g->status->cause == CAUSE_CONFLICT ||
          g->status->cause == CAUSE_ABSENT)) {
         put_unhealthy(own, body);
         *type = "application/json";
         return 503;
     }
-    if (body == NULL || g->status->cause == CAUSE_NONE ||
+    if (body == nullptr || g->status->cause == CAUSE_NONE ||
         !text_is(text_cut(&path, '?'), "/readyz")) {
         return 0;
     }
     bool is_ready =
-        g->status->awaits_later && health_has(path, "ordered", NULL);
+        g->status->awaits_later && health_has(path, "ordered", nullptr);
 
     *type = "text/plain; charset=utf-8";
     buf_printf(body, is_ready ? "ok\n" : "[-]seat failed: %s\n",
@@ -193,7 +193,7 @@ static void answer(struct seating *g, struct http_exchange *x,
         code = 200;
     } else if (gateway_asks_for_stream(h)) {
         gateway_put_stream_refusal(&b, RPC_UNAVAILABLE, g->status->reason,
-                                   NULL);
+                                   nullptr);
         type = "application/json";
     } else if (text_is(path, "/status") || text_is(path, "/health") ||
                text_starts_with(h->target, "/v3")) {
@@ -232,7 +232,7 @@ bool seating_take_init(void *own, struct http_exchange *x,
 {
     struct seating *g = own;
 
-    if (g->net == NULL || !init_is_request(h)) {
+    if (g->net == nullptr || !init_is_request(h)) {
         return false;
     }
     if (init_answer(g->o, x, h, waiting_may_be_new(g->waiting),
@@ -260,7 +260,7 @@ static void on_member_request(void *ctx, struct http_exchange *x,
      * need its URL to check that. Raft's probes carry no URL and could delay us
      * for ever, so we skip them. We recognize them by the missing cluster
      * id. */
-    if (g->net != NULL && http_head_count(h, "X-Etcd-Cluster-ID") > 0) {
+    if (g->net != nullptr && http_head_count(h, "X-Etcd-Cluster-ID") > 0) {
         waiting_called(g->waiting, http_head_field(h, "X-PeerURLs"), true);
     }
     if (init_is_request(h)) {
@@ -295,7 +295,7 @@ int lobby_open(struct seating *g, struct http_net *net,
         o->header_timeout_ms = o->body_timeout_ms = HTTP_HEADER_TIMEOUT_MS;
         o->ops = &ops[i];
         o->ctx = g;
-        o->http2 = i == 1 ? http2_accept : NULL;
+        o->http2 = i == 1 ? http2_accept : nullptr;
         o->refuses_http2 = &g->refuses_http2;
         o->http2_ctx = g->http2;
         rc = http_listener_open(net, o, &g->ports[i], em);

@@ -52,7 +52,7 @@ static const struct flag flags[] = {
 
 static int settle(struct options *o, struct errmsg *em)
 {
-    if (o->given.members == NULL) {
+    if (o->given.members == nullptr) {
         return 0;
     }
     if (o->given.has_ids || o->join || o->moved || o->level < 3) {
@@ -117,17 +117,17 @@ static void begin_phase(struct server *s)
 static void end_phase(void)
 {
     calls_end_phase(&g);
-    g.node = NULL;
-    uv_close((uv_handle_t *)&ticks, NULL);
+    g.node = nullptr;
+    uv_close((uv_handle_t *)&ticks, nullptr);
 }
 
 static void on_flush(uv_prepare_t *h)
 {
-    if (g.net != NULL) {
+    if (g.net != nullptr) {
         (void)waiting_step(g.waiting); /* it only acts by changing its order */
     }
     http_net_flush(lobby.s.host.net);
-    if (g.net != NULL && g.status->order != WAITING_CLOSE) {
+    if (g.net != nullptr && g.status->order != WAITING_CLOSE) {
         uv_stop(h->loop);
     }
 }
@@ -160,8 +160,9 @@ static void run_aside(void (*work)(void *arg), void *arg)
 static int open_process(const struct options *o, const struct logger *lg,
                         struct errmsg *em)
 {
-    const char *name = o->cluster_name == NULL ? "" : o->cluster_name;
-    const char *wal = o->given.wal_dir == NULL ? o->data_dir : o->given.wal_dir;
+    const char *name = o->cluster_name == nullptr ? "" : o->cluster_name;
+    const char *wal =
+        o->given.wal_dir == nullptr ? o->data_dir : o->given.wal_dir;
     struct seat_dir_config dc = {.fs = vfs_posix(),
                                  .lg = lg,
                                  .data_dir = o->data_dir,
@@ -228,12 +229,12 @@ static int open_ports(struct server *s, struct errmsg *em)
 static int prepare(struct options *o, const struct logger *lg,
                    struct errmsg *em)
 {
-    if (o->given.members == NULL) {
+    if (o->given.members == nullptr) {
         return 0;
     }
     int rc = 0;
 
-    if (g.waiting == NULL) {
+    if (g.waiting == nullptr) {
         rc = open_process(o, lg, em);
         o->archive_keys = archive_keys;
     }
@@ -290,7 +291,7 @@ static void on_opened(struct server *s, int rc, const char *why)
 
 static int open_seat(struct server *s, void **own, struct errmsg *)
 {
-    if (s->o->given.members != NULL) {
+    if (s->o->given.members != nullptr) {
         *own = &g;
         s->host.process = lobby.s.host.process;
         s->starts_over = true;
@@ -314,7 +315,7 @@ static void close_seat(void *own)
     (void)own;
     end_phase();
     if (((struct server *)ticks.data)->starts_over) {
-        waiting_ended(g.waiting, 0, NULL);
+        waiting_ended(g.waiting, 0, nullptr);
     }
 }
 

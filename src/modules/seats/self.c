@@ -31,7 +31,8 @@ static bool is_same_host(const char *a, const char *b)
 {
     size_t len = min_size(strlen(a), strlen(b));
 
-    return strncasecmp(a, b, len) == 0 && strchr(".", a[len] | b[len]) != NULL;
+    return strncasecmp(a, b, len) == 0 &&
+           strchr(".", a[len] | b[len]) != nullptr;
 }
 
 /* --- the addresses of this machine --- */
@@ -64,7 +65,7 @@ static struct inquiry *inquire_all(const struct seat_list *list)
     for (size_t i = 0; i < list->n; i++) {
         struct inquiry *q = &all[i];
 
-        if (addr_parse_url(text_bytes(list->items[i].url), &q->addr, NULL) <
+        if (addr_parse_url(text_bytes(list->items[i].url), &q->addr, nullptr) <
             0) {
             continue;
         }
@@ -105,7 +106,7 @@ static bool is_like(const struct seat *s, enum way way, const char *name)
 {
     struct addr a;
 
-    if (way == BY_NAME || addr_parse_url(text_bytes(s->url), &a, NULL) < 0) {
+    if (way == BY_NAME || addr_parse_url(text_bytes(s->url), &a, nullptr) < 0) {
         return strcmp(s->name, name) == 0;
     }
     return is_same_host(a.host, name) || is_same_host(s->name, name);
@@ -226,7 +227,7 @@ bool self_await_address(const struct seating *g, int rc,
      * directory. It may since have been given the address of a different entry
      * in --members. In that case we give up and let the start fail. The next
      * start will find the right entry. */
-    bool has_moved = look(g, url, NULL) == 0 && strcmp(url, g->url) != 0;
+    bool has_moved = look(g, url, nullptr) == 0 && strcmp(url, g->url) != 0;
 
     return !has_moved;
 }
@@ -238,7 +239,7 @@ static bool is_meant_as_loopback(const struct addr *a)
     const char *last_label = strrchr(a->host, '.');
 
     return addr_is_loopback(a) || is_same_host(a->host, "localhost") ||
-           (last_label != NULL && strcasecmp(last_label, ".localhost") == 0);
+           (last_label != nullptr && strcasecmp(last_label, ".localhost") == 0);
 }
 
 /* Return whether `host` is this machine's own name, but resolves only to
@@ -251,13 +252,13 @@ static bool is_own_name_hidden(const char *host)
     struct addrinfo *all;
     bool is_hidden = true;
 
-    if (getaddrinfo(host, NULL, NULL, &all) != 0) {
+    if (getaddrinfo(host, nullptr, nullptr, &all) != 0) {
         return false;
     }
     (void)gethostname(machine, sizeof(machine) - 1);
     bool is_own = is_same_host(host, machine);
 
-    for (const struct addrinfo *i = all; i != NULL; i = i->ai_next) {
+    for (const struct addrinfo *i = all; i != nullptr; i = i->ai_next) {
         struct addr a = {};
 
         (void)uv_ip_name(i->ai_addr, a.host, sizeof(a.host));
@@ -270,7 +271,7 @@ static bool is_own_name_hidden(const char *host)
 
 void self_choose_addresses(struct options *o, const struct logger *lg)
 {
-    if (o->given.listen_peers != NULL ||
+    if (o->given.listen_peers != nullptr ||
         is_meant_as_loopback(&o->listen_addr) ||
         !is_own_name_hidden(o->listen_addr.host)) {
         return;
@@ -280,7 +281,7 @@ void self_choose_addresses(struct options *o, const struct logger *lg)
              "this machine; set --listen-peers to choose one",
              o->listen_addr.host);
     (void)snprintf(o->listen_addr.host, ADDR_HOST_MAX, ALL_ADDRESSES);
-    if (o->given.host == NULL) {
+    if (o->given.host == nullptr) {
         (void)snprintf(o->client_addr.host, ADDR_HOST_MAX, ALL_ADDRESSES);
     }
 }

@@ -29,18 +29,18 @@ static void set_serial(X509 *x)
 
     must(RAND_bytes(bytes, sizeof(bytes)));
     bytes[0] = (bytes[0] & 0x7f) | 0x40; /* positive, and of constant length */
-    n = BN_bin2bn(bytes, sizeof(bytes), NULL);
-    must(BN_to_ASN1_INTEGER(n, X509_get_serialNumber(x)) != NULL);
+    n = BN_bin2bn(bytes, sizeof(bytes), nullptr);
+    must(BN_to_ASN1_INTEGER(n, X509_get_serialNumber(x)) != nullptr);
     BN_free(n);
 }
 
 uint64_t certificate_time_s(const ASN1_TIME *time)
 {
-    ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
+    ASN1_TIME *epoch = ASN1_TIME_set(nullptr, 0);
     int days = 0;
     int seconds = 0;
 
-    ASSERT(epoch != NULL);
+    ASSERT(epoch != nullptr);
     (void)ASN1_TIME_diff(&days, &seconds, epoch, time);
     ASN1_TIME_free(epoch);
     return days < 0 || seconds < 0 ? 0
@@ -50,7 +50,7 @@ uint64_t certificate_time_s(const ASN1_TIME *time)
 /* We count in days, because a time_t of 32 bits ends in 2038. */
 static void set_time(ASN1_TIME *t, uint64_t s)
 {
-    must(ASN1_TIME_adj(t, 0, (int)(s / DAY_S), (long)(s % DAY_S)) != NULL);
+    must(ASN1_TIME_adj(t, 0, (int)(s / DAY_S), (long)(s % DAY_S)) != nullptr);
 }
 
 static void add_to_name(X509_NAME *name, int nid, const char *text)
@@ -63,8 +63,8 @@ static void set_subject(X509 *x, const struct certificate_spec *spec)
 {
     X509_NAME *name = X509_NAME_new();
 
-    ASSERT(name != NULL);
-    if (spec->unit != NULL) {
+    ASSERT(name != nullptr);
+    if (spec->unit != nullptr) {
         add_to_name(name, NID_organizationalUnitName, spec->unit);
     }
     add_to_name(name, NID_commonName, spec->name);
@@ -77,9 +77,9 @@ static void add_extension(X509 *x, X509 *issuer, int nid, const char *value)
     X509V3_CTX ctx;
     X509_EXTENSION *e;
 
-    X509V3_set_ctx(&ctx, issuer, x, NULL, NULL, 0);
-    e = X509V3_EXT_conf_nid(NULL, &ctx, nid, value);
-    ASSERT(e != NULL);
+    X509V3_set_ctx(&ctx, issuer, x, nullptr, nullptr, 0);
+    e = X509V3_EXT_conf_nid(nullptr, &ctx, nid, value);
+    ASSERT(e != nullptr);
     must(X509_add_ext(x, e, -1));
     X509_EXTENSION_free(e);
 }
@@ -105,16 +105,17 @@ static void add_hosts(X509 *x, const struct certificate_spec *spec)
 {
     GENERAL_NAMES *names = GENERAL_NAMES_new();
 
-    ASSERT(names != NULL);
+    ASSERT(names != nullptr);
     for (size_t i = 0; i < spec->n_hosts; i++) {
         const char *host = spec->hosts[i];
         bool is_number = is_ip(AF_INET, host) || is_ip(AF_INET6, host);
 
         if (!is_repeated(spec, i)) {
-            GENERAL_NAME *name = a2i_GENERAL_NAME(
-                NULL, NULL, NULL, is_number ? GEN_IPADD : GEN_DNS, host, 0);
+            GENERAL_NAME *name =
+                a2i_GENERAL_NAME(nullptr, nullptr, nullptr,
+                                 is_number ? GEN_IPADD : GEN_DNS, host, 0);
 
-            ASSERT(name != NULL);
+            ASSERT(name != nullptr);
             must(sk_GENERAL_NAME_push(names, name));
         }
     }
@@ -128,7 +129,7 @@ static bool has_host_below(const struct certificate_spec *spec,
                            const char *host)
 {
     for (size_t i = 0; i < spec->n_hosts; i++) {
-        for (const char *dot = strchr(spec->hosts[i], '.'); dot != NULL;
+        for (const char *dot = strchr(spec->hosts[i], '.'); dot != nullptr;
              dot = strchr(dot + 1, '.')) {
             if (strcasecmp(dot + 1, host) == 0) {
                 return true;
@@ -194,7 +195,7 @@ EVP_PKEY *certificate_new_key(void)
 {
     EVP_PKEY *key = EVP_EC_gen("P-256");
 
-    ASSERT(key != NULL);
+    ASSERT(key != nullptr);
     return key;
 }
 
@@ -203,8 +204,8 @@ X509 *certificate_new(const struct certificate_spec *spec, EVP_PKEY *key,
 {
     X509 *x = X509_new();
 
-    ASSERT(x != NULL);
-    issuer = issuer == NULL ? x : issuer;
+    ASSERT(x != nullptr);
+    issuer = issuer == nullptr ? x : issuer;
     must(X509_set_version(x, X509_VERSION_3));
     set_serial(x);
     set_time(X509_getm_notBefore(x), spec->begin_s);
@@ -228,13 +229,13 @@ static BIO *new_output(void)
 {
     BIO *bio = BIO_new(BIO_s_mem());
 
-    ASSERT(bio != NULL);
+    ASSERT(bio != nullptr);
     return bio;
 }
 
 static void move_output(BIO *from, struct buf *to)
 {
-    char *data = NULL;
+    char *data = nullptr;
     long n = BIO_get_mem_data(from, &data);
 
     ASSERT(n > 0);
@@ -254,6 +255,7 @@ void certificate_put_key(struct buf *out, const EVP_PKEY *key)
 {
     BIO *bio = new_output();
 
-    must(PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL));
+    must(PEM_write_bio_PrivateKey(bio, key, nullptr, nullptr, 0, nullptr,
+                                  nullptr));
     move_output(bio, out);
 }

@@ -22,7 +22,7 @@
 static bool is_valid_label(struct bytes label)
 {
     for (size_t i = 0; i < label.len; i++) {
-        if (!isalnum(label.data[i]) && strchr("-_", label.data[i]) == NULL) {
+        if (!isalnum(label.data[i]) && strchr("-_", label.data[i]) == nullptr) {
             return false;
         }
     }
@@ -107,7 +107,7 @@ static void add_machine(struct own_hosts *h)
 
 void own_hosts_init(struct own_hosts *h, const struct options *o)
 {
-    struct bytes listed = text_bytes(o->hosts == NULL ? "" : o->hosts);
+    struct bytes listed = text_bytes(o->hosts == nullptr ? "" : o->hosts);
     struct bytes host;
 
     *h = (struct own_hosts){};

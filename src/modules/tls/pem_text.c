@@ -25,9 +25,9 @@ static void put_name(struct buf *out, const X509 *cert)
 
 static void add_certificate(struct pem_summary *s, const uint8_t *der, long len)
 {
-    X509 *cert = d2i_X509(NULL, &der, len);
+    X509 *cert = d2i_X509(nullptr, &der, len);
 
-    if (cert == NULL) {
+    if (cert == nullptr) {
         return;
     }
     if (X509_check_ca(cert) != 0) {
@@ -56,12 +56,12 @@ void pem_summarize(struct bytes text, struct pem_summary *out)
     uint8_t *der;
     long len;
 
-    ASSERT(in != NULL);
+    ASSERT(in != nullptr);
     while (PEM_read_bio(in, &label, &header, &der, &len) == 1) {
         if (strcmp(label, PEM_STRING_X509) == 0) {
             add_certificate(out, der, len);
         }
-        out->has_key |= strstr(label, "PRIVATE KEY") != NULL;
+        out->has_key |= strstr(label, "PRIVATE KEY") != nullptr;
         OPENSSL_free(label);
         OPENSSL_free(header);
         OPENSSL_clear_free(der, (size_t)len);
@@ -89,7 +89,7 @@ bool pem_summary_has_ca(const struct pem_summary *s, const char *name)
 
 static bool has_word(struct bytes text, const char *word)
 {
-    return memmem(text.data, text.len, word, strlen(word)) != NULL;
+    return memmem(text.data, text.len, word, strlen(word)) != nullptr;
 }
 
 const char *pem_explain_mishap(struct bytes text)
@@ -113,7 +113,7 @@ const char *pem_explain_mishap(struct bytes text)
     (void)snprintf(start, sizeof(start), "%.*s",
                    (int)min_size(text.len, sizeof(start)),
                    text.len == 0 ? "" : (const char *)text.data);
-    return strchr(start, '-') == NULL && secrets_has_key(start)
+    return strchr(start, '-') == nullptr && secrets_has_key(start)
                ? ": it seems to be in base64, so decode it with base64 -d"
                : "";
 }

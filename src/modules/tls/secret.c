@@ -74,12 +74,12 @@ static EVP_PKEY *derive_key(struct bytes digits)
     memcpy(der + CURVE_AT, p256, sizeof(p256));
     const uint8_t *mac =
         HMAC(EVP_sha256(), lower, (int)digits.len, (const uint8_t *)purpose,
-             strlen(purpose), der + KEY_AT, NULL);
-    ASSERT(mac != NULL);
+             strlen(purpose), der + KEY_AT, nullptr);
+    ASSERT(mac != nullptr);
     der[KEY_AT] &= 0x7f; /* stay below the order of the curve */
 
-    EVP_PKEY *key = d2i_PrivateKey(EVP_PKEY_EC, NULL, &p, sizeof(der));
-    ASSERT(key != NULL);
+    EVP_PKEY *key = d2i_PrivateKey(EVP_PKEY_EC, nullptr, &p, sizeof(der));
+    ASSERT(key != nullptr);
     OPENSSL_cleanse(der, sizeof(der));
     OPENSSL_cleanse(lower, sizeof(lower));
     return key;
@@ -102,7 +102,7 @@ static struct authority derive_authority(struct bytes digits)
         certificate_new(&(struct certificate_spec){.use = CERTIFICATE_OF_CA,
                                                    .name = a.name.text,
                                                    .end_s = SECRET_END_S},
-                        a.key, NULL, a.key);
+                        a.key, nullptr, a.key);
     return a;
 }
 
@@ -146,7 +146,7 @@ static const char *find_flaw(struct bytes line)
         return "the secret is too long: each secret has 64 hex digits, on a "
                "line of its own";
     }
-    return NULL;
+    return nullptr;
 }
 
 static int add_lines(struct secret *s, const char *path, struct bytes text,
@@ -160,7 +160,7 @@ static int add_lines(struct secret *s, const char *path, struct bytes text,
         }
         const char *flaw = find_flaw(line);
 
-        if (flaw != NULL) {
+        if (flaw != nullptr) {
             return errmsg_text(em, ERR_INVALID, "%s, line %zu: %s", path,
                                number, flaw);
         }
@@ -249,7 +249,7 @@ int secret_load(const char *path, struct secret **out, struct errmsg *em)
 
 void secret_free(struct secret *s)
 {
-    for (size_t i = 0; s != NULL && i < s->n; i++) {
+    for (size_t i = 0; s != nullptr && i < s->n; i++) {
         X509_free(s->lines[i].cert);
         EVP_PKEY_free(s->lines[i].key);
     }
@@ -258,12 +258,12 @@ void secret_free(struct secret *s)
 
 const char *secret_ca_name(const struct secret *s, size_t line)
 {
-    return line < s->n ? s->lines[line].name.text : NULL;
+    return line < s->n ? s->lines[line].name.text : nullptr;
 }
 
 uint64_t secret_line_id(const struct secret *s, size_t line)
 {
-    return s != NULL && line < s->n ? s->lines[line].id : 0;
+    return s != nullptr && line < s->n ? s->lines[line].id : 0;
 }
 
 /* --- issuing certificates --- */
@@ -291,7 +291,7 @@ void secret_issue(const struct secret *s, const struct secret_holder *h,
 {
     EVP_PKEY *key = certificate_new_key();
     X509 *cert = sign(s, h, key);
-    int ok = X509_digest(cert, EVP_sha256(), fingerprint, NULL);
+    int ok = X509_digest(cert, EVP_sha256(), fingerprint, nullptr);
 
     ASSERT(ok == 1);
     certificate_put_key(out, key);
@@ -305,7 +305,7 @@ void secret_issue_to(const struct secret *s, const struct secret_holder *h,
 {
     EVP_PKEY *key = certificate_new_key();
     X509 *cert = sign(s, h, key);
-    int ok = SSL_CTX_use_cert_and_key(ctx, cert, key, NULL, 1);
+    int ok = SSL_CTX_use_cert_and_key(ctx, cert, key, nullptr, 1);
 
     ASSERT(ok == 1);
     X509_free(cert);
@@ -347,7 +347,7 @@ void secret_put_limited_cas(const struct secret *s, const char *const *hosts,
                                               .hosts = hosts,
                                               .n_hosts = n_hosts,
                                               .end_s = SECRET_END_S};
-        X509 *cert = certificate_new(&spec, a->key, NULL, a->key);
+        X509 *cert = certificate_new(&spec, a->key, nullptr, a->key);
 
         certificate_put(out, cert);
         X509_free(cert);
@@ -427,7 +427,7 @@ bool secret_is_self_issued(const X509 *cert)
 enum certified_kind secret_kind_of(const struct secret *s, X509 *cert)
 {
     enum certified_kind kind =
-        s == NULL ? CERTIFIED_BY_OWN_CA : claimed_kind(cert);
+        s == nullptr ? CERTIFIED_BY_OWN_CA : claimed_kind(cert);
 
     if (kind == CERTIFIED_BY_OWN_CA || kind == CERTIFIED_USER) {
         return kind;

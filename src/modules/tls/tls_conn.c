@@ -52,14 +52,14 @@ static char *last_error_text(int rc)
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());
     const char *name;
 
-    if (reason == NULL) {
+    if (reason == nullptr) {
         reason = "unknown";
     }
     if (rc == ERR_TLS_NOT_USED) {
         return xasprintf("TLS: %s: %s", reason, err_str(rc));
     }
     name = strstr(reason, alert);
-    return name != NULL
+    return name != nullptr
                ? xasprintf("remote error: tls: %s", name + strlen(alert))
                : xasprintf("TLS: %s", reason);
 }
@@ -89,7 +89,8 @@ static void note_member(const struct tls_conn *c, const X509 *cert)
     const struct tls_options *o = &c->t->o;
     char *subject;
 
-    if (o->ends == NULL || c->url == NULL || secret_is_self_issued(cert)) {
+    if (o->ends == nullptr || c->url == nullptr ||
+        secret_is_self_issued(cert)) {
         return;
     }
     subject = tls_cert_subject(cert);
@@ -112,8 +113,8 @@ static void note_member(const struct tls_conn *c, const X509 *cert)
 static bool has_binding_dates(const struct tls_conn *c, const X509 *cert)
 {
     /* A port that has only our CA's file, and no secret, checks no record. */
-    return c->t->secret == NULL ? !secret_is_self_issued(cert)
-                                : secret_issuer_of(cert) == 0;
+    return c->t->secret == nullptr ? !secret_is_self_issued(cert)
+                                   : secret_issuer_of(cert) == 0;
 }
 
 static bool is_harmless_date(const struct tls_conn *c, int error,
@@ -130,7 +131,7 @@ static bool is_harmless_date(const struct tls_conn *c, int error,
  * record has yet to follow. */
 static bool is_of_dropped_secret(const struct tls *t, const X509 *cert)
 {
-    return t->secret != NULL &&
+    return t->secret != nullptr &&
            secret_set_has(&t->dropped, secret_issuer_of(cert)) &&
            !secret_set_has(&t->dropped, secret_line_id(t->secret, 0));
 }
@@ -170,40 +171,40 @@ static const char *find_unfit_extension(const struct tls_conn *c, X509 *cert,
 static const char *find_objection(const struct tls_conn *c, X509 *cert)
 {
     const struct tls *t = c->t;
-    enum certified_kind kind = t->o.is_for_members || t->o.names != NULL
+    enum certified_kind kind = t->o.is_for_members || t->o.names != nullptr
                                    ? secret_kind_of(t->secret, cert)
                                    : CERTIFIED_BY_OWN_CA;
 
     if (kind != CERTIFIED_BY_OWN_CA) {
         return t->o.is_for_members && kind != CERTIFIED_NODE
                    ? "it is a client's, and this port is for members"
-                   : NULL;
+                   : nullptr;
     }
     if (tls_expects_servers(&t->o) && !tls_rules_has_host(cert)) {
         return "its subjectAltName names no host, so it is not a member's";
     }
-    if (c->url == NULL && http_filter_checks_hosts(&t->filter) &&
+    if (c->url == nullptr && http_filter_checks_hosts(&t->filter) &&
         !member_hosts_match(&t->members, cert)) {
         return "it names no member's host (a new machine must first be listed "
                "here, or added as a member)";
     }
     if (!tls_rules_has_name(&t->o, cert)) {
-        return c->url != NULL ? "none of its names is allowed"
-                              : "client certificate authentication failed: "
-                                "none of its names is allowed";
+        return c->url != nullptr ? "none of its names is allowed"
+                                 : "client certificate authentication failed: "
+                                   "none of its names is allowed";
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Return what to do about a certificate from a secret that we do not trust. */
 static const char *advice_for_other_secret(const struct tls *t)
 {
-    if (t->o.hosts != NULL) {
-        return t->o.is_for_members || t->o.now_s == NULL
+    if (t->o.hosts != nullptr) {
+        return t->o.is_for_members || t->o.now_s == nullptr
                    ? "give all members the same file for --secret"
                    : "the client needs a new login";
     }
-    if (t->o.cert != NULL) {
+    if (t->o.cert != nullptr) {
         return "this login is for another cluster, or the secret has been "
                "replaced: get a new one from raftexample user add";
     }
@@ -224,17 +225,17 @@ static void note_refusal(struct tls_conn *c, const X509 *cert, int error,
     if (is_of_secret && c->refusal == ERR_TLS_UNKNOWN_CA) {
         c->refusal = ERR_TLS_BAD_CERT; /* no advice about files of CAs */
         c->why = xasprintf("certificate: it comes from %s secret (%s): %s",
-                           c->t->secret == NULL ? "an unknown" : "another",
+                           c->t->secret == nullptr ? "an unknown" : "another",
                            secret_name_of(issuer).text,
                            advice_for_other_secret(c->t));
-    } else if (is_of_secret && reason == NULL &&
+    } else if (is_of_secret && reason == nullptr &&
                (error == X509_V_ERR_HOSTNAME_MISMATCH ||
                 error == X509_V_ERR_IP_ADDRESS_MISMATCH)) {
         c->why = xstrdup("certificate: the node does not know this host as its "
                          "own: use its client URL, or add the host to --hosts");
     } else {
         c->why = xasprintf("certificate: %s: %s",
-                           reason != NULL ? reason : tls_verify_error(error),
+                           reason != nullptr ? reason : tls_verify_error(error),
                            subject);
     }
 }
@@ -249,9 +250,9 @@ int tls_on_verified(int ok, X509_STORE_CTX *v)
     X509 *cert = X509_STORE_CTX_get_current_cert(v);
     bool is_leaf = X509_STORE_CTX_get_error_depth(v) == 0;
     int error = X509_STORE_CTX_get_error(v);
-    const char *reason = NULL;
+    const char *reason = nullptr;
 
-    if (cert == NULL) {
+    if (cert == nullptr) {
         return ok;
     }
     /* OpenSSL calls us again for this certificate, after its other checks. */
@@ -272,7 +273,7 @@ int tls_on_verified(int ok, X509_STORE_CTX *v)
         error = X509_V_ERR_CERT_REVOKED;
         ok = 0;
     }
-    if (ok && is_leaf && (reason = find_objection(c, cert)) != NULL) {
+    if (ok && is_leaf && (reason = find_objection(c, cert)) != nullptr) {
         error = X509_V_ERR_HOSTNAME_MISMATCH;
         ok = 0;
     }
@@ -294,7 +295,7 @@ static void note_end(struct tls_conn *c, const STACK_OF(X509) * chain)
 {
     const struct tls_options *o = &c->t->o;
 
-    c->end_s = o->ends != NULL && c->url != NULL && !o->trusts_all
+    c->end_s = o->ends != nullptr && c->url != nullptr && !o->trusts_all
                    ? o->now_s() + CERT_SHOWN_S / 2
                    : UINT64_MAX;
     for (int i = 0; i < sk_X509_num(chain); i++) {
@@ -340,13 +341,13 @@ static int on_new_session(SSL *ssl, SSL_SESSION *session)
     const uint8_t *id = SSL_SESSION_get_id(session, &len);
 
     if (SSL_version(ssl) < TLS1_3_VERSION || !has_current_files(c) ||
-        t->o.now_s == NULL) {
+        t->o.now_s == nullptr) {
         return 0;
     }
     if (!c->is_open) {
         note_handshake(c);
     }
-    if (c->url == NULL) {
+    if (c->url == nullptr) {
         tls_sessions_add(&t->accepted, (struct bytes){id, len}, session,
                          c->end_s);
     } else {
@@ -361,10 +362,10 @@ static SSL_SESSION *find_session(struct tls_conn *c,
 {
     const struct tls_options *o = &c->t->o;
     const struct tls_session *kept =
-        o->now_s == NULL ? NULL : tls_sessions_find(s, key, o->now_s());
+        o->now_s == nullptr ? nullptr : tls_sessions_find(s, key, o->now_s());
 
-    if (kept == NULL) {
-        return NULL;
+    if (kept == nullptr) {
+        return nullptr;
     }
     c->end_s = kept->end_s;
     return kept->session;
@@ -452,7 +453,7 @@ BIO_METHOD *tls_new_buffers(void)
 {
     BIO_METHOD *m = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "buffers");
 
-    ASSERT(m != NULL);
+    ASSERT(m != nullptr);
     (void)BIO_meth_set_read(m, read_input);
     (void)BIO_meth_set_write(m, write_output);
     (void)BIO_meth_set_ctrl(m, control);
@@ -470,7 +471,7 @@ static struct tls_conn *new_conn(struct tls *t, SSL_CTX *ctx)
     c->n_loads = t->n_loads;
     c->end_s = UINT64_MAX; /* unknown until the handshake is complete */
     c->ssl = SSL_new(ctx);
-    ASSERT(c->ssl != NULL && buffers != NULL);
+    ASSERT(c->ssl != nullptr && buffers != nullptr);
     BIO_set_data(buffers, c);
     BIO_set_init(buffers, 1);
     SSL_set_bio(c->ssl, buffers, buffers);
@@ -508,7 +509,7 @@ struct tls_conn *tls_connect(struct tls *t, const struct addr *to)
 
 void tls_conn_free(struct tls_conn *c)
 {
-    if (c != NULL) {
+    if (c != nullptr) {
         /* Mark the connection as shut down, so that its session can be resumed
          * even if the network has interrupted the connection. */
         SSL_set_shutdown(c->ssl, SSL_SENT_SHUTDOWN);
@@ -551,20 +552,20 @@ static const char *advice_for_failure(const struct tls_conn *c, int rc)
 {
     const struct tls *t = c->t;
 
-    if (c->url != NULL && http_filter_checks_hosts(&t->filter) &&
+    if (c->url != nullptr && http_filter_checks_hosts(&t->filter) &&
         has_objected(rc)) {
         return "if this machine is new, list it there, or add it as a "
                "member";
     }
-    if (t->secret == NULL || t->dials.cert != NULL) {
-        return NULL;
+    if (t->secret == nullptr || t->dials.cert != nullptr) {
+        return nullptr;
     }
     if (rc == ERR_TLS_NOT_USED && t->o.covers_http) {
         return "start it with --secret, too, or add --insecure here until it "
                "has one";
     }
     if (rc != ERR_TLS_ALERT_UNKNOWN_CA) {
-        return NULL;
+        return nullptr;
     }
     return t->o.is_for_members
                ? "the other end has another secret: give all members the same "
@@ -585,8 +586,8 @@ static int record_failure(struct tls_conn *c)
         const char *advice = advice_for_failure(c, rc);
 
         xfree(c->why);
-        c->why = xasprintf("%s%s%s", text, advice == NULL ? "" : ": ",
-                           advice == NULL ? "" : advice);
+        c->why = xasprintf("%s%s%s", text, advice == nullptr ? "" : ": ",
+                           advice == nullptr ? "" : advice);
     }
     c->is_ended = true;
     ERR_clear_error();
@@ -687,7 +688,7 @@ bool tls_conn_is_open(const struct tls_conn *c)
 
 bool tls_begin_check(struct tls *t)
 {
-    if (t == NULL || t->o.now_s == NULL ||
+    if (t == nullptr || t->o.now_s == nullptr ||
         (!t->must_check && t->o.now_s() < t->first_end_s)) {
         return false;
     }
@@ -709,7 +710,7 @@ bool tls_conn_is_checked(struct tls_conn *c)
     return !c->is_open ||
            (c->n_loads == t->n_loads && t->o.now_s() < c->end_s) ||
            SSL_get_verify_mode(c->ssl) == SSL_VERIFY_NONE ||
-           SSL_get0_peer_certificate(c->ssl) == NULL;
+           SSL_get0_peer_certificate(c->ssl) == nullptr;
 }
 
 /* Verify the other end's certificate against the CAs and revocation lists that
@@ -718,20 +719,21 @@ bool tls_conn_is_checked(struct tls_conn *c)
 bool tls_conn_check(struct tls_conn *c)
 {
     X509_STORE_CTX *v = X509_STORE_CTX_new();
-    SSL_CTX *ctx = c->url == NULL ? c->t->server : c->t->client;
+    SSL_CTX *ctx = c->url == nullptr ? c->t->server : c->t->client;
     X509_VERIFY_PARAM *param;
-    int rc = v == NULL ? 0
-                       : X509_STORE_CTX_init(v, SSL_CTX_get_cert_store(ctx),
-                                             SSL_get0_peer_certificate(c->ssl),
-                                             SSL_get_peer_cert_chain(c->ssl));
+    int rc = v == nullptr
+                 ? 0
+                 : X509_STORE_CTX_init(v, SSL_CTX_get_cert_store(ctx),
+                                       SSL_get0_peer_certificate(c->ssl),
+                                       SSL_get_peer_cert_chain(c->ssl));
 
     ASSERT(rc == 1);
     param = X509_STORE_CTX_get0_param(v);
     X509_VERIFY_PARAM_set_auth_level(param, SSL_get_security_level(c->ssl));
     (void)X509_STORE_CTX_set_ex_data(v, SSL_get_ex_data_X509_STORE_CTX_idx(),
                                      c->ssl);
-    (void)X509_STORE_CTX_set_default(v, c->url == NULL ? "ssl_client"
-                                                       : "ssl_server");
+    (void)X509_STORE_CTX_set_default(v, c->url == nullptr ? "ssl_client"
+                                                          : "ssl_server");
     (void)X509_VERIFY_PARAM_set1(param, SSL_get0_param(c->ssl));
     X509_VERIFY_PARAM_set_time(param, (time_t)c->t->o.now_s());
     X509_STORE_CTX_set_verify_cb(v, tls_on_verified);
@@ -749,27 +751,27 @@ struct certified *tls_conn_certified(const struct tls_conn *c)
 {
     X509 *cert = SSL_get0_peer_certificate(c->ssl);
     const X509_NAME *subject =
-        cert == NULL || SSL_get_verify_mode(c->ssl) == SSL_VERIFY_NONE
-            ? NULL
+        cert == nullptr || SSL_get_verify_mode(c->ssl) == SSL_VERIFY_NONE
+            ? nullptr
             : X509_get_subject_name(cert);
-    int at = subject == NULL
+    int at = subject == nullptr
                  ? -1
                  : X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-    unsigned char *utf8 = NULL;
-    struct certified *found = NULL;
+    unsigned char *utf8 = nullptr;
+    struct certified *found = nullptr;
     int len;
 
     if (at < 0) {
-        return NULL;
+        return nullptr;
     }
     len = ASN1_STRING_to_UTF8(
         &utf8, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-    if (len > 0 && memchr(utf8, '\0', (size_t)len) == NULL) {
+    if (len > 0 && memchr(utf8, '\0', (size_t)len) == nullptr) {
         found = certified_new(secret_kind_of(c->t->secret, cert),
                               (struct bytes){utf8, (size_t)len});
         found->secret =
             found->kind == CERTIFIED_BY_OWN_CA ? 0 : secret_issuer_of(cert);
-        (void)X509_digest(cert, EVP_sha256(), found->fingerprint, NULL);
+        (void)X509_digest(cert, EVP_sha256(), found->fingerprint, nullptr);
     }
     OPENSSL_free(utf8);
     return found;
@@ -777,7 +779,7 @@ struct certified *tls_conn_certified(const struct tls_conn *c)
 
 const char *tls_conn_why(const struct tls_conn *c)
 {
-    return c->why == NULL ? "" : c->why;
+    return c->why == nullptr ? "" : c->why;
 }
 
 const char *tls_conn_advice_for_plain(const struct tls_conn *c)
@@ -793,7 +795,7 @@ void tls_conn_warn(struct tls_conn *c, const char *other_end, uint64_t now_ms)
     struct log_limit *l =
         c->refusal != 0 ? &t->refused_limit : &t->broken_limit;
 
-    if (c->url == NULL) {
+    if (c->url == nullptr) {
         log_warn_limited(t->o.lg, l, now_ms,
                          "rejected connection on %s endpoint from %s: %s",
                          t->o.what, other_end, tls_conn_why(c));

@@ -60,7 +60,8 @@ struct tls_conn {
  * connections, and whose names are listed. */
 static inline bool tls_expects_servers(const struct tls_options *o)
 {
-    return o->member_host != NULL && (o->dial_cert == NULL || o->names == NULL);
+    return o->member_host != nullptr &&
+           (o->dial_cert == nullptr || o->names == nullptr);
 }
 
 /* OpenSSL's verify callback. It is called for each certificate in the other

@@ -10,7 +10,7 @@ static void forget(struct tls_session *kept)
 {
     SSL_SESSION_free(kept->session);
     buf_release(&kept->key);
-    kept->session = NULL;
+    kept->session = nullptr;
 }
 
 void tls_sessions_add(struct tls_sessions *s, struct bytes key,
@@ -33,13 +33,13 @@ const struct tls_session *tls_sessions_find(const struct tls_sessions *s,
         const struct tls_session *kept =
             &s->kept[(s->next + TLS_SESSIONS_MAX - age) % TLS_SESSIONS_MAX];
 
-        if (kept->session != NULL && now_s < kept->end_s &&
+        if (kept->session != nullptr && now_s < kept->end_s &&
             bytes_equal(buf_bytes(&kept->key), key) &&
             SSL_SESSION_is_resumable(kept->session) == 1) {
             return kept;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 void tls_sessions_reset(struct tls_sessions *s)

@@ -65,7 +65,7 @@ bool answers_fill_in(struct raftnode *rn, struct raft_message *m)
 {
     uint8_t discarded[MACHINE_ANSWER_SIZE];
 
-    if (reads_question(context_of(m)).data == NULL) {
+    if (reads_question(context_of(m)).data == nullptr) {
         return true;
     }
     if (can_answer(rn, m)) {

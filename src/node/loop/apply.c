@@ -75,7 +75,7 @@ static void apply_change(struct raftnode *rn, const struct raft_entry *e)
     int rc = members_apply(rn, e, &id);
 
     req = proposals_applied(&rn->proposals, id, e->term);
-    if (req == NULL) {
+    if (req == nullptr) {
         return;
     }
     if (rc == MEMBER_EXISTED) {

@@ -49,7 +49,7 @@ bool early_snapshot_is_possible(const struct raftnode *rn)
 {
     const struct snapshot_take *take = &rn->take;
 
-    return rn->machine.cursors != NULL && take->state == TAKE_SAVING &&
+    return rn->machine.cursors != nullptr && take->state == TAKE_SAVING &&
            !take->is_done && !take->is_abandoned &&
            take->snap->identity.level >= CLUSTER_LEVEL_COMMANDS &&
            raftnode_is_leader(rn) && !raftnode_distrusts(rn, rn->id);
@@ -127,7 +127,7 @@ static int seek_piece(struct early_file *f, uint64_t off)
 {
     int rc = 1;
 
-    if (f->cursor == NULL || off < f->piece_at) {
+    if (f->cursor == nullptr || off < f->piece_at) {
         f->cursors->close(f->cursor);
         f->cursor = f->cursors->open(f->image, keep_piece, &f->piece);
         f->piece_at = 0;
@@ -172,7 +172,7 @@ static int read_early_content(struct early_file *f, uint8_t *p, size_t len,
         __atomic_and_fetch(&f->use, ~FILE_ENCODES, __ATOMIC_RELEASE);
         return rc;
     }
-    if (f->saved == NULL) {
+    if (f->saved == nullptr) {
         return errmsg_text(em, ERR_NO_SNAPSHOT, "its file was not saved");
     }
     uint64_t at = off < f->preface_len
@@ -309,7 +309,7 @@ static void open_saved(struct raftnode *rn, struct early_file *f)
     struct raft_snapshot *saved;
 
     if (rn->disk.open_snapshot(rn->disk.ctx, snap->term, snap->index, &saved,
-                               NULL) < 0) {
+                               nullptr) < 0) {
         return;
     }
     if (saved->preface_len == f->preface_len &&

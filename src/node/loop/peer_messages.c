@@ -221,7 +221,7 @@ static int step_write(struct raftnode *rn, const struct raft_message *m,
     }
     rc = rawnode_step(rn->raw, &part);
     if (is_stamped && rc < 0) {
-        rn->machine.stamp(rn->machine.ctx, NULL, 0);
+        rn->machine.stamp(rn->machine.ctx, nullptr, 0);
     }
     flow_on_proposed(rn);
     rn->flow.arrived += rc < 0 ? 0 : flow_size(&part.entries);

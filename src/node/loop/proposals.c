@@ -53,7 +53,7 @@ static bool fits_reserve(const struct proposals *p, uint64_t len)
  * extra memory needed to apply it, to its length. */
 int proposals_add(struct proposals *p, struct request *req)
 {
-    size_t len = req->entry == NULL ? 0 : req->entry->len;
+    size_t len = req->entry == nullptr ? 0 : req->entry->len;
     uint64_t weight = len + req->surcharge;
     bool is_full =
         p->bytes > 0 && p->bytes + p->surcharges + weight > p->bytes_max;
@@ -86,7 +86,7 @@ static void uncount_waiting(struct proposals *p, const struct request *req)
 
 static void forget_entry(struct proposals *p, struct request *req)
 {
-    if (req->entry == NULL) {
+    if (req->entry == nullptr) {
         return;
     }
     if (req->stage == REQUEST_PROPOSED) {
@@ -96,7 +96,7 @@ static void forget_entry(struct proposals *p, struct request *req)
         uncount_waiting(p, req);
     }
     raft_entry_unref(req->entry);
-    req->entry = NULL;
+    req->entry = nullptr;
 }
 
 /* Keep a reference to the request's entry, in case we have to propose it again.
@@ -115,7 +115,7 @@ static void mark_sent(struct proposals *p, struct request *req, uint64_t term)
 {
     struct request *other;
 
-    ASSERT(req->entry == NULL);
+    ASSERT(req->entry == nullptr);
     list_remove(&req->link);
     list_push_back(&p->sent, &req->link);
     req->stage = REQUEST_PROPOSED;
@@ -123,7 +123,7 @@ static void mark_sent(struct proposals *p, struct request *req, uint64_t term)
     p->sent_bytes += req->proposed_len + req->surcharge;
     req->is_bound = p->are_bound;
     other = map_put(&p->by_id, req);
-    ASSERT(other == NULL);
+    ASSERT(other == nullptr);
 }
 
 static void mark_done(struct proposals *p, struct request *req,
@@ -144,7 +144,7 @@ static size_t fill_batch(struct proposals *p)
     list_for_each (it, &p->writes) {
         struct request *req = container_of(it, struct request, link);
 
-        ASSERT(req->entry != NULL);
+        ASSERT(req->entry != nullptr);
         if (n > 0 && size + req->entry->len + req->surcharge > most) {
             break;
         }
@@ -156,10 +156,10 @@ static size_t fill_batch(struct proposals *p)
         uncount_waiting(p, req);
         req->proposed_len = req->entry->len;
         size += req->entry->len + req->surcharge;
-        bool has_room = p->charge == NULL || p->charge(p->charge_ctx, req);
+        bool has_room = p->charge == nullptr || p->charge(p->charge_ctx, req);
 
         p->batch[n++] = req->entry;
-        req->entry = NULL;
+        req->entry = nullptr;
         if (!has_room) {
             p->room = 0;
             break;
@@ -176,12 +176,12 @@ static void flush_writes(struct proposals *p, struct rawnode *raw,
     size_t n = fill_batch(p);
     int rc;
 
-    if (p->stamps != NULL) {
+    if (p->stamps != nullptr) {
         p->stamps->stamp(p->stamps->ctx, p->batch, n);
     }
     rc = rawnode_propose_batch(raw, p->batch, n);
-    if (p->stamps != NULL && rc < 0) {
-        p->stamps->stamp(p->stamps->ctx, NULL, 0);
+    if (p->stamps != nullptr && rc < 0) {
+        p->stamps->stamp(p->stamps->ctx, nullptr, 0);
     }
 
     for (size_t i = 0; i < n; i++) {
@@ -215,7 +215,7 @@ static void flush_change(struct proposals *p, struct rawnode *raw,
     AUTO_BUF b = {};
     int rc;
 
-    if (req->url != NULL) {
+    if (req->url != nullptr) {
         cc.context = (struct bytes){(uint8_t *)req->url, strlen(req->url)};
     }
     rc = conf_change_encode(&cc, &b);
@@ -253,7 +253,7 @@ struct request *proposals_next_change(const struct proposals *p,
 {
     if (list_is_empty(&p->changes) || rawnode_conf_change_pending(raw) ||
         change_in_flight(p)) {
-        return NULL;
+        return nullptr;
     }
     return container_of(p->changes.next, struct request, link);
 }
@@ -269,7 +269,7 @@ void proposals_flush(struct proposals *p, struct rawnode *raw, uint64_t term,
         flush_writes(p, raw, term, out);
     }
     change = proposals_next_change(p, raw);
-    if (change != NULL && !p->holds_changes) {
+    if (change != nullptr && !p->holds_changes) {
         flush_change(p, raw, change, term, out);
     }
 }
@@ -282,7 +282,7 @@ struct request *proposals_find(const struct proposals *p, uint64_t id,
 
     /* An entry from an earlier term is older than the request, so it cannot be
      * ours even if the id matches. */
-    return req == NULL || term < req->term ? NULL : req;
+    return req == nullptr || term < req->term ? nullptr : req;
 }
 
 struct request *proposals_applied(struct proposals *p, uint64_t id,
@@ -290,7 +290,7 @@ struct request *proposals_applied(struct proposals *p, uint64_t id,
 {
     struct request *req = proposals_find(p, id, term);
 
-    if (req != NULL) {
+    if (req != nullptr) {
         proposals_remove(p, req);
     }
     return req;
@@ -301,7 +301,7 @@ struct request *proposals_before(const struct proposals *p, uint64_t term)
     struct request *req = container_of(p->sent.next, struct request, link);
 
     /* Terms never decrease, so the first request has the lowest one. */
-    return !list_is_empty(&p->sent) && req->term < term ? req : NULL;
+    return !list_is_empty(&p->sent) && req->term < term ? req : nullptr;
 }
 
 bool proposals_take_back(struct proposals *p, struct request *req)
@@ -309,16 +309,16 @@ bool proposals_take_back(struct proposals *p, struct request *req)
     struct raft_entry *kept = req->entry;
 
     ASSERT(req->stage == REQUEST_PROPOSED && req->is_bound);
-    if (!request_is_change(req) && kept == NULL) {
+    if (!request_is_change(req) && kept == nullptr) {
         return false;
     }
-    if (kept != NULL) {
+    if (kept != nullptr) {
         kept = raft_entry_with(kept, 0, 0); /* clears term and index */
     }
     /* If we proposed the entry as leader, we may have added a timestamp. Clear
      * it, because the next leader only overwrites the timestamp in the first
      * entry of each second. */
-    if (kept != NULL && kept->len > req->proposed_len) {
+    if (kept != nullptr && kept->len > req->proposed_len) {
         kept = raft_entry_extend(kept, COMMAND_STAMP_MAX);
         kept->len = command_stamp(kept->data, kept->len, 0);
     }

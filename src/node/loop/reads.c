@@ -57,7 +57,7 @@ static void free_batches(struct list *batches)
 {
     struct list *it;
 
-    while ((it = list_pop_front(batches)) != NULL) {
+    while ((it = list_pop_front(batches)) != nullptr) {
         AUTO_FREE struct read_batch *b =
             container_of(it, struct read_batch, link);
 
@@ -120,7 +120,7 @@ static const uint8_t *question_of(const struct reads *r,
 
     return !list_is_empty(&b->requests) && first->asks && !r->is_leader
                ? first->question
-               : NULL;
+               : nullptr;
 }
 
 static void request_read_index(struct reads *r, struct rawnode *raw,
@@ -130,12 +130,12 @@ static void request_read_index(struct reads *r, struct rawnode *raw,
 
     put_be(ctx, r->node_id, 8);
     put_be(ctx + 8, r->next_seq++, 8);
-    if (question != NULL) {
+    if (question != nullptr) {
         memcpy(ctx + CONTEXT_LEN, question, MACHINE_QUESTION_SIZE);
     }
     rawnode_read_index(
         raw,
-        (struct bytes){ctx, question != NULL ? QUESTION_LEN : CONTEXT_LEN});
+        (struct bytes){ctx, question != nullptr ? QUESTION_LEN : CONTEXT_LEN});
 }
 
 /* Send overdue questions again. Returns true if ordinary reads are overdue too,
@@ -154,7 +154,7 @@ static bool repeat_overdue(struct reads *r, struct rawnode *raw, uint64_t now)
         if (list_is_empty(&b->requests)) {
             remove_asked(r, b);
             xfree(b);
-        } else if (question_of(r, b) != NULL) {
+        } else if (question_of(r, b) != nullptr) {
             request_read_index(r, raw, question_of(r, b));
         } else {
             has_plain = true;
@@ -197,14 +197,14 @@ bool reads_need_flush(const struct reads *r)
 void reads_flush(struct reads *r, struct rawnode *raw, uint64_t now)
 {
     bool has_plain = r->overdue_before != 0 && repeat_overdue(r, raw, now);
-    struct read_batch *plain = NULL;
+    struct read_batch *plain = nullptr;
     /* Reads that need information from the leader, such as how long a lease
      * still lasts. They have their own batch, because they may wait longer. */
-    struct read_batch *asking = NULL;
+    struct read_batch *asking = nullptr;
     struct list *it;
 
     queue_deferred(r);
-    while ((it = list_pop_front(&r->queued)) != NULL) {
+    while ((it = list_pop_front(&r->queued)) != nullptr) {
         struct request *req = container_of(it, struct request, link);
         struct read_batch **b = req->asks ? &asking : &plain;
 
@@ -212,18 +212,18 @@ void reads_flush(struct reads *r, struct rawnode *raw, uint64_t now)
             list_push_back(&r->deferred, it);
             continue;
         }
-        if (*b == NULL) {
+        if (*b == nullptr) {
             *b = new_batch(r, now);
         }
         list_push_back(&(*b)->requests, it);
         req->stage = REQUEST_READ_ASKED;
         if (req->asks && !r->is_leader) {
             request_read_index(r, raw, req->question);
-            asking = NULL;
+            asking = nullptr;
         }
     }
-    if (has_plain || plain != NULL || asking != NULL) {
-        request_read_index(r, raw, NULL);
+    if (has_plain || plain != nullptr || asking != nullptr) {
+        request_read_index(r, raw, nullptr);
     }
 }
 
@@ -243,7 +243,7 @@ void reads_restart(struct reads *r)
     struct list *it;
 
     list_init(&again);
-    while ((it = list_pop_front(&r->asked)) != NULL) {
+    while ((it = list_pop_front(&r->asked)) != nullptr) {
         AUTO_FREE struct read_batch *b =
             container_of(it, struct read_batch, link);
 
@@ -314,11 +314,11 @@ void reads_confirmed(struct reads *r, const struct read_state *rs)
              * before our restart. */
             return;
         }
-        if (question == NULL || (rs->ctx_len > CONTEXT_LEN &&
-                                 memcmp(rs->ctx + CONTEXT_LEN, question,
-                                        MACHINE_QUESTION_SIZE) == 0)) {
+        if (question == nullptr || (rs->ctx_len > CONTEXT_LEN &&
+                                    memcmp(rs->ctx + CONTEXT_LEN, question,
+                                           MACHINE_QUESTION_SIZE) == 0)) {
             b->index = rs->index;
-            if (question != NULL && rs->ctx_len == READ_ANSWER_SIZE) {
+            if (question != nullptr && rs->ctx_len == READ_ANSWER_SIZE) {
                 take_answer(b, rs->ctx);
             }
             set_stage(&b->requests, REQUEST_READ_CONFIRMED);
@@ -340,13 +340,13 @@ struct request *reads_applied(struct reads *r, uint64_t applied)
             container_of(r->passed->next, struct read_batch, link);
         struct request *req =
             list_is_empty(&b->requests)
-                ? NULL
+                ? nullptr
                 : container_of(b->requests.next, struct request, link);
 
         if (b->index > applied ||
-            (req != NULL && req->asks && r->holds_questions)) {
+            (req != nullptr && req->asks && r->holds_questions)) {
             r->passed = &b->link;
-        } else if (req != NULL) {
+        } else if (req != nullptr) {
             reads_remove(r, req);
             return req;
         } else {
@@ -354,7 +354,7 @@ struct request *reads_applied(struct reads *r, uint64_t applied)
             xfree(b);
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 void reads_remove(struct reads *r, struct request *req)

@@ -21,7 +21,7 @@ static struct raft_message *pop_local(struct raft_ready *rd,
 {
     if (rd->n_messages == 0 ||
         rd->messages[rd->n_messages - 1].type != (uint64_t)type) {
-        return NULL;
+        return nullptr;
     }
     return &rd->messages[--rd->n_messages];
 }
@@ -36,8 +36,8 @@ static void hold_votes(struct raft_ready *rd, struct append *a)
     for (size_t i = 0; i < rd->n_messages; i++) {
         struct raft_message *m = &rd->messages[i];
 
-        if (m->type == RAFT_MSG_VOTE && a != NULL) {
-            if (a->held == NULL) {
+        if (m->type == RAFT_MSG_VOTE && a != nullptr) {
+            if (a->held == nullptr) {
                 a->held = xcalloc(rd->n_messages, sizeof(*a->held));
             }
             a->held[a->n_held++] = move_out(m);
@@ -55,13 +55,13 @@ static void report_entries(const struct raftnode *rn,
 {
     const struct node_observer *o = &rn->cfg.observer;
 
-    if (to_write != NULL && to_write->entries.len > 0) {
+    if (to_write != nullptr && to_write->entries.len > 0) {
         const struct raft_entries *v = &to_write->entries;
 
         observe(o, NODE_LOG_CUT, v->items[0]->index);
         observe(o, NODE_APPENDED, v->items[v->len - 1]->index);
     }
-    if (to_apply != NULL && to_apply->entries.len > 0) {
+    if (to_apply != nullptr && to_apply->entries.len > 0) {
         const struct raft_entries *v = &to_apply->entries;
 
         observe(o, NODE_COMMITTED, v->items[v->len - 1]->index);
@@ -70,7 +70,7 @@ static void report_entries(const struct raftnode *rn,
 
 void ready_process(struct raftnode *rn)
 {
-    struct append *a = NULL;
+    struct append *a = nullptr;
     struct raft_message *to_apply;
     struct raft_message *to_write;
     struct raft_ready rd;
@@ -84,17 +84,17 @@ void ready_process(struct raftnode *rn)
     /* Sync the commit index to disk before a membership change is applied.
      * Otherwise, this node could forget in a crash that a member was removed,
      * and wait for the vote of a member that no longer runs. */
-    changes_members =
-        to_apply != NULL && raft_entries_change_members(to_apply->entries.items,
-                                                        to_apply->entries.len);
-    if (to_write != NULL || changes_members) {
+    changes_members = to_apply != nullptr &&
+                      raft_entries_change_members(to_apply->entries.items,
+                                                  to_apply->entries.len);
+    if (to_write != nullptr || changes_members) {
         a = write_queue(rn, to_write, rd.must_sync || changes_members);
     }
-    if (to_apply != NULL) {
+    if (to_apply != nullptr) {
         apply_queue(rn, to_apply, changes_members ? a->seq : 0);
     }
     hold_votes(&rd, a);
-    if (a != NULL) {
+    if (a != nullptr) {
         sync_delay_update(rn, a);
     }
     send_now(rn, &rd);

@@ -106,7 +106,7 @@ static void check_next_change(struct raftnode *rn)
     struct request *req;
     int rc;
 
-    while ((req = proposals_next_change(&rn->proposals, rn->raw)) != NULL &&
+    while ((req = proposals_next_change(&rn->proposals, rn->raw)) != nullptr &&
            !membership_check(rn, req, &rc)) {
         raftnode_finish(rn, req, rc);
     }
@@ -123,7 +123,7 @@ static struct request *first_without_level(const struct raftnode *rn)
             return req;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* A new leader can replace uncommitted entries, and with them the entry that
@@ -133,7 +133,7 @@ static void take_back_writes(struct raftnode *rn)
 {
     struct request *req;
 
-    while ((req = first_without_level(rn)) != NULL) {
+    while ((req = first_without_level(rn)) != nullptr) {
         struct raft_entry *e = raft_entry_ref(req->entry);
 
         proposals_remove(&rn->proposals, req);
@@ -197,15 +197,15 @@ static void propose_queued(struct raftnode *rn)
         struct request *change = proposals_next_change(&rn->proposals, rn->raw);
 
         rn->proposals.holds_changes =
-            change != NULL &&
+            change != nullptr &&
             (membership_holds(rn, change) || wait == WAIT_FOR_DISK);
         if (!rn->proposals.holds_changes && handover_is_awaited(rn, change)) {
             return;
         }
     }
     rn->proposals.room = write_wait_holds_writes(wait) ? 0 : flow_own_room(rn);
-    rn->proposals.stamps = raftnode_is_leader(rn) ? &rn->machine : NULL;
-    rn->proposals.charge = raftnode_is_leader(rn) ? flow_charge_own : NULL;
+    rn->proposals.stamps = raftnode_is_leader(rn) ? &rn->machine : nullptr;
+    rn->proposals.charge = raftnode_is_leader(rn) ? flow_charge_own : nullptr;
     rn->proposals.charge_ctx = rn;
     proposals_flush(&rn->proposals, rn->raw, rn->term, &out);
     flow_on_proposed(rn);
@@ -251,7 +251,7 @@ static int repeat_question(struct raftnode *rn, struct request *req)
  * read is now done. A write or membership change goes on to be proposed. */
 static void finish_read(struct raftnode *rn, struct request *req)
 {
-    int rc = req->read == NULL ? 0 : req->read(rn, req);
+    int rc = req->read == nullptr ? 0 : req->read(rn, req);
     bool is_done = req->kind == REQUEST_READ;
 
     if (rc == ERR_PENDING) {
@@ -274,7 +274,7 @@ void requests_finish_reads(struct raftnode *rn)
      * leader a question, because they must not see that state. */
     rn->reads.holds_questions = rn->applying.is_half_done;
     while (!list_is_empty(&rn->reads.confirmed) &&
-           (req = reads_applied(&rn->reads, rn->applied)) != NULL) {
+           (req = reads_applied(&rn->reads, rn->applied)) != nullptr) {
         finish_read(rn, req);
     }
     if (rn->answers.n > 0) {
@@ -336,9 +336,9 @@ static void release_request(struct raftnode *rn, struct request *req)
     raft_entry_unref(req->entry);
     xfree(req->data);
     xfree(req->url);
-    req->entry = NULL;
-    req->data = NULL;
-    req->url = NULL;
+    req->entry = nullptr;
+    req->data = nullptr;
+    req->url = nullptr;
 }
 
 /* Guess whether a client cancelled its write because we were too slow. We
@@ -409,7 +409,7 @@ static void refuse_requests(struct raftnode *rn, uint64_t before, int rc)
     list_init(&all);
     list_init(&kept);
     list_splice(&all, &rn->requests.due);
-    while ((it = list_pop_front(&all)) != NULL) {
+    while ((it = list_pop_front(&all)) != nullptr) {
         struct request *req = container_of(it, struct request, due_link);
 
         if (req->stage == REQUEST_PROPOSED || req->deadline >= before) {
@@ -468,7 +468,7 @@ void requests_repeat_lost(struct raftnode *rn, uint64_t term)
 
     list_init(&later);
     list_splice(&later, &rn->proposals.writes);
-    while ((req = proposals_before(&rn->proposals, term)) != NULL) {
+    while ((req = proposals_before(&rn->proposals, term)) != nullptr) {
         if (req->is_bound) {
             queue_again(rn, req);
         } else {
@@ -483,7 +483,7 @@ void requests_end_unknown(struct raftnode *rn, uint64_t term)
     struct request *req;
 
     proposals_unbind(&rn->proposals);
-    while ((req = proposals_before(&rn->proposals, term)) != NULL) {
+    while ((req = proposals_before(&rn->proposals, term)) != nullptr) {
         raftnode_finish(rn, req, ERR_OUTCOME_UNKNOWN);
     }
 }

@@ -121,14 +121,14 @@ void raftnode_tap_snapshot(struct raftnode *rn, struct raft_file *file,
 {
     /* We have memory for only one state in addition to the current one, so we
      * do not read ahead while another received snapshot is pending. */
-    if (rn->machine.begin_feeding == NULL ||
+    if (rn->machine.begin_feeding == nullptr ||
         rn->receive.state != RECEIVE_NONE) {
         return;
     }
     struct machine_image *image =
         rn->machine.begin_feeding(rn->machine.ctx, len);
 
-    if (image != NULL) {
+    if (image != nullptr) {
         struct snapshot_tap *t = xmalloc(sizeof(*t));
 
         *t = (struct snapshot_tap){.base = {feed_piece, close_tap},
@@ -144,18 +144,18 @@ void raftnode_tap_snapshot(struct raftnode *rn, struct raft_file *file,
  * return NULL. */
 static struct machine_image *take_tapped_image(const struct raft_snapshot *snap)
 {
-    if (snap->file == NULL || snap->file->tap == NULL) {
-        return NULL;
+    if (snap->file == nullptr || snap->file->tap == nullptr) {
+        return nullptr;
     }
     struct snapshot_tap *t = tap_of(snap->file->tap);
     struct machine_image *image = t->image;
 
-    t->image = NULL;
+    t->image = nullptr;
     /* Check that we read the right field. If protobuf data repeats a field,
      * only the last occurrence counts. */
     if (t->has_failed || t->len == 0 || t->begin != snap->file_off) {
         t->free_image(image);
-        return NULL;
+        return nullptr;
     }
     ASSERT(t->len == snap->file_len);
     ASSERT(t->off >= t->begin + t->len);
@@ -212,8 +212,8 @@ static void forget_received(struct raftnode *rn)
     raft_message_release(&in->m);
     rn->machine.free_image(in->image);
     raft_snapshot_unref(in->snap);
-    in->image = NULL;
-    in->snap = NULL;
+    in->image = nullptr;
+    in->snap = nullptr;
     in->state = RECEIVE_NONE;
 }
 
@@ -258,7 +258,7 @@ int snapshot_receive_take(struct raftnode *rn, const struct raft_message *m)
 {
     struct snapshot_receive *in = &rn->receive;
 
-    if (m->snapshot == NULL) {
+    if (m->snapshot == nullptr) {
         return ERR_REFUSED;
     }
     if (is_old(rn, m)) {
@@ -320,9 +320,9 @@ snapshot_receive_take_image(struct raftnode *rn,
     struct machine_image *image = in->image;
 
     if (in->state != RECEIVE_STEPPED || in->snap != snap) {
-        return NULL;
+        return nullptr;
     }
-    in->image = NULL;
+    in->image = nullptr;
     forget_received(rn);
     return image;
 }
@@ -331,7 +331,7 @@ snapshot_receive_take_image(struct raftnode *rn,
 
 void snapshot_receive_stop(struct raftnode *rn)
 {
-    if (rn->receive.state == RECEIVE_READING && rn->receive.image != NULL) {
+    if (rn->receive.state == RECEIVE_READING && rn->receive.image != nullptr) {
         rn->machine.stop(rn->receive.image);
     }
 }

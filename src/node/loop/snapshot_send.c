@@ -117,7 +117,7 @@ bool snapshot_send_fits(const struct raftnode *rn,
 
 static bool is_due(const struct raftnode *rn, uint64_t to)
 {
-    return rn->peers.takes_snapshot == NULL ||
+    return rn->peers.takes_snapshot == nullptr ||
            rn->peers.takes_snapshot(rn->peers.ctx, to);
 }
 
@@ -179,7 +179,7 @@ uint64_t raftnode_spare_disk(const struct raftnode *rn, uint64_t bytes)
 
 void raftnode_count_space_holders(struct raftnode *rn, int change)
 {
-    if (rn->disk.count_space_holders != NULL) {
+    if (rn->disk.count_space_holders != nullptr) {
         rn->disk.count_space_holders(rn->disk.ctx, change);
     }
 }

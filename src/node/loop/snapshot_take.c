@@ -96,7 +96,8 @@ bool snapshot_take_is_superseded(const struct raftnode *rn)
     if (rn->receive.state != RECEIVE_NONE) {
         return true;
     }
-    if (rn->writer.phase != PHASE_IDLE && rn->writer.write.snapshot != NULL) {
+    if (rn->writer.phase != PHASE_IDLE &&
+        rn->writer.write.snapshot != nullptr) {
         return true;
     }
     list_for_each (it, &rn->writer.queue) {
@@ -144,7 +145,7 @@ static bool maybe_begin_take(struct raftnode *rn)
 static void end_take(struct raftnode *rn)
 {
     raft_snapshot_unref(rn->take.snap);
-    rn->take.snap = NULL;
+    rn->take.snap = nullptr;
     rn->take.state = TAKE_NONE;
     if (rn->take.ticket == TICKET_SAVING) {
         rn->take.ticket = 0;
@@ -164,7 +165,7 @@ static void finish_saving(struct raftnode *rn)
 
     take->bytes = take->image->bytes;
     rn->machine.free_image(take->image);
-    take->image = NULL;
+    take->image = nullptr;
     if (take->rc == 0) {
         take->state = TAKE_SAVED;
         take->saved_at_bytes = take->begun_at_bytes;
@@ -191,7 +192,7 @@ const struct raft_snapshot *snapshot_take_marker(const struct raftnode *rn,
     commit = max_u64(commit, rn->log.hard_state.commit);
     return rn->take.state == TAKE_SAVED && rn->take.snap->index <= commit
                ? rn->take.snap
-               : NULL;
+               : nullptr;
 }
 
 static void begin_purge(struct raftnode *rn)
@@ -249,7 +250,7 @@ void snapshot_take_tick(struct raftnode *rn)
     if (free_space(rn) / 2 > take->free_at_failure) {
         take->retry_at = 0;
     }
-    if (rn->disk.check_snapshot == NULL || take->state != TAKE_NONE ||
+    if (rn->disk.check_snapshot == nullptr || take->state != TAKE_NONE ||
         newest->index != rn->newest.index) {
         return;
     }
@@ -341,7 +342,7 @@ void snapshot_take_stop(struct raftnode *rn)
 {
     rn->take.slot_bytes = 0;
     snapshot_slot_pace(rn, true);
-    if (rn->take.image != NULL) {
+    if (rn->take.image != nullptr) {
         rn->machine.stop(rn->take.image);
     }
 }
@@ -350,6 +351,6 @@ void snapshot_take_release(struct raftnode *rn)
 {
     early_snapshot_release(rn);
     rn->machine.free_image(rn->take.image);
-    rn->take.image = NULL;
+    rn->take.image = nullptr;
     end_take(rn);
 }

@@ -51,7 +51,7 @@ struct append *write_queue(struct raftnode *rn, struct raft_message *m,
 
     a->seq = ++rn->writer.last_seq;
     a->must_sync = must_sync;
-    if (m != NULL) {
+    if (m != nullptr) {
         a->m = move_out(m);
     }
     list_push_back(&rn->writer.queue, &a->link);
@@ -79,7 +79,7 @@ static bool can_merge(const struct raftnode *rn, const struct append *a)
         return raft_snapshot_is_empty(a->m.snapshot) ||
                (!snapshot_take_is_open(rn) && !rn->applying.is_half_done);
     }
-    return a->m.snapshot == NULL &&
+    return a->m.snapshot == nullptr &&
            (a->m.entries.len == 0 || v->len == 0 ||
             a->m.entries.items[0]->index == v->items[0]->index + v->len);
 }
@@ -112,11 +112,11 @@ static void take_back_write(struct raftnode *rn)
 
     list_splice(&w->writing, &w->queue);
     list_splice(&w->queue, &w->writing);
-    for (size_t i = 0; i < ENDED_NOTES_MAX && w->write.ended_notes[i] != NULL;
-         i++) {
+    for (size_t i = 0;
+         i < ENDED_NOTES_MAX && w->write.ended_notes[i] != nullptr; i++) {
         raftnode_end_note(rn, w->write.ended_notes[i]);
     }
-    if (w->write.marker != NULL) {
+    if (w->write.marker != nullptr) {
         rn->take.state = TAKE_SAVED;
     }
     raft_entries_reset(&w->entries);
@@ -157,7 +157,7 @@ static void merge_appends(struct raftnode *rn, struct raftnode_write *w)
         w->hard_state.commit = rn->take.snap->index;
     }
     while (!overtakes && !list_is_empty(&rn->writer.queue) &&
-           w->snapshot == NULL) {
+           w->snapshot == nullptr) {
         struct append *a =
             container_of(rn->writer.queue.next, struct append, link);
 
@@ -177,9 +177,9 @@ static void merge_appends(struct raftnode *rn, struct raftnode_write *w)
 
 static bool is_nothing(const struct raftnode_write *w)
 {
-    return w->n_entries == 0 && w->snapshot == NULL && w->marker == NULL &&
-           w->ended_notes[0] == NULL && !w->must_sync &&
-           hard_state_is_empty(&w->hard_state);
+    return w->n_entries == 0 && w->snapshot == nullptr &&
+           w->marker == nullptr && w->ended_notes[0] == nullptr &&
+           !w->must_sync && hard_state_is_empty(&w->hard_state);
 }
 
 /* Submit the queued appends as one write. Returns whether there was anything to
@@ -204,7 +204,7 @@ static bool begin_log_write(struct raftnode *rn)
         rn->writer.phase = PHASE_WRITTEN;
         return true;
     }
-    if (w->marker != NULL) {
+    if (w->marker != nullptr) {
         rn->take.state = TAKE_MARKING;
     }
     rn->writer.phase = PHASE_WRITING;
@@ -223,7 +223,7 @@ static int update_memory(struct raftnode *rn)
     struct errmsg em = {{0}};
     int rc;
 
-    if (w->snapshot != NULL) {
+    if (w->snapshot != nullptr) {
         rc = apply_replace_state(
             rn, w->snapshot, snapshot_receive_take_image(rn, w->snapshot), &em);
         if (rc < 0) {
@@ -306,7 +306,7 @@ static void finish_log_write(struct raftnode *rn)
     sync_delay_expect(rn);
     rn->flow.unstored -= flow_size(&rn->writer.entries);
     raft_entries_reset(&rn->writer.entries);
-    if (rn->writer.write.marker != NULL) {
+    if (rn->writer.write.marker != nullptr) {
         snapshot_take_marked(rn);
     }
     rn->writer.write = (struct raftnode_write){};
@@ -315,7 +315,7 @@ static void finish_log_write(struct raftnode *rn)
 static bool has_something_to_write(const struct raftnode *rn)
 {
     return !list_is_empty(&rn->writer.queue) || rn->take.state == TAKE_SAVED ||
-           rn->writer.ended_notes[0] != NULL;
+           rn->writer.ended_notes[0] != nullptr;
 }
 
 bool write_progress(struct raftnode *rn)

@@ -33,7 +33,7 @@ static const char *objection(const struct raftnode *rn, uint64_t id,
     bool is_connected = members_get_abilities(rn, id, &a);
 
     if (a.release >= release) {
-        return NULL;
+        return nullptr;
     }
     if (a.release == 0) {
         return "is not connected, and its release is unknown";
@@ -48,9 +48,10 @@ bool members_run_release(const struct raftnode *rn, uint64_t release,
     ASSERT(release <= HELLO_RELEASE);
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
         uint64_t id = roster_at(&rn->roster, i).id;
-        const char *reason = id == rn->id ? NULL : objection(rn, id, release);
+        const char *reason =
+            id == rn->id ? nullptr : objection(rn, id, release);
 
-        if (reason != NULL) {
+        if (reason != nullptr) {
             (void)errmsg_text(why, 0,
                               "this needs release 0.%" PRIu64
                               " on all members, and member %s %s",

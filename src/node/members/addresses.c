@@ -39,8 +39,8 @@ const char *addresses_dialed(const struct raftnode *rn, uint64_t id)
     bool is_listed =
         id_set_contains(&m->ids, id) && (id == rn->id || !m->tries_recorded);
 
-    return recorded == NULL || is_listed ? raftnode_listed_url(rn, id)
-                                         : recorded;
+    return recorded == nullptr || is_listed ? raftnode_listed_url(rn, id)
+                                            : recorded;
 }
 
 const char *members_own_url(const struct raftnode *rn)
@@ -52,7 +52,7 @@ void addresses_dial(struct raftnode *rn, uint64_t id)
 {
     const char *url = addresses_dialed(rn, id);
 
-    if (id != rn->id && url != NULL) {
+    if (id != rn->id && url != nullptr) {
         rn->peers.update(rn->peers.ctx, id, url);
     }
 }
@@ -93,7 +93,7 @@ struct roster_member addresses_holder(const struct raftnode *rn,
     for (size_t i = 0; i < roster_size(&rn->roster); i++) {
         struct roster_member m = roster_at(&rn->roster, i);
 
-        if (m.id != except && m.url != NULL &&
+        if (m.id != except && m.url != nullptr &&
             relation_of_urls(rn, m.url, url) == URLS_SAME &&
             (found.id == 0 || raftnode_is_connected(rn, m.id))) {
             found = m;
@@ -115,7 +115,7 @@ static bool list_fits(const struct raftnode *rn)
 
         n_others += m.id != rn->id;
         for (size_t j = 0; j < rn->cfg.n_cluster; j++) {
-            if (m.url == NULL ||
+            if (m.url == nullptr ||
                 relation_of_urls(rn, m.url, rn->cfg.cluster[j].url) !=
                     URLS_DIFFERENT) {
                 return true;
@@ -137,7 +137,7 @@ static bool lacks_other_founders(struct raftnode *rn)
     for (size_t i = 0; i < n; i++) {
         struct roster_member m = roster_at(&rn->roster, i);
 
-        if (m.id != rn->id && m.url != NULL) {
+        if (m.id != rn->id && m.url != nullptr) {
             return false;
         }
     }
@@ -186,13 +186,13 @@ static void warn_of_differences(const struct raftnode *rn)
         struct roster_member m = roster_at(&rn->roster, i);
         const char *listed = raftnode_listed_url(rn, m.id);
 
-        if (m.url == NULL && listed == NULL) {
+        if (m.url == nullptr && listed == nullptr) {
             log_warn(
                 rn->lg,
                 "this node has no URL of member %s, because its data has none "
                 "yet: start it with the list of members of its first start",
                 raftnode_name(rn, m.id).text);
-        } else if (m.url != NULL && listed != NULL &&
+        } else if (m.url != nullptr && listed != nullptr &&
                    relation_of_urls(rn, m.url, listed) != URLS_SAME) {
             struct errmsg em;
 
@@ -263,7 +263,7 @@ void addresses_recorded(struct raftnode *rn, uint64_t id, uint64_t index)
 {
     struct members *own = rn->members;
     bool is_snapshot = index == 0;
-    bool is_from_leader = is_snapshot && rn->raw != NULL;
+    bool is_from_leader = is_snapshot && rn->raw != nullptr;
 
     if (index > rn->applying.recovered || is_from_leader) {
         (void)id_set_remove(&own->moved.ids, id);
@@ -282,7 +282,7 @@ static bool is_recorded_at(const struct raftnode *rn, const char *url)
 {
     const char *known = roster_url(&rn->roster, rn->id);
 
-    return rn->members->moved.own_is_recorded && known != NULL &&
+    return rn->members->moved.own_is_recorded && known != nullptr &&
            strcmp(known, url) == 0;
 }
 
@@ -293,7 +293,7 @@ bool addresses_check_announcement(struct raftnode *rn, int *rc)
     const char *url = roster_url(&rn->roster, rn->id);
     struct moved *m = &rn->members->moved;
 
-    if (url == NULL) {
+    if (url == nullptr) {
         *rc = ERR_NO_MEMBER; /* we were not added yet, or were removed */
         return false;
     }
@@ -369,7 +369,7 @@ static bool doubts_list(const struct raftnode *rn)
     if (rn->cfg.list_age != LIST_MAY_BE_OLD) {
         return rn->cfg.list_age == LIST_IS_OLD;
     }
-    return !rn->members->moved.has_moved && recorded != NULL &&
+    return !rn->members->moved.has_moved && recorded != nullptr &&
            strcmp(recorded, raftnode_listed_url(rn, rn->id)) == 0;
 }
 

@@ -14,19 +14,20 @@ static struct admission *find(const struct raftnode *rn, uint64_t id)
             return &rn->members->admissions[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const struct admission *admission_at(const struct raftnode *rn, size_t i)
 {
-    return i < rn->members->n_admissions ? &rn->members->admissions[i] : NULL;
+    return i < rn->members->n_admissions ? &rn->members->admissions[i]
+                                         : nullptr;
 }
 
 bool admission_is_granted(const struct raftnode *rn, uint64_t id)
 {
     const struct admission *a = find(rn, id);
 
-    return a == NULL || a->state == ADMISSION_ADMITTED;
+    return a == nullptr || a->state == ADMISSION_ADMITTED;
 }
 
 static void ask_for_comparison(const struct raftnode *rn, struct admission *a)
@@ -59,7 +60,7 @@ static struct admission *add(struct raftnode *rn, uint64_t id)
     struct members *own = rn->members;
 
     if (own->n_admissions == MEMBERS_MAX) {
-        return NULL;
+        return nullptr;
     }
     own->admissions = xrealloc_array(own->admissions, own->n_admissions + 1,
                                      sizeof(*own->admissions));
@@ -74,13 +75,13 @@ void members_report_hello(struct raftnode *rn, const struct hello *h)
 
     greeting_on_hello(rn, h);
     if (rn->cfg.seat.list == 0 || h->list == 0) {
-        if (a != NULL) {
+        if (a != nullptr) {
             forget_peer(rn, a); /* the peer was restarted without --members */
         }
         rollback_check(rn, h->id, &kept);
         return;
     }
-    if (a == NULL && (a = add(rn, h->id)) == NULL) {
+    if (a == nullptr && (a = add(rn, h->id)) == nullptr) {
         return;
     }
     hear(rn, a);
@@ -103,7 +104,7 @@ void admission_set_first_call(struct raftnode *rn, uint64_t id, uint64_t call)
 {
     struct admission *a = find(rn, id);
 
-    ASSERT(a != NULL);
+    ASSERT(a != nullptr);
     a->first_call = call;
 }
 
@@ -128,7 +129,7 @@ void admission_decide(struct raftnode *rn, uint64_t id, bool is_on_one_line)
 {
     struct admission *a = find(rn, id);
 
-    ASSERT(a != NULL);
+    ASSERT(a != nullptr);
     if (!is_on_one_line) {
         a->state = ADMISSION_PARTED;
         return;
@@ -152,7 +153,7 @@ void admission_doubt(struct raftnode *rn, uint64_t id, bool is_doubted)
 {
     struct admission *a = find(rn, id);
 
-    ASSERT(a != NULL);
+    ASSERT(a != nullptr);
     a->is_doubted = is_doubted;
 }
 
@@ -181,11 +182,11 @@ static bool is_held_vote(const struct raftnode *rn, const struct admission *a,
     case RAFT_MSG_VOTE:
         return m->index < rn->members->vote_index_min || has_open_claim(rn);
     case RAFT_MSG_PRE_VOTE_RESP:
-        return (a != NULL && a->is_doubted) || has_open_claim(rn);
+        return (a != nullptr && a->is_doubted) || has_open_claim(rn);
     case RAFT_MSG_VOTE_RESP:
         /* If we have admitted the sender during this election, its hello has
          * come too late to cast doubt on the votes that we have counted. */
-        return (a != NULL && (a->is_doubted || m->term <= a->term)) ||
+        return (a != nullptr && (a->is_doubted || m->term <= a->term)) ||
                has_open_claim(rn);
     default:
         return false;
@@ -196,10 +197,10 @@ bool admission_screen(struct raftnode *rn, const struct raft_message *m)
 {
     struct admission *a = find(rn, m->from);
 
-    if (a != NULL) {
+    if (a != nullptr) {
         hear(rn, a);
     }
-    if (a != NULL && a->state == ADMISSION_UNCOMPARED &&
+    if (a != nullptr && a->state == ADMISSION_UNCOMPARED &&
         m->type == RAFT_MSG_HEARTBEAT) {
         a->heartbeat = (struct held_heartbeat){m->term, m->commit, rn->now};
     }
@@ -212,7 +213,7 @@ bool admission_screen(struct raftnode *rn, const struct raft_message *m)
     if (m->type == RAFT_MSG_PROP || m->type == RAFT_MSG_READ_INDEX) {
         return true;
     }
-    return a == NULL || a->state == ADMISSION_ADMITTED;
+    return a == nullptr || a->state == ADMISSION_ADMITTED;
 }
 
 void admission_tick(struct raftnode *rn)

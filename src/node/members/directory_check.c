@@ -12,7 +12,7 @@ bool directory_is_of_one(const struct raftnode_recovered *found, uint64_t id)
 {
     bool has_id = false;
 
-    if (found->snapshot != NULL) {
+    if (found->snapshot != nullptr) {
         const struct conf_state *cs = &found->snapshot->conf_state;
 
         if (cs->voters.n != 1 || cs->voters.ids[0] != id ||
@@ -49,7 +49,7 @@ int directory_check(const struct raftnode_config *cfg,
         cfg->n_cluster <= 1 || !directory_is_of_one(found, cfg->id)) {
         return 0;
     }
-    if (snap == NULL || snap->always_one) {
+    if (snap == nullptr || snap->always_one) {
         int rc = errmsg_text(em, ERR_INVALID,
                              "the data of node %" PRIu64
                              " is of a cluster with one member, but this node "

@@ -26,7 +26,7 @@ static bool is_newly_connected(const struct raftnode *rn, const struct hello *h)
 {
     const struct follower *f = roster_follower(&rn->roster, h->id);
 
-    if (f == NULL) {
+    if (f == nullptr) {
         return false;
     }
     return f->is_sampled ? f->process != h->process

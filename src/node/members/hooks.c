@@ -27,7 +27,7 @@ int members_start(struct raftnode *rn, struct raftnode_recovered *found,
     addresses_init(rn);
     adds_level = levels_found(rn, found);
     identity_recover(rn, found, founds, adds_level);
-    *founding = adds_level ? levels_founding_entry() : NULL;
+    *founding = adds_level ? levels_founding_entry() : nullptr;
     rc = directory_check(&rn->cfg, found, em);
     rc = rc < 0 ? rc : rollback_init(rn, found, em);
     return rc < 0 ? rc : joining_init(rn, found, em);
@@ -103,5 +103,5 @@ void members_release(struct raftnode *rn)
     xfree(own->awaited.ids);
     xfree(rn->membership.guests.ids);
     xfree(own);
-    rn->members = NULL;
+    rn->members = nullptr;
 }

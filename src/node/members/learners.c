@@ -86,7 +86,7 @@ bool learners_check(const struct raftnode *rn, struct request *req)
     req->change = CONF_CHANGE_UPDATE_NODE;
     req->is_forced = true; /* so that learners_keep allows the promotion */
     xfree(req->url);
-    req->url = NULL;
+    req->url = nullptr;
     return stays;
 }
 

@@ -48,7 +48,7 @@ static struct request *own_removal(const struct raftnode *rn)
             return req;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Tell clients that asked us to remove ourselves that it has succeeded. We
@@ -59,7 +59,7 @@ static void finish_own_removal(struct raftnode *rn)
 
     /* Search from the beginning each time, because a callback may cancel other
      * requests. */
-    while ((req = own_removal(rn)) != NULL) {
+    while ((req = own_removal(rn)) != nullptr) {
         raftnode_finish(rn, req, 0);
     }
 }

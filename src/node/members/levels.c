@@ -57,7 +57,7 @@ static bool has_only_founding_entries(const struct raftnode_recovered *found)
 {
     const struct raft_entries *log = &found->entries;
 
-    return found->snapshot == NULL && log->len > 0 &&
+    return found->snapshot == nullptr && log->len > 0 &&
            log->items[log->len - 1]->term == 1;
 }
 
@@ -107,7 +107,7 @@ static const char *obstacle(bool connected, const struct hello *h,
         return "runs an older release or a Go program";
     }
     if (h->takes >= level) {
-        return NULL;
+        return nullptr;
     }
     return level == CLUSTER_LEVEL_IDENTITY ? "accepts only level 1"
                                            : not_level_3;
@@ -133,10 +133,10 @@ struct announced_levels levels_summarize(const struct raftnode *rn,
         /* If several members are in the way, prefer to name a connected one,
          * because the operator has to upgrade it or change its --level. A
          * disconnected member may only need more time. */
-        if (why != NULL && (announced.member == 0 || connected)) {
+        if (why != nullptr && (announced.member == 0 || connected)) {
             announced.member = id;
             announced.why = why;
-        } else if (why == NULL && h.cluster.level == 0) {
+        } else if (why == nullptr && h.cluster.level == 0) {
             announced.one_lacks_it = true;
         }
         if (cluster_identity_has_id(&h.cluster)) {

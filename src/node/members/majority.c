@@ -68,7 +68,7 @@ static bool may_still_respond(const struct raftnode *rn,
 {
     const struct follower *f = roster_follower(&rn->roster, m->id);
 
-    ASSERT(f != NULL);
+    ASSERT(f != nullptr);
     if (m->id == rn->id || !raftnode_may_be_connected(rn, m->id)) {
         return false;
     }

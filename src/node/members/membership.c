@@ -90,7 +90,7 @@ void membership_save(const struct raftnode *rn, struct raft_snapshot *snap)
     for (size_t i = 0; i < n; i++) {
         struct roster_member m = roster_at(&rn->roster, i);
 
-        if (m.url != NULL) {
+        if (m.url != nullptr) {
             snap->members[snap->n_members++] =
                 (struct snapshot_member){m.id, xstrdup(m.url), m.stays_learner,
                                          id_set_contains(&own->awaited, m.id),
@@ -120,7 +120,7 @@ static bool check_vote(struct raftnode *rn, struct request *req, int *rc)
 {
     const char *url = roster_url(&rn->roster, req->member_id);
 
-    if (url != NULL && req->url != NULL && strcmp(url, req->url) != 0) {
+    if (url != nullptr && req->url != nullptr && strcmp(url, req->url) != 0) {
         *rc = ERR_MEMBER_URL_DIFFERS;
         return false;
     }
@@ -135,7 +135,7 @@ static bool check_addition(struct raftnode *rn, struct request *req, int *rc)
 {
     const char *url = roster_url(&rn->roster, req->member_id);
 
-    if (url != NULL) {
+    if (url != nullptr) {
         req->change = CONF_CHANGE_UPDATE_NODE;
     } else {
         req->change = learners_needed(rn) ? CONF_CHANGE_ADD_LEARNER_NODE
@@ -149,7 +149,7 @@ static bool check_addition(struct raftnode *rn, struct request *req, int *rc)
         roster_has(&rn->roster, req->member_id)) {
         return check_vote(rn, req, rc);
     }
-    if (req->url == NULL) { /* asked to promote an id that is no member */
+    if (req->url == nullptr) { /* asked to promote an id that is no member */
         *rc = ERR_NO_MEMBER;
         return false;
     }
@@ -159,7 +159,7 @@ static bool check_addition(struct raftnode *rn, struct request *req, int *rc)
     if (addresses_is_announcement(rn, req)) {
         return addresses_check_announcement(rn, rc);
     }
-    if (url != NULL && strcmp(url, req->url) == 0) {
+    if (url != nullptr && strcmp(url, req->url) == 0) {
         return false;
     }
     if (roster_was_removed(&rn->roster, req->member_id)) {
@@ -236,7 +236,7 @@ static bool adds_wrongly(const struct raftnode *rn,
     if (!change_adds_member(cc) || rawnode_conf_change_pending(rn->raw)) {
         return false;
     }
-    if (url != NULL && addresses_holder(rn, url, cc->node_id).id != 0) {
+    if (url != nullptr && addresses_holder(rn, url, cc->node_id).id != 0) {
         return true;
     }
     return !roster_has(&rn->roster, cc->node_id) && learners_needed(rn) &&
@@ -248,18 +248,18 @@ bool membership_can_apply(const struct raftnode *rn, const struct raft_entry *e)
 {
     struct conf_change cc;
     struct conf_change_v2 v2;
-    char *url = NULL;
+    char *url = nullptr;
     bool ok = true;
 
     switch (e->type) {
     case RAFT_ENTRY_CONF_CHANGE:
         if (conf_change_decode(raft_entry_data(e), &cc) < 0 ||
-            conf_change_type_name(cc.type) == NULL) {
+            conf_change_type_name(cc.type) == nullptr) {
             return false;
         }
         if (cc.context.len > 0) {
             url = rn->peers.check_url(rn->peers.ctx, cc.context);
-            ok = url != NULL;
+            ok = url != nullptr;
         }
         ok = ok && !adds_wrongly(rn, &cc, url);
         xfree(url);
@@ -269,7 +269,7 @@ bool membership_can_apply(const struct raftnode *rn, const struct raft_entry *e)
             return false;
         }
         for (size_t i = 0; i < v2.n_changes; i++) {
-            ok = ok && conf_change_type_name(v2.changes[i].type) != NULL;
+            ok = ok && conf_change_type_name(v2.changes[i].type) != nullptr;
         }
         conf_change_v2_release(&v2);
         return ok;
@@ -312,7 +312,7 @@ static bool is_applicable(const struct raftnode *rn,
     struct conf_change_single one;
     struct conf_change_v2 v2;
 
-    *url = NULL;
+    *url = nullptr;
     conf_change_as_v2(cc, &one, &v2);
     if (cc->node_id == RAFT_NONE || !rawnode_can_apply(rn->raw, &v2)) {
         return false;
@@ -326,7 +326,7 @@ static bool is_applicable(const struct raftnode *rn,
         return true;
     }
     *url = rn->peers.check_url(rn->peers.ctx, cc->context);
-    return *url != NULL;
+    return *url != nullptr;
 }
 
 /* Record whether the change makes the member a permanent learner. An UpdateNode
@@ -367,7 +367,7 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
     bool votes = id_list_contains(&rn->conf_state.voters, id);
     bool stays = conf_change_stays_learner(raft_entry_data(e));
 
-    if (known != NULL) {
+    if (known != nullptr) {
         log_change(rn, "member %s %s", raftnode_name(rn, id).text,
                    votes   ? "votes now"
                    : stays ? "is a copy now, without a vote"
@@ -375,9 +375,9 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
         return; /* AddNode never changes the URL of a member */
     }
     roster_set(&rn->roster, id,
-               url == NULL ? raftnode_listed_url(rn, id) : url);
+               url == nullptr ? raftnode_listed_url(rn, id) : url);
     follower_begin(rn, id);
-    if (url != NULL) {
+    if (url != nullptr) {
         addresses_recorded(rn, id, e->index);
     }
     known = roster_url(&rn->roster, id);
@@ -386,7 +386,7 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
     LOG_IF(
         rn->lg, e->term == 1 ? LOG_DEBUG : log_level_of_change(rn),
         "member %s added at %s%s", raftnode_name(rn, id).text,
-        known == NULL ? "an unknown address" : known,
+        known == nullptr ? "an unknown address" : known,
         votes ? ""
         : conf_change_marks(raft_entry_data(e)).is_guest
             ? " as a copy, without a vote until the leader's settings list it"
@@ -412,7 +412,7 @@ static void member_removed(struct raftnode *rn, uint64_t id)
 static void member_moved(struct raftnode *rn, uint64_t id, const char *url,
                          uint64_t index)
 {
-    if (url == NULL || !roster_has(&rn->roster, id)) {
+    if (url == nullptr || !roster_has(&rn->roster, id)) {
         return;
     }
     roster_set(&rn->roster, id, url);
@@ -457,7 +457,7 @@ static int change_outcome(const struct raftnode *rn,
     if (!applies) {
         return ERR_LAST_VOTER; /* membership_check has ruled out other errors */
     }
-    if (change_adds_member(cc) && url != NULL && known != NULL) {
+    if (change_adds_member(cc) && url != nullptr && known != nullptr) {
         return strcmp(url, known) != 0 ? ERR_MEMBER_URL_DIFFERS
                                        : MEMBER_EXISTED;
     }
@@ -483,7 +483,7 @@ int membership_apply(struct raftnode *rn, const struct raft_entry *e,
                      uint64_t *id)
 {
     struct conf_change cc;
-    AUTO_FREE char *url = NULL;
+    AUTO_FREE char *url = nullptr;
     bool applies;
     int outcome;
 
@@ -566,7 +566,7 @@ void membership_apply_v2(struct raftnode *rn, const struct raft_entry *e)
 
         if (one.type != CONF_CHANGE_REMOVE_NODE &&
             is_in_conf_state(&rn->conf_state, one.node_id)) {
-            member_changed(rn, &one, NULL, e);
+            member_changed(rn, &one, nullptr, e);
         }
     }
     drop_removed_members(rn);

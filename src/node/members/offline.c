@@ -30,9 +30,9 @@ static int take_newer(struct snapshotter *s, struct raftnode_recovered *found,
                       struct errmsg *em)
 {
     const struct raft_entries *e = &found->entries;
-    uint64_t last = e->len > 0                ? e->items[e->len - 1]->index
-                    : found->snapshot != NULL ? found->snapshot->index
-                                              : 0;
+    uint64_t last = e->len > 0                   ? e->items[e->len - 1]->index
+                    : found->snapshot != nullptr ? found->snapshot->index
+                                                 : 0;
     struct raft_snapshot *snap;
     struct entry_id newest;
     int rc = snapshotter_newest(s, &newest, em);
@@ -64,7 +64,7 @@ static int inspect_log(const struct wal_options *wo, bool is_whole,
                        struct recovery *rec, struct errmsg *em)
 {
     struct errmsg why;
-    int rc = recovery_inspect(wo, NULL, rec, &why);
+    int rc = recovery_inspect(wo, nullptr, rec, &why);
 
     if (rc < 0 && rec->is_end_lost && !is_whole) {
         log_warn(wo->lg, "%s", why.text);
@@ -102,9 +102,9 @@ static int read_disk(struct vfs *fs, const struct logger *lg,
         struct errmsg why;
         int taken = take_newer(&snapshots, found, &why);
 
-        rc = taken < 0                 ? errmsg_text(em, taken, "%s", why.text)
-             : found->snapshot != NULL ? 0
-                                       : rc;
+        rc = taken < 0 ? errmsg_text(em, taken, "%s", why.text)
+             : found->snapshot != nullptr ? 0
+                                          : rc;
     }
     snapshotter_release(&snapshots);
     return rc;
@@ -125,7 +125,7 @@ static int load_intact(struct snapshotter *s, struct raft_snapshot **out,
         return rc == -ENOENT ? 0 : errmsg_set(em, rc, "list %s", s->dir);
     }
     /* The names begin with term and index, so the newest one comes last. */
-    for (size_t i = names.n; i > 0 && rc == 0 && *out == NULL; i--) {
+    for (size_t i = names.n; i > 0 && rc == 0 && *out == nullptr; i--) {
         struct entry_id id;
 
         if (snapshot_name_parse(names.names[i - 1], &id)) {
@@ -156,7 +156,7 @@ static int salvage_disk(struct snapshotter *s, const char *wal_dir,
     if (rc < 0) {
         return rc;
     }
-    if (found->snapshot != NULL) {
+    if (found->snapshot != nullptr) {
         start = raft_snapshot_id(found->snapshot);
     }
     rc = salvage_read(s->fs, wal_dir, start, &log, em);
@@ -295,7 +295,7 @@ int offline_replay(struct vfs *fs, const struct logger *lg, const char *wal_dir,
         rc = read_disk(fs, lg, wal_dir, snap_dir, is_whole, &found, em);
     }
     *out = (struct offline_node){};
-    if (rc == ERR_DAMAGED && em != NULL) {
+    if (rc == ERR_DAMAGED && em != nullptr) {
         (void)errmsg_text(em, rc, "%s: " USE_ANOTHER, em->text);
     } else if (rc == 0 && found.hard_state.commit == 0) {
         rc = errmsg_text(em, ERR_INVALID,
@@ -320,7 +320,7 @@ int offline_salvage(struct vfs *fs, const char *wal_dir, const char *snap_dir,
     int rc = check_not_running(fs, wal_dir, em);
 
     *out = (struct offline_node){};
-    snapshotter_init(&snapshots, fs, snap_dir, NULL);
+    snapshotter_init(&snapshots, fs, snap_dir, nullptr);
     snapshots.only_reads = true;
     if (rc == 0) {
         rc = salvage_disk(&snapshots, wal_dir, &found, &out->loss, em);
@@ -333,7 +333,7 @@ int offline_salvage(struct vfs *fs, const char *wal_dir, const char *snap_dir,
     }
     if (rc == 0) {
         settle_end(&found, true, out);
-        rc = apply_log(&found, NULL, machine, out, em);
+        rc = apply_log(&found, nullptr, machine, out, em);
     } else {
         machine.free(machine.ctx);
     }
@@ -353,7 +353,7 @@ void offline_release(struct offline_node *n)
 {
     raftnode_stop(n->rn);
     raftnode_free(n->rn);
-    n->rn = NULL;
+    n->rn = nullptr;
 }
 
 /* --- writing the disk of a stopped node --- */
@@ -365,7 +365,7 @@ static bool has_log(struct vfs *fs, const char *dir)
     struct wal_options wo = {.fs = fs, .dir = dir};
     AUTO(recovery_release) struct recovery rec = {};
 
-    return recovery_inspect(&wo, NULL, &rec, NULL) < 0 ||
+    return recovery_inspect(&wo, nullptr, &rec, nullptr) < 0 ||
            rec.replay.entries.len > 0 || rec.replay.n_snapshots > 0 ||
            !hard_state_is_empty(&rec.replay.hs);
 }
@@ -402,33 +402,35 @@ int offline_write(struct persist *disk, const struct raft_snapshot *snap,
     struct raftnode_write marker = {
         .ended_notes = {NOTE_JOINING}, .marker = snap, .must_sync = true};
     struct raftnode_write commit = {
-        .hard_state = {.term = term, .commit = snap == NULL ? 0 : snap->index},
+        .hard_state = {.term = term,
+                       .commit = snap == nullptr ? 0 : snap->index},
         .must_sync = true,
     };
     struct outcome out = {.rc = 0};
 
-    if (snap != NULL) {
+    if (snap != nullptr) {
         seam.save_snapshot(seam.ctx, snap, content, on_written, &out);
     }
     /* An interrupted restore from another backup may have left a newer snapshot
      * behind, so delete that. */
-    if (snap != NULL && out.rc == 0) {
+    if (snap != nullptr && out.rc == 0) {
         out.rc = persist_drop_later(
             disk, (struct entry_id){snap->term, snap->index}, &out.em);
     }
-    if (snap != NULL && out.rc == 0) {
+    if (snap != nullptr && out.rc == 0) {
         seam.submit(seam.ctx, &marker, on_written, &out);
     }
     if (out.rc == 0) { /* mark the snapshot as committed */
         seam.submit(seam.ctx, &commit, on_written, &out);
     }
-    if (snap != NULL && out.rc == 0) { /* nobody counts on the old log now */
+    if (snap != nullptr && out.rc == 0) { /* nobody counts on the old log now */
         out.rc = seam.set_note(seam.ctx, NOTE_SET_BACK, 0, &out.em);
     }
-    if (snap != NULL && out.rc == 0) { /* nor on those of the other members */
+    if (snap != nullptr &&
+        out.rc == 0) { /* nor on those of the other members */
         out.rc = seam.set_note(seam.ctx, POSITIONS_NAME, 0, &out.em);
     }
-    if (snap != NULL && out.rc == 0) {
+    if (snap != nullptr && out.rc == 0) {
         out.rc = seam.set_note(seam.ctx, NOTE_RECOVERING, 0, &out.em);
     }
     return out.rc < 0 ? errmsg_text(em, out.rc, "%s", out.em.text) : 0;

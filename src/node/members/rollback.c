@@ -54,7 +54,7 @@ static uint64_t last_index_of(const struct raftnode_recovered *found)
     if (found->entries.len > 0) {
         return found->entries.items[found->entries.len - 1]->index;
     }
-    return found->snapshot != NULL ? found->snapshot->index : 0;
+    return found->snapshot != nullptr ? found->snapshot->index : 0;
 }
 
 int rollback_init(struct raftnode *rn, const struct raftnode_recovered *found,
@@ -64,7 +64,7 @@ int rollback_init(struct raftnode *rn, const struct raftnode_recovered *found,
     uint64_t reached;
     int rc = raftnode_read_note(rn, NOTE_SET_BACK, &reached, em);
 
-    if (rn->disk.read_positions != NULL) {
+    if (rn->disk.read_positions != nullptr) {
         rn->disk.read_positions(rn->disk.ctx, &rn->members->peers);
     }
     if (rc < 0 || reached == 0) {
@@ -192,7 +192,7 @@ static void remember_kept(struct raftnode *rn, uint64_t id, uint64_t kept)
     }
     p->ids[i] = id;
     p->kept[i] = kept;
-    if (rn->disk.save_positions != NULL) {
+    if (rn->disk.save_positions != nullptr) {
         rn->disk.save_positions(rn->disk.ctx, p);
     }
 }

@@ -27,7 +27,7 @@ static void record_clients(struct raftnode *rn, uint64_t id,
     struct follower *f = roster_follower(&rn->roster, id);
     uint64_t until = rn->now + (uint64_t)rn->cfg.heartbeat_ticks + 2;
 
-    if (f == NULL) {
+    if (f == nullptr) {
         return;
     }
     f->awaits_commit_until = until;
@@ -51,7 +51,7 @@ void commit_delay_on_message(struct raftnode *rn, const struct raft_message *m)
 
 static bool is_distant(const struct raftnode *rn, uint64_t leader)
 {
-    return rn->peers.round_trip_us != NULL &&
+    return rn->peers.round_trip_us != nullptr &&
            rn->peers.round_trip_us(rn->peers.ctx, leader) >= DISTANT_US;
 }
 
@@ -62,7 +62,7 @@ void commit_delay_on_send(const struct raftnode *rn, struct raft_message *m)
     if (m->type == RAFT_MSG_PROP) {
         message_set_requests_announcements(m, is_own && is_distant(rn, m->to));
     } else if (m->type == RAFT_MSG_READ_INDEX && is_own) {
-        read_index_set_accepts_announced(m, rn->peers.round_trip_us != NULL);
+        read_index_set_accepts_announced(m, rn->peers.round_trip_us != nullptr);
     } else if (m->type == RAFT_MSG_HEARTBEAT_RESP && rn->report.has_watchers) {
         heartbeat_resp_set_has_watchers(m, true);
         message_set_requests_announcements(m, is_distant(rn, m->to));
@@ -87,7 +87,7 @@ void commit_delay_announce(struct raftnode *rn)
 static bool may_be_delayed(const struct raftnode *rn,
                            const struct raft_message *m)
 {
-    if (m->entries.len > 0 || rn->cfg.commit_timer.start == NULL) {
+    if (m->entries.len > 0 || rn->cfg.commit_timer.start == nullptr) {
         return false;
     }
     if (rn->now < rn->commit_delay.begins_at || rn->is_draining) {
@@ -95,7 +95,7 @@ static bool may_be_delayed(const struct raftnode *rn,
     }
     const struct follower *f = roster_follower(&rn->roster, m->to);
 
-    return f == NULL || rn->now >= f->awaits_commit_until;
+    return f == nullptr || rn->now >= f->awaits_commit_until;
 }
 
 void commit_delay_supersede(struct raftnode *rn, const struct raft_message *m)

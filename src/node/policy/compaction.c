@@ -106,7 +106,7 @@ void compaction_on_message(struct raftnode *rn, const struct raft_message *m)
     }
     struct follower *f = roster_follower(&rn->roster, m->from);
 
-    if (f != NULL && !raftnode_is_connected(rn, m->from)) {
+    if (f != nullptr && !raftnode_is_connected(rn, m->from)) {
         f->returning_until = rn->now + rn->cfg.election_ticks;
     }
 }
@@ -115,7 +115,7 @@ static bool is_returning(const struct raftnode *rn, uint64_t id)
 {
     const struct follower *f = roster_follower(&rn->roster, id);
 
-    return f != NULL && rn->now < f->returning_until;
+    return f != nullptr && rn->now < f->returning_until;
 }
 
 /* Return the index of the last entry that we assume a member to have. */

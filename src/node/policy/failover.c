@@ -210,7 +210,7 @@ static uint64_t awaited_member(const struct raftnode *rn)
 void raftnode_report_gone(struct raftnode *rn, uint64_t id)
 {
     ASSERT(id != RAFT_NONE && id != rn->id);
-    if (rn->cfg.timer.start != NULL && awaited_member(rn) == id) {
+    if (rn->cfg.timer.start != nullptr && awaited_member(rn) == id) {
         log_info(
             rn->lg,
             "member %s has closed its connections: electing another leader",
@@ -255,7 +255,7 @@ void failover_step(struct raftnode *rn)
     struct failover *f = &rn->failover;
 
     ASSERT(rn->soft.lead == RAFT_NONE);
-    if (rn->cfg.timer.start == NULL) {
+    if (rn->cfg.timer.start == nullptr) {
         f->had_voters = true;
     } else if (!has_enough_voters(rn)) {
         f->had_voters = false;
@@ -295,7 +295,7 @@ static void redial_silent(struct raftnode *rn)
         rn->soft.lead == RAFT_NONE &&
         rn->now - rn->last.led == max_u64(slot_ms(rn) / rn->cfg.tick_ms, 1);
 
-    for (size_t i = 0; rn->peers.redial != NULL && i < rn->roster.n; i++) {
+    for (size_t i = 0; rn->peers.redial != nullptr && i < rn->roster.n; i++) {
         uint64_t id = roster_at(&rn->roster, i).id;
 
         if (id == f->leader ? is_over : is_stuck) {
@@ -308,7 +308,7 @@ static void redial_silent(struct raftnode *rn)
 bool failover_tick(struct raftnode *rn)
 {
     redial_silent(rn);
-    if (rn->cfg.timer.start != NULL && rawnode_leader_is_silent(rn->raw)) {
+    if (rn->cfg.timer.start != nullptr && rawnode_leader_is_silent(rn->raw)) {
         log_info(
             rn->lg,
             "the leader, member %s, does not respond: electing another leader",

@@ -46,7 +46,7 @@ void flow_on_ready(struct raftnode *rn, const struct raft_message *to_write)
 
     f->arrived = 0;
     f->charged = 0;
-    if (to_write != NULL && to_write->entries.len > 0) {
+    if (to_write != nullptr && to_write->entries.len > 0) {
         const struct raft_entries *v = &to_write->entries;
 
         bytes = flow_size(v);

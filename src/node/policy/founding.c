@@ -235,7 +235,8 @@ static uint64_t find_unlisted_founder(const struct raftnode *rn)
     for (size_t i = 0; i < founders->n; i++) {
         uint64_t id = founders->ids[i];
 
-        if (is_founder_missing(rn, id) && raftnode_listed_url(rn, id) == NULL) {
+        if (is_founder_missing(rn, id) &&
+            raftnode_listed_url(rn, id) == nullptr) {
             return id;
         }
     }

@@ -132,7 +132,7 @@ static bool can_succeed(const struct raftnode *rn, const struct handover *t,
         follower_silence(rn, id) > rn->cfg.election_ticks) {
         return false;
     }
-    return rule->accepts == NULL || rule->accepts(rn, id);
+    return rule->accepts == nullptr || rule->accepts(rn, id);
 }
 
 /* Return whether the member has missed at most one heartbeat. */
@@ -252,7 +252,7 @@ bool handover_begin(struct raftnode *rn, enum handover_reason reason,
         .deadline = rn->now + rules[reason].timeouts * rn->cfg.election_ticks,
     };
 
-    ASSERT(rules[reason].because != NULL);
+    ASSERT(rules[reason].because != nullptr);
     ASSERT(named != rn->id);
     if (!leads_in(rn, rn->term)) {
         return false;
@@ -275,7 +275,7 @@ static bool begin_for_state(struct raftnode *rn)
 {
     for (enum handover_reason reason = 0; reason < N_HANDOVER_REASONS;
          reason++) {
-        if (rules[reason].applies != NULL && rules[reason].applies(rn)) {
+        if (rules[reason].applies != nullptr && rules[reason].applies(rn)) {
             return handover_begin(rn, reason, RAFT_NONE);
         }
     }
@@ -393,7 +393,7 @@ static bool was_requested(const struct raftnode *rn, uint64_t leader)
  * propose the change anyway. */
 bool handover_is_awaited(struct raftnode *rn, const struct request *change)
 {
-    if (change == NULL || !request_takes_vote(change) ||
+    if (change == nullptr || !request_takes_vote(change) ||
         change->member_id != rn->soft.lead) {
         return false;
     }

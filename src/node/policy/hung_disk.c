@@ -152,7 +152,7 @@ void hung_disk_tick(struct raftnode *rn)
 {
     bool is_hung;
 
-    if (rn->disk.is_in_place != NULL) {
+    if (rn->disk.is_in_place != nullptr) {
         rn->writer.is_gone = !rn->disk.is_in_place(rn->disk.ctx);
     }
     is_hung = is_slow(rn) && !rn->writer.is_gone;

@@ -213,7 +213,7 @@ static bool has_reason_for_snapshot(const struct raftnode *rn)
 
 bool snapshot_is_due(const struct raftnode *rn)
 {
-    if (rn->disk.save_snapshot == NULL || rn->take.state != TAKE_NONE) {
+    if (rn->disk.save_snapshot == nullptr || rn->take.state != TAKE_NONE) {
         return false;
     }
     return has_reason_for_snapshot(rn) && !rn->applying.is_half_done &&

@@ -57,7 +57,7 @@ void snapshot_slot_pace(struct raftnode *rn, bool is_urgent)
                        ? PACE_ALL
                        : total / KiB * (grown * KiB / rn->take.slot_bytes);
 
-    if (rn->disk.pace != NULL) {
+    if (rn->disk.pace != nullptr) {
         __atomic_store_n(&rn->disk.pace->due, due, __ATOMIC_RELAXED);
     }
 }

@@ -24,11 +24,11 @@
 static struct stall_member *record_of(const struct raftnode *rn, uint64_t id)
 {
     if (rn->soft.role != RAFT_LEADER || id == rn->id) {
-        return NULL;
+        return nullptr;
     }
     struct follower *f = roster_follower(&rn->roster, id);
 
-    return f == NULL ? NULL : &f->stall;
+    return f == nullptr ? nullptr : &f->stall;
 }
 
 /* Return what we tell the leader about our progress in a heartbeat response. */
@@ -50,7 +50,7 @@ void stall_on_send(struct raftnode *rn, struct raft_message *m)
     if (m->type == RAFT_MSG_HEARTBEAT) {
         const struct stall_member *s = record_of(rn, m->to);
 
-        heartbeat_set_stall_mark(m, s == NULL ? STALL_MARK_NONE : s->mark);
+        heartbeat_set_stall_mark(m, s == nullptr ? STALL_MARK_NONE : s->mark);
     } else {
         ASSERT(m->type == RAFT_MSG_HEARTBEAT_RESP);
         heartbeat_resp_set_stall_report(m, own_report(rn));
@@ -64,7 +64,7 @@ void stall_on_message(struct raftnode *rn, const struct raft_message *m)
 
     if (m->term == rn->term && m->type == RAFT_MSG_HEARTBEAT) {
         rn->stall.mark = heartbeat_stall_mark(m);
-    } else if (m->term == rn->term && s != NULL) {
+    } else if (m->term == rn->term && s != nullptr) {
         s->answered_at = rn->now;
         s->report = heartbeat_resp_stall_report(m);
         if (s->report == STALL_REPORT_WORKING) {
@@ -79,7 +79,7 @@ void raftnode_report_receiving(struct raftnode *rn, uint64_t id)
 
     rawnode_report_active(rn->raw, id);
     rn->stall.is_receiving |= id == rn->soft.lead;
-    if (s != NULL && rn->now - s->answered_at >= rn->cfg.election_ticks) {
+    if (s != nullptr && rn->now - s->answered_at >= rn->cfg.election_ticks) {
         /* The member is sending us data, and its responses may be queued behind
          * it. So we count that as progress. */
         s->moved_at = rn->now;
@@ -167,7 +167,7 @@ static void watch_member(void *ctx, const struct raft_progress_status *pr)
     struct raftnode *rn = ctx;
     struct stall_member *s = record_of(rn, pr->id);
 
-    if (s == NULL) {
+    if (s == nullptr) {
         return;
     }
     bool was_starved = s->is_starved;
@@ -196,9 +196,9 @@ static void step_down_if_useful(struct raftnode *rn)
     for (size_t i = 0; i < voters->n; i++) {
         const struct stall_member *s = record_of(rn, voters->ids[i]);
 
-        n_moving += s == NULL || s->mark == STALL_MARK_NONE;
-        n_ready += s != NULL && s->is_ready;
-        starves |= s != NULL && s->is_starved;
+        n_moving += s == nullptr || s->mark == STALL_MARK_NONE;
+        n_ready += s != nullptr && s->is_ready;
+        starves |= s != nullptr && s->is_starved;
     }
     rn->stall.lacks_quorum = n_moving <= voters->n / 2;
     if (rn->stall.lacks_quorum && starves && n_ready > voters->n / 2) {

@@ -150,7 +150,7 @@ void startup_step(struct raftnode *rn)
      * list. We pop its first element each time instead. */
     list_init(&held);
     list_splice(&held, &s->held);
-    while ((it = list_pop_front(&held)) != NULL) {
+    while ((it = list_pop_front(&held)) != nullptr) {
         struct request *req = container_of(it, struct request, link);
 
         list_push_back(&s->held, it);

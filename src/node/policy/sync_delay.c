@@ -72,7 +72,7 @@ static bool may_wait(struct raftnode *rn, const struct append *a)
         changes_vote || a->n_held > 0 || begins_new_term(rn, &a->m.entries);
     bool is_only_sync = a->must_sync && a->m.entries.len == 0;
 
-    if (is_for_election || is_only_sync || a->m.snapshot != NULL) {
+    if (is_for_election || is_only_sync || a->m.snapshot != nullptr) {
         return false;
     }
     return has_only_writes(&a->m.entries) && has_only_acknowledgements(&a->m);
@@ -110,7 +110,7 @@ static void stop_expecting(struct log_writer *w)
 void sync_delay_expect(struct raftnode *rn)
 {
     struct log_writer *w = &rn->writer;
-    uint64_t ns = rn->disk.syncs == NULL ? 0 : rn->disk.syncs->last_ns;
+    uint64_t ns = rn->disk.syncs == nullptr ? 0 : rn->disk.syncs->last_ns;
 
     if (ns < SLOW_SYNC_NS) {
         w->n_returns = w->n_expected = 0;

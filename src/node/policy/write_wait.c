@@ -45,7 +45,7 @@ enum write_wait write_wait_reason(const struct raftnode *rn)
     if (hung_disk_blocks_writes(rn)) {
         return WAIT_FOR_DISK;
     }
-    if (proposals_before(&rn->proposals, rn->term) != NULL) {
+    if (proposals_before(&rn->proposals, rn->term) != nullptr) {
         return WAIT_FOR_EARLIER_WRITES;
     }
     if (comparison_holds_writes(rn)) {
@@ -117,7 +117,7 @@ static const char *describe_wait(enum write_wait reason)
 {
     switch (reason) {
     case WAIT_FOR_NOTHING:
-        return NULL;
+        return nullptr;
     case WAIT_FOR_LEADER:
         return "a leader";
     case WAIT_FOR_FORMING:
@@ -154,5 +154,5 @@ const char *raftnode_explain_wait(const struct raftnode *rn, uint64_t ms)
 {
     bool is_recent = rn->now - rn->last_wait.at < ms / rn->cfg.tick_ms;
 
-    return is_recent ? describe_wait(rn->last_wait.reason) : NULL;
+    return is_recent ? describe_wait(rn->last_wait.reason) : nullptr;
 }

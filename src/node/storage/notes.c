@@ -71,6 +71,6 @@ int note_read(struct vfs *fs, const char *dir, const char *name,
 
     /* The value 0 means that there is no file, so we return at least 1 for a
      * file that exists, even if it is damaged. */
-    *value = rc < 0 ? 0 : max_u64(strtoull(text, NULL, 16), 1);
+    *value = rc < 0 ? 0 : max_u64(strtoull(text, nullptr, 16), 1);
     return rc >= 0 || rc == -ENOENT ? 0 : errmsg_set(em, rc, "read %s", path);
 }

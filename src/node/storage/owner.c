@@ -246,7 +246,7 @@ recovered_cluster(const struct raftnode_recovered *found)
 {
     struct cluster_identity c = {};
 
-    if (found->snapshot != NULL) {
+    if (found->snapshot != nullptr) {
         c = found->snapshot->identity;
         c.level = max_u64(c.level, 1);
     }
@@ -300,7 +300,7 @@ void owner_record_cluster(struct persist *st, const struct cluster_identity *c)
         return;
     }
     st->owner.cluster = now;
-    if (write_both(st, false, NULL) < 0) {
+    if (write_both(st, false, nullptr) < 0) {
         st->owner.cluster = before;
     }
 }

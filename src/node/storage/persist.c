@@ -72,14 +72,14 @@
 
 static uint64_t now_ns(const struct persist *st)
 {
-    return st->now_ns == NULL ? 0 : st->now_ns();
+    return st->now_ns == nullptr ? 0 : st->now_ns();
 }
 
 /* Return whether the write needs a sync. Otherwise it may stay in memory until
  * a later write is synced. */
 static bool needs_sync(const struct raftnode_write *w)
 {
-    return w->must_sync || w->snapshot != NULL || w->marker != NULL;
+    return w->must_sync || w->snapshot != nullptr || w->marker != nullptr;
 }
 
 /* Delete the small files that the node no longer needs (notes.h). */
@@ -90,7 +90,7 @@ static int remove_ended_notes(struct persist *st,
     const struct snapshotter *s = &st->snapshotter;
     int rc = 0;
 
-    for (size_t i = 0; i < ENDED_NOTES_MAX && names[i] != NULL && rc == 0;
+    for (size_t i = 0; i < ENDED_NOTES_MAX && names[i] != nullptr && rc == 0;
          i++) {
         rc = note_write(s->fs, s->dir, names[i], 0, em);
     }
@@ -101,7 +101,7 @@ static int remove_ended_notes(struct persist *st,
  * clock, always return true. */
 static bool has_passed(const struct persist *st, uint64_t since, uint64_t ns)
 {
-    return st->now_ns == NULL || st->now_ns() - since >= ns;
+    return st->now_ns == nullptr || st->now_ns() - since >= ns;
 }
 
 /* Return whether the log is still at its path. If we saw it there within the
@@ -158,8 +158,8 @@ static void do_log_job(void *arg)
     }
     /* The disk is full. If we can still sync the log, it was only the snapshot
      * file that did not fit, and the node can try again later. */
-    if (w->snapshot != NULL && disk_is_full(job->rc) &&
-        wal_sync(st->wal, NULL) == 0) {
+    if (w->snapshot != nullptr && disk_is_full(job->rc) &&
+        wal_sync(st->wal, nullptr) == 0) {
         job->rc = ERR_NO_SPACE;
         job->is_short = true;
     }
@@ -244,14 +244,15 @@ static void finish_log_job(void *arg)
         observe(&st->observer, NODE_SYNCED, job->sync_ns);
         st->logged += job->bytes;
         volume_add_log(&st->volume.use, job->bytes);
-        st->volume.n_snapshots += w->snapshot != NULL || w->marker != NULL;
+        st->volume.n_snapshots +=
+            w->snapshot != nullptr || w->marker != nullptr;
     }
     if (job->rc == 0) {
         st->witness = *wal_witness(st->wal);
         mark_witness_behind(st);
     }
     observe(&st->observer, NODE_WRITE_ENDS, 0);
-    job->write = NULL;
+    job->write = nullptr;
     job->done(job->arg, job->rc, job->rc < 0 && job->rc != ERR_NO_SPACE,
               &job->em);
 }
@@ -268,7 +269,7 @@ static bool is_brief(const struct persist *st, const struct raftnode_write *w)
             max_u64(QUICK_SYNC_NS, is_lone ? st->lone_sync_ns : 0)) {
         return false;
     }
-    return w->snapshot == NULL && w->ended_notes[0] == NULL &&
+    return w->snapshot == nullptr && w->ended_notes[0] == nullptr &&
            bytes <= BRIEF_WRITE_BYTES && !wal_is_full(st->wal);
 }
 
@@ -277,8 +278,8 @@ static bool is_brief(const struct persist *st, const struct raftnode_write *w)
 static bool stays_in_memory(const struct persist *st,
                             const struct raftnode_write *w)
 {
-    return !needs_sync(w) && w->n_entries == 0 && w->ended_notes[0] == NULL &&
-           !wal_is_full(st->wal);
+    return !needs_sync(w) && w->n_entries == 0 &&
+           w->ended_notes[0] == nullptr && !wal_is_full(st->wal);
 }
 
 static void begin_log_job(struct persist *st)
@@ -302,7 +303,7 @@ static void persist_submit(void *ctx, const struct raftnode_write *w,
 {
     struct persist *st = ctx;
 
-    ASSERT(st->job.write == NULL && st->state != LOG_WRITING);
+    ASSERT(st->job.write == nullptr && st->state != LOG_WRITING);
     st->job = (struct log_job){.write = w, .done = done, .arg = arg};
     for (size_t i = 0; i < w->n_entries; i++) {
         st->job.bytes += w->entries[i]->len + ENTRY_RECORD_BYTES;
@@ -340,7 +341,7 @@ static void finish_check(void *arg)
     if (st->deletion_waits) {
         begin_deletion(st);
     }
-    if (w != NULL && (!st->is_gone || !needs_sync(w))) {
+    if (w != nullptr && (!st->is_gone || !needs_sync(w))) {
         begin_log_job(st);
     }
 }
@@ -476,7 +477,8 @@ static void count_space_holders(void *ctx, int change)
 
     st->n_space_holders += change;
     ASSERT(st->n_space_holders >= 0);
-    st->held_until_ns = st->now_ns == NULL ? 0 : now_ns(st) + BACKUP_CLOSE_NS;
+    st->held_until_ns =
+        st->now_ns == nullptr ? 0 : now_ns(st) + BACKUP_CLOSE_NS;
 }
 
 /* --- writing snapshot files --- */
@@ -544,7 +546,7 @@ static void save_snapshot(void *ctx, const struct raft_snapshot *snap,
 {
     struct persist *st = ctx;
 
-    ASSERT(st->snapshot_job.done == NULL);
+    ASSERT(st->snapshot_job.done == nullptr);
     st->snapshotter.guess = guess_snapshot_size(st);
     st->snapshot_job = (struct snapshot_job){
         .snap = snap, .content = *content, .done = done, .arg = arg};
@@ -580,10 +582,10 @@ static void check_snapshot(void *ctx, const struct raft_snapshot *snap,
                    st->volume.use.held_by_backups > 0 ||
                    st->logged - st->checked_at > WAL_STEP_BYTES;
 
-    ASSERT(st->snapshot_job.done == NULL);
+    ASSERT(st->snapshot_job.done == nullptr);
     if (!has_passed(st, st->snapshot_seen_ns,
                     is_busy ? BUSY_CHECK_NS : IDLE_CHECK_NS)) {
-        done(arg, 0, false, NULL);
+        done(arg, 0, false, nullptr);
         return;
     }
     st->snapshot_job =
@@ -622,7 +624,7 @@ static void delete_old_files(void *arg)
     st->pace.done = 0;
     snapshotter_purge(&st->snapshotter, job->kept[0].index, job->kept,
                       job->n_kept);
-    if (job->released != NULL) {
+    if (job->released != nullptr) {
         job->rc = wal_released_delete(job->released, &st->pace, &job->em);
         job->fatal = job->rc < 0;
         (void)advise(&st->advisor, SITUATION_STORAGE_ERROR, job->rc, &job->em);
@@ -635,9 +637,9 @@ static void finish_deletion(void *arg)
     struct persist *st = arg;
     struct snapshot_job *job = &st->snapshot_job;
 
-    if (job->released != NULL && job->rc < 0) {
+    if (job->released != nullptr && job->rc < 0) {
         st->undeleted = job->released;
-    } else if (job->released != NULL) {
+    } else if (job->released != nullptr) {
         wal_release_end(st->wal, job->released);
     }
     finish_measuring(st);
@@ -657,8 +659,8 @@ static void persist_compact(void *ctx, raftnode_written_cb *done, void *arg)
 {
     struct persist *st = ctx;
 
-    ASSERT(st->job.write == NULL); /* no log write may be in progress */
-    ASSERT(st->snapshot_job.done == NULL && st->undeleted == NULL);
+    ASSERT(st->job.write == nullptr); /* no log write may be in progress */
+    ASSERT(st->snapshot_job.done == nullptr && st->undeleted == nullptr);
     st->snapshot_job = (struct snapshot_job){.done = done, .arg = arg};
     if (st->state == LOG_IDLE) {
         begin_deletion(st);
@@ -680,7 +682,7 @@ void persist_make_room(void *persist)
         /* We are not saving a snapshot, so any file that the log does not
          * mention was left by a crash. If we cannot open the directory,
          * persist_open reports that later. */
-        if (snapshotter_open(&st->snapshotter, NULL) == 0) {
+        if (snapshotter_open(&st->snapshotter, nullptr) == 0) {
             snapshotter_purge(&st->snapshotter, UINT64_MAX, job->kept,
                               job->n_kept);
         }
@@ -770,19 +772,19 @@ int persist_close(struct persist *st, struct errmsg *em)
 {
     int rc;
 
-    if (st == NULL) {
+    if (st == nullptr) {
         return 0;
     }
     /* st->job may still have a write that could not begin, because the log was
      * deleted or moved. */
     ASSERT(st->state == LOG_IDLE);
-    ASSERT(st->snapshot_job.done == NULL);
+    ASSERT(st->snapshot_job.done == nullptr);
     ASSERT(!st->witness_job.is_running);
-    if (st->undeleted != NULL) {
+    if (st->undeleted != nullptr) {
         wal_release_end(st->wal, st->undeleted);
     }
     if (st->are_positions_behind) { /* if this fails, the older ones stay */
-        (void)write_positions(st, &st->positions, NULL);
+        (void)write_positions(st, &st->positions, nullptr);
     }
     rc = wal_close(st->wal, em);
     snapshotter_release(&st->snapshotter);

@@ -155,7 +155,7 @@ static int read_image(void *arg, const struct raft_snapshot *snap)
 
     l->found->image = l->loader->read(snap, l->loader->seed);
     l->found->free_image = l->loader->free_image;
-    return l->found->image == NULL ? ERR_MALFORMED : 0;
+    return l->found->image == nullptr ? ERR_MALFORMED : 0;
 }
 
 /* Load a snapshot for the WAL (wal_load_snapshot_cb). We first try to decode
@@ -169,7 +169,7 @@ static int load_snapshot(void *ctx, struct entry_id id,
 
     /* Free what an earlier attempt read. */
     raftnode_recovered_release(l->found);
-    if (l->loader->read != NULL &&
+    if (l->loader->read != nullptr &&
         snapshotter_load_reading(l->snapshotter, id, read_image, l, out)) {
         return 0;
     }
@@ -190,7 +190,7 @@ static int load_data(struct persist *st, const struct persist_options *o,
     found->snapshot = c.snapshot;
     found->hard_state = c.hard_state;
     found->entries = c.entries;
-    found->is_new = c.snapshot == NULL && c.entries.len == 0 &&
+    found->is_new = c.snapshot == nullptr && c.entries.len == 0 &&
                     hard_state_is_empty(&c.hard_state);
     return 0;
 }
@@ -279,7 +279,7 @@ int persist_open(const struct persist_options *o, struct persist **out,
     }
     if (rc < 0) {
         raftnode_recovered_release(found);
-        (void)wal_close(st->wal, NULL);
+        (void)wal_close(st->wal, nullptr);
         snapshotter_release(&st->snapshotter);
         xfree(st);
         /* Add advice for file system errors. ERR_DAMAGED already comes with

@@ -10,14 +10,15 @@ int persist_write(const struct raftnode_write *w, struct wal *wal,
 {
     int rc = 0;
 
-    ASSERT(w->snapshot == NULL || w->marker == NULL);
-    if (w->snapshot != NULL) {
+    ASSERT(w->snapshot == nullptr || w->marker == nullptr);
+    if (w->snapshot != nullptr) {
         rc = snapshotter_save(s, w->snapshot, em);
         rc = rc < 0 ? rc : wal_save_snapshot(wal, w->snapshot, em);
     }
     if (rc == 0) {
         rc = wal_save(wal, &w->hard_state, w->entries, w->n_entries, em);
     }
-    return rc < 0 || w->marker == NULL ? rc
-                                       : wal_save_snapshot(wal, w->marker, em);
+    return rc < 0 || w->marker == nullptr
+               ? rc
+               : wal_save_snapshot(wal, w->marker, em);
 }
