@@ -29,7 +29,7 @@ uint64_t secret_id_of_name(struct bytes name);
 
 struct secret_name secret_name_of(uint64_t id);
 
-/* A set of secrets. Initialize it with {0}. Its members may be at different
+/* A set of secrets. Initialize it with {}. Its members may be at different
  * steps of a replacement, so a cluster can trust more than one file holds. */
 #define SECRET_SET_MAX 4
 struct secret_set {

@@ -78,7 +78,7 @@ struct warning {
     char *remedy;
 };
 
-/* Initialize this with {0}. */
+/* Initialize this with {}. */
 struct warning_list {
     struct warning *items;
     size_t n;

@@ -17,7 +17,7 @@ enum stream_news {
     STREAM_RESET, /* the member no longer has the changes that we need */
 };
 
-/* The event that we are reading. Initialize this with {0}. */
+/* The event that we are reading. Initialize this with {}. */
 struct event_stream {
     enum stream_news change;      /* its kind, if it is a change */
     uint64_t id;                  /* or 0 */

@@ -19,7 +19,7 @@ struct users;
 
 #define LOGOUTS_MAX 32 /* for each user */
 
-/* Initialize this with {0}. */
+/* Initialize this with {}. */
 struct logouts {
     struct token_id *items; /* sorted by user, and then by time; owned */
     size_t n;

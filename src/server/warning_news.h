@@ -13,7 +13,7 @@ struct raftnode;
  * at most once in this time. */
 #define WARNING_QUIET_MS 60000
 
-/* Initialize this with {0}. */
+/* Initialize this with {}. */
 struct warning_news {
     /* The warnings that we have told of, in their latest words. */
     struct warning_list told;

@@ -39,7 +39,7 @@
 #define USER_FILE_CA         "ca.pem"
 #define USER_FILE_BROWSER_CA "browser-ca.pem"
 
-/* Initialize this with {0}, and release it with user_file_release. */
+/* Initialize this with {}, and release it with user_file_release. */
 struct user_file {
     char *path;      /* owned */
     char *temporary; /* owned; NULL unless the file is ready to be installed */

@@ -7,7 +7,7 @@
 #include "proto/etcd.pb-c.h"
 #include "src/cli/command_line.h"
 
-/* A list of texts without duplicates. Initialize it with {0}. */
+/* A list of texts without duplicates. Initialize it with {}. */
 struct text_set {
     char **items; /* owned, like each item */
     size_t n;
@@ -15,7 +15,7 @@ struct text_set {
 
 void text_set_release(struct text_set *set);
 
-/* Initialize this with {0}. */
+/* Initialize this with {}. */
 struct user_members {
     Etcd__MemberListResponse *list; /* owned */
     /* The URLs at which clients reach the members over TLS. These are the ones

@@ -20,7 +20,7 @@
 #include "proto/hello.h"
 #include "src/machine/requests.h"
 
-/* Initialize this with {0}. */
+/* Initialize this with {}. */
 struct upkeep {
     struct raftnode *node;         /* NULL unless this member is running */
     const struct hello_rules *own; /* what it announces */

@@ -13,7 +13,7 @@
 
 struct raftnode;
 
-/* Initialize this with {0}. */
+/* Initialize this with {}. */
 struct chronicle {
     uint64_t leader;
     /* Set once the node has been healthy. Until then it may still be replaying

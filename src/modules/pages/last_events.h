@@ -15,7 +15,7 @@ struct last_event {
     char text[EVENT_TEXT_SIZE];
 };
 
-/* Initialize this with {0}. */
+/* Initialize this with {}. */
 struct last_events {
     struct last_event ring[LAST_EVENTS];
     uint64_t n_added; /* total number of events ever added */

@@ -35,7 +35,7 @@ struct warning_facts {
 };
 
 /* One sample of the node's state for each of the last few minutes. Initialize
- * this with {0}. */
+ * this with {}. */
 struct warnings {
     struct warning_facts samples[WARNING_MINUTES]; /* newest first */
     uint64_t minute; /* uptime in minutes at the newest sample */

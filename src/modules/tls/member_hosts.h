@@ -23,7 +23,7 @@
 
 struct x509_st; /* X509 */
 
-/* Initialize this with {0}. */
+/* Initialize this with {}. */
 struct member_hosts {
     char **names; /* owned, like each name */
     size_t n;
