@@ -5,7 +5,7 @@
 
 #include "httpapi/pair_json.h"
 #include "src/base/alloc.h"
-#include "src/kv/cursor.h"
+#include "src/kv/range_cursor.h"
 
 /* When we keep a call for reuse, we also keep its buffers, unless together they
  * are larger than this. */
@@ -98,7 +98,7 @@ void call_stop_list(struct httpapi_call *call)
 }
 
 /* Turn a lasting call back into an ordinary one, and free its extra state. */
-static void lasting_release(struct httpapi_call *call)
+static void detached_release(struct httpapi_call *call)
 {
     list_remove(&call->lasting.link);
     xfree(call->lasting.peer);
@@ -112,7 +112,7 @@ void call_free_lines(struct httpapi_call *call)
     if (call->lines != nullptr) {
         call->lines->ops->free(call->lines);
         call->lines = nullptr;
-        lasting_release(call);
+        detached_release(call);
     }
 }
 

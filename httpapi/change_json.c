@@ -4,7 +4,7 @@
 
 #include "httpapi/pair_json.h"
 #include "src/base/buf_inline.h"
-#include "src/kv/difference.h"
+#include "src/kv/range_difference.h"
 #include "src/os/time_text.h"
 
 void change_json_put_time(struct buf *b, const struct revision_origin *o)

@@ -6,7 +6,7 @@
 #define HTTPAPI_CHANGE_JSON_H
 
 #include "src/kv/kvstore.h"
-#include "src/machine/times.h"
+#include "src/machine/revision_times.h"
 
 struct rope;
 

@@ -1,5 +1,5 @@
 /* Starts and cancels lists and watches. lists.c and watches.c produce their
- * output, and feed.c sends it.
+ * output, and response_feed.c sends it.
  *
  * Before we start, we wait until the node has applied everything that was
  * committed when the request arrived. This makes the response linearizable. A
@@ -11,7 +11,7 @@
 #include "src/kv/kvstore.h"
 #include "src/machine/epochs.h"
 #include "src/machine/machine.h"
-#include "src/node/services.h"
+#include "src/node/machine_services.h"
 
 static void begin_feed(struct httpapi_call *call)
 {

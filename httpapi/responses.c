@@ -1,11 +1,11 @@
 /* Turns the outcome of a request into an HTTP response, and ends the call.
- * outcomes.c chooses the status and the usual text. We add what depends on the
- * state of the node or on the client's rights. */
+ * status_codes.c chooses the status and the usual text. We add what depends on
+ * the state of the node or on the client's rights. */
 
 #include <inttypes.h>
 
 #include "httpapi/call.h"
-#include "httpapi/foreign_paths.h"
+#include "httpapi/v2_and_consul_paths.h"
 #include "src/base/text.h"
 #include "src/machine/machine.h"
 #include "src/node/members/members.h"

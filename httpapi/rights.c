@@ -1,6 +1,6 @@
 /* Works out which rights a request needs on which keys, and checks that the
  * client has them. The decision for each key or range is made by the listener's
- * access control (src/net/gate.h). */
+ * access control (src/net/access_gate.h). */
 
 #include "httpapi/call.h"
 #include "src/base/text.h"

@@ -13,7 +13,7 @@
  * and the second has 9 that the first lacks. We need no clock to see that.
  *
  * src/machine/epochs.c keeps the lineage up to date, snapshots and reports
- * carry it, and src/seats/compare.c compares two of them. */
+ * carry it, and src/autopilot/history_compare.c compares two of them. */
 
 #ifndef PROTO_LINEAGE_H
 #define PROTO_LINEAGE_H
@@ -59,7 +59,8 @@ struct mark {
 struct lineage_parent {
     uint64_t cluster; /* first 8 bytes of the cluster's id */
     uint64_t revision;
-    uint64_t sum; /* checksum of its history (src/kv/point.h); 0 if unknown */
+    uint64_t
+        sum; /* checksum of its history (src/kv/hash_point.h); 0 if unknown */
     bool is_recovered;
 };
 

@@ -24,8 +24,8 @@ USES_machine   := base proto os raft node kv
 USES_net       := base
 USES_transport := base proto net src/os/time_text.h
 USES_host      := base os node net transport
-USES_httpapi   := base proto kv net src/node/raftnode.h src/node/services.h src/node/policy/startup.h src/node/members/members.h \
-                  $(patsubst %,src/machine/%.h,epochs machine moment requests times) src/os/time_text.h
+USES_httpapi   := base proto kv net src/node/raftnode.h src/node/machine_services.h src/node/policy/startup.h src/node/members/members.h \
+                  $(patsubst %,src/machine/%.h,epochs machine time_to_revision requests revision_times) src/os/time_text.h
 USES_server    := base proto os wal node kv machine net transport host httpapi
 
 # The folders of every build.
@@ -33,14 +33,14 @@ ESSENTIAL := base proto os wal snap raft node net transport host kv machine http
 
 # What modules and commands build on.
 USES_rpc       := base proto net
-USES_depot     := base os net tls $(patsubst %,src/server/%.h,flag secrets text_file)
-USES_backup    := base proto os node kv machine net depot src/server/advice.h src/server/options.h
-USES_archive   := base proto os kv backup depot httpapi/pair_json.h
-USES_seats     := base proto os wal node kv machine net archive backup depot src/server/options.h
-USES_client    := base proto os kv net rpc tls verdict httpapi/spellings.h \
-                  httpapi/foreign_paths.h httpapi/log_position.h httpapi/page_paths.h \
-                  $(patsubst %,src/server/%.h,flag options secrets text_file)
-USES_verdict   := base src/net/addr.h src/os/time_text.h src/archive/survivor.h src/seats/list.h
+USES_objstore     := base os net tls $(patsubst %,src/server/%.h,flag redact_secrets text_file)
+USES_backup    := base proto os node kv machine net objstore src/server/advice.h src/server/options.h
+USES_archive   := base proto os kv backup objstore httpapi/pair_json.h
+USES_autopilot     := base proto os wal node kv machine net archive backup objstore src/server/options.h
+USES_client    := base proto os kv net rpc tls diagnosis httpapi/url_spellings.h \
+                  httpapi/v2_and_consul_paths.h httpapi/log_position.h httpapi/page_paths.h \
+                  $(patsubst %,src/server/%.h,flag options redact_secrets text_file)
+USES_diagnosis   := base src/net/addr.h src/os/time_text.h src/archive/survivor_lag.h src/autopilot/members_flag.h
 
 # Modules of the server.
 USES_tls       := base os net host server
@@ -48,34 +48,34 @@ USES_auth      := base proto os node kv machine net host server
 USES_browser   := base node net transport httpapi server
 USES_etcdapi   := base proto os node kv machine transport host httpapi server auth backup rpc
 USES_changes   := base proto node kv machine net httpapi server
-USES_pages     := base proto raft node kv machine net transport httpapi server verdict \
+USES_pages     := base proto raft node kv machine net transport httpapi server diagnosis \
                   src/os/time_text.h src/modules/etcdapi/version.h
 USES_etcdflags := base proto os wal snap node kv machine net server backup client \
-                  src/modules/etcdapi/version.h src/verdict/node_status.h
-USES_archiver  := base proto os node kv machine host server archive backup depot
+                  src/modules/etcdapi/version.h src/diagnosis/node_status.h
+USES_archiver  := base proto os node kv machine host server archive backup objstore
 USES_protection := base proto os node kv machine net host server
 USES_trial     := base proto os machine host server backup
-USES_seating   := base os net transport host server browser client init pages rpc seats tls \
-                  src/backup/local_host.h src/depot/age_keys.h src/verdict/survey.h
+USES_autopilot_io   := base os net transport host server browser client init pages rpc autopilot tls \
+                  src/backup/local_host.h src/objstore/age_keys.h src/diagnosis/status_survey.h
 USES_init      := base proto node net transport server
 USES_compress  := base server
-USES_join      := base proto os wal node server client src/verdict/node_status.h
+USES_join      := base proto os wal node server client src/diagnosis/node_status.h
 
 # The commands.
-USES_cli       := base proto os wal node kv net httpapi server archive backup client depot verdict \
-                  src/rpc/frames.h src/seats/directory.h src/seats/list.h $(patsubst %,src/modules/tls/%.h,pem_text secret tls)
+USES_cli       := base proto os wal node kv net httpapi server archive backup client objstore diagnosis \
+                  src/rpc/frames.h src/autopilot/directory.h src/autopilot/members_flag.h $(patsubst %,src/modules/tls/%.h,pem_text secret tls)
 
 # raftexample-dump, libetcdraft and libetcdraft-member.
 USES_dump      := base proto os wal snap kv
 USES_library   := base proto os wal snap raft node
 USES_member    := base proto os wal node net transport host \
-                  $(patsubst %,src/modules/tls/%.h,cert_watch http_tls tls)
+                  $(patsubst %,src/modules/tls/%.h,cert_expiry http_tls tls)
 
 DIR_archiver := src/modules/archive
-DIR_seating  := src/modules/seats
+DIR_autopilot_io  := src/modules/autopilot
 DIR_library  := src/lib/core
 DIR_member   := src/lib/member
 
 # What `make MODULES=` leaves out. The server calls its modules in this order.
-OPTIONAL := tls auth browser etcdapi changes init seating pages etcdflags archiver protection \
-            trial join compress cli rpc backup archive depot seats client verdict dump library member
+OPTIONAL := tls auth browser etcdapi changes init autopilot_io pages etcdflags archiver protection \
+            trial join compress cli rpc backup archive objstore autopilot client diagnosis dump library member

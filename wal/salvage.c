@@ -1,10 +1,10 @@
 /* Rescues the intact part of a damaged log. The rules are in salvage.h.
  *
- * Records that come after damage may belong to another log, so remains.h groups
- * them into stretches. We take entries from a later stretch only if it also
- * contains the marker for our snapshot. That marker can come after the entries,
- * so we read the log twice. The first pass looks for the marker, and the second
- * collects the entries.
+ * Records that come after damage may belong to another log, so salvage_scan.h
+ * groups them into stretches. We take entries from a later stretch only if it
+ * also contains the marker for our snapshot. That marker can come after the
+ * entries, so we read the log twice. The first pass looks for the marker, and
+ * the second collects the entries.
  *
  * Counterpart: none. etcd reads nothing after damage. */
 
@@ -12,13 +12,13 @@
 
 #include <errno.h>
 
-#include "wal/remains.h"
-#include "wal/witness.h"
+#include "wal/salvage_scan.h"
+#include "wal/sync_mark.h"
 
 struct collector {
     struct salvage *out;
     struct entry_id start;
-    /* The part of the log (remains.h) in which we found the marker for the
+    /* The part of the log (salvage_scan.h) in which we found the marker for the
      * snapshot `start`. All zero if we found none. */
     struct remains_stretch marked;
 
@@ -196,15 +196,15 @@ static void note_name(struct salvage *out, struct segment_name name)
 
 /* The witness shows how far the log had got, even if its end is lost without a
  * trace. If we cannot read it, we do not know the end. */
-static int note_witness(struct vfs *fs, const char *dir,
-                        const struct segment_list *segments,
-                        struct salvage *out, struct errmsg *em)
+static int note_sync_mark(struct vfs *fs, const char *dir,
+                          const struct segment_list *segments,
+                          struct salvage *out, struct errmsg *em)
 {
-    struct witness w;
-    int rc = witness_peek(fs, dir, &w, em);
+    struct sync_mark w;
+    int rc = sync_mark_peek(fs, dir, &w, em);
 
     if (rc < 0 || w.last_index > out->last_index ||
-        witness_check_segments(&w, dir, segments, nullptr) < 0) {
+        sync_mark_check_segments(&w, dir, segments, nullptr) < 0) {
         out->is_end_known = false;
     }
     note_name(out, w.segment);
@@ -250,7 +250,7 @@ static int read_log(struct vfs *fs, const char *dir,
     }
     out->n_ambiguous = summary.n_ambiguous;
     out->is_end_known = !summary.ends_in_gap && has_final_entry(c, segments);
-    return note_witness(fs, dir, segments, out, em);
+    return note_sync_mark(fs, dir, segments, out, em);
 }
 
 int salvage_read(struct vfs *fs, const char *dir, struct entry_id start,

@@ -2,10 +2,10 @@
  * anything.
  *
  * The caller starts from a snapshot, or from the empty state. Among the records
- * that are still readable (remains.h), we look for entries that continue this
- * state without a hole. Damage does no harm if it only hits entries that the
- * snapshot covers. Otherwise our log ends before the first lost entry, and we
- * only count the later ones.
+ * that are still readable (salvage_scan.h), we look for entries that continue
+ * this state without a hole. Damage does no harm if it only hits entries that
+ * the snapshot covers. Otherwise our log ends before the first lost entry, and
+ * we only count the later ones.
  *
  * An intact entry may still be obsolete, because a later leader may have
  * replaced it in a record that is now lost. Two rules keep such entries out:

@@ -117,7 +117,7 @@ static int write_group_and_zeros(struct wal *w)
 static void note_durable(struct wal *w)
 {
     if (w->last_index > 0 || !hard_state_is_empty(&w->state)) {
-        w->durable = (struct witness){
+        w->durable = (struct sync_mark){
             .exists = true,
             .segment = w->segments.items[w->segments.len - 1],
             .offset = w->tail_offset,
@@ -229,7 +229,7 @@ static int add_segment(struct wal *w, const struct buf *head)
     log_info(w->lg, "%s: began segment %" PRIu64 " at index %" PRIu64, w->dir,
              name.seq, name.index);
     note_durable(w);
-    return wal_write_witness(w, &w->durable, &w->error);
+    return wal_write_sync_mark(w, &w->durable, &w->error);
 }
 
 int tail_next_segment(struct wal *w)

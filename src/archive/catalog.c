@@ -9,9 +9,9 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "src/archive/base.h"
-#include "src/archive/keyed_names.h"
-#include "src/archive/legacy.h"
+#include "src/archive/base_backup.h"
+#include "src/archive/encrypted_names.h"
+#include "src/archive/legacy_format.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
@@ -23,12 +23,12 @@
 
 char *catalog_path(const struct catalog *c, const char *name)
 {
-    const char *top = c->depot->location;
+    const char *top = c->objstore->location;
 
     if (name[0] == '\0') {
         return xstrdup(top);
     }
-    char *stored = encryption_other_name(c->depot, name);
+    char *stored = encryption_other_name(c->objstore, name);
 
     if (strcmp(top, ".") == 0) {
         return stored;
@@ -42,11 +42,11 @@ char *catalog_path(const struct catalog *c, const char *name)
 /* --- reading files --- */
 
 /* Read a whole file and discard the data. Returns the first error, or 0. */
-static int read_through(struct depot *d, const char *name)
+static int read_through(struct objstore *d, const char *name)
 {
     struct vfs_file *file;
     struct errmsg em;
-    int rc = depot_read(d, name, &file, &em);
+    int rc = objstore_read(d, name, &file, &em);
 
     if (rc < 0) {
         return rc;
@@ -70,20 +70,21 @@ static int end_scan(void *, const char *name, int64_t size, struct errmsg *)
 }
 
 /* Return whether we can still list the folder that contains the file `name`. */
-static bool is_reachable(struct depot *d, const char *name)
+static bool is_reachable(struct objstore *d, const char *name)
 {
     AUTO_FREE char *folder =
         xasprintf("%.*s", (int)archive_folder_len(name), name);
-    struct depot_scan scan = {.folder = folder, .visit = end_scan};
+    struct objstore_scan scan = {.folder = folder, .visit = end_scan};
     struct errmsg em;
-    return depot_scan(d, &scan, &em) == ERR_EOF;
+    return objstore_scan(d, &scan, &em) == ERR_EOF;
 }
 
 /* Reading the file `name` has failed with `rc`. Return whether this file will
  * keep failing while others work. Some error codes tell us so directly. Any
- * other error could also be a brief glitch or an outage of the whole depot, so
- * we check that the depot still responds and that the file fails again. */
-static bool is_lock(struct depot *d, const char *name, int rc)
+ * other error could also be a brief glitch or an outage of the whole objstore,
+ * so we check that the objstore still responds and that the file fails again.
+ */
+static bool is_lock(struct objstore *d, const char *name, int rc)
 {
     if (rc == -EREMOTE || rc == -EACCES || rc == -EPERM ||
         rc == ERR_ARCHIVE_KEY) {
@@ -99,8 +100,8 @@ bool catalog_note_error(struct catalog *c, const char *name, int rc,
     if (c->rc < 0 || !file_lines_is_unread(rc)) {
         return false;
     }
-    bool is_locked = is_lock(c->depot, name, rc);
-    bool is_of_disk = rc == -EIO && !depot_is_url(c->depot->location);
+    bool is_locked = is_lock(c->objstore, name, rc);
+    bool is_of_disk = rc == -EIO && !objstore_is_url(c->objstore->location);
 
     if (!is_locked && !is_of_disk) {
         c->rc = rc;
@@ -153,13 +154,13 @@ int catalog_read_base(struct catalog *c, const struct catalog_file *base,
     ASSERT(kvstore_len(store) == 0);
     AUTO_FREE char *path = catalog_path(c, base->f.name);
     struct vfs_file *file;
-    int rc = depot_read(c->depot, base->f.name, &file, em);
+    int rc = objstore_read(c->objstore, base->f.name, &file, em);
 
     if (rc == 0) {
         rc = base_load(file, path, c->meter, store, em);
         (void)vfs_close(file);
-        if (rc < 0 && c->depot->read_error.text[0] != '\0') {
-            rc = depot_read_failed(c->depot, base->f.name, rc, em);
+        if (rc < 0 && c->objstore->read_error.text[0] != '\0') {
+            rc = objstore_read_failed(c->objstore, base->f.name, rc, em);
         } else if (rc < 0 && !err_is_of_system(rc)) {
             rc = ERR_DAMAGED;
         }
@@ -191,7 +192,7 @@ static void read_new_head(struct catalog *c, struct catalog_folder *f,
         if (file->f.is_base) {
             continue;
         }
-        file_lines_open(&l, c->depot, &file->f);
+        file_lines_open(&l, c->objstore, &file->f);
         f->has_head = file_lines_head(&l, &f->head);
         catalog_close_file(c, file, &l);
         if (f->has_head) {
@@ -252,7 +253,7 @@ static void end_folder(struct catalog *c, size_t first_file)
 static void add_folder(struct catalog *c, size_t first, size_t end, bool is_old,
                        const char *named)
 {
-    const struct depot_entry *entries = c->listing.items;
+    const struct objstore_entry *entries = c->listing.items;
     struct catalog_folder folder = {.is_old = is_old};
     size_t first_file = c->n_files;
 
@@ -272,7 +273,7 @@ static void add_folder(struct catalog *c, size_t first, size_t end, bool is_old,
         const char *name = entries[first].name;
 
         folder.name = xasprintf("%.*s", (int)archive_folder_len(name), name);
-        folder.is_plain = encryption_is_bypassed(c->depot, name);
+        folder.is_plain = encryption_is_bypassed(c->objstore, name);
         c->folders = xgrow(c->folders, &c->folders_cap, c->n_folders + 1,
                            sizeof(*c->folders));
         c->folders[c->n_folders++] = folder;
@@ -289,7 +290,7 @@ static bool are_in_one_folder(const char *a, const char *b)
 
 /* Warn about a file or folder that the listing marks as unreadable. If it is a
  * whole cluster that the user may have asked for, remember it in c->unread. */
-static void note_forbidden(struct catalog *c, const struct depot_entry *e,
+static void note_forbidden(struct catalog *c, const struct objstore_entry *e,
                            const char *named)
 {
     AUTO_FREE char *path = catalog_path(c, e->name);
@@ -306,10 +307,10 @@ static void note_forbidden(struct catalog *c, const struct depot_entry *e,
 static int add_listing(struct catalog *c, const char *top, const char *named,
                        struct errmsg *em)
 {
-    struct depot_listing *to = &c->listing;
-    struct depot_listing l;
+    struct objstore_listing *to = &c->listing;
+    struct objstore_listing l;
     size_t first = to->n;
-    int rc = depot_list(c->depot, top, &l, em);
+    int rc = objstore_list(c->objstore, top, &l, em);
 
     to->items = xgrow(to->items, &to->cap, to->n + l.n + 1, sizeof(*to->items));
     for (size_t i = 0; i < l.n; i++) {
@@ -383,12 +384,12 @@ static void note_plain(struct catalog *c)
                    "%zu of %zu files are not encrypted by a member, so "
                    "the key does not protect them, for example those in "
                    "%s/%s\n",
-                   n, c->n_files, c->depot->location, example);
+                   n, c->n_files, c->objstore->location, example);
     }
 }
 
 /* Fill the catalog. `named` is the path that the user asked for, relative to
- * the depot. It is "" for the whole archive. */
+ * the objstore. It is "" for the whole archive. */
 static int list_clusters(struct catalog *c, const char *named,
                          enum catalog_scope scope, struct errmsg *em)
 {
@@ -482,20 +483,20 @@ int catalog_open(struct vfs *fs, const struct s3_system *s3,
                               : xasprintf("%.*s", (int)at, path);
 
     *out = (struct catalog){};
-    int rc = archive_depot_open(top, fs, s3, keys, &out->depot, em);
+    int rc = archive_objstore_open(top, fs, s3, keys, &out->objstore, em);
 
     if (rc == 0) {
-        out->owns_depot = true;
+        out->owns_objstore = true;
         rc = list_clusters(out, path + at, CATALOG_LINEAGE, em);
     }
     return rc;
 }
 
-int catalog_open_in(struct depot *d, const char *named,
+int catalog_open_in(struct objstore *d, const char *named,
                     enum catalog_scope scope, struct catalog *out,
                     struct errmsg *em)
 {
-    *out = (struct catalog){.depot = d};
+    *out = (struct catalog){.objstore = d};
     return list_clusters(out, named, scope, em);
 }
 
@@ -508,8 +509,8 @@ void catalog_release(struct catalog *c)
     for (size_t i = 0; i < c->n_files; i++) {
         xfree(c->files[i].problem);
     }
-    depot_close(c->owns_depot ? c->depot : nullptr);
-    depot_listing_release(&c->listing);
+    objstore_close(c->owns_objstore ? c->objstore : nullptr);
+    objstore_listing_release(&c->listing);
     archive_files_release(&c->unpacked);
     archive_files_release(&c->hidden);
     xfree(c->unread);

@@ -1,6 +1,6 @@
 /* A catalog lists the folders and files of an archive (docs/dev/formats.md,
  * "Archives"). Every reader of an archive starts by opening one, and then sorts
- * its files into runs (runs.h).
+ * its files into runs (timelines.h).
  *
  * The catalog also remembers which files turned out to be damaged or
  * unreadable, so that we can tell later whether an answer is complete. */
@@ -10,15 +10,15 @@
 
 #include "src/archive/encryption.h"
 #include "src/archive/file_lines.h"
-#include "src/base/meter.h"
+#include "src/base/progress_meter.h"
 
 struct catalog_folder {
-    char *name; /* path relative to the depot; owned */
+    char *name; /* path relative to the objstore; owned */
     /* Describes the member that wrote this folder. We take it from the newest
      * file that we can read. */
     struct file_head head;
     bool has_head;
-    /* The folder has the format of releases 0.4 and 0.5 (legacy.h). */
+    /* The folder has the format of releases 0.4 and 0.5 (legacy_format.h). */
     bool is_old;
     /* The path that the user gave includes at least one file in this folder. */
     bool is_named;
@@ -55,9 +55,9 @@ struct catalog_file {
 };
 
 struct catalog {
-    struct depot *depot; /* the top of the archive, above all clusters */
-    bool owns_depot;
-    struct depot_listing listing;
+    struct objstore *objstore; /* the top of the archive, above all clusters */
+    bool owns_objstore;
+    struct objstore_listing listing;
     struct catalog_folder *folders;
     size_t n_folders;
     size_t folders_cap;
@@ -65,7 +65,7 @@ struct catalog {
     size_t n_files;
     struct archive_files unpacked; /* files that someone has run gunzip on */
     /* Files that we cannot use, because we lack their key or may not list their
-     * folder (hidden.c). */
+     * folder (unreadable_files.c). */
     struct archive_files hidden;
     bool is_whole; /* the user gave the path of a whole archive */
     /* The user gave the path of a single folder or file, rather than a cluster
@@ -82,7 +82,8 @@ struct catalog {
     size_t n_skipped; /* number of reads that failed with an I/O error */
     bool has_missed;  /* a file was deleted after we had listed it */
     bool is_unsure;   /* see catalog_note_doubt */
-    /* Set if the whole depot seems to be down. We then stop reading files. */
+    /* Set if the whole objstore seems to be down. We then stop reading files.
+     */
     int rc;
     int read_rc; /* the last I/O error, or 0; equals `rc` if that is set */
     struct errmsg why; /* message for `read_rc` */
@@ -91,7 +92,7 @@ struct catalog {
 /* Open the catalog for `dir`, which is the path or URL of a whole archive, a
  * cluster, a folder or a file. Even if `dir` is only part of a cluster, we list
  * the whole cluster, and any clusters that it was restored from. `fs`, `s3` and
- * `keys` are passed to archive_depot_open.
+ * `keys` are passed to archive_objstore_open.
  *
  * An empty archive is not an error, but a missing directory or bucket gives
  * -ENOENT. The caller must release *out even after an error. */
@@ -104,9 +105,10 @@ enum catalog_scope {
     CATALOG_ALL,     /* all clusters in the archive */
 };
 
-/* Like catalog_open, but use a depot that the caller has opened and keeps open.
- * `named` is the path inside the depot: "", CLUSTER or CLUSTER/FOLDER. */
-MUST_CHECK int catalog_open_in(struct depot *d, const char *named,
+/* Like catalog_open, but use an objstore that the caller has opened and keeps
+ * open. `named` is the path inside the objstore: "", CLUSTER or CLUSTER/FOLDER.
+ */
+MUST_CHECK int catalog_open_in(struct objstore *d, const char *named,
                                enum catalog_scope scope, struct catalog *out,
                                struct errmsg *em);
 void catalog_release(struct catalog *c);
@@ -146,7 +148,7 @@ MUST_CHECK int catalog_read_base(struct catalog *c,
                                  const struct catalog_file *base,
                                  struct kvstore *store, struct errmsg *em);
 
-/* --- strays.c --- */
+/* --- misplaced_files.c --- */
 
 /* Look for files that someone has unpacked or moved into a subfolder, and warn
  * about them in c->notes. The unpacked files are also listed in c->unpacked. */
@@ -155,7 +157,7 @@ void catalog_find_strays(struct catalog *c, const char *named);
 /* Return whether a file in c->unpacked may hold changes after `end`. */
 bool catalog_unpacked_after(const struct catalog *c, struct point end);
 
-/* --- hidden.c --- */
+/* --- unreadable_files.c --- */
 
 /* Collect the files that we cannot use in c->hidden. If the reason is a missing
  * key, also warn about it in c->notes. */

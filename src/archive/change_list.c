@@ -1,12 +1,13 @@
 /* Answers a query that asks for a list of changes. We walk through the history
- * (walk.h), and pass each change after q->since to the callback q->cb. The walk
- * comes in *legs*, which are stretches that we can replay without a break.
- * Where a gap or a restore separates two legs, we add a note for the user. */
+ * (history_walk.h), and pass each change after q->since to the callback q->cb.
+ * The walk comes in *legs*, which are stretches that we can replay without a
+ * break. Where a gap or a restore separates two legs, we add a note for the
+ * user. */
 
 #include <inttypes.h>
 
-#include "src/archive/reading.h"
-#include "src/archive/walk.h"
+#include "src/archive/point_in_time_state.h"
+#include "src/archive/history_walk.h"
 #include "src/base/alloc.h"
 #include "src/kv/revision_times.h"
 

@@ -1,63 +1,63 @@
 /* Encrypts and decrypts the files of an archive (see encryption.h). We wrap the
- * depot even if we have no keys, so that we can refuse encrypted files with a
- * clear error. */
+ * objstore even if we have no keys, so that we can refuse encrypted files with
+ * a clear error. */
 
 #include "src/archive/encryption.h"
 
 #include <openssl/crypto.h>
 
-#include "src/archive/keyed_names.h"
-#include "src/archive/names.h"
+#include "src/archive/encrypted_names.h"
+#include "src/archive/file_names.h"
 #include "src/backup/gzip.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/depot/age.h"
-#include "src/depot/depot_ops.h"
+#include "src/objstore/age.h"
+#include "src/objstore/objstore_ops.h"
 
 #define LABEL_BYTES ((int64_t)sizeof(struct file_label))
 
 struct encryption {
-    struct depot depot;
+    struct objstore objstore;
     const struct age_keys *keys; /* or NULL */
 };
 
-static const struct age_keys *keys_of(struct depot *d)
+static const struct age_keys *keys_of(struct objstore *d)
 {
     return d->inner == nullptr
                ? nullptr
-               : container_of(d, struct encryption, depot)->keys;
+               : container_of(d, struct encryption, objstore)->keys;
 }
 
 /* Mask or unmask the checksums in `name`, and return it as a full path that the
  * caller frees. We need the full path to find the key: its id is in the
- * folder's name, and that folder may be the depot itself. */
-static char *other_path(struct depot *d, const char *name)
+ * folder's name, and that folder may be the objstore itself. */
+static char *other_path(struct objstore *d, const char *name)
 {
     AUTO_FREE char *path = xasprintf("%s/%s", d->location, name);
 
     return keyed_other_path(keys_of(d), path);
 }
 
-static const char *name_in(const struct depot *d, const char *path)
+static const char *name_in(const struct objstore *d, const char *path)
 {
     return path + strlen(d->location) + 1;
 }
 
-char *encryption_other_name(struct depot *d, const char *name)
+char *encryption_other_name(struct objstore *d, const char *name)
 {
     AUTO_FREE char *path = other_path(d, name);
 
     return xstrdup(name_in(d, path));
 }
 
-bool encryption_is_bypassed(struct depot *d, const char *name)
+bool encryption_is_bypassed(struct objstore *d, const char *name)
 {
     AUTO_FREE char *path = xasprintf("%s/%s", d->location, name);
 
     return keys_of(d) != nullptr && !keyed_is_encrypted(path);
 }
 
-int encryption_refuse_folder(struct depot *d, const char *name,
+int encryption_refuse_folder(struct objstore *d, const char *name,
                              struct errmsg *em)
 {
     AUTO_FREE char *path = xasprintf("%s/%s", d->location, name);
@@ -69,12 +69,12 @@ int encryption_refuse_folder(struct depot *d, const char *name,
 /* --- writing a file --- */
 
 struct upload {
-    struct depot_upload outer;
-    struct depot_upload *inner; /* NULL once it is finished */
-    struct age_writer *age;     /* NULL without keys */
+    struct objstore_upload outer;
+    struct objstore_upload *inner; /* NULL once it is finished */
+    struct age_writer *age;        /* NULL without keys */
 };
 
-static int append_upload(struct depot_upload *outer, struct bytes piece)
+static int append_upload(struct objstore_upload *outer, struct bytes piece)
 {
     struct upload *u = container_of(outer, struct upload, outer);
     int rc = u->age != nullptr ? age_writer_put(u->age, piece)
@@ -85,13 +85,14 @@ static int append_upload(struct depot_upload *outer, struct bytes piece)
     return rc;
 }
 
-static struct depot_upload *create_upload(struct depot *d, const char *name)
+static struct objstore_upload *create_upload(struct objstore *d,
+                                             const char *name)
 {
     const struct age_keys *keys = keys_of(d);
     struct upload *u = xcalloc(1, sizeof(*u));
     AUTO_FREE char *path = other_path(d, name);
 
-    u->inner = depot_create(d->inner, name_in(d, path));
+    u->inner = objstore_create(d->inner, name_in(d, path));
     if (keys != nullptr) {
         struct file_label label = keyed_label(&keys->items[0], path);
 
@@ -103,25 +104,25 @@ static struct depot_upload *create_upload(struct depot *d, const char *name)
     return &u->outer;
 }
 
-static int commit_upload(struct depot_upload *outer)
+static int commit_upload(struct objstore_upload *outer)
 {
     struct upload *u = container_of(outer, struct upload, outer);
-    struct depot_upload *inner = u->inner;
+    struct objstore_upload *inner = u->inner;
 
     ASSERT(inner != nullptr);
     if (u->age != nullptr) {
         inner->rc = age_writer_end(u->age);
     }
     u->inner = nullptr;
-    return depot_finish(inner, &outer->why);
+    return objstore_finish(inner, &outer->why);
 }
 
-static void release_upload(struct depot_upload *outer)
+static void release_upload(struct objstore_upload *outer)
 {
     AUTO_FREE struct upload *u = container_of(outer, struct upload, outer);
 
     if (u->inner != nullptr) {
-        depot_abandon(u->inner);
+        objstore_abandon(u->inner);
     }
     age_writer_free(u->age);
 }
@@ -130,7 +131,7 @@ static void release_upload(struct depot_upload *outer)
 
 struct download {
     struct vfs_file outer;
-    struct depot *depot;
+    struct objstore *objstore;
     struct vfs_file *stored;
     struct vfs_file *content; /* decrypted, or the same as `stored` */
     int64_t skip;             /* bytes to skip for the file's label, or 0 */
@@ -143,7 +144,7 @@ static int64_t read_download(struct vfs_file *outer, void *p, size_t len,
     int64_t n = vfs_pread(f->content, p, len, off + (uint64_t)f->skip);
 
     if (n < 0) {
-        f->depot->read_error = f->depot->inner->read_error;
+        f->objstore->read_error = f->objstore->inner->read_error;
     }
     return n;
 }
@@ -170,7 +171,7 @@ static int close_download(struct vfs_file *outer)
 static int decrypt(struct download *f, const char *path,
                    struct file_label *label, struct errmsg *em)
 {
-    int rc = age_open(f->stored, path, keys_of(f->depot), &f->content, em);
+    int rc = age_open(f->stored, path, keys_of(f->objstore), &f->content, em);
 
     if (rc == 0 &&
         vfs_pread(f->content, label, sizeof(*label), 0) != LABEL_BYTES) {
@@ -199,11 +200,11 @@ static bool is_gzip(struct vfs_file *file)
 static int open_in_encrypted_folder(struct download *f, const char *path,
                                     struct errmsg *em)
 {
-    const struct age_key *key = keyed_find_key(keys_of(f->depot), path);
+    const struct age_key *key = keyed_find_key(keys_of(f->objstore), path);
     struct file_label label;
 
     if (key == nullptr) {
-        return age_keys_refuse(keys_of(f->depot), path, em);
+        return age_keys_refuse(keys_of(f->objstore), path, em);
     }
     int rc = decrypt(f, path, &label, em);
 
@@ -252,8 +253,8 @@ static int open_in_plain_folder(struct download *f, const char *path,
 
 static int open_stored(struct download *f, const char *path, struct errmsg *em)
 {
-    const char *name = name_in(f->depot, path);
-    int rc = depot_read(f->depot->inner, name, &f->content, em);
+    const char *name = name_in(f->objstore, path);
+    int rc = objstore_read(f->objstore->inner, name, &f->content, em);
 
     if (rc < 0) {
         f->content = nullptr;
@@ -263,12 +264,12 @@ static int open_stored(struct download *f, const char *path, struct errmsg *em)
     rc = keyed_is_encrypted(path) ? open_in_encrypted_folder(f, path, em)
                                   : open_in_plain_folder(f, path, em);
     if (err_is_of_system(rc) || rc == ERR_STOPPED) {
-        return depot_read_failed(f->depot->inner, name, rc, em);
+        return objstore_read_failed(f->objstore->inner, name, rc, em);
     }
     return rc;
 }
 
-static int open_download(struct depot *d, const char *name,
+static int open_download(struct objstore *d, const char *name,
                          struct vfs_file **out, struct errmsg *em)
 {
     static const struct vfs_file_ops ops = {.close = close_download,
@@ -278,7 +279,7 @@ static int open_download(struct depot *d, const char *name,
     char *path = other_path(d, name);
 
     f->outer.ops = &ops;
-    f->depot = d;
+    f->objstore = d;
     int rc = open_stored(f, path, em);
 
     xfree(path);
@@ -290,7 +291,7 @@ static int open_download(struct depot *d, const char *name,
     return 0;
 }
 
-static void read_stored_ahead(struct depot *d, const char *const *names,
+static void read_stored_ahead(struct objstore *d, const char *const *names,
                               size_t n)
 {
     AUTO(vfs_names_release)
@@ -299,7 +300,7 @@ static void read_stored_ahead(struct depot *d, const char *const *names,
     for (size_t i = 0; i < n; i++) {
         stored.names[i] = encryption_other_name(d, names[i]);
     }
-    depot_read_ahead(d->inner, (const char *const *)stored.names, n);
+    objstore_read_ahead(d->inner, (const char *const *)stored.names, n);
 }
 
 /* --- listing and deleting files --- */
@@ -336,7 +337,7 @@ static int64_t ordinary_size(int64_t stored)
     return size > LABEL_BYTES ? size - LABEL_BYTES : 0;
 }
 
-static int make_ordinary(struct depot *d, struct depot_entry *e,
+static int make_ordinary(struct objstore *d, struct objstore_entry *e,
                          struct errmsg *em)
 {
     AUTO_FREE char *path = other_path(d, e->name);
@@ -365,16 +366,16 @@ static int make_ordinary(struct depot *d, struct depot_entry *e,
 }
 
 struct translation {
-    struct depot *depot;
-    const struct depot_scan *outer;
+    struct objstore *objstore;
+    const struct objstore_scan *outer;
 };
 
 static int visit_stored(void *ctx, const char *name, int64_t size,
                         struct errmsg *em)
 {
     const struct translation *t = ctx;
-    struct depot_entry e = {xstrdup(name), size};
-    int rc = make_ordinary(t->depot, &e, em);
+    struct objstore_entry e = {xstrdup(name), size};
+    int rc = make_ordinary(t->objstore, &e, em);
 
     if (rc == 0) {
         rc = t->outer->visit(t->outer->ctx, e.name, e.size, em);
@@ -383,47 +384,50 @@ static int visit_stored(void *ctx, const char *name, int64_t size,
     return rc;
 }
 
-static int scan_ordinary(struct depot *d, const struct depot_scan *scan,
+static int scan_ordinary(struct objstore *d, const struct objstore_scan *scan,
                          struct errmsg *em)
 {
     struct translation t = {d, scan};
-    struct depot_scan inner = {scan->folder, visit_stored, &t,
-                               scan->is_shallow};
+    struct objstore_scan inner = {scan->folder, visit_stored, &t,
+                                  scan->is_shallow};
 
-    return depot_scan(d->inner, &inner, em);
+    return objstore_scan(d->inner, &inner, em);
 }
 
-static int remove_stored(struct depot *d, const char *name, struct errmsg *em)
+static int remove_stored(struct objstore *d, const char *name,
+                         struct errmsg *em)
 {
     AUTO_FREE char *stored = encryption_other_name(d, name);
 
-    return depot_delete(d->inner, stored, em);
+    return objstore_delete(d->inner, stored, em);
 }
 
-/* --- the depot --- */
+/* --- the objstore --- */
 
-static int sweep_inner(struct depot *d, const char *folder, struct errmsg *em)
+static int sweep_inner(struct objstore *d, const char *folder,
+                       struct errmsg *em)
 {
-    return depot_sweep(d->inner, folder, em);
+    return objstore_sweep(d->inner, folder, em);
 }
 
-static int make_inner_folder(struct depot *d, const char *folder,
+static int make_inner_folder(struct objstore *d, const char *folder,
                              struct errmsg *em)
 {
-    return depot_make_folder(d->inner, folder, em);
+    return objstore_make_folder(d->inner, folder, em);
 }
 
-static void close_both(struct depot *d)
+static void close_both(struct objstore *d)
 {
-    depot_close(d->inner);
-    xfree(container_of(d, struct encryption, depot));
+    objstore_close(d->inner);
+    xfree(container_of(d, struct encryption, objstore));
 }
 
-int archive_depot_open(const char *location, struct vfs *fs,
-                       const struct s3_system *s3, const struct age_keys *keys,
-                       struct depot **out, struct errmsg *em)
+int archive_objstore_open(const char *location, struct vfs *fs,
+                          const struct s3_system *s3,
+                          const struct age_keys *keys, struct objstore **out,
+                          struct errmsg *em)
 {
-    static const struct depot_ops ops = {
+    static const struct objstore_ops ops = {
         .create = create_upload,
         .append = append_upload,
         .commit = commit_upload,
@@ -436,17 +440,17 @@ int archive_depot_open(const char *location, struct vfs *fs,
         .make_folder = make_inner_folder,
         .close = close_both,
     };
-    struct depot *inner;
-    int rc = depot_open(location, fs, s3, &inner, em);
+    struct objstore *inner;
+    int rc = objstore_open(location, fs, s3, &inner, em);
 
     if (rc < 0) {
         return rc;
     }
     struct encryption *e = xcalloc(1, sizeof(*e));
 
-    e->depot = (struct depot){
+    e->objstore = (struct objstore){
         .ops = &ops, .location = xstrdup(inner->location), .inner = inner};
     e->keys = keys;
-    *out = &e->depot;
+    *out = &e->objstore;
     return 0;
 }

@@ -5,7 +5,7 @@
 
 #include <inttypes.h>
 
-#include "src/archive/names.h"
+#include "src/archive/file_names.h"
 #include "src/base/alloc.h"
 #include "src/base/json.h"
 #include "src/base/text.h"

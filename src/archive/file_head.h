@@ -1,16 +1,16 @@
 /* Prints and parses the header of a file of changes, which the code calls its
  * *head*. It is the file's first line, and describes the cluster and the member
  * that wrote it (docs/dev/formats.md, "Archives"). In the old format
- * (legacy.h), each folder has the same information in about.json and
+ * (legacy_format.h), each folder has the same information in about.json and
  * times.json. */
 
 #ifndef SRC_ARCHIVE_FILE_HEAD_H
 #define SRC_ARCHIVE_FILE_HEAD_H
 
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 #include "src/base/buf.h"
-#include "src/kv/corrections.h"
-#include "src/kv/point.h"
+#include "src/kv/time_corrections.h"
+#include "src/kv/hash_point.h"
 
 /* The state from which a cluster was restored or recovered. */
 struct head_parent {
@@ -26,7 +26,7 @@ struct file_head {
     char *name;      /* --cluster-name */
     uint64_t member; /* id of the member that wrote the file */
     char *urls;      /* peer URLs, separated by commas */
-    char *clients;   /* client URLs of all members (src/backup/trial.h) */
+    char *clients; /* client URLs of all members (src/backup/trial_restore.h) */
     uint64_t keep_s; /* --archive-for, or 0 to keep files for ever */
     struct head_parent parent;
     struct corrections corrections; /* clock errors known to the member */

@@ -12,7 +12,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
-#include "src/depot/depot.h"
+#include "src/objstore/objstore.h"
 #include "src/archive/encryption.h"
 
 /* Maximum size of a gzip stream after decompression. JSON may make a large
@@ -21,13 +21,13 @@
 
 #define SEARCH_BYTES ((size_t)65536)
 
-void file_lines_open(struct file_lines *l, struct depot *d,
+void file_lines_open(struct file_lines *l, struct objstore *d,
                      const struct archive_file *f)
 {
-    *l = (struct file_lines){.depot = d, .f = f, .at = f->from};
+    *l = (struct file_lines){.objstore = d, .f = f, .at = f->from};
     buf_init(&l->part, PART_MAX);
     buf_init(&l->memory.text, PART_MAX);
-    l->rc = depot_read(d, f->name, &l->file, &l->why);
+    l->rc = objstore_read(d, f->name, &l->file, &l->why);
     if (l->rc < 0) {
         l->file = nullptr;
     } else {
@@ -64,15 +64,15 @@ static void end_file(struct file_lines *l, int rc)
     if (rc == ERR_EOF && !l->f->is_old && !point_equal(l->at, l->f->to)) {
         rc = l->at.revision == l->f->to.revision ? ERR_CHANGED : ERR_TORN;
     }
-    AUTO_FREE char *name = encryption_other_name(l->depot, l->f->name);
+    AUTO_FREE char *name = encryption_other_name(l->objstore, l->f->name);
 
     if (is_about_content(rc)) {
         l->rc = errmsg_text(
             &l->why, rc,
             "%s/%s is damaged or incomplete after revision %" PRIu64,
-            l->depot->location, name, l->at.revision);
+            l->objstore->location, name, l->at.revision);
     } else {
-        l->rc = depot_read_failed(l->depot, name, rc, &l->why);
+        l->rc = objstore_read_failed(l->objstore, name, rc, &l->why);
     }
 }
 
@@ -220,7 +220,7 @@ static void read_last_lines(struct file_lines *l, uint64_t offset,
     out->has_rest = l->rc != ERR_EOF;
 }
 
-int file_lines_measure(struct depot *d, struct archive_file *f,
+int file_lines_measure(struct objstore *d, struct archive_file *f,
                        struct old_ends *out, struct errmsg *em)
 {
     uint64_t offset = f->size > 0 ? (uint64_t)f->size : 0;

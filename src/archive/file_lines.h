@@ -1,6 +1,6 @@
 /* Reads the lines of a single file of changes. Along the way we keep track of
  * the revision and the checksum of the history, so that callers know which
- * point they have reached. To read across several files, use chain.h.
+ * point they have reached. To read across several files, use change_chain.h.
  *
  * A file consists of gzip streams. We verify a whole stream before we return
  * any of its lines. */
@@ -9,14 +9,14 @@
 #define SRC_ARCHIVE_FILE_LINES_H
 
 #include "src/archive/file_head.h"
-#include "src/archive/names.h"
-#include "src/archive/record.h"
+#include "src/archive/file_names.h"
+#include "src/archive/change_record.h"
 #include "src/backup/gzip.h"
 
-struct depot;
+struct objstore;
 
 struct file_lines {
-    struct depot *depot;          /* borrowed */
+    struct objstore *objstore;    /* borrowed */
     const struct archive_file *f; /* borrowed */
     struct vfs_file *file;        /* NULL if it could not be opened */
     struct gzip_reader gzip;
@@ -37,14 +37,14 @@ struct file_lines {
      *   ERR_CHANGED  we reached the last revision, but with the wrong checksum
      *   ERR_TORN     the file ends too early
      *   ERR_DAMAGED  the content is invalid
-     * It can also be ERR_TOO_LARGE, or an I/O error from the depot. */
+     * It can also be ERR_TOO_LARGE, or an I/O error from the objstore. */
     int rc;
     struct errmsg why; /* message for `rc` */
 };
 
 /* Open the file `f`. If that fails, the error is in l->rc, and file_lines_next
  * returns false at once. */
-void file_lines_open(struct file_lines *l, struct depot *d,
+void file_lines_open(struct file_lines *l, struct objstore *d,
                      const struct archive_file *f);
 void file_lines_close(struct file_lines *l);
 
@@ -66,7 +66,7 @@ struct old_ends {
 /* The name of an old-format file only shows where it starts. Read its first and
  * last lines to fill in f->to, f->since and f->until. Only I/O errors are
  * returned; a damaged or deleted file is not an error. */
-int file_lines_measure(struct depot *d, struct archive_file *f,
+int file_lines_measure(struct objstore *d, struct archive_file *f,
                        struct old_ends *out, struct errmsg *em);
 
 /* Return whether `rc` is an I/O error, so that the file itself may still be

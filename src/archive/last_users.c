@@ -3,7 +3,7 @@
 
 #include "src/archive/last_users.h"
 
-#include "src/archive/choice.h"
+#include "src/archive/timeline_choice.h"
 #include "src/base/alloc.h"
 #include "src/kv/users.h"
 

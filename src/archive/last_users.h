@@ -8,7 +8,7 @@
 #ifndef SRC_ARCHIVE_LAST_USERS_H
 #define SRC_ARCHIVE_LAST_USERS_H
 
-#include "src/archive/query.h"
+#include "src/archive/point_in_time.h"
 
 struct history_end {
     struct buf users; /* in the format of kvstore_save_users */

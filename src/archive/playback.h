@@ -4,7 +4,7 @@
 #ifndef SRC_ARCHIVE_PLAYBACK_H
 #define SRC_ARCHIVE_PLAYBACK_H
 
-#include "src/archive/record.h"
+#include "src/archive/change_record.h"
 #include "src/base/buf.h"
 
 /* If the archive does not record a lease's TTL, we give it this many

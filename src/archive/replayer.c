@@ -1,6 +1,6 @@
 /* Rebuilds a state from one run (see replayer.h). We read lines through
- * chain.h, compare each with the requested moment, and hand it to playback.h to
- * be applied. */
+ * change_chain.h, compare each with the requested moment, and hand it to
+ * playback.h to be applied. */
 
 #include "src/archive/replayer.h"
 

@@ -1,13 +1,13 @@
-/* A replayer rebuilds the state of a cluster from one run (runs.h). It loads a
- * base, which is a full backup, and applies the later changes until it reaches
- * the requested moment. */
+/* A replayer rebuilds the state of a cluster from one run (timelines.h). It
+ * loads a base, which is a full backup, and applies the later changes until it
+ * reaches the requested moment. */
 
 #ifndef SRC_ARCHIVE_REPLAYER_H
 #define SRC_ARCHIVE_REPLAYER_H
 
-#include "src/archive/chain.h"
+#include "src/archive/change_chain.h"
 #include "src/archive/playback.h"
-#include "src/archive/query.h"
+#include "src/archive/point_in_time.h"
 
 /* Whether a line comes before or after a requested time or revision. */
 enum line_order {
@@ -96,7 +96,7 @@ bool replayer_is_complete(const struct replayer *r);
 
 void replayer_release(struct replayer *r);
 
-/* --- the steps of replayer_restore, for walk.c --- */
+/* --- the steps of replayer_restore, for history_walk.c --- */
 
 /* Return whether `file` is a base that we may start from. It must not be known
  * to be bad, and must not be later than r->at or r->stop. */

@@ -106,7 +106,7 @@ static void verify_lines(struct catalog *c, struct catalog_file *file)
     struct file_lines lines;
     struct line l;
 
-    file_lines_open(&lines, c->depot, &file->f);
+    file_lines_open(&lines, c->objstore, &file->f);
     while (file_lines_next(&lines, &l)) {
     }
     note_result(file, lines.rc, &lines.why);
@@ -118,7 +118,7 @@ void run_verify(const struct runs *all, const struct run *run)
     const struct run_file *files = run->files.items;
     struct catalog *c = all->catalog;
 
-    run_files_read_ahead(&run->files, c->depot);
+    run_files_read_ahead(&run->files, c->objstore);
     for (size_t i = 0; i < run->files.n && c->rc == 0; i++) {
         meter_count(c->meter, "verifying the archive", i, run->files.n,
                     "files");

@@ -9,7 +9,7 @@
 
 #include "proto/lineage.h"
 #include "proto/raftpb.h"
-#include "src/backup/backup.h"
+#include "src/backup/backup_format.h"
 #include "src/base/err.h"
 
 struct buf;
@@ -33,7 +33,7 @@ struct backup_file {
     /* The caller may set these fields before it reads the file. */
     const struct meter *meter; /* is told how much we have read */
     bool skips_history;        /* load only the newest version of each key */
-    /* We add the client URLs of the members to this list (trial.h). */
+    /* We add the client URLs of the members to this list (trial_restore.h). */
     struct buf *client_urls;
 };
 

@@ -10,16 +10,16 @@
 #include <errno.h>
 #include <uv.h>
 
-#include "src/backup/backup.h"
+#include "src/backup/backup_format.h"
 #include "src/backup/etcd_database.h"
 #include "src/backup/gzip.h"
-#include "src/backup/packer.h"
-#include "src/backup/part_file.h"
+#include "src/backup/packed_formats.h"
+#include "src/backup/temp_file.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/base/meter.h"
-#include "src/depot/age.h"
-#include "src/depot/depot.h"
+#include "src/base/progress_meter.h"
+#include "src/objstore/age.h"
+#include "src/objstore/objstore.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
 #include "src/os/vfs.h"
@@ -51,7 +51,7 @@ static int open_scratch(const char *scratch_dir, struct vfs_file **out,
         xfree(dir);
         dir = parent;
     }
-    int rc = part_file_open(dir, &part, out, em);
+    int rc = temp_file_open(dir, &part, out, em);
 
     if (rc == 0) {
         (void)vfs_unlink(vfs_posix(), part);
@@ -108,19 +108,19 @@ static int download(const struct backup_query *q, struct vfs_file **out,
                     struct errmsg *em)
 {
     struct vfs_file *object = nullptr;
-    struct depot *d = nullptr;
+    struct objstore *d = nullptr;
     const char *name;
-    int rc = depot_open_parent(q->from, &d, &name, em);
+    int rc = objstore_open_parent(q->from, &d, &name, em);
 
-    rc = rc < 0 ? rc : depot_read(d, name, &object, em);
+    rc = rc < 0 ? rc : objstore_read(d, name, &object, em);
     rc = rc < 0 ? rc : open_scratch(q->scratch_dir, out, em);
-    if (rc == 0 && (rc = part_file_copy(object, *out, q->meter)) < 0) {
+    if (rc == 0 && (rc = temp_file_copy(object, *out, q->meter)) < 0) {
         (void)vfs_close(*out);
-        errmsg_prefix(em, depot_read_failed(d, name, rc, em),
+        errmsg_prefix(em, objstore_read_failed(d, name, rc, em),
                       "copy the backup to %s", q->scratch_dir);
     }
     (void)vfs_close(object);
-    depot_close(d);
+    objstore_close(d);
     return rc;
 }
 
@@ -138,7 +138,7 @@ static int open_backup(const struct backup_query *q, struct vfs_file **out,
                                  "pipe or a file")
                    : open_pipe(q, out, em);
     }
-    if (depot_is_url(path)) {
+    if (objstore_is_url(path)) {
         return download(q, out, em);
     }
     rc = vfs_stat(vfs_posix(), path, &kind);

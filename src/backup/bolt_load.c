@@ -7,7 +7,7 @@
 #include <inttypes.h>
 
 #include "proto/pb_wire.h"
-#include "src/backup/backup.h"
+#include "src/backup/backup_format.h"
 #include "src/backup/bolt_format.h"
 #include "src/backup/bolt_reader.h"
 #include "src/backup/etcd_database.h"

@@ -6,7 +6,7 @@
 #include "src/backup/bolt_writer.h"
 #include "src/backup/etcd_database.h"
 #include "src/backup/revision_key.h"
-#include "src/base/meter.h"
+#include "src/base/progress_meter.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"

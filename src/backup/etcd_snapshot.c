@@ -7,7 +7,7 @@
 #include <errno.h>
 
 #include "src/backup/backup_file.h"
-#include "src/backup/part_file.h"
+#include "src/backup/temp_file.h"
 #include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
 #include "src/os/vfs.h"
@@ -77,7 +77,7 @@ int etcd_snapshot_write(struct kvstore *store, const struct etcd_database *db,
     char *dir = vfs_parent(path);
     struct vfs_file *file;
     char *part;
-    int rc = part_file_open(dir, &part, &file, em);
+    int rc = temp_file_open(dir, &part, &file, em);
 
     xfree(dir);
     if (rc < 0) {

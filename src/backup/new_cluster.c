@@ -8,7 +8,7 @@
  * Clients of the old cluster may have seen later revisions than our data has.
  * So the new cluster continues at a much higher revision. A second cluster made
  * from the same data would jump to the same number, so the first leader then
- * picks a unique revision (src/machine/restored_revision.c).
+ * picks a unique revision (src/machine/revision_bump.c).
  *
  * A single-member cluster gets a random id, so that restoring twice gives two
  * distinct clusters. Several members have to agree on the id without talking to
@@ -20,22 +20,22 @@
 #include <inttypes.h>
 #include <uv.h>
 
-#include "src/backup/backup.h"
+#include "src/backup/backup_format.h"
 #include "src/backup/data_dir.h"
 #include "src/base/alloc.h"
 #include "src/base/endian.h"
 #include "src/base/log.h"
-#include "src/base/meter.h"
+#include "src/base/progress_meter.h"
 #include "src/base/text.h"
 #include "src/kv/alarms.h"
 #include "src/kv/kvstore.h"
-#include "src/kv/space.h"
+#include "src/kv/quota.h"
 #include "src/kv/users.h"
 #include "src/machine/epochs.h"
 #include "src/machine/machine.h"
 #include "src/node/members/members.h"
-#include "src/node/members/offline.h"
-#include "src/node/storage/notes.h"
+#include "src/node/members/offline_data.h"
+#include "src/node/storage/note_files.h"
 #include "src/node/storage/persist.h"
 #include "src/os/vfs.h"
 #include "src/server/advice.h"
@@ -289,8 +289,8 @@ static void set_lineage(const struct new_cluster *c, struct old_state old,
 /* --- data directory of a new member --- */
 
 /* Return the time in microseconds since 1970. We store it in a note
- * (src/node/storage/notes.h), which cannot hold 0, so we return 1 if the clock
- * fails. */
+ * (src/node/storage/note_files.h), which cannot hold 0, so we return 1 if the
+ * clock fails. */
 static uint64_t clock_us(void)
 {
     uv_timeval64_t now;
@@ -459,7 +459,7 @@ int new_cluster_replace(const struct new_cluster *given,
 }
 
 /* We write an empty log and the note NOTE_JOINING. When the node finds both at
- * startup, it joins the existing cluster (src/node/members/joining.c). */
+ * startup, it joins the existing cluster (src/node/members/join_guard.c). */
 int new_cluster_join(const struct options *o, const struct logger *lg,
                      struct errmsg *em)
 {

@@ -1,11 +1,12 @@
 /* Starts a new cluster from existing data, by writing the directories for one
  * of its members. The data comes from a backup (raftexample restore), or from a
- * member of the old cluster (raftexample recover, and rewrite.h). */
+ * member of the old cluster (raftexample recover, and
+ * rewrite_as_new_cluster.h). */
 
 #ifndef SRC_BACKUP_NEW_CLUSTER_H
 #define SRC_BACKUP_NEW_CLUSTER_H
 
-#include "src/backup/trial.h"
+#include "src/backup/trial_restore.h"
 #include "src/server/options.h"
 
 struct kvstore;
@@ -19,8 +20,8 @@ struct vfs;
 /* Identifies the old cluster that the data came from. */
 struct new_cluster_parent {
     char cluster[CLUSTER_ID_TEXT_SIZE]; /* empty if it is unknown */
-    /* The old cluster's history checksum (src/kv/point.h) at the moment that we
-     * restore, or 0 if unknown. */
+    /* The old cluster's history checksum (src/kv/hash_point.h) at the moment
+     * that we restore, or 0 if unknown. */
     uint64_t sum;
     /* An interrupted attempt has already recorded the parent, so we ignore the
      * other fields. */
@@ -46,7 +47,7 @@ struct new_cluster {
     bool is_recovery; /* the data comes from a member, not from a backup */
     /* That member was one of several. Its settings may still list the others,
      * so it must not look like a node that was started alone by mistake
-     * (src/node/members/directory_check.c). */
+     * (src/node/members/cluster_flag_check.c). */
     bool is_survivor;
     /* For a recovery, how far each reachable node had got. We fill in
      * mark.recovery ourselves. */

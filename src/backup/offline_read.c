@@ -1,14 +1,14 @@
 /* Reads a stopped node's store (see offline_read.h). We let a temporary node
- * replay the log (src/node/members/offline.h), and then take its state. */
+ * replay the log (src/node/members/offline_data.h), and then take its state. */
 
 #include "src/backup/offline_read.h"
 
 #include "src/kv/kvstore.h"
 #include "src/machine/epochs.h"
 #include "src/machine/machine.h"
-#include "src/machine/times.h"
+#include "src/machine/revision_times.h"
 #include "src/node/members/members.h"
-#include "src/node/services.h"
+#include "src/node/machine_services.h"
 
 static struct machine new_machine(void)
 {

@@ -8,8 +8,8 @@
 #include "proto/lineage.h"
 #include "src/base/common.h"
 #include "src/base/err.h"
-#include "src/node/members/offline.h"
-#include "src/node/roster.h"
+#include "src/node/members/offline_data.h"
+#include "src/node/member_roster.h"
 
 struct kvstore;
 struct logger;

@@ -1,6 +1,6 @@
 /* Lets a thread intercept fatal errors. ASSERT and log_fatal normally abort the
  * process, but if the thread has set a handler, they call that instead.
- * src/host/fence.h uses this. */
+ * src/host/catch_fatal.h uses this. */
 
 #ifndef SRC_BASE_FATAL_H
 #define SRC_BASE_FATAL_H

@@ -3,12 +3,12 @@
  * There are two kinds of references. A keeper stores the value, as the versions
  * of a key do. A loan keeps the value alive while we send it to a client. We
  * free the value when both are gone. While only loans are left, we charge its
- * memory to the clients' account (account.h). */
+ * memory to the clients' account (memory_account.h). */
 
 #ifndef SRC_BASE_SHARED_VALUE_H
 #define SRC_BASE_SHARED_VALUE_H
 
-#include "src/base/account.h"
+#include "src/base/memory_account.h"
 
 struct shared_value {
     struct bytes bytes;

@@ -1,6 +1,6 @@
 /* Parses a command's arguments (see command_line.h). We read the flags first,
  * then the environment variables, and then pass the positional arguments to
- * words.c. Server flags are set aside for options_parse. */
+ * positional_args.c. Server flags are set aside for options_parse. */
 
 #include "src/cli/command_line.h"
 
@@ -10,7 +10,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
-#include "src/cli/words.h"
+#include "src/cli/positional_args.h"
 #include "src/os/time_text.h"
 #include "src/server/module.h"
 #include "src/server/typo.h"
@@ -458,7 +458,7 @@ void command_line_release(struct command_line *c)
     for (size_t i = 0; i < c->n_urls; i++) {
         xfree(c->urls[i]);
     }
-    member_choice_release(&c->choice);
+    endpoint_choice_release(&c->choice);
     xfree(c->member_argv);
     local_node_release(&c->node);
     buf_release(&c->typed_connection);

@@ -1,16 +1,16 @@
 /* All commands share this parser for their arguments. An argument is either a
  * flag or a positional argument, which we call a word. Flags may appear
- * anywhere between the words. Each command's row in table.c says which words
- * and flags it accepts. */
+ * anywhere between the words. Each command's row in command_table.c says which
+ * words and flags it accepts. */
 
 #ifndef SRC_CLI_COMMAND_LINE_H
 #define SRC_CLI_COMMAND_LINE_H
 
 #include "src/cli/local_node.h"
 #include "src/client/credentials.h"
-#include "src/client/member_choice.h"
+#include "src/client/endpoint_choice.h"
 #include "src/server/flag.h"
-#include "src/depot/age_keys.h"
+#include "src/objstore/age_keys.h"
 
 #define COMMAND_WORDS_MAX    4
 #define COMMAND_URLS_MAX     8
@@ -67,10 +67,10 @@ struct command_line {
      * NULL-terminated. The pointer is NULL if there is no program. */
     char *const *program;
 
-    char *urls[COMMAND_URLS_MAX]; /* words[0] split into full URLs; owned */
-    size_t n_urls;                /* 0 if words[0] is a path, or is missing */
-    struct endpoint to;           /* the member to call, one of `urls` */
-    struct member_choice choice;  /* of `to`, if there are several URLs */
+    char *urls[COMMAND_URLS_MAX];  /* words[0] split into full URLs; owned */
+    size_t n_urls;                 /* 0 if words[0] is a path, or is missing */
+    struct endpoint to;            /* the member to call, one of `urls` */
+    struct endpoint_choice choice; /* of `to`, if there are several URLs */
     enum url_source url_source;
     struct credentials credentials;
     struct local_node node; /* the node on this machine */

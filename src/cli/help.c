@@ -1,4 +1,5 @@
-/* Generates the --help text for the commands from their table (table.c). */
+/* Generates the --help text for the commands from their table
+ * (command_table.c). */
 
 #include "src/cli/commands.h"
 

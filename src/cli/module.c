@@ -9,16 +9,16 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
-#include "src/cli/common/interruption.h"
+#include "src/cli/common/signals.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/jobs/job.h"
 #include "src/cli/local_time.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
-#include "src/client/real_etcd.h"
+#include "src/client/etcd_detection.h"
 #include "src/os/memory_guard.h"
-#include "src/server/secrets.h"
+#include "src/server/redact_secrets.h"
 #include "src/server/typo.h"
 
 /* --- running a command --- */
@@ -30,16 +30,16 @@ static int choose_member(struct command_line *line, struct errmsg *em)
     for (;;) {
         struct url_check check;
         size_t i;
-        int rc = member_choice_make(&line->choice, &line->to, line->urls,
-                                    line->n_urls, &i, &check, em);
+        int rc = endpoint_choice_make(&line->choice, &line->to, line->urls,
+                                      line->n_urls, &i, &check, em);
 
         if (rc < 0 || check.owner == nullptr) {
             return rc;
         }
         (void)fprintf(stderr,
-                      "raftexample %s: skipping " MEMBER_CHOICE_FOREIGN "\n",
+                      "raftexample %s: skipping " ENDPOINT_CHOICE_FOREIGN "\n",
                       line->command->name, line->urls[i], check.owner);
-        member_choice_release(&line->choice);
+        endpoint_choice_release(&line->choice);
         xfree(line->urls[i]);
         line->n_urls--;
         memmove(line->urls + i, line->urls + i + 1,

@@ -11,7 +11,7 @@
  * A step returns ERR_PENDING if all is well, but the state has not been reached
  * yet. Its message says what is missing. A step must be safe to repeat.
  *
- * Commands that have to outlive the members they talk to use roaming.h. */
+ * Commands that have to outlive the members they talk to use retry.h. */
 
 #ifndef SRC_CLIENT_AWAIT_H
 #define SRC_CLIENT_AWAIT_H

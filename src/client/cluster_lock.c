@@ -14,7 +14,7 @@
 #include <time.h>
 
 #include "src/base/text.h"
-#include "src/client/follow.h"
+#include "src/client/watch_follow.h"
 #include "src/client/lease_calls.h"
 #include "src/kv/lease_id.h"
 #include "src/os/platform.h"
@@ -37,11 +37,11 @@
  * further ahead of our clock than this, it tells us nothing. */
 #define RESTORE_AHEAD_MAX_S 60
 
-/* What an attempt returns if our lease has ended. For roaming_repeat this is a
+/* What an attempt returns if our lease has ended. For retrier_repeat this is a
  * success, because no other member would tell us anything else. */
 #define LEASE_IS_GONE 1
 
-void cluster_lock_init(struct cluster_lock *l, struct roaming *cluster,
+void cluster_lock_init(struct cluster_lock *l, struct retrier *cluster,
                        const struct cluster_lock_options *o)
 {
     *l = (struct cluster_lock){.cluster = cluster, .o = *o};
@@ -91,7 +91,7 @@ uint64_t cluster_lock_deadline_ms(const struct cluster_lock *l)
 /* --- restores --- */
 
 /* A restored cluster continues at a revision that is the time of the restore in
- * microseconds (src/machine/restored_revision.c). Return that time in seconds.
+ * microseconds (src/machine/revision_bump.c). Return that time in seconds.
  * For a cluster that was never restored, we get a time in 1970. */
 static int64_t restored_at_s(uint64_t revision)
 {
@@ -115,7 +115,7 @@ static void note_restore(struct cluster_lock *l, uint64_t before)
     }
 }
 
-/* --- attempts, which roaming_repeat sends to one member after another --- */
+/* --- attempts, which retrier_repeat sends to one member after another --- */
 
 static int note_lease(int rc)
 {
@@ -246,11 +246,11 @@ static int try_revoke(void *ctx, struct errmsg *em)
     return note_lease(lease_call_revoke(&l->cluster->to, l->keys.lease, em));
 }
 
-/* Returns 0, LEASE_IS_GONE, or an error of roaming_repeat. */
-static int repeat(struct cluster_lock *l, roaming_attempt *attempt,
+/* Returns 0, LEASE_IS_GONE, or an error of retrier_repeat. */
+static int repeat(struct cluster_lock *l, retrier_attempt *attempt,
                   struct errmsg *em)
 {
-    return roaming_repeat(l->cluster, patience_ends_ms(l), attempt, l, em);
+    return retrier_repeat(l->cluster, patience_ends_ms(l), attempt, l, em);
 }
 
 /* --- watching --- */
@@ -353,7 +353,7 @@ static bool may_wait(struct cluster_lock *l, enum lock_wait reason,
 static int nap(struct cluster_lock *l, struct errmsg *em)
 {
     l->is_view_current = false;
-    return roaming_sleep(l->cluster, NAP_MS, em);
+    return retrier_sleep(l->cluster, NAP_MS, em);
 }
 
 static int wait_for_obstacle(struct cluster_lock *l, uint64_t until_ms,
@@ -465,12 +465,12 @@ static int give_up_leases(struct cluster_lock *l, uint64_t until_ms,
 
     /* We go on if this fails, because a reservation ends by itself. */
     if (l->keys.reservation != 0) {
-        rc = roaming_repeat(l->cluster, until_ms, try_leave_reservation, l, em);
+        rc = retrier_repeat(l->cluster, until_ms, try_leave_reservation, l, em);
         if (rc == ERR_STOPPED) {
             return rc;
         }
     }
-    rc = roaming_repeat(l->cluster, until_ms, try_revoke, l, em);
+    rc = retrier_repeat(l->cluster, until_ms, try_revoke, l, em);
     if (rc < 0) {
         return rc;
     }
@@ -486,7 +486,7 @@ static int start_over(struct cluster_lock *l, int rc, struct errmsg *em)
 {
     do {
         if (rc == ERR_NEW_CLUSTER) {
-            roaming_accept_new_cluster(l->cluster);
+            retrier_accept_new_cluster(l->cluster);
         }
         rc = l->keys.lease != 0 ? give_up_leases(l, l->give_up_ms, em) : 0;
     } while (rc == ERR_NEW_CLUSTER);
@@ -542,7 +542,7 @@ static int hold(struct cluster_lock *l, struct errmsg *em)
     } while (rc < 0 && rc != ERR_STOPPED && rc != ERR_NEW_CLUSTER &&
              platform_uptime_ms() < patience_ends_ms(l));
     if (rc == ERR_NEW_CLUSTER) {
-        roaming_accept_new_cluster(l->cluster);
+        retrier_accept_new_cluster(l->cluster);
         return errmsg_text(em, ERR_CHANGED,
                            "the cluster has been restored or replaced");
     }

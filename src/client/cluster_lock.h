@@ -36,7 +36,7 @@
 #define SRC_CLIENT_CLUSTER_LOCK_H
 
 #include "src/client/lock_calls.h"
-#include "src/client/roaming.h"
+#include "src/client/retry.h"
 
 struct cluster_lock_options {
     struct bytes name; /* copied */
@@ -58,7 +58,7 @@ enum lock_wait {
 };
 
 struct cluster_lock {
-    struct roaming *cluster; /* borrowed */
+    struct retrier *cluster; /* borrowed */
     struct cluster_lock_options o;
     struct lock_keys keys;
     struct lock_view view; /* the lock's state when we last read it */
@@ -79,7 +79,7 @@ struct cluster_lock {
     bool is_held;
 };
 
-void cluster_lock_init(struct cluster_lock *l, struct roaming *cluster,
+void cluster_lock_init(struct cluster_lock *l, struct retrier *cluster,
                        const struct cluster_lock_options *o);
 
 /* Free the memory. The lock stays in the cluster until its lease ends. */

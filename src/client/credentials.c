@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "src/client/connections.h"
+#include "src/client/connection_pool.h"
 #include "src/modules/tls/tls.h"
 
 #define REMIND_S (UINT64_C(24) * 60 * 60)

@@ -8,7 +8,7 @@
 #include "src/base/text.h"
 #include "src/client/cluster_calls.h"
 #include "src/client/error_text.h"
-#include "src/client/real_etcd.h"
+#include "src/client/etcd_detection.h"
 
 /* Extract the reason for a failed check from a /health or /livez response into
  * *why. Returns false if the response gives no reason. */

@@ -1,4 +1,4 @@
-/* Each exchange takes a connection (connections.h), and runs its event loop
+/* Each exchange takes a connection (connection_pool.h), and runs its event loop
  * until the response is complete (see http_exchange.h). */
 
 #include "src/client/http_exchange.h"
@@ -8,13 +8,13 @@
 #include "src/base/bounds.h"
 #include "src/base/flag_names.h"
 #include "src/base/text.h"
-#include "src/client/connections.h"
+#include "src/client/connection_pool.h"
 #include "src/client/line_splitter.h"
 #include "src/client/login_file.h"
 #include "src/modules/tls/tls.h"
 #include "src/net/addr.h"
 #include "src/net/http.h"
-#include "src/net/lookups.h"
+#include "src/net/dns_lookups.h"
 
 #define CONNECT_MS 5000
 #define SILENCE_MS 10000 /* longer than the default --request-timeout */

@@ -9,14 +9,14 @@
 #include "httpapi/log_position.h"
 #include "src/base/buf.h"
 #include "src/base/err.h"
-#include "src/client/refusal.h"
+#include "src/client/error_codes.h"
 #include "src/server/options.h"
 
 struct connection_pool;
 struct credentials;
 struct login;
 struct login_file;
-struct member_choice;
+struct endpoint_choice;
 struct tls;
 
 /* Lets a caller interrupt a blocking call, after a time or on an event. */
@@ -56,8 +56,8 @@ struct endpoint {
     /* A cache for the loaded TLS files, which the first call fills. If this is
      * NULL, every call loads them again. */
     struct tls **loaded;
-    /* Keeps connections and addresses between calls (connections.h), and needs
-     * `loaded`. If this is NULL, every call connects anew. */
+    /* Keeps connections and addresses between calls (connection_pool.h), and
+     * needs `loaded`. If this is NULL, every call connects anew. */
     struct connection_pool *pool;
     /* Where the login came from, for credentials_read_again. May be NULL. */
     struct credentials *credentials;
@@ -66,10 +66,10 @@ struct endpoint {
     /* If set, a member serves a list or a watch only if its history contains
      * this position. We then replace it with that of the response. */
     struct log_position *position;
-    /* Lets cluster_call move on to other members (member_choice.h). May be
+    /* Lets cluster_call move on to other members (endpoint_choice.h). May be
      * NULL. It applies only while `url` points to its URL, so you can copy the
      * endpoint and change `url` to reach one specific member. */
-    struct member_choice *choice;
+    struct endpoint_choice *choice;
 };
 
 /* Return the path in a URL, or "" if it has none. */

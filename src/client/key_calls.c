@@ -7,12 +7,12 @@
 
 #include <uv.h>
 
-#include "httpapi/foreign_paths.h"
+#include "httpapi/v2_and_consul_paths.h"
 #include "httpapi/page_paths.h"
-#include "httpapi/spellings.h"
+#include "httpapi/url_spellings.h"
 #include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/client/real_etcd.h"
+#include "src/client/etcd_detection.h"
 #include "src/client/lease_calls.h"
 #include "src/client/txn_call.h"
 #include "src/kv/kvstore.h"

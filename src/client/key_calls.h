@@ -3,7 +3,7 @@
  * Like etcdctl, we first look for a key with exactly the typed bytes. If there
  * is none, we look for the key that curl would find under this path. That key
  * may be stored in another "spelling", such as /stra%C3%9Fe for /straße
- * (httpapi/spellings.h). A new key gets the typed name.
+ * (httpapi/url_spellings.h). A new key gets the typed name.
  *
  * Most requests use etcd's API, because not every key can be named by a path. A
  * path must begin with a slash, GET /health returns a page, and DELETE /3

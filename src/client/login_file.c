@@ -11,7 +11,7 @@
 #include "src/base/text.h"
 #include "src/net/addr.h"
 #include "src/os/time_text.h"
-#include "src/server/secrets.h"
+#include "src/server/redact_secrets.h"
 #include "src/server/text_file.h"
 
 #define FILE_MAX MiB

@@ -1,11 +1,11 @@
-/* Requests for the state of a node, or of its whole cluster. src/verdict reads
- * the responses. */
+/* Requests for the state of a node, or of its whole cluster. src/diagnosis
+ * reads the responses. */
 
 #ifndef SRC_CLIENT_STATUS_CALLS_H
 #define SRC_CLIENT_STATUS_CALLS_H
 
 #include "src/client/http_call.h"
-#include "src/verdict/survey.h"
+#include "src/diagnosis/status_survey.h"
 
 /* Fetch and parse /status from the peer port `to`. `silence_ms` is the timeout,
  * as in struct http_call. Returns false if the member does not respond, or has

@@ -111,7 +111,7 @@ static int dump_wal(struct dump *d, const char *dir, struct recovery *rec)
     rc = recovery_inspect(&wo, &watch, rec, &em);
     rc = print_end(d, dir, rec, rc, &em);
     if (rec->witness.exists) {
-        format_witness(&d->out, &rec->witness);
+        format_sync_mark(&d->out, &rec->witness);
     }
     if (d->file[0] != '\0') {
         format_log(&d->out, &rec->replay);

@@ -36,7 +36,7 @@ void format_segment(struct out *o, const char *file, uint64_t size)
     out_end(o);
 }
 
-void format_witness(struct out *o, const struct witness *w)
+void format_sync_mark(struct out *o, const struct sync_mark *w)
 {
     char file[SEGMENT_NAME_BYTES];
 

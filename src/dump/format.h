@@ -44,7 +44,7 @@ void format_member(struct out *o, const char *wal, const char *snap);
 void format_segment(struct out *o, const char *file, uint64_t size);
 void format_record(struct out *o, uint64_t off, const struct record *rec,
                    enum record_fit crc);
-void format_witness(struct out *o, const struct witness *w);
+void format_sync_mark(struct out *o, const struct sync_mark *w);
 void format_end(struct out *o, const struct dump_end *end);
 
 /* Print a summary of the log: its last hard state, its valid entries, and its

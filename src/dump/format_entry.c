@@ -8,7 +8,7 @@
 
 #include "proto/attributes.h"
 #include "proto/command.h"
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 #include "src/kv/gob.h"
 #include "src/os/time_text.h"
 

@@ -3,7 +3,7 @@
 
 #include "src/host/host.h"
 
-#include "src/host/fence.h"
+#include "src/host/catch_fatal.h"
 #include "src/net/http.h"
 
 /* A sync blocks the event loop if we do it on the loop's thread. We accept that
@@ -67,7 +67,7 @@ bool host_try(const struct host *h, void (*fn)(void *arg), void *arg,
         fn(arg);
         return true;
     }
-    return fence_run(fn, arg, why);
+    return catch_fatal(fn, arg, why);
 }
 
 bool host_guard(struct host *h, void (*fn)(void *arg), void *arg)
@@ -127,7 +127,7 @@ int host_open_data(struct host *h, struct persist_options *o,
     o->level = h->level;
     o->worker = worker_seam(&h->log_worker);
     o->snapshot_worker = host_new_worker(h, false);
-    o->witness_worker = host_new_worker(h, false);
+    o->sync_mark_worker = host_new_worker(h, false);
     o->now_ns = uv_hrtime;
     o->sleep_ms = uv_sleep;
     return persist_open(o, &h->persist, found, em);
@@ -309,7 +309,7 @@ void host_abandon(struct host *h, bool is_loop_lost)
     if (is_loop_lost) {
         end_jobs(h);
     }
-    if (!fence_run(close_data, h, &why)) {
+    if (!catch_fatal(close_data, h, &why)) {
         log_warn(h->lg,
                  "the data directory stays in use until this process ends");
     }

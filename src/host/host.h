@@ -26,10 +26,10 @@
 
 #include <uv.h>
 
-#include "src/host/standby.h"
+#include "src/host/standby_thread.h"
 #include "src/host/ticker.h"
 #include "src/host/workers.h"
-#include "src/node/policy/placement.h"
+#include "src/node/policy/leader_placement.h"
 #include "src/node/raftnode.h"
 #include "src/node/storage/persist.h"
 #include "transport/transport.h"
@@ -74,7 +74,7 @@ struct host_timer {
     void (*pass)(struct raftnode *rn);
 };
 
-/* What delays.c has measured in the current period. */
+/* What commit_latency.c has measured in the current period. */
 struct host_delays {
     uv_timer_t timer;
     uint64_t due_ms;             /* when `timer` should fire */
@@ -99,7 +99,7 @@ struct host {
     const char *url;
     size_t n_worker_threads; /* threads shared by all host_new_worker workers */
     bool uses_host_run;      /* false if the program runs the loop itself */
-    /* Let leadership move to a faster member (placement.h). */
+    /* Let leadership move to a faster member (leader_placement.h). */
     bool moves_leader;
 
     /* --- for the program --- */
@@ -227,7 +227,7 @@ void host_end_job(struct host *h, void (*fn)(void *arg), void *arg);
  * host_user.broken. */
 void host_break(struct host *h, const char *why);
 
-/* --- turns of the event loop, in turn.c --- */
+/* --- turns of the event loop, in event_loop.c --- */
 
 /* Begin to process ticks and input. */
 void host_start(struct host *h);
@@ -241,18 +241,18 @@ void host_turn(struct host *h);
 void host_wake(struct host *h);
 
 /* Run the loop until it ends. If a write to disk hangs, a second thread takes
- * over the loop (standby.h). */
+ * over the loop (standby_thread.h). */
 void host_run(struct host *h);
 
 /* Return a timer for raftnode_config that calls `pass` when it expires. */
 struct raftnode_timer host_timer_seam(struct host_timer *t,
                                       void (*pass)(struct raftnode *rn));
 
-/* Measure how long syncs take and how late the loop runs (delays.c). Called at
- * least every 100 ms. */
+/* Measure how long syncs take and how late the loop runs (commit_latency.c).
+ * Called at least every 100 ms. */
 void host_measure_delays(struct host *h, struct host_delays *d);
 
-/* --- closing, called by host.c and turn.c --- */
+/* --- closing, called by host.c and event_loop.c --- */
 
 /* Arrange for host_close_when_idle to be called in each turn from now on. */
 void host_await_end(struct host *h);

@@ -6,7 +6,7 @@
 #include "src/base/text.h"
 #include "src/host/host.h"
 #include "src/node/members/members.h"
-#include "src/node/services.h"
+#include "src/node/machine_services.h"
 
 /* --- functions that the transport calls --- */
 

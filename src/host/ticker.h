@@ -6,7 +6,7 @@
  * read them. To avoid a needless election, we count a pause of any length as
  * one tick, and deliver that tick after reading the input.
  *
- * turn.c passes the current time to these functions.
+ * event_loop.c passes the current time to these functions.
  *
  * Counterpart: the time.Ticker of contrib/raftexample raft.go serveChannels,
  * which drops missed ticks, too. */

@@ -5,7 +5,7 @@
 
 #include "src/base/alloc.h"
 #include "src/host/host.h"
-#include "src/host/standby.h"
+#include "src/host/standby_thread.h"
 #include "src/os/vfs.h"
 
 /* Clear w->work first, because w->done may start another job. */

@@ -5,7 +5,7 @@
  *
  * Small writes of the log are "brief" jobs. We run them on the loop's own
  * thread, which halves the latency of a PUT. If the disk hangs during such a
- * write, a second thread takes over the loop (standby.h).
+ * write, a second thread takes over the loop (standby_thread.h).
  *
  * Counterpart: none; etcd's raft loop blocks on each sync of its WAL. */
 
@@ -62,7 +62,8 @@ struct raftnode_worker worker_seam(struct worker *w);
 void worker_close_file(struct host *h, struct vfs_file *file);
 
 /* Run the pending log write, if any. Call this when uv_run has returned.
- * Returns false if another thread has taken over the event loop (standby.h). */
+ * Returns false if another thread has taken over the event loop
+ * (standby_thread.h). */
 bool worker_run_brief(struct worker *w);
 
 /* Like worker_run_brief, for a program that has no standby thread and sets

@@ -19,7 +19,8 @@ struct kvstore;
  * way. */
 enum key_test_kind {
     KEY_TEST_USER,   /* the roles of a user (users.h) */
-    KEY_TEST_CLIENT, /* the access control of this node (src/net/gate.h) */
+    KEY_TEST_CLIENT, /* the access control of this node (src/net/access_gate.h)
+                      */
 };
 
 struct key_test {

@@ -1,5 +1,5 @@
 /* Tells the leader which lease it has to look at next
- * (src/machine/lease_clock.c). The schedule is not replicated, and it never
+ * (src/machine/lessor.c). The schedule is not replicated, and it never
  * reads a clock itself. A node restarts the schedule when it becomes leader.
  *
  * Each lease embeds a timer, which is in exactly one list. So we need no other

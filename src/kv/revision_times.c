@@ -8,7 +8,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/kv/records.h"
+#include "src/kv/snapshot_records.h"
 
 /* We save at most this many rows in a snapshot. They take about 1 MB if the
  * author names are short. */

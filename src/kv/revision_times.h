@@ -19,7 +19,7 @@
 
 #include "src/base/bounds.h"
 #include "src/base/map.h"
-#include "src/kv/corrections.h"
+#include "src/kv/time_corrections.h"
 
 struct buf;
 

@@ -1,8 +1,9 @@
 /* Writes a view of the store as a snapshot. snapshot_read.c reads it back.
  *
  * Stores without revisions are written as JSON, and all others as records
- * (records.h). The encoder can pause after each record. This lets us stream a
- * snapshot to a connection at its own pace, without a temporary file. */
+ * (snapshot_records.h). The encoder can pause after each record. This lets us
+ * stream a snapshot to a connection at its own pace, without a temporary file.
+ */
 
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
@@ -10,7 +11,7 @@
 #include "src/base/json.h"
 #include "src/base/prefetch.h"
 #include "src/base/varint.h"
-#include "src/kv/records.h"
+#include "src/kv/snapshot_records.h"
 #include "src/kv/state.h"
 
 /* JSON is passed to the sink in pieces of about this size. */
@@ -67,7 +68,8 @@ static int write_json(struct kv_view *v, kv_view_sink *sink, void *arg)
 
 /* --- writing a view as records --- */
 
-/* The parts of a snapshot, in the order in which we write them (records.h). */
+/* The parts of a snapshot, in the order in which we write them
+ * (snapshot_records.h). */
 enum section {
     SECTION_LEASE_TABLE, /* comes before the records, and is optional */
     SECTION_METADATA,    /* also includes the users */
@@ -219,7 +221,7 @@ static bool write_pair(struct kv_encoder *e)
     return item != nullptr;
 }
 
-/* Here we only write deletions from before the last compaction (deletions.h).
+/* Here we only write deletions from before the last compaction (tombstones.h).
  * Later deletions are part of the history, so write_change covers them. */
 static bool write_deletion(struct kv_encoder *e)
 {

@@ -5,11 +5,11 @@
 
 #include "src/base/buf.h"
 #include "src/base/text.h"
-#include "src/machine/clocks.h"
+#include "src/machine/clock_skew.h"
 #include "src/machine/machine.h"
 #include "src/node/members/members.h"
-#include "src/node/roster.h"
-#include "src/node/services.h"
+#include "src/node/member_roster.h"
+#include "src/node/machine_services.h"
 
 /* When two clocks differ, both members notice it. We always name the lower id
  * first, so that both produce the same text and it can be shown just once. */

@@ -1,5 +1,5 @@
-/* Applies the parts of a large transaction (src/kv/staging.h), and runs it when
- * the last one arrives.
+/* Applies the parts of a large transaction (src/kv/txn_staging.h), and runs it
+ * when the last one arrives.
  *
  * A client can die between two parts. So the leader cancels a transaction that
  * has not grown for a while. Its client, if it lives, then finds that its next
@@ -15,7 +15,7 @@
 uint64_t machine_staged_weight_max(const struct raftnode *rn)
 {
     return members_run_release(rn, COMMAND_PART_RELEASE, nullptr)
-               ? staging_weight_max(space_limit(machine_of(rn)))
+               ? staging_weight_max(quota_limit(machine_of(rn)))
                : 0;
 }
 
@@ -43,7 +43,7 @@ static int run_joined(struct kv_machine *m, size_t *items)
     }
     int rc = r->txn == nullptr ? begin_txn(m) : 0;
 
-    rc = rc < 0 ? rc : surcharge_run_txn(m, items);
+    rc = rc < 0 ? rc : apply_memory_run_txn(m, items);
     r->result.succeeded = rc == 0 && r->joined.txn.succeeded;
     return rc;
 }

@@ -1,6 +1,6 @@
 /* Manages the memory of connections. We pool buffers for reuse, and limit the
  * size of the kernel's receive buffers. If clients exceed their memory limit in
- * spite of all other measures (see src/base/account.h), we close
+ * spite of all other measures (see src/base/memory_account.h), we close
  * connections. */
 
 #include "src/base/size_text.h"

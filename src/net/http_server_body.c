@@ -2,9 +2,9 @@
  *
  * If a body arrives in a single read, we pass it to the handler without copying
  * it. Otherwise we collect it in a buffer. A long body may have to wait until
- * other requests have freed enough memory (see uploads.h). We respond with 413
- * if the body exceeds its limit, and with 503 if we do not even have memory for
- * its first bytes. */
+ * other requests have freed enough memory (see upload_limit.h). We respond with
+ * 413 if the body exceeds its limit, and with 503 if we do not even have memory
+ * for its first bytes. */
 
 #include "src/base/size_text.h"
 #include "src/net/http_server.h"

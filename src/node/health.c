@@ -38,7 +38,7 @@ static bool awaits_registration(const struct raftnode *rn)
 
 bool raftnode_has_cluster_state(const struct raftnode *rn, const char **why)
 {
-    if (raftnode_awaits_founding(rn)) {
+    if (raftnode_awaits_bootstrap(rn)) {
         *why = raftnode_explain_no_leader(rn);
         return false;
     }
@@ -75,7 +75,8 @@ const char *raftnode_explain_no_leader(const struct raftnode *rn)
     }
     /* The first leader is elected in term 2. In term 1, we can give a better
      * reason if we know why the cluster has not been founded yet. */
-    bool is_new = core_state(rn).hard.term == 1 || raftnode_awaits_founding(rn);
+    bool is_new =
+        core_state(rn).hard.term == 1 || raftnode_awaits_bootstrap(rn);
 
     return is_new && rn->founding.reason.text[0] != '\0'
                ? rn->founding.reason.text
@@ -115,7 +116,7 @@ bool raftnode_healthy(const struct raftnode *rn, const char **why)
         *why = rn->report.lacks_room;
         return false;
     }
-    if (!comparison_is_good(rn)) {
+    if (!catch_up_is_good(rn)) {
         *why = "this node waits for data that its leader has: ask another node";
         return false;
     }

@@ -17,7 +17,8 @@
 
 /* We keep 1/SPARE_ALONE of the limit free for the command's code and the page
  * cache. If a node runs in the same container, we keep up to 1/SPARE_SHARED
- * free, so that the node does not run short of memory (src/server/gauge.h). */
+ * free, so that the node does not run short of memory
+ * (src/server/memory_gauge.h). */
 #define SPARE_ALONE  32
 #define SPARE_SHARED 7
 

@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #include "src/base/alloc.h"
-#include "src/base/pace.h"
+#include "src/base/io_pacer.h"
 
 int vfs_read_file(struct vfs *fs, const char *path, size_t max, uint8_t **data,
                   size_t *len, struct errmsg *em)

@@ -13,7 +13,7 @@
  *   of the request. If that takes too long, we reset the stream.
  * - If the client reads slowly, output queues up in the streams, and services
  *   check for room before they add more. We refuse new requests while the
- *   connection holds too much memory (src/base/account.h).
+ *   connection holds too much memory (src/base/memory_account.h).
  * - Streams that the client does not read can use up the session's output
  *   limit. If that blocks other streams for several seconds, we reset the
  *   unread streams.

@@ -16,8 +16,8 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "src/base/account.h"
-#include "src/net/gate.h"
+#include "src/base/memory_account.h"
+#include "src/net/access_gate.h"
 
 struct rope;
 struct rpc_call;

@@ -10,7 +10,7 @@
 #include "src/base/flag_names.h"
 #include "src/base/text.h"
 #include "src/node/peer_list.h"
-#include "src/node/storage/notes.h"
+#include "src/node/storage/note_files.h"
 #include "src/os/vfs.h"
 #include "src/server/options.h"
 

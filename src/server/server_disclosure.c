@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "src/base/buf.h"
-#include "src/machine/steps.h"
+#include "src/machine/history_hash.h"
 
 const struct access_client *disclosure_anybody(const struct server *s)
 {

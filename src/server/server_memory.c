@@ -1,15 +1,15 @@
 /* Keeps the process within its memory limit. We read the limit from the system,
- * and plan its use with budget.h. In each turn, we pass the current limits from
- * gauge.h on to the clients, the store and the log. */
+ * and plan its use with memory_budget.h. In each turn, we pass the current
+ * limits from memory_gauge.h on to the clients, the store and the log. */
 
-#include "src/base/account.h"
+#include "src/base/memory_account.h"
 #include "src/base/bounds.h"
 #include "src/base/flag_names.h"
 #include "src/base/size_text.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
 #include "src/net/http.h"
-#include "src/node/policy/flow.h"
+#include "src/node/policy/flow_control.h"
 #include "src/os/platform.h"
 #include "src/os/vfs.h"
 #include "src/server/server.h"

@@ -1,13 +1,13 @@
 /* Collects the warnings from all parts of the node, and regularly passes them
- * to warning_news.h. */
+ * to warning_log.h. */
 
 #include "src/base/size_text.h"
-#include "src/kv/prefixes.h"
+#include "src/kv/prefix_usage.h"
 #include "src/kv/watch.h"
 #include "src/machine/machine.h"
 #include "src/machine/member_warnings.h"
-#include "src/machine/space_warnings.h"
-#include "src/net/http_clients.h"
+#include "src/machine/quota_warnings.h"
+#include "src/net/client_usage.h"
 #include "src/server/modules.h"
 #include "src/server/server.h"
 
@@ -18,7 +18,7 @@ struct warning_list server_warnings(struct server *s)
 {
     struct warning_list list = {};
 
-    space_add_warnings(s->host.node, &list);
+    quota_add_warnings(s->host.node, &list);
     member_warnings_add(s->host.node, &list);
     gauge_add_warning(&s->gauge, &list);
     modules_warnings(s, &list);
@@ -82,8 +82,8 @@ void server_warnings_tick(struct server *s)
         return;
     }
     s->warnings_due_ms = now_ms + REVIEW_MS;
-    uint64_t begun = warning_news_tell(&s->warning_news, s->host.node,
-                                       server_warnings(s), now_ms);
+    uint64_t begun = warning_log_tell(&s->warning_news, s->host.node,
+                                      server_warnings(s), now_ms);
 
     if (is_about_store(begun)) {
         log_use(s);

@@ -24,7 +24,7 @@ def found(pattern, files):
 
 
 def all_commands():
-    return set(found(r'\.name = "([^"]+)"', "src/cli/table.c"))
+    return set(found(r'\.name = "([^"]+)"', "src/cli/command_table.c"))
 
 
 def all_kinds():

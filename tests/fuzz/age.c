@@ -1,7 +1,7 @@
 /* Goal: any bytes are safe as a key file and as a file of age, and nothing can
  * be inserted into a valid header. */
 
-#include "src/depot/age_header.h"
+#include "src/objstore/age_header.h"
 #include "tests/fuzz/lib/fuzz.h"
 #include "tests/lib/test_keys.h"
 

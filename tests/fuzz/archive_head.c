@@ -2,7 +2,7 @@
  * means the same after it was printed again. */
 
 #include "src/archive/file_head.h"
-#include "src/archive/names.h"
+#include "src/archive/file_names.h"
 #include "src/base/alloc.h"
 #include "tests/fuzz/lib/fuzz.h"
 

@@ -2,9 +2,9 @@
  * of an archive claim, even circles of points or parents. Method: the input
  * describes files with a few clusters, points and times, so that many meet. */
 
-#include "src/archive/expired_files.h"
-#include "src/archive/query.h"
-#include "src/archive/timeline.h"
+#include "src/archive/retention.h"
+#include "src/archive/point_in_time.h"
+#include "src/archive/view_history.h"
 #include "src/base/alloc.h"
 #include "tests/fuzz/lib/fuzz.h"
 #include "tests/lib/archive_base.h"
@@ -128,15 +128,15 @@ static void expire(struct vfs *fs)
 {
     struct expired_files expired;
     struct errmsg em;
-    struct depot *d;
-    int rc = depot_open("ar", fs, NULL, &d, &em);
+    struct objstore *d;
+    int rc = objstore_open("ar", fs, NULL, &d, &em);
 
     ASSERT(rc == 0);
     rc = archive_expired_files(d, "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/0", 1,
                                SECOND, &expired, &em);
     ASSERT(rc < 0 || expired.own.n + expired.leftovers.n == 0);
     expired_files_release(&expired);
-    depot_close(d);
+    objstore_close(d);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)

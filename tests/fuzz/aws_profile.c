@@ -2,7 +2,7 @@
  * line, and the keys of a profile come from one file. Method: the input is the
  * file `config`, a form feed, and the file `credentials`. */
 
-#include "src/depot/aws_profile.h"
+#include "src/objstore/aws_profile.h"
 
 #include "src/base/text.h"
 #include "tests/fuzz/lib/fuzz.h"

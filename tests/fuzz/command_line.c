@@ -6,7 +6,7 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
-#include "src/cli/words.h"
+#include "src/cli/positional_args.h"
 #include "tests/fuzz/lib/fuzz.h"
 
 #define ARGS_MAX 16

@@ -3,12 +3,12 @@
  * its first byte is odd, it describes log records, whose checksums are added
  * here, and ends with the snapshot. */
 
-#include "src/modules/etcdflags/etcd_log.h"
+#include "src/modules/etcdflags/etcd_wal.h"
 
 #include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
-#include "src/modules/etcdflags/etcd_roster.h"
-#include "src/modules/etcdflags/etcd_tail.h"
+#include "src/modules/etcdflags/etcd_membership.h"
+#include "src/modules/etcdflags/etcd_wal_tail.h"
 #include "src/modules/etcdflags/etcd_v2.h"
 #include "tests/fuzz/lib/fuzz.h"
 #include "tests/lib/etcd_wal.h"
@@ -36,18 +36,19 @@ static void put_committed(struct fuzz_input *in, struct etcd_wal *w,
 static void check_members(const struct etcd_v2_snapshot *snap,
                           const struct etcd_log *log)
 {
-    struct etcd_roster r = {0};
+    struct etcd_membership r = {0};
 
     for (uint64_t id = 1; id <= 3; id++) {
-        (void)etcd_roster_put(&r, id, (struct bytes){(const uint8_t *)"{}", 2});
+        (void)etcd_membership_put(&r, id,
+                                  (struct bytes){(const uint8_t *)"{}", 2});
     }
     bool is_corrected =
-        etcd_roster_correct(&r, &(struct etcd_v2_snapshot){0}, log) ||
-        etcd_roster_correct(&r, snap, log);
+        etcd_membership_correct(&r, &(struct etcd_v2_snapshot){0}, log) ||
+        etcd_membership_correct(&r, snap, log);
 
     ASSERT(is_corrected ? r.n > 0 : r.n == 3);
-    etcd_roster_sort(&r);
-    etcd_roster_release(&r);
+    etcd_membership_sort(&r);
+    etcd_membership_release(&r);
 }
 
 static void check_tail(const struct etcd_log *log)
@@ -55,7 +56,7 @@ static void check_tail(const struct etcd_log *log)
     struct kvstore *s = kvstore_new(0);
 
     kvstore_begin_revisions(s);
-    if (etcd_tail_changes_nothing(log, s)) {
+    if (etcd_wal_tail_changes_nothing(log, s)) {
         ASSERT(kvstore_len(s) == 0);
         ASSERT(kvstore_n_leases(s) == 0);
     }

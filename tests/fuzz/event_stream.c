@@ -3,21 +3,21 @@
  * the stream makes no difference. Method: the input is the stream, which we
  * read in one piece and byte by byte. */
 
-#include "src/client/event_stream.h"
+#include "src/client/sse_parser.h"
 
 #include "src/base/crc32c.h"
 #include "src/client/line_splitter.h"
 #include "tests/fuzz/lib/fuzz.h"
 
 struct reader {
-    struct event_stream stream;
+    struct sse_parser stream;
     uint32_t sum; /* of all that the parser has returned */
 };
 
 static int take_line(void *ctx, struct bytes line, struct errmsg *em)
 {
     struct reader *r = ctx;
-    struct stream_item item = event_stream_take(&r->stream, line);
+    struct stream_item item = sse_parser_take(&r->stream, line);
     const uint64_t numbers[] = {item.news, item.revision};
 
     (void)em;

@@ -2,7 +2,7 @@
  * has keys that an export would write in the same way. Method: read the input,
  * print each key as `raftexample export` does, and read that line again. */
 
-#include "src/cli/copies/import_file.h"
+#include "src/cli/transfer/import_file.h"
 
 #include "httpapi/pair_json.h"
 #include "src/base/text.h"

@@ -1,10 +1,10 @@
 /* Goal: no response of a bucket or of a login, and no setting, crashes the
  * client or makes it loop, and each error has a message of one line. Method:
  * the lines of the input are the URL, the endpoint, the profile and then the
- * responses, which all operations of a depot get in turn. A tab stands for a
- * line break. */
+ * responses, which all operations of an objstore get in turn. A tab stands for
+ * a line break. */
 
-#include "src/depot/depot.h"
+#include "src/objstore/objstore.h"
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -54,29 +54,29 @@ static int check_name(void *ctx, const char *name, int64_t size,
     return 0;
 }
 
-static void use(struct depot *d)
+static void use(struct objstore *d)
 {
     struct errmsg em = {{0}};
-    struct depot_listing l;
-    struct depot_scan folders = {"a", check_name, .is_shallow = true};
+    struct objstore_listing l;
+    struct objstore_scan folders = {"a", check_name, .is_shallow = true};
     struct buf content;
 
     buf_init(&content, 4096);
-    check(depot_list(d, "a", &l, &em), &em);
-    check(depot_get(d, "a/f", &content, &em), &em);
-    check(depot_put(d, "a/f", text_bytes("two parts"), &em), &em);
-    check(depot_sweep(d, "a", &em), &em);
-    check(depot_delete(d, "a/f", &em), &em);
-    depot_read_ahead(d, (const char *[]){"a/f", "a/g"}, 2);
-    check(depot_get(d, "a/f", &content, &em), &em);
-    check(depot_get(d, "a/g", &content, &em), &em);
-    check(depot_scan(d, &folders, &em), &em);
-    struct depot_upload *u = depot_create(d, "a/f");
+    check(objstore_list(d, "a", &l, &em), &em);
+    check(objstore_get(d, "a/f", &content, &em), &em);
+    check(objstore_put(d, "a/f", text_bytes("two parts"), &em), &em);
+    check(objstore_sweep(d, "a", &em), &em);
+    check(objstore_delete(d, "a/f", &em), &em);
+    objstore_read_ahead(d, (const char *[]){"a/f", "a/g"}, 2);
+    check(objstore_get(d, "a/f", &content, &em), &em);
+    check(objstore_get(d, "a/g", &content, &em), &em);
+    check(objstore_scan(d, &folders, &em), &em);
+    struct objstore_upload *u = objstore_create(d, "a/f");
 
     u->keeps_existing = true;
     u->rc = vfs_pwrite(&u->file, "1", 1, 0);
-    check(depot_finish(u, &em), &em);
-    depot_listing_release(&l);
+    check(objstore_finish(u, &em), &em);
+    objstore_listing_release(&l);
     buf_release(&content);
 }
 
@@ -102,7 +102,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct mem_bucket bucket;
     struct mem_link way;
     struct buf profile = {0};
-    struct depot *d;
+    struct objstore *d;
 
     put_lines(&profile, text_cut(&input, '\n'));
     sim_vfs_put(disk, "file", buf_bytes(&profile));
@@ -111,9 +111,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     way.variables = variables;
     way.system.exchange = respond;
     way.system.part_bytes = 8;
-    if (depot_open(url, sim_vfs_base(disk), &way.system, &d, NULL) == 0) {
+    if (objstore_open(url, sim_vfs_base(disk), &way.system, &d, NULL) == 0) {
         use(d);
-        depot_close(d);
+        objstore_close(d);
     }
     sim_vfs_free(disk);
     buf_release(&profile);

@@ -6,7 +6,7 @@
 
 #include "src/base/crc32c.h"
 #include "src/base/text.h"
-#include "src/seats/directory.h"
+#include "src/autopilot/directory.h"
 #include "tests/fuzz/lib/fuzz.h"
 #include "tests/lib/sim_vfs.h"
 

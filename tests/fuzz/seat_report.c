@@ -5,7 +5,7 @@
  * reports. */
 
 #include "src/base/alloc.h"
-#include "src/seats/verdict.h"
+#include "src/autopilot/arbitration.h"
 #include "tests/fuzz/lib/fuzz.h"
 
 #define PAIR_SEPARATOR "===="
@@ -108,8 +108,8 @@ static void judge(const struct seat_report *a, const struct seat_report *b)
 {
     struct side x = {a, a, &a->members, a->n_present, report_is_empty(a)};
     struct side y = {b, b, &b->members, b->n_present, report_is_empty(b)};
-    struct verdict of_x = verdict_of(&x, &y);
-    struct verdict of_y = verdict_of(&y, &x);
+    struct arbitration of_x = arbitration_of(&x, &y);
+    struct arbitration of_y = arbitration_of(&y, &x);
 
     ASSERT(of_x.row == of_y.row);
     ASSERT((of_x.outcome == OUTCOME_WINS) == (of_y.outcome == OUTCOME_LOSES));
@@ -128,7 +128,7 @@ static void compare(struct bytes first, struct bytes second)
         (void)reports_belong(&a, &b);
         ask_about(&a, &b);
         ask_about(&b, &a);
-        /* As in sides.c, a node without a history is no side. */
+        /* As in history_sides.c, a node without a history is no side. */
         if (report_has_history(&a) && report_has_history(&b)) {
             judge(&a, &b);
         }

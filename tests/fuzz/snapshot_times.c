@@ -91,7 +91,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     snap->term = 1;
     snap->leases = fuzz_copy(steps);
     snap->leases_len = (uint32_t)steps.len;
-    lease_records_restore(m, snap);
+    lease_checkpoints_restore(m, snap);
     fuzz_use_number(
         kv_lease_of_timer(kvstore_lease_timer(m->store, 1)).record.left_ms);
     read_lease_table(steps);

@@ -2,10 +2,10 @@
  * a terminal would execute, no safe restart without a leader, and no good
  * headline unless all members are up. Method: the input is the response. */
 
-#include "src/verdict/survey.h"
+#include "src/diagnosis/status_survey.h"
 
 #include "src/base/text.h"
-#include "src/verdict/verdict.h"
+#include "src/diagnosis/diagnosis.h"
 #include "tests/fuzz/lib/fuzz.h"
 
 static void check_text(const char *text)
@@ -17,14 +17,15 @@ static void check_text(const char *text)
 
 static void check_verdict(const struct survey *s)
 {
-    struct verdict v;
+    struct diagnosis v;
 
-    verdict_judge(s, NULL, &v);
-    ASSERT((v.severity == VERDICT_GOOD) == (v.fault == NULL));
+    diagnosis_judge(s, NULL, &v);
+    ASSERT((v.severity == DIAGNOSIS_GOOD) == (v.fault == NULL));
     check_text(buf_cstr(&v.headline));
     check_text(buf_cstr(&v.detail));
     for (size_t i = 0; i < s->n_members; i++) {
-        ASSERT(v.severity != VERDICT_GOOD || s->members[i].state == SURVEY_UP);
+        ASSERT(v.severity != DIAGNOSIS_GOOD ||
+               s->members[i].state == SURVEY_UP);
     }
     for (size_t i = 0; i < v.n_advice; i++) {
         check_text(buf_cstr(&v.advice[i].text));
@@ -34,7 +35,7 @@ static void check_verdict(const struct survey *s)
         check_text(buf_cstr(&v.warnings[i].text));
         check_text(buf_cstr(&v.warnings[i].remedy));
     }
-    verdict_release(&v);
+    diagnosis_release(&v);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)

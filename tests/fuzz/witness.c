@@ -2,7 +2,7 @@
  * that is written and read back unchanged. Method: the input as the file, once
  * as it is and once with the right checksum. */
 
-#include "wal/witness.h"
+#include "wal/sync_mark.h"
 
 #include <inttypes.h>
 
@@ -13,16 +13,16 @@
 
 static void try_text(struct bytes text)
 {
-    struct witness w = witness_parse(text);
+    struct sync_mark w = sync_mark_parse(text);
     struct sim_vfs *disk = sim_vfs_new();
     struct vfs_file *lock;
-    struct witness back;
+    struct sync_mark back;
 
     ASSERT(w.commit <= w.last_index);
     ASSERT(vfs_open(sim_vfs_base(disk), "lock",
                     VFS_READ | VFS_WRITE | VFS_CREATE, &lock) == 0);
-    ASSERT(witness_write(lock, &w) == 0);
-    ASSERT(witness_read(".", lock, &back, NULL) == 0);
+    ASSERT(sync_mark_write(lock, &w) == 0);
+    ASSERT(sync_mark_read(".", lock, &back, NULL) == 0);
     ASSERT(back.exists == w.exists);
     ASSERT(back.segment.seq == w.segment.seq);
     ASSERT(back.segment.index == w.segment.index);

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "proto/raftpb.h"
-#include "src/backup/backup.h"
+#include "src/backup/backup_format.h"
 #include "src/backup/backup_file.h"
 #include "src/backup/gzip.h"
 #include "src/base/alloc.h"

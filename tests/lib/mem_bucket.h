@@ -12,12 +12,12 @@
  *
  *     mem_bucket_init(&b);
  *     mem_link_init(&link, &b);
- *     rc = depot_open("s3://bucket/prefix", fs, &link.system, &d, &em); */
+ *     rc = objstore_open("s3://bucket/prefix", fs, &link.system, &d, &em); */
 
 #ifndef TESTS_LIB_MEM_BUCKET_H
 #define TESTS_LIB_MEM_BUCKET_H
 
-#include "src/depot/s3.h"
+#include "src/objstore/s3.h"
 #include "tests/lib/mem_signature.h"
 
 #define MEM_AGENT_PATH "/v1/credentials"

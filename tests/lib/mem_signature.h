@@ -5,7 +5,7 @@
 #ifndef TESTS_LIB_MEM_SIGNATURE_H
 #define TESTS_LIB_MEM_SIGNATURE_H
 
-#include "src/depot/s3.h"
+#include "src/objstore/s3.h"
 
 struct mem_refusal {
     int status;

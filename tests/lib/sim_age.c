@@ -8,8 +8,8 @@
 #include "src/base/rng.h"
 #include "src/kv/kvstore.h"
 #include "src/kv/revision_times.h"
-#include "src/node/follower.h"
-#include "src/node/members/offline.h"
+#include "src/node/follower_state.h"
+#include "src/node/members/offline_data.h"
 #include "src/node/state.h"
 
 #define HOUR_MS UINT64_C(3600000)

@@ -5,7 +5,7 @@
 #include "src/base/alloc.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
-#include "src/node/storage/notes.h"
+#include "src/node/storage/note_files.h"
 #include "src/node/storage/persist.h"
 
 static int write_content(void *ctx, int (*sink)(void *arg, struct bytes piece),

@@ -5,7 +5,7 @@
 #define TESTS_LIB_TEST_KEYS_H
 
 #include "src/base/rng.h"
-#include "src/depot/age.h"
+#include "src/objstore/age.h"
 
 #define KEY_A                                                                  \
     "AGE-SECRET-KEY-1"                                                         \

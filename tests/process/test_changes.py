@@ -85,7 +85,7 @@ class WithArchive(unittest.TestCase):
 
 
 class Prefixes(WithArchive):
-    def test_spellings(self):
+    def test_url_spellings(self):
         """A path stands for all its spellings. Other prefixes are compared byte by byte."""
         spaces = ["/my keys/a", "/my%20keys/b"]
         letters = ["/stra%C3%9Fe/a", "/stra%c3%9fe/b", "/straße/c"]

@@ -112,7 +112,7 @@ class Api(unittest.TestCase):
         for target in ("/9", "/0xff", "/18446744073709551615"):
             self.assertEqual(self.node.http("DELETE", target).status, 404)
 
-    def test_pages(self):
+    def test_web_ui(self):
         pages = {path: self.node.page(path) for path in ("/health", "/status", "/members", "/version")}
         for path, r in pages.items():
             self.assertEqual(r.status, 200, path)

@@ -190,7 +190,7 @@ class Guides(Guide):
             self.you.type(*blocks("status-fields.md", heading))
 
     @follows("sites.md", "Two sites", "Switch to the second site")
-    def test_standby(self):
+    def test_standby_thread(self):
         standby = self.set_up_standby()
         self.switch_to(standby)
         self.you.type("raftexample put /a 1")

@@ -146,7 +146,7 @@ class Prune(WithFolder):
         self.prune(pairs, "/b/", "--missing", *rename)
         self.assertEqual(self.pairs(), {"/a/x": "source", "/b/x": "mine", "/b/y": "1"})
 
-    def test_spellings(self):
+    def test_url_spellings(self):
         old = {"/ö 5%/a": "1", "/%C3%B6%205%25/a": "1", "/ö 5%25/b": "1", "/ö 6/a": "1"}
         for prefix in ("/ö 5%/", "/ö 5%", "/%C3%B6%205%25/"):
             with self.subTest(prefix):

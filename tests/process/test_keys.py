@@ -189,7 +189,7 @@ class Keys:
         members = json.loads(self.c[1].page("/members").body)
         self.assertEqual(len(members["members"] if "members" in members else members), self.n)
 
-    def test_expiry(self):
+    def test_login_expiry(self):
         self.assertEqual(self.request("PUT", "/ttl/a", "a", X_TTL="1s").status, 204)
         self.assertEqual(self.request("PUT", "/ttl/b", "b", X_TTL="1s").status, 204)
         self.assertEqual(self.request("PUT", "/ttl/b", "c").status, 204)

@@ -324,7 +324,7 @@ class Recipes(Scripts):
             ["/services", "/services-old/a", "/services0", "/servicesa"],
         )
 
-    def test_pages(self):
+    def test_web_ui(self):
         keys = ["/services/%s" % k for k in ["a", 'b"', "b\\", 'b\\"', 'b","value', "c%20d", "e", "\\"]]
         for key in keys:
             self.assertEqual(self.cluster[1].put(key, '"},{"key":"/x","value":').status, 204)

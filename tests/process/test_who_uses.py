@@ -226,5 +226,5 @@ class Hog(unittest.TestCase):
     def test_http2_sessions(self):
         self.check(grpc_call("Watch/Watch", field(1, field(1, b"/x")), False))
 
-    def test_uploads(self):
+    def test_upload_limit(self):
         self.check(request_bytes("PUT", "/a", b"12345")[:-1])

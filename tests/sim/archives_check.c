@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "src/machine/machine.h"
-#include "src/machine/times.h"
+#include "src/machine/revision_times.h"
 #include "src/node/members/members.h"
 #include "tests/sim/hindsight.h"
 #include "tests/sim/world.h"

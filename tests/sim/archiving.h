@@ -19,7 +19,7 @@ struct archiving {
     uint64_t skipped_ms; /* added to the time of the archive */
     /* Second of the last revision. `has_lost_times` is set if a later revision
      * had an earlier one, because a leader without a clock has ended the times
-     * (src/machine/times.h). */
+     * (src/machine/revision_times.h). */
     int64_t second;
     bool has_lost_times;
 };

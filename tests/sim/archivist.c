@@ -6,7 +6,7 @@
 
 #include "src/base/text.h"
 #include "src/machine/machine.h"
-#include "src/machine/steps.h"
+#include "src/machine/history_hash.h"
 #include "src/node/state.h"
 
 /* Longest time for which a change may wait without an alarm. */

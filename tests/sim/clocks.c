@@ -1,14 +1,14 @@
 /* Simulates the wall clocks of the machines. Every clock is slightly wrong, in
  * some runs by 1.5 s. From time to time one clock is far ahead or behind, as if
  * somebody had set it or its machine had started without a battery. Nodes probe
- * each other's clocks, as in transport/polling.c.
+ * each other's clocks, as in transport/probing.c.
  *
  * We regularly ask each node for the state at some time in the last two
  * minutes. It must give the right answer or refuse (I45). */
 
-#include "src/machine/clocks.h"
+#include "src/machine/clock_skew.h"
 #include "src/machine/state.h"
-#include "src/machine/times.h"
+#include "src/machine/revision_times.h"
 #include "tests/sim/world.h"
 
 #define WALL_BEGIN UINT64_C(1700000000000) /* ms since 1970 */

@@ -8,7 +8,7 @@
 #ifndef TESTS_SIM_HINDSIGHT_H
 #define TESTS_SIM_HINDSIGHT_H
 
-#include "src/archive/timeline.h"
+#include "src/archive/view_history.h"
 #include "tests/sim/places.h"
 
 /* Undo the changes since `to` of the cluster `own`, whose keys are *keys.

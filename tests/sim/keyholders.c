@@ -11,7 +11,7 @@
 
 #include <inttypes.h>
 
-#include "src/archive/keyed_names.h"
+#include "src/archive/encrypted_names.h"
 #include "src/base/alloc.h"
 #include "tests/lib/test_keys.h"
 

@@ -4,7 +4,7 @@
 #include "tests/sim/links.h"
 
 #include "src/base/alloc.h"
-#include "src/node/policy/placement.h"
+#include "src/node/policy/leader_placement.h"
 #include "tests/sim/world.h"
 #include "transport/pipeline.h"
 #include "transport/stream.h"

@@ -88,7 +88,7 @@ uint32_t links_slow_down(struct sim *s, struct host *m);
 void links_strike(struct sim *s, struct host *m);
 
 /* Pass the delays of the member to its node once per period, as
- * src/host/delays.c does. Called at each tick. */
+ * src/host/commit_latency.c does. Called at each tick. */
 void links_measure(struct sim *s, struct host *m);
 
 /* End all faults of this file. */

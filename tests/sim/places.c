@@ -11,8 +11,8 @@
 #include "src/base/text.h"
 #include "tests/sim/record.h"
 #include "tests/lib/test_keys.h"
-#include "src/archive/keyed_names.h"
-#include "src/depot/age_header.h"
+#include "src/archive/encrypted_names.h"
+#include "src/objstore/age_header.h"
 
 #define BUCKET "bucket"
 

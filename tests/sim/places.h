@@ -1,6 +1,6 @@
 /* A "place" is where an archive is stored: a directory on a simulated disk, or
  * a bucket in memory. Writers and readers access it through the production code
- * in src/depot.
+ * in src/objstore.
  *
  * We keep a list of every file that was ever put into a place. From this list
  * we can tell which revisions and times the archive must be able to return,
@@ -10,8 +10,8 @@
 #ifndef TESTS_SIM_PLACES_H
 #define TESTS_SIM_PLACES_H
 
-#include "src/archive/names.h"
-#include "src/archive/query.h"
+#include "src/archive/file_names.h"
+#include "src/archive/point_in_time.h"
 #include "tests/lib/mem_bucket.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/sim/check.h"

@@ -9,7 +9,7 @@
 #include "src/kv/kvstore.h"
 #include "src/kv/users.h"
 #include "src/machine/machine.h"
-#include "src/machine/steps.h"
+#include "src/machine/history_hash.h"
 #include "src/node/members/members.h"
 #include "tests/sim/state.h"
 

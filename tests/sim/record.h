@@ -10,8 +10,8 @@
 #ifndef TESTS_SIM_RECORD_H
 #define TESTS_SIM_RECORD_H
 
-#include "proto/hello.h"
-#include "src/kv/point.h"
+#include "proto/peer_hello.h"
+#include "src/kv/hash_point.h"
 
 struct raftnode;
 

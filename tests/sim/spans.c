@@ -7,8 +7,8 @@
 
 #include <inttypes.h>
 
-#include "src/archive/choice.h"
-#include "src/archive/spans.h"
+#include "src/archive/timeline_choice.h"
+#include "src/archive/restorable_ranges.h"
 #include "src/base/alloc.h"
 
 bool place_is_offered(struct place *p, const struct archive_moment *at,

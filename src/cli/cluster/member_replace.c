@@ -14,8 +14,8 @@
  *
  * If we swapped steps 2 and 3, a cluster of three would have four voters, and
  * would need all three live ones for a majority. The other nodes still have the
- * old machine in their --members. src/seats/leader.h explains why that does not
- * undo the replacement.
+ * old machine in their --members. src/autopilot/replace_members.h explains why
+ * that does not undo the replacement.
  *
  * With OLD-ID NEW-ID PEER-URL, the ids are fixed, and the old member may run:
  *
@@ -31,7 +31,7 @@
 
 #include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/verdict/member_lists.h"
+#include "src/diagnosis/member_lists.h"
 #include "src/cli/commands.h"
 #include "src/client/await.h"
 #include "src/client/cluster_calls.h"
@@ -544,7 +544,7 @@ int member_replace(const struct command_line *c, struct errmsg *em)
         rc = take_step(&r, em);
         (void)fflush(stdout);
         if (may_pass(&r, rc)) {
-            (void)member_choice_move_on(&c->to, &(unsigned){});
+            (void)endpoint_choice_move_on(&c->to, &(unsigned){});
         }
     } while ((rc == ERR_PENDING || may_pass(&r, rc)) &&
              await_again(&w, rc, em));

@@ -14,7 +14,7 @@
 #include "src/client/cluster_calls.h"
 #include "src/modules/tls/secret.h"
 #include "src/modules/tls/tls.h"
-#include "src/net/gate.h"
+#include "src/net/access_gate.h"
 
 /* `status` names this many expiring files. */
 #define NAMED_MAX 10

@@ -1,7 +1,7 @@
 /* `raftexample status` shows whether the members are up, and which of them may
  * be restarted. It takes a survey, in which one member collects the status of
- * all the others (src/verdict/survey.h), and prints the verdict on it
- * (src/verdict/verdict.h). status_use.c adds who uses the store. */
+ * all the others (src/diagnosis/status_survey.h), and prints the verdict on it
+ * (src/diagnosis/diagnosis.h). status_usage.c adds who uses the store. */
 
 #include <inttypes.h>
 
@@ -10,7 +10,7 @@
 #include "src/base/text.h"
 #include "src/base/warning.h"
 #include "src/cli/cluster/rights.h"
-#include "src/cli/cluster/status_use.h"
+#include "src/cli/cluster/status_usage.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/terminal.h"
@@ -21,8 +21,8 @@
 #include "src/client/status_calls.h"
 #include "src/os/platform.h"
 #include "src/os/time_text.h"
-#include "src/verdict/verdict.h"
-#include "src/verdict/verdict_json.h"
+#include "src/diagnosis/diagnosis.h"
+#include "src/diagnosis/diagnosis_json.h"
 
 /* Empty nodes wait for `raftexample init` for ever, so a script that lacks that
  * command would hang in --wait. We give up after this time, which is enough for
@@ -33,7 +33,7 @@ struct report {
     bool has_survey; /* if not, the other fields are empty */
     struct survey s; /* has the listed nodes from every node that we asked */
     struct endpoint asked; /* the member that ran the survey for us */
-    struct verdict v;
+    struct diagnosis v;
 };
 
 /* --- asking the members --- */
@@ -41,7 +41,7 @@ struct report {
 static void release_report(struct report *r)
 {
     survey_release(&r->s);
-    verdict_release(&r->v);
+    diagnosis_release(&r->v);
     r->has_survey = false;
 }
 
@@ -102,7 +102,7 @@ static int make_report(const struct command_line *c, struct report *r,
     if (!r->has_survey) {
         return rc;
     }
-    verdict_judge(&r->s, r->asked.url, &r->v);
+    diagnosis_judge(&r->s, r->asked.url, &r->v);
     if (r->s.own != nullptr) {
         return 0;
     }
@@ -115,13 +115,13 @@ static int make_report(const struct command_line *c, struct report *r,
 
 /* --- parts of both forms of the report --- */
 
-static void put_summary(struct buf *b, struct verdict *v)
+static void put_summary(struct buf *b, struct diagnosis *v)
 {
     buf_printf(b, "%s.%s%s", buf_cstr(&v->headline),
                v->detail.len > 0 ? " " : "", buf_cstr(&v->detail));
 }
 
-static void put_warning(struct buf *b, struct verdict_warning *w)
+static void put_warning(struct buf *b, struct diagnosis_warning *w)
 {
     buf_printf(b, "%s%s%s", buf_cstr(&w->text), w->remedy.len > 0 ? ": " : "",
                buf_cstr(&w->remedy));
@@ -133,10 +133,10 @@ static void put_table(struct buf *b, const struct report *r)
 {
     static const char row[] = "%-*s  %-7s  %s%-11s%s  %-7s  %-8s  %-15s  %s\n";
     static const char *const colors[] = {
-        [VERDICT_GOOD] = "\033[32m",
-        [VERDICT_WARN] = "\033[33m",
-        [VERDICT_BAD] = "\033[31m",
-        [VERDICT_UNKNOWN] = "",
+        [DIAGNOSIS_GOOD] = "\033[32m",
+        [DIAGNOSIS_WARN] = "\033[33m",
+        [DIAGNOSIS_BAD] = "\033[31m",
+        [DIAGNOSIS_UNKNOWN] = "",
     };
     static const char *const restarts[] = {
         [SURVEY_RESTART_UNKNOWN] = "unknown",
@@ -159,7 +159,7 @@ static void put_table(struct buf *b, const struct report *r)
                "SAFE TO RESTART", "PEER URL");
     for (size_t i = 0; i < s->n_members; i++) {
         const struct survey_member *m = &s->members[i];
-        const struct verdict_member *judged = &r->v.members[i];
+        const struct diagnosis_member *judged = &r->v.members[i];
         const char *color = colors[judged->severity];
 
         (void)snprintf(lag, sizeof(lag), "%" PRIu64, judged->lag);
@@ -173,7 +173,7 @@ static void put_table(struct buf *b, const struct report *r)
 
 static void put_text(struct buf *b, struct report *r)
 {
-    struct verdict *v = &r->v;
+    struct diagnosis *v = &r->v;
 
     put_summary(b, v);
     buf_append_byte(b, '\n');
@@ -188,7 +188,7 @@ static void put_text(struct buf *b, struct report *r)
         buf_append_byte(b, '\n');
     }
     for (size_t i = 0; i < v->n_advice; i++) {
-        struct verdict_advice *a = &v->advice[i];
+        struct diagnosis_advice *a = &v->advice[i];
 
         buf_printf(b, "%s  %s\n", i == 0 ? "\nWhat to do:\n" : "",
                    buf_cstr(&a->text));
@@ -212,7 +212,7 @@ static void put_time(struct buf *b, const char *name, int64_t second)
     buf_printf(b, ",\"%s\":\"%s\"", name, time);
 }
 
-static void put_protection(struct buf *b, const struct verdict_protection *p)
+static void put_protection(struct buf *b, const struct diagnosis_protection *p)
 {
     buf_printf(b, ",\"protection\":{\"archive\":\"%s\",\"encrypted\":%s",
                !p->has_archive ? "none"
@@ -226,15 +226,15 @@ static void put_protection(struct buf *b, const struct verdict_protection *p)
 
 static void put_json(struct buf *b, struct report *r)
 {
-    struct verdict *v = &r->v;
+    struct diagnosis *v = &r->v;
     AUTO_BUF line = {};
 
     buf_printf(b, "{\"ok\":%s,\"severity\":\"%s\",\"summary\":",
                v->fault == nullptr ? "true" : "false",
-               verdict_severity_name(v->severity));
+               diagnosis_severity_name(v->severity));
     put_summary(&line, v);
     (void)json_put_bytes(b, buf_bytes(&line));
-    verdict_put_members(b, &r->s, v, VERDICT_FOR_SCRIPT);
+    diagnosis_put_members(b, &r->s, v, VERDICT_FOR_SCRIPT);
     if (r->s.own != nullptr) {
         put_protection(b, &v->protection);
         status_put_use(b, &r->s, &r->asked, true);
@@ -247,7 +247,7 @@ static void put_json(struct buf *b, struct report *r)
         (void)json_put_bytes(b, buf_bytes(&line));
     }
     buf_append_byte(b, ']');
-    verdict_put_advice(b, v);
+    diagnosis_put_advice(b, v);
     buf_append_str(b, "}\n");
 }
 
@@ -255,7 +255,7 @@ static void put_json(struct buf *b, struct report *r)
 static void name_expiring_logins(struct report *r)
 {
     for (size_t i = 0; i < r->v.n_warnings; i++) {
-        struct verdict_warning *w = &r->v.warnings[i];
+        struct diagnosis_warning *w = &r->v.warnings[i];
 
         if (strcmp(w->code, warning_kind_of(WARNING_LOGIN_EXPIRES)->code) ==
             0) {

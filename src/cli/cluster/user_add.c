@@ -14,7 +14,7 @@
 #include <time.h>
 #include <uv.h>
 
-#include "src/backup/part_file.h"
+#include "src/backup/temp_file.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/json_field.h"
@@ -315,7 +315,7 @@ static int write_temporary(struct user_file *f, struct bytes text,
                            bool is_private, struct errmsg *em)
 {
     struct vfs_file *file;
-    int rc = part_file_open(".", &f->temporary, &file, em);
+    int rc = temp_file_open(".", &f->temporary, &file, em);
 
     if (rc < 0) {
         return errmsg_set(em, rc, "write %s", f->path);

@@ -6,7 +6,7 @@
 #ifndef SRC_CLI_COMMON_ARCHIVE_MOMENT_H
 #define SRC_CLI_COMMON_ARCHIVE_MOMENT_H
 
-#include "src/archive/query.h"
+#include "src/archive/point_in_time.h"
 
 struct command_line;
 

@@ -17,13 +17,13 @@
 #include "src/cli/common/progress_line.h"
 #include "src/client/lease_calls.h"
 #include "src/kv/kvstore.h"
-#include "src/kv/space.h"
-#include "src/kv/staging.h"
+#include "src/kv/quota.h"
+#include "src/kv/txn_staging.h"
 
 #define CHECK_TARGET "/v3/kv/large-txn/check"
 
 /* Each key takes a condition and an operation. Even the smallest member has the
- * memory for TXN_OPS_LIMIT of those together (src/machine/surcharge.c). */
+ * memory for TXN_OPS_LIMIT of those together (src/machine/apply_memory.c). */
 #define LARGE_PART_KEYS (TXN_OPS_LIMIT / 2)
 
 /* What the encoding adds to a key, at most. */

@@ -1,8 +1,8 @@
 /* Divides the changes of a plan (bulk_plan.h) into parts. Each part is one
  * transaction, and so one revision. An ordinary plan has only one part. If that
  * is too large for one request, we send it in *pieces*, which the cluster
- * stages and then runs together (src/kv/staging.h). Several parts are the last
- * resort, and the import of a folder only gets them from etcd.
+ * stages and then runs together (src/kv/txn_staging.h). Several parts are the
+ * last resort, and the import of a folder only gets them from etcd.
  *
  * A part is written only if its keys still have the revisions in the plan.
  * That alone would let two imports leave a mixture, if each changes other keys.

@@ -40,7 +40,7 @@ struct bulk_key {
     struct bytes before; /* the value that we change or delete */
     bool has_lease;      /* if we write such a key, it keeps that lease */
 
-    /* Only an import uses the rest (src/cli/copies/import_plan.h). */
+    /* Only an import uses the rest (src/cli/transfer/import_plan.h). */
     bool has_other_value; /* it exists, but not with `value` */
     bool is_in_input;     /* false if we have only found it in the cluster */
     uint64_t exported_at; /* its revision in the input, or 0 */

@@ -16,7 +16,7 @@
 #include "src/base/alloc.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/bulk_lookup.h"
-#include "src/cli/common/interruption.h"
+#include "src/cli/common/signals.h"
 #include "src/cli/common/progress_line.h"
 #include "src/kv/kvstore.h"
 #include "src/os/platform.h"
@@ -27,13 +27,13 @@
 void bulk_writer_init(struct bulk_writer *w, const struct command_line *c)
 {
     *w = (struct bulk_writer){};
-    roaming_init(&w->roaming, nullptr, &c->to, c->urls, c->n_urls);
+    retrier_init(&w->roaming, nullptr, &c->to, c->urls, c->n_urls);
     w->roaming.to.limit = nullptr; /* a part may take long on a slow link */
 }
 
 void bulk_writer_release(struct bulk_writer *w)
 {
-    roaming_release(&w->roaming);
+    retrier_release(&w->roaming);
     buf_release(&w->body);
     xfree(w->revisions);
 }
@@ -203,7 +203,7 @@ static int send_part(struct bulk_writer *w, struct errmsg *em)
     return 0;
 }
 
-/* Implements roaming_attempt. Returns 0 if another attempt would not help. */
+/* Implements retrier_attempt. Returns 0 if another attempt would not help. */
 static int attempt(void *writer, struct errmsg *em)
 {
     struct bulk_writer *w = writer;
@@ -225,7 +225,7 @@ static int send_request(struct bulk_writer *w, struct errmsg *em)
     if (interruption_is_pending()) {
         return errmsg_text(em, ERR_STOPPED, "interrupted");
     }
-    int rc = roaming_repeat(&w->roaming, platform_uptime_ms() + REPEAT_MS,
+    int rc = retrier_repeat(&w->roaming, platform_uptime_ms() + REPEAT_MS,
                             attempt, w, em);
 
     return rc < 0 ? rc : w->result;

@@ -4,11 +4,11 @@
 #define SRC_CLI_COMMON_BULK_WRITE_H
 
 #include "src/cli/common/bulk_parts.h"
-#include "src/client/roaming.h"
+#include "src/client/retry.h"
 
 /* A writer can carry out several plans, and counts what all have written. */
 struct bulk_writer {
-    struct roaming roaming;
+    struct retrier roaming;
     uint64_t *revisions; /* of the parts that are written */
     size_t n_parts;
     size_t n_keys;      /* in these parts */

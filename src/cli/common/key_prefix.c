@@ -1,10 +1,10 @@
 /* Matches key prefixes (see key_prefix.h). We use the server's own
- * httpapi/aliases.c, so that commands and members always match the same
+ * httpapi/key_aliases.c, so that commands and members always match the same
  * keys. */
 
 #include "src/cli/common/key_prefix.h"
 
-#include "httpapi/aliases.h"
+#include "httpapi/key_aliases.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 

@@ -3,7 +3,7 @@
  *
  * A prefix that begins with a slash is a URL path, and a path can be
  * percent-encoded in several ways. We call these its spellings
- * (httpapi/spellings.h). A key matches if it begins with any of them. */
+ * (httpapi/url_spellings.h). A key matches if it begins with any of them. */
 
 #ifndef SRC_CLI_COMMON_KEY_PREFIX_H
 #define SRC_CLI_COMMON_KEY_PREFIX_H

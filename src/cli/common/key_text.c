@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #include "src/base/text.h"
-#include "src/cli/words.h"
+#include "src/cli/positional_args.h"
 #include "src/server/options.h"
 
 /* Return whether the argument parser would mistake `word` for something other

@@ -10,7 +10,7 @@
 #ifndef SRC_CLI_COMMON_PROGRESS_LINE_H
 #define SRC_CLI_COMMON_PROGRESS_LINE_H
 
-#include "src/base/meter.h"
+#include "src/base/progress_meter.h"
 
 /* Draws the line. It is cheap enough to be called for every key. */
 extern const struct meter progress_line;

@@ -7,7 +7,7 @@
 #include "httpapi/pair_json.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/key_prefix.h"
-#include "src/cli/common/source.h"
+#include "src/cli/common/data_source.h"
 #include "src/cli/history/changes.h"
 #include "src/cli/terminal.h"
 #include "src/kv/kvstore.h"

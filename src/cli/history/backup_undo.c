@@ -17,7 +17,7 @@
 #include "src/base/map.h"
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
-#include "src/cli/common/source.h"
+#include "src/cli/common/data_source.h"
 #include "src/cli/history/undo.h"
 #include "src/client/cluster_calls.h"
 

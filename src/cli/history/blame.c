@@ -5,7 +5,7 @@
 
 #include <inttypes.h>
 
-#include "httpapi/aliases.h"
+#include "httpapi/key_aliases.h"
 #include "httpapi/change_json.h"
 #include "httpapi/pair_json.h"
 #include "src/base/alloc.h"

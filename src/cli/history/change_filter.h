@@ -4,7 +4,7 @@
 #ifndef SRC_CLI_HISTORY_CHANGE_FILTER_H
 #define SRC_CLI_HISTORY_CHANGE_FILTER_H
 
-#include "src/archive/query.h"
+#include "src/archive/point_in_time.h"
 
 struct change_filter {
     /* Select only changes by this author. "-" selects changes without an

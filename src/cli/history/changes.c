@@ -21,9 +21,9 @@
 #include "src/cli/common/progress_line.h"
 #include "src/cli/terminal.h"
 #include "src/client/cluster_calls.h"
-#include "src/client/follow.h"
+#include "src/client/watch_follow.h"
 #include "src/client/key_calls.h"
-#include "src/kv/difference.h"
+#include "src/kv/range_difference.h"
 #include "src/os/private_stdout.h"
 
 #define DAY       86400 /* seconds */
@@ -555,13 +555,13 @@ static int list_once(const struct command_line *c, struct history_printer *p,
 
 struct following {
     struct command_line at; /* the command, with the member that we ask now */
-    struct roaming cluster;
+    struct retrier cluster;
     struct history_period period;
     struct history_printer *printer;
     bool has_listed; /* the period that the user has asked for is printed */
 };
 
-/* Implements roaming_attempt. */
+/* Implements retrier_attempt. */
 static int try_period(void *ctx, struct errmsg *em)
 {
     struct following *w = ctx;
@@ -594,7 +594,7 @@ static int poll_changes(struct follow *f, const struct endpoint *to,
     (void)snprintf(w->period.since, sizeof(w->period.since), "%" PRIu64,
                    f->revision);
     rc = follow_report(f, FOLLOW_REACHED, (struct bytes){}, em);
-    return rc < 0 ? rc : roaming_sleep(f->cluster, FOLLOW_MS, em);
+    return rc < 0 ? rc : retrier_sleep(f->cluster, FOLLOW_MS, em);
 }
 
 /* Print the period, and then each further change exactly once. */
@@ -604,16 +604,16 @@ static int list_and_follow(const struct command_line *c,
     struct following w = {.at = *c, .printer = p};
     struct follow f = {.cluster = &w.cluster,
                        .source = poll_changes,
-                       .due_ms = ROAMING_NO_END,
+                       .due_ms = RETRIER_NO_END,
                        .ctx = &w};
 
-    roaming_init(&w.cluster, "raftexample changes", &c->to, c->urls, c->n_urls);
-    int rc = roaming_repeat(&w.cluster, ROAMING_NO_END, try_period, &w, em);
+    retrier_init(&w.cluster, "raftexample changes", &c->to, c->urls, c->n_urls);
+    int rc = retrier_repeat(&w.cluster, RETRIER_NO_END, try_period, &w, em);
 
     if (rc == 0) {
         rc = follow_run(&f, em);
     }
-    roaming_release(&w.cluster);
+    retrier_release(&w.cluster);
     return rc;
 }
 

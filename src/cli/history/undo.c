@@ -12,13 +12,13 @@
 #include "src/cli/command_line.h"
 #include "src/cli/common/bulk_lookup.h"
 #include "src/cli/common/bulk_write.h"
-#include "src/cli/common/interruption.h"
+#include "src/cli/common/signals.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/history/undo_overlap.h"
 #include "src/cli/local_time.h"
 #include "src/cli/terminal.h"
 #include "src/client/key_calls.h"
-#include "src/kv/difference.h"
+#include "src/kv/range_difference.h"
 
 bool undo_is_partial(const struct undo *u)
 {

@@ -5,7 +5,7 @@
 
 #include "src/cli/commands.h"
 #include "src/cli/common/key_prefix.h"
-#include "src/cli/common/source.h"
+#include "src/cli/common/data_source.h"
 #include "src/cli/history/archive_undo.h"
 #include "src/cli/history/backup_undo.h"
 #include "src/cli/history/cluster_undo.h"

@@ -5,7 +5,7 @@
 
 #include <inttypes.h>
 
-#include "httpapi/aliases.h"
+#include "httpapi/key_aliases.h"
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/key_text.h"

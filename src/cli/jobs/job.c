@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "src/cli/common/interruption.h"
+#include "src/cli/common/signals.h"
 #include "src/cli/jobs/job_guard.h"
 #include "src/os/platform.h"
 

@@ -13,15 +13,15 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/change_line.h"
-#include "src/cli/common/interruption.h"
+#include "src/cli/common/signals.h"
 #include "src/cli/common/key_prefix.h"
 #include "src/cli/common/key_text.h"
 #include "src/cli/common/undo_advice.h"
 #include "src/cli/terminal.h"
 #include "src/base/json_field.h"
 #include "src/client/key_calls.h"
-#include "src/client/real_etcd.h"
-#include "src/kv/space.h"
+#include "src/client/etcd_detection.h"
+#include "src/kv/quota.h"
 
 /* The state of one command, which acts on a single key or on a prefix. */
 struct key_command {

@@ -10,7 +10,7 @@
 #include "src/base/alloc.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/key_text.h"
-#include "src/cli/common/write_right.h"
+#include "src/cli/common/permission_advice.h"
 #include "src/cli/jobs/job.h"
 #include "src/client/cluster_lock.h"
 #include "src/client/error_text.h"
@@ -29,7 +29,7 @@
 struct locking {
     const struct command_line *c;
     struct buf shown; /* the name of the lock, for messages */
-    struct roaming cluster;
+    struct retrier cluster;
     struct cluster_lock lock;
     struct job job;
     bool may_job_live; /* we could not make sure that the job has ended */
@@ -120,7 +120,7 @@ static int take_and_run(struct locking *l, struct errmsg *em)
 {
     const struct patience *p = &l->c->patience;
     uint64_t until_ms =
-        p->is_limited ? platform_uptime_ms() + p->ms : ROAMING_NO_END;
+        p->is_limited ? platform_uptime_ms() + p->ms : RETRIER_NO_END;
 
     l->cluster.limit.wake_fd = job_wake_fd(&l->job);
     int rc = cluster_lock_take(&l->lock, until_ms, em);
@@ -181,12 +181,12 @@ int lock_run(const struct command_line *c, struct errmsg *em)
     int rc = name.len == 0 ? errmsg_text(em, ERR_USAGE, "/KEY is empty") : 0;
 
     if (rc == 0) {
-        roaming_init(&l.cluster, "raftexample lock", &c->to, c->urls,
+        retrier_init(&l.cluster, "raftexample lock", &c->to, c->urls,
                      c->n_urls);
         cluster_lock_init(&l.lock, &l.cluster, &o);
         rc = use_lock(&l, em);
         cluster_lock_release(&l.lock);
-        roaming_release(&l.cluster);
+        retrier_release(&l.cluster);
     }
     buf_release(&l.shown);
     buf_release(&name);

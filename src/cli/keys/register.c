@@ -1,8 +1,8 @@
 /* `raftexample register` keeps a key while a service is healthy.
  *
- * We work in rounds. Each runs the check (src/cli/jobs/check.h), and then keeps
- * or removes the key (src/client/registration.h). This is a round with the
- * default TTL:
+ * We work in rounds. Each runs the check (src/cli/jobs/health_check.h), and
+ * then keeps or removes the key (src/client/service_registration.h). This is a
+ * round with the default TTL:
  *
  *   |--- the check, at most 5 s ---|--- requests, then a pause: 3 s ---|
  *
@@ -19,10 +19,10 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/key_text.h"
-#include "src/cli/common/write_right.h"
-#include "src/cli/jobs/check.h"
+#include "src/cli/common/permission_advice.h"
+#include "src/cli/jobs/health_check.h"
 #include "src/client/error_text.h"
-#include "src/client/registration.h"
+#include "src/client/service_registration.h"
 #include "src/os/platform.h"
 
 #define DEFAULT_TTL_S 15
@@ -40,7 +40,7 @@
 #define RECONNECTION_MS 3000
 
 /* We print a line whenever we go from one of these to another. */
-enum standing {
+enum state {
     STARTING,
     REGISTERED,
     UNHEALTHY,
@@ -54,12 +54,12 @@ enum standing {
 struct service {
     const struct command_line *c;
     struct buf shown; /* the key, for messages */
-    struct roaming cluster;
+    struct retrier cluster;
     struct registration key;
     struct job job;
     struct check check;
     uint64_t ttl_ms;
-    enum standing standing;
+    enum state state;
     uint64_t due_ms;   /* when the next round begins */
     bool may_watch;    /* the last round was healthy, and has seen the key */
     int failure;       /* an error that ends the command, or 0 */
@@ -78,11 +78,11 @@ static void say(struct service *s, const char *what, const char *detail)
     error_text_print(s->c->to.long_text, "raftexample register", text);
 }
 
-static void enter(struct service *s, enum standing standing, const char *what,
+static void enter(struct service *s, enum state state, const char *what,
                   const char *detail)
 {
-    if (standing != s->standing) {
-        s->standing = standing;
+    if (state != s->state) {
+        s->state = state;
         say(s, what, detail);
     }
 }
@@ -93,7 +93,7 @@ static const char *why_registered(const struct service *s)
     if (s->key.has_taken_over) {
         return ", in place of an earlier registration";
     }
-    if (s->standing == TAKEN || s->standing == HOLDS_DATA) {
+    if (s->state == TAKEN || s->state == HOLDS_DATA) {
         return ", because it has become free";
     }
     return s->c->check != nullptr ? ", because its check has passed" : "";
@@ -107,7 +107,7 @@ static void report_state(struct service *s, bool was_ours)
         return; /* we have lost a race, and write it in the next round */
     case REGISTRATION_OURS:
         if (s->key.loss != nullptr) {
-            s->standing = REGISTERED;
+            s->state = REGISTERED;
             say(s, "is registered again, because ", s->key.loss);
         } else if (was_ours) {
             enter(s, REGISTERED, "is still registered, and renewed again", "");
@@ -260,7 +260,7 @@ static void watch_key(struct service *s)
  * a while, if our rounds are frequent. */
 static bool is_watch_worth_it(const struct service *s)
 {
-    return roaming_is_settled(&s->cluster) || s->ttl_ms / 5 > RECONNECTION_MS;
+    return retrier_is_settled(&s->cluster) || s->ttl_ms / 5 > RECONNECTION_MS;
 }
 
 /* Besides a signal, the end of a check that we could not kill also wakes us. */
@@ -270,7 +270,7 @@ static void await_round(struct service *s)
     struct errmsg ignored;
 
     if (s->failure == 0 && now_ms < s->due_ms &&
-        roaming_sleep(&s->cluster, s->due_ms - now_ms, &ignored) < 0) {
+        retrier_sleep(&s->cluster, s->due_ms - now_ms, &ignored) < 0) {
         s->due_ms = 0;
     }
 }
@@ -283,12 +283,12 @@ static int begin(struct service *s, struct errmsg *em)
 {
     const struct command_line *c = s->c;
 
-    roaming_init(&s->cluster, "raftexample register", &c->to, c->urls,
+    retrier_init(&s->cluster, "raftexample register", &c->to, c->urls,
                  c->n_urls);
     /* With a short TTL, a member that hangs must not use up all our time. */
     s->cluster.patience_ms = min_u64(s->cluster.patience_ms, s->ttl_ms / 8);
     s->cluster.limit.wake_fd = job_wake_fd(&s->job);
-    int rc = registration_look(&s->key, ROAMING_NO_END, em);
+    int rc = registration_look(&s->key, RETRIER_NO_END, em);
 
     s->cluster.is_silent = true; /* from now on, report_failure speaks */
     if (rc == 0 && s->key.state == REGISTRATION_DATA) {
@@ -334,7 +334,7 @@ static int serve(struct service *s, struct errmsg *em)
     }
     end(s);
     registration_release(&s->key);
-    roaming_release(&s->cluster);
+    retrier_release(&s->cluster);
     job_release(&s->job);
     return write_right_explain(s->c, s->failure, em);
 }

@@ -9,7 +9,7 @@
 #include "src/cli/common/key_text.h"
 #include "src/cli/jobs/job.h"
 #include "src/cli/terminal.h"
-#include "src/client/follow.h"
+#include "src/client/watch_follow.h"
 #include "src/os/platform.h"
 
 /* --- printing the changes --- */
@@ -103,7 +103,7 @@ static int follow_from_now(struct follow *f, struct errmsg *em)
 static int print_changes(const struct command_line *c, struct errmsg *em)
 {
     struct watch w = {.c = c};
-    struct roaming cluster;
+    struct retrier cluster;
     struct buf name = {};
 
     warn_of_missing_prefix(c);
@@ -111,17 +111,17 @@ static int print_changes(const struct command_line *c, struct errmsg *em)
     key_text_get(&name, c->prefix != nullptr ? c->prefix : "");
     const struct bytes prefix = buf_bytes(&name);
 
-    roaming_init(&cluster, "raftexample watch", &c->to, c->urls, c->n_urls);
+    retrier_init(&cluster, "raftexample watch", &c->to, c->urls, c->n_urls);
     w.follow = (struct follow){.cluster = &cluster,
                                .source = follow_prefix,
                                .keys = &prefix,
                                .n_keys = 1,
                                .on_event = take_event,
-                               .due_ms = ROAMING_NO_END,
+                               .due_ms = RETRIER_NO_END,
                                .ctx = &w};
     int rc = follow_from_now(&w.follow, em);
 
-    roaming_release(&cluster);
+    retrier_release(&cluster);
     change_line_release(&w.change);
     buf_release(&w.held);
     buf_release(&name);
@@ -151,7 +151,7 @@ static int print_changes(const struct command_line *c, struct errmsg *em)
 
 struct follower {
     const struct command_line *c;
-    struct roaming cluster;
+    struct retrier cluster;
     /* The last run has seen all changes up to its revision. It is due when a
      * failed run should be repeated. */
     struct follow follow;
@@ -189,7 +189,7 @@ static void plan_retry(struct follower *f, int status)
 {
     if (status == 0) {
         f->pause_ms = 0;
-        f->follow.due_ms = ROAMING_NO_END;
+        f->follow.due_ms = RETRIER_NO_END;
         return;
     }
     f->pause_ms = min_u64(max_u64(2 * f->pause_ms, RETRY_MIN_MS), RETRY_MAX_MS);
@@ -253,7 +253,7 @@ static int watch_and_run(const struct command_line *c, struct errmsg *em)
     key_text_get(&name, c->prefix);
     const struct bytes prefix = buf_bytes(&name);
 
-    roaming_init(&f.cluster, "raftexample watch", &c->to, c->urls, c->n_urls);
+    retrier_init(&f.cluster, "raftexample watch", &c->to, c->urls, c->n_urls);
     f.follow = (struct follow){.cluster = &f.cluster,
                                .source = follow_prefix,
                                .keys = &prefix,
@@ -266,11 +266,11 @@ static int watch_and_run(const struct command_line *c, struct errmsg *em)
             (void)fputs("raftexample watch: the cluster has been restored or "
                         "replaced, so the command runs again\n",
                         stderr);
-            roaming_accept_new_cluster(&f.cluster);
+            retrier_accept_new_cluster(&f.cluster);
             rc = 0;
         }
     }
-    roaming_release(&f.cluster);
+    retrier_release(&f.cluster);
     return rc;
 }
 

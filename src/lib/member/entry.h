@@ -6,8 +6,8 @@
  *               in a state: the index of the last command that it includes
  *
  * If the mark is ENTRY_ONCE, an entry continues with the four numbers in struct
- * once_tag. A state continues with the length of a once_table, and then the
- * table (once.c). The remaining bytes are the program's command or state.
+ * dedup_tag. A state continues with the length of a once_table, and then the
+ * table (dedup.c). The remaining bytes are the program's command or state.
  *
  * One entry is different: the entry that raises the cluster to level 3 uses the
  * format in proto/command.h. Its first byte differs from both marks. */

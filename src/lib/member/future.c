@@ -163,7 +163,7 @@ void future_attach(struct call *c)
 
 /* Return whether this thread is inside a callback from any member. We can tell
  * because all callbacks, even on worker threads, run with a handler for fatal
- * errors installed (src/host/fence.h). */
+ * errors installed (src/host/catch_fatal.h). */
 static bool is_called_by_member(void)
 {
     struct fatal_handler h = fatal_handler_set((struct fatal_handler){});

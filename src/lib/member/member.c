@@ -19,11 +19,11 @@
 #include "src/base/alloc.h"
 #include "src/base/fatal.h"
 #include "src/base/warning.h"
-#include "src/host/fence.h"
+#include "src/host/catch_fatal.h"
 #include "src/lib/member/future.h"
 #include "src/lib/member/write_signals.h"
 #include "src/net/http.h"
-#include "src/node/services.h"
+#include "src/node/machine_services.h"
 #include "src/os/vfs.h"
 
 #define LEAVE_MS         3000
@@ -544,7 +544,7 @@ static void run_callbacks(struct etcdraft_member *m, void (*run)(void *m))
     struct errmsg why;
 
     m->is_running = m->o.loop == nullptr;
-    if (!fence_run(run, m, &why)) {
+    if (!catch_fatal(run, m, &why)) {
         lose_loop(m, why.text);
     }
     r.has_returned = true;

@@ -2,8 +2,8 @@
  * It is shared by these files:
  *
  *   machine.c    applies commands
- *   saved.c      saves and loads the state
- *   agreement.c  checks that the members have the same state */
+ *   snapshots.c      saves and loads the state
+ *   corrupt.c  checks that the members have the same state */
 
 #ifndef SRC_LIB_MEMBER_PROGRAM_H
 #define SRC_LIB_MEMBER_PROGRAM_H
@@ -11,7 +11,7 @@
 #include <stdatomic.h>
 
 #include "src/lib/member/machine.h"
-#include "src/lib/member/once.h"
+#include "src/lib/member/dedup.h"
 
 struct program {
     struct etcdraft_member_options o;
@@ -26,7 +26,7 @@ struct program {
     bool is_applying;
     bool has_batch; /* we have applied commands since the last batch() */
 
-    struct once_table once;
+    struct dedup_table once;
     uint64_t session;
     uint64_t n_numbered; /* number given to our latest write */
     struct list writes;  /* our writes that may be retried, by number */
@@ -58,7 +58,7 @@ struct etcdraft_member_stream {
     struct errmsg em;
 };
 
-/* --- functions in saved.c --- */
+/* --- functions in snapshots.c --- */
 
 /* Fill in the callbacks in `m` that save and load snapshots. */
 void saved_connect(struct machine *m);
@@ -67,13 +67,13 @@ void saved_connect(struct machine *m);
  * it fails. */
 uint64_t saved_sum(struct program *p);
 
-/* --- functions in agreement.c, for struct machine --- */
+/* --- functions in corrupt.c, for struct machine --- */
 
-MUST_CHECK int agreement_start(struct program *p,
-                               const struct raftnode_recovered *found,
-                               struct errmsg *em);
-void agreement_turn(struct program *p);
-void agreement_tick(struct program *p);
-void agreement_compare(void *program, uint64_t index);
+MUST_CHECK int corrupt_start(struct program *p,
+                             const struct raftnode_recovered *found,
+                             struct errmsg *em);
+void corrupt_turn(struct program *p);
+void corrupt_tick(struct program *p);
+void corrupt_compare(void *program, uint64_t index);
 
 #endif /* SRC_LIB_MEMBER_PROGRAM_H */

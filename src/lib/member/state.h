@@ -6,10 +6,10 @@
  *   options.c    checks the options
  *   requests.c   takes requests from any thread, and reports their results
  *   future.c     lets a thread wait for a result
- *   group.c      changes and lists the members
- *   rescue.c     writes backups, and restores or recovers a group
- *   roll_call.c  checks that the old group is down before we start a new group
- *   program.h    wraps the program as a state machine, without any I/O
+ *   membership.c      changes and lists the members
+ *   backup_restore.c     writes backups, and restores or recovers a group
+ *   old_member_check.c  checks that the old group is down before we start a new
+ * group program.h    wraps the program as a state machine, without any I/O
  *   advice.c     adds advice to error messages
  *   tls.c        adds TLS, in a separate library because it needs OpenSSL */
 
@@ -23,7 +23,7 @@
 #include "src/base/list.h"
 #include "src/base/log.h"
 #include "src/host/host.h"
-#include "src/lib/member/rescue.h"
+#include "src/lib/member/backup_restore.h"
 #include "src/net/addr.h"
 
 /* call.begin returns this if it has called member_poll, and has nothing to
@@ -201,7 +201,7 @@ struct advisor member_advisor(void);
 MUST_CHECK int member_open_parts(struct etcdraft_member *m, struct origin from,
                                  struct errmsg *em);
 
-/* --- functions in roll_call.c --- */
+/* --- functions in old_member_check.c --- */
 
 /* Check that no other member is running at any address in `logged` or in the
  * options. Returns ERR_INVALID if one may be running. This can block for
@@ -255,7 +255,7 @@ void member_end_waits(struct etcdraft_member *m);
  * member. */
 void member_report_rest(struct etcdraft_member *m);
 
-/* --- functions in group.c --- */
+/* --- functions in membership.c --- */
 
 /* Called in each turn of the event loop. We poll the waiting calls, announce
  * changes in our status to the other members, and tell the program if the

@@ -7,12 +7,12 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/lib/member/state.h"
-#include "src/modules/tls/cert_watch.h"
+#include "src/modules/tls/cert_expiry.h"
 #include "src/modules/tls/http_tls.h"
 
 struct member_tls {
     struct tls *tls;
-    struct cert_watch ends;
+    struct cert_expiry ends;
     const struct logger *lg;
     /* We keep the file names, so that we can reload the files when they change.
      * `own` is this member's address. */
@@ -29,7 +29,7 @@ static void close_tls(void *ctx)
     AUTO_FREE struct member_tls *t = ctx;
 
     tls_free(t->tls);
-    cert_watch_release(&t->ends);
+    cert_expiry_release(&t->ends);
     xfree(t->cert);
     xfree(t->key);
     xfree(t->ca);
@@ -102,7 +102,7 @@ static void refresh(void *ctx, struct http_net *net)
 
     (void)tls_refresh(t->tls);
     tls_renew(t->tls);
-    cert_watch_log(&t->ends, now_s(), t->lg);
+    cert_expiry_log(&t->ends, now_s(), t->lg);
     while (http_tls_check(net, t->tls)) {
     }
 }

@@ -4,9 +4,9 @@
  *    archive.c              starts the jobs that are due, and writes changes
  *    archive_listing.c      finds where to continue, and notices missing files
  *    archive_standby.c      decides which member uploads to a bucket
- *    archive_rehearsal.c    checks that a restore would give the latest state
- *    archive_maintenance.c  writes bases, joins small files, deletes old ones
- *    archive_settings.c     checks that the members use the same key
+ *    archive_restore_check.c    checks that a restore would give the latest
+ * state archive_maintenance.c  writes bases, joins small files, deletes old
+ * ones archive_settings.c     checks that the members use the same key
  *    archive_parent.c       records which cluster ours was restored from
  *    archive_jobs.c         runs jobs, and keeps track of the files they write
  *    archive_problems.c     records and reports problems
@@ -127,7 +127,7 @@ void archive_compare_settings(struct archive *a);
  * The first time, we also request a new file, so that the archive shows it. */
 void archive_update_parent(struct archive *a);
 
-/* --- functions in archive_rehearsal.c --- */
+/* --- functions in archive_restore_check.c --- */
 
 /* Begin a rehearsal if one is due, or check the result of the last one. */
 void archive_rehearse(struct archive *a);

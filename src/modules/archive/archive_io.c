@@ -10,14 +10,14 @@
 
 #include "proto/raftpb.h"
 #include "src/archive/file_lines.h"
-#include "src/archive/expired_files.h"
-#include "src/backup/backup.h"
+#include "src/archive/retention.h"
+#include "src/backup/backup_format.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/crc32c.h"
 #include "src/base/text.h"
-#include "src/node/storage/notes.h"
-#include "src/archive/outline.h"
+#include "src/node/storage/note_files.h"
+#include "src/archive/listing_outline.h"
 
 #define NOTE_PLACE  "archive-place"  /* checksum of the path DIR/CLUSTER */
 #define NOTE_PASSED "archive-passed" /* archive_io_notes.passed */
@@ -42,14 +42,14 @@
 
 static uint64_t place_sum(const struct archive_io *s)
 {
-    const char *dir = s->depot->location;
+    const char *dir = s->objstore->location;
 
     return UINT64_C(1) << 32 |
            crc32c(crc32c(0, dir, strlen(dir)), s->cluster, strlen(s->cluster));
 }
 
 /* Release 0.5 recorded its archive folder in the file NOTE_PARENT. If that
- * folder is in our depot, set s->was_there. */
+ * folder is in our objstore, set s->was_there. */
 static int read_old_place(struct archive_io *s, struct errmsg *em)
 {
     char *path = vfs_join(s->data_dir, NOTE_PARENT);
@@ -61,7 +61,7 @@ static int read_old_place(struct archive_io *s, struct errmsg *em)
     if (rc < 0) {
         return rc == -ENOENT ? 0 : rc;
     }
-    path = xasprintf("\"%s/%s/", s->depot->location, s->cluster);
+    path = xasprintf("\"%s/%s/", s->objstore->location, s->cluster);
     s->was_there = memmem(text, len, path, strlen(path)) != nullptr;
     xfree(path);
     xfree(text);
@@ -86,8 +86,8 @@ static int note_newest(void *ctx, const char *name, int64_t size,
 static int scan_all(const struct archive_io *s, int64_t *out, struct errmsg *em)
 {
     *out = 0;
-    return depot_scan(s->depot,
-                      &(struct depot_scan){"", note_newest, .ctx = out}, em);
+    return objstore_scan(
+        s->objstore, &(struct objstore_scan){"", note_newest, .ctx = out}, em);
 }
 
 static int64_t newest_time(const struct archive_io *s)
@@ -120,7 +120,7 @@ int archive_io_read_notes(struct archive_io *s, struct archive_io_notes *out,
  * missing. */
 static int check_share(const struct archive_io *s, struct errmsg *em)
 {
-    AUTO_FREE char *path = vfs_join(s->depot->location, s->cluster);
+    AUTO_FREE char *path = vfs_join(s->objstore->location, s->cluster);
     enum vfs_kind kind;
     int rc = s->was_there ? vfs_stat(s->fs, path, &kind) : 0;
     AUTO_BUF word = {};
@@ -144,8 +144,8 @@ static int make_folder(struct archive_io *s, struct errmsg *em)
 {
     int rc = check_share(s, em);
 
-    rc = rc < 0 ? rc : depot_make_folder(s->depot, s->folder, em);
-    if (rc == 0 && !s->was_there && !depot_is_url(s->depot->location)) {
+    rc = rc < 0 ? rc : objstore_make_folder(s->objstore, s->folder, em);
+    if (rc == 0 && !s->was_there && !objstore_is_url(s->objstore->location)) {
         rc = note_write(s->data_fs, s->data_dir, NOTE_PLACE, place_sum(s), em);
         s->was_there = rc == 0;
     }
@@ -163,23 +163,23 @@ static int check_keys_of_others(const struct archive_io *s, struct errmsg *em)
     return rc == -EACCES || rc == -ENOENT ? 0 : rc;
 }
 
-int archive_io_list(struct archive_io *s, struct depot_listing *out,
+int archive_io_list(struct archive_io *s, struct objstore_listing *out,
                     struct errmsg *em)
 {
     struct outline_exempt own = {s->folder, s->first_checked};
-    int rc = depot_is_url(s->depot->location)
-                 ? outline_list(s->depot, s->cluster, own, out, em)
-                 : depot_list(s->depot, s->cluster, out, em);
+    int rc = objstore_is_url(s->objstore->location)
+                 ? outline_list(s->objstore, s->cluster, own, out, em)
+                 : objstore_list(s->objstore, s->cluster, out, em);
 
     s->n_listed = rc > 0 ? (size_t)rc : out->n;
-    if (rc >= 0 || (rc == -ENOENT && !depot_is_url(s->depot->location))) {
+    if (rc >= 0 || (rc == -ENOENT && !objstore_is_url(s->objstore->location))) {
         rc = check_share(s, em);
     }
     if (rc == 0 && out->n == 0) {
         rc = check_keys_of_others(s, em);
     }
     if (rc < 0) {
-        depot_listing_release(out);
+        objstore_listing_release(out);
     }
     return rc;
 }
@@ -187,10 +187,10 @@ int archive_io_list(struct archive_io *s, struct depot_listing *out,
 static int add_folder(void *ctx, const char *name, int64_t size,
                       struct errmsg *)
 {
-    struct depot_listing *l = ctx;
+    struct objstore_listing *l = ctx;
 
     if (text_ends_in(name, "/")) {
-        depot_listing_add(l, name, size);
+        objstore_listing_add(l, name, size);
         l->items[l->n - 1].name[strlen(name) - 1] = '\0';
     }
     return 0;
@@ -199,17 +199,17 @@ static int add_folder(void *ctx, const char *name, int64_t size,
 /* Append the subfolders of `folder` to `out`. This fails if one of them is
  * encrypted and we have no key. */
 static int list_folders(const struct archive_io *s, const char *folder,
-                        struct depot_listing *out, struct errmsg *em)
+                        struct objstore_listing *out, struct errmsg *em)
 {
-    struct depot_scan scan = {folder, add_folder, out, .is_shallow = true};
+    struct objstore_scan scan = {folder, add_folder, out, .is_shallow = true};
 
-    return depot_scan(s->depot, &scan, em);
+    return objstore_scan(s->objstore, &scan, em);
 }
 
 int archive_io_check_keys(const struct archive_io *s, struct errmsg *em)
 {
-    struct depot_listing clusters = {};
-    AUTO(depot_listing_release) struct depot_listing folders = {};
+    struct objstore_listing clusters = {};
+    AUTO(objstore_listing_release) struct objstore_listing folders = {};
     int rc = list_folders(s, s->cluster, &folders, em);
 
     if (rc == 0 && folders.n == 0) { /* see check_keys_of_others */
@@ -219,12 +219,12 @@ int archive_io_check_keys(const struct archive_io *s, struct errmsg *em)
     for (size_t i = 0; rc == 0 && i < clusters.n; i++) {
         rc = list_folders(s, clusters.items[i].name, &folders, em);
     }
-    depot_listing_release(&clusters);
+    objstore_listing_release(&clusters);
     return rc;
 }
 
-int archive_io_sync(const struct archive_io *s, const struct depot_listing *l,
-                    struct errmsg *em)
+int archive_io_sync(const struct archive_io *s,
+                    const struct objstore_listing *l, struct errmsg *em)
 {
     const char *last = "";
     int rc = 0;
@@ -234,7 +234,7 @@ int archive_io_sync(const struct archive_io *s, const struct depot_listing *l,
 
         if (l->items[i].size >= 0 &&
             strncmp(name, last, archive_folder_len(name) + 1) != 0) {
-            char *path = vfs_join(s->depot->location, name);
+            char *path = vfs_join(s->objstore->location, name);
 
             rc = vfs_sync_result(vfs_sync_parent(s->fs, path, em));
             /* The folder may have expired since the listing. */
@@ -247,10 +247,10 @@ int archive_io_sync(const struct archive_io *s, const struct depot_listing *l,
 }
 
 void archive_io_take_stock(const struct archive_io *s, const char *folder,
-                           struct depot_listing *l, size_t end)
+                           struct objstore_listing *l, size_t end)
 {
     /* We ignore errors, because leftover uploads do no harm. */
-    int ignored = depot_sweep(s->depot, folder, nullptr);
+    int ignored = objstore_sweep(s->objstore, folder, nullptr);
 
     (void)ignored;
     for (size_t i = end - min_size(end, LAST_FILES); i < end; i++) {
@@ -260,7 +260,7 @@ void archive_io_take_stock(const struct archive_io *s, const char *folder,
 
         if (archive_file_parse(l->items[i].name, &f) && !f.is_base &&
             !f.is_old && l->items[i].size != ERR_ARCHIVE_KEY) {
-            file_lines_open(&lines, s->depot, &f);
+            file_lines_open(&lines, s->objstore, &f);
             while (file_lines_next(&lines, &line)) {
             }
             l->items[i].size = lines.rc == ERR_EOF ? l->items[i].size : 0;
@@ -277,7 +277,7 @@ void archive_io_compress(const struct archive_io *s, struct buf *body,
     /* We normally compress less when we are behind, with two exceptions. For a
      * bucket, the bottleneck is the network. And a revision that spans several
      * calls stays in memory until it is complete, so it has to be small. */
-    bool is_tight = depot_is_url(s->depot->location) || body->len > 0;
+    bool is_tight = objstore_is_url(s->objstore->location) || body->len > 0;
     enum gzip_effort effort =
         is_tight || s->backlog_percent < QUICK_PERCENT ? GZIP_SMALL
         : s->backlog_percent < STORED_PERCENT          ? GZIP_QUICK
@@ -300,18 +300,18 @@ void archive_io_compress(const struct archive_io *s, struct buf *body,
     }
 }
 
-static struct depot_upload *create(const struct archive_io *s,
-                                   const struct own_file *file)
+static struct objstore_upload *create(const struct archive_io *s,
+                                      const struct own_file *file)
 {
     AUTO_FREE char *name = archive_file_name(s->folder, &file->f);
-    struct depot_upload *u = depot_create(s->depot, name);
+    struct objstore_upload *u = objstore_create(s->objstore, name);
 
     return u;
 }
 
-/* Append `b` to a file of changes. If the write fails, depot_finish reports it
- * later. */
-static void append(struct depot_upload *u, struct own_file *file,
+/* Append `b` to a file of changes. If the write fails, objstore_finish reports
+ * it later. */
+static void append(struct objstore_upload *u, struct own_file *file,
                    struct bytes b)
 {
     if (b.len > 0 && vfs_pwrite(&u->file, b.data, b.len, u->size) == 0) {
@@ -320,11 +320,11 @@ static void append(struct depot_upload *u, struct own_file *file,
     }
 }
 
-static struct depot_upload *begin_changes(const struct archive_io *s,
-                                          struct own_file *file,
-                                          struct bytes head)
+static struct objstore_upload *begin_changes(const struct archive_io *s,
+                                             struct own_file *file,
+                                             struct bytes head)
 {
-    struct depot_upload *u = create(s, file);
+    struct objstore_upload *u = create(s, file);
     AUTO_BUF member = {};
 
     gzip_append(&member, head, GZIP_SMALL);
@@ -341,10 +341,10 @@ int archive_io_put_changes(struct archive_io *s, struct own_file *file,
     int rc = s->has_folder ? 0 : make_folder(s, em);
 
     if (rc == 0) {
-        struct depot_upload *u = begin_changes(s, file, head);
+        struct objstore_upload *u = begin_changes(s, file, head);
 
         append(u, file, body);
-        rc = depot_finish(u, em);
+        rc = objstore_finish(u, em);
     }
     if (rc == -ENOENT) {
         (void)check_share(s, em); /* may set a more helpful message */
@@ -359,16 +359,17 @@ static int get_part(const struct archive_io *s, struct own_file *part,
                     struct buf *b, struct errmsg *em)
 {
     AUTO_FREE char *name = archive_file_name(s->folder, &part->f);
-    int rc = depot_get(s->depot, name, b, em);
+    int rc = objstore_get(s->objstore, name, b, em);
 
     if (rc == ERR_TOO_LARGE || rc == ERR_DAMAGED || rc == ERR_ARCHIVE_KEY ||
         (rc == 0 && ((int64_t)b->len != part->f.size ||
                      crc32c(0, b->data + part->head_len,
                             b->len - part->head_len) != part->crc))) {
-        AUTO_FREE char *stored = encryption_other_name(s->depot, name);
+        AUTO_FREE char *stored = encryption_other_name(s->objstore, name);
 
         part->f.size = 0;
-        rc = errmsg_set(em, ERR_DAMAGED, "%s/%s", s->depot->location, stored);
+        rc =
+            errmsg_set(em, ERR_DAMAGED, "%s/%s", s->objstore->location, stored);
     }
     return rc;
 }
@@ -377,7 +378,7 @@ int archive_io_join(const struct archive_io *s, struct own_file *file,
                     struct bytes head, struct own_file *parts, size_t n,
                     struct errmsg *em)
 {
-    struct depot_upload *u = begin_changes(s, file, head);
+    struct objstore_upload *u = begin_changes(s, file, head);
     int rc = 0;
 
     for (size_t i = 0; i < n && rc == 0 && u->rc == 0; i++) {
@@ -395,10 +396,10 @@ int archive_io_join(const struct archive_io *s, struct own_file *file,
         buf_release(&b);
     }
     if (rc < 0) {
-        depot_abandon(u);
+        objstore_abandon(u);
         return rc;
     }
-    return depot_finish(u, em);
+    return objstore_finish(u, em);
 }
 
 /* --- bases --- */
@@ -433,7 +434,7 @@ static int put_backup(struct gzip_writer *gzip,
 int archive_io_put_base(const struct archive_io *s, struct own_file *file,
                         const struct raft_snapshot *snap, struct errmsg *em)
 {
-    struct depot_upload *u = create(s, file);
+    struct objstore_upload *u = create(s, file);
     struct gzip_writer gzip;
     int rc;
 
@@ -441,17 +442,18 @@ int archive_io_put_base(const struct archive_io *s, struct own_file *file,
     rc = put_backup(&gzip, snap, em);
     (void)gzip_end(&gzip);
     if (rc < 0) {
-        depot_abandon(u);
+        objstore_abandon(u);
         return rc;
     }
     file->f.size = (int64_t)u->size;
-    return depot_finish(u, em);
+    return objstore_finish(u, em);
 }
 
 /* --- deleting files --- */
 
-/* Test whether the depot allows deletions. We try it on `due`, a file that we
- * want to delete anyway. If `due` is NULL, we use a name that never exists. */
+/* Test whether the objstore allows deletions. We try it on `due`, a file that
+ * we want to delete anyway. If `due` is NULL, we use a name that never exists.
+ */
 static int try_deletion(const struct archive_io *s, const struct own_file *due,
                         struct errmsg *em)
 {
@@ -459,7 +461,7 @@ static int try_deletion(const struct archive_io *s, const struct own_file *due,
                                ? archive_file_name(s->folder, &due->f)
                                : vfs_join(s->folder, "deletion-test");
 
-    return depot_delete(s->depot, name, em);
+    return objstore_delete(s->objstore, name, em);
 }
 
 /* Search for expired files. `due` is passed on to try_deletion. */
@@ -468,28 +470,29 @@ static int find_expired(const struct archive_io *s,
                         const struct own_file *due, struct expired_files *out,
                         struct errmsg *em)
 {
-    s->depot->list_max = depot_is_url(s->depot->location) ? MANY_FILES : 0;
-    int rc =
-        archive_expired_files(s->depot, x->folder, x->keep_s, x->now, out, em);
+    s->objstore->list_max =
+        objstore_is_url(s->objstore->location) ? MANY_FILES : 0;
+    int rc = archive_expired_files(s->objstore, x->folder, x->keep_s, x->now,
+                                   out, em);
 
-    s->depot->list_max = 0;
+    s->objstore->list_max = 0;
     if (rc != ERR_TOO_LARGE) {
         return rc;
     }
     rc = try_deletion(s, due, em);
     return rc < 0 ? rc
-                  : archive_expired_files(s->depot, x->folder, x->keep_s,
+                  : archive_expired_files(s->objstore, x->folder, x->keep_s,
                                           x->now, out, em);
 }
 
 static int delete_listed(const struct archive_io *s,
-                         const struct depot_listing *l,
+                         const struct objstore_listing *l,
                          struct archive_io_expiry *x, struct errmsg *em)
 {
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < l->n; i++) {
-        rc = depot_delete(s->depot, l->items[i].name, em);
+        rc = objstore_delete(s->objstore, l->items[i].name, em);
         x->n_deleted += rc == 0;
     }
     return rc;
@@ -514,7 +517,7 @@ int archive_io_delete(const struct archive_io *s, const struct own_file *files,
     for (size_t i = 0; rc == 0 && i < n; i++) {
         AUTO_FREE char *name = archive_file_name(s->folder, &files[i].f);
 
-        rc = depot_delete(s->depot, name, em);
+        rc = objstore_delete(s->objstore, name, em);
     }
     if (rc == 0) {
         x->leftovers_rc =

@@ -1,6 +1,6 @@
 /* The I/O for archive.h. These functions read and write this process's files in
- * a depot (a directory or an S3 bucket). They also keep a few small state files
- * in the data directory, which we call *notes*.
+ * an objstore (a directory or an S3 bucket). They also keep a few small state
+ * files in the data directory, which we call *notes*.
  *
  * All functions block, so they run on workers, and each worker has its own
  * struct archive_io. They return 0, or an error code with a message in `em`. */
@@ -9,7 +9,7 @@
 #define SRC_MODULES_ARCHIVE_ARCHIVE_IO_H
 
 #include "src/archive/file_head.h"
-#include "src/archive/names.h"
+#include "src/archive/file_names.h"
 #include "src/archive/encryption.h"
 
 struct raft_snapshot;
@@ -17,11 +17,11 @@ struct raft_snapshot;
 #define NOTE_PARENT "archive.json" /* written by src/backup/new_cluster.c */
 
 struct archive_io {
-    /* The depot and the strings below belong to struct archive. */
-    struct depot *depot;
+    /* The objstore and the strings below belong to struct archive. */
+    struct objstore *objstore;
     const char *cluster;  /* the cluster id, which is also its folder name */
     const char *folder;   /* CLUSTER/FOLDER of this process */
-    struct vfs *fs;       /* used if the depot is a directory */
+    struct vfs *fs;       /* used if the objstore is a directory */
     struct vfs *data_fs;  /* file system of `data_dir` */
     const char *data_dir; /* where we keep the notes */
     /* Set if the cluster's folder has existed in this directory before. If the
@@ -51,7 +51,7 @@ struct archive_io_notes {
 };
 
 /* Read our saved state from the data directory, and set s->was_there. If no
- * time was saved, we use the time of the newest file in the depot. */
+ * time was saved, we use the time of the newest file in the objstore. */
 MUST_CHECK int archive_io_read_notes(struct archive_io *s,
                                      struct archive_io_notes *out,
                                      struct errmsg *em);
@@ -59,9 +59,9 @@ MUST_CHECK int archive_io_read_notes(struct archive_io *s,
 /* List the cluster's files. Fails if the cluster's folder used to exist in the
  * directory and is now missing, or if the archive is encrypted and we have no
  * key. For a large bucket, consecutive files are merged into one entry
- * (src/archive/outline.h). */
-MUST_CHECK int archive_io_list(struct archive_io *s, struct depot_listing *out,
-                               struct errmsg *em);
+ * (src/archive/listing_outline.h). */
+MUST_CHECK int archive_io_list(struct archive_io *s,
+                               struct objstore_listing *out, struct errmsg *em);
 
 /* Return ERR_ARCHIVE_KEY if the bucket is encrypted and we have no key. This is
  * much quicker than archive_io_list, because we only look at folder names. It
@@ -72,14 +72,14 @@ MUST_CHECK int archive_io_check_keys(const struct archive_io *s,
 /* Sync the folders that contain the listed files. The process that wrote them
  * may have been killed before it could do so. This is only for directories. */
 MUST_CHECK int archive_io_sync(const struct archive_io *s,
-                               const struct depot_listing *l,
+                               const struct objstore_listing *l,
                                struct errmsg *em);
 
 /* Clean up after an earlier process: delete its unfinished uploads in `folder`,
  * and verify the last few files of changes before index `end` in the listing.
  * If a file is damaged, we set its size in the listing to 0. */
 void archive_io_take_stock(const struct archive_io *s, const char *folder,
-                           struct depot_listing *l, size_t end);
+                           struct objstore_listing *l, size_t end);
 
 /* Convert `lines` (from line_pack) to JSON, compress them, and append the
  * result to `body`. */

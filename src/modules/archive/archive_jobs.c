@@ -6,9 +6,9 @@
 
 #include <errno.h>
 
-#include "src/backup/trial.h"
+#include "src/backup/trial_restore.h"
 #include "src/base/alloc.h"
-#include "src/machine/times.h"
+#include "src/machine/revision_times.h"
 
 /* After each failure we wait one second longer before we retry, up to this
  * limit. */

@@ -13,8 +13,8 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/log.h"
-#include "src/machine/steps.h"
-#include "src/archive/keyed_names.h"
+#include "src/machine/history_hash.h"
+#include "src/archive/encrypted_names.h"
 
 /* How often we list the archive. For every LIST_FILES files in it, we wait one
  * more such interval. */
@@ -177,7 +177,7 @@ static int check_keys_in_use(const struct archive *a, struct archive_job *job)
         bool is_replaced = f->until < readable && f->until < began;
 
         if (f->size == ERR_ARCHIVE_KEY && is_fresh(a, f) && !is_replaced) {
-            rc = encryption_refuse_folder(job->io.depot, f->name, &job->em);
+            rc = encryption_refuse_folder(job->io.objstore, f->name, &job->em);
         }
     }
     return rc;
@@ -394,22 +394,22 @@ static void fill_in(struct archive *a, const struct archive_files *files)
 /* Add the files that we have written since listing number `since` began to
  * `l`. */
 static void add_own_files(const struct archive *a, uint64_t since,
-                          struct depot_listing *l)
+                          struct objstore_listing *l)
 {
     for (size_t i = 0; i < a->n_files; i++) {
         if (a->files[i].n_listings >= since) {
             AUTO_FREE char *name = archive_file_name(a->folder, &a->files[i].f);
 
-            depot_listing_add(l, name, a->files[i].f.size);
+            objstore_listing_add(l, name, a->files[i].f.size);
         }
     }
-    depot_listing_sort(l);
+    objstore_listing_sort(l);
 }
 
 /* Return whether a restore would work from this process's files alone. */
 static bool has_own_base(const struct archive *a)
 {
-    AUTO(depot_listing_release) struct depot_listing l = {};
+    AUTO(objstore_listing_release) struct objstore_listing l = {};
     AUTO(archive_files_release) struct archive_files files = {};
 
     add_own_files(a, 0, &l);
@@ -790,7 +790,7 @@ static void end_listing(struct archive *a)
         use_listing(a);
         a->has_notes = true;
     }
-    depot_listing_release(&a->listing);
+    objstore_listing_release(&a->listing);
 }
 
 void archive_maybe_end_listing(struct archive *a)

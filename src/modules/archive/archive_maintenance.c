@@ -9,8 +9,8 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/log.h"
-#include "src/machine/steps.h"
-#include "src/machine/times.h"
+#include "src/machine/history_hash.h"
+#include "src/machine/revision_times.h"
 
 #define BASE_PAUSE_MS 10000 /* minimum pause between attempts at a base */
 
@@ -333,7 +333,7 @@ static void sweep(void *arg)
     struct archive *a = arg;
 
     a->maintenance.rc =
-        depot_sweep(a->maintenance.io.depot, a->head.cluster, nullptr);
+        objstore_sweep(a->maintenance.io.objstore, a->head.cluster, nullptr);
 }
 
 /* We ignore errors here, because leftover uploads only waste space. */

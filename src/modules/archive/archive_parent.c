@@ -12,8 +12,8 @@
 #include "src/base/endian.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
-#include "src/machine/parent.h"
-#include "src/node/services.h"
+#include "src/machine/parent_cluster.h"
+#include "src/node/machine_services.h"
 
 static void offer_parent(struct raftnode *node, const struct head_parent *noted)
 {

@@ -4,7 +4,7 @@
 #include "src/modules/archive/archive_internal.h"
 
 #include "src/base/log.h"
-#include "src/node/services.h"
+#include "src/node/machine_services.h"
 
 /* We report a problem if a change has waited longer than this. The value for a
  * bucket is higher, because we write to it less often, and it is slower. */

@@ -7,7 +7,7 @@
 
 #include "src/base/log.h"
 #include "src/node/members/members.h"
-#include "src/node/services.h"
+#include "src/node/machine_services.h"
 
 /* We take over if nobody has announced uploads for SILENCE_MS. We wait another
  * TURN_MS for each connected follower with a lower id, so that the members do

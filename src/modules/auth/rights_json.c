@@ -1,10 +1,10 @@
-/* Prints the list of rights for programs (see rights.h). */
+/* Prints the list of rights for programs (see rights_list.h). */
 
 #include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/kv/prefix_rights.h"
-#include "src/modules/auth/expiry.h"
-#include "src/modules/auth/rights.h"
+#include "src/modules/auth/login_expiry.h"
+#include "src/modules/auth/rights_list.h"
 #include "src/os/time_text.h"
 
 static const char *const states[] = {

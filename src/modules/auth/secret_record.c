@@ -6,7 +6,7 @@
 #include "src/kv/users.h"
 #include "src/machine/machine.h"
 #include "src/node/members/members.h"
-#include "src/node/services.h"
+#include "src/node/machine_services.h"
 
 /* What the connected voters announce. We leave out those without a secret. */
 struct poll {

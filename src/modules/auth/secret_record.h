@@ -18,7 +18,7 @@
 #ifndef SRC_MODULES_AUTH_SECRET_RECORD_H
 #define SRC_MODULES_AUTH_SECRET_RECORD_H
 
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 
 struct raftnode;
 struct users;

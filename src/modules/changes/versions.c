@@ -9,7 +9,7 @@
 #include "src/base/buf.h"
 #include "src/kv/key_versions.h"
 #include "src/machine/machine.h"
-#include "src/machine/times.h"
+#include "src/machine/revision_times.h"
 #include "src/modules/changes/requests.h"
 
 struct versions {

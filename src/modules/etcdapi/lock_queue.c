@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "src/base/alloc.h"
-#include "src/kv/records.h"
+#include "src/kv/snapshot_records.h"
 
 /* The most space that a typical key, NAME/LEASE, takes in lock_queue.notes. */
 #define NOTE_BYTES 32

@@ -1,5 +1,5 @@
 /* Knows which rights each method of etcd's API needs. We only return verdicts,
- * and permit.c acts on them. */
+ * and authorize.c acts on them. */
 
 #ifndef SRC_MODULES_ETCDAPI_METHOD_RIGHTS_H
 #define SRC_MODULES_ETCDAPI_METHOD_RIGHTS_H

@@ -1,5 +1,5 @@
 /* Decides which events a watch client gets, and encodes them for a
- * WatchResponse. Both watch.c and long_response.c use this. */
+ * WatchResponse. Both watch.c and watch_long_response.c use this. */
 
 #ifndef SRC_MODULES_ETCDAPI_WATCH_EVENT_H
 #define SRC_MODULES_ETCDAPI_WATCH_EVENT_H

@@ -1,10 +1,10 @@
 /* Defines --if-empty, and passes `raftexample init` on to a node with fixed ids
- * (src/node/policy/founding.h). With --members, src/modules/seats takes the
- * request instead. */
+ * (src/node/policy/bootstrap.h). With --members, src/modules/autopilot takes
+ * the request instead. */
 
 #include "src/base/alloc.h"
 #include "src/modules/init/request.h"
-#include "src/node/policy/founding.h"
+#include "src/node/policy/bootstrap.h"
 #include "src/server/flag.h"
 #include "src/server/module.h"
 #include "src/server/server.h"
@@ -66,7 +66,7 @@ static int open_init(struct server *s, void **own, struct errmsg *)
 static void announce(void *own)
 {
     struct init *in = own;
-    enum init_permission current = founding_permission(in->s->host.node);
+    enum init_permission current = bootstrap_permission(in->s->host.node);
 
     if (current != in->announced) {
         in->announced = current;
@@ -82,9 +82,9 @@ static bool take(void *own, struct http_exchange *x, const struct http_head *h)
     if (!init_is_request(h)) {
         return false;
     }
-    if (init_answer(in->s->o, x, h, founding_may_be_new(rn),
+    if (init_answer(in->s->o, x, h, bootstrap_may_be_new(rn),
                     raftnode_explain_no_leader(rn))) {
-        founding_permit(rn, init_requested(h));
+        bootstrap_permit(rn, init_requested(h));
         announce(own);
     }
     return true;

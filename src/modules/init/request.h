@@ -1,6 +1,6 @@
 /* Answers the request with which `raftexample init` permits a new cluster
  * (proto/init.h). A node with fixed ids calls this from module.c, and a process
- * with --members from src/modules/seats. */
+ * with --members from src/modules/autopilot. */
 
 #ifndef SRC_MODULES_INIT_REQUEST_H
 #define SRC_MODULES_INIT_REQUEST_H

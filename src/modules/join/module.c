@@ -4,11 +4,11 @@
  * New members always start as learners (src/node/members/learners.c). So if the
  * cluster lists us as a voter although we have no data, we must have lost it,
  * and we refuse to join. If no member responds, we cannot tell. In that case
- * src/node/members/joining.c keeps us from voting too early. */
+ * src/node/members/join_guard.c keeps us from voting too early. */
 
 #include <inttypes.h>
 
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 #include "src/base/log.h"
 #include "src/client/await.h"
 #include "src/client/cluster_calls.h"

@@ -8,8 +8,8 @@
 
 #include "src/base/alloc.h"
 #include "src/base/json.h"
-#include "src/node/services.h"
-#include "src/verdict/verdict_json.h"
+#include "src/node/machine_services.h"
+#include "src/diagnosis/diagnosis_json.h"
 #include "transport/transport.h"
 
 /* Return the latest response of member `id` to GET /status. */
@@ -145,7 +145,7 @@ void cluster_page_put_verdict(struct buf *b, const struct survey *survey)
     }
     buf_printf(b, "],\"asking_listed\":%s,\"verdict\":",
                survey->is_asking_listed ? "true" : "false");
-    verdict_put_json(b, survey, VERDICT_FOR_PAGE);
+    diagnosis_put_json(b, survey, VERDICT_FOR_PAGE);
 }
 
 void cluster_page_begin(const struct cluster_sources *from, struct buf *b)

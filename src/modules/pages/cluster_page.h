@@ -16,8 +16,9 @@
  * - `asking` is true while we are still waiting for some members to respond.
  * - `protection` has the flags that protect this node's ports, because a new
  *   member would need them too.
- * - `minutes` comes from last_hours_put, and `events` from last_events_put.
- * - `verdict` is derived from the other fields (src/verdict/verdict_json.h).
+ * - `minutes` comes from recent_stats_put, and `events` from last_events_put.
+ * - `verdict` is derived from the other fields
+ * (src/diagnosis/diagnosis_json.h).
  *
  * With --members, each member also has a `name`, and `listed` is not empty. It
  * describes this node, and any listed nodes that respond but are not connected
@@ -26,14 +27,14 @@
  *    "listed":[{"name":"db3","url":URL,"waits_for":TEXT,"cause":"seat"}],
  *    "asking_listed":false
  *
- * A node that cannot serve clients yet sends a shorter page (waiting_page.h).
+ * A node that cannot serve clients yet sends a shorter page (startup_page.h).
  */
 
 #ifndef SRC_MODULES_PAGES_CLUSTER_PAGE_H
 #define SRC_MODULES_PAGES_CLUSTER_PAGE_H
 
 #include "src/server/options.h"
-#include "src/verdict/survey.h"
+#include "src/diagnosis/status_survey.h"
 
 struct raftnode;
 struct transport;

@@ -2,14 +2,15 @@
  *
  * The node itself only knows when it last wrote to its log, and in an idle
  * cluster that may be days before it stopped. So it asks the other members
- * (absences.h). Those that kept running know when they lost the connection with
- * it. Each also knows when it was last without a majority, and if that was at
- * the same time for all of them, the cluster had none. There is no I/O here. */
+ * (peer_absences.h). Those that kept running know when they lost the connection
+ * with it. Each also knows when it was last without a majority, and if that was
+ * at the same time for all of them, the cluster had none. There is no I/O here.
+ */
 
 #ifndef SRC_MODULES_PAGES_DOWNTIME_H
 #define SRC_MODULES_PAGES_DOWNTIME_H
 
-#include "src/modules/pages/absences.h"
+#include "src/modules/pages/peer_absences.h"
 
 struct downtime {
     /* From our last sign of life until our start. */

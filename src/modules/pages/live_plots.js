@@ -1,5 +1,5 @@
 /* Plots the request rate and latency of the node that served the page. We start with the per-minute
- * statistics that the node has kept (last_hours.h), and then add a sample from its metrics every
+ * statistics that the node has kept (recent_stats.h), and then add a sample from its metrics every
  * second. This file is part of the script in live_page.html. */
 
 const MINUTE_MS = 60000;

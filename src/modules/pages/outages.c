@@ -9,7 +9,7 @@
 #include "src/base/alloc.h"
 #include "src/modules/pages/downtime.h"
 #include "src/node/events.h"
-#include "src/node/services.h"
+#include "src/node/machine_services.h"
 #include "src/os/time_text.h"
 #include "transport/transport.h"
 

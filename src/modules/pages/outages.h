@@ -10,7 +10,7 @@
 #ifndef SRC_MODULES_PAGES_OUTAGES_H
 #define SRC_MODULES_PAGES_OUTAGES_H
 
-#include "src/modules/pages/absences.h"
+#include "src/modules/pages/peer_absences.h"
 
 struct raftnode;
 struct transport;

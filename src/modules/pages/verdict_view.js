@@ -1,5 +1,5 @@
 /* Shows the node's verdict on its cluster: the headline, what to do, and the warnings. The node works
- * all of that out (src/verdict/verdict_json.h), so that the pages say the same as `raftexample status`.
+ * all of that out (src/diagnosis/diagnosis_json.h), so that the pages say the same as `raftexample status`.
  * We only have words of our own for the case that we get no verdict. This file is part of the script
  * in both pages. */
 

@@ -2,7 +2,7 @@
  * has been no backup or archiving for two days.
  *
  * The etcdapi and archive modules record these times in server.protection. We
- * share them with the other members (protection.h). */
+ * share them with the other members (backup_age.h). */
 
 #include <inttypes.h>
 
@@ -10,8 +10,8 @@
 #include "src/base/warning.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
-#include "src/machine/times.h"
-#include "src/modules/protection/protection.h"
+#include "src/machine/revision_times.h"
+#include "src/modules/protection/backup_age.h"
 #include "src/os/vfs.h"
 #include "src/server/metric_text.h"
 #include "src/server/module.h"

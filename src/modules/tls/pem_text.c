@@ -12,7 +12,7 @@
 #include "src/base/text.h"
 #include "src/modules/tls/certificate.h"
 #include "src/modules/tls/name_field.h"
-#include "src/server/secrets.h"
+#include "src/server/redact_secrets.h"
 
 /* Append the common name, in a form that is safe to print. */
 static void put_name(struct buf *out, const X509 *cert)

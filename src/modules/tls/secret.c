@@ -19,7 +19,7 @@
 #include "src/base/text.h"
 #include "src/modules/tls/certificate.h"
 #include "src/modules/tls/name_field.h"
-#include "src/server/secrets.h"
+#include "src/server/redact_secrets.h"
 #include "src/server/text_file.h"
 
 #define FILE_MAX (4 * KiB)

@@ -10,8 +10,8 @@
  * signs, and both are trusted.
  *
  * A certificate says in its organizational unit whether it is a node's, a
- * user's or root's (src/net/certified.h). Its name never decides that, because
- * people choose names. */
+ * user's or root's (src/net/client_cert.h). Its name never decides that,
+ * because people choose names. */
 
 #ifndef SRC_MODULES_TLS_SECRET_H
 #define SRC_MODULES_TLS_SECRET_H
@@ -19,7 +19,7 @@
 #include "src/base/buf.h"
 #include "src/base/err.h"
 #include "src/base/secret_id.h"
-#include "src/net/certified.h"
+#include "src/net/client_cert.h"
 
 struct secret;     /* opaque */
 struct ssl_ctx_st; /* SSL_CTX */

@@ -13,7 +13,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/modules/tls/cert_watch.h"
+#include "src/modules/tls/cert_expiry.h"
 #include "src/modules/tls/tls_files.h"
 #include "src/modules/tls/tls_internal.h"
 #include "src/modules/tls/tls_rules.h"
@@ -94,13 +94,13 @@ static void note_member(const struct tls_conn *c, const X509 *cert)
         return;
     }
     subject = tls_cert_subject(cert);
-    cert_watch_shown(o->ends,
-                     &(struct cert_end){.kind = CERT_MEMBER,
-                                        .port = o->what,
-                                        .source = c->url,
-                                        .subject = subject,
-                                        .end_s = tls_cert_end_s(cert)},
-                     o->now_s());
+    cert_expiry_shown(o->ends,
+                      &(struct cert_end){.kind = CERT_MEMBER,
+                                         .port = o->what,
+                                         .source = c->url,
+                                         .subject = subject,
+                                         .end_s = tls_cert_end_s(cert)},
+                      o->now_s());
     xfree(subject);
 }
 
@@ -109,7 +109,7 @@ static void note_member(const struct tls_conn *c, const X509 *cert)
  * One wrong clock must not lock out a certificate of the secret. The key of a
  * self-issued one never leaves a process that has the secret, so its dates
  * protect nothing. A user's does expire, but by the cluster's time and record
- * (src/modules/auth/expiry.h). */
+ * (src/modules/auth/login_expiry.h). */
 static bool has_binding_dates(const struct tls_conn *c, const X509 *cert)
 {
     /* A port that has only our CA's file, and no secret, checks no record. */
@@ -184,7 +184,7 @@ static const char *find_objection(const struct tls_conn *c, X509 *cert)
         return "its subjectAltName names no host, so it is not a member's";
     }
     if (c->url == nullptr && http_filter_checks_hosts(&t->filter) &&
-        !member_hosts_match(&t->members, cert)) {
+        !peer_allowlist_match(&t->members, cert)) {
         return "it names no member's host (a new machine must first be listed "
                "here, or added as a member)";
     }

@@ -6,11 +6,11 @@
 
 #include <openssl/ssl.h>
 
-#include "src/modules/tls/member_hosts.h"
+#include "src/modules/tls/peer_allowlist.h"
 #include "src/modules/tls/secret.h"
 #include "src/modules/tls/tls.h"
 #include "src/modules/tls/tls_sessions.h"
-#include "src/net/filter.h"
+#include "src/net/tls_filter.h"
 #include "src/server/file_watch.h"
 
 struct tls {
@@ -20,8 +20,8 @@ struct tls {
     struct tls_options dials;
     struct secret *secret; /* loaded from o.secret, or NULL; owned */
     uint64_t issued_s;     /* when we issued our certificates with `secret` */
-    struct secret_set dropped;   /* see tls_refuse_secrets */
-    struct member_hosts members; /* only used if filter.expect is set */
+    struct secret_set dropped;     /* see tls_refuse_secrets */
+    struct peer_allowlist members; /* only used if filter.expect is set */
     SSL_CTX *server;
     SSL_CTX *client;
     /* Sessions that can be resumed. We clear them on every reload, because

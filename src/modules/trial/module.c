@@ -1,10 +1,10 @@
 /* The `trial` module keeps the trial of a backup from starting at an address of
- * the original cluster (src/backup/trial.h).
+ * the original cluster (src/backup/trial_restore.h).
  *
  * Any other node records its --cluster-name beside its data, in case somebody
  * recovers a trial from a copy of these files. */
 
-#include "src/backup/trial.h"
+#include "src/backup/trial_restore.h"
 #include "src/base/alloc.h"
 #include "src/machine/epochs.h"
 #include "src/os/vfs.h"

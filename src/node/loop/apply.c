@@ -11,7 +11,7 @@
 #include "src/node/loop/requests.h"
 #include "src/node/loop/send.h"
 #include "src/node/members/hooks.h"
-#include "src/node/policy/founding.h"
+#include "src/node/policy/bootstrap.h"
 #include "src/node/state.h"
 #include "src/raft/confchange.h"
 
@@ -101,11 +101,11 @@ static bool apply_normal(struct raftnode *rn, struct raft_entry *e)
         return false; /* a new leader's first entry, or a refused change */
     }
     if (command_kind_of(raft_entry_data(e)) == COMMAND_LEVEL) {
-        founding_begin_level(rn, e);
+        bootstrap_begin_level(rn, e);
         return false;
     }
     if (rn->membership.identity.level < required_level(rn, e)) {
-        founding_fail_lists(rn);
+        bootstrap_fail_lists(rn);
         return false;
     }
     return rn->machine.apply(rn->machine.ctx, e, &rn->applying.items_left);

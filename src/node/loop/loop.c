@@ -9,13 +9,12 @@
  *                     together, as entries at the end of raft's log
  *   ready.c           raft's next Ready has the entries, and messages with them
  *   send.c            the messages go to the followers
- *   write.c           meanwhile, the entries are written here. When they are
- *                     durable, the leader counts its own copy; a follower sends
- *                     its acknowledgement
- *   peer_messages.c   raftnode_step processes the followers' acknowledgements
- *   apply.c           a majority has the entry: a later Ready has it as
- *                     committed, and the state machine applies it
- *   requests.c        the client gets its response
+ *   wal_write.c           meanwhile, the entries are written here. When they
+ * are durable, the leader counts its own copy; a follower sends its
+ * acknowledgement peer_messages.c   raftnode_step processes the followers'
+ * acknowledgements apply.c           a majority has the entry: a later Ready
+ * has it as committed, and the state machine applies it requests.c        the
+ * client gets its response
  *
  * What a crash of the leader loses depends on how far the entry has come:
  *
@@ -41,7 +40,7 @@
  *   snapshot_send.c     if old entries were dropped from the log, the leader
  *                       first sends a snapshot
  *   snapshot_receive.c  the new member receives the snapshot
- *   joining.c           the new member can vote
+ *   join_guard.c           the new member can vote
  *   learners.c          the leader makes it a voter
  *
  * What can fail:
@@ -52,17 +51,17 @@
  *                       in requests.c proposes the request again if its entry
  *                       is certainly lost. If this is not certain, the request
  *                       gets ERR_OUTCOME_UNKNOWN
- *   the disk is full    the write waits until there is space (volume.h)
+ *   the disk is full    the write waits until there is space (disk_budget.h)
  *   a write fails       the node stops, and sends nothing more
  *   a write hangs       hung_disk.c: another member leads
- *   entries get lost    stall.c: another member leads
+ *   entries get lost    stalled_leader.c: another member leads
  *   a crash             persist_open reads the disk, and cuts off a write that
  *                       was not finished (wal/repair.h). raftnode_new resumes
  *                       from a snapshot and the entries after it; committed
  *                       ones are applied again
  *   the disk is lost    the member returns with --join, and does not vote
  *                       until it has everything that it had acknowledged
- *                       (joining.c). If it returns without --join,
+ *                       (join_guard.c). If it returns without --join,
  *                       peer_messages.c and founding.c detect this. If only
  *                       the log is lost, persist_open refuses to start */
 
@@ -73,7 +72,7 @@
 #include "src/node/loop/send.h"
 #include "src/node/loop/snapshot_receive.h"
 #include "src/node/loop/snapshot_take.h"
-#include "src/node/loop/write.h"
+#include "src/node/loop/wal_write.h"
 #include "src/node/members/hooks.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/policy/policies.h"

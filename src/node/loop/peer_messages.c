@@ -2,7 +2,8 @@
  *
  * Counterpart: etcd contrib/raftexample raft.go, Process.
  * Differs: refuses entries that a member could not apply, delays a membership
- * change until earlier ones are applied, and has flow control (flow.h). */
+ * change until earlier ones are applied, and has flow control (flow_control.h).
+ */
 
 #include "src/node/loop/peer_messages.h"
 
@@ -12,7 +13,7 @@
 #include "src/node/loop/requests.h"
 #include "src/node/loop/snapshot_receive.h"
 #include "src/node/members/hooks.h"
-#include "src/node/policy/founding.h"
+#include "src/node/policy/bootstrap.h"
 #include "src/node/policy/policies.h"
 #include "src/node/policy/write_wait.h"
 #include "src/node/state.h"
@@ -44,8 +45,8 @@ static int screen_leader(struct raftnode *rn, const struct raft_message *m)
     if (rawnode_check_log(rn->raw, m, &em) == 0) {
         return 0;
     }
-    if (!is_heartbeat && founding_made_second_cluster(rn)) {
-        founding_fail(rn);
+    if (!is_heartbeat && bootstrap_made_second_cluster(rn)) {
+        bootstrap_fail(rn);
         return ERR_STOPPED;
     }
     if (is_heartbeat) {
@@ -188,8 +189,8 @@ void peer_messages_step_parked(struct raftnode *rn)
 
 /* --- writes from other members --- */
 
-/* Count the entries against the leader's memory limit (flow.h), and return how
- * many of them fit. The first entry is always accepted. */
+/* Count the entries against the leader's memory limit (flow_control.h), and
+ * return how many of them fit. The first entry is always accepted. */
 static size_t charge_entries(struct raftnode *rn, const struct raft_entries *v)
 {
     size_t n = 0;
@@ -231,7 +232,7 @@ static int step_write(struct raftnode *rn, const struct raft_message *m,
 
 /* Propose forwarded writes, or queue them until the log has room. The queue is
  * limited, but it can only fill up if followers ignore flow control
- * (flow.h). */
+ * (flow_control.h). */
 static int take_write(struct raftnode *rn, const struct raft_message *m)
 {
     uint64_t most = 2 * rn->cfg.window_bytes +
@@ -322,7 +323,7 @@ static int take_append(struct raftnode *rn, struct raft_message *m)
             return 0; /* the leader will send the entries again */
         }
         rn->flow.arrived += flow_size(&m->entries);
-        /* Forget our last acknowledgement. Otherwise is_repeated in write.c
+        /* Forget our last acknowledgement. Otherwise is_repeated in wal_write.c
          * could drop our response to these entries as a duplicate. */
         rn->writer.acked.to = RAFT_NONE;
     }
@@ -375,11 +376,11 @@ int raftnode_step(struct raftnode *rn, const struct raft_message *m)
     if (rn->condition != RAFTNODE_RUNNING) {
         return ERR_STOPPED;
     }
-    if (founding_refuses(rn, m) || !admission_screen(rn, m) ||
+    if (bootstrap_refuses(rn, m) || !admission_screen(rn, m) ||
         !rollback_screen(rn, m)) {
         return ERR_REFUSED;
     }
-    if (rn->membership.is_joining && !joining_screen(rn, &part)) {
+    if (rn->membership.is_joining && !join_guard_screen(rn, &part)) {
         return ERR_REFUSED;
     }
     return step_screened(rn, &part);
@@ -389,7 +390,7 @@ void raftnode_report_unreachable(struct raftnode *rn, uint64_t id)
 {
     rawnode_report_unreachable(rn->raw, id);
     if (id == rn->soft.lead) {
-        joining_on_loss(rn);
+        join_guard_on_loss(rn);
     }
 }
 

@@ -42,9 +42,10 @@ struct proposals {
      * nodes. */
     bool (*charge)(void *ctx, const struct request *req);
     void *charge_ctx;
-    size_t n;            /* number of requests in all lists */
-    size_t bytes;        /* payload bytes of the waiting writes */
-    uint64_t surcharges; /* extra memory needed to apply them (flow.h) */
+    size_t n;     /* number of requests in all lists */
+    size_t bytes; /* payload bytes of the waiting writes */
+    uint64_t
+        surcharges; /* extra memory needed to apply them (flow_control.h) */
     /* The queue is full when `bytes` plus `surcharges` would exceed this limit.
      * The default is PENDING_PROPOSAL_BYTES_MAX. */
     size_t bytes_max;

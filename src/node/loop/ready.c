@@ -1,4 +1,4 @@
-/* Splits the work in a Ready among send.c, write.c and apply.c.
+/* Splits the work in a Ready among send.c, wal_write.c and apply.c.
  *
  * Counterpart: etcd-io/raft doc.go, "Usage with Asynchronous Storage Writes".
  * Differs: we merge appends into one write, and hold vote requests back until
@@ -9,7 +9,7 @@
 #include "src/base/alloc.h"
 #include "src/node/loop/apply.h"
 #include "src/node/loop/send.h"
-#include "src/node/loop/write.h"
+#include "src/node/loop/wal_write.h"
 #include "src/node/policy/commit_delay.h"
 #include "src/node/policy/sync_delay.h"
 #include "src/node/state.h"

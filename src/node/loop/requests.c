@@ -6,15 +6,15 @@
 
 #include "src/node/loop/requests.h"
 
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 #include "proto/message_extras.h"
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
-#include "src/node/loop/answers.h"
+#include "src/node/loop/leader_answers.h"
 #include "src/node/loop/snapshot_receive.h"
 #include "src/node/loop/snapshot_take.h"
 #include "src/node/members/hooks.h"
-#include "src/node/policy/handover.h"
+#include "src/node/policy/leader_transfer.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/policy/startup.h"
 #include "src/node/policy/write_wait.h"
@@ -511,7 +511,7 @@ void raftnode_drain(struct raftnode *rn)
 {
     rn->is_draining = true;
     rn->drain_term = rn->term;
-    comparison_stop(rn);
+    catch_up_stop(rn);
     (void)raftnode_hand_over(rn, HANDOVER_SHUTDOWN);
 }
 

@@ -1,7 +1,8 @@
 /* Handles client requests from raftnode_submit until their response.
  *
- * A request (request.h) waits in the queues of proposals.h or reads.h. Entries
- * that the node proposes for its own purposes go through propose.h instead. */
+ * A request (request.h) waits in the queues of proposals.h or read_index.h.
+ * Entries that the node proposes for its own purposes go through propose.h
+ * instead. */
 
 #ifndef SRC_NODE_LOOP_REQUESTS_H
 #define SRC_NODE_LOOP_REQUESTS_H
@@ -47,7 +48,7 @@ bool requests_is_late(const struct raftnode *rn, const struct raft_message *m);
 void requests_flush(struct raftnode *rn);
 
 /* Continue the requests whose read index we have now applied. Also send the
- * answers that other members are waiting for (answers.h). */
+ * answers that other members are waiting for (leader_answers.h). */
 void requests_finish_reads(struct raftnode *rn);
 
 #endif /* SRC_NODE_LOOP_REQUESTS_H */

@@ -4,7 +4,7 @@
 #include "src/node/loop/send.h"
 
 #include "proto/message_extras.h"
-#include "src/node/loop/answers.h"
+#include "src/node/loop/leader_answers.h"
 #include "src/node/loop/requests.h"
 #include "src/node/loop/snapshot_send.h"
 #include "src/node/policy/commit_delay.h"

@@ -193,7 +193,7 @@ static void begin_reception(struct raftnode *rn, const struct raft_message *m)
     struct snapshot_receive *in = &rn->receive;
 
     ASSERT(in->state == RECEIVE_NONE);
-    comparison_on_snapshot(rn);
+    catch_up_on_snapshot(rn);
     raft_message_copy(&in->m, m);
     in->snap = raft_snapshot_ref(m->snapshot);
     in->image = rn->machine.expect(rn->machine.ctx, in->snap,

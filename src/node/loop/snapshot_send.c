@@ -4,7 +4,7 @@
  * When raft wants to send a MsgSnap, we send the file of our newest snapshot.
  * But a new member ignores a snapshot that does not list it. So if the members
  * have changed since, we take a new snapshot and send it while it is still
- * being saved (early_snapshot.h).
+ * being saved (snapshot_send_early.h).
  *
  * If we cannot send a snapshot, we tell raft, which asks again with each
  * heartbeat. The transport decides when we actually try again.
@@ -15,9 +15,9 @@
 
 #include "src/node/loop/snapshot_send.h"
 
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 #include "src/base/alloc.h"
-#include "src/node/loop/early_snapshot.h"
+#include "src/node/loop/snapshot_send_early.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/state.h"
 

@@ -7,7 +7,7 @@
  * that we no longer need.
  *
  *   TAKE_NONE    -> TAKE_SAVING   a snapshot is due, and our slot has come
- *                                 (snapshot_slot.h)
+ *                                 (snapshot_stagger.h)
  *   TAKE_SAVING  -> TAKE_SAVED    the file is durable
  *   TAKE_SAVING  -> TAKE_NONE     saving failed, and is tried again later; or
  *                                 a member needs a newer snapshot
@@ -22,9 +22,9 @@
  *   TAKE_NONE     -> TAKE_CHECKING  a tick begins to check the file
  *   TAKE_CHECKING -> TAKE_NONE      the result is known
  *
- * That check also measures the free disk space (volume.h). If space has become
- * short, or if the leader has sent us a snapshot, we delete old files without
- * taking a new snapshot:
+ * That check also measures the free disk space (disk_budget.h). If space has
+ * become short, or if the leader has sent us a snapshot, we delete old files
+ * without taking a new snapshot:
  *
  *   TAKE_NONE -> TAKE_PURGING  there are more snapshots than the plan allows
  *
@@ -39,13 +39,13 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/size_text.h"
-#include "src/node/loop/early_snapshot.h"
+#include "src/node/loop/snapshot_send_early.h"
 #include "src/node/loop/snapshot_send.h"
 #include "src/node/members/hooks.h"
-#include "src/node/policy/compaction.h"
+#include "src/node/policy/log_compaction.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/policy/snapshot_due.h"
-#include "src/node/policy/snapshot_slot.h"
+#include "src/node/policy/snapshot_stagger.h"
 #include "src/node/state.h"
 
 /* After each failed snapshot we wait twice as long before we try again. We
@@ -111,7 +111,7 @@ bool snapshot_take_is_superseded(const struct raftnode *rn)
 }
 
 /* Start the snapshot that is due. Voters save large snapshots one after another
- * (snapshot_slot.h), so we return false if our slot has not come yet. */
+ * (snapshot_stagger.h), so we return false if our slot has not come yet. */
 static bool maybe_begin_take(struct raftnode *rn)
 {
     struct snapshot_take *take = &rn->take;
@@ -132,7 +132,7 @@ static bool maybe_begin_take(struct raftnode *rn)
     /* Count the log's growth from here even if this snapshot fails, so that a
      * failure also delays the next attempt. */
     rn->take.begun_at_bytes = rn->applying.bytes;
-    rn->take.begun_at_surcharge = rn->report.surcharged;
+    rn->take.begun_at_apply_memory = rn->report.surcharged;
     log_debug(rn->lg, "snapshot at index %" PRIu64 " begins",
               take->snap->index);
     rn->disk.save_snapshot(

@@ -1,11 +1,11 @@
 /* Replicates the attributes of members: their names, their URLs for clients,
- * and their abilities (proto/abilities.h). We keep them in the log, so that we
- * know them even while a member is down.
+ * and their abilities (proto/capabilities.h). We keep them in the log, so that
+ * we know them even while a member is down.
  *
- * Each member sends its attributes to the others in its hello (proto/hello.h).
- * If they differ from what the log says, the leader writes them to the log. It
- * attaches them to a membership change that has no effect, so that etcd's
- * raftexample can apply the entry.
+ * Each member sends its attributes to the others in its hello
+ * (proto/peer_hello.h). If they differ from what the log says, the leader
+ * writes them to the log. It attaches them to a membership change that has no
+ * effect, so that etcd's raftexample can apply the entry.
  *
  * Logs of releases 0.3 to 0.7 have names without abilities. Such an entry
  * clears the abilities of its members, until the leader writes them again.
@@ -22,7 +22,7 @@
 
 #include "proto/attributes.h"
 
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 #include "src/base/buf.h"
 #include "src/base/text.h"
 #include "src/node/members/state.h"

@@ -28,9 +28,9 @@ int members_start(struct raftnode *rn, struct raftnode_recovered *found,
     adds_level = levels_found(rn, found);
     identity_recover(rn, found, founds, adds_level);
     *founding = adds_level ? levels_founding_entry() : nullptr;
-    rc = directory_check(&rn->cfg, found, em);
+    rc = cluster_flag_check(&rn->cfg, found, em);
     rc = rc < 0 ? rc : rollback_init(rn, found, em);
-    return rc < 0 ? rc : joining_init(rn, found, em);
+    return rc < 0 ? rc : join_guard_init(rn, found, em);
 }
 
 void members_tick(struct raftnode *rn)
@@ -41,21 +41,21 @@ void members_tick(struct raftnode *rn)
     admission_tick(rn);
     rollback_tick(rn);
     addresses_tick(rn);
-    leaving_tick(rn);
+    self_removal_tick(rn);
     identity_tick(rn);
     attributes_tick(rn);
     learners_tick(rn);
     readiness_tick(rn);
-    greeting_tick(rn);
+    early_heartbeat_tick(rn);
     majority_tick(rn);
 }
 
 void members_step(struct raftnode *rn)
 {
-    joining_step(rn);
+    join_guard_step(rn);
     identity_step(rn);
     if (rn->members->to_greet.n > 0) {
-        greeting_step(rn);
+        early_heartbeat_step(rn);
     }
 }
 
@@ -74,8 +74,8 @@ int members_apply(struct raftnode *rn, const struct raft_entry *e, uint64_t *id)
         return 0;
     }
     rc = membership_apply(rn, e, id);
-    joining_applied(rn, e);
-    greeting_on_change(rn);
+    join_guard_applied(rn, e);
+    early_heartbeat_on_change(rn);
     return rc;
 }
 

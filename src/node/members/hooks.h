@@ -105,7 +105,7 @@ void members_save(const struct raftnode *rn, struct raft_snapshot *snap);
 /* Filter a message that we receive while joining. We strip what we must not
  * accept yet, such as uncommitted entries. Returns false if the whole message
  * must be dropped. */
-bool joining_screen(struct raftnode *rn, struct raft_message *m);
+bool join_guard_screen(struct raftnode *rn, struct raft_message *m);
 
 /* If we are the leader and `m` shows that a learner has caught up, propose to
  * make it a voter. */
@@ -114,7 +114,7 @@ void learners_on_message(struct raftnode *rn, const struct raft_message *m);
 /* Call this when a message to the leader was lost. If we are joining, we then
  * repeat our proposal at the next tick. Such losses are normal, because a new
  * node can hear from the leader before it can send anything. */
-void joining_on_loss(struct raftnode *rn);
+void join_guard_on_loss(struct raftnode *rn);
 
 /* Record that our log had once reached the index `reached`, so that the node
  * does not start again with a shorter one. The caller then stops the node. */
@@ -125,7 +125,7 @@ void rollback_note(struct raftnode *rn, uint64_t reached);
 bool rollback_screen(struct raftnode *rn, const struct raft_message *m);
 
 /* Return whether to process a peer's message. We drop it if we have not
- * verified that the peer shares our history (admission.h). */
+ * verified that the peer shares our history (history_admission.h). */
 bool admission_screen(struct raftnode *rn, const struct raft_message *m);
 
 #endif /* SRC_NODE_MEMBERS_HOOKS_H */

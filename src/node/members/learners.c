@@ -13,13 +13,13 @@
  *
  * A learner has caught up when it has all entries that were committed one to
  * two election timeouts ago. It must also be able to vote. A new node reports
- * that it is joining until it can (joining.c), and we do not promote it before
- * that.
+ * that it is joining until it can (join_guard.c), and we do not promote it
+ * before that.
  *
  * Counterpart: etcd's learners, which all remain learners until an operator
  * promotes them. */
 
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 #include "proto/message_extras.h"
 #include "src/base/alloc.h"
 #include "src/base/buf.h"

@@ -403,7 +403,7 @@ static void member_removed(struct raftnode *rn, uint64_t id)
     roster_remove(&rn->roster, id);
     (void)id_set_remove(&rn->members->awaited, id);
     if (id == rn->id) {
-        leaving_begin(rn);
+        self_removal_begin(rn);
         return;
     }
     rn->peers.remove(rn->peers.ctx, id);

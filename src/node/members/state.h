@@ -5,14 +5,14 @@
 #ifndef SRC_NODE_MEMBERS_STATE_H
 #define SRC_NODE_MEMBERS_STATE_H
 
-#include "proto/hello.h"
-#include "src/node/members/admission.h"
+#include "proto/peer_hello.h"
+#include "src/node/members/history_admission.h"
 #include "src/node/members/hooks.h"
 #include "src/node/members/members.h"
 #include "src/node/state.h"
 
 /* A node that was started with --moved has to announce its new URL to the
- * cluster. This is how far it has got (addresses.c). */
+ * cluster. This is how far it has got (peer_addresses.c). */
 enum moved_state {
     MOVED_NOT,         /* nothing to announce */
     MOVED_TO_ANNOUNCE, /* will announce the new URL when there is a leader */
@@ -39,7 +39,7 @@ struct moved {
 };
 
 /* Remembers which member keeps the cluster from moving to the next feature
- * level, so that we log it only once (levels.c). */
+ * level, so that we log it only once (feature_levels.c). */
 struct level_wait {
     uint64_t member; /* the member that we are waiting for, or 0 */
     const char *why; /* what is wrong with it; a static string */
@@ -48,7 +48,7 @@ struct level_wait {
 };
 
 /* State of a node that was started with --join and an empty directory
- * (joining.c). */
+ * (join_guard.c). */
 struct joining {
     /* Request id of the no-op entry that we must apply before we may vote. It
      * is 0 if we are not joining. */
@@ -80,14 +80,14 @@ struct announced_levels {
 };
 
 /* Buffer size for the message that explains why we refused a membership change,
- * including the NUL (majority.c). */
+ * including the NUL (reconfig_check.c). */
 #define REFUSAL_SIZE 400
 
 struct members {
-    struct admission *admissions; /* see admission.h; owned */
+    struct admission *admissions; /* see history_admission.h; owned */
     size_t n_admissions;
     uint64_t vote_index_min; /* see admission_hold_votes */
-    /* The commit indexes that our peers have reported (rollback.c). */
+    /* The commit indexes that our peers have reported (disk_rollback.c). */
     struct hello_peers peers;
     uint64_t lost_index; /* see rollback_lost_index */
     struct hello_upload upload;
@@ -95,9 +95,10 @@ struct members {
     struct hello_protection protection;
     struct joining joining;
     struct learners learners;
-    struct id_list to_greet; /* members for the next greeting_step; owned */
-    struct id_list greeted;  /* members greeted since the last tick; owned */
-    bool was_cut_off; /* result of raftnode_is_cut_off at the last tick */
+    struct id_list
+        to_greet; /* members for the next early_heartbeat_step; owned */
+    struct id_list greeted; /* members greeted since the last tick; owned */
+    bool was_cut_off;       /* result of raftnode_is_cut_off at the last tick */
     struct moved moved;
     /* Peers that have told us that we were removed. */
     struct id_list removal_reporters;
@@ -110,9 +111,9 @@ struct members {
      * there were others, or if we do not know. */
     uint64_t sole_member;
 
-    /* The remaining fields are mostly for identity.c and levels.c. `origin` is
-     * the feature level that was the default when our data directory was
-     * created. */
+    /* The remaining fields are mostly for cluster_id.c and feature_levels.c.
+     * `origin` is the feature level that was the default when our data
+     * directory was created. */
     uint64_t origin;
     bool lacks_first_entries; /* a snapshot has replaced the start of our log */
     uint64_t identity_index;  /* index of the entry with the cluster id */
@@ -158,24 +159,24 @@ int membership_apply(struct raftnode *rn, const struct raft_entry *e,
                      uint64_t *id);
 void membership_apply_v2(struct raftnode *rn, const struct raft_entry *e);
 
-/* --- joining.c: a node that may have lost its disk does not vote --- */
+/* --- join_guard.c: a node that may have lost its disk does not vote --- */
 
 /* Return whether the file NOTE_JOINING says that we were still joining when we
  * last stopped. Call this only during startup. */
-bool joining_is_noted(struct raftnode *rn);
+bool join_guard_is_noted(struct raftnode *rn);
 
 /* Find out whether we are joining, and record that in the file NOTE_JOINING.
  * Call this before anything else is written to disk. */
-MUST_CHECK int joining_init(struct raftnode *rn,
-                            const struct raftnode_recovered *found,
-                            struct errmsg *em);
+MUST_CHECK int join_guard_init(struct raftnode *rn,
+                               const struct raftnode_recovered *found,
+                               struct errmsg *em);
 
 /* If we are joining, propose the no-op entry that ends joining, and retry from
  * time to time. */
-void joining_step(struct raftnode *rn);
+void join_guard_step(struct raftnode *rn);
 
 /* End joining if the applied ConfChange `e` allows this node to vote. */
-void joining_applied(struct raftnode *rn, const struct raft_entry *e);
+void join_guard_applied(struct raftnode *rn, const struct raft_entry *e);
 
 /* --- learners.c: new members that do not vote yet --- */
 
@@ -201,18 +202,18 @@ struct raft_entry *learners_keep(const struct raftnode *rn,
                                  struct raft_entry *e);
 void learners_tick(struct raftnode *rn);
 
-/* --- greeting.c: heartbeats that do not wait for a tick --- */
+/* --- early_heartbeat.c: heartbeats that do not wait for a tick --- */
 
-/* Greet the member `id` in the next greeting_step. */
-void greeting_plan(struct raftnode *rn, uint64_t id);
-void greeting_on_hello(struct raftnode *rn, const struct hello *h);
+/* Greet the member `id` in the next early_heartbeat_step. */
+void early_heartbeat_plan(struct raftnode *rn, uint64_t id);
+void early_heartbeat_on_hello(struct raftnode *rn, const struct hello *h);
 
 /* Call this after applying a membership change. */
-void greeting_on_change(struct raftnode *rn);
-void greeting_step(struct raftnode *rn);
-void greeting_tick(struct raftnode *rn);
+void early_heartbeat_on_change(struct raftnode *rn);
+void early_heartbeat_step(struct raftnode *rn);
+void early_heartbeat_tick(struct raftnode *rn);
 
-/* --- majority.c: no change may stop all writes --- */
+/* --- reconfig_check.c: no change may stop all writes --- */
 
 /* Log a warning if there are only two voters. */
 void majority_tick(struct raftnode *rn);
@@ -240,7 +241,7 @@ struct raft_entry *majority_filter_change(struct raftnode *rn,
  * change. If so, store its message for the client. */
 bool majority_store_refusal(struct raftnode *rn, const struct conf_change *cc);
 
-/* --- readiness.c: which members have caught up --- */
+/* --- safe_to_restart.c: which members have caught up --- */
 
 void readiness_tick(struct raftnode *rn);
 
@@ -252,15 +253,15 @@ bool readiness_is_behind(const struct raftnode *rn,
  * committed an election timeout ago. */
 bool readiness_stays_behind(const struct raftnode *rn, uint64_t id);
 
-/* --- leaving.c: a node that was removed --- */
+/* --- self_removal.c: a node that was removed --- */
 
-void leaving_begin(struct raftnode *rn);
+void self_removal_begin(struct raftnode *rn);
 
 /* If we were removed and a majority of the other voters has confirmed that,
  * stop the node. */
-void leaving_tick(struct raftnode *rn);
+void self_removal_tick(struct raftnode *rn);
 
-/* --- identity.c: what distinguishes this cluster from others --- */
+/* --- cluster_id.c: what distinguishes this cluster from others --- */
 
 /* Find the cluster id and level in the data that we read from disk. Call this
  * before adding peers. Set `founds` if we are founding a new cluster, and pass
@@ -284,7 +285,7 @@ void identity_tick(struct raftnode *rn);
  * next tick. The id must exist before a client adds a second member. */
 void identity_step(struct raftnode *rn);
 
-/* --- levels.c: beginning level 3 --- */
+/* --- feature_levels.c: beginning level 3 --- */
 
 /* Propose to use level 3, if this node leads and all members support it. */
 void levels_tick(struct raftnode *rn);
@@ -329,7 +330,7 @@ uint64_t attributes_known(const struct raftnode *rn);
 /* Return the number of members with a recorded release. */
 uint64_t attributes_recorded(const struct raftnode *rn);
 
-/* --- addresses.c: where members are dialed, and how they move --- */
+/* --- peer_addresses.c: where members are dialed, and how they move --- */
 
 void addresses_init(struct raftnode *rn);
 void addresses_release(struct raftnode *rn);
@@ -353,7 +354,7 @@ bool addresses_is_announcement(const struct raftnode *rn,
 bool addresses_check_announcement(struct raftnode *rn, int *rc);
 void addresses_tick(struct raftnode *rn);
 
-/* --- directory_check.c: whether the data belongs to this cluster --- */
+/* --- cluster_flag_check.c: whether the data belongs to this cluster --- */
 
 /* Return whether `id` is the only member in the snapshot and throughout the log
  * that we read from disk. */
@@ -361,16 +362,16 @@ bool directory_is_of_one(const struct raftnode_recovered *found, uint64_t id);
 
 /* Return ERR_INVALID if our data cannot belong to the cluster given in
  * --cluster. `em` then has the complete message for the operator. */
-MUST_CHECK int directory_check(const struct raftnode_config *cfg,
-                               const struct raftnode_recovered *found,
-                               struct errmsg *em);
+MUST_CHECK int cluster_flag_check(const struct raftnode_config *cfg,
+                                  const struct raftnode_recovered *found,
+                                  struct errmsg *em);
 
-/* --- admission.c --- */
+/* --- history_admission.c --- */
 
 /* Notice peers that have fallen silent. */
 void admission_tick(struct raftnode *rn);
 
-/* --- rollback.c --- */
+/* --- disk_rollback.c --- */
 
 /* Load what we know of our peers' logs. Returns ERR_INVALID if an earlier run
  * has found that our own log lacks entries. With --members, the node starts,

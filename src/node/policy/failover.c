@@ -53,8 +53,8 @@
 
 #include "src/node/policy/failover.h"
 
-#include "proto/hello.h"
-#include "src/node/policy/founding.h"
+#include "proto/peer_hello.h"
+#include "src/node/policy/bootstrap.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/policy/startup.h"
 #include "src/node/state.h"
@@ -99,7 +99,7 @@ static bool may_campaign(const struct raftnode *rn)
                  !rn->membership.is_joining;
 
     if (now.soft.lead != RAFT_NONE || is_stopping || !votes ||
-        rn->holds_campaign || founding_is_held(rn)) {
+        rn->holds_campaign || bootstrap_is_held(rn)) {
         return false;
     }
     return !hung_disk_stops_ticks(rn) && !stall_stays_away(rn);
@@ -221,7 +221,7 @@ void raftnode_report_gone(struct raftnode *rn, uint64_t id)
 
 /* Return whether enough voters are connected for an election. If the cluster
  * has no id yet, we need all of them. An absent voter could have data from an
- * older cluster (founding.h), or be running etcd's raftexample (see
+ * older cluster (bootstrap.h), or be running etcd's raftexample (see
  * rank_candidates). */
 static bool has_enough_voters(const struct raftnode *rn)
 {

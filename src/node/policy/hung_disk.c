@@ -30,7 +30,7 @@
 #include "src/base/size_text.h"
 #include "src/base/warning.h"
 #include "src/node/propose.h"
-#include "src/node/services.h"
+#include "src/node/machine_services.h"
 #include "src/node/state.h"
 
 /* A disk that writes fewer bytes per second counts as hanging. */

@@ -6,10 +6,10 @@
 #include "proto/message_extras.h"
 #include "src/node/loop/snapshot_take.h"
 #include "src/node/policy/commit_delay.h"
-#include "src/node/policy/compaction.h"
+#include "src/node/policy/log_compaction.h"
 #include "src/node/policy/failover.h"
-#include "src/node/policy/founding.h"
-#include "src/node/policy/handover.h"
+#include "src/node/policy/bootstrap.h"
+#include "src/node/policy/leader_transfer.h"
 #include "src/node/policy/hung_disk.h"
 #include "src/node/policy/snapshot_due.h"
 #include "src/node/state.h"
@@ -38,7 +38,7 @@ static void tick_raft(struct raftnode *rn)
 {
     bool is_held = rn->holds_campaign && !raftnode_is_leader(rn);
 
-    if (rn->membership.is_joining || founding_waits(rn) || is_held) {
+    if (rn->membership.is_joining || bootstrap_waits(rn) || is_held) {
         /* With --members, we only search for the other nodes once we have no
          * leader. So we must still forget a leader that has gone silent. */
         if (rn->cfg.seat.list != 0 && rawnode_leader_is_silent(rn->raw)) {
@@ -84,7 +84,7 @@ void policies_step(struct raftnode *rn)
     if (rn->soft.lead == RAFT_NONE) {
         failover_step(rn);
     } else if (!raftnode_is_leader(rn)) {
-        comparison_step(rn);
+        catch_up_step(rn);
     }
 }
 
@@ -92,7 +92,7 @@ void policies_on_election(struct raftnode *rn, bool leader_changed)
 {
     commit_delay_restart(rn);
     if (leader_changed) {
-        comparison_repeat(rn);
+        catch_up_repeat(rn);
         failover_on_leader(rn);
     }
     flow_adapt(rn);

@@ -4,9 +4,9 @@
 #include "src/node/policy/snapshot_due.h"
 
 #include "src/base/bounds.h"
-#include "src/node/loop/early_snapshot.h"
+#include "src/node/loop/snapshot_send_early.h"
 #include "src/node/loop/snapshot_take.h"
-#include "src/node/policy/snapshot_slot.h"
+#include "src/node/policy/snapshot_stagger.h"
 #include "src/node/state.h"
 
 /* To reduce wear on flash storage, we space out periodic snapshots:

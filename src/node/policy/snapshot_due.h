@@ -26,7 +26,7 @@ bool snapshot_makes_room(const struct raftnode *rn);
 
 /* Return whether we may start the snapshot that is due. If it is large and not
  * urgent, we first wait for other members to finish theirs
- * (snapshot_slot.h). */
+ * (snapshot_stagger.h). */
 bool snapshot_due_take_slot(struct raftnode *rn);
 
 /* Set how fast the worker thread saves the snapshot or deletes old files. */

@@ -115,7 +115,7 @@ bool startup_is_behind(const struct raftnode *rn)
     return rn->applied < rn->applying.recovered ||
            (rn->soft.lead == RAFT_NONE
                 ? is_patient(rn, 0)
-                : !comparison_is_good(rn) &&
+                : !catch_up_is_good(rn) &&
                       rn->now * rn->cfg.tick_ms < CATCH_UP_MS);
 }
 

@@ -48,8 +48,8 @@ enum write_wait write_wait_reason(const struct raftnode *rn)
     if (proposals_before(&rn->proposals, rn->term) != nullptr) {
         return WAIT_FOR_EARLIER_WRITES;
     }
-    if (comparison_holds_writes(rn)) {
-        return WAIT_FOR_COMPARISON;
+    if (catch_up_holds_writes(rn)) {
+        return WAIT_FOR_CATCH_UP;
     }
     if (rn->report.is_short && rn->report.is_freeing) {
         return WAIT_FOR_MEMORY;
@@ -132,7 +132,7 @@ static const char *describe_wait(enum write_wait reason)
         return "the disk";
     case WAIT_FOR_EARLIER_WRITES:
         return "writes that were sent to the previous leader";
-    case WAIT_FOR_COMPARISON:
+    case WAIT_FOR_CATCH_UP:
         return "this node to catch up";
     case WAIT_FOR_MEMORY:
         return "free memory";

@@ -24,8 +24,8 @@ enum write_wait {
     WAIT_FOR_DISK,
     /* Writes from an earlier term may have to be resent, and must go first. */
     WAIT_FOR_EARLIER_WRITES,
-    WAIT_FOR_COMPARISON, /* we may still get a snapshot (comparison.h) */
-    WAIT_FOR_MEMORY,     /* the state machine is about to free memory */
+    WAIT_FOR_CATCH_UP, /* we may still get a snapshot (catch_up.h) */
+    WAIT_FOR_MEMORY,   /* the state machine is about to free memory */
     /* We are the first leader since our start, and have not read the members'
      * clocks yet. */
     WAIT_FOR_CLOCKS,

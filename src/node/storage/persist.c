@@ -20,7 +20,7 @@
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/log.h"
-#include "src/node/storage/notes.h"
+#include "src/node/storage/note_files.h"
 #include "src/node/storage/persist_state.h"
 
 /* A write up to this size may run on the event loop's thread. Writing so little
@@ -44,7 +44,7 @@
 #define IDLE_CHECK_NS UINT64_C(5000000000)
 
 /* How long after a write we record it in the witness. */
-#define WITNESS_DELAY_NS UINT64_C(1000000000)
+#define SYNC_MARK_DELAY_NS UINT64_C(1000000000)
 
 /* How often we measure the free space while the log is growing, or while the
  * disk is full. */
@@ -82,7 +82,7 @@ static bool needs_sync(const struct raftnode_write *w)
     return w->must_sync || w->snapshot != nullptr || w->marker != nullptr;
 }
 
-/* Delete the small files that the node no longer needs (notes.h). */
+/* Delete the small files that the node no longer needs (note_files.h). */
 static int remove_ended_notes(struct persist *st,
                               const char *const names[ENDED_NOTES_MAX],
                               struct errmsg *em)
@@ -191,11 +191,11 @@ static void report_missing_log(struct persist *st, bool is_gone)
     st->is_gone = is_gone;
 }
 
-static void mark_witness_behind(struct persist *st)
+static void note_sync_mark_behind(struct persist *st)
 {
-    if (!st->is_witness_behind) {
-        st->is_witness_behind = true;
-        st->witness_behind_ns = now_ns(st);
+    if (!st->is_sync_mark_behind) {
+        st->is_sync_mark_behind = true;
+        st->sync_mark_behind_ns = now_ns(st);
     }
 }
 
@@ -248,8 +248,8 @@ static void finish_log_job(void *arg)
             w->snapshot != nullptr || w->marker != nullptr;
     }
     if (job->rc == 0) {
-        st->witness = *wal_witness(st->wal);
-        mark_witness_behind(st);
+        st->witness = *wal_sync_mark(st->wal);
+        note_sync_mark_behind(st);
     }
     observe(&st->observer, NODE_WRITE_ENDS, 0);
     job->write = nullptr;
@@ -368,12 +368,12 @@ static int write_positions(const struct persist *st,
     return positions_write(st->snapshotter.fs, st->snapshotter.dir, p, em);
 }
 
-static void write_witness(void *arg)
+static void write_sync_mark(void *arg)
 {
     struct persist *st = arg;
-    struct witness_job *job = &st->witness_job;
+    struct sync_mark_job *job = &st->sync_mark_job;
 
-    job->rc = wal_write_witness(st->wal, &job->witness, &job->em);
+    job->rc = wal_write_sync_mark(st->wal, &job->witness, &job->em);
     if (job->rc == 0 && job->has_positions) {
         job->rc = write_positions(st, &job->positions, &job->em);
     }
@@ -381,47 +381,47 @@ static void write_witness(void *arg)
 
 /* A failure does not stop the node, because no confirmed write depends on the
  * witness. We may try again, because we write all of it each time. */
-static void finish_witness(void *arg)
+static void finish_sync_mark(void *arg)
 {
     struct persist *st = arg;
-    struct witness_job *job = &st->witness_job;
+    struct sync_mark_job *job = &st->sync_mark_job;
 
     job->is_running = false;
     if (job->rc < 0) {
         st->are_positions_behind |= job->has_positions;
-        mark_witness_behind(st);
+        note_sync_mark_behind(st);
     }
-    if (job->rc < 0 && !st->has_witness_failed) {
+    if (job->rc < 0 && !st->has_sync_mark_failed) {
         log_warn(st->lg,
                  "%s: this node may not notice if a member loses the end of "
                  "its log; look for disk errors in dmesg",
                  job->em.text);
     }
-    st->has_witness_failed = job->rc < 0;
+    st->has_sync_mark_failed = job->rc < 0;
 }
 
-static void maybe_write_witness(struct persist *st)
+static void maybe_write_sync_mark(struct persist *st)
 {
-    if (!st->is_witness_behind || st->witness_job.is_running ||
-        !has_passed(st, st->witness_behind_ns, WITNESS_DELAY_NS)) {
+    if (!st->is_sync_mark_behind || st->sync_mark_job.is_running ||
+        !has_passed(st, st->sync_mark_behind_ns, SYNC_MARK_DELAY_NS)) {
         return;
     }
-    st->witness_job = (struct witness_job){
+    st->sync_mark_job = (struct sync_mark_job){
         .is_running = true,
         .witness = st->witness,
         .has_positions = st->are_positions_behind,
         .positions = st->positions,
     };
-    st->is_witness_behind = false;
+    st->is_sync_mark_behind = false;
     st->are_positions_behind = false;
-    raftnode_work(&st->witness_worker, false, write_witness, finish_witness,
-                  st);
+    raftnode_work(&st->sync_mark_worker, false, write_sync_mark,
+                  finish_sync_mark, st);
 }
 
 /* The node calls this once per tick, as raftnode_storage.is_in_place. */
 static bool persist_tick(void *ctx)
 {
-    maybe_write_witness(ctx);
+    maybe_write_sync_mark(ctx);
     return is_in_place(ctx);
 }
 
@@ -744,7 +744,7 @@ static void persist_save_positions(void *ctx, const struct hello_peers *p)
 
     st->positions = *p;
     st->are_positions_behind = true;
-    mark_witness_behind(st);
+    note_sync_mark_behind(st);
 }
 
 struct raftnode_storage persist_seam(struct persist *st)
@@ -779,7 +779,7 @@ int persist_close(struct persist *st, struct errmsg *em)
      * deleted or moved. */
     ASSERT(st->state == LOG_IDLE);
     ASSERT(st->snapshot_job.done == nullptr);
-    ASSERT(!st->witness_job.is_running);
+    ASSERT(!st->sync_mark_job.is_running);
     if (st->undeleted != nullptr) {
         wal_release_end(st->wal, st->undeleted);
     }

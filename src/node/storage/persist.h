@@ -8,7 +8,7 @@
  * A snapshot file is valid only if the log has a record for it, called the
  * marker. One write of the log has up to five steps, in this order:
  *
- *   1. Remove small files that are no longer needed (notes.h).
+ *   1. Remove small files that are no longer needed (note_files.h).
  *   2. Write the file of a snapshot from the leader, sync it, and write its
  *      marker.
  *   3. Write entries and the HardState.
@@ -22,9 +22,9 @@
  * (wal/replay.h).
  *
  * A second after a write, we record in the log's witness how far the log is
- * synced and committed (wal/witness.h). One record covers all writes of that
+ * synced and committed (wal/sync_mark.h). One record covers all writes of that
  * second, and no write waits for it. The same job saves how far the logs of the
- * other members have got (positions.h).
+ * other members have got (peer_positions.h).
  *
  * Three workers do the slow operations, so that the event loop does not wait
  * for the disk. One writes the log, and one its witness. The third saves our
@@ -67,8 +67,8 @@ struct persist_options {
     uint64_t segment_bytes;        /* 0 selects the default of the WAL */
     uint64_t spare_bytes;          /* memory limit for reading the log */
     struct raftnode_worker worker; /* writes the WAL */
-    struct raftnode_worker snapshot_worker; /* saves and deletes snapshots */
-    struct raftnode_worker witness_worker;  /* writes the witness of the WAL */
+    struct raftnode_worker snapshot_worker;  /* saves and deletes snapshots */
+    struct raftnode_worker sync_mark_worker; /* writes the witness of the WAL */
     /* A monotonic clock, which the workers also call. If it is NULL, all times
      * are 0. */
     uint64_t (*now_ns)(void);
@@ -91,12 +91,11 @@ struct persist_options {
  *
  * Errors (`em` is the complete line for the operator):
  *   ERR_LOCKED   another process uses the log
- *   ERR_INVALID  the data belongs to another member or cluster (owner.h), or a
- *                restore or recovery was interrupted (notes.h)
- *   ERR_DAMAGED  the data is damaged or incomplete (docs/guarantees.md); the
- *                log is unchanged, but damaged snapshot files may be renamed
- *                to NAME.broken
- *   -errno       from the file system */
+ *   ERR_INVALID  the data belongs to another member or cluster (dir_owner.h),
+ * or a restore or recovery was interrupted (note_files.h) ERR_DAMAGED  the data
+ * is damaged or incomplete (docs/guarantees.md); the log is unchanged, but
+ * damaged snapshot files may be renamed to NAME.broken -errno       from the
+ * file system */
 MUST_CHECK int persist_open(const struct persist_options *o,
                             struct persist **out,
                             struct raftnode_recovered *found,

@@ -4,7 +4,7 @@
  * and the entries after it. A snapshot is valid only if the log has a record
  * for it. If something is missing or damaged, we do this:
  *
- *   data of another member   Fail (owner.h).
+ *   data of another member   Fail (dir_owner.h).
  *   no files at all          Create a log, because the node is new.
  *   no log, but other files  Fail, because the node would forget its votes.
  *   an interrupted restore   Fail (check_complete).
@@ -20,7 +20,7 @@
 
 #include "src/base/alloc.h"
 #include "src/base/log.h"
-#include "src/node/storage/notes.h"
+#include "src/node/storage/note_files.h"
 #include "src/node/storage/persist_state.h"
 #include "src/os/vfs.h"
 
@@ -248,7 +248,7 @@ int persist_open(const struct persist_options *o, struct persist **out,
     st->advisor = o->advisor;
     st->worker = o->worker;
     st->snapshot_worker = o->snapshot_worker;
-    st->witness_worker = o->witness_worker;
+    st->sync_mark_worker = o->sync_mark_worker;
     st->now_ns = o->now_ns;
     st->lone_sync_ns = o->lone_sync_ns;
     st->observer = o->observer;

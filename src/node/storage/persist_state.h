@@ -6,12 +6,12 @@
 
 #include "snap/snapshotter.h"
 #include "src/base/bounds.h"
-#include "src/base/pace.h"
-#include "src/node/storage/owner.h"
+#include "src/base/io_pacer.h"
+#include "src/node/storage/dir_owner.h"
 #include "src/node/storage/persist.h"
-#include "src/node/storage/positions.h"
+#include "src/node/storage/peer_positions.h"
 #include "wal/wal.h"
-#include "wal/witness.h"
+#include "wal/sync_mark.h"
 
 /* What the log worker is doing. Only the node's thread reads or changes this.
  *
@@ -66,9 +66,9 @@ struct snapshot_job {
 /* A write of the log's witness, and of the other members' positions if they
  * have changed. While it runs, the witness worker reads the inputs, and sets
  * the results. */
-struct witness_job {
+struct sync_mark_job {
     bool is_running;
-    struct witness witness;
+    struct sync_mark witness;
     bool has_positions;
     struct hello_peers positions;
     /* Results. */
@@ -93,14 +93,14 @@ struct persist {
     bool is_missing;  /* result of the worker's last check_log() */
     bool is_gone;     /* we have warned that the log is missing */
 
-    struct raftnode_worker witness_worker;
-    struct witness_job witness_job;
-    /* A copy of wal_witness after the last write, because the log worker may be
-     * using the WAL when we need it. */
-    struct witness witness;
-    bool is_witness_behind;     /* `witness` has yet to be written */
-    uint64_t witness_behind_ns; /* since when that is so */
-    bool has_witness_failed;    /* we have warned that it cannot be written */
+    struct raftnode_worker sync_mark_worker;
+    struct sync_mark_job sync_mark_job;
+    /* A copy of wal_sync_mark after the last write, because the log worker may
+     * be using the WAL when we need it. */
+    struct sync_mark witness;
+    bool is_sync_mark_behind;     /* `witness` has yet to be written */
+    uint64_t sync_mark_behind_ns; /* since when that is so */
+    bool has_sync_mark_failed;    /* we have warned that it cannot be written */
     struct hello_peers positions;
     bool are_positions_behind; /* `positions` have yet to be written */
 

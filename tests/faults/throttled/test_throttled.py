@@ -1,5 +1,5 @@
 """A leader whose processor is throttled hands over after a minute, unless an operator has chosen it or turned that
-off. This takes two minutes, so tests/unit/node/test_placement.c has the rules, and this file checks the measurements."""
+off. This takes two minutes, so tests/unit/node/test_leader_placement.c has the rules, and this file checks the measurements."""
 
 import contextlib
 import time

@@ -1,6 +1,6 @@
 """Helpers for tests of features that only work once all members support them.
 
-They send requests that need such a feature (proto/abilities.h), and look up which releases the
+They send requests that need such a feature (proto/capabilities.h), and look up which releases the
 log has recorded for the members.
 """
 

@@ -1,6 +1,6 @@
 """What a waiting node tells a person, and when `recover --in-place` does as it is told.
 
-This follows leaderless.c, conflict.c and in_place.c of src/seats.
+This follows leaderless.c, split_brain_message.c and recover_in_place.c of src/autopilot.
 """
 
 from typing import NamedTuple

@@ -1,6 +1,6 @@
 """What two reports prove: whether their histories have parted, and who has written since.
 
-This follows src/seats/compare.c.
+This follows src/autopilot/history_compare.c.
 """
 
 from functools import lru_cache

@@ -1,4 +1,4 @@
-"""How one node groups the reports that it has by their histories. This follows src/seats/sides.c."""
+"""How one node groups the reports that it has by their histories. This follows src/autopilot/history_sides.c."""
 
 from collections.abc import Iterable
 
@@ -96,7 +96,7 @@ class View:
         return winner
 
     def choose_line(self) -> Report | None:
-        """Return the history that the node should follow (src/seats/census.c). That is its own,
+        """Return the history that the node should follow (src/autopilot/report_census.c). That is its own,
         unless it has none, or may give it up for a winner."""
         if self.own is not None and not self.obstacles_of(self.own):
             return self.own

@@ -1,4 +1,4 @@
-"""The table that decides which of two parted histories serves. This follows src/seats/verdict.c."""
+"""The table that decides which of two parted histories serves. This follows src/autopilot/arbitration.c."""
 
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -74,7 +74,7 @@ def without(reports: frozenset[Report], url: Url) -> frozenset[Report]:
 
 
 def has_outrun(other: Report, own: Report) -> bool:
-    """Return whether `own` is an outdated copy, or its original still works (src/seats/moving.c)."""
+    """Return whether `own` is an outdated copy, or its original still works (src/autopilot/url_change.c)."""
     is_original = other.files.member == own.files.member
     if is_original and other.n_present > 0 and not lacks_entries(other, own):
         return True
@@ -159,7 +159,7 @@ class World:
 
     def replaces_kept(self, node: Node, peer: Node) -> bool:
         """Return whether the answer of `peer` replaces the report that we have kept. A lost disk does
-        not, if that could make our history start serving (src/seats/guard.c)."""
+        not, if that could make our history start serving (src/autopilot/split_brain_guard.c)."""
         kept = [r for r in node.kept if r.url == peer.url]
         if not kept or node.files is None or node.data.home != node.url or not self.rules.remembers_lost_data:
             return True

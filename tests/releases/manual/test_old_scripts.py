@@ -390,7 +390,7 @@ class Nodes(Case):
 class Logins(Case):
     SHOP = ONE_NODE_WITH_SECRET + "raftexample put /prices/tea 3; raftexample user add shop --write /shop/\n"
 
-    def test_prefixes(self):
+    def test_prefix_usage(self):
         self.same(
             "for key in /web /web/1 /webhooks /jobs2; do raftexample put $key 1 --login web.pem || echo $?; done",
             ONE_NODE_WITH_SECRET + "raftexample user add web --write /web --write '/jobs*'",

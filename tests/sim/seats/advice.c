@@ -97,7 +97,7 @@ static struct announced read_losses(struct world *w, const char *way)
 
 static const char *message_of(const struct computer *c)
 {
-    return c->waiting == NULL ? "" : waiting_status(c->waiting)->reason;
+    return c->waiting == NULL ? "" : supervisor_status(c->waiting)->reason;
 }
 
 /* --- acting --- */

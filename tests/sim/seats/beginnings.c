@@ -127,11 +127,11 @@ static bool run_init(struct computer *c, uint64_t ms)
     trace(w, c, "** init");
     while (!process_is_ready(c, false) && w->now < end) {
         if (c->waiting != NULL && !has_data) {
-            has_data = !waiting_may_be_new(c->waiting);
+            has_data = !supervisor_may_be_new(c->waiting);
         }
         if (c->waiting != NULL && !has_data) {
             w->permitted_at = w->now;
-            waiting_permit(c->waiting);
+            supervisor_permit(c->waiting);
             process_after_input(c);
         }
         run_ms(w, 50);

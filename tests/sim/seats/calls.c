@@ -58,8 +58,8 @@ static void on_response(struct world *w, struct computer *none, void *data)
     if (c->is_running && c->process == l->sender.process && !c->is_asleep &&
         (l->to == NULL || l->to->island == c->island) &&
         take_call(c, l->sender.call)) {
-        waiting_answer(c->waiting, l->sender.call,
-                       (struct bytes){l->body, l->len}, l->failure);
+        supervisor_answer(c->waiting, l->sender.call,
+                          (struct bytes){l->body, l->len}, l->failure);
         process_after_input(c);
     }
 }
@@ -117,13 +117,13 @@ static void serve(struct computer *c, const struct letter *l)
     buf_init(&body, SEAT_REPORT_MAX);
     if (l->len == 0) {
         if (l->sender.seat != 0) {
-            waiting_called(c->waiting, text_bytes(seat_url(l->sender.seat)),
-                           false);
+            supervisor_called(c->waiting, text_bytes(seat_url(l->sender.seat)),
+                              false);
         }
-        waiting_get(c->waiting, &body);
+        supervisor_get(c->waiting, &body);
         c->n_answers++;
-    } else if (waiting_post(c->waiting, (struct bytes){l->body, l->len}, true,
-                            &body) < 0) {
+    } else if (supervisor_post(c->waiting, (struct bytes){l->body, l->len},
+                               true, &body) < 0) {
         fail(c->world, "expected", "a POST is refused as malformed");
     } else {
         note_grant(c, l, buf_bytes(&body));
@@ -201,13 +201,13 @@ struct seat_seam calls_seam(struct computer *c)
 
 void calls_expire(struct computer *c, uint64_t time)
 {
-    /* Go backwards, because waiting_answer may append new calls. */
+    /* Go backwards, because supervisor_answer may append new calls. */
     for (size_t i = c->n_calls; i-- > 0;) {
         struct call call = c->calls[i];
 
         if (call.deadline <= time && take_call(c, call.number)) {
-            waiting_answer(c->waiting, call.number, (struct bytes){0},
-                           "it does not answer");
+            supervisor_answer(c->waiting, call.number, (struct bytes){0},
+                              "it does not answer");
         }
     }
 }

@@ -53,7 +53,7 @@ static void print_computer(const struct computer *c)
     }
     if (c->waiting != NULL) {
         printf(", waits for [%s] %s", process_waits_for(c),
-               waiting_status(c->waiting)->reason);
+               supervisor_status(c->waiting)->reason);
     }
     printf("\n");
 }

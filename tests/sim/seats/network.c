@@ -175,7 +175,7 @@ static enum url_relation peers_compare(void *ctx, const char *a, const char *b)
 /* --- requests --- */
 
 /* Return whether `c` accepts a request, or a response, with the hello `its`, as
- * transport/screening.c does. */
+ * transport/cluster_id_check.c does. */
 static bool admits(struct computer *c, const struct hello *its, bool is_request)
 {
     struct peer *p = find_member(c, its->id);
@@ -227,7 +227,7 @@ static enum outcome request(struct computer *c, struct computer *to,
     }
     if (to->node == NULL) {
         if (to->waiting != NULL) {
-            waiting_called(to->waiting, text_bytes(seat_url(c->seat)), true);
+            supervisor_called(to->waiting, text_bytes(seat_url(c->seat)), true);
         }
         return NO_ANSWER;
     }

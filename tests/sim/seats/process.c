@@ -1,7 +1,8 @@
 /* Simulates the process on a machine, and the supervisor that restarts it.
  *
- * We stand in for src/modules/seats here. Like that module, we open and close
- * the node when src/seats tells us to, and decide nothing ourselves. */
+ * We stand in for src/modules/autopilot here. Like that module, we open and
+ * close the node when src/autopilot tells us to, and decide nothing ourselves.
+ */
 
 #include <errno.h>
 
@@ -191,7 +192,7 @@ static int new_node(struct computer *c, struct raftnode_recovered *found,
         cfg.new_cluster_id[i] = (uint8_t)rng_next(&w->rng);
     }
     if (c->waiting != NULL) {
-        waiting_configure(c->waiting, &cfg);
+        supervisor_configure(c->waiting, &cfg);
     } else {
         configure_cluster(&c->given, &cfg, peers);
     }
@@ -260,14 +261,14 @@ static void open_node(struct computer *c)
     if (rc < 0) {
         (void)persist_close(c->persist, NULL);
         c->persist = NULL;
-        waiting_ended(c->waiting, rc, em.text);
+        supervisor_ended(c->waiting, rc, em.text);
         return;
     }
     if (c->given.has_archive) {
         open_archive(c);
     }
     if (c->waiting != NULL) {
-        waiting_started(c->waiting, c->node);
+        supervisor_started(c->waiting, c->node);
     }
 }
 
@@ -288,7 +289,7 @@ static void close_node(struct computer *c)
     }
     if (c->waiting != NULL) {
         calls_expire(c, UINT64_MAX);
-        waiting_ended(c->waiting, 0, NULL);
+        supervisor_ended(c->waiting, 0, NULL);
     }
     raftnode_free(c->node);
     c->node = NULL;
@@ -334,7 +335,7 @@ static void on_tick(struct world *w, struct computer *c, void *data)
     }
     if (c->waiting != NULL) {
         calls_expire(c, w->now);
-        waiting_tick(c->waiting);
+        supervisor_tick(c->waiting);
     }
 }
 
@@ -364,7 +365,7 @@ static void turn(struct computer *c)
     bool more = raftnode_process(c->node);
 
     if (c->waiting != NULL && !process_is_dying(c)) {
-        more |= waiting_step(c->waiting);
+        more |= supervisor_step(c->waiting);
     }
     if (more) {
         put_off_turn(c);
@@ -393,23 +394,23 @@ static void exit_with_error(struct computer *c, const char *why)
 static bool obey(struct computer *c)
 {
     const char *why = NULL;
-    enum waiting_order order = WAITING_OPEN;
+    enum supervisor_order order = SUPERVISOR_OPEN;
     bool has_ended = c->node != NULL &&
                      raftnode_get_condition(c->node, &why) != RAFTNODE_RUNNING;
 
     if (c->waiting != NULL) {
-        order = waiting_status(c->waiting)->order;
-        why = waiting_status(c->waiting)->reason;
+        order = supervisor_status(c->waiting)->order;
+        why = supervisor_status(c->waiting)->reason;
     }
-    if (order == WAITING_EXIT || (has_ended && c->waiting == NULL)) {
+    if (order == SUPERVISOR_EXIT || (has_ended && c->waiting == NULL)) {
         exit_with_error(c, why);
         return false;
     }
-    if (c->node != NULL && (has_ended || order == WAITING_CLOSE)) {
+    if (c->node != NULL && (has_ended || order == SUPERVISOR_CLOSE)) {
         close_node(c);
         return true;
     }
-    if (c->node == NULL && order == WAITING_OPEN) {
+    if (c->node == NULL && order == SUPERVISOR_OPEN) {
         open_node(c);
         return true;
     }
@@ -425,7 +426,7 @@ void process_after_input(struct computer *c)
         if (c->node != NULL && !process_is_dying(c)) {
             turn(c);
         } else if (c->waiting != NULL && !process_is_dying(c)) {
-            (void)waiting_step(c->waiting);
+            (void)supervisor_step(c->waiting);
         }
         if (process_is_dying(c)) {
             process_crash(c);
@@ -444,7 +445,7 @@ const char *process_waits_for(const struct computer *c)
 {
     return c->waiting == NULL
                ? ""
-               : waiting_cause_word(waiting_status(c->waiting)->cause);
+               : waiting_cause_word(supervisor_status(c->waiting)->cause);
 }
 
 bool process_is_ready(const struct computer *c, bool is_ordered)
@@ -452,7 +453,7 @@ bool process_is_ready(const struct computer *c, bool is_ordered)
     const char *why;
 
     if (is_ordered && c->waiting != NULL &&
-        waiting_status(c->waiting)->awaits_later) {
+        supervisor_status(c->waiting)->awaits_later) {
         return true;
     }
     return c->node != NULL && raftnode_healthy(c->node, &why) &&
@@ -519,7 +520,7 @@ static int begin_waiting(struct computer *c, struct errmsg *em)
     truth_started(c);
     parse_list(c);
     c->is_empty = c->dir.state == SEAT_DIR_EMPTY;
-    c->waiting = waiting_new(&(struct waiting_config){
+    c->waiting = supervisor_new(&(struct supervisor_config){
         .list = &c->list,
         .url = seat_url(c->seat),
         .process = c->process,
@@ -581,7 +582,7 @@ static void finish(struct computer *c)
     c->n_calls = 0;
     close_node(c);
     if (c->waiting != NULL) {
-        waiting_free(c->waiting);
+        supervisor_free(c->waiting);
         c->waiting = NULL;
     }
     seat_list_release(&c->list);

@@ -7,7 +7,7 @@
 #include "src/backup/offline_read.h"
 #include "src/base/alloc.h"
 #include "src/node/state.h"
-#include "src/node/storage/positions.h"
+#include "src/node/storage/peer_positions.h"
 #include "tests/sim/seats/scenes.h"
 
 /* After this time, the members have heard and saved each other's positions. */
@@ -260,7 +260,7 @@ void scene_outgrown(struct world *w)
     process_start(first);
     KEEP(w, !process_is_ready(first, false), draw(w, 15000, 130000));
     EXPECT(w, process_is_ready(first, true));
-    EXPECT(w, names_one_of(w, waiting_status(first->waiting)->reason,
+    EXPECT(w, names_one_of(w, supervisor_status(first->waiting)->reason,
                            without(all, first)));
     w->is_calm = true;
     start_all(w, without(all, first));
@@ -362,7 +362,7 @@ static bool say_for_whom(struct world *w, unsigned up, unsigned down)
 
     for_each_of (c, w, up) {
         is_noticed |= c->dir.is_set_back;
-        is_said &= names_one_of(w, waiting_status(c->waiting)->reason, down);
+        is_said &= names_one_of(w, supervisor_status(c->waiting)->reason, down);
     }
     return is_said || !is_noticed || leader_of(w, up) != nullptr;
 }

@@ -59,7 +59,7 @@ static bool warns(const struct computer *c)
 {
     struct warning_list list = {0};
 
-    waiting_add_warnings(c->waiting, &list);
+    supervisor_add_warnings(c->waiting, &list);
     bool has_warning = list.n > 0;
 
     warning_list_release(&list);
@@ -268,7 +268,7 @@ void scene_third(struct world *w)
 
     start_all(w, all);
     AWAIT(w,
-          strstr(waiting_status(empty->waiting)->reason, "further writes") !=
+          strstr(supervisor_status(empty->waiting)->reason, "further writes") !=
               NULL,
           PATIENCE_MS);
     EXPECT(w, follow_advice(w, all) > 0);

@@ -5,7 +5,7 @@
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"
 #include "src/machine/machine.h"
-#include "src/seats/waiting_internal.h"
+#include "src/autopilot/supervisor_internal.h"
 #include "tests/sim/seats/scenes.h"
 
 /* Two histories that could not reach each other may both be serving when the
@@ -108,7 +108,7 @@ void truth_started(struct computer *c)
 
 void truth_look(struct computer *c)
 {
-    struct witness *own = &c->witness;
+    struct sync_mark *own = &c->witness;
     const struct kvstore *store = machine_store(c->node);
     uint64_t newest = c->world->truth.majority.key;
 
@@ -219,7 +219,7 @@ static void check_stranger(struct computer *c, const struct grant *grant)
 
 void truth_opened(struct computer *c, bool is_new)
 {
-    struct witness *own = &c->witness;
+    struct sync_mark *own = &c->witness;
 
     if (!c->world->truth.is_on) {
         return;
@@ -304,7 +304,7 @@ static void check_overlap(struct computer *c, const struct computer *other,
 void truth_confirmed(struct computer *c, uint64_t key, uint64_t sent_at)
 {
     struct world *w = c->world;
-    struct witness *own = &c->witness;
+    struct sync_mark *own = &c->witness;
 
     if (own->first_confirmed_at == 0) {
         own->first_confirmed_at = w->now;
@@ -322,7 +322,7 @@ void truth_confirmed(struct computer *c, uint64_t key, uint64_t sent_at)
 
 /* Count each row of the table once per seed. This is only for the summary, so
  * it may ask the product. */
-static void count_rows(struct world *w, const struct waiting *its)
+static void count_rows(struct world *w, const struct supervisor *its)
 {
     for_each_contact (c, &its->all) {
         if (!sides_is_rival(&its->all, c, its->self)) {
@@ -330,7 +330,7 @@ static void count_rows(struct world *w, const struct waiting *its)
         }
         struct side own = sides_of(&its->all, its->self);
         struct side other = sides_of(&its->all, contact_shown(c));
-        unsigned row = verdict_of(&own, &other).row;
+        unsigned row = arbitration_of(&own, &other).row;
 
         if ((w->truth.rows & 1U << row) == 0) {
             w->truth.rows |= 1U << row;

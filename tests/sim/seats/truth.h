@@ -47,7 +47,7 @@ struct grant {
 };
 
 /* What the judge knows about one machine. */
-struct witness {
+struct sync_mark {
     uint64_t started_at; /* of the process */
 
     /* The node that runs now, or has run last. */

@@ -1,8 +1,8 @@
 /* Simulates machines that run with --members, in virtual time.
  *
- * Each process runs the production code in src/seats, with a real node, log and
- * store. Unlike in tests/sim/world.h, a machine has no fixed member id. These
- * files make up the simulation:
+ * Each process runs the production code in src/autopilot, with a real node, log
+ * and store. Unlike in tests/sim/world.h, a machine has no fixed member id.
+ * These files make up the simulation:
  *
  *   events.c    time, random numbers and the trace
  *   process.c   a machine's process, and the supervisor that restarts it
@@ -22,12 +22,12 @@
 #ifndef TESTS_SIM_SEATS_WORLD_H
 #define TESTS_SIM_SEATS_WORLD_H
 
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 #include "src/base/log.h"
 #include "src/base/rng.h"
 #include "src/modules/archive/archive.h"
-#include "src/seats/directory.h"
-#include "src/seats/waiting.h"
+#include "src/autopilot/directory.h"
+#include "src/autopilot/supervisor.h"
 #include "src/server/options.h"
 #include "tests/lib/sim_age.h"
 #include "tests/lib/sim_vfs.h"
@@ -180,7 +180,7 @@ struct computer {
     struct logger lg;
     struct seat_list list;
     struct seat_dir dir;
-    struct waiting *waiting; /* NULL with --cluster */
+    struct supervisor *waiting; /* NULL with --cluster */
     struct call *calls;
     size_t n_calls, calls_cap;
     uint64_t n_answers; /* responses to GET that it has sent */
@@ -204,7 +204,7 @@ struct computer {
     size_t n_checked; /* confirmed writes that were found in the store */
     uint64_t n_removals; /* calls of the disk that can remove a name */
 
-    struct witness witness;
+    struct sync_mark witness;
 };
 
 struct member {

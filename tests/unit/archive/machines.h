@@ -5,9 +5,9 @@
 #define TESTS_UNIT_ARCHIVE_MACHINES_H
 
 #include "proto/command.h"
-#include "src/archive/choice.h"
-#include "src/archive/spans.h"
-#include "src/archive/timeline.h"
+#include "src/archive/timeline_choice.h"
+#include "src/archive/restorable_ranges.h"
+#include "src/archive/view_history.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/kv/users.h"

@@ -1,7 +1,7 @@
 /* Goal: a query reads few files, and only those that it needs can stop it.
  * Method: imagined machines write the files directly. */
 
-#include "src/archive/query.h"
+#include "src/archive/point_in_time.h"
 
 #include "tests/unit/archive/cold_storage.h"
 

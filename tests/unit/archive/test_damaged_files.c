@@ -1,7 +1,7 @@
 /* Goal: a damaged or unpacked file is replaced by another one, or reported.
  * Method: imagined machines write the files directly. */
 
-#include "src/archive/query.h"
+#include "src/archive/point_in_time.h"
 
 #include "tests/unit/archive/machines.h"
 

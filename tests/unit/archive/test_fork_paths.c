@@ -1,7 +1,7 @@
 /* Goal: a path that is listed, suggested or named selects one fork, also if
  * files are lost. Method: imagined machines write the files directly. */
 
-#include "src/archive/spans.h"
+#include "src/archive/restorable_ranges.h"
 
 #include "tests/unit/archive/machines.h"
 

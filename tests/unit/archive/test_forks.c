@@ -3,7 +3,7 @@
  * set back and restored. */
 
 #include "src/base/rng.h"
-#include "src/archive/spans.h"
+#include "src/archive/restorable_ranges.h"
 #include "tests/unit/archive/machines.h"
 
 /* --- forks --- */

@@ -2,9 +2,9 @@
  * have, and no wrong one. Method: the members of a cluster, and perhaps a copy
  * of one, write random files. A model computes which states these reach. */
 
-#include "src/archive/query.h"
+#include "src/archive/point_in_time.h"
 
-#include "src/archive/spans.h"
+#include "src/archive/restorable_ranges.h"
 #include "tests/lib/property.h"
 #include "tests/unit/archive/machines.h"
 

@@ -2,10 +2,10 @@
  * folders have it. If several histories may be meant, none is read. Method: the
  * files of small archives of the old form are written directly. */
 
-#include "src/archive/query.h"
+#include "src/archive/point_in_time.h"
 
 #include "proto/command.h"
-#include "src/archive/record.h"
+#include "src/archive/change_record.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/kv/kvstore.h"

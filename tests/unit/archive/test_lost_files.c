@@ -1,7 +1,7 @@
 /* Goal: lost files divide a history into runs, which are read without a
  * question. Method: imagined machines write the files directly. */
 
-#include "src/archive/runs.h"
+#include "src/archive/timelines.h"
 
 #include "tests/unit/archive/machines.h"
 

@@ -2,7 +2,7 @@
  * no state and mixes no histories. Method: the smallest archives of each kind
  * that the random ones of test_gaps.c have shown. */
 
-#include "src/archive/query.h"
+#include "src/archive/point_in_time.h"
 
 #include "tests/unit/archive/machines.h"
 

@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "src/archive/keyed_names.h"
+#include "src/archive/encrypted_names.h"
 #include "tests/lib/test_keys.h"
 #include "tests/unit/archive/machines.h"
 
@@ -22,11 +22,12 @@ static void encrypt_folder(struct process *p, const char *key)
     struct age_keys *keys = new_keys(key);
     char *folder = keyed_folder_name(xstrdup(p->dir + strlen("ar/")), keys);
     struct vfs_names names;
-    struct depot *d;
+    struct objstore *d;
 
     assert_int_equal(
-        archive_depot_open("ar", sim_vfs_base(disk), NULL, keys, &d, &em), 0);
-    assert_int_equal(depot_make_folder(d, folder, &em), 0);
+        archive_objstore_open("ar", sim_vfs_base(disk), NULL, keys, &d, &em),
+        0);
+    assert_int_equal(objstore_make_folder(d, folder, &em), 0);
     assert_int_equal(vfs_list_sorted(sim_vfs_base(disk), p->dir, &names), 0);
     for (size_t i = 0; i < names.n; i++) {
         char *from = vfs_join(p->dir, names.names[i]);
@@ -34,7 +35,7 @@ static void encrypt_folder(struct process *p, const char *key)
         size_t len;
         uint8_t *content = sim_vfs_get(disk, from, &len);
 
-        assert_int_equal(depot_put(d, to, (struct bytes){content, len}, &em),
+        assert_int_equal(objstore_put(d, to, (struct bytes){content, len}, &em),
                          0);
         sim_vfs_remove(disk, from);
         xfree(content);
@@ -44,7 +45,7 @@ static void encrypt_folder(struct process *p, const char *key)
     xfree(p->dir);
     p->dir = vfs_join("ar", folder);
     vfs_names_release(&names);
-    depot_close(d);
+    objstore_close(d);
     xfree(folder);
     age_keys_free(keys);
 }

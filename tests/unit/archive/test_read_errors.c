@@ -2,7 +2,7 @@
  * Method: each call of the disk fails in turn, or a file disappears after the
  * listing. The reader must give the whole result, or the cause. */
 
-#include "src/archive/query.h"
+#include "src/archive/point_in_time.h"
 
 #include <errno.h>
 

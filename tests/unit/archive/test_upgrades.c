@@ -1,7 +1,7 @@
 /* Goal: a run continues from one form of files to the other, unless their
  * changes differ. Method: imagined machines write the files directly. */
 
-#include "src/archive/legacy.h"
+#include "src/archive/legacy_format.h"
 
 #include "tests/unit/archive/machines.h"
 

@@ -7,7 +7,7 @@
 
 #include "src/machine/machine.h"
 #include "src/machine/state.h"
-#include "src/machine/times.h"
+#include "src/machine/revision_times.h"
 #include "src/modules/archive/archive_internal.h"
 
 static void tear_down(void **state)

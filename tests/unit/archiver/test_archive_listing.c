@@ -11,7 +11,7 @@
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/machine/machine.h"
-#include "src/machine/steps.h"
+#include "src/machine/history_hash.h"
 #include "tests/lib/sim_restore.h"
 
 #define SHOP "5a5a5a5a5a5a5a5a5a5a5a5a5a5a5a5a"

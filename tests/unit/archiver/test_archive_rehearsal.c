@@ -95,10 +95,10 @@ static void run_with_little_memory(void *ctx, bool brief,
                                    void (*work)(void *arg),
                                    void (*done)(void *arg), void *arg)
 {
-    struct depot *depot = r->a.rehearsal.job.io.depot;
+    struct objstore *objstore = r->a.rehearsal.job.io.objstore;
 
-    assert_int_not_equal(depot->list_max, 0);
-    depot->list_max = 2;
+    assert_int_not_equal(objstore->list_max, 0);
+    objstore->list_max = 2;
     work(arg);
     done(arg);
 }

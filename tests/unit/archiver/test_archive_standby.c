@@ -4,7 +4,7 @@
 
 #include "src/modules/archive/archive.h"
 
-#include "src/archive/query.h"
+#include "src/archive/point_in_time.h"
 #include "src/base/text.h"
 #include "src/machine/machine.h"
 #include "src/machine/state.h"
@@ -815,7 +815,7 @@ TEST(test_a_listing_that_a_stop_cancels_is_no_problem)
     pass(1, 0);
     assert_true(finish(leader, 1));
     archive_close(a);
-    depot_listing_release(&a->listing);
+    objstore_listing_release(&a->listing);
     w.listings[leader].work(a);
     assert_int_equal(a->lister.rc, ERR_STOPPED);
     end_slow_listings();

@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-#include "src/archive/keyed_names.h"
+#include "src/archive/encrypted_names.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "tests/lib/archive_rig.h"
@@ -211,10 +211,11 @@ TEST(test_a_node_without_the_key_changes_nothing)
 TEST(test_a_failed_listing_does_not_pass_for_a_plain_archive)
 {
     struct archive_io s = {.cluster = "new", .fs = sim_vfs_base(r->disk)};
-    struct depot_listing l;
+    struct objstore_listing l;
 
     assert_int_equal(
-        archive_depot_open("archive", s.fs, NULL, NULL, &s.depot, NULL), 0);
+        archive_objstore_open("archive", s.fs, NULL, NULL, &s.objstore, NULL),
+        0);
     for (uint64_t k = 0; k < 3; k++) {
         sim_vfs_fail(
             r->disk,
@@ -222,7 +223,7 @@ TEST(test_a_failed_listing_does_not_pass_for_a_plain_archive)
         assert_true(archive_io_list(&s, &l, NULL) < 0);
         sim_vfs_heal(r->disk);
     }
-    depot_close(s.depot);
+    objstore_close(s.objstore);
 }
 
 TEST(test_names_have_no_real_checksum)

@@ -5,7 +5,7 @@
 #include "src/backup/backup_file.h"
 
 #include "proto/pb_append.h"
-#include "src/backup/backup.h"
+#include "src/backup/backup_format.h"
 #include "src/base/alloc.h"
 #include "src/base/buf.h"
 #include "src/base/text.h"

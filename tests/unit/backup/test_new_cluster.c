@@ -1,14 +1,14 @@
 /* Goal: a new cluster continues the lineage of its old state with an epoch of
  * its own. Method: write the directories of a member to a disk in memory, and
- * read them again. tests/unit/seats/test_directory.c adds crashes. */
+ * read them again. tests/unit/autopilot/test_directory.c adds crashes. */
 
 #include "src/backup/new_cluster.h"
 
 #include "src/backup/offline_read.h"
 #include "src/base/endian.h"
-#include "src/base/meter.h"
+#include "src/base/progress_meter.h"
 #include "src/kv/kvstore.h"
-#include "src/node/storage/positions.h"
+#include "src/node/storage/peer_positions.h"
 #include "tests/lib/kv_requests.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/lib/test.h"

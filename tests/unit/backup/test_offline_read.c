@@ -16,7 +16,7 @@
 #include "src/node/storage/persist.h"
 #include "tests/lib/sim_vfs.h"
 #include "tests/lib/test.h"
-#include "wal/witness.h"
+#include "wal/sync_mark.h"
 
 static void on_done(void *arg, int rc, bool fatal, const struct errmsg *em)
 {
@@ -216,10 +216,10 @@ TEST(test_log_that_ends_before_its_witness)
     struct sim_vfs *disk = sim_vfs_new();
     struct errmsg em = {{0}};
     struct offline_state s;
-    struct witness w;
+    struct sync_mark w;
 
     use(disk, write_log);
-    assert_int_equal(witness_peek(sim_vfs_base(disk), "wal", &w, NULL), 0);
+    assert_int_equal(sync_mark_peek(sim_vfs_base(disk), "wal", &w, NULL), 0);
     use(disk, write_more);
     sim_vfs_cut(disk, "wal/0000000000000000-0000000000000000.wal", w.offset);
     assert_int_equal(read(disk, true, &s, &em), ERR_DAMAGED);

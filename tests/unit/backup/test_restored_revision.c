@@ -6,7 +6,7 @@
 #include "src/base/text.h"
 #include "src/machine/state.h"
 #include "src/node/state.h"
-#include "src/node/storage/notes.h"
+#include "src/node/storage/note_files.h"
 #include "src/node/storage/persist.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/sim_restore.h"

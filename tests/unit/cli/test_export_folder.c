@@ -3,7 +3,7 @@
  * export at each of its changes in turn, in a real folder, which we read back
  * as `import` does. */
 
-#include "src/cli/copies/export_folder.h"
+#include "src/cli/transfer/export_folder.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -12,8 +12,8 @@
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
-#include "src/cli/copies/folder_names.h"
-#include "src/cli/copies/import_folder.h"
+#include "src/cli/transfer/folder_names.h"
+#include "src/cli/transfer/import_folder.h"
 #include "tests/lib/test.h"
 #include "tests/lib/vfs_dir.h"
 

@@ -2,10 +2,10 @@
  * what our own commands, etcdctl and Consul write is accepted. Method: a table
  * of files, each with its keys or a part of its error message. */
 
-#include "src/cli/copies/import_file.h"
+#include "src/cli/transfer/import_file.h"
 
 #include "src/base/text.h"
-#include "src/cli/copies/export_output.h"
+#include "src/cli/transfer/export_output.h"
 #include "tests/lib/test.h"
 
 #define GOOD   "{\"key\":\"/a\",\"value\":\"1\"}\n"

@@ -68,7 +68,7 @@ static bool is_here(const uv_thread_t *thread)
     return uv_thread_equal(thread, &self) != 0;
 }
 
-/* Run the loop as turn.c does. */
+/* Run the loop as event_loop.c does. */
 static bool run_loop(void *arg)
 {
     while (uv_run(&loop, UV_RUN_DEFAULT) != 0) {

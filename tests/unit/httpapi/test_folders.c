@@ -1,6 +1,6 @@
 /* Goal: DELETE with X-Recursive deletes the keys of a folder and no others, and
  * nothing if the request may be a mistake. Method: a node in one process, and
- * connections in memory. test_aliases.c tests spellings and rights. */
+ * connections in memory. test_key_aliases.c tests spellings and rights. */
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"

@@ -2,7 +2,7 @@
  * responses however little memory there is, and are ended only if nothing else
  * helps, the largest first. Method: one node, and connections in memory. */
 
-#include "src/base/account.h"
+#include "src/base/memory_account.h"
 
 #include "httpapi/routes.h"
 #include "src/base/bounds.h"

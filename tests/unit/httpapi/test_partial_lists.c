@@ -119,7 +119,7 @@ TEST(test_folders_that_lead_to_keys)
     expect(LIST("/web/") FOLDERS E, ""); /* an ordinary list */
 }
 
-TEST(test_pages)
+TEST(test_web_ui)
 {
     expect(LIST("/") FOLDERS "X-Limit: 2\r\n" E,
            FOLDER("/config/") FOLDER("/deep/"));

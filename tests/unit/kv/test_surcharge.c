@@ -8,7 +8,7 @@
 #include "src/base/buf.h"
 #include "src/base/endian.h"
 #include "src/kv/item.h"
-#include "src/kv/space.h"
+#include "src/kv/quota.h"
 #include "tests/lib/kv_requests.h"
 #include "tests/lib/kv_whole.h"
 #include "tests/lib/test.h"
@@ -126,7 +126,7 @@ TEST(test_surcharge_bounds_the_growth)
         }
         uint64_t before = kvstore_memory(s);
         uint64_t most =
-            before + kvstore_surcharge(s, &t, 0).bytes + BLOCKS_BYTES;
+            before + kvstore_apply_memory(s, &t, 0).bytes + BLOCKS_BYTES;
 
         assert_int_equal(kvstore_apply_txn(s, &t, &result), 0);
         assert_in_range(kvstore_memory(s), before, most);
@@ -147,7 +147,7 @@ TEST(test_usual_transaction_has_no_surcharge)
                     .success = {&write, 1},
                     .failure = {&read, 1}};
 
-    assert_int_equal(kvstore_surcharge(s, &t, MiB).bytes, 0);
+    assert_int_equal(kvstore_apply_memory(s, &t, MiB).bytes, 0);
     kvstore_free(s);
 }
 

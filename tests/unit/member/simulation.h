@@ -4,13 +4,13 @@
 #ifndef TESTS_UNIT_MEMBER_SIMULATION_H
 #define TESTS_UNIT_MEMBER_SIMULATION_H
 
-#include "src/lib/member/rescue.h"
+#include "src/lib/member/backup_restore.h"
 
 #include <errno.h>
 
 #include "src/base/alloc.h"
 #include "src/base/crc32c.h"
-#include "src/lib/member/once.h"
+#include "src/lib/member/dedup.h"
 #include "src/node/loop/requests.h"
 #include "src/node/members/members.h"
 #include "src/node/state.h"

@@ -6,7 +6,7 @@
 #include <sys/wait.h>
 
 #include "src/lib/member/future.h"
-#include "src/node/services.h"
+#include "src/node/machine_services.h"
 #include "tests/unit/member/group.h"
 
 #define N_THREADS  8

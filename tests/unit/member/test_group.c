@@ -3,7 +3,7 @@
  * process. */
 
 #include "src/node/members/members.h"
-#include "src/node/policy/founding.h"
+#include "src/node/policy/bootstrap.h"
 #include "src/node/state.h"
 #include "tests/unit/member/group.h"
 
@@ -88,8 +88,8 @@ static void found_without_3(void)
                     number(2, ETCDRAFT_MEMBER_LEADER) == 0;
          i++) {
         assert_true(i < WAITS_MAX);
-        founding_permit(ones[1].m->host.node, INIT_FORCED);
-        founding_permit(ones[2].m->host.node, INIT_FORCED);
+        bootstrap_permit(ones[1].m->host.node, INIT_FORCED);
+        bootstrap_permit(ones[2].m->host.node, INIT_FORCED);
         run_for(WAIT_MS);
     }
 }

@@ -207,22 +207,22 @@ TEST(test_groups_with_faults)
  * table forgets the session. They are never applied twice. */
 TEST(test_table_that_forgets_a_session)
 {
-    const struct once_tag old = {.session = 1000, .number = 1, .floor = 1};
-    struct once_table t = {0};
+    const struct dedup_tag old = {.session = 1000, .number = 1, .floor = 1};
+    struct dedup_table t = {0};
     uint64_t index = 1;
 
-    assert_int_equal(once_record(&t, &old, index++), ONCE_FIRST);
-    assert_int_equal(once_record(&t, &old, index++), ONCE_REPEATED);
-    for (uint64_t s = 1; s <= ONCE_SESSIONS_MAX; s++, index++) {
+    assert_int_equal(dedup_record(&t, &old, index++), DEDUP_FIRST);
+    assert_int_equal(dedup_record(&t, &old, index++), DEDUP_REPEATED);
+    for (uint64_t s = 1; s <= DEDUP_SESSIONS_MAX; s++, index++) {
         assert_int_equal(
-            once_record(&t, &(struct once_tag){s, 1, 1, index - 1}, index),
-            ONCE_FIRST);
+            dedup_record(&t, &(struct dedup_tag){s, 1, 1, index - 1}, index),
+            DEDUP_FIRST);
     }
-    assert_int_equal(once_record(&t, &old, index++), ONCE_TOO_LATE);
+    assert_int_equal(dedup_record(&t, &old, index++), DEDUP_TOO_LATE);
     assert_int_equal(
-        once_record(&t, &(struct once_tag){1000, 2, 1, index - 1}, index),
-        ONCE_FIRST);
-    once_release(&t);
+        dedup_record(&t, &(struct dedup_tag){1000, 2, 1, index - 1}, index),
+        DEDUP_FIRST);
+    dedup_release(&t);
 }
 
 /* A program with a state on disk has commands that its node applies again after

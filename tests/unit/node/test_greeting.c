@@ -1,7 +1,7 @@
 /* Goal: a member that starts need not wait for its leader's next tick. Method:
  * whole nodes run in one process, and exchange messages without any tick. */
 
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 #include "src/node/members/members.h"
 #include "src/node/state.h"
 #include "tests/lib/sim_cluster.h"

@@ -164,7 +164,7 @@ TEST(test_identity_lost_in_a_snapshot)
 
 /* A new leader replaces the log entry that begins level 3. The node must return
  * to level 2, not to level 1, at which members without data may vote
- * (joining.c). */
+ * (join_guard.c). */
 TEST(test_replaced_level_3)
 {
     struct sim_cluster *c = CLUSTER(.n = 3, .level = 2);

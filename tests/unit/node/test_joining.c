@@ -2,7 +2,7 @@
  * harm. It must not elect a leader that lacks acknowledged entries, or help a
  * replaced leader to commit. Whole clusters run in memory. */
 
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 #include "src/base/alloc.h"
 #include "src/node/members/state.h"
 #include "src/node/propose.h"
@@ -142,9 +142,9 @@ TEST(test_uncommitted_entries_get_no_answer)
     sim_start_now(c, lost, true);
     assert_true(node(c, lost)->membership.is_joining);
     m.index = 3;
-    assert_true(joining_screen(node(c, lost), &m));
+    assert_true(join_guard_screen(node(c, lost), &m));
     m.index = 4;
-    assert_false(joining_screen(node(c, lost), &m));
+    assert_false(join_guard_screen(node(c, lost), &m));
 }
 
 TEST(test_a_restart_does_not_forget_it)

@@ -215,7 +215,7 @@ TEST(test_promoted_by_the_next_leader)
 }
 
 /* The new member would not vote yet, because its proposals are lost
- * (joining.c). If it became a voter, the cluster would have no majority. */
+ * (join_guard.c). If it became a voter, the cluster would have no majority. */
 TEST(test_no_vote_for_one_that_would_not_use_it)
 {
     struct sim_cluster *c = begin(1, 1, 2);

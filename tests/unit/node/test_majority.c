@@ -2,7 +2,7 @@
  * operator forces it, and that a harmless change is never refused. Whole nodes
  * run in one process (tests/lib/sim_cluster.h). Some are away. */
 
-#include "proto/hello.h"
+#include "proto/peer_hello.h"
 #include "src/node/members/state.h"
 #include "src/node/state.h"
 #include "src/raft/confchange.h"

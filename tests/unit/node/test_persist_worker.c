@@ -2,9 +2,9 @@
  * does meanwhile. The disk is in memory, and the tests run the jobs of the
  * worker. */
 
-#include "src/node/storage/positions.h"
+#include "src/node/storage/peer_positions.h"
 #include "tests/unit/node/storage.h"
-#include "wal/witness.h"
+#include "wal/sync_mark.h"
 
 /* A worker that runs each job immediately. */
 struct worker {
@@ -403,12 +403,12 @@ TEST(test_witness_follows_a_write)
     struct persist_options o = {.fs = sim_vfs_base(disk),
                                 .wal_dir = "wal",
                                 .snap_dir = "snap",
-                                .witness_worker = {&worker, hold_job},
+                                .sync_mark_worker = {&worker, hold_job},
                                 .now_ns = stepping_clock};
     struct raftnode_write w = {.hard_state = {1, 1, 0}, .must_sync = true};
     struct raftnode_recovered found;
     struct result r = {0};
-    struct witness witness;
+    struct sync_mark witness;
     struct persist *st;
 
     step_ns = 1000;
@@ -437,7 +437,7 @@ TEST(test_witness_follows_a_write)
     (void)seam.is_in_place(seam.ctx);
     run_held(&worker);
     done_held(&worker);
-    assert_int_equal(witness_peek(o.fs, "wal", &witness, NULL), 0);
+    assert_int_equal(sync_mark_peek(o.fs, "wal", &witness, NULL), 0);
     assert_true(witness.exists);
     assert_int_equal(sim_vfs_unsynced(disk, NULL), 0);
 
@@ -455,7 +455,7 @@ TEST(test_positions_are_saved_beside_the_log)
     struct persist_options o = {.fs = sim_vfs_base(disk),
                                 .wal_dir = "wal",
                                 .snap_dir = "snap",
-                                .witness_worker = {&worker, hold_job}};
+                                .sync_mark_worker = {&worker, hold_job}};
     struct hello_peers p = {.ids = {2}, .kept = {500}};
     struct raftnode_recovered found;
     struct persist *st;

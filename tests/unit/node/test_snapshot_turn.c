@@ -5,7 +5,7 @@
 #include <limits.h>
 
 #include "src/base/bounds.h"
-#include "src/base/pace.h"
+#include "src/base/io_pacer.h"
 #include "src/node/state.h"
 #include "tests/lib/sim_cluster.h"
 #include "tests/lib/test.h"

@@ -3,8 +3,8 @@
 
 #include "src/rpc/http2.h"
 
-#include "src/modules/browser/sites.h"
-#include "src/net/gate.h"
+#include "src/modules/browser/cors_sites.h"
+#include "src/net/access_gate.h"
 #include "tests/lib/h2_site.h"
 #include "tests/lib/http_cases.h"
 #include "tests/lib/http_site.h"
@@ -12,7 +12,7 @@
 
 FIXTURE(h2_site_setup, h2_site_teardown);
 
-TEST(test_pages)
+TEST(test_web_ui)
 {
     static const char *const get[] = {":method",    "GET", ":path", "/a?b",
                                       ":authority", "x",   NULL};

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "src/modules/tls/auto_tls.h"
-#include "src/modules/tls/cert_watch.h"
+#include "src/modules/tls/cert_expiry.h"
 #include "src/net/addr.h"
 #include "tests/lib/certs.h"
 #include "tests/lib/test.h"
@@ -18,7 +18,7 @@
 
 static struct {
     struct certs files;
-    struct cert_watch ends;
+    struct cert_expiry ends;
     /* Options for the next call of open_port. */
     struct tls_options rules;
     unsigned n_errors;
@@ -56,7 +56,7 @@ static inline void setup(void **state)
 static inline void teardown(void **state)
 {
     certs_release(&t.files);
-    cert_watch_release(&t.ends);
+    cert_expiry_release(&t.ends);
 }
 
 FIXTURE(setup, teardown);

@@ -265,7 +265,7 @@ TEST(test_wrong_clock_locks_nobody_out)
 }
 
 /* A node with the secret goes by the cluster's record and time instead
- * (tests/unit/auth/test_expiry.c). A port that has only the CA cannot. */
+ * (tests/unit/auth/test_login_expiry.c). A port that has only the CA cannot. */
 TEST(test_login_expires_only_at_a_port_without_the_secret)
 {
     struct port p[4];

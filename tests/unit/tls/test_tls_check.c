@@ -2,9 +2,9 @@
  * connections and its sessions, and no others. Method: both ends in one
  * process, files that change, and a clock that goes forward. */
 
-#include "src/net/certified.h"
+#include "src/net/client_cert.h"
 #include "src/base/alloc.h"
-#include "src/modules/tls/cert_watch.h"
+#include "src/modules/tls/cert_expiry.h"
 #include "src/modules/tls/tls.h"
 #include "src/modules/tls/tls_sessions.h"
 #include "src/net/addr.h"
@@ -15,7 +15,7 @@ static const struct logger silent = {.level = LOG_NONE};
 static const struct addr address = {
     .host = "127.0.0.1", .port = 1, .is_tls = true};
 static struct certs files;
-static struct cert_watch ends;
+static struct cert_expiry ends;
 static uint64_t later_s; /* how far the clock of both ends is ahead */
 
 static uint64_t now_s(void)
@@ -26,7 +26,7 @@ static uint64_t now_s(void)
 static void setup(void **state)
 {
     later_s = 0;
-    ends = (struct cert_watch){0};
+    ends = (struct cert_expiry){0};
     certs_init(&files);
     certs_make(&files, &(struct cert_spec){.name = "ca", .is_ca = true});
     certs_make(&files, &(struct cert_spec){.name = "ca2", .is_ca = true});
@@ -40,7 +40,7 @@ static void setup(void **state)
 static void teardown(void **state)
 {
     certs_release(&files);
-    cert_watch_release(&ends);
+    cert_expiry_release(&ends);
 }
 
 FIXTURE(setup, teardown);
@@ -233,11 +233,11 @@ TEST(test_certificate_of_a_member_is_watched_while_it_is_connected)
     assert_false(reconnect(&server, &client));
     for (; later_s < UINT64_C(3) * 60 * 60; later_s += 60) {
         assert_true(may_go_on(&client));
-        cert_watch_log(&ends, now_s(), &silent);
+        cert_expiry_log(&ends, now_s(), &silent);
         assert_true(is_member_watched());
     }
     later_s += UINT64_C(60) * 60;
-    cert_watch_log(&ends, now_s(), &silent);
+    cert_expiry_log(&ends, now_s(), &silent);
     assert_false(is_member_watched());
     close_end(&server);
     close_end(&client);
