@@ -478,6 +478,8 @@ static int make_one_request(struct import_parts *parts, struct errmsg *em)
 {
     struct import_part whole = whole_of(parts->plan, GUARDS_ALL);
     size_t bytes;
+
+    meter_count(&progress_line, "checking", 0, whole.n_keys, "keys");
     int rc = next_part(parts, whole, VALUE_SIZE_DEFAULT, &bytes).n_keys <
                      whole.n_keys
                  ? ERR_TOO_LARGE
