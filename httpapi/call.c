@@ -38,7 +38,7 @@ struct httpapi_call *call_new(struct httpapi *api, struct http_exchange *x,
         buf_init(&call->after, HTTP_HEADERS_MAX);
         buf_init(&call->search, HTTP_HEADERS_MAX);
         rope_init(&call->feed, nullptr);
-        list_init(&call->lasting.link);
+        list_init(&call->detachable.link);
         buf_init(&call->authorization, HTTP_HEADERS_MAX);
         waiter_init(&call->in_turn, nullptr);
     }
@@ -97,14 +97,15 @@ void call_stop_list(struct httpapi_call *call)
     wait_leave(&call->in_turn);
 }
 
-/* Turn a lasting call back into an ordinary one, and free its extra state. */
+/* Turn a detachable call back into an ordinary one, and free its extra state.
+ */
 static void detached_release(struct httpapi_call *call)
 {
-    list_remove(&call->lasting.link);
-    xfree(call->lasting.peer);
-    xfree(call->lasting.certified);
-    call->lasting = (struct lasting){};
-    list_init(&call->lasting.link);
+    list_remove(&call->detachable.link);
+    xfree(call->detachable.peer);
+    xfree(call->detachable.certified);
+    call->detachable = (struct detachable){};
+    list_init(&call->detachable.link);
 }
 
 void call_free_lines(struct httpapi_call *call)

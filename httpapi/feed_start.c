@@ -30,7 +30,7 @@ static void begin_feed(struct httpapi_call *call)
     }
     call->state = CALL_FEEDING;
     call->is_streaming = false;
-    call->lasting.awaits_client = false;
+    call->detachable.awaits_client = false;
     rope_reset(&call->feed);
     if (call_is_list(call)) {
         lists_begin(call);

@@ -124,8 +124,8 @@ bool feed_send(struct httpapi_call *call)
     bool has_room =
         send_pieces(call) && http_stream_has_room(call->x, FEED_QUEUE_MAX / 4);
 
-    call->lasting.awaits_client = !has_room;
-    call->lasting.waited_ms = 0;
+    call->detachable.awaits_client = !has_room;
+    call->detachable.waited_ms = 0;
     return has_room;
 }
 
@@ -151,7 +151,7 @@ void feed_resume(struct httpapi_call *call)
     } else if (!rope_is_done(&call->feed) && !feed_send(call)) {
         return;
     } else if (call_is_list(call)) {
-        call->lasting.awaits_client = false;
+        call->detachable.awaits_client = false;
         wait_join(&call->api->lists, &call->in_turn);
     } else {
         watcher_resume(&call->watcher);

@@ -194,8 +194,8 @@ static void note_name(struct salvage *out, struct segment_name name)
     }
 }
 
-/* The witness shows how far the log had got, even if its end is lost without a
- * trace. If we cannot read it, we do not know the end. */
+/* The sync mark shows how far the log had got, even if its end is lost without
+ * a trace. If we cannot read it, we do not know the end. */
 static int note_sync_mark(struct vfs *fs, const char *dir,
                           const struct segment_list *segments,
                           struct salvage *out, struct errmsg *em)

@@ -35,7 +35,7 @@ struct salvage {
     uint64_t term;   /* highest term in the snapshot and entries */
 
     /* The highest index that we saw mentioned anywhere in the log or its
-     * witness. If the end of the log is damaged, there may have been higher
+     * sync mark. If the end of the log is damaged, there may have been higher
      * ones, and is_end_known is false. */
     uint64_t last_index;
     bool is_end_known;

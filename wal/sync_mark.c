@@ -1,4 +1,4 @@
-/* Reads and writes the witness (see sync_mark.h). We overwrite the line in
+/* Reads and writes the sync mark (see sync_mark.h). We overwrite the line in
  * place, so it needs no new disk space, and its sync changes no metadata. */
 
 #include "wal/sync_mark.h"

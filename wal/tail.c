@@ -112,7 +112,7 @@ static int write_group_and_zeros(struct wal *w)
     return 0;
 }
 
-/* Call this when all records so far are synced. An empty log gets no witness,
+/* Call this when all records so far are synced. An empty log gets no sync mark,
  * because it has nothing to lose. */
 static void note_durable(struct wal *w)
 {

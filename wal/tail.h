@@ -62,7 +62,7 @@ struct wal {
     uint64_t last_index;       /* highest index of an entry or a snapshot */
     /* The newest snapshots that have a marker in the log, newest first. */
     struct entry_id kept[SNAPSHOTS_KEPT];
-    struct sync_mark durable; /* what a witness may say now */
+    struct sync_mark durable; /* what a sync mark may say now */
 
     int broken_rc;       /* the first failure, which all later calls return */
     struct errmsg error; /* error text for broken_rc */

@@ -7,7 +7,8 @@
  *   ERR_ARCHIVE_KEY  from a listing: the archive is encrypted, and we have no
  *                    key at all;
  *                    from objstore_read: we lack the file's key, or the file
- * was renamed or replaced ERR_DAMAGED      from objstore_read and vfs_pread
+ *                    was renamed or replaced
+ *   ERR_DAMAGED      from objstore_read and vfs_pread
  *
  * If we have keys but none fits a certain folder, the listing still succeeds,
  * because that folder may be too old to matter. Its files are listed with

@@ -1,9 +1,9 @@
 /* The state of one call to archive_read, which these files share:
  *
- *   point_in_time.c        replays the runs that cover the requested moment
- *   change_list.c  passes the changes to archive_query.cb
- *   restore_checks.c   checks that it is safe to answer with the chosen run
- *   query_errors.c     builds errors that suggest what to read instead */
+ *   point_in_time.c   replays the runs that cover the requested moment
+ *   change_list.c     passes the changes to archive_query.cb
+ *   restore_checks.c  checks that it is safe to answer with the chosen run
+ *   query_errors.c    builds errors that suggest what to read instead */
 
 #ifndef SRC_ARCHIVE_POINT_IN_TIME_STATE_H
 #define SRC_ARCHIVE_POINT_IN_TIME_STATE_H

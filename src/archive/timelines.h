@@ -19,11 +19,11 @@
  * which the manual and our messages call a timeline. Clusters that were
  * restored from the same original form a *family* with it.
  *
- *   timelines.c       finds the runs
+ *   timelines.c         finds the runs
  *   timeline_parents.c  works out their times, their order and their parents
  *   legacy_format.c     handles releases 0.4 and 0.5, which wrote no checksums
- *   forgery_check.c      detects unencrypted files that may be forged
- *   verify.c     finds damaged files */
+ *   forgery_check.c     detects unencrypted files that may be forged
+ *   verify.c            finds damaged files */
 
 #ifndef SRC_ARCHIVE_TIMELINES_H
 #define SRC_ARCHIVE_TIMELINES_H

@@ -5,7 +5,7 @@
  *   seat       our URL, and the cluster and members that we started with
  *   unusable   why we must not run with this data again
  *   histories  reports from other nodes that we have to remember
- * (split_brain_guard.c) */
+ *              (split_brain_guard.c) */
 
 #include <errno.h>
 #include <inttypes.h>

@@ -14,13 +14,16 @@
  *   OPENING     LOADING     the server has opened the node (supervisor_started)
  *   LOADING     COMPARING   the node has applied its log (split_brain_guard.c)
  *   COMPARING   SERVING     no node blocks us, and there is a leader
- * (split_brain_guard.c) running     STOPPED     we do not win against another
- * history (split_brain_guard.c) running     UNUSABLE    our data is damaged or
- * outdated, or we were removed STOPPED     REOPENING   the other history is
- * gone, or loses now (split_brain_guard.c) any         REOPENING   the members
- * have moved to new URLs (url_change.c) any         RECOVERING  we have
- * accepted recover --in-place (recover_in_place.c) RECOVERING  OPENING     on
- * the next tick, as from REOPENING (reopen)
+ *                           (split_brain_guard.c)
+ *   running     STOPPED     we do not win against another history
+ *                           (split_brain_guard.c)
+ *   running     UNUSABLE    our data is damaged or outdated, or we were removed
+ *   STOPPED     REOPENING   the other history is gone, or loses now
+ *                           (split_brain_guard.c)
+ *   any         REOPENING   the members have moved to new URLs (url_change.c)
+ *   any         RECOVERING  we have accepted recover --in-place
+ *                           (recover_in_place.c)
+ *   RECOVERING  OPENING     on the next tick, as from REOPENING (reopen)
  *
  * Depending on the files that we find, we may end up in UNUSABLE or AWAY
  * instead of OPENING (supervisor_use_directory). We never go back to EMPTY.

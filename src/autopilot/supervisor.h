@@ -6,11 +6,11 @@
  * All its I/O goes through callbacks and struct vfs, so the server and the
  * simulator can drive the same object:
  *
- *   1. Pass it ticks, incoming requests to /raft/seat, and the responses to
- *      the requests that it has sent.
+ *   1. Pass it ticks, incoming requests to /raft/seat, and the responses to the
+ *      requests that it has sent.
  *   2. Call supervisor_step in each turn of the event loop.
  *   3. After each of these, check supervisor_status.order, and open or close
- * the node as it says.
+ *      the node as it says.
  *
  * docs/dev/healing.md explains why the decisions are safe. */
 

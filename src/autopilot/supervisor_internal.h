@@ -1,20 +1,26 @@
 /* Internal state of a process that was started with --members. Each URL in that
  * list is called a seat. These files share the state:
  *
- *   supervisor.c     opens and closes the node
- *   wait_reasons.c     records and logs what the process is waiting for
- *   report_exchange.c    handles the requests and responses of other nodes
- *   between_ticks.c       acts between ticks, so that a start does not wait for
- * them own_report.c    fills in our own report split_brain_guard.c       stops
- * the node if another node has a conflicting history history_check.c decides
- * which peers raft listens to, and when it campaigns rollback_hold.c decides
- * when a voter that was rolled back may vote again split_brain_message.c
- * explains a conflict between two histories to the operator recover_in_place.c
- * handles `raftexample recover --in-place` leaderless.c  decides what to do
- * while the node has no leader url_change.c      switches to new URLs if the
- * members have moved init_permission.c  keeps the permission from `raftexample
- * init` bootstrap.c    creates or restores the cluster if all nodes are empty
- */
+ *   supervisor.c           opens and closes the node
+ *   wait_reasons.c         records and logs what the process is waiting for
+ *   report_exchange.c      handles the requests and responses of other nodes
+ *   between_ticks.c        acts between ticks, so that a start does not wait
+ *                          for them
+ *   own_report.c           fills in our own report
+ *   split_brain_guard.c    stops the node if another node has a conflicting
+ *                          history
+ *   history_check.c        decides which peers raft listens to, and when it
+ *                          campaigns
+ *   rollback_hold.c        decides when a voter that was rolled back may vote
+ *                          again
+ *   split_brain_message.c  explains a conflict between two histories to the
+ *                          operator
+ *   recover_in_place.c     handles `raftexample recover --in-place`
+ *   leaderless.c           decides what to do while the node has no leader
+ *   url_change.c           switches to new URLs if the members have moved
+ *   init_permission.c      keeps the permission from `raftexample init`
+ *   bootstrap.c            creates or restores the cluster if all nodes are
+ *                          empty */
 
 #ifndef SRC_AUTOPILOT_SUPERVISOR_INTERNAL_H
 #define SRC_AUTOPILOT_SUPERVISOR_INTERNAL_H

@@ -7,9 +7,9 @@
  *      uses the same test for this as when it made the waiter wait.
  *   3. A waiter does one piece of work. If it has more, it goes to the back.
  *   4. While clients use more memory than their account allows
- * (memory_account.h), the queue stops at the first waiter that has a payer. We
- * free memory at the end of the event loop's turn, and then the queue can
- * continue. */
+ *      (memory_account.h), the queue stops at the first waiter that has a
+ *      payer. We free memory at the end of the event loop's turn, and then the
+ *      queue can continue. */
 
 #ifndef SRC_BASE_WAIT_QUEUE_H
 #define SRC_BASE_WAIT_QUEUE_H

@@ -110,8 +110,8 @@ static int dump_wal(struct dump *d, const char *dir, struct recovery *rec)
     d->file[0] = '\0';
     rc = recovery_inspect(&wo, &watch, rec, &em);
     rc = print_end(d, dir, rec, rc, &em);
-    if (rec->witness.exists) {
-        format_sync_mark(&d->out, &rec->witness);
+    if (rec->sync_mark.exists) {
+        format_sync_mark(&d->out, &rec->sync_mark);
     }
     if (d->file[0] != '\0') {
         format_log(&d->out, &rec->replay);

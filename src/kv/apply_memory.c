@@ -1,5 +1,5 @@
 /* Estimates how much memory a transaction needs on top of its log entry. We
- * call this its surcharge.
+ * call this its apply memory.
  *
  * Most writes carry the bytes that they add to the store, so limiting the size
  * of entries also limits memory. But a transaction can need far more:
@@ -26,13 +26,13 @@
 #define PATH_BYTES (8 * KiB)
 
 /* A typical transaction has a condition and one operation in each branch, and
- * reads once. We allow this much for free, so that it has no surcharge at
+ * reads once. We allow this much for free, so that it has no apply memory at
  * all. */
 #define FREE_ELEMENTS 4
 #define FREE_PATHS    1
 
-/* A transaction may use extra memory up to 1/SURCHARGE_SHARE of the data limit.
- * We always allow at least APPLY_MEMORY_MIN. */
+/* A transaction may use extra memory up to 1/APPLY_MEMORY_SHARE of the data
+ * limit. We always allow at least APPLY_MEMORY_MIN. */
 #define APPLY_MEMORY_SHARE 16
 #define APPLY_MEMORY_MIN   (4 * MiB)
 

@@ -1,6 +1,6 @@
-/* Tells the leader which lease it has to look at next
- * (src/machine/lessor.c). The schedule is not replicated, and it never
- * reads a clock itself. A node restarts the schedule when it becomes leader.
+/* Tells the leader which lease it has to look at next (src/machine/lessor.c).
+ * The schedule is not replicated, and it never reads a clock itself. A node
+ * restarts the schedule when it becomes leader.
  *
  * Each lease embeds a timer, which is in exactly one list. So we need no other
  * memory per lease, and we can forget a lease as soon as it ends. No function

@@ -154,7 +154,7 @@ static int run_txn(struct kv_machine *m, size_t *items)
 
     if (r->txn == nullptr) {
         compactor_note_txn(m, &r->c.txn);
-        r->surcharge = kvstore_apply_memory(m->store, &r->c.txn, 0).bytes;
+        r->apply_memory = kvstore_apply_memory(m->store, &r->c.txn, 0).bytes;
         r->txn = kv_txn_begin(m->store, &r->c.txn,
                               r->is_awaited ? &r->result : nullptr);
     }

@@ -1,15 +1,15 @@
 /* Applying a transaction can take far more memory than its log entry does. We
- * call the extra memory its surcharge (src/kv/apply_memory.c), and this file
+ * call the extra memory its apply memory (src/kv/apply_memory.c), and this file
  * limits it.
  *
  * Once an entry is in the log, every member has to apply it, and apply it again
  * after a restart. So we must act before that, and do so in two places:
  *
- * - The node that receives a transaction refuses it if its surcharge alone is
- *   too much for the smallest member.
- * - The leader holds back new entries while the surcharges in flight add up to
- *   too much (src/node/policy/flow_control.h). That gives it time to compact
- * the history.
+ * - The node that receives a transaction refuses it if its apply memory alone
+ *   is too much for the smallest member.
+ * - The leader holds back new entries while too much apply memory is in flight
+ *   (src/node/policy/flow_control.h). That gives it time to compact the
+ *   history.
  *
  * Neither check changes what an entry does, so all members get the same results
  * from the log, whatever their memory. */
@@ -50,7 +50,7 @@ static struct kv_apply_memory weigh_entry(const struct kv_machine *m,
 
 int apply_memory_check(const struct kv_machine *m, const struct request *req)
 {
-    if (req->kind != REQUEST_WRITE || req->surcharge == 0) {
+    if (req->kind != REQUEST_WRITE || req->apply_memory == 0) {
         return 0;
     }
     struct kv_apply_memory s = weigh_entry(m, req->entry, 0);
@@ -76,8 +76,8 @@ int apply_memory_run_txn(struct kv_machine *m, size_t *items)
         /* A transaction that needs a lot of memory should end the turn early,
          * because we only free old versions between turns. So we count each KiB
          * of that memory as one item. */
-        *items -= (size_t)min_u64(*items, r->surcharge / KiB);
-        m->report->surcharged += r->surcharge;
+        *items -= (size_t)min_u64(*items, r->apply_memory / KiB);
+        m->report->apply_memory += r->apply_memory;
     }
     return rc;
 }

@@ -65,7 +65,7 @@ int staged_txn_apply(struct kv_machine *m, size_t *items)
     if (rc < 0 || !part->is_last || part->cancels) {
         return rc == ERR_NOT_FOUND ? 0 : rc;
     }
-    r->surcharge = kvstore_staged_weight(m->store, part->id);
+    r->apply_memory = kvstore_staged_weight(m->store, part->id);
     kvstore_unstage(m->store, part->id, &r->joined);
     return run_joined(m, items);
 }

@@ -101,7 +101,7 @@ void machine_fill_in(struct machine *m)
     DEFAULT(begin_level_3, ignore_new_level);
     DEFAULT(check, accept_request);
     DEFAULT(can_apply, accept_entry);
-    DEFAULT(surcharge, charge_nothing);
+    DEFAULT(apply_memory, charge_nothing);
     DEFAULT(answer, answer_nothing);
     DEFAULT(stamp, add_no_time);
     DEFAULT(lead, lead_at_once);

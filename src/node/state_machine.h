@@ -16,7 +16,7 @@
  * neither that command nor empty entries.
  *
  * machine_services.h lists the functions that a state machine may call on the
- * node. tests/unit/node/test_machine.c is a short example of a state machine.
+ * node. tests/unit/node/test_state_machine.c is a short example.
  *
  * Counterpart: cowsql/raft raft.h, struct raft_fsm. */
 
@@ -111,8 +111,8 @@ struct machine {
      * the size of `e` itself. The leader asks before it appends `e`, and limits
      * the total for all entries in flight (src/node/policy/flow_control.h).
      * `backlog` is the size of the earlier entries that are not applied yet. */
-    uint64_t (*surcharge)(void *ctx, const struct raft_entry *e,
-                          uint64_t backlog);
+    uint64_t (*apply_memory)(void *ctx, const struct raft_entry *e,
+                             uint64_t backlog);
 
     /* Apply `e`, and answer the request that proposed it. Use
      * raftnode_take_request() to get the request, and raftnode_finish() to
@@ -248,8 +248,8 @@ struct machine_report {
     bool has_watchers; /* our clients are watching for changes */
     uint64_t memory;   /* bytes of memory that the state uses */
     /* Total extra memory that applying entries has taken since the start (see
-     * machine.surcharge). */
-    uint64_t surcharged;
+     * machine.apply_memory). */
+    uint64_t apply_memory;
 
     /* If the leader sends us no data because we have too little memory, this
      * text explains it. Otherwise NULL. */

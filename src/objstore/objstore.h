@@ -19,14 +19,14 @@
  *
  * The code is divided as follows:
  *
- *   objstore.c         what both kinds of objstore have in common
+ *   objstore.c      what both kinds of objstore have in common
  *   directory.c     an objstore in a directory
  *   s3.c            opens a bucket, lists and deletes files
  *   s3_upload.c     writes files, in parts if they are large
  *   s3_download.c   reads files in parts, and several files at once
  *   s3_request.c    sends and retries a request
  *   s3_signature.c  builds and signs a request's header
- *   s3_errors.c    explains why a request was refused
+ *   s3_errors.c     explains why a request was refused
  *   s3_text.c       percent escapes, header fields and XML
  *   s3_settings.c   finds the endpoint and the credentials
  *   s3_http.c       the real struct s3_system (s3.h)

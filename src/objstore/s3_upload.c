@@ -12,13 +12,13 @@
  * happens in each step:
  *
  *   create    We get a second upload. The first stays empty, until
- * objstore_sweep or a lifecycle rule aborts it. part      The part replaces
- * itself. So does a plain PUT. abort     The store no longer knows the upload,
- * which is what we wanted. complete  The store may no longer know the upload,
- * or a conditional request may find our own file in its way. The same goes for
- * a conditional PUT. We then look at the file to see whose it is
- * (settle_doubt).
- */
+ *             objstore_sweep or a lifecycle rule aborts it.
+ *   part      The part replaces itself. So does a plain PUT.
+ *   abort     The store no longer knows the upload, which is what we wanted.
+ *   complete  The store may no longer know the upload, or a conditional request
+ *             may find our own file in its way. The same goes for a conditional
+ *             PUT. We then look at the file to see whose it is
+ *             (settle_doubt). */
 
 #include <errno.h>
 #include <openssl/evp.h>

@@ -10,7 +10,7 @@
  *      keep fewer old versions and log entries.
  *   2. Clients may only use what is left below GAUGE_CLIENTS_PERCENT, or less
  *      on a small node. The largest clients wait first
- * (src/base/memory_account.h).
+ *      (src/base/memory_account.h).
  *   3. Above GAUGE_STORE_PERCENT, the store is over its limit, and refuses to
  *      grow (src/machine/quota.c).
  *

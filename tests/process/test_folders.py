@@ -16,6 +16,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, run, start_command
 from tests.lib.python.folders import LIST, read_files, read_tree, write_files
@@ -373,10 +375,8 @@ class Import(WithFolder):
         self.assertEqual(stored(self.node), {})
 
 
-@unittest.skipUnless(
-    os.getuid() == 0 and shutil.which("mount.exfat-fuse") and os.path.exists("/dev/fuse") and can_mount(),
-    "needs exfat-fuse, exfatprogs, and the right to mount",
-)
+@pytest.mark.needs("mkfs.exfat", "mount.exfat-fuse")
+@unittest.skipUnless(os.getuid() == 0 and os.path.exists("/dev/fuse") and can_mount(), "needs the right to mount")
 class VolumeThatIgnoresCase(WithFolder):
     def test_renames_and_twins(self):
         def export(files, status=0):

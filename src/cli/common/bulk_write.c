@@ -27,13 +27,13 @@
 void bulk_writer_init(struct bulk_writer *w, const struct command_line *c)
 {
     *w = (struct bulk_writer){};
-    retrier_init(&w->roaming, nullptr, &c->to, c->urls, c->n_urls);
-    w->roaming.to.limit = nullptr; /* a part may take long on a slow link */
+    retrier_init(&w->retrier, nullptr, &c->to, c->urls, c->n_urls);
+    w->retrier.to.limit = nullptr; /* a part may take long on a slow link */
 }
 
 void bulk_writer_release(struct bulk_writer *w)
 {
-    retrier_release(&w->roaming);
+    retrier_release(&w->retrier);
     buf_release(&w->body);
     xfree(w->revisions);
 }
@@ -98,7 +98,7 @@ static int test_at(const struct endpoint *to, uint64_t at,
 static int find_lost_write(const struct bulk_writer *w, uint64_t *revision,
                            struct errmsg *em)
 {
-    const struct endpoint *to = &w->roaming.to;
+    const struct endpoint *to = &w->retrier.to;
     const struct bulk_part *part = w->part;
     uint64_t unchanged_at = w->revision;
 
@@ -134,7 +134,7 @@ static bool is_refusal(int rc)
  * or an error. *revision receives the cluster's revision. */
 static int post(struct bulk_writer *w, uint64_t *revision, struct errmsg *em)
 {
-    const struct endpoint *to = &w->roaming.to;
+    const struct endpoint *to = &w->retrier.to;
     const struct http_call call = {.method = "POST",
                                    .target = bulk_parts_target(w->parts),
                                    .body = (const char *)w->body.data,
@@ -176,7 +176,7 @@ static int send_part(struct bulk_writer *w, struct errmsg *em)
     uint64_t revision = 0;
     int rc = w->body.len > 0 ? 0
                              : bulk_parts_encode(w->parts, w->part,
-                                                 &w->roaming.to, &w->body, em);
+                                                 &w->retrier.to, &w->body, em);
 
     if (rc < 0) {
         return rc;
@@ -225,7 +225,7 @@ static int send_request(struct bulk_writer *w, struct errmsg *em)
     if (interruption_is_pending()) {
         return errmsg_text(em, ERR_STOPPED, "interrupted");
     }
-    int rc = retrier_repeat(&w->roaming, platform_uptime_ms() + REPEAT_MS,
+    int rc = retrier_repeat(&w->retrier, platform_uptime_ms() + REPEAT_MS,
                             attempt, w, em);
 
     return rc < 0 ? rc : w->result;

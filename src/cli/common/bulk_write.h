@@ -8,7 +8,7 @@
 
 /* A writer can carry out several plans, and counts what all have written. */
 struct bulk_writer {
-    struct retrier roaming;
+    struct retrier retrier;
     uint64_t *revisions; /* of the parts that are written */
     size_t n_parts;
     size_t n_keys;      /* in these parts */

@@ -173,7 +173,7 @@ int import_write(struct import_plan *plan, const struct bulk_parts *parts,
     if (rc < 0) {
         (void)bulk_writer_explain(&w, rc, plan->n_changes, em);
     } else if (may_be_mixed(parts, &w)) {
-        rc = compare_again(plan, &w.roaming.to, em);
+        rc = compare_again(plan, &w.retrier.to, em);
     }
     bulk_writer_release(&w);
     return rc;

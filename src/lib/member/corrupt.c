@@ -4,10 +4,10 @@
  * and if they all apply commands in the same way. To check this, each member
  * reports these values in its hello (proto/peer_hello.h):
  *
- *   first     a checksum of the state that it had when it founded the group
- *   sum       the program's checksum at a later entry
- * (src/node/checksum_exchange.h) behind    whether it is slow to receive or
- * apply commands */
+ *   first   a checksum of the state that it had when it founded the group
+ *   sum     the program's checksum at a later entry
+ *           (src/node/checksum_exchange.h)
+ *   behind  whether it is slow to receive or apply commands */
 
 #include "proto/peer_hello.h"
 #include "src/lib/member/entry.h"

@@ -2,8 +2,8 @@
  * It is shared by these files:
  *
  *   machine.c    applies commands
- *   snapshots.c      saves and loads the state
- *   corrupt.c  checks that the members have the same state */
+ *   snapshots.c  saves and loads the state
+ *   corrupt.c    checks that the members have the same state */
 
 #ifndef SRC_LIB_MEMBER_PROGRAM_H
 #define SRC_LIB_MEMBER_PROGRAM_H

@@ -1,17 +1,20 @@
 /* Defines struct etcdraft_member (member.h), and the internal functions that
  * these files share:
  *
- *   member.c     runs and closes a member
- *   open.c       opens its directory, its port and its node
- *   options.c    checks the options
- *   requests.c   takes requests from any thread, and reports their results
- *   future.c     lets a thread wait for a result
- *   membership.c      changes and lists the members
- *   backup_restore.c     writes backups, and restores or recovers a group
+ *   member.c            runs and closes a member
+ *   open.c              opens its directory, its port and its node
+ *   options.c           checks the options
+ *   requests.c          takes requests from any thread, and reports their
+ *                       results
+ *   future.c            lets a thread wait for a result
+ *   membership.c        changes and lists the members
+ *   backup_restore.c    writes backups, and restores or recovers a group
  *   old_member_check.c  checks that the old group is down before we start a new
- * group program.h    wraps the program as a state machine, without any I/O
- *   advice.c     adds advice to error messages
- *   tls.c        adds TLS, in a separate library because it needs OpenSSL */
+ *                       group
+ *   program.h           wraps the program as a state machine, without any I/O
+ *   advice.c            adds advice to error messages
+ *   tls.c               adds TLS, in a separate library because it needs
+ *                       OpenSSL */
 
 #ifndef SRC_LIB_MEMBER_STATE_H
 #define SRC_LIB_MEMBER_STATE_H

@@ -1,16 +1,17 @@
 /* Declarations shared by the files that implement archive.h. Each file calls
  * only those below it:
  *
- *    archive.c              starts the jobs that are due, and writes changes
- *    archive_listing.c      finds where to continue, and notices missing files
- *    archive_standby.c      decides which member uploads to a bucket
- *    archive_restore_check.c    checks that a restore would give the latest
- * state archive_maintenance.c  writes bases, joins small files, deletes old
- * ones archive_settings.c     checks that the members use the same key
- *    archive_parent.c       records which cluster ours was restored from
- *    archive_jobs.c         runs jobs, and keeps track of the files they write
- *    archive_problems.c     records and reports problems
- */
+ *    archive.c                starts the jobs that are due, and writes changes
+ *    archive_listing.c        finds where to continue, and notices missing
+ *                             files
+ *    archive_standby.c        decides which member uploads to a bucket
+ *    archive_restore_check.c  checks that a restore would give the latest state
+ *    archive_maintenance.c    writes bases, joins small files, deletes old ones
+ *    archive_settings.c       checks that the members use the same key
+ *    archive_parent.c         records which cluster ours was restored from
+ *    archive_jobs.c           runs jobs, and keeps track of the files they
+ *                             write
+ *    archive_problems.c       records and reports problems */
 
 #ifndef SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H
 #define SRC_MODULES_ARCHIVE_ARCHIVE_INTERNAL_H

@@ -3,15 +3,15 @@
  *
  * Such a process may have to wait before it can run a raft node, for example
  * until a leader gives it a member id. Meanwhile it must still answer health
- * checks and the other nodes. For that it has the "lobby", a small server
- * without a raft node (startup_server.c).
+ * checks and the other nodes. For that it has the startup server, a small
+ * server without a raft node (startup_server.c).
  *
  * The process goes through three phases. If its node ends for any reason but a
  * signal, it begins again with the first.
  *
- *   waiting  The lobby serves the ports.
- *   loading  The real server reads the data. A second thread keeps the lobby
- *            running, and may only read the status of `struct supervisor`.
+ *   waiting  The startup server serves the ports.
+ *   loading  The real server reads the data. A second thread keeps the startup
+ *            server running, and may only read the supervisor's status.
  *   running  The real server has taken over the ports, and runs the node. */
 
 #ifndef SRC_MODULES_AUTOPILOT_AUTOPILOT_H
@@ -32,8 +32,8 @@ struct autopilot {
     char url[ADDR_URL_MAX]; /* this node's peer URL */
     struct supervisor *waiting;
     const struct supervisor_status *status;
-    /* These two belong to the lobby or to the real server, depending on the
-     * phase. While `net` is NULL, we must not call into `waiting`. */
+    /* These two belong to the startup server or to the real server, depending
+     * on the phase. While `net` is NULL, we must not call into `waiting`. */
     struct http_net *net;
     const struct http_listener_options *peer_port;
     const struct raftnode *node; /* NULL outside the phase "running" */
@@ -43,8 +43,8 @@ struct autopilot {
     struct http_listener *ports[3]; /* for members, clients and metrics */
     size_t n_ports;
     struct http2 *http2;
-    /* While this is set, the lobby refuses HTTP/2, so that gRPC clients go to
-     * another member that may be able to serve them. */
+    /* While this is set, the startup server refuses HTTP/2, so that gRPC
+     * clients go to another member that may be able to serve them. */
     bool refuses_http2;
 };
 

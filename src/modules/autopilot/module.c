@@ -18,8 +18,8 @@
 #include "src/server/server.h"
 #include "src/objstore/age_keys.h"
 
-/* The lobby, which serves our ports while no node runs (startup_server.c),
- * needs these two modules. */
+/* The startup server, which serves our ports while no node runs
+ * (startup_server.c), needs these two modules. */
 extern const struct module tls_module, browser_module;
 
 /* The real server may be closed and opened again several times. These variables
@@ -36,7 +36,7 @@ static struct {
     uv_thread_t thread; /* serves the ports while the data is loading */
     uv_async_t loaded;  /* tells `thread` to stop */
     bool has_thread;
-} lobby;
+} startup;
 
 /* --- flags --- */
 
@@ -92,10 +92,10 @@ static void on_tick(uv_timer_t *t)
     supervisor_tick(g.waiting);
     notify_status(g.status->reason);
     s->must_close = g.status->order != SUPERVISOR_OPEN;
-    if (s == &lobby.s) {
+    if (s == &startup.s) {
         notify_ready();
-        tls_module.tick(lobby.tls);
-        (void)tls_module.turn(lobby.tls);
+        tls_module.tick(startup.tls);
+        (void)tls_module.turn(startup.tls);
         g.refuses_http2 = !g.status->is_leaderless;
     }
 }
@@ -127,7 +127,7 @@ static void on_flush(uv_prepare_t *h)
         (void)supervisor_step(
             g.waiting); /* it only acts by changing its order */
     }
-    http_net_flush(lobby.s.host.net);
+    http_net_flush(startup.s.host.net);
     if (g.net != nullptr && g.status->order != SUPERVISOR_CLOSE) {
         uv_stop(h->loop);
     }
@@ -170,26 +170,26 @@ static int open_process(const struct options *o, const struct logger *lg,
                                  .wal_dir = wal,
                                  .seed = host_random(),
                                  .now_us = server_wall_us};
-    int rc = server_init(&lobby.s, o, lg, em);
+    int rc = server_init(&startup.s, o, lg, em);
 
     rc = rc < 0 ? rc : empty_start_check_volume(o->data_dir, "/etc/fstab", em);
     rc = rc < 0 ? rc : empty_start_check_volume(wal, "/etc/fstab", em);
     rc = rc < 0 ? rc : age_keys_read(o->archive_key, &archive_keys, em);
-    rc = rc < 0 ? rc : tls_module.open(&lobby.s, &lobby.tls, em);
-    rc = rc < 0 ? rc : browser_module.open(&lobby.s, &lobby.browser, em);
+    rc = rc < 0 ? rc : tls_module.open(&startup.s, &startup.tls, em);
+    rc = rc < 0 ? rc : browser_module.open(&startup.s, &startup.browser, em);
     rc = rc < 0 ? rc : seat_dir_open(&dir, &dc, em);
     if (rc < 0) {
         return rc;
     }
     list_init(&g.calls);
     list_init(&g.idle_calls);
-    (void)uv_async_init(&lobby.s.loop, &lobby.loaded, on_loaded);
-    (void)uv_prepare_init(&lobby.s.loop, &lobby.flush);
-    (void)uv_prepare_start(&lobby.flush, on_flush);
+    (void)uv_async_init(&startup.s.loop, &startup.loaded, on_loaded);
+    (void)uv_prepare_init(&startup.s.loop, &startup.flush);
+    (void)uv_prepare_start(&startup.flush, on_flush);
     g.waiting = supervisor_new(&(struct supervisor_config){
         .list = &g.list,
         .url = g.url,
-        .process = lobby.s.host.process,
+        .process = startup.s.host.process,
         .cluster_name = crc32c(0, name, strlen(name)),
         .is_copy = o->copy,
         .may_restore = o->if_empty == IF_EMPTY_RESTORE,
@@ -209,8 +209,8 @@ static int open_process(const struct options *o, const struct logger *lg,
     return 0;
 }
 
-/* Open the lobby's ports. If this machine does not have their addresses yet, we
- * wait until it does. */
+/* Open the startup server's ports. If this machine does not have their
+ * addresses yet, we wait until it does. */
 static int open_ports(struct server *s, struct errmsg *em)
 {
     struct http_listener_options ports[] = {s->peer_port, s->client_port,
@@ -224,9 +224,9 @@ static int open_ports(struct server *s, struct errmsg *em)
     return peer_urls_suggest(rc, "--listen-peers and --host", em);
 }
 
-/* Run the lobby until src/autopilot tells us to open the node. Then hand the
- * lobby to a second thread, so that it keeps answering while our caller loads
- * the data. */
+/* Run the startup server until src/autopilot tells us to open the node. Then
+ * hand the startup server to a second thread, so that it keeps answering while
+ * our caller loads the data. */
 static int prepare(struct options *o, const struct logger *lg,
                    struct errmsg *em)
 {
@@ -239,7 +239,7 @@ static int prepare(struct options *o, const struct logger *lg,
         rc = open_process(o, lg, em);
         o->archive_keys = archive_keys;
     }
-    rc = rc < 0 ? rc : open_ports(&lobby.s, em);
+    rc = rc < 0 ? rc : open_ports(&startup.s, em);
     if (rc < 0) {
         return rc;
     }
@@ -247,9 +247,9 @@ static int prepare(struct options *o, const struct logger *lg,
         peer_urls_warn(o, lg, http_listener_addr(g.ports[1], 0),
                        http_listener_addr(g.ports[0], 0));
     }
-    begin_phase(&lobby.s);
+    begin_phase(&startup.s);
     while (g.status->order == SUPERVISOR_CLOSE) {
-        run_startup_server(&lobby.s.loop);
+        run_startup_server(&startup.s.loop);
     }
     end_phase();
     if (g.status->order == SUPERVISOR_EXIT) {
@@ -257,20 +257,20 @@ static int prepare(struct options *o, const struct logger *lg,
     }
     options_set_id(o, dir.id);
     g.refuses_http2 = true;
-    lobby.has_thread = true;
-    rc = uv_thread_create(&lobby.thread, run_startup_server, &lobby.s.loop);
+    startup.has_thread = true;
+    rc = uv_thread_create(&startup.thread, run_startup_server, &startup.s.loop);
     return rc < 0 ? errmsg_set(em, rc, "start a thread") : 0;
 }
 
-/* Stop the lobby's thread and close its ports, so that the real server can take
- * them over. */
+/* Stop the startup server's thread and close its ports, so that the real server
+ * can take them over. */
 static void end_loading(void *own)
 {
-    if (lobby.has_thread) {
-        lobby.has_thread = false;
-        (void)uv_async_send(&lobby.loaded);
-        (void)uv_thread_join(&lobby.thread);
-        startup_server_close(own, &lobby.s.loop);
+    if (startup.has_thread) {
+        startup.has_thread = false;
+        (void)uv_async_send(&startup.loaded);
+        (void)uv_thread_join(&startup.thread);
+        startup_server_close(own, &startup.s.loop);
     }
 }
 
@@ -294,7 +294,7 @@ static int open_seat(struct server *s, void **own, struct errmsg *)
 {
     if (s->o->given.members != nullptr) {
         *own = &g;
-        s->host.process = lobby.s.host.process;
+        s->host.process = startup.s.host.process;
         s->starts_over = true;
         s->seat = (struct server_seat){&g, calls_take, configure, on_opened,
                                        autopilot_add_listed};

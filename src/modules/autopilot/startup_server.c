@@ -1,4 +1,4 @@
-/* The lobby is a small server that keeps our ports open while the process has
+/* The startup server keeps our ports open while the process has
  * no raft node (see autopilot.h). It answers health checks, /raft/seat and
  * `raftexample init`, and tells everybody else what we are waiting for.
  *

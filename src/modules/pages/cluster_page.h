@@ -18,7 +18,7 @@
  *   member would need them too.
  * - `minutes` comes from recent_stats_put, and `events` from last_events_put.
  * - `verdict` is derived from the other fields
- * (src/diagnosis/diagnosis_json.h).
+ *   (src/diagnosis/diagnosis_json.h).
  *
  * With --members, each member also has a `name`, and `listed` is not empty. It
  * describes this node, and any listed nodes that respond but are not connected
@@ -27,8 +27,8 @@
  *    "listed":[{"name":"db3","url":URL,"waits_for":TEXT,"cause":"seat"}],
  *    "asking_listed":false
  *
- * A node that cannot serve clients yet sends a shorter page (startup_page.h).
- */
+ * A node that cannot serve clients yet sends a shorter page
+ * (startup_page.h). */
 
 #ifndef SRC_MODULES_PAGES_CLUSTER_PAGE_H
 #define SRC_MODULES_PAGES_CLUSTER_PAGE_H

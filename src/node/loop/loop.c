@@ -4,17 +4,18 @@
  *
  * The path of a PUT on the leader, if nothing fails:
  *
- *   requests.c        raftnode_submit checks the request and queues it
- *   proposals.c       the next raftnode_process proposes all queued requests
- *                     together, as entries at the end of raft's log
- *   ready.c           raft's next Ready has the entries, and messages with them
- *   send.c            the messages go to the followers
- *   wal_write.c           meanwhile, the entries are written here. When they
- * are durable, the leader counts its own copy; a follower sends its
- * acknowledgement peer_messages.c   raftnode_step processes the followers'
- * acknowledgements apply.c           a majority has the entry: a later Ready
- * has it as committed, and the state machine applies it requests.c        the
- * client gets its response
+ *   requests.c       raftnode_submit checks the request and queues it
+ *   proposals.c      the next raftnode_process proposes all queued requests
+ *                    together, as entries at the end of raft's log
+ *   ready.c          raft's next Ready has the entries, and messages with them
+ *   send.c           the messages go to the followers
+ *   wal_write.c      meanwhile, the entries are written here. When they are
+ *                    durable, the leader counts its own copy; a follower sends
+ *                    its acknowledgement
+ *   peer_messages.c  raftnode_step processes the followers' acknowledgements
+ *   apply.c          a majority has the entry: a later Ready has it as
+ *                    committed, and the state machine applies it
+ *   requests.c       the client gets its response
  *
  * What a crash of the leader loses depends on how far the entry has come:
  *
@@ -40,7 +41,7 @@
  *   snapshot_send.c     if old entries were dropped from the log, the leader
  *                       first sends a snapshot
  *   snapshot_receive.c  the new member receives the snapshot
- *   join_guard.c           the new member can vote
+ *   join_guard.c        the new member can vote
  *   learners.c          the leader makes it a voter
  *
  * What can fail:
@@ -59,10 +60,10 @@
  *                       was not finished (wal/repair.h). raftnode_new resumes
  *                       from a snapshot and the entries after it; committed
  *                       ones are applied again
- *   the disk is lost    the member returns with --join, and does not vote
- *                       until it has everything that it had acknowledged
+ *   the disk is lost    the member returns with --join, and does not vote until
+ *                       it has everything that it had acknowledged
  *                       (join_guard.c). If it returns without --join,
- *                       peer_messages.c and founding.c detect this. If only
+ *                       peer_messages.c and bootstrap.c detect this. If only
  *                       the log is lost, persist_open refuses to start */
 
 #include "src/node/loop/apply.h"

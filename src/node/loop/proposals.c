@@ -49,14 +49,14 @@ static bool fits_reserve(const struct proposals *p, uint64_t len)
 }
 
 /* A write has to wait for all earlier writes, so we must limit the work in the
- * queue as well as its size. That is why we add each write's surcharge, the
+ * queue as well as its size. That is why we add each write's apply memory, the
  * extra memory needed to apply it, to its length. */
 int proposals_add(struct proposals *p, struct request *req)
 {
     size_t len = req->entry == nullptr ? 0 : req->entry->len;
-    uint64_t weight = len + req->surcharge;
+    uint64_t weight = len + req->apply_memory;
     bool is_full =
-        p->bytes > 0 && p->bytes + p->surcharges + weight > p->bytes_max;
+        p->bytes > 0 && p->bytes + p->apply_memory + weight > p->bytes_max;
 
     if (p->n >= PENDING_PROPOSALS_MAX ||
         (is_full && !fits_reserve(p, weight))) {
@@ -67,7 +67,7 @@ int proposals_add(struct proposals *p, struct request *req)
                    &req->link);
     p->n++;
     p->bytes += len;
-    p->surcharges += req->surcharge;
+    p->apply_memory += req->apply_memory;
     req->uses_reserve = is_full;
     p->reserve_used += is_full ? (size_t)weight : 0;
     return 0;
@@ -80,8 +80,8 @@ static void uncount_waiting(struct proposals *p, const struct request *req)
 
     ASSERT(p->bytes >= len);
     p->bytes -= len;
-    p->surcharges -= req->surcharge;
-    p->reserve_used -= req->uses_reserve ? len + (size_t)req->surcharge : 0;
+    p->apply_memory -= req->apply_memory;
+    p->reserve_used -= req->uses_reserve ? len + (size_t)req->apply_memory : 0;
 }
 
 static void forget_entry(struct proposals *p, struct request *req)
@@ -120,7 +120,7 @@ static void mark_sent(struct proposals *p, struct request *req, uint64_t term)
     list_push_back(&p->sent, &req->link);
     req->stage = REQUEST_PROPOSED;
     req->term = term;
-    p->sent_bytes += req->proposed_len + req->surcharge;
+    p->sent_bytes += req->proposed_len + req->apply_memory;
     req->is_bound = p->are_bound;
     other = map_put(&p->by_id, req);
     ASSERT(other == nullptr);
@@ -145,7 +145,7 @@ static size_t fill_batch(struct proposals *p)
         struct request *req = container_of(it, struct request, link);
 
         ASSERT(req->entry != nullptr);
-        if (n > 0 && size + req->entry->len + req->surcharge > most) {
+        if (n > 0 && size + req->entry->len + req->apply_memory > most) {
             break;
         }
         if (n == p->batch_cap) {
@@ -155,7 +155,7 @@ static size_t fill_batch(struct proposals *p)
         }
         uncount_waiting(p, req);
         req->proposed_len = req->entry->len;
-        size += req->entry->len + req->surcharge;
+        size += req->entry->len + req->apply_memory;
         bool has_room = p->charge == nullptr || p->charge(p->charge_ctx, req);
 
         p->batch[n++] = req->entry;
@@ -341,7 +341,7 @@ void proposals_remove(struct proposals *p, struct request *req)
         void *item = map_take(&p->by_id, request_key(req));
 
         ASSERT(item == req);
-        p->sent_bytes -= req->proposed_len + req->surcharge;
+        p->sent_bytes -= req->proposed_len + req->apply_memory;
     }
     forget_entry(p, req);
     list_remove(&req->link);

@@ -45,15 +45,15 @@ struct proposals {
     size_t n;     /* number of requests in all lists */
     size_t bytes; /* payload bytes of the waiting writes */
     uint64_t
-        surcharges; /* extra memory needed to apply them (flow_control.h) */
-    /* The queue is full when `bytes` plus `surcharges` would exceed this limit.
-     * The default is PENDING_PROPOSAL_BYTES_MAX. */
+        apply_memory; /* extra memory needed to apply them (flow_control.h) */
+    /* The queue is full when `bytes` plus `apply_memory` would exceed this
+     * limit. The default is PENDING_PROPOSAL_BYTES_MAX. */
     size_t bytes_max;
     /* A full queue still accepts small writes from a reserve. This is how much
      * of the reserve they use. We cannot derive it from bytes_max, because that
      * limit may be lowered while writes are waiting. */
     size_t reserve_used;
-    uint64_t sent_bytes; /* size of the requests in `sent`, with surcharges */
+    uint64_t sent_bytes; /* size of the requests in `sent`, with apply memory */
     /* We keep the entries of proposed writes in case we have to repeat them.
      * This is their total size, which is at most bytes_max / 4. */
     size_t kept_bytes;

@@ -6,14 +6,14 @@
  * valid. Then we compact the log in memory, and the worker deletes the files
  * that we no longer need.
  *
- *   TAKE_NONE    -> TAKE_SAVING   a snapshot is due, and our slot has come
- *                                 (snapshot_stagger.h)
- *   TAKE_SAVING  -> TAKE_SAVED    the file is durable
- *   TAKE_SAVING  -> TAKE_NONE     saving failed, and is tried again later; or
- *                                 a member needs a newer snapshot
- *   TAKE_SAVED   -> TAKE_MARKING  a write with the marker has begun
- *   TAKE_MARKING -> TAKE_PURGING  the marker is durable
- *   TAKE_PURGING -> TAKE_NONE     old files are deleted
+ *   TAKE_NONE     -> TAKE_SAVING   a snapshot is due, and our slot has come
+ *                                  (snapshot_stagger.h)
+ *   TAKE_SAVING   -> TAKE_SAVED    the file is durable
+ *   TAKE_SAVING   -> TAKE_NONE     saving failed, and is tried again later; or
+ *                                  a member needs a newer snapshot
+ *   TAKE_SAVED    -> TAKE_MARKING  a write with the marker has begun
+ *   TAKE_MARKING  -> TAKE_PURGING  the marker is durable
+ *   TAKE_PURGING  -> TAKE_NONE     old files are deleted
  *
  * Somebody may delete the newest snapshot file while we run, or a reader may
  * find it damaged. We then take another snapshot, even if the state has not
@@ -132,7 +132,7 @@ static bool maybe_begin_take(struct raftnode *rn)
     /* Count the log's growth from here even if this snapshot fails, so that a
      * failure also delays the next attempt. */
     rn->take.begun_at_bytes = rn->applying.bytes;
-    rn->take.begun_at_apply_memory = rn->report.surcharged;
+    rn->take.begun_at_apply_memory = rn->report.apply_memory;
     log_debug(rn->lg, "snapshot at index %" PRIu64 " begins",
               take->snap->index);
     rn->disk.save_snapshot(

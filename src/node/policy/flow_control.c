@@ -76,11 +76,11 @@ uint64_t raftnode_held_bytes(const struct raftnode *rn)
            rn->parked.write_bytes;
 }
 
-/* --- counting the surcharges --- */
+/* --- counting the apply memory --- */
 
 static uint64_t unapplied_apply_memory(const struct raftnode *rn)
 {
-    const struct flow_apply_memory *s = &rn->flow.surcharge;
+    const struct flow_apply_memory *s = &rn->flow.apply_memory;
 
     return s->term == rn->term && rn->applied < s->until ? s->bytes : 0;
 }
@@ -97,7 +97,7 @@ bool flow_charge(struct raftnode *rn, const struct raft_entry *e)
     struct flow *f = &rn->flow;
 
     f->charging +=
-        rn->machine.surcharge(rn->machine.ctx, e, backlog(rn) + f->charged);
+        rn->machine.apply_memory(rn->machine.ctx, e, backlog(rn) + f->charged);
     f->charged += e->len;
     return has_room_for_apply_memory(rn);
 }
@@ -106,7 +106,7 @@ bool flow_charge_own(void *node, const struct request *req)
 {
     struct raftnode *rn = node;
 
-    if (req->surcharge > 0) {
+    if (req->apply_memory > 0) {
         return flow_charge(rn, req->entry);
     }
     rn->flow.charged += req->entry->len;
@@ -118,7 +118,7 @@ void flow_on_proposed(struct raftnode *rn)
     struct flow *f = &rn->flow;
 
     if (f->charging > 0) {
-        f->surcharge = (struct flow_apply_memory){
+        f->apply_memory = (struct flow_apply_memory){
             .bytes = unapplied_apply_memory(rn) + f->charging,
             .term = rn->term,
             .until = rawnode_last_entry_id(rn->raw).index,
@@ -188,7 +188,7 @@ void flow_adapt(struct raftnode *rn)
 
 static uint64_t apply_memory_since_snapshot(const struct raftnode *rn)
 {
-    return rn->report.surcharged - rn->take.begun_at_apply_memory;
+    return rn->report.apply_memory - rn->take.begun_at_apply_memory;
 }
 
 bool flow_awaits_snapshot(const struct raftnode *rn)

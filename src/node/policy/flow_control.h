@@ -11,8 +11,8 @@
  *   backlog of a leader         its window              proposals wait
  *   appends in flight           smaller window, 32 MiB  the leader waits
  *   proposals of all followers  the smaller window      their writes wait
- *   surcharges of a leader      the smallest window     proposals wait
- *   log of a leader             log_compaction.c            proposals wait
+ *   apply memory of a leader    the smallest window     proposals wait
+ *   log of a leader             log_compaction.c        proposals wait
  *   backlog of a follower       twice its window        appends are dropped
  *
  * The last row protects followers that apply slowly, or whose leader ignores
@@ -21,8 +21,8 @@
  * wait.
  *
  * Applying a short entry can take a lot of memory, for example if it copies a
- * value. We call the memory beyond the entry's own size its surcharge
- * (machine.surcharge). The leader has to limit surcharges on behalf of all
+ * value. We call the memory beyond the entry's own size its apply memory
+ * (machine.apply_memory). The leader has to limit apply memory on behalf of all
  * members, because its log determines how much they apply between two
  * compactions of the history.
  *
@@ -40,7 +40,7 @@ struct request;
 /* Tracks the extra memory that the leader's new entries will take when they are
  * applied. We keep only the sum, and clear it when the last such entry is
  * applied. That can pause writes longer than necessary, but few entries have a
- * surcharge. */
+ * apply memory. */
 struct flow_apply_memory {
     uint64_t bytes;
     uint64_t term;  /* term in which we appended the entries */
@@ -60,11 +60,11 @@ struct flow {
     uint64_t respond_at;
 
     uint64_t least_window; /* smallest window of any member; leader only */
-    struct flow_apply_memory surcharge;
-    /* Surcharges of the entries that we are about to propose. flow_on_proposed
-     * moves them to `surcharge`. */
+    struct flow_apply_memory apply_memory;
+    /* Apply memory of the entries that we are about to propose.
+     * flow_on_proposed moves them to `apply_memory`. */
     uint64_t charging;
-    /* Total size of the entries that we have checked for a surcharge since the
+    /* Total size of the entries that we have checked for apply memory since the
      * last Ready. */
     uint64_t charged;
 };

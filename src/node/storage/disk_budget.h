@@ -21,8 +21,8 @@
  *
  *   persist.c            measures the volume, and deletes old files
  *   snapshot_due.c       takes a snapshot before the log is too long
- *   flow_control.c               delays new entries while the log is too long
- *   wal_write.c              repeats a write of the log that did not fit
+ *   flow_control.c       delays new entries while the log is too long
+ *   wal_write.c          repeats a write of the log that did not fit
  *   src/machine/quota.c  announces the limit to the other members, and refuses
  *                        writes */
 

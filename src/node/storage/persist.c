@@ -43,7 +43,7 @@
  * file still exist. Checking more often would keep an idle node awake. */
 #define IDLE_CHECK_NS UINT64_C(5000000000)
 
-/* How long after a write we record it in the witness. */
+/* How long after a write we record it in the sync mark. */
 #define SYNC_MARK_DELAY_NS UINT64_C(1000000000)
 
 /* How often we measure the free space while the log is growing, or while the
@@ -248,7 +248,7 @@ static void finish_log_job(void *arg)
             w->snapshot != nullptr || w->marker != nullptr;
     }
     if (job->rc == 0) {
-        st->witness = *wal_sync_mark(st->wal);
+        st->sync_mark = *wal_sync_mark(st->wal);
         note_sync_mark_behind(st);
     }
     observe(&st->observer, NODE_WRITE_ENDS, 0);
@@ -360,7 +360,7 @@ static bool is_in_place(struct persist *st)
     return !st->is_gone;
 }
 
-/* --- writing the witness and the positions --- */
+/* --- writing the sync mark and the positions --- */
 
 static int write_positions(const struct persist *st,
                            const struct hello_peers *p, struct errmsg *em)
@@ -373,14 +373,14 @@ static void write_sync_mark(void *arg)
     struct persist *st = arg;
     struct sync_mark_job *job = &st->sync_mark_job;
 
-    job->rc = wal_write_sync_mark(st->wal, &job->witness, &job->em);
+    job->rc = wal_write_sync_mark(st->wal, &job->sync_mark, &job->em);
     if (job->rc == 0 && job->has_positions) {
         job->rc = write_positions(st, &job->positions, &job->em);
     }
 }
 
 /* A failure does not stop the node, because no confirmed write depends on the
- * witness. We may try again, because we write all of it each time. */
+ * sync mark. We may try again, because we write all of it each time. */
 static void finish_sync_mark(void *arg)
 {
     struct persist *st = arg;
@@ -408,7 +408,7 @@ static void maybe_write_sync_mark(struct persist *st)
     }
     st->sync_mark_job = (struct sync_mark_job){
         .is_running = true,
-        .witness = st->witness,
+        .sync_mark = st->sync_mark,
         .has_positions = st->are_positions_behind,
         .positions = st->positions,
     };

@@ -21,13 +21,13 @@
  * the entries, because a marker beyond the last entry would replace the log
  * (wal/replay.h).
  *
- * A second after a write, we record in the log's witness how far the log is
+ * A second after a write, we record in the log's sync mark how far the log is
  * synced and committed (wal/sync_mark.h). One record covers all writes of that
  * second, and no write waits for it. The same job saves how far the logs of the
  * other members have got (peer_positions.h).
  *
  * Three workers do the slow operations, so that the event loop does not wait
- * for the disk. One writes the log, and one its witness. The third saves our
+ * for the disk. One writes the log, and one its sync mark. The third saves our
  * snapshots and deletes old files.
  *
  * Counterpart: etcd server/storage/storage.go; contrib/raftexample raft.go,
@@ -67,8 +67,9 @@ struct persist_options {
     uint64_t segment_bytes;        /* 0 selects the default of the WAL */
     uint64_t spare_bytes;          /* memory limit for reading the log */
     struct raftnode_worker worker; /* writes the WAL */
-    struct raftnode_worker snapshot_worker;  /* saves and deletes snapshots */
-    struct raftnode_worker sync_mark_worker; /* writes the witness of the WAL */
+    struct raftnode_worker snapshot_worker; /* saves and deletes snapshots */
+    struct raftnode_worker
+        sync_mark_worker; /* writes the sync mark of the WAL */
     /* A monotonic clock, which the workers also call. If it is NULL, all times
      * are 0. */
     uint64_t (*now_ns)(void);
@@ -92,10 +93,11 @@ struct persist_options {
  * Errors (`em` is the complete line for the operator):
  *   ERR_LOCKED   another process uses the log
  *   ERR_INVALID  the data belongs to another member or cluster (dir_owner.h),
- * or a restore or recovery was interrupted (note_files.h) ERR_DAMAGED  the data
- * is damaged or incomplete (docs/guarantees.md); the log is unchanged, but
- * damaged snapshot files may be renamed to NAME.broken -errno       from the
- * file system */
+ *                or a restore or recovery was interrupted (note_files.h)
+ *   ERR_DAMAGED  the data is damaged or incomplete (docs/guarantees.md); the
+ *                log is unchanged, but damaged snapshot files may be renamed to
+ *                NAME.broken
+ *   -errno       from the file system */
 MUST_CHECK int persist_open(const struct persist_options *o,
                             struct persist **out,
                             struct raftnode_recovered *found,

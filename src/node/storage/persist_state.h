@@ -63,12 +63,12 @@ struct snapshot_job {
     uint64_t took_ns; /* duration of writing the snapshot */
 };
 
-/* A write of the log's witness, and of the other members' positions if they
- * have changed. While it runs, the witness worker reads the inputs, and sets
+/* A write of the log's sync mark, and of the other members' positions if they
+ * have changed. While it runs, the sync mark worker reads the inputs, and sets
  * the results. */
 struct sync_mark_job {
     bool is_running;
-    struct sync_mark witness;
+    struct sync_mark sync_mark;
     bool has_positions;
     struct hello_peers positions;
     /* Results. */
@@ -97,8 +97,8 @@ struct persist {
     struct sync_mark_job sync_mark_job;
     /* A copy of wal_sync_mark after the last write, because the log worker may
      * be using the WAL when we need it. */
-    struct sync_mark witness;
-    bool is_sync_mark_behind;     /* `witness` has yet to be written */
+    struct sync_mark sync_mark;
+    bool is_sync_mark_behind;     /* `sync_mark` has yet to be written */
     uint64_t sync_mark_behind_ns; /* since when that is so */
     bool has_sync_mark_failed;    /* we have warned that it cannot be written */
     struct hello_peers positions;

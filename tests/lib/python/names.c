@@ -1,4 +1,4 @@
-/* Lets a test play the name servers of a command. test_roaming.py preloads this
+/* Lets a test play the name servers of a command. test_retry.py preloads this
  * library, where it replaces getaddrinfo.
  *
  * The variable TEST_NAMES names a directory. If it has a file with the name of

@@ -108,7 +108,7 @@ void truth_started(struct computer *c)
 
 void truth_look(struct computer *c)
 {
-    struct sync_mark *own = &c->witness;
+    struct witness *own = &c->witness;
     const struct kvstore *store = machine_store(c->node);
     uint64_t newest = c->world->truth.majority.key;
 
@@ -219,7 +219,7 @@ static void check_stranger(struct computer *c, const struct grant *grant)
 
 void truth_opened(struct computer *c, bool is_new)
 {
-    struct sync_mark *own = &c->witness;
+    struct witness *own = &c->witness;
 
     if (!c->world->truth.is_on) {
         return;
@@ -304,7 +304,7 @@ static void check_overlap(struct computer *c, const struct computer *other,
 void truth_confirmed(struct computer *c, uint64_t key, uint64_t sent_at)
 {
     struct world *w = c->world;
-    struct sync_mark *own = &c->witness;
+    struct witness *own = &c->witness;
 
     if (own->first_confirmed_at == 0) {
         own->first_confirmed_at = w->now;

@@ -47,7 +47,7 @@ struct grant {
 };
 
 /* What the judge knows about one machine. */
-struct sync_mark {
+struct witness {
     uint64_t started_at; /* of the process */
 
     /* The node that runs now, or has run last. */

@@ -204,7 +204,7 @@ struct computer {
     size_t n_checked; /* confirmed writes that were found in the store */
     uint64_t n_removals; /* calls of the disk that can remove a name */
 
-    struct sync_mark witness;
+    struct witness witness;
 };
 
 struct member {

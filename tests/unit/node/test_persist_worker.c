@@ -396,7 +396,7 @@ TEST(test_ticks_check_rarely)
 
 /* One record follows a series of writes, after a second. Writes do not wait for
  * it, and then the node is silent. */
-TEST(test_witness_follows_a_write)
+TEST(test_sync_mark_follows_a_write)
 {
     struct sim_vfs *disk = sim_vfs_new();
     struct held_worker worker = {0};
@@ -408,7 +408,7 @@ TEST(test_witness_follows_a_write)
     struct raftnode_write w = {.hard_state = {1, 1, 0}, .must_sync = true};
     struct raftnode_recovered found;
     struct result r = {0};
-    struct sync_mark witness;
+    struct sync_mark sync_mark;
     struct persist *st;
 
     step_ns = 1000;
@@ -437,8 +437,8 @@ TEST(test_witness_follows_a_write)
     (void)seam.is_in_place(seam.ctx);
     run_held(&worker);
     done_held(&worker);
-    assert_int_equal(sync_mark_peek(o.fs, "wal", &witness, NULL), 0);
-    assert_true(witness.exists);
+    assert_int_equal(sync_mark_peek(o.fs, "wal", &sync_mark, NULL), 0);
+    assert_true(sync_mark.exists);
     assert_int_equal(sim_vfs_unsynced(disk, NULL), 0);
 
     (void)seam.is_in_place(seam.ctx);

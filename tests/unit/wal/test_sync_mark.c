@@ -1,4 +1,4 @@
-/* Check that the witness exposes a lost end of the log, that it restores the
+/* Check that the sync mark exposes a lost end of the log, that it restores the
  * commit index, and that it never claims more than is durable. The logs are on
  * a disk in memory. */
 
@@ -154,8 +154,8 @@ TEST(test_pending_snapshot_commits_nothing)
     assert_int_equal(r->now.hs.commit, 2);
 }
 
-/* A slow worker may write its witness long after it was taken. */
-TEST(test_old_witness_stays_true)
+/* A slow worker may write its sync mark long after it was taken. */
+TEST(test_old_sync_mark_stays_true)
 {
     struct wal_rig *r = *state;
 
@@ -183,7 +183,7 @@ TEST(test_old_witness_stays_true)
     rig_must_reopen(r);
 }
 
-TEST(test_witness_of_another_log_commits_nothing)
+TEST(test_sync_mark_of_another_log_commits_nothing)
 {
     struct wal_rig *r = *state;
     struct wal_rig other;
@@ -201,8 +201,8 @@ TEST(test_witness_of_another_log_commits_nothing)
     rig_release(&other);
 }
 
-/* The witness matches the log, but claims an entry that we did not find. */
-TEST(test_witness_commits_nothing_beyond_the_log)
+/* The sync mark matches the log, but claims an entry that we did not find. */
+TEST(test_sync_mark_commits_nothing_beyond_the_log)
 {
     struct wal_rig *r = *state;
 
@@ -218,7 +218,7 @@ TEST(test_witness_commits_nothing_beyond_the_log)
     assert_int_equal(r->now.hs.commit, 2);
 }
 
-TEST(test_damaged_witness_says_nothing)
+TEST(test_damaged_sync_mark_says_nothing)
 {
     struct wal_rig *r = *state;
     size_t len;
@@ -280,7 +280,7 @@ TEST(test_line_of_release_0_8_names_the_newest_segment)
     xfree(line);
 }
 
-TEST(test_failure_of_the_witness_leaves_the_log_usable)
+TEST(test_failure_of_the_sync_mark_leaves_the_log_usable)
 {
     struct wal_rig *r = *state;
 

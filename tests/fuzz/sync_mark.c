@@ -1,6 +1,6 @@
-/* Goal: any content of a log's lock file is either ignored, or gives a witness
- * that is written and read back unchanged. Method: the input as the file, once
- * as it is and once with the right checksum. */
+/* Goal: any content of a log's lock file is either ignored, or gives a sync
+ * mark that is written and read back unchanged. Method: the input as the file,
+ * once as it is and once with the right checksum. */
 
 #include "wal/sync_mark.h"
 

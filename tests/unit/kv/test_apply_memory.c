@@ -1,6 +1,6 @@
-/* Check that a store grows by no more than the surcharge of a transaction, and
- * that deletions need only what their keys have paid for. Each case compares
- * kvstore_memory before and after the change, and after a snapshot. */
+/* Check that a store grows by no more than the apply memory of a transaction,
+ * and that deletions need only what their keys have paid for. Each case
+ * compares kvstore_memory before and after the change, and after a snapshot. */
 
 #include "proto/command.h"
 #include "src/base/alloc.h"
@@ -99,7 +99,7 @@ static struct txn_op delete_and_return(size_t i)
                            .delete = {.key = key_at(i, 4), .prev_kv = true}};
 }
 
-TEST(test_surcharge_bounds_the_growth)
+TEST(test_apply_memory_bounds_the_growth)
 {
     static const struct {
         struct txn_op (*op)(size_t i);
@@ -136,7 +136,7 @@ TEST(test_surcharge_bounds_the_growth)
     }
 }
 
-TEST(test_usual_transaction_has_no_surcharge)
+TEST(test_usual_transaction_has_no_apply memory)
 {
     struct kvstore *s = kv_new_store();
     struct txn_compare unchanged = {.key = key_at(0, 4), .target = TXN_MOD};

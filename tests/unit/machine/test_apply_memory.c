@@ -58,7 +58,8 @@ static void put_keys(struct sim_cluster *c, size_t len)
     xfree(value);
 }
 
-/* Followers of release 0.7 forward writes without knowing their surcharges. */
+/* Followers of release 0.7 forward writes without knowing their apply memory.
+ */
 static bool are_followers_old;
 
 static void on_done(struct request *req, int rc)
@@ -83,7 +84,7 @@ static void copy_keys(struct sim_cluster *c, uint64_t at, size_t n,
     *op = (struct sim_op){.rc = ERR_PENDING};
     kv_request_command(node_of(c, at), &op->req, &command, on_done);
     if (are_followers_old && !raftnode_is_leader(node_of(c, at))) {
-        op->req.base.surcharge = 0;
+        op->req.base.apply_memory = 0;
     }
     raftnode_submit(node_of(c, at), &op->req.base);
 }
@@ -190,7 +191,7 @@ TEST(test_short_follower_applies_no_copies_while_it_saves)
     assert_int_equal(small->take.state, TAKE_SAVING);
     assert_int_equal(raftnode_commit_index(small),
                      raftnode_commit_index(node_of(c, 1)));
-    assert_in_range(small->report.surcharged, WINDOW, 2 * WINDOW);
+    assert_in_range(small->report.apply_memory, WINDOW, 2 * WINDOW);
     c->hung[3] = false;
     expect_all_applied(c);
 }
