@@ -136,7 +136,7 @@ TEST(test_apply_memory_bounds_the_growth)
     }
 }
 
-TEST(test_usual_transaction_has_no_apply memory)
+TEST(test_usual_transaction_has_no_apply_memory)
 {
     struct kvstore *s = kv_new_store();
     struct txn_compare unchanged = {.key = key_at(0, 4), .target = TXN_MOD};
