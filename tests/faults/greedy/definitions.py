@@ -58,7 +58,7 @@ def read_methods() -> Iterator[Method]:
     text = sources("src/modules/etcdapi/*.c")
     messages = {name.lower(): name for name in MESSAGES}
     for package, service, table in re.findall(r'\{"([\w.]+)\.(\w+)", (\w+_methods)\}', text):
-        rows = text.split(f"struct rpc_method {table}[] = {{")[1].split("{.name = NULL}")[0]
+        rows = text.split(f"struct rpc_method {table}[] = {{")[1].split("{.name = nullptr}")[0]
         for row in re.split(r"\n    (?=\w)", rows)[1:]:
             found = re.match(r'\w+\("(\w+)",\s+(?:"([\w/]+)",\s+)?(\w+),', row)
             if not found:
