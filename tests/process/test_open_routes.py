@@ -42,7 +42,7 @@ def calls():
     """Yield the service, the name and the gateway's path of each gRPC method. The path may be None."""
     text = source("src/modules/etcdapi")
     for service, table in re.findall(r'{"([\w.]+)", (\w+_methods)}', text):
-        rows = re.search(r"%s\[\] = {\n(.*?)\n    {\.name = NULL}" % table, text, re.S)[1]
+        rows = re.search(r"%s\[\] = {\n(.*?)\n    {\.name = nullptr}" % table, text, re.S)[1]
         for row in re.split(r"\n(?=    [^ /])", rows):
             if row.lstrip().startswith("/*") and '("' not in row:
                 continue
