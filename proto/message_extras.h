@@ -29,6 +29,7 @@
 #define PROTO_MESSAGE_EXTRAS_H
 
 #include "proto/raftpb.h"
+#include "src/base/endian.h"
 
 /* --- proposals --- */
 
@@ -43,6 +44,16 @@ static inline uint64_t prop_bound_term(const struct raft_message *m)
 static inline void prop_bind_to_term(struct raft_message *m, uint64_t term)
 {
     m->log_term = term;
+}
+
+/* --- reads --- */
+
+/* Return the number of the newest read that a heartbeat asks about, or that its
+ * response confirms, or 0 if there is none. Unlike the other fields, this one
+ * comes from etcd, which keeps it in the context (src/raft/read_only.h). */
+static inline uint64_t heartbeat_read_position(const struct raft_message *m)
+{
+    return m->context_len == 8 ? get_le(m->context, 8) : 0;
 }
 
 /* --- commits at a follower --- */

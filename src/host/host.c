@@ -29,6 +29,7 @@ void host_init(struct host *h)
     (void)uv_timer_init(h->loop, &h->node_timer.handle);
     (void)uv_timer_init(h->loop, &h->sync_timer.handle);
     (void)uv_timer_init(h->loop, &h->commit_timer.handle);
+    (void)uv_timer_init(h->loop, &h->read_timer.handle);
     (void)uv_timer_init(h->loop, &h->delays.timer);
     (void)uv_prepare_init(h->loop, &h->prepare);
     (void)uv_check_init(h->loop, &h->check);
@@ -37,6 +38,7 @@ void host_init(struct host *h)
     h->node_timer.handle.data = h;
     h->sync_timer.handle.data = h;
     h->commit_timer.handle.data = h;
+    h->read_timer.handle.data = h;
     h->delays.timer.data = h;
     h->prepare.data = h;
     h->check.data = h;
@@ -149,6 +151,7 @@ int host_open_node(struct host *h, struct raftnode_config *cfg,
     cfg->sync_timer = host_timer_seam(&h->sync_timer, raftnode_on_sync_timer);
     cfg->commit_timer =
         host_timer_seam(&h->commit_timer, raftnode_on_commit_timer);
+    cfg->read_timer = host_timer_seam(&h->read_timer, raftnode_on_read_timer);
     cfg->id_base = host_random();
     cfg->seed = host_random();
     (void)uv_random(nullptr, nullptr, cfg->new_cluster_id,
@@ -200,6 +203,7 @@ void host_stop(struct host *h)
     (void)uv_timer_stop(&h->node_timer.handle);
     (void)uv_timer_stop(&h->sync_timer.handle);
     (void)uv_timer_stop(&h->commit_timer.handle);
+    (void)uv_timer_stop(&h->read_timer.handle);
     if (h->node != nullptr) {
         (void)host_guard(h, stop_node, h);
     }
@@ -222,6 +226,7 @@ void host_close_when_idle(struct host *h)
         (uv_handle_t *)&h->node_timer.handle,
         (uv_handle_t *)&h->sync_timer.handle,
         (uv_handle_t *)&h->commit_timer.handle,
+        (uv_handle_t *)&h->read_timer.handle,
         (uv_handle_t *)&h->delays.timer,
         (uv_handle_t *)&h->prepare,
         (uv_handle_t *)&h->check,

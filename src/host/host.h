@@ -120,6 +120,7 @@ struct host {
     struct host_timer node_timer;   /* speeds up elections (failover.c) */
     struct host_timer sync_timer;   /* ends a delay of log writes */
     struct host_timer commit_timer; /* sends delayed commit indexes */
+    struct host_timer read_timer;   /* asks more followers to confirm reads */
     struct host_delays delays;
     uv_prepare_t prepare;
     uv_check_t check;

@@ -10,6 +10,7 @@
 #ifndef SRC_NODE_FOLLOWER_STATE_H
 #define SRC_NODE_FOLLOWER_STATE_H
 
+#include "src/node/policy/read_quorum.h"
 #include "src/node/policy/stalled_leader.h"
 
 /* A member's progress, as the leader saw it at the tick `at`. */
@@ -39,6 +40,7 @@ struct follower {
     uint64_t returning_until;
 
     struct stall_member stall; /* for stalled_leader.c */
+    struct read_quorum_member read_quorum;
 
     /* Used by safe_to_restart.c, which initializes these fields at the first
      * tick. */

@@ -15,6 +15,7 @@
  *   catching up over a thin link   none               none
  *   large write over thin links    time of its bytes  none
  *   slow member                    HANDOVER_US        one, after a minute
+ *   followers fall silent or lag   none, for reads    none
  *
  * The limit for outages must hold at every member that the fault does not
  * affect, and at a majority of all members. We also check that data crosses a
@@ -455,6 +456,45 @@ static void slow_down(struct trial *t)
     pass(t, 70 * SIM_S);
 }
 
+/* Cut off or delay one follower after the other, while a client reads at the
+ * leader. The leader may have chosen just that follower to confirm its reads,
+ * and must then ask another one long before its next tick. */
+static void silence_followers(struct trial *t)
+{
+    struct sim *s = t->s;
+    struct host *leader = sim_leader(s);
+    struct visitor *reader = visitor_at(t, leader);
+
+    t->fault = "followers fall silent or lag";
+    for (uint32_t i = 0; i < s->swarm.n_founders; i++) {
+        t->visitors[i].read_percent = 100;
+    }
+    pass(t, 2 * ELECTION_US); /* until all writes have ended */
+    for (uint32_t i = 0; i < s->swarm.n_founders; i++) {
+        t->visitors[i].think_us = 100 * SIM_S;
+    }
+    pass(t, 2 * ELECTION_US); /* until all clients think for that long */
+    t->usual_us = 4 * (uint64_t)s->swarm.delay_min_us +
+                  (2 * READ_QUORUM_DELAY_MS + 1) * SIM_MS;
+    reader->think_us = 5 * SIM_MS;
+    reader->next_at = s->now;
+    for (int round = 0; round < 8; round++) {
+        uint64_t id = another(t, leader)->n.id;
+
+        if (coin(t)) {
+            s->cut[leader->n.id][id] = coin(t);
+            s->cut[id][leader->n.id] = !s->cut[leader->n.id][id];
+        } else {
+            links_impair(s, (struct link_set){.id = id, .out = true},
+                         &(struct link){.delay_us = between(t, 3000, 200000)});
+        }
+        pass(t, between(t, 1, 4) * SIM_TICK);
+        s->cut[leader->n.id][id] = s->cut[id][leader->n.id] = false;
+        links_heal(s);
+        pass(t, 5 * SIM_TICK);
+    }
+}
+
 /* --- the run --- */
 
 static void draw(struct trial *t)
@@ -477,7 +517,7 @@ static void draw(struct trial *t)
     w->catchup_entries = between(t, 0, 5);
     w->message_bytes = between(t, 8, 32) * 1024;
     w->n_keys = between(t, 3, 6);
-    w->delays_commits = coin(t);
+    w->delays_messages = coin(t);
     /* A request at a follower needs two round trips and two syncs, and may wait
      * for those of an earlier request. A commit index may wait for the next
      * heartbeat. */
@@ -487,7 +527,8 @@ static void draw(struct trial *t)
 void trial_run(struct sim *s)
 {
     static void (*const faults[])(struct trial *t) = {
-        slow_down, lose_large_packets, catch_up, catch_up, write_large_value};
+        slow_down, lose_large_packets, catch_up,
+        catch_up,  write_large_value,  silence_followers};
     struct trial t = {.s = s, .fault = "no fault"};
 
     draw(&t);

@@ -9,17 +9,22 @@
 #include "src/node/loop/snapshot_send.h"
 #include "src/node/policy/commit_delay.h"
 #include "src/node/policy/policies.h"
+#include "src/node/policy/read_quorum.h"
 #include "src/node/state.h"
 
-static bool is_announcement(const struct raft_message *heartbeat)
+/* Return whether two heartbeats have the same purpose. A heartbeat may announce
+ * stored entries (commit_delay.h), and it may ask to confirm reads, in which
+ * case it may never be sent (read_quorum.h). */
+static bool is_same_kind(const struct raft_message *a,
+                         const struct raft_message *b)
 {
-    return heartbeat_announced(heartbeat) != 0;
+    return (heartbeat_announced(a) != 0) == (heartbeat_announced(b) != 0) &&
+           (heartbeat_read_position(a) != 0) ==
+               (heartbeat_read_position(b) != 0);
 }
 
-/* Return whether we can skip heartbeat `i` because the Ready has a later one
- * for the same member, which confirms at least as many reads. A heartbeat that
- * announces stored entries (commit_delay.h) cannot replace an ordinary one, or
- * the other way round. */
+/* Return whether we can skip heartbeat `i` because the Ready has a later one of
+ * the same kind for the same member, which confirms at least as many reads. */
 static bool is_outdated(const struct raft_ready *rd, size_t i)
 {
     const struct raft_message *m = &rd->messages[i];
@@ -28,7 +33,7 @@ static bool is_outdated(const struct raft_ready *rd, size_t i)
         const struct raft_message *later = &rd->messages[k];
 
         if (later->type == RAFT_MSG_HEARTBEAT && later->to == m->to &&
-            is_announcement(later) == is_announcement(m)) {
+            is_same_kind(later, m)) {
             return true;
         }
     }
@@ -57,6 +62,9 @@ static bool prepare_message(struct raftnode *rn, struct raft_ready *rd,
             raft_message_release(m);
             return false;
         }
+        if (read_quorum_hold(rn, m)) {
+            return false;
+        }
         commit_delay_supersede(rn, m);
         break;
     case RAFT_MSG_PROP:
@@ -81,13 +89,27 @@ void send_now(struct raftnode *rn, struct raft_ready *rd)
         }
     }
     rd->n_messages = n;
+    read_quorum_on_sent(rn, rd->messages, n);
     if (n > 0) {
         rn->peers.send(rn->peers.ctx, rd->messages, n);
     }
 }
 
+static void send_overdue_heartbeats(struct raftnode *rn)
+{
+    struct raft_message m;
+
+    while (read_quorum_take_overdue(rn, &m)) {
+        policies_on_send(rn, &m);
+        rn->peers.send(rn->peers.ctx, &m, 1);
+    }
+}
+
 void send_delayed(struct raftnode *rn)
 {
+    if (rn->read_quorum.is_overdue) {
+        send_overdue_heartbeats(rn);
+    }
     if (rn->commit_delay.is_over) {
         commit_delay_send(rn);
     }

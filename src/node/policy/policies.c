@@ -11,6 +11,7 @@
 #include "src/node/policy/bootstrap.h"
 #include "src/node/policy/leader_transfer.h"
 #include "src/node/policy/hung_disk.h"
+#include "src/node/policy/read_quorum.h"
 #include "src/node/policy/snapshot_due.h"
 #include "src/node/state.h"
 
@@ -57,6 +58,7 @@ static void tick_raft(struct raftnode *rn)
 
 void policies_tick(struct raftnode *rn)
 {
+    read_quorum_tick(rn);
     hung_disk_tick(rn);
     snapshot_due_tick(rn);
     snapshot_take_tick(rn);
@@ -91,6 +93,7 @@ void policies_step(struct raftnode *rn)
 void policies_on_election(struct raftnode *rn, bool leader_changed)
 {
     commit_delay_restart(rn);
+    read_quorum_restart(rn);
     if (leader_changed) {
         catch_up_repeat(rn);
         failover_on_leader(rn);
@@ -144,6 +147,7 @@ void policies_after_message(struct raftnode *rn, const struct raft_message *m)
         break;
     case RAFT_MSG_HEARTBEAT_RESP:
         stall_on_message(rn, m);
+        read_quorum_on_response(rn, m);
         break;
     case RAFT_MSG_TIMEOUT_NOW:
         handover_on_message(rn, m);

@@ -291,7 +291,7 @@ int main(void)
     o.listener.http2 = http2_accept;
     o.listener.http2_ctx = http2;
     rig = api_rig_begin(
-        &(struct sim_options){.level = 3, .n = 3, .delays_commits = true}, &o);
+        &(struct sim_options){.level = 3, .n = 3, .delays_messages = true}, &o);
     /* Time stands still from now on. Wait until the members have proposed their
      * names, because the leader then delays commit indexes. */
     sim_run(rig->c, 20);

@@ -19,7 +19,7 @@ static struct raftnode *follower;
 
 static void begin(void **state)
 {
-    cluster = CLUSTER(.n = 3, .level = 3, .delays_commits = true);
+    cluster = CLUSTER(.n = 3, .level = 3, .delays_messages = true);
     leader = cluster->nodes[sim_elect(cluster)].node;
     follower = cluster->nodes[sim_other(leader->id)].node;
     sim_run(cluster, 20); /* until the first entries are applied */
