@@ -13,7 +13,7 @@ also written to DIR as bench.txt and, with all rounds, bench.json.
   --earlier   also measure another build of this program
   --only      select rows by "ROW CONTENDER", as in "put/64/1/100 ours"; `headline`
               is a selection that takes a few minutes, `etcd` are all comparisons
-              with etcd by its own client, `peers` compares with other
+              with etcd through its API, `peers` compares with other
               replicated stores, `tls` shows what TLS costs, `manual` has the rows of
               docs/performance.md, `login` only those of its first table, and
               `earlier` compares the main rows with --earlier
@@ -102,7 +102,7 @@ class Bench:
             if not self.plan.all(contender.name) or not contender.is_wanted(self.o):
                 continue
             why = contender.missing(self.o)
-            needs_wrk = any(row.op not in rows.GO for row in self.plan.rows(contender.name))
+            needs_wrk = any(map(rows.needs_wrk, self.plan.rows(contender.name)))
             if not why and needs_wrk and not shutil.which("wrk"):
                 why = "there is no wrk to measure it with (package wrk)"
             if why:
