@@ -59,7 +59,7 @@ static void set_up(void **state)
 {
     f = (struct fixture){
         .files = {.paths = {f.path}, .refresh = refresh, .worker.run = run},
-        .path = "/tmp/test_fresh_files.XXXXXX",
+        .path = "/tmp/test_file_reload.XXXXXX",
     };
     f.fd = mkstemp(f.path);
     assert_true(f.fd >= 0);
