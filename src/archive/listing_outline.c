@@ -9,9 +9,8 @@
 
 /* We only start merging once the listing has this many entries. */
 #define PLAIN_FILES 4096
-#define BLOCK_FILES                                                            \
-    1000 /* We merge at most this many files into one entry.                   \
-          */
+/* We merge at most this many files into one entry. */
+#define BLOCK_FILES 1000
 /* We leave this many files unmerged at the end of each series. */
 #define TAIL_FILES 16
 

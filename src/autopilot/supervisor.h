@@ -52,8 +52,7 @@ struct supervisor_config {
 
 enum supervisor_order {
     SUPERVISOR_CLOSE, /* close the node if it is open; call supervisor_ended */
-    SUPERVISOR_OPEN,  /* open the node if it is closed; call supervisor_started
-                       */
+    SUPERVISOR_OPEN,  /* open it if it is closed; call supervisor_started */
     SUPERVISOR_EXIT,  /* print `reason`, and exit with status 1 */
 };
 

@@ -19,8 +19,7 @@ struct kvstore;
  * way. */
 enum key_test_kind {
     KEY_TEST_USER,   /* the roles of a user (users.h) */
-    KEY_TEST_CLIENT, /* the access control of this node (src/net/access_gate.h)
-                      */
+    KEY_TEST_CLIENT, /* this node's access control (access_gate.h) */
 };
 
 struct key_test {
