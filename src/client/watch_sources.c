@@ -17,7 +17,7 @@
 
 /* We ask etcd's watches for progress notifications. A real etcd sends one only
  * every 10 or 11 minutes. */
-#define KEYS_SILENCE_MS (12 * 60000)
+#define KEYS_SILENCE_MS (UINT64_C(12) * 60000)
 
 /* The pause after such a watch has broken, in case the next one breaks too. */
 #define BROKEN_MS 100

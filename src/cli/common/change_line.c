@@ -115,7 +115,7 @@ static void take_member(void *ctx, const struct json_member *m)
     } else if (text_is(m->name, "version")) {
         (void)text_get_u64(m->value, UINT64_MAX, &l->version);
     } else if (text_is(m->name, "ttl")) {
-        take_number(l, m, (uint64_t)TTL_SECONDS_MAX, &l->ttl);
+        take_number(l, m, TTL_SECONDS_MAX, &l->ttl);
         l->has_expired = l->ttl == 0;
     } else if (text_is(m->name, "expired")) {
         l->is_expiry = text_is(m->value, "true");
