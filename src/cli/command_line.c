@@ -62,8 +62,7 @@ bool command_line_set_ttl(const struct flag *f, const char *v, void *field)
 {
     uint64_t *seconds = field;
 
-    return text_get_seconds(text_bytes(v), TTL_SECONDS_MAX,
-                            seconds) &&
+    return text_get_seconds(text_bytes(v), TTL_SECONDS_MAX, seconds) &&
            *seconds >= f->min;
 }
 
