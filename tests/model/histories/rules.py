@@ -5,7 +5,6 @@ from dataclasses import dataclass
 
 from compare import lacks_writes, lists_overlap
 from files import Report
-
 from verdict import TABLE, Row, Side, facts_of
 
 

@@ -5,7 +5,6 @@ from collections.abc import Iterable
 from compare import is_empty, may_yield, names, on_one_line
 from files import Files, Report, Url
 from rules import Rules
-
 from verdict import Side
 
 

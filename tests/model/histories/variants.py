@@ -3,7 +3,6 @@
 from dataclasses import replace
 
 from rules import Rules
-
 from verdict import TABLE, Facts, Row
 
 
