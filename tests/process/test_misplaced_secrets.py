@@ -62,7 +62,7 @@ class MisplacedSecrets(unittest.TestCase):
         for form in ("%s\n", "%s\r", "%s # db1"):
             self.refused("token", "ls", "127.0.0.1:1", "--token=" + form % SECRET)
             self.refused("token", "ls", "127.0.0.1:1", RAFTEXAMPLE_TOKEN=form % SECRET)
-        self.refused("was removed", "--token=" + SECRET)
+        self.refused("--token: no such flag", "--token=" + SECRET)
 
     def test_password_in_a_url(self):
         self.refused_by_all("URL", URL, "URL")
