@@ -12,8 +12,14 @@
 
 #include "src/kv/btree.h"
 
+#include "src/base/prefetch.h"
+
 #define WIDTH      60
 #define JOIN_WIDTH (WIDTH * 3 / 4)
+
+/* Items are scattered all over memory. To hide the cache misses, a cursor
+ * prefetches this many items ahead of the one that it returns. */
+#define ITEMS_AHEAD 8
 
 /* A key that separates two neighbouring children. It is reference-counted,
  * because copies of a node share their separators. */
@@ -724,6 +730,15 @@ static bool go_to_child(struct tree_cursor *c, unsigned height, unsigned at)
     return true;
 }
 
+/* Prefetch the header of an item, and the start of its key and value. `at` may
+ * be past the end of the leaf. */
+static void prefetch_item(const struct tree_node *leaf, unsigned at)
+{
+    if (at < leaf->n) {
+        prefetch_bytes(leaf->entries[at], 2 * CACHE_LINE_BYTES);
+    }
+}
+
 /* Go to the next leaf. Returns false at the end. */
 static bool next_leaf(struct tree_cursor *c)
 {
@@ -743,6 +758,9 @@ static bool next_leaf(struct tree_cursor *c)
         }
     }
     c->at[0] = 0;
+    for (unsigned i = 0; i < ITEMS_AHEAD; i++) {
+        prefetch_item(c->nodes[0], i);
+    }
     return true;
 }
 
@@ -756,6 +774,7 @@ struct item *tree_next(struct tree_cursor *c)
             return nullptr;
         }
     }
+    prefetch_item(c->nodes[0], c->at[0] + ITEMS_AHEAD);
     return c->nodes[0]->entries[c->at[0]++];
 }
 

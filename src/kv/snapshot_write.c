@@ -17,8 +17,8 @@
 /* JSON is passed to the sink in pieces of about this size. */
 #define PIECE_BYTES ((size_t)65536)
 
-/* Items are scattered all over memory. To hide the cache misses, we prefetch
- * this many items ahead of the one that we are writing. */
+/* The items of the history are scattered all over memory. To hide the cache
+ * misses, we prefetch this many ahead of the one that we are writing. */
 #define ITEMS_AHEAD 16
 
 static int check_stopped(const struct kv_view *v, int rc)
@@ -87,7 +87,6 @@ struct kv_encoder {
     struct record_writer w;
     enum section section;              /* SECTIONS when all is written */
     struct tree_cursor cursor;         /* next lease, key or deletion */
-    struct tree_cursor ahead;          /* runs ahead of `cursor`, to prefetch */
     uint64_t change;                   /* number of the next change */
     const struct history_block *block; /* history block that we are in */
     /* These four count the items that we have written so far. */
@@ -133,18 +132,6 @@ static void put_item_version(struct buf *b, const struct item *item)
     buf_commit(b, (size_t)(p - start));
 }
 
-/* Return the next item from the tree that we are writing, or NULL at its
- * end. */
-static const struct item *next_item_of_section(struct kv_encoder *e)
-{
-    const struct item *later = tree_next(&e->ahead);
-
-    if (later != nullptr) {
-        prefetch_bytes(later, 3 * CACHE_LINE_BYTES);
-    }
-    return tree_next(&e->cursor);
-}
-
 uint64_t kv_view_add_lease_table(struct kv_view *view, uint64_t since)
 {
     ASSERT(since > 0);
@@ -164,7 +151,7 @@ static bool write_lease_table(struct kv_encoder *e)
         buf_append(&piece, LEASE_TABLE_HEAD, LEASE_TABLE_HEAD_SIZE);
     }
     while (piece.len < PIECE_BYTES &&
-           (item = next_item_of_section(e)) != nullptr) {
+           (item = tree_next(&e->cursor)) != nullptr) {
         struct lease_record record = lease_record_of(item);
 
         put_be(buf_reserve(&piece, LEASE_LEFT_SIZE),
@@ -193,7 +180,7 @@ static bool write_staged(struct kv_encoder *e)
 
 static bool write_lease(struct kv_encoder *e)
 {
-    const struct item *item = next_item_of_section(e);
+    const struct item *item = tree_next(&e->cursor);
 
     if (item == nullptr) {
         return false;
@@ -209,7 +196,7 @@ static bool write_lease(struct kv_encoder *e)
 
 static bool write_pair(struct kv_encoder *e)
 {
-    const struct item *item = next_item_of_section(e);
+    const struct item *item = tree_next(&e->cursor);
 
     if (item != nullptr && item_exists(item)) {
         struct buf *b = record_begin_item(&e->w, 'K');
@@ -230,7 +217,7 @@ static bool write_deletion(struct kv_encoder *e)
     if (v->deletions_since >= v->compacted) {
         return false;
     }
-    const struct item *item = next_item_of_section(e);
+    const struct item *item = tree_next(&e->cursor);
 
     if (item != nullptr && !item_exists(item) &&
         item->stamp >= v->deletions_since && item->stamp < v->compacted) {
@@ -321,10 +308,6 @@ static void begin_section(struct kv_encoder *e, enum section section)
     tree_seek(&e->cursor,
               section <= SECTION_LEASES ? e->view->leases : e->view->keys,
               (struct bytes){});
-    e->ahead = e->cursor;
-    for (int i = 0; i < ITEMS_AHEAD; i++) {
-        (void)tree_next(&e->ahead);
-    }
 }
 
 struct kv_encoder *kv_encoder_new(const struct kv_view *view,
