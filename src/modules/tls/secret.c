@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
+#include <openssl/sha.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
@@ -38,6 +39,7 @@ struct authority {
     X509 *cert;
     uint64_t id;
     struct secret_name name;
+    uint8_t digest[SHA256_DIGEST_LENGTH]; /* of its line in the file */
 };
 
 struct secret {
@@ -106,6 +108,28 @@ static struct authority derive_authority(struct bytes digits)
     return a;
 }
 
+/* Return the CA of a line. We take it from `known` if we can, which may be
+ * NULL. */
+static struct authority authority_of(struct bytes digits,
+                                     const struct secret *known)
+{
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+    const uint8_t *done = SHA256(digits.data, digits.len, digest);
+
+    ASSERT(done != nullptr);
+    for (size_t i = 0; known != nullptr && i < known->n; i++) {
+        if (memcmp(known->lines[i].digest, digest, sizeof(digest)) == 0) {
+            (void)EVP_PKEY_up_ref(known->lines[i].key);
+            (void)X509_up_ref(known->lines[i].cert);
+            return known->lines[i];
+        }
+    }
+    struct authority a = derive_authority(digits);
+
+    memcpy(a.digest, digest, sizeof(digest));
+    return a;
+}
+
 /* --- the file --- */
 
 void secret_generate(struct buf *out)
@@ -150,7 +174,7 @@ static const char *find_flaw(struct bytes line)
 }
 
 static int add_lines(struct secret *s, const char *path, struct bytes text,
-                     struct errmsg *em)
+                     const struct secret *known, struct errmsg *em)
 {
     for (size_t number = 1; text.len > 0; number++) {
         struct bytes line = text_cut(&text, '\n');
@@ -170,7 +194,7 @@ static int add_lines(struct secret *s, const char *path, struct bytes text,
                                "and the new secret: delete the others",
                                path, number);
         }
-        s->lines[s->n++] = derive_authority(line);
+        s->lines[s->n++] = authority_of(line, known);
     }
     if (s->n == 0) {
         return errmsg_text(em, ERR_INVALID,
@@ -181,11 +205,12 @@ static int add_lines(struct secret *s, const char *path, struct bytes text,
     return 0;
 }
 
-int secret_parse(const char *path, struct bytes text, struct secret **out,
+static int parse(const char *path, struct bytes text,
+                 const struct secret *known, struct secret **out,
                  struct errmsg *em)
 {
     struct secret *s = xcalloc(1, sizeof(*s));
-    int rc = add_lines(s, path, text, em);
+    int rc = add_lines(s, path, text, known, em);
 
     if (rc < 0) {
         secret_free(s);
@@ -193,6 +218,12 @@ int secret_parse(const char *path, struct bytes text, struct secret **out,
     }
     *out = s;
     return 0;
+}
+
+int secret_parse(const char *path, struct bytes text, struct secret **out,
+                 struct errmsg *em)
+{
+    return parse(path, text, nullptr, out, em);
 }
 
 /* Return whether a file with this mode is open to all users by mistake.
@@ -237,11 +268,17 @@ static int read_file(const char *path, struct buf *text, struct errmsg *em)
 
 int secret_load(const char *path, struct secret **out, struct errmsg *em)
 {
+    return secret_load_sharing(path, nullptr, out, em);
+}
+
+int secret_load_sharing(const char *path, const struct secret *known,
+                        struct secret **out, struct errmsg *em)
+{
     AUTO_BUF text = {};
     int rc = read_file(path, &text, em);
 
     if (rc >= 0) {
-        rc = secret_parse(path, buf_bytes(&text), out, em);
+        rc = parse(path, buf_bytes(&text), known, out, em);
         OPENSSL_cleanse(text.data, text.len);
     }
     return rc;
@@ -301,13 +338,16 @@ void secret_issue(const struct secret *s, const struct secret_holder *h,
 }
 
 void secret_issue_to(const struct secret *s, const struct secret_holder *h,
-                     SSL_CTX *ctx)
+                     SSL_CTX *const *contexts, size_t n)
 {
     EVP_PKEY *key = certificate_new_key();
     X509 *cert = sign(s, h, key);
-    int ok = SSL_CTX_use_cert_and_key(ctx, cert, key, nullptr, 1);
 
-    ASSERT(ok == 1);
+    for (size_t i = 0; i < n; i++) {
+        int ok = SSL_CTX_use_cert_and_key(contexts[i], cert, key, nullptr, 1);
+
+        ASSERT(ok == 1);
+    }
     X509_free(cert);
     EVP_PKEY_free(key);
 }
@@ -375,15 +415,16 @@ void secret_request(const struct secret *s, SSL_CTX *ctx)
 
 /* We check the signature, because another CA that the port trusts could sign a
  * certificate with the same issuer and unit. */
-static bool has_signed(const struct secret *s, X509 *cert)
+static bool has_signed(const struct secret *s, X509 *cert, const X509 *signer)
 {
     bool is_signed = false;
 
     for (size_t i = 0; i < s->n && !is_signed; i++) {
         is_signed =
-            X509_NAME_cmp(X509_get_issuer_name(cert),
-                          X509_get_subject_name(s->lines[i].cert)) == 0 &&
-            X509_verify(cert, s->lines[i].key) == 1;
+            signer == s->lines[i].cert ||
+            (X509_NAME_cmp(X509_get_issuer_name(cert),
+                           X509_get_subject_name(s->lines[i].cert)) == 0 &&
+             X509_verify(cert, s->lines[i].key) == 1);
     }
     ERR_clear_error();
     return is_signed;
@@ -424,7 +465,8 @@ bool secret_is_self_issued(const X509 *cert)
 /* A secret can be dropped between a handshake and this call. Its certificates
  * must not pass for those of the operator's CA then, which need no record. So
  * we give them the kind with the fewest rights. */
-enum certified_kind secret_kind_of(const struct secret *s, X509 *cert)
+enum certified_kind secret_kind_of(const struct secret *s, X509 *cert,
+                                   const X509 *signer)
 {
     enum certified_kind kind =
         s == nullptr ? CERTIFIED_BY_OWN_CA : claimed_kind(cert);
@@ -432,5 +474,5 @@ enum certified_kind secret_kind_of(const struct secret *s, X509 *cert)
     if (kind == CERTIFIED_BY_OWN_CA || kind == CERTIFIED_USER) {
         return kind;
     }
-    return has_signed(s, cert) ? kind : CERTIFIED_USER;
+    return has_signed(s, cert, signer) ? kind : CERTIFIED_USER;
 }

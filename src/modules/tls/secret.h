@@ -39,6 +39,11 @@ void secret_generate(struct buf *out);
 MUST_CHECK int secret_load(const char *path, struct secret **out,
                            struct errmsg *em);
 
+/* Like secret_load. But for each line that `known` has, too, we share its CA
+ * instead of deriving it again. `known` may be NULL, and may be freed first. */
+MUST_CHECK int secret_load_sharing(const char *path, const struct secret *known,
+                                   struct secret **out, struct errmsg *em);
+
 /* Like secret_load, for the lines that text_file_read has returned. `path` is
  * only used in error messages. */
 MUST_CHECK int secret_parse(const char *path, struct bytes text,
@@ -90,9 +95,9 @@ void secret_issue(const struct secret *s, const struct secret_holder *h,
 
 /* --- functions for the other files of src/modules/tls --- */
 
-/* Like secret_issue, but make the result the certificate of `ctx`. */
+/* Like secret_issue, but make the result the certificate of `n` contexts. */
 void secret_issue_to(const struct secret *s, const struct secret_holder *h,
-                     struct ssl_ctx_st *ctx);
+                     struct ssl_ctx_st *const *contexts, size_t n);
 
 /* Make `ctx` trust the CA of each line. */
 void secret_trust(const struct secret *s, struct ssl_ctx_st *ctx);
@@ -110,8 +115,11 @@ uint64_t secret_issuer_of(const struct x509_st *cert);
 bool secret_is_self_issued(const struct x509_st *cert);
 
 /* Return what `cert` was issued for. Returns CERTIFIED_BY_OWN_CA if it does not
- * come from a secret, or if `s` is NULL. */
-enum certified_kind secret_kind_of(const struct secret *s,
-                                   struct x509_st *cert);
+ * come from a secret, or if `s` is NULL.
+ *
+ * If the caller has just verified that `signer` has signed `cert`, we need not
+ * check that signature again. Otherwise it must pass NULL. */
+enum certified_kind secret_kind_of(const struct secret *s, struct x509_st *cert,
+                                   const struct x509_st *signer);
 
 #endif /* SRC_MODULES_TLS_SECRET_H */

@@ -168,11 +168,14 @@ static const char *find_unfit_extension(const struct tls_conn *c, X509 *cert,
 
 /* Apply our own rules to the other end's certificate, which has a valid chain.
  * Returns why we refuse it, or NULL. */
-static const char *find_objection(const struct tls_conn *c, X509 *cert)
+static const char *find_objection(const struct tls_conn *c,
+                                  const STACK_OF(X509) * chain)
 {
     const struct tls *t = c->t;
+    X509 *cert = sk_X509_value(chain, 0);
+    const X509 *signer = sk_X509_value(chain, 1); /* NULL if there is none */
     enum certified_kind kind = t->o.is_for_members || t->o.names != nullptr
-                                   ? secret_kind_of(t->secret, cert)
+                                   ? secret_kind_of(t->secret, cert, signer)
                                    : CERTIFIED_BY_OWN_CA;
 
     if (kind != CERTIFIED_BY_OWN_CA) {
@@ -273,7 +276,8 @@ int tls_on_verified(int ok, X509_STORE_CTX *v)
         error = X509_V_ERR_CERT_REVOKED;
         ok = 0;
     }
-    if (ok && is_leaf && (reason = find_objection(c, cert)) != nullptr) {
+    if (ok && is_leaf &&
+        (reason = find_objection(c, X509_STORE_CTX_get0_chain(v))) != nullptr) {
         error = X509_V_ERR_HOSTNAME_MISMATCH;
         ok = 0;
     }
@@ -767,7 +771,7 @@ struct certified *tls_conn_certified(const struct tls_conn *c)
     len = ASN1_STRING_to_UTF8(
         &utf8, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
     if (len > 0 && memchr(utf8, '\0', (size_t)len) == nullptr) {
-        found = certified_new(secret_kind_of(c->t->secret, cert),
+        found = certified_new(secret_kind_of(c->t->secret, cert, nullptr),
                               (struct bytes){utf8, (size_t)len});
         found->secret =
             found->kind == CERTIFIED_BY_OWN_CA ? 0 : secret_issuer_of(cert);

@@ -179,6 +179,36 @@ static void save_cas(const char *name, const char *lines)
     secret_free(s);
 }
 
+/* Each derivation gives a CA another serial number. So equal certificates show
+ * that we have derived only one. */
+TEST(test_known_secret_lends_only_the_lines_of_the_file)
+{
+    AUTO_BUF known_ca = {};
+    AUTO_BUF cas = {};
+    struct secret *known;
+    struct secret *both;
+    struct secret *replaced;
+
+    assert_int_equal(secret_parse("", text_bytes(OLD), &known, nullptr), 0);
+    secret_put_cas(known, &known_ca);
+    assert_int_equal(secret_load_sharing(save("secret", NEW "\n" OLD, 0600),
+                                         known, &both, nullptr),
+                     0);
+    assert_int_equal(secret_load_sharing(save("secret", NEW, 0600), known,
+                                         &replaced, nullptr),
+                     0);
+    secret_free(known);
+
+    secret_put_cas(both, &cas);
+    assert_true(text_ends_in(buf_cstr(&cas), buf_cstr(&known_ca)));
+    assert_string_equal(secret_ca_name(both, 1), OLD_CA);
+    assert_string_equal(secret_ca_name(replaced, 0), secret_ca_name(both, 0));
+    assert_true(secret_line_id(replaced, 0) != secret_line_id(both, 1));
+    assert_null(secret_ca_name(replaced, 1));
+    secret_free(both);
+    secret_free(replaced);
+}
+
 TEST(test_only_nodes_open_the_peer_port)
 {
     struct port p[4];
