@@ -91,7 +91,10 @@ def watch(stage):
         watcher = stage.start("watch", WORK, etcd=("etcdctl", "watch", "--prefix", WORK))
         watcher.until(lambda: stage.put(KEY, b"first") or has_printed(watcher, KEY), "the first change")
         stage.fill(WORK, n)
-        watcher.until(lambda: has_printed(watcher, store.key(n - 1, WORK)), "the last change")
+        # We fill with several transactions at once, which etcd may apply in any order.
+        stage.put(WORK + b"last", b"")
+        watcher.until(lambda: has_printed(watcher, WORK + b"last"), "the last change")
+    assert store.key(n - 1, WORK) in watcher.output()
 
 
 @row("watch: until its command has run", "small large", needs="watch COMMAND")
