@@ -3,13 +3,17 @@
 import os
 import shutil
 
+from tests.bench.calls import batches
+from tests.bench.contenders import EarlierSecret
 from tests.bench.everything.moving import COPY, SAVE, WRITE
 from tests.bench.everything.row import row
 from tests.bench.everything.rows_keys import delete_half
 from tests.bench.everything.stores import KEYS, WORK
 from tests.lib.python.ports import free_port
 
-FILES = 5000  # in a folder that is imported or exported, at a scale of 1
+# The files in a folder that is imported or exported, and in a large deployment, at a scale of 1.
+FILES = 5000
+DEPLOYED_FILES = 100000
 
 
 def backup(stage, directory):
@@ -118,18 +122,57 @@ def import_prune(stage):
     assert stage.count(WORK) == n
 
 
-@row("import: a folder", "large random", writes=True, needs="import DIR")
-def import_folder(stage):
-    stage.main()
-    store, folder = stage.store, stage.new_path()
-    n = store.scaled(FILES)
+def write_files(store, folder, n):
     for i in range(n):
         path = store.key(i, folder.encode() + b"/")
         os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path, "wb") as f:
             f.write(store.value(i))
+    return folder
+
+
+@row("import: a folder", "large random", writes=True, needs="import DIR")
+def import_folder(stage):
+    stage.main()
+    store = stage.store
+    n = store.scaled(FILES)
+    folder = write_files(store, stage.new_path(), n)
     stage.once("import", folder, "--to", WORK, "--yes", moves=n * store.item_bytes, way=WRITE)
     assert stage.count(WORK) == n
+
+
+def large_tree(stage, directory):
+    """For Stage.keep. Returns a folder that is too large for one request."""
+    return write_files(stage.store, directory, stage.store.scaled(DEPLOYED_FILES))
+
+
+def change_deployment(stage, *words):
+    """Measure a command that changes every key of a deployment."""
+    before = stage.revision()
+    stage.once(*words, "--yes", moves=stage.store.scaled(DEPLOYED_FILES) * stage.store.item_bytes, way=WRITE)
+    # Release 0.9 needs several revisions.
+    assert stage.revision() == before + 1 or stage.contender is EarlierSecret
+
+
+@row("import: a deployment", "large", writes=True, needs="import DIR")
+def deploy(stage):
+    stage.main()
+    change_deployment(stage, "import", stage.keep(large_tree), "--to", WORK)
+    assert stage.count(WORK) == stage.store.scaled(DEPLOYED_FILES)
+
+
+@row("undo: a deployment", "large", writes=True, needs="import DIR")
+def undo_deployment(stage):
+    """The deployment has given every key another value."""
+    stage.main()
+    store = stage.store
+    n = store.scaled(DEPLOYED_FILES)
+    old = ({2: {1: store.key(i, WORK), 2: store.value(i + 1)}} for i in range(n))
+    stage.root.many("KV/Txn", ({2: batch} for batch in batches(old)), at_once=8)
+    before = stage.revision()
+    stage.command("import", stage.keep(large_tree), "--to", WORK, "--yes")
+    change_deployment(stage, "undo", WORK, "--to", before)
+    assert stage.command("get", store.key(n - 1, WORK)).output().startswith(store.value(n))
 
 
 # --- backups and archives ----------------------------------------------------------
