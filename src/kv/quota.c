@@ -181,6 +181,29 @@ static void add_puts(const struct kv_state *st, const struct txn *t,
     }
 }
 
+/* Return whether `t` would fit even if all its keys were new and had leases.
+ * That is the usual case, and we can tell it without looking up any key. We
+ * leave puts that keep their value, and nested transactions, to add_puts. */
+static bool fits_without_freeing(const struct kv_state *st, const struct txn *t,
+                                 uint64_t max_data)
+{
+    const struct txn_ops *ops = txn_chosen(t);
+    uint64_t added = 0;
+
+    for (size_t i = 0; i < ops->n; i++) {
+        const struct txn_op *op = &ops->items[i];
+
+        if (op->kind == TXN_OP_TXN ||
+            (op->kind == TXN_OP_PUT && op->put.ignore_value)) {
+            return false;
+        }
+        if (op->kind == TXN_OP_PUT) {
+            added += cost(op->put.key.len, op->put.value.len, true);
+        }
+    }
+    return has_room_for_write(st, added, 0, max_data);
+}
+
 /* Return whether one of the first `n` operations deletes the key. */
 static bool is_deleted(const struct txn_ops *ops, size_t n, struct bytes key)
 {
@@ -232,6 +255,9 @@ int quota_check_txn(struct kv_state *st, const struct txn *t, uint64_t max_data)
     }
     if (t->is_lock) {
         max_data += min_u64(max_data / SHARE_OF_LOCKS, UINT64_MAX - max_data);
+    }
+    if (fits_without_freeing(st, t, max_data)) {
+        return 0;
     }
     add_puts(st, t, &c);
     if (!has_room_for_write(st, c.added, c.freed, max_data)) {
