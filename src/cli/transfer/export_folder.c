@@ -16,8 +16,10 @@
 
 #include "src/cli/transfer/export_folder.h"
 
+#include <stdatomic.h>
 #include <sys/file.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -194,8 +196,6 @@ static int sync_and_close(const struct writing *w, int fd)
     return rc;
 }
 
-/* We sync only after we have written all files. The disk has most of them by
- * then, and one commit of its journal serves them all. */
 static int sync_staged(struct writing *w, struct folder_entry *e)
 {
     if (!e->is_missing) {
@@ -207,6 +207,77 @@ static int sync_staged(struct writing *w, struct folder_entry *e)
                   : sync_and_close(
                         w, disk_result(openat(w->staged.parent, w->staged.name,
                                               DISK_OPEN_FILE)));
+}
+
+/* We sync only after we have written all files. The disk has most of them by
+ * then, and one commit of its journal serves them all. But each sync still
+ * waits for the disk to flush its cache. The kernel merges the flushes that
+ * wait at the same time, so we sync many files in several threads. */
+constexpr size_t SYNCERS_MAX = 16;
+constexpr size_t FILES_PER_SYNCER = 32;
+
+struct syncer {
+    struct writing w;    /* has its own places */
+    atomic_size_t *next; /* the first entry that no syncer has taken */
+    const struct meter *meter;
+    uv_thread_t thread;
+    int rc;
+    const char *name; /* of the entry that has failed */
+};
+
+static void run_syncer(void *arg)
+{
+    struct syncer *s = arg;
+    const struct folder_tree *t = s->w.tree;
+
+    for (size_t i; s->rc == 0 && (i = (*s->next)++) < t->n;) {
+        meter_count(s->meter, "syncing", i, t->n, "files");
+        s->name = t->entries[i]->name;
+        s->rc = sync_staged(&s->w, t->entries[i]);
+    }
+    *s->next = t->n; /* after a failure, this stops the others */
+    place_release(&s->w.staged);
+}
+
+static size_t count_missing(const struct folder_tree *t)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < t->n; i++) {
+        n += t->entries[i]->is_missing;
+    }
+    return n;
+}
+
+/* The first syncer runs on our own thread. So if the system refuses us further
+ * threads, we are only slower. */
+static int sync_all_staged(const struct writing *w)
+{
+    size_t n =
+        min_size(1 + count_missing(w->tree) / FILES_PER_SYNCER, SYNCERS_MAX);
+    struct syncer all[SYNCERS_MAX];
+    atomic_size_t next = 0;
+    size_t n_started = 1;
+
+    for (size_t i = 0; i < SYNCERS_MAX; i++) {
+        all[i] = (struct syncer){
+            .w = {.f = w->f, .tree = w->tree, .staged.parent = -1},
+            .next = &next,
+            .meter = i == 0 ? &progress_line : nullptr,
+        };
+    }
+    while (n_started < n && uv_thread_create(&all[n_started].thread, run_syncer,
+                                             &all[n_started]) == 0) {
+        n_started++;
+    }
+    run_syncer(&all[0]);
+    const struct syncer *result = &all[0];
+
+    for (size_t i = 1; i < n_started; i++) {
+        (void)uv_thread_join(&all[i].thread);
+        result = result->rc < 0 ? result : &all[i];
+    }
+    return disk_report(w->f, result->rc, result->name, w->em);
 }
 
 /* --- step 4: changing the files --- */
@@ -366,7 +437,7 @@ static int update(struct writing *w)
         return rc;
     }
     rc = for_each(w, "writing", stage);
-    rc = rc < 0 ? rc : for_each(w, "syncing", sync_staged);
+    rc = rc < 0 ? rc : sync_all_staged(w);
     rc = rc < 0 ? rc : change_files(w);
     if (rc < 0) {
         /* Keep the first error. But the list must not claim the names that we

@@ -22,7 +22,8 @@ struct export_folder {
     bool is_same_history;
 
     /* If this is set, we call it before each change on the disk. Tests use it
-     * to make that change fail with -errno, or to end the process there. */
+     * to make that change fail with -errno, or to end the process there. If
+     * many files change, several threads call it. */
     int (*before_change)(void);
 
     /* What export_folder_write has done, in numbers of files. */

@@ -6,6 +6,7 @@
 #include "src/cli/transfer/export_folder.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -25,7 +26,7 @@
 #define USERS "users=9;"
 
 static char dir[200];
-static int n_changes_left;
+static atomic_int n_changes_left;
 
 static int fail_change(void)
 {
@@ -133,6 +134,28 @@ TEST(test_export_recovers_from_each_failure)
         check_files(rc == 0 ? NEW USERS : NULL);
         check_next_export();
     }
+}
+
+/* So many files are synced by several threads. An export first makes three
+ * changes for each file: it creates it, writes it and sets its mode. Then come
+ * the syncs. */
+TEST(test_any_failed_sync_of_many_files_changes_nothing)
+{
+    constexpr int N_FILES = 200;
+    AUTO_FREE char *first = vfs_join(dir, "000");
+    AUTO_BUF many = {};
+
+    for (int i = 0; i < N_FILES; i++) {
+        buf_printf(&many, "%03d=1;", i);
+    }
+    /* Writing the list takes a few changes first. */
+    for (int k = 3 * N_FILES + 20; k < 4 * N_FILES; k += 20) {
+        n_changes_left = k;
+        assert_int_equal(export(buf_cstr(&many), fail_change), -ENOSPC);
+        check_files(USERS);
+    }
+    assert_int_equal(export(buf_cstr(&many), nullptr), 0);
+    assert_int_equal(access(first, F_OK), 0);
 }
 
 /* Go from OLD to NEW, and crash at the change `k`. Returns false if the export
