@@ -30,6 +30,7 @@ ZONES = "usr/share/zoneinfo"
 
 # Packages of which only one part is used: its name, and a file of its source.
 SUBSETS = {
+    "libllhttp-dev": ("llhttp", "llhttp/src"),
     "node-llhttp": ("llhttp", "llhttp/src"),
     "ca-certificates": ("ca-certificates", "mozilla/certdata.txt"),
 }
@@ -43,6 +44,7 @@ PROSE = {
 PUBLIC_DOMAIN = "LicenseRef-public-domain"
 # The licences that a release may contain, with their names in Debian and in SPDX.
 SPDX_NAMES = {
+    "BSD-3-clause or GPL-2": "BSD-3-Clause OR GPL-2.0-only",
     "Expat": "MIT",
     "public-domain": PUBLIC_DOMAIN,
     **{name: name for name in ("Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "ISC", "MIT", "MPL-2.0", "Zlib")},
@@ -94,6 +96,7 @@ class Part:
     license: str  # an expression of SPDX
     source: str  # name of Debian's source package
     source_version: str
+    distribution: str = dataclasses.field(compare=False)  # such as debian-13
     copyright: Path = dataclasses.field(compare=False)
 
 
@@ -112,6 +115,10 @@ def license_of(source: str, file: str, copyright: Path) -> str:
     return SPDX_NAMES[name]
 
 
+def distribution_of(root: Path) -> str:
+    return output("sh", "-c", '. "$0" && echo "$ID-${VERSION_ID-unstable}"', root / "etc/os-release").strip()
+
+
 def part_of_package(control: str, root: Path) -> Part:
     """Describe a package that is installed or unpacked below `root`."""
     fields = paragraphs(control)[0]
@@ -122,12 +129,15 @@ def part_of_package(control: str, root: Path) -> Part:
         source, _, source_version = fields["Built-Using"].partition(" ")
     name, file = SUBSETS.get(package, (source, "*"))
     copyright = root / "usr/share/doc" / package / "copyright"
+    # Debian's version may begin with an epoch, or have the true version after "+really".
+    upstream = re.split(r":|\+really", version)[-1]
     return Part(
         name,
-        re.split(r"[-~+]|\.dfsg", version.split(":")[-1])[0],
+        re.split(r"[-~+]|\.dfsg", upstream)[0],
         license_of(source, file, copyright),
         source,
         source_version.strip("(= )") or version,
+        distribution_of(root),
         copyright,
     )
 
@@ -159,15 +169,15 @@ def linked_parts(build: Path) -> set[Part]:
     for program in ("raftexample", "raftexample-dump"):
         text = (build / f"{program}.map").read_text()
         # An archive counts only if a member of it was needed.
-        members = re.findall(r"^(\S+\.a)\((\S+)\)", text, re.M)
-        files |= {archive for archive, _ in members}
+        files |= set(re.findall(r"^(\S+\.a)\(\S+\)", text, re.M))
         # Link-time optimisation compiles our own code into temporary objects.
         files |= {
             file
             for file in re.findall(r"^LOAD (\S+\.o)$", text, re.M)
             if not re.search(r"\.ltrans\.o$|/lto-llvm-", file)
         }
-        if any(member == "llhttp.o" for _, member in members):
+        # Where the system has no library of llhttp, make compiles it into one of our archives.
+        if "/libnet.a(llhttp.o)" in text:
             files.add(str(LLHTTP))
     # make names the files that it has built by relative paths.
     return {part_of_file(Path(file).resolve(), root_of(build)) for file in files if os.path.isabs(file)}
@@ -264,7 +274,6 @@ def spdx(version: str, files: list[Path]) -> dict[str, object]:
     """Return a document of SPDX 2.3, in which each file is a package that contains parts."""
     packages: dict[str, dict[str, object]] = {}
     relationships = []
-    debian = output("sh", "-c", '. /etc/os-release && echo "$ID-${VERSION_ID-unstable}"').strip()
     for file in sorted(files):
         file_id = spdx_id(file.name)
         checksum = hashlib.sha256(file.read_bytes()).hexdigest()
@@ -281,7 +290,7 @@ def spdx(version: str, files: list[Path]) -> dict[str, object]:
             part_id = spdx_id(f"{part.name}-{part.source_version}")
             # Scanners for vulnerabilities need Debian's version, which shows its fixes.
             url = "pkg:deb/debian/{}@{}?arch=source&distro={}".format(
-                part.source, part.source_version.replace("+", "%2B"), debian
+                part.source, part.source_version.replace("+", "%2B"), part.distribution
             )
             packages[part_id] = spdx_package(
                 part_id,
