@@ -36,7 +36,7 @@ jobs:
           init-shell: none
       - run: .ci/languages
       - run: scripts/tools release
-      - name: Run make dist twice, and test the files
+      - name: Run make dist, repeat it with its profile, and test the files
         run: RELEASE=1 scripts/test tests/releases/dist
       - uses: actions/upload-artifact@v7
         with:

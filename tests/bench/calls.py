@@ -189,10 +189,10 @@ class Grpc:
 
 
 class Http:
-    """One connection to our HTTP API."""
+    """One connection to our HTTP API. With the context `tls`, it is encrypted."""
 
-    def __init__(self, port, token, kinds):
-        self.conn, self.kinds = Conn(port, TIMEOUT_S), kinds
+    def __init__(self, port, token, kinds, tls=None):
+        self.conn, self.kinds = Conn(port, TIMEOUT_S, tls=tls), kinds
         self.login = {"Authorization": "Bearer " + token} if token else {}
 
     def close(self):

@@ -27,6 +27,7 @@ ARCHS = list(PROCESSORS) if IS_RELEASE else [NATIVE]
 VERSION = re.search(r"^VERSION := (.*)", pathlib.Path(ROOT, "Makefile").read_text(), re.M)[1]
 NAME = "raftexample-" + VERSION
 SOURCE = DIST / f"{NAME}.tar.gz"
+PROFILE = DIST / f"{NAME}.profdata"  # only with RELEASE=1
 
 
 def archive(arch):

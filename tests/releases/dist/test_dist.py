@@ -9,10 +9,12 @@ import re
 import shlex
 import shutil
 import subprocess
+import sys
 import tarfile
 import tempfile
 import unittest
 
+from tests.bench.training import Training
 from tests.lib.python import cached, commands, machines
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.processes import Process
@@ -20,6 +22,7 @@ from tests.lib.python.settings import ROOT
 from tests.releases.dist.files import (
     ARCHS,
     DIST,
+    IS_RELEASE,
     NAME,
     NATIVE,
     PROCESSORS,
@@ -44,6 +47,7 @@ TRACES = {
     "libuv1": b"UV_THREADPOOL_SIZE",
     "libxcrypt": b"$gy$",
     "libyaml": b"did not find expected key",
+    "libzstd": b"Unsupported frame parameter",
     "llhttp": b"HPE_INVALID_METHOD",
     "nghttp2": b"Header compression/decompression error",
     "openssl": b"OPENSSL_CONF",
@@ -122,7 +126,7 @@ class Case(unittest.TestCase):
 
 class Folder(Case):
     def test_files(self):
-        endings = [".tar.gz", "-chart.tgz", ".spdx.json"]
+        endings = [".tar.gz", "-chart.tgz", ".spdx.json", *([".profdata"] if IS_RELEASE else [])]
         endings += [form % arch for arch in ARCHS for form in ("-linux-%s.tar.gz", "-image-%s.tar")]
         self.assertEqual(
             set(sums(DIST)), {"SHA256SUMS", *(NAME + e for e in endings), *(deb(p).name for p in PACKAGES)}
@@ -176,6 +180,30 @@ class Static(Case):
             for node in cluster.others(leader):
                 self.assertRegex(node.wait_said("waited about")[0], r"waited about (?!0\.0)\d{1,3}\.\d s")
 
+    def test_post_quantum_key_exchange(self):
+        with Cluster(1, start=False, certs="certs") as cluster:
+            cluster[1].binary = str(unpacked(NATIVE) / "bin/raftexample")
+            cluster.start()
+            with cluster[1].conn() as conn:
+                self.assertEqual(conn.sock.group(), "X25519MLKEM768")
+
+    def test_cluster_with_the_debian_package(self):
+        """The program of the package has the older OpenSSL of Debian 12. Both must derive the same CA
+        from the secret, and accept each other's certificates."""
+        run("dpkg-deb", "--extract", deb("raftexample"), self.dir)
+        with Training(has_secret=True) as cluster:
+            for node, top in zip(cluster.nodes, (self.dir / "usr", unpacked(NATIVE), unpacked(NATIVE)), strict=True):
+                node.binary = str(top / "bin/raftexample")
+            cluster.bootstrap()
+            for writer in cluster.nodes:
+                self.assertEqual(writer.put("/my-key", writer.name).status, 204)
+                self.assertEqual({node.get("/my-key").body for node in cluster.nodes}, {writer.name.encode()})
+
+    def test_training(self):
+        """QUICK=1 leaves out the training. If it were broken, we would only notice at a release."""
+        program = str(unpacked(NATIVE) / "bin/raftexample")
+        run(sys.executable, "-m", "tests.bench.training", cwd=ROOT, env={"TEST_BINARY": program})
+
     def test_units_start_the_programs_of_the_archive(self):
         for arch in ARCHS:
             top = unpacked(arch)
@@ -195,7 +223,12 @@ class Static(Case):
                 {name for name in parts if not name.startswith("gcc-")},
                 {name for name, trace in TRACES.items() if trace in program},
             )
-            self.assertTrue(b"\0%s\0" % parts["openssl"]["versionInfo"].encode() in program)
+            for name in ("openssl", "zlib"):
+                self.assertTrue(b" %s " % parts[name]["versionInfo"].encode() in program, name)
+            # The start-up code of gcc is from the machine that has built the release.
+            for name, part in parts.items():
+                distribution = part["externalRefs"][0]["referenceLocator"].rpartition("distro=")[2]
+                self.assertEqual(distribution, "debian-12" if name.startswith("gcc-") else "debian-13", name)
             self.assertEqual(parts["llhttp"]["licenseDeclared"], "MIT")
             self.check_licenses(file, unpacked(arch) / "share/doc/raftexample/licenses")
 
@@ -386,6 +419,9 @@ class Command(Case):
 
     def test_unknown_part(self):
         self.assertIn('there is no part "rpm"', self.make("ONLY=rpm", status=2))
+
+    def test_missing_profile(self):
+        self.assertIn("PROFILE=missing is not a file", self.make("PROFILE=missing", status=2))
 
     def test_other_tag(self):
         for tag in ("v0.0.1", VERSION, "v%s-rc1" % VERSION):

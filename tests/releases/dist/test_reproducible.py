@@ -1,5 +1,5 @@
-"""Build the files of a release a second time, and compare them. That takes so long that we only do it
-with RELEASE=1."""
+"""Build the files of a release a second time with its profile, and compare them. That takes so long
+that we only do it with RELEASE=1."""
 
 import filecmp
 import os
@@ -18,7 +18,7 @@ AGAIN = files.OWN / "again"
 
 # Change all that must not matter: the clone and its settings, the directories, the umask, the time and
 # its zone, the locale, and the options of make. A cache of the compiler would return the objects of the
-# first build. $0 is our repository, and $1 the commit.
+# first build. $0 is our repository, $1 the commit, and $2 the profile.
 BUILD_AGAIN = """set -e
 umask 077
 mkdir longer-path
@@ -30,7 +30,7 @@ git config tar.umask 077
 git config core.abbrev 5
 echo "not committed" >>README.md
 TMPDIR=$OLDPWD/longer-path TZ=Asia/Tokyo LC_ALL=C CCACHE_DISABLE=1 \\
-    make dist BUILD=other CFLAGS=-O0 LDFLAGS=-Wl,--build-id=none
+    make dist PROFILE="$2" BUILD=other CFLAGS=-O0 LDFLAGS=-Wl,--build-id=none
 """
 
 
@@ -38,7 +38,7 @@ def prepare():
     files.prepare()
     shutil.rmtree(AGAIN, ignore_errors=True)
     with tempfile.TemporaryDirectory() as work:
-        subprocess.run(["sh", "-c", BUILD_AGAIN, ROOT, files.commit()], cwd=work, check=True)
+        subprocess.run(["sh", "-c", BUILD_AGAIN, ROOT, files.commit(), files.PROFILE], cwd=work, check=True)
         shutil.move(pathlib.Path(work, "clone/other/dist"), AGAIN)
 
 
