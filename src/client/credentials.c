@@ -192,7 +192,7 @@ void credentials_release(struct credentials *c)
     login_file_release(&c->login_file);
     login_file_release(&c->renewed_login);
     connection_pool_free(c->pool);
-    tls_free(c->tls);
+    tls_destroy(c->tls);
     buf_release(&c->long_text);
 }
 

@@ -418,7 +418,7 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
     if (rc == 0 && out->status >= 400) {
         out->refusal = refusal_of(buf_bytes(&out->body));
     }
-    tls_free(own);
+    tls_destroy(own);
     return rc;
 }
 

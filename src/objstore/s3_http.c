@@ -367,6 +367,6 @@ void s3_http_close(const struct s3_system *system)
         http_net_free(h->net);
         (void)uv_run(&h->loop, UV_RUN_DEFAULT);
         (void)uv_loop_close(&h->loop);
-        tls_free(h->tls);
+        tls_destroy(h->tls);
     }
 }

@@ -28,7 +28,7 @@ static void close_tls(void *ctx)
 {
     AUTO_FREE struct member_tls *t = ctx;
 
-    tls_free(t->tls);
+    tls_destroy(t->tls);
     cert_expiry_release(&t->ends);
     xfree(t->cert);
     xfree(t->key);

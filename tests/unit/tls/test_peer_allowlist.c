@@ -23,7 +23,7 @@ static struct meeting meet_as(const struct port *p, const char *names)
     assert_int_equal(open_port(&other, "db2", "ca", NULL), 0);
     struct meeting m = meet(p->tls, other.tls);
 
-    tls_free(other.tls);
+    tls_destroy(other.tls);
     return m;
 }
 
@@ -60,7 +60,7 @@ TEST(test_only_hosts_of_members)
         assert_int_equal(m.works, cases[i].opens);
         assert_contains(m.server, cases[i].opens ? "" : "no member's host");
     }
-    tls_free(p.tls);
+    tls_destroy(p.tls);
 }
 
 TEST(test_new_member_is_told_why_and_admitted_later)
@@ -81,8 +81,8 @@ TEST(test_new_member_is_told_why_and_admitted_later)
     tls_refresh(p.tls);
     assert_int_equal(tls_filter(p.tls)->n_reloads, 1);
     assert_true(meet_as(&p, "DNS:db2").works);
-    tls_free(p.tls);
-    tls_free(db2.tls);
+    tls_destroy(p.tls);
+    tls_destroy(db2.tls);
 }
 
 TEST(test_listed_names_replace_the_hosts)
@@ -95,5 +95,5 @@ TEST(test_listed_names_replace_the_hosts)
     expect(&p, "https://db2:12379");
     assert_true(meet_as(&p, "DNS:web").works);
     assert_false(meet_as(&p, "DNS:db2").works);
-    tls_free(p.tls);
+    tls_destroy(p.tls);
 }

@@ -100,7 +100,7 @@ TEST(test_renewal)
             fail_msg("%s, key %s: %s", steps[i].cert, steps[i].key, t.error);
         }
     }
-    tls_free(p.tls);
+    tls_destroy(p.tls);
 }
 
 /* The certificate with which a member dials others is checked like that of its
@@ -143,7 +143,7 @@ TEST(test_renewal_of_the_certificate_for_dialing)
         assert_contains(t.error, steps[i].error);
         assert_string_equal(own_subject(t.rules.dial_cert), steps[i].used);
     }
-    tls_free(p.tls);
+    tls_destroy(p.tls);
 }
 
 /* A peer port either refuses the certificates of people, or does not open. */
@@ -192,10 +192,10 @@ TEST(test_clients_at_the_peer_port)
         } else {
             assert_contains(t.error, "list the members in --peer-names");
         }
-        tls_free(p.tls);
+        tls_destroy(p.tls);
     }
-    tls_free(alice.tls);
-    tls_free(bob.tls);
+    tls_destroy(alice.tls);
+    tls_destroy(bob.tls);
 }
 
 /* An expired CA does not replace a valid one. */
@@ -222,8 +222,8 @@ TEST(test_renewal_of_the_ca)
     certs_copy(&t.files, "public.pem", "live.pem", WHOLE);
     tls_refresh(p.tls);
     assert_false(meet(p.tls, client.tls).works);
-    tls_free(client.tls);
-    tls_free(p.tls);
+    tls_destroy(client.tls);
+    tls_destroy(p.tls);
 }
 
 /* Files that are replaced within a second cause no error. */
@@ -242,7 +242,7 @@ TEST(test_moment_between_two_files)
     tls_refresh(p.tls);
     assert_string_equal(shown_by(&p), "CN=b");
     assert_int_equal(t.n_errors, 0);
-    tls_free(p.tls);
+    tls_destroy(p.tls);
 }
 
 /* The clock may be wrong, so an expired certificate is only reported. */
@@ -260,10 +260,10 @@ TEST(test_start)
     assert_int_equal(open_port(&p, "ended", "ca", "127.0.0.1"), 0);
     assert_int_equal(t.n_errors, 1);
     assert_contains(t.error, "ended.pem: expired on");
-    tls_free(p.tls);
+    tls_destroy(p.tls);
     assert_int_equal(open_port(&p, "public", "ca", NULL), 0);
     assert_int_equal(t.n_errors, 1);
-    tls_free(p.tls);
+    tls_destroy(p.tls);
     certs_copy(&t.files, "ended.key", "rsa.key", WHOLE);
     assert_int_equal(open_port(&p, "rsa", "ca", NULL), ERR_INVALID);
     assert_contains(t.error, "rsa.key is not the key of the "
@@ -294,7 +294,7 @@ TEST(test_ends_are_noted)
     }
     assert_int_equal(t.ends.n, 3);
     assert_int_equal(kinds[CERT_MEMBER], 1);
-    tls_free(p.tls);
+    tls_destroy(p.tls);
 }
 
 /* The certificates of intermediate CAs expire, too, also those in the file for
@@ -322,7 +322,7 @@ TEST(test_ends_of_intermediate_cas)
         }
     }
     assert_int_equal(found, 2);
-    tls_free(p.tls);
+    tls_destroy(p.tls);
 }
 
 /* A list of revoked certificates can be in the CA file, too. */
@@ -342,5 +342,5 @@ TEST(test_end_of_a_list_in_the_ca_file)
         found += end->kind == CERT_LIST && strcmp(end->source, p.ca) == 0;
     }
     assert_int_equal(found, 1);
-    tls_free(p.tls);
+    tls_destroy(p.tls);
 }

@@ -226,7 +226,7 @@ TEST(test_only_nodes_open_the_peer_port)
     assert_true(meet_at("db1", clients, user).works);
     assert_contains(meet_at("db2", clients, root).client, "to --hosts");
     for (size_t i = 0; i < ARRAY_LEN(p); i++) {
-        tls_free(p[i].tls);
+        tls_destroy(p[i].tls);
     }
 }
 
@@ -247,8 +247,8 @@ TEST(test_peer_port_with_secret_and_own_ca)
     assert_int_equal(open_port(&p[1], "node", "ca", "127.0.0.1"), 0);
     assert_true(meet(moved, p[1].tls).works);
     assert_true(meet(p[1].tls, moved).works);
-    tls_free(p[0].tls);
-    tls_free(p[1].tls);
+    tls_destroy(p[0].tls);
+    tls_destroy(p[1].tls);
 }
 
 TEST(test_other_secret_is_named_at_both_ends)
@@ -263,8 +263,8 @@ TEST(test_other_secret_is_named_at_both_ends)
     assert_false(m.works);
     assert_contains(m.client, "another secret (" OLD_CA ")");
     assert_contains(m.server, "another secret");
-    tls_free(p[0].tls);
-    tls_free(p[1].tls);
+    tls_destroy(p[0].tls);
+    tls_destroy(p[1].tls);
 }
 
 TEST(test_wrong_clock_locks_nobody_out)
@@ -289,7 +289,7 @@ TEST(test_wrong_clock_locks_nobody_out)
                          open_user(&p[5], -1, 1))
                         .works);
         for (size_t k = 0; k < ARRAY_LEN(p); k++) {
-            tls_free(p[k].tls);
+            tls_destroy(p[k].tls);
         }
     }
 }
@@ -307,7 +307,7 @@ TEST(test_login_expires_only_at_a_port_without_the_secret)
 
     assert_true(meet(clients, early).works);
     assert_true(meet(clients, expired).works);
-    tls_free(expired);
+    tls_destroy(expired);
 
     certs_make(&t.files, &(struct cert_spec){.name = "server", .by = "ca"});
     assert_int_equal(open_port(&p[2], "shop", "ca", NULL), 0);
@@ -315,7 +315,7 @@ TEST(test_login_expires_only_at_a_port_without_the_secret)
     assert_int_equal(open_port(&p[3], "server", "cas", NULL), 0);
     assert_contains(meet(p[3].tls, p[2].tls).server, "expired");
     for (size_t i = 0; i < ARRAY_LEN(p); i++) {
-        tls_free(p[i].tls);
+        tls_destroy(p[i].tls);
     }
 }
 
@@ -371,8 +371,8 @@ TEST(test_chain_gives_the_first_line_no_power)
             if (!m.works) {
                 assert_contains(m.server, "path length constraint exceeded");
             }
-            tls_free(p[0].tls);
-            tls_free(p[1].tls);
+            tls_destroy(p[0].tls);
+            tls_destroy(p[1].tls);
         }
     }
 }
@@ -437,7 +437,7 @@ TEST(test_connection_lasts_as_long_as_its_secret)
     tls_conn_free(root);
     tls_conn_free(anonymous);
     for (size_t i = 0; i < ARRAY_LEN(p); i++) {
-        tls_free(p[i].tls);
+        tls_destroy(p[i].tls);
     }
 }
 
@@ -474,7 +474,7 @@ TEST(test_secret_that_the_cluster_has_dropped)
     xfree(certified);
     tls_conn_free(open);
     for (size_t i = 0; i < ARRAY_LEN(p); i++) {
-        tls_free(p[i].tls);
+        tls_destroy(p[i].tls);
     }
 }
 
@@ -487,5 +487,5 @@ TEST(test_no_expiry_is_watched)
 
     assert_true(meet(peers, peers).works);
     assert_int_equal(t.ends.n, 0);
-    tls_free(peers);
+    tls_destroy(peers);
 }

@@ -76,7 +76,7 @@ static void open_end(struct end *e, const char *cert, const char *key,
 static void close_end(struct end *e)
 {
     tls_conn_free(e->conn);
-    tls_free(e->tls);
+    tls_destroy(e->tls);
 }
 
 static void carry(const struct end *from, const struct end *to)

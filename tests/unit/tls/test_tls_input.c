@@ -59,7 +59,7 @@ static void teardown(void **state)
 {
     tls_conn_free(server);
     tls_conn_free(client);
-    tls_free(tls);
+    tls_destroy(tls);
     certs_release(&files);
 }
 
