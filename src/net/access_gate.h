@@ -36,6 +36,9 @@ struct access_client {
     bool is_of_secret;
     bool is_viewer; /* it has sent the token of `raftexample view` */
     uint64_t user;  /* user id; 0 if not logged in as a user */
+    /* The user whose pass it has sent (src/modules/auth/logins.h), or 0. A pass
+     * is no login, so `user` is 0, and the checks of the gate refuse it. */
+    uint64_t user_of_pass;
     /* The time in the user's token, or 0 if its login is not a simple token
      * (src/modules/auth/logins.h). */
     uint64_t token_s;
@@ -223,6 +226,15 @@ http_gate_check_login(const struct http_gate *g, const struct access_client *c)
     return http_gate_is_open(g) || g->check_login == nullptr
                ? ACCESS_GRANTED
                : g->check_login(g->access, c);
+}
+
+/* Like http_gate_check_login, but a pass will do, too. This is only for the
+ * state of the cluster. */
+static inline enum access_verdict
+http_gate_check_login_or_pass(const struct http_gate *g,
+                              const struct access_client *c)
+{
+    return c->user_of_pass != 0 ? ACCESS_GRANTED : http_gate_check_login(g, c);
 }
 
 /* Access control for a request that a module answers by itself. */

@@ -70,7 +70,7 @@ def listed(heading):
 # --- requests without a login ---
 
 
-def grpc_is_refused(port, context, path):
+def grpc_is_refused(port, context, path, login=None):
     with Conn(port, tls=context) as c, c.sock.makefile("rb") as f:
         head = {
             ":method": "POST",
@@ -78,6 +78,7 @@ def grpc_is_refused(port, context, path):
             ":path": path,
             ":authority": "localhost",
             "content-type": "application/grpc",
+            **{name.lower(): value for name, value in (login or {}).items()},
         }
         c.send(
             h2.PREFACE

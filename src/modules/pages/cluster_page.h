@@ -1,7 +1,7 @@
 /* The cluster page is a JSON document with all that this node knows about its
  * cluster. The web pages and the commands fetch it from the client port, with
- * GET / and the Accept header CLUSTER_PAGE_TYPE. Any login will do, if the port
- * needs one. We respond with:
+ * GET / and the Accept header CLUSTER_PAGE_TYPE. If the port needs a login, any
+ * will do, and so will a pass (src/modules/auth/logins.h). We respond with:
  *
  *    {"id":"1","members":[{"id":"1","status":TEXT},{"id":"2","status":null}],
  *     "ages_ms":{"3":250},"asking":false,"protection":" --secret FILE",
