@@ -27,7 +27,7 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
     },
     [WARNING_ALARM_CORRUPT] = {
         .code = "alarm_corrupt",
-        .remedy = "replace this member",
+        .remedy = "give this member a fresh copy of the data",
     },
     [WARNING_ALARM_NOSPACE] = {
         .code = "alarm_nospace",

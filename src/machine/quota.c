@@ -65,6 +65,7 @@ struct announced {
     uint64_t least; /* lowest data limit among the voters; 0 if none */
     uint64_t member;
     bool is_by_disk; /* `least` comes from a disk size, not from --max-data */
+    bool differs;    /* some voter has another limit than we have */
     bool by_all;     /* we know the limit of every member */
     bool are_all_connected;
     /* Lowest memory limit (hello.room), or 0 if unknown. Other members are left
@@ -137,10 +138,12 @@ static struct announced find_lowest_limit(const struct kv_machine *m)
         if (!members_get_abilities(m->rn, id, &a)) {
             limits.are_all_connected = false;
         }
+        bool is_voter = id_list_contains(raftnode_voters(m->rn), id);
+
+        limits.differs |= is_voter && a.max_data != own->max_data;
         if (a.max_data == 0) {
             limits.by_all = false;
-        } else if (id_list_contains(raftnode_voters(m->rn), id) &&
-                   is_less(a.max_data, id, &limits)) {
+        } else if (is_voter && is_less(a.max_data, id, &limits)) {
             limits.least = a.max_data;
             limits.member = id;
             limits.is_by_disk = a.max_data == a.disk;
@@ -391,6 +394,8 @@ static void remember_limits(struct kv_machine *m,
     if (quota_limit(m) == limits->least) {
         s->member = limits->member;
         s->is_by_disk = limits->is_by_disk;
+        s->is_common =
+            limits->by_all && !limits->differs && raftnode_voters(m->rn)->n > 1;
     }
 }
 

@@ -40,6 +40,9 @@ static struct errmsg source_of_limit(const struct raftnode *rn)
     const struct quota_watch *space = &machine_of(rn)->space;
     struct errmsg source;
 
+    if (space->is_common && !space->is_by_disk) {
+        return flag_names_in("--max-data of all voters");
+    }
     (void)errmsg_text(&source, 0,
                       space->is_by_disk ? "the disk of member %s"
                                         : "--max-data of member %s",
