@@ -23,6 +23,7 @@ struct protection_report {
     size_t n_failing;
     size_t n_encrypted;
     size_t n_plain;
+    bool is_overdue; /* some member warns that a backup is overdue */
     struct reported_time backup;
     struct reported_time archived;
 };
@@ -49,6 +50,7 @@ static void add_member(struct protection_report *r,
     struct bytes times = node_status_field(st, "protection");
     struct bytes archive = node_status_field(st, "archive");
 
+    r->is_overdue |= node_status_warns(st, WARNING_BACKUP_OLD);
     take_newer(&r->backup, times, "last_backup");
     take_newer(&r->archived, times, "archived_until");
     if (archive.len == 0) {
@@ -101,13 +103,15 @@ static void put_archive(struct buf *b, const struct protection_report *r)
     }
     buf_append_str(b, name_archive(r));
     /* One member may see a problem that the others cannot, such as a failed
-     * test restore. So we only say that the archive is complete if all of them
-     * agree. */
+     * test restore. So unless all of them agree, we only say until when it
+     * was complete. */
     if (r->n_failing > 0) {
-        buf_append_str(b, " that has a problem (see below)");
-    } else if (r->archived.second != 0) {
+        buf_append_str(b, " that has a problem");
+    }
+    if (r->archived.second != 0) {
         time_text_print(r->archived.second, time);
-        buf_printf(b, ", complete until %s (", time);
+        buf_printf(b, ", %scomplete until %s (",
+                   r->n_failing > 0 ? "and was " : "", time);
         put_age(b, &r->archived);
         buf_append_byte(b, ')');
     }
@@ -123,16 +127,26 @@ static void put_backup(struct buf *b, const struct protection_report *r)
     put_age(b, &r->backup);
 }
 
-void diagnosis_judge_protection(const struct survey *s,
-                                struct diagnosis_protection *p)
+/* We leave v->fault alone. Scripts wait for `status` between the restarts of
+ * an upgrade, and must not hang because a bucket is away. */
+static void announce_failing_archive(struct diagnosis *v)
 {
+    if (v->severity == DIAGNOSIS_GOOD) {
+        v->severity = DIAGNOSIS_WARN;
+        buf_append_str(&v->headline, ", but the archive has a problem");
+    } else {
+        diagnosis_explain(v, "The archive has a problem.");
+    }
+}
+
+void diagnosis_judge_protection(const struct survey *s, struct diagnosis *v)
+{
+    struct diagnosis_protection *p = &v->protection;
     struct protection_report r = {};
 
     for (size_t i = 0; i < s->n_members; i++) {
         if (s->members[i].status != nullptr) {
             add_member(&r, s->members[i].status);
-            p->is_overdue |=
-                node_status_warns(s->members[i].status, WARNING_BACKUP_OLD);
         }
     }
     p->has_archive = r.n_archives > 0;
@@ -147,4 +161,15 @@ void diagnosis_judge_protection(const struct survey *s,
                !p->has_archive && s->n_statuses < s->n_members
                    ? ", as far as the responding members know"
                    : "");
+
+    bool has_none = !p->has_archive && p->last_backup == 0;
+
+    p->severity = has_none || p->is_failing || r.is_overdue ? DIAGNOSIS_WARN
+                                                            : DIAGNOSIS_GOOD;
+    p->advice = has_none ? "If all disks are lost, so is the data. Start the "
+                           "nodes with --archive, or run raftexample backup."
+                         : "";
+    if (p->is_failing) {
+        announce_failing_archive(v);
+    }
 }

@@ -86,7 +86,8 @@ static void describe_member(const struct survey *s,
                    m->is_corrupt ? "has corrupt data"
                    : m->listed.is_too_small && m->state != SURVEY_DOWN
                        ? "has too little memory"
-                       : states[m->state].text);
+                   : diagnosis_is_loading(m) ? "loading its data"
+                                             : states[m->state].text);
     if (diagnosis_is_fetching(m) && m->wait.progress.total > 0) {
         out->progress = m->wait.progress;
         buf_printf(&out->text, ", %s of %s",
@@ -122,7 +123,7 @@ void diagnosis_judge(const struct survey *s, const char *url,
     } else {
         diagnosis_judge_members(s, v);
         diagnosis_judge_store(s, v);
-        diagnosis_judge_protection(s, &v->protection);
+        diagnosis_judge_protection(s, v);
         diagnosis_advise(s, url, v);
     }
     diagnosis_warn(s, v);

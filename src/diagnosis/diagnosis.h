@@ -56,9 +56,9 @@ struct diagnosis_store {
 
 /* How the data is protected against losing all machines. */
 struct diagnosis_protection {
+    enum diagnosis_severity severity;
     bool has_archive;
     bool is_failing;   /* some member has a problem with its archive */
-    bool is_overdue;   /* some member warns that a backup is overdue */
     bool is_encrypted; /* the archives of all members are */
     /* These are Unix times, or 0 for never. */
     int64_t archived_until;
@@ -66,11 +66,14 @@ struct diagnosis_protection {
     struct buf archive; /* such as "no archive" */
     struct buf backup;  /* such as "no backup" */
     struct buf text;    /* both together, with a full stop */
+    /* Whole sentences that say how to get some protection, or "". */
+    const char *advice;
 };
 
 struct diagnosis {
     enum diagnosis_severity severity;
-    /* Why `status` exits with 1. NULL exactly if the severity is good. */
+    /* Why `status` exits with 1. NULL if the severity is good, and also if only
+     * the archive has a problem. */
     const char *fault;
     struct buf headline; /* has no full stop */
     struct buf detail;   /* whole sentences; may be empty */

@@ -144,11 +144,11 @@ static void put_store(struct buf *b, const struct diagnosis_store *store)
 static void put_protection(struct buf *b, const struct diagnosis_protection *p)
 {
     buf_append_str(b, ",\"protection\":");
-    begin_object(b, p->is_failing || p->is_overdue ? DIAGNOSIS_WARN
-                                                   : DIAGNOSIS_GOOD);
+    begin_object(b, p->severity);
     put_string(b, "archive", buf_bytes(&p->archive));
     put_string(b, "backup", buf_bytes(&p->backup));
     put_string(b, "text", buf_bytes(&p->text));
+    put_string(b, "advice", text_bytes(p->advice));
     buf_append_byte(b, '}');
 }
 

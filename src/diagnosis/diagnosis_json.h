@@ -23,12 +23,13 @@
  *                  "remedy":"run raftexample backup"}],
  *     "store":{"severity":"good","bytes":1024,"limit":4096,
  *              "text":"3 keys, 25 % of the limit."},
- *     "protection":{"severity":"good","archive":"no archive",
+ *     "protection":{"severity":"warn","archive":"no archive",
  *                   "backup":"no backup",
- *                   "text":"no archive, and no backup."}}
+ *                   "text":"no archive, and no backup.",
+ *                   "advice":"If all disks are lost, so is the data. ..."}}
  *
  * - A `severity` is "good", "warn", "bad" or "unknown". That of the headline is
- *   "good" exactly if `raftexample status` exits with 0. It is "unknown" while
+ *   "good" only if `raftexample status` exits with 0. It is "unknown" while
  *   answers are outstanding, as in the first moment after a page was opened.
  * - `headline` has no full stop. `detail` is whole sentences, or "".
  * - `progress` counts bytes, and is null unless data is in transit.

@@ -7,7 +7,8 @@
  * 4. Answers are outstanding.
  *
  * If none of these applies, all members are up. store_usage.c may then still
- * find that writes lack room. */
+ * find that writes lack room, and backup_age.c that the archive has a
+ * problem. */
 
 #include "src/diagnosis/parts.h"
 
@@ -19,6 +20,7 @@
 #define NO_LEADER  "no leader answers"
 #define NOT_ALL_UP "not all members are up"
 #define FETCHING   "fetching its data"
+#define LOADING    "loading its data"
 
 /* Which members are not up. */
 struct tally {
@@ -122,6 +124,7 @@ static void announce_ill(const struct survey *s, const struct tally *t,
         diagnosis_announce(
             v, severity, NOT_ALL_UP, "Member %s is %s", m->listed.label,
             diagnosis_is_fetching(m)         ? FETCHING
+            : diagnosis_is_loading(m)        ? LOADING
             : m->state == SURVEY_NOT_STARTED ? "not started"
                                              : survey_state_name(m->state));
         explain_progress(v, v->members[t->last_ill].progress);
@@ -185,7 +188,7 @@ static void explain_no_majority(const struct survey *s, const struct tally *t,
                           "Only %d of %d voters can vote, and %d %s waiting.",
                           n_live, s->n_voters, t->n_waiting_voters,
                           t->n_waiting_voters == 1 ? "is" : "are");
-        diagnosis_explain(v, "Nothing can be written.");
+        diagnosis_explain(v, "Writes have stopped.");
         return;
     }
     diagnosis_explain(v, "Member %s reaches %d of %d voters.", s->own->label,
@@ -207,6 +210,8 @@ void diagnosis_judge_members(const struct survey *s, struct diagnosis *v)
         explain_no_majority(s, &t, v);
     } else if (s->leader != nullptr) {
         judge_working(s, &t, v);
+    } else if (s->elected != 0 && t.n_ill > 0) {
+        announce_ill(s, &t, v);
     } else if (t.n_unknown_voters > 0) {
         announce_unknown(v);
     } else {
@@ -238,7 +243,17 @@ void diagnosis_judge_waiting(const struct survey *s, struct diagnosis *v)
                            "This node is starting");
         return;
     }
-    if (s->wait.cause == SURVEY_FOR_SEAT || s->wait.cause == SURVEY_FOR_VOTE) {
+    if (s->wait.cause == SURVEY_FOR_RECOVERY) {
+        diagnosis_announce(v, DIAGNOSIS_BAD, fault, "Writes have stopped");
+        diagnosis_explain(v, "The cluster cannot elect a leader without your "
+                             "help.");
+        return;
+    }
+    if (s->wait.cause == SURVEY_FOR_DATA) {
+        /* It cannot ask the others meanwhile, so we know nothing of them. */
+        diagnosis_announce(v, DIAGNOSIS_WARN, fault, "This node is " LOADING);
+    } else if (s->wait.cause == SURVEY_FOR_SEAT ||
+               s->wait.cause == SURVEY_FOR_VOTE) {
         diagnosis_announce(v, DIAGNOSIS_WARN, fault, "This node is " FETCHING);
         explain_progress(v, s->wait.progress);
     } else if (serving != nullptr || s->n_listed == 0) {

@@ -32,6 +32,12 @@ static inline bool diagnosis_is_fetching(const struct survey_member *m)
     return m->state == SURVEY_CATCHING_UP && !m->listed.is_too_small;
 }
 
+/* Return whether the member has restarted, and is reading its own files. */
+static inline bool diagnosis_is_loading(const struct survey_member *m)
+{
+    return m->state == SURVEY_WAITING && m->wait.cause == SURVEY_FOR_DATA;
+}
+
 /* Write the headline and its detail (headline.c). v->members must be filled
  * in. */
 void diagnosis_judge_members(const struct survey *s, struct diagnosis *v);
@@ -43,9 +49,9 @@ void diagnosis_judge_waiting(const struct survey *s, struct diagnosis *v);
  * the headline, or into its detail if the headline is about something else. */
 void diagnosis_judge_store(const struct survey *s, struct diagnosis *v);
 
-/* See backup_age.c. */
-void diagnosis_judge_protection(const struct survey *s,
-                                struct diagnosis_protection *p);
+/* Fill in v->protection (backup_age.c). If the archive has a problem, we add
+ * that to the headline or its detail, so these must be complete. */
+void diagnosis_judge_protection(const struct survey *s, struct diagnosis *v);
 
 /* Add the warnings (warnings.c). */
 void diagnosis_warn(const struct survey *s, struct diagnosis *v);

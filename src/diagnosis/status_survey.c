@@ -4,6 +4,7 @@
 #include "src/diagnosis/status_survey.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "src/base/alloc.h"
 #include "src/base/bounds.h"
@@ -81,10 +82,10 @@ static const struct node_status *status_of(const struct survey *s, uint64_t id)
     return nullptr;
 }
 
-/* Return the current leader's id, or 0. A deposed leader that is cut off still
- * claims to lead for a while, so we believe the status with the highest term
- * that names a leader. */
-static uint64_t latest_leader(const struct survey *s)
+/* Return the status that knows best who leads. A deposed leader that is cut off
+ * still claims to lead for a while, so we believe the status with the highest
+ * term that names a leader. */
+static const struct node_status *latest_status(const struct survey *s)
 {
     const struct node_status *latest = s->own;
 
@@ -96,7 +97,16 @@ static uint64_t latest_leader(const struct survey *s)
             latest = st;
         }
     }
-    return latest->leader;
+    return latest;
+}
+
+/* Return whether `st` was written before its member won the election for
+ * `term`. */
+static bool is_before_election(const struct node_status *st, uint64_t term)
+{
+    return st->term < term ||
+           (st->term == term &&
+            text_is(node_status_field(st, "role"), "\"candidate\""));
 }
 
 /* Return whether the members have changed since the leader wrote its status.
@@ -119,7 +129,7 @@ static bool has_changed_since_leader(const struct survey *s)
 static const char *const cause_words[] = {
     [SURVEY_FOR_OTHER] = "",    [SURVEY_FOR_SEAT] = "seat",
     [SURVEY_FOR_DATA] = "data", [SURVEY_FOR_LEADER] = "leader",
-    [SURVEY_FOR_VOTE] = "vote",
+    [SURVEY_FOR_VOTE] = "vote", [SURVEY_FOR_RECOVERY] = "recover",
 };
 
 const char *survey_cause_word(enum survey_cause cause)
@@ -291,7 +301,8 @@ static bool is_joining(const struct survey *s, const struct survey_member *m)
 static enum survey_state state_of_silent(const struct survey *s,
                                          const struct survey_member *m)
 {
-    bool is_stale = answer_of(s, m->listed.id).has_stale_status;
+    bool is_stale = answer_of(s, m->listed.id).has_stale_status ||
+                    m->listed.id == s->elected;
 
     if (m->wait.reason[0] != '\0') {
         return m->listed.is_behind ? SURVEY_CATCHING_UP : SURVEY_WAITING;
@@ -354,20 +365,38 @@ static void add_member(struct survey *s, const struct listed_member *listed,
     struct survey_member *m = &s->members[s->n_members++];
 
     m->listed = *listed;
-    m->status = status_of(s, listed->id);
+    m->status = listed->id == s->elected ? nullptr : status_of(s, listed->id);
     m->is_voter = strcmp(listed->role, "voter") == 0;
-    m->role = listed->id == leader ? "leader"
-              : listed->is_copy    ? "copy"
-                                   : listed->role;
+    m->role = listed->is_copy ? "copy" : listed->role;
     m->is_corrupt = node_status_warns(m->status, WARNING_ALARM_CORRUPT);
     m->wait = wait_of(s, m);
     m->state = is_joining(s, m)       ? SURVEY_CATCHING_UP
                : m->status == nullptr ? state_of_silent(s, m)
                                       : state_of_answering(s, m);
+    /* The others go on naming a leader for a moment after it has died or
+     * resigned. We only call it so if it agrees, or may still do so. */
+    if (listed->id == leader &&
+        (s->leader != nullptr || m->state == SURVEY_UNKNOWN)) {
+        m->role = "leader";
+    }
     s->n_voters += m->is_voter;
     s->spare += m->is_voter && m->state == SURVEY_UP;
     s->is_complete &=
         m->status != nullptr || (listed->is_cut_off && !s->is_asking);
+}
+
+/* With --members, the ids depend on the order in which the nodes have joined,
+ * and mean nothing to the operator. So we order by name if there is one. */
+static int compare_members(const void *left, const void *right)
+{
+    const struct listed_member *a =
+        &((const struct survey_member *)left)->listed;
+    const struct listed_member *b =
+        &((const struct survey_member *)right)->listed;
+    int order =
+        strcmp(a->is_named ? a->label : "", b->is_named ? b->label : "");
+
+    return order != 0 ? order : (a->id > b->id) - (a->id < b->id);
 }
 
 /* Fill in s->members. We take the details of each from the leader if we can,
@@ -385,6 +414,7 @@ static void add_members(struct survey *s, uint64_t leader)
 
         add_member(s, better != nullptr ? better : listed, leader);
     }
+    qsort(s->members, s->n_members, sizeof(*s->members), compare_members);
     s->spare -= s->n_voters / 2 + 1;
 }
 
@@ -429,12 +459,16 @@ bool survey_evaluate(struct survey *s, uint64_t own_id)
     if (s->own == nullptr) {
         return false;
     }
-    uint64_t leader = latest_leader(s);
+    const struct node_status *latest = latest_status(s);
+    uint64_t leader = latest->leader;
     const struct node_status *named = status_of(s, leader);
 
     s->leader = named != nullptr && named->leader == leader ? named : nullptr;
     if (s->leader != nullptr) {
         read_arriving(node_status_field(s->leader, "arriving"), s);
+    } else if (named != nullptr && named != s->own &&
+               is_before_election(named, latest->term)) {
+        s->elected = leader;
     }
     s->is_changing = has_changed_since_leader(s);
     s->is_complete &= !s->is_changing;

@@ -46,6 +46,8 @@ enum survey_cause {
     SURVEY_FOR_DATA,   /* it is loading its files */
     SURVEY_FOR_LEADER, /* it has not heard from a leader */
     SURVEY_FOR_VOTE,   /* it has joined, and receives the data */
+    /* No leader can be elected until the operator recovers the cluster. */
+    SURVEY_FOR_RECOVERY,
 };
 
 /* What a node says about not taking part in the cluster yet. */
@@ -127,7 +129,10 @@ struct survey {
      * asked member. If it is NULL, there are no members. */
     const struct node_status *own;
     const struct node_status *leader; /* NULL if no leader responds */
-    struct survey_member *members;    /* owned */
+    /* A member that has just been elected, or 0. Its status is from before the
+     * election, so we wait for the next one, and `leader` is NULL. */
+    uint64_t elected;
+    struct survey_member *members; /* ordered by name, or else by id; owned */
     size_t n_members;
     int n_voters;
     /* How many more voters are up than a majority needs. Negative if there is

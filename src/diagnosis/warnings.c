@@ -121,6 +121,20 @@ static bool has_news(const struct survey_wait *wait, bool is_fetching)
                              wait->cause == SURVEY_FOR_VOTE));
 }
 
+/* All nodes that ask for a recovery usually do so in the same words. Return
+ * whether we have passed those on already, because a command that appears three
+ * times looks as if it had to be run three times. */
+static bool is_repeated(const struct survey_wait *wait, struct diagnosis *v)
+{
+    for (size_t i = 0; i < v->n_warnings; i++) {
+        if (wait->cause == SURVEY_FOR_RECOVERY &&
+            strstr(buf_cstr(&v->warnings[i].text), wait->reason) != nullptr) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void warn_of_members(const struct survey *s, struct diagnosis *v)
 {
     AUTO_FREE struct bytes *reported = xcalloc(s->n_members, sizeof(*reported));
@@ -144,7 +158,8 @@ static void warn_of_members(const struct survey *s, struct diagnosis *v)
         while (json_field_take_item(&rest, &item)) {
             relay(s, reported, i, item, v);
         }
-        if (has_news(&m->wait, diagnosis_is_fetching(m))) {
+        if (has_news(&m->wait, diagnosis_is_fetching(m)) &&
+            !is_repeated(&m->wait, v)) {
             warn_of(s, m, "says: ", m->wait.reason, v);
         }
     }
@@ -193,7 +208,8 @@ static void warn_of_listed(const struct survey *s, struct diagnosis *v)
         bool has_spoken = m != nullptr && (m->wait.reason[0] != '\0' ||
                                            diagnosis_is_fetching(m));
 
-        if (node->wait.reason[0] != '\0' && !has_spoken) {
+        if (node->wait.reason[0] != '\0' && !has_spoken &&
+            !is_repeated(&node->wait, v)) {
             buf_printf(&diagnosis_add_warning(v)->text, "node %s says: %s",
                        node->name, node->wait.reason);
         }

@@ -38,6 +38,7 @@
 #define SEATED     ",\"seat\":\"http://m1:1\""
 #define ARRIVING   ",\"arriving\":[{\"name\":\"3\",\"url\":\"http://m3:1\"}]"
 #define TWO_VOTERS ",\"warning\":\"two voters\""
+#define BACKED_UP  ",\"protection\":{\"now\":20,\"last_backup\":10}"
 #define WARNS(code)                                                            \
     ",\"warning_details\":[{\"code\":\"" code                                  \
     "\",\"cause\":\"cause\",\"remedy\":\"remedy\"}]"
@@ -199,6 +200,34 @@ static const struct row rows[] = {
      "Requests wait until one does.",
      {"up", "up", "down"},
      START},
+    {"the new leader's status is from before its election",
+     {",\"leader\":2,\"term\":6", ",\"leader\":3"},
+     .severity = DIAGNOSIS_WARN,
+     "Member 3 is down",
+     "",
+     {"up", "unknown", "down"},
+     START},
+    {"the new leader's status is from its campaign",
+     {",\"leader\":2", ",\"role\":\"candidate\",\"healthy\":false"},
+     .severity = DIAGNOSIS_WARN,
+     "Member 3 is down",
+     "",
+     {"up", "unknown", "down"},
+     START},
+    {"the leader has resigned, and its follower does not know yet",
+     {",\"leader\":2", ",\"role\":\"follower\""},
+     .severity = DIAGNOSIS_BAD,
+     "No leader answers",
+     "Requests wait until one does.",
+     {"up", "up", "down"},
+     START},
+    {"the leader has died, and its followers do not know yet",
+     {",\"leader\":3", ",\"leader\":3"},
+     .severity = DIAGNOSIS_BAD,
+     "No leader answers",
+     "Requests wait until one does.",
+     {"up", "up", "down"},
+     START},
 
     {"wiped: it asks for an id",
      {MISSES("connection") SEATED, FOLLOWS},
@@ -276,9 +305,9 @@ static const struct row rows[] = {
      {MISSES("connection") SEATED, FOLLOWS},
      WAITS("data"),
      .severity = DIAGNOSIS_WARN,
-     "Member 3 is waiting",
+     "Member 3 is loading its data",
      STOPS,
-     {UP_STAY, UP_STAY, "waiting"},
+     {UP_STAY, UP_STAY, "loading its data"},
      .warnings = "member 3 says: reason\n"},
     {"the data will never fit",
      {MISSES("snapshot") THIRD(LEARNER ",\"too_small\":true"), FOLLOWS},
@@ -420,6 +449,9 @@ static void check_page(const struct row *row, struct bytes page)
                row->members[i]);
     }
     for (size_t i = 0; i < s.n_members; i++) {
+        if (strcmp(row->headline, "No leader answers") == 0) {
+            assert_string_not_equal(s.members[i].role, "leader");
+        }
         if (s.members[i].is_corrupt || s.members[i].state == SURVEY_UNKNOWN) {
             assert_int_not_equal(s.members[i].restart, SURVEY_RESTART_SAFE);
         }
@@ -454,6 +486,11 @@ TEST(test_nodes_that_wait)
          .page = "{\"message\":\"m\",\"cause\":\"vote\"" HALF_WAY "}",
          .severity = DIAGNOSIS_WARN, "This node is fetching its data",
          "It has 2.0 MiB of 4.0 MiB."},
+        {"it loads, and cannot ask the others",
+         .page = "{\"message\":\"m\",\"cause\":\"data\",\"listed\":[" NODE(
+             "a", "m") "]}",
+         .severity = DIAGNOSIS_WARN, "This node is loading its data", "",
+         .warnings = "node a says: m\n"},
         {"it has no leader", .page = "{\"message\":\"m\",\"cause\":\"leader\"}",
          .severity = DIAGNOSIS_WARN, "This node is waiting", "",
          .warnings = "this node says: m\n"},
@@ -498,8 +535,8 @@ static void put_verdict(struct buf *b, struct bytes page,
 TEST(test_overdue_backup_marks_the_protection)
 {
     static const struct row both[] = {
-        {.status = {LEADS, FOLLOWS, FOLLOWS}},
-        {.status = {LEADS, FOLLOWS WARNS("backup_old"), FOLLOWS}},
+        {.status = {LEADS BACKED_UP, FOLLOWS, FOLLOWS}},
+        {.status = {LEADS BACKED_UP, FOLLOWS WARNS("backup_old"), FOLLOWS}},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(both); i++) {

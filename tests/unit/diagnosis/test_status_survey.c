@@ -108,6 +108,10 @@ TEST(test_roles)
     struct survey s;
 
     survey_of((const char *[]){NULL, FOLLOWS, NULL}, 0, &s);
+    assert_string_equal(survey_find(&s, 1)->role, "voter"); /* it is down */
+    survey_release(&s);
+
+    survey_of((const char *[]){LEADS, FOLLOWS, NULL}, 0, &s);
     assert_string_equal(survey_find(&s, 1)->role, "leader");
     assert_string_equal(survey_find(&s, 2)->role, "voter");
     assert_string_equal(survey_find(&s, 7)->role, "learner");
