@@ -44,10 +44,12 @@ function pageOf({peer_url: peerUrl, is_self: isSelf}) {
     return isSelf || !isReachable(url) ? null : new URL(document.body.dataset.tab, url).href;
 }
 
-/* Returns the parts of a sentence with links to the other members' pages. */
+/* Returns the parts of a sentence with links to the other members' pages. Those that were up come
+ * first. */
 function linksTo(members) {
     const links = members
         .filter(pageOf)
+        .sort((a, b) => Number(b.state === 'up') - Number(a.state === 'up'))
         .map((member) => Object.assign(make('a', '', nameOf(member)), {href: pageOf(member)}));
     const before = (i) => (i === 0 ? 'Open the page of ' : i === links.length - 1 ? ' or ' : ', ');
 
@@ -61,6 +63,32 @@ let lastMembers = []; /* the members in the last verdict that had any */
 function rememberMembers({members}) {
     members.filter(({client_url: url}) => url).forEach((member) => clientUrls.set(member.peer_url, member.client_url));
     lastMembers = members.length > 0 ? members : lastMembers;
+}
+
+/* Returns `verdict` as we may show it when it is no longer current. The operator may have stopped a
+ * member since, so we do not say that another one is safe to restart. */
+function outdated(verdict, headline, detail) {
+    const members = verdict.members.map((member) =>
+        member.state === 'up' ? {...member, severity: 'unknown', text: 'was up', safe_to_restart: null} : member,
+    );
+
+    return {...verdict, severity: 'unknown', headline, detail, members};
+}
+
+const OVERDUE_MS = 1500; /* how late the next verdict may be */
+let expiry = 0; /* timer of the verdict on display */
+
+/* A node that hangs does not refuse our request, and we only give up on it after ANSWER_MS. Its last
+ * verdict must not stay for so long. Call this with each verdict that you show. Unless the next one
+ * follows in about `periodMs`, we call `show` with an outdated one. */
+function expireVerdict(verdict, periodMs, show) {
+    clearTimeout(expiry);
+    if (verdict.members.some(({severity}) => severity === 'good')) {
+        expiry = setTimeout(
+            () => show(outdated(verdict, 'Waiting for this node to answer', '')),
+            periodMs + OVERDUE_MS,
+        );
+    }
 }
 
 /* Returns what we show in place of a verdict after `error`. Anything may have happened since the last
@@ -100,7 +128,7 @@ function unknownVerdict(error) {
         severity: 'bad',
         headline: 'This node does not answer',
         detail: [
-            ...linksTo(members),
+            ...linksTo(lastMembers),
             navigator.onLine ? '' : 'This browser is offline. ',
             'The state of the cluster is unknown.',
         ],
@@ -123,9 +151,25 @@ function showProgress(progress) {
     }
 }
 
-const adviceItem = ({text, command}) => make('li', '', text, ...(command ? [' ', make('code', '', command)] : []));
-const warningItem = ({text, remedy}) =>
-    make('li', '', `${capital(text)}.`, ...(remedy ? [' ', make('span', 'remedy', `What to do: ${remedy}.`)] : []));
+/* A narrow screen would break a line between the two dashes of a flag, so we keep each word together. */
+function commandItem(command) {
+    const words = command.split(' ').map((word) => make('span', '', word));
+
+    words.forEach((word) => word.style.setProperty('display', 'inline-block'));
+    return make('code', '', ...words.flatMap((word) => [' ', word]).slice(1));
+}
+
+const adviceItem = ({text, command}) => make('li', '', text, ...(command ? [' ', commandItem(command)] : []));
+
+/* A node that needs a recovery has the command in the middle or at the end of its explanation
+ * (src/autopilot/recover_in_place.c). We set it apart, so that nobody copies the punctuation with it. */
+const RECOVERY = /(raftexample recover (?:'[^']*'|\S)+? --in-place(?: --choose| --force)*)[.,;]?/;
+
+function warningItem({text, remedy}) {
+    const parts = `${capital(text)}.`.split(RECOVERY).map((part, i) => (i % 2 === 1 ? commandItem(part) : part));
+
+    return make('li', '', ...parts, ...(remedy ? [' ', make('span', 'remedy', `What to do: ${remedy}.`)] : []));
+}
 
 function showList(list, items) {
     setChildren(list, items);

@@ -3,6 +3,8 @@
 
 #include "src/modules/pages/last_events.h"
 
+#include <inttypes.h>
+
 #include "src/base/json.h"
 
 static const char *const kind_names[] = {
@@ -34,10 +36,12 @@ void last_events_put(const struct last_events *all, uint64_t now_ms,
         double age_ms = (double)(now_ms - e->at_ms);
 
         buf_printf(b,
-                   "%s{\"time\":%.3f,\"age_seconds\":%.3f,"
+                   "%s{\"id\":\"%" PRIx64 ".%" PRIx64 "\","
+                   "\"time\":%.3f,\"age_seconds\":%.3f,"
                    "\"kind\":\"%s\",\"text\":",
-                   i == first ? "" : ",", ((double)wall_ms - age_ms) / 1000,
-                   age_ms / 1000, kind_names[e->kind]);
+                   i == first ? "" : ",", e->at_ms, i,
+                   ((double)wall_ms - age_ms) / 1000, age_ms / 1000,
+                   kind_names[e->kind]);
         (void)json_put_text(b, e->text);
         buf_append_byte(b, '}');
     }

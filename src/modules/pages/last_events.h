@@ -27,7 +27,9 @@ void last_events_add(struct last_events *all, uint64_t now_ms,
 
 /* Append the events as a JSON array, oldest first. `wall_ms` is the current
  * time since 1970. We compute each event's time from its age, so the times are
- * right even if the wall clock has been corrected since. */
+ * right even if the wall clock has been corrected since. That makes a time
+ * vary a little between two calls, so each event also gets an id. It includes
+ * `at_ms`, so that the ids of a restarted node are new. */
 void last_events_put(const struct last_events *all, uint64_t now_ms,
                      uint64_t wall_ms, struct buf *b);
 

@@ -23,6 +23,18 @@ function ageText(seconds) {
             : `${(seconds / 86400).toFixed(1)} days`;
 }
 
+/* Formats a time in the browser's zone. We leave out the day if the time is recent. */
+function localTime(date) {
+    return Math.abs(Date.now() - date.getTime()) < 12 * 3600 * 1000
+        ? date.toLocaleTimeString('en-GB')
+        : date.toLocaleString('en-GB', {day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit'});
+}
+
+/* The node does not know the browser's zone, so its sentences have times in UTC. We convert them to
+ * match the other times on the page. */
+const withLocalTimes = (text) =>
+    text.replace(/(?<=\b(?:since|until) )\d{4}-\d\d-\d\dT[\d:]{8}Z/g, (time) => localTime(new Date(time)));
+
 /* --- the store, and its protection --- */
 
 function showStore(store) {
@@ -37,7 +49,8 @@ function showStore(store) {
 }
 
 function showProtection(protection) {
-    setText($('protected'), capital(protection?.text ?? 'unknown'));
+    setText($('protected'), withLocalTimes(capital(protection?.text ?? 'unknown')));
+    setText($('how-to-protect'), protection?.advice ?? '');
     $('protection').dataset.severity = protection?.severity ?? 'unknown';
 }
 
@@ -45,27 +58,24 @@ function showProtection(protection) {
 
 const EVENT_ICONS = {leader: 'leader', lost: 'bad', outage: 'bad', back: 'good', warning: 'warn', resolved: 'good'};
 
-let eventItems = new Map(); /* the list's elements, keyed by each event's time and text */
+let eventItems = new Map(); /* the list's elements, keyed by the id of each event */
 let announced = -Infinity;
 let unannounced = [];
 
 function eventItem({age_seconds: age, kind, text}) {
     const date = new Date(Date.now() - 1000 * age);
-    const label =
-        age < 12 * 3600
-            ? date.toLocaleTimeString('en-GB')
-            : date.toLocaleString('en-GB', {day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit'});
+    const sentence = withLocalTimes(capital(text));
     const icon = EVENT_ICONS[kind] ?? 'change';
 
     if (1000 * age < ANNOUNCE_MS) {
-        unannounced.push(text);
+        unannounced.push(sentence);
     }
     return make(
         'li',
         '',
-        Object.assign(make('time', 'muted', label), {dateTime: date.toISOString()}),
+        Object.assign(make('time', 'muted', localTime(date)), {dateTime: date.toISOString()}),
         svg('svg', {class: `icon ${icon}`, 'aria-hidden': true}, svg('use', {href: `#${icon}`})),
-        capital(text),
+        sentence,
     );
 }
 
@@ -86,12 +96,7 @@ function showEvents(events, self, {uptime_seconds: uptime}, now) {
         setText($('witness'), 'This port does not show the events. Open the page at the client port.');
         return;
     }
-    eventItems = new Map(
-        events.map((event) => {
-            const key = `${event.time} ${event.text}`;
-            return [key, eventItems.get(key) ?? eventItem(event)];
-        }),
-    );
+    eventItems = new Map(events.map((event) => [event.id, eventItems.get(event.id) ?? eventItem(event)]));
     placeChildren($('events'), [...eventItems.values()].reverse());
     setText($('witness'), `As seen by ${nameOf(self)}, which has been running for ${ageText(uptime)}.`);
     announce(now);

@@ -97,7 +97,15 @@ function showMember(row, member) {
 
 let isPaused = false;
 let wake = () => {}; /* resumes polling when a paused or hidden page becomes active */
-let shownAt = null; /* when the page last showed the state of the cluster */
+let latest = null; /* the last verdict that we have got, and when, as {verdict, at} */
+
+/* Shows the parts of a verdict that go out of date. */
+function showState(verdict, icon = verdict.severity) {
+    expireVerdict(verdict, PERIOD_MS, showState);
+    showVerdict(verdict);
+    showRows($('members'), $('member-template'), verdict.members, showMember);
+    markHeadline(verdict.headline, icon);
+}
 
 function show({verdict, statuses, minutes, events}) {
     const now = performance.now();
@@ -106,8 +114,6 @@ function show({verdict, statuses, minutes, events}) {
 
     /* A node that waits or fetches its data knows no members, and has nothing else to show either. */
     $('known').hidden = verdict.members.length === 0;
-    showVerdict(verdict);
-    showRows($('members'), $('member-template'), verdict.members, showMember);
     showStore(verdict.store);
     showProtection(verdict.protection);
     if (own?.members !== undefined) {
@@ -122,20 +128,19 @@ function show({verdict, statuses, minutes, events}) {
         hasMinutes = true;
         takeMinutes(minutes, now);
     }
-    markHeadline(verdict.headline, verdict.severity);
+    showState(verdict);
     showPlots(now);
     showRaft(verdict.members, statuses, own, now);
-    shownAt = new Date();
+    latest = {verdict, at: new Date()};
 }
 
 const isActive = () => !isPaused && !document.hidden;
 
-/* While the page is not active, the headline says that it is out of date. We leave the rest as it is. */
+/* While the page is not active, the headline says that it is out of date. */
 function followActivity() {
     if (!isActive()) {
-        const detail = shownAt === null ? '' : `The page shows the state at ${shownAt.toLocaleTimeString('en-GB')}.`;
-        showHeadline({severity: 'unknown', headline: 'Paused', detail});
-        markHeadline('Paused', 'paused');
+        const detail = latest === null ? '' : `The page shows the state at ${latest.at.toLocaleTimeString('en-GB')}.`;
+        showState(outdated(latest?.verdict ?? unknownVerdict(null), 'Paused', detail), 'paused');
     }
     wake();
 }

@@ -7,28 +7,31 @@
  * We exchange the password for a token, and keep only the token. It is in sessionStorage, which ends
  * with the window. A cookie would not do, because the browser sends it by itself, also to other ports.
  * The open windows of a node pass the token to each other. A window that shows another site misses those
- * messages, so localStorage has the id of the current login, and a token with another id is dropped. */
+ * messages, so localStorage has the id of the current login, and a token with another id is dropped.
+ *
+ * Only a majority can issue a token. Without one, we exchange the password for a *pass* instead
+ * (src/modules/auth/logins.h), and use that like a token. It opens only the tab Cluster of this node. */
 
 /* --- where the login is kept --- */
 
 const LOGIN_ITEM = `login at ${root}`;
+/* Set in sessionStorage if the node has not confirmed a logout, so that the next page can say so. */
+const UNCONFIRMED_ITEM = `unconfirmed logout at ${root}`;
 
 /** @typedef {'sessionStorage' | 'localStorage'} StorageName */
 
 /* Both functions take the name of a storage, because browsers that forbid it fail as soon as we look it up. */
-function readItem(/** @type {StorageName} */ storage) {
+function readItem(/** @type {StorageName} */ storage, item = LOGIN_ITEM) {
     try {
-        return JSON.parse(window[storage].getItem(LOGIN_ITEM));
+        return JSON.parse(window[storage].getItem(item));
     } catch {
         return null;
     }
 }
 
-function writeItem(/** @type {StorageName} */ storage, value) {
+function writeItem(/** @type {StorageName} */ storage, value, item = LOGIN_ITEM) {
     try {
-        value === null
-            ? window[storage].removeItem(LOGIN_ITEM)
-            : window[storage].setItem(LOGIN_ITEM, JSON.stringify(value));
+        value === null ? window[storage].removeItem(item) : window[storage].setItem(item, JSON.stringify(value));
     } catch {
         /* takeLogin notices that the login is not kept. */
     }
@@ -74,9 +77,13 @@ let isView = false;
  *
  *    offered   the user has asked for it
  *    needed    the page has nothing to show without a login
- *    ended     the node no longer accepts `login` */
+ *    ended     the node no longer accepts `login`
+ *    leaving   the user has logged out, and we wait for the node to confirm it */
 let formReason = null;
 const hasLoginEnded = () => formReason === 'ended';
+
+const CLUSTER_TAB = '?cluster';
+const isClusterTab = document.body.dataset.tab === CLUSTER_TAB;
 
 /* --- keys in the browser's history ---
  *
@@ -127,7 +134,9 @@ loginStyle.replaceSync(`
                    outline-offset: -1px; color: inherit; background: none; border: 1px solid var(--line); border-radius: 8px; }
     #login button { margin: 8px 10px 0 0; }
     #submit:enabled { background: var(--accent); border-color: var(--accent); color: var(--card); font-weight: 650; }
-    [data-login=needed] :is(main, #pause), [data-login=ended] > :not(#login) { display: none; }
+    [data-login=needed] :is(main, #pause), :is([data-login=ended], [data-login=leaving]) > :not(#login) { display: none; }
+    #unconfirmed { max-width: 440px; margin: 24px auto 0; padding: 12px 20px; color: var(--warn); background: var(--card);
+                   border: 1px solid var(--warn); border-radius: 12px; }
     @media (max-width: 760px) {
         #account { order: -1; flex-basis: 100%; justify-content: space-between; }
     }`);
@@ -147,6 +156,12 @@ document
         ),
     );
 document.querySelector('main').before(
+    makeWith(
+        'p',
+        {id: 'unconfirmed', role: 'alert', hidden: readItem('sessionStorage', UNCONFIRMED_ITEM) === null},
+        'This browser has forgotten your login, but the page could not end your session at the cluster. ' +
+            'If somebody has copied its token, the copy works until it expires.',
+    ),
     makeWith(
         'form',
         {id: 'login', hidden: true},
@@ -188,9 +203,14 @@ document.querySelector('main').before(
     ),
 );
 
+writeItem('sessionStorage', null, UNCONFIRMED_ITEM);
+
 function identityWords({kind, name, can_log_in: canLogIn}) {
     if (kind === 'none') {
         return [canLogIn ? 'Not logged in' : 'No login needed'];
+    }
+    if (kind === 'pass') {
+        return ['Logged in as ', make('b', '', name), ', for the tab Cluster only'];
     }
     if (name === '') {
         return [`Logged in with a ${kind}`];
@@ -212,6 +232,9 @@ const hasEdits = () => !dispatchEvent(new Event('beforeunload', {cancelable: tru
 
 /* Returns the title of the form, its explanation, and the label of the button that dismisses it. */
 function formWords() {
+    if (formReason === 'leaving') {
+        return ['Logging out', 'Waiting for the cluster to end your session.', ''];
+    }
     if (isView) {
         return [
             'This view requires its token',
@@ -226,6 +249,13 @@ function formWords() {
                 ? 'Log in again to get your unsaved edits back. If somebody else logs in, they are discarded.'
                 : 'It has expired, or an administrator has changed it.',
             'Log out',
+        ];
+    }
+    if (formReason === 'needed' && identity?.kind === 'pass') {
+        return [
+            'Log in again to see the keys',
+            'When you logged in, this node could not check that with the others. So your login opens only the tab Cluster.',
+            '',
         ];
     }
     if (formReason === 'needed') {
@@ -283,7 +313,8 @@ function drawForm() {
     setText($('login-title'), title);
     setText($('login-reason'), explanation);
     Object.assign($('dismiss'), {textContent: label, hidden: label === ''});
-    $('login-fields').hidden = $('submit').hidden = formReason === 'offered' && !identity.can_log_in;
+    $('login-fields').hidden = $('submit').hidden =
+        formReason === 'leaving' || (formReason === 'offered' && !identity.can_log_in);
     $('user-field').hidden = isView;
     $('user').value = isView ? 'view' : (login?.user ?? '');
     setText($('password-label'), isView ? 'Token' : 'Password');
@@ -294,11 +325,11 @@ function drawForm() {
 
 let isLeaving = false;
 
-/* Drops all that the page holds. */
-function loadAnew() {
+/* Drops all that the page holds. A pass opens only the tab Cluster, so we then go there. */
+function loadAnew(hasNewPass = false) {
     isLeaving = true;
     document.documentElement.hidden = true;
-    location.reload();
+    hasNewPass && !isClusterTab ? location.replace(CLUSTER_TAB + location.hash) : location.reload();
 }
 /* This listener comes first, so no question about unsaved edits can keep the old page alive. */
 addEventListener('beforeunload', (event) => {
@@ -338,11 +369,10 @@ otherWindows.addEventListener('message', ({data: {wanted, login: next}}) => {
     }
 });
 
-/* Switches all windows to the login `next`, or logs them out. */
+/* Switches the other windows to the login `next`, or logs them out. */
 function shareLogin(next) {
     writeItem('localStorage', next?.id ?? null);
     otherWindows.postMessage({login: next});
-    takeLogin(next);
 }
 
 /* The browser may keep a page for its Back button, and show it again after the login has changed. */
@@ -372,11 +402,11 @@ async function readIdentity(token) {
     return {...(await answer.json()), isAccepted: answer.ok};
 }
 
-const isOfHeader = ({kind}) => kind === 'user' || kind === 'token';
+const isOfHeader = ({kind}) => ['user', 'pass', 'token'].includes(kind);
 
 /* Shows the form in place of the page, which has nothing to show without a login. */
 function requireLogin() {
-    if (formReason !== 'needed' && !hasLoginEnded()) {
+    if (formReason !== 'needed' && !hasLoginEnded() && !isLeaving) {
         showForm('needed');
         /* We have sent no token, so one that the node has seen must be the password of a proxy. */
         setText($('refused'), isOfHeader(identity) && !identity.isAccepted ? PROXY_IN_THE_WAY : '');
@@ -403,7 +433,7 @@ async function checkLogin() {
         showForm('ended');
         guardPlace();
         dispatchEvent(new Event('loginended'));
-    } else if (found.isAccepted) {
+    } else if (found.isAccepted && (found.kind !== 'pass' || isClusterTab)) {
         claimPlace();
     } else {
         requireLogin();
@@ -444,33 +474,115 @@ async function identityOfNew(token) {
     }
 }
 
-async function logIn(user, password) {
+const LOGIN_MS = 60000;
+const MAJORITY_MS = 2500; /* how long we wait for a majority; an election takes less */
+const PASS_FIELDS = {Accept: 'application/vnd.raftexample.pass+json'};
+const CORRUPT = 15; /* the status of gRPC with which a member that has this alarm refuses */
+
+/* Asks the cluster for a token. Returns {token}, or {refusal, isFinal}. A refusal is final unless it is
+ * due to the state of the cluster. */
+async function askForToken(user, password) {
     const answer = await fetchPlain('/v3/auth/authenticate', {
         method: 'POST',
         body: JSON.stringify({name: user, password}),
-        signal: AbortSignal.timeout(60000),
+        signal: AbortSignal.timeout(LOGIN_MS),
     });
-    const {token, message = `the answer is ${answer.status}`} = await answer.json().catch(() => ({}));
+    const {token, code, message = `the answer is ${answer.status}`} = await answer.json().catch(() => ({}));
 
-    if (token === undefined) {
-        throw new Error(`${capital(message.replace('etcdserver: ', ''))}.`);
-    }
-    const {kind} = await identityOfNew(token);
-    const id = crypto.getRandomValues(new Uint32Array(2)).join('-');
-
-    shareLogin({id, token, user, person: kind === 'user' ? `user ${user}` : 'view'});
+    return {
+        token,
+        refusal: `${capital(message.replace('etcdserver: ', ''))}.`,
+        isFinal: answer.status < 500 && code !== CORRUPT,
+    };
 }
 
-/* The cluster ends the token, in case somebody has copied it. We do not wait for that, because the page
- * must go at once, even if the node is down. `keepalive` lets the request outlast the page. */
-function logOut() {
-    if (identity?.kind === 'user' && !hasLoginEnded()) {
-        fetchPlain('/v3/auth/logout', {method: 'POST', body: '{}', headers: loginFields(), keepalive: true}).catch(
-            () => {},
-        );
+/* Asks this node for a pass. Returns {pass}, or {refusal}. */
+async function askForPass(user, password) {
+    const both = String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`));
+    const answer = await fetchPlain('/', {
+        headers: {...PASS_FIELDS, Authorization: `Basic ${btoa(both)}`},
+        signal: AbortSignal.timeout(LOGIN_MS),
+    });
+
+    if (answer.ok) {
+        return {pass: (await answer.json()).token};
     }
+    return {
+        refusal:
+            answer.status === 401
+                ? 'Invalid user or password, as far as this node knows. It cannot ask the others now.'
+                : 'This node cannot check logins yet. Try again.',
+    };
+}
+
+/* Returns {token}, {pass} or {refusal}. Without a majority, the request for a token takes long to fail.
+ * So we ask for a pass beside it after a while, and take what comes first. If the node is only busy with
+ * other passwords, that is the token. */
+async function exchangePassword(user, password) {
+    const asked = askForToken(user, password);
+    const early = await Promise.race([asked, sleep(MAJORITY_MS)]);
+
+    if (early?.isFinal) {
+        return early;
+    }
+    /* A pass would take the user away from their edits. */
+    if (hasEdits()) {
+        const late = await asked;
+        return late.isFinal ? late : {refusal: 'The cluster cannot check logins now. Your edits are kept. Try again.'};
+    }
+    const passed = askForPass(user, password);
+
+    return Promise.race([passed, asked.then((late) => (late.isFinal ? late : passed))]);
+}
+
+async function logIn(user, password) {
+    const {token, pass, refusal} = await exchangePassword(user, password);
+
+    if (token === undefined && pass === undefined) {
+        throw new Error(refusal);
+    }
+    const {kind} = await identityOfNew(token ?? pass);
+
+    if (pass !== undefined) {
+        /* It gets no id, because it would be of no use to the tab Keys in another window. */
+        writeItem('sessionStorage', {token: pass, user, person: `pass of ${user}`});
+        loadAnew(true);
+        return;
+    }
+    const id = crypto.getRandomValues(new Uint32Array(2)).join('-');
+    const next = {id, token, user, person: kind === 'user' ? `user ${user}` : 'view'};
+
+    shareLogin(next);
+    takeLogin(next);
+}
+
+/* Asks the node to end our token or pass, and returns whether it has ended. `keepalive` lets the request
+ * outlast the page. */
+async function endSession() {
+    const answer = await (identity.kind === 'pass'
+        ? fetchPlain('/', {method: 'DELETE', headers: {...PASS_FIELDS, ...loginFields()}, keepalive: true})
+        : fetchPlain('/v3/auth/logout', {method: 'POST', body: '{}', headers: loginFields(), keepalive: true}));
+
+    return answer.ok || answer.status === 401;
+}
+
+/* We forget the login and hide the page at once. The cluster must also end the token, in case somebody
+ * has copied it. If it does not confirm that soon, the next page tells the user. */
+async function logOut() {
+    const hasSession = ['user', 'pass'].includes(identity?.kind) && !hasLoginEnded();
+
+    isLeaving = true;
     history.replaceState(null, '', withoutPlace());
+    writeItem('sessionStorage', null);
     shareLogin(null);
+    if (hasSession) {
+        showForm('leaving');
+        writeItem('sessionStorage', true, UNCONFIRMED_ITEM);
+        if (await Promise.race([endSession().catch(() => false), sleep(MAJORITY_MS)])) {
+            writeItem('sessionStorage', null, UNCONFIRMED_ITEM);
+        }
+    }
+    loadAnew();
 }
 
 $('login').addEventListener('submit', async (event) => {
@@ -496,7 +608,7 @@ $('log-out').addEventListener('click', ({detail: nClicks}) => {
     } else if (hasEdits() && ($('log-out').textContent !== DISCARD || nClicks > 1)) {
         $('log-out').textContent = DISCARD;
     } else {
-        logOut();
+        void logOut();
     }
 });
 $('log-out').addEventListener('blur', () => {

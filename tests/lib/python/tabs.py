@@ -16,7 +16,7 @@ READ = """(() => {
         members: Object.fromEntries(all('#members li').map((item) => [
             (item.querySelector('h3 a') ?? item.firstChild).textContent.trim().replace(/^Member /, ''),
             item.querySelector('.note, b').textContent])),
-        states: all('.member').map((row) => row.dataset.state),
+        roles: all('.member').map((row) => row.dataset.role), states: all('.member').map((row) => row.dataset.state),
         store: text('#share'), protection: text('#protected'), events: all('#events li').map((item) => item.lastChild.data),
     };
 })()"""

@@ -17,11 +17,12 @@ from tests.lib.python.waiting import wait_for
 pytestmark = pytest.mark.slow
 
 ALL_UP = "All 3 members are up"
+NAMES = ["db1", "db2", "db3"]
 
 
 def has_verdict(shown):
     """On a machine that stalls, members answer late, and the page rightly says so for a moment."""
-    return shown["headline"] != "Waiting for the members to answer"
+    return not shown["headline"].startswith("Waiting for")
 
 
 class Accidents(Page):
@@ -76,6 +77,92 @@ class DeadNodes(Accidents):
             self.a.start()
             self.wait_all_up(tabs)
 
+    def test_links_begin_with_a_member_that_was_up(self):
+        tabs = self.open_tabs(self.b)
+        self.wait_all_up(tabs)
+        self.a.kill()
+        for tab in tabs:
+            tab.wait_headline("Member 1 is down")
+        self.b.kill()
+        for tab, place in zip(tabs, ("?cluster", ""), strict=True):
+            shown = tab.wait_headline("This node does not answer")
+            self.assertEqual(shown["links"], ["%s/%s" % (client_url(node), place) for node in (self.c, self.a)])
+
+    def test_nothing_is_safe_on_a_page_that_is_out_of_date(self):
+        tabs = self.open_tabs(self.a)
+        self.wait_all_up(tabs)
+        tabs[0].run("document.querySelector('#pause').click()")
+        shown = tabs[0].read()
+        self.assertEqual((shown["headline"], set(shown["members"].values())), ("Paused", {"was up"}))
+        tabs[0].run("document.querySelector('#pause').click()")
+        self.wait_all_up(tabs)
+
+        for tab in tabs:
+            tab.record()
+        self.a.pause()
+        self.addCleanup(self.a.resume)
+        for tab in tabs:
+            tab.wait_headline("This node does not answer")
+            before = [shown for shown in tab.recorded() if shown["headline"] != "This node does not answer"][-1]
+            self.assertEqual((before["headline"], safe_on_page(before)), ("Waiting for this node to answer", set()))
+
+    def test_leader_dies(self):
+        """A follower learns of the new leader up to a second before it gets that leader's next status."""
+        leader = self.cluster.wait_leader()
+        tabs = [self.enterContext(Tab(self.browser, self.url("?cluster", node))) for node in self.cluster.followers()]
+        self.wait_all_up(tabs)
+        for tab in tabs:
+            tab.run("{ const wait = setTimeout; setTimeout = (act, ms) => wait(act, ms <= 1000 ? 20 : ms); }")
+            tab.record()
+        n_asked = "performance.getEntriesByName(location.origin + '/').length"
+        before = tabs[0].run(n_asked)
+        wait_for(lambda: tabs[0].run(n_asked) > before + 3, "the page to ask often")
+        leader.kill()
+        for tab in tabs:
+            tab.wait(
+                lambda shown: shown["headline"] == "Member %d is down" % leader.id and "leader" in shown["roles"],
+                "the new leader",
+            )
+        for shown in itertools.chain(*(tab.recorded() for tab in tabs)):
+            self.assertFalse(shown["headline"] == "No leader answers" and "leader" in shown["roles"], shown)
+
+    def test_node_loads_its_data_with_secret(self):
+        """A node reads the key of --auth-token while it loads its data, so a pipe in its place holds it there."""
+        tabs = self.open_tabs(self.c)
+        other = self.open_tabs(self.a)[0]
+        self.wait_all_up(tabs)
+        self.c.stop()
+        os.mkfifo(key := self.cluster.dir + "/key")
+        self.c.start(auth_token="jwt,sign-method=HS256,priv-key=" + key)
+        for tab in tabs:
+            tab.wait_headline("This node is loading its data")
+        self.assertEqual(status_at(self.c)["summary"], "This node is loading its data.")
+        other.wait_headline("Member db3 is loading its data")
+
+    def test_events_stay_and_are_announced_once(self):
+        tab = self.open_tabs(self.a)[0]
+        self.wait_all_up([tab])
+        tab.run("""window.heard = [];
+            new MutationObserver((changes) => heard.push(...changes.flatMap(({target}) => {
+                const region = target.closest('[role=status]');
+                return region ? [region.textContent] : [];
+            }))).observe(document.body, {subtree: true, childList: true})""")
+        self.c.kill()
+        tab.wait(lambda shown: "Lost the connection with member 3" in shown["events"], "the event")
+        selected = tab.run("""window.items = [...document.querySelectorAll('#events li')];
+            getSelection().selectAllChildren(items[0]);
+            getSelection().toString()""")
+        n_asked = "performance.getEntriesByName(location.origin + '/').length"
+        before = tab.run(n_asked)
+        wait_for(lambda: tab.run(n_asked) > before + 7, "more answers")
+        self.assertTrue(tab.run("items.every((item) => item.isConnected)"))
+        self.assertEqual(tab.run("getSelection().toString()"), selected)
+        self.a.kill()
+        tab.wait_headline("This node does not answer")
+        heard = tab.run("heard")
+        self.assertEqual(" ".join(heard).count("Lost the connection with member 3"), 1, heard)
+        self.assertEqual(heard[-1], "This node does not answer")
+
     @on_both_clusters
     def test_opened_without_a_majority(self):
         self.b.kill()
@@ -106,12 +193,9 @@ class DeadNodes(Accidents):
             self.b.start()
             tab = self.open_tabs(self.a)[0]
             self.wait_all_up([tab])
-            tab.wait(
-                lambda shown: any(
-                    re.match(r"The cluster had no majority for about \d\d s", event) for event in shown["events"]
-                ),
-                "the outage",
-            )
+            # The time is in the zone of the browser, like the one in front of the event.
+            outage = r"The cluster had no majority for about \d\d s, since \d\d:\d\d:\d\d$"
+            tab.wait(lambda shown: any(re.match(outage, event) for event in shown["events"]), "the outage")
 
 
 class LostDisks(Accidents):
@@ -160,6 +244,39 @@ class LostDisks(Accidents):
                 lambda _: "small" in tabs_of_b[1].run("document.querySelector('#tree').textContent"), "the keys"
             )
 
+    def test_two_members_lose_their_disks_with_secret(self):
+        tabs = self.open_tabs(self.a) + self.open_tabs(self.b)
+        self.wait_all_up(tabs)
+        for node in (self.b, self.c):
+            lose_disk(node)
+        with self.hurried():
+            for node in (self.b, self.c):
+                start_empty(node)
+            for tab in tabs:
+                shown = tab.wait(
+                    lambda shown: "Writes have stopped" in str(shown) and "--in-place" in str(shown), "the outage"
+                )
+                self.assertEqual(shown["severity"], "bad")
+                self.assertNotIn("--in-place.", str(shown))
+                commands = "[...document.querySelectorAll('#warnings code')].map((code) => code.textContent)"
+                wait_for(
+                    lambda tab=tab, commands=commands: (
+                        tab.run(commands) == ["raftexample recover %s --in-place" % self.a.data]
+                    ),
+                    "one command to copy",
+                )
+
+    def test_members_keep_their_order_with_secret(self):
+        lose_disk(self.a)
+        with self.hurried():
+            start_empty(self.a)
+            tabs = self.open_tabs(self.b)
+            self.wait_all_up(tabs)
+        self.assertGreater(self.a.status()["id"], self.c.status()["id"])
+        for tab in tabs:
+            self.assertEqual(re.findall(r"db\d", tab.run("document.querySelector('#members').textContent")), NAMES)
+        self.assertEqual([member["name"] for member in status_at(self.b)["members"]], NAMES)
+
     @on_both_clusters
     def test_all_are_healed_during_a_pause(self):
         tab = self.open_tabs(self.a)[0]
@@ -195,7 +312,11 @@ class Alarms(Accidents):
                     )
                 self.wait_same_as_status(tabs, self.a)
                 for tab in tabs if alarm == "CORRUPT" else ():
-                    self.assertNotIn(name_of(self.b), safe_on_page(tab.read()))
+                    shown = tab.read()
+                    self.assertNotIn(name_of(self.b), safe_on_page(shown))
+                    self.assertEqual(
+                        len(set(re.findall("remove|replace", str(shown["advice"] + shown["warnings"])))), 1
+                    )
                 set_alarm(self.a, alarm, member, False)
                 self.wait_all_up(tabs)
 
@@ -210,3 +331,32 @@ class Alarms(Accidents):
             self.assertNotRegex(str(shown), "(?i)writes that add data are refused|store is full")
         self.wait_same_as_status(tabs, self.a)
         self.assertEqual(self.a.put("/small", "v").status, 204)
+        for tab in tabs:
+            self.assertEqual(set(re.findall(r"--max-data of \w+ \w+", str(tab.read()))), {"--max-data of all voters"})
+
+
+class Protection(Accidents):
+    n_nodes = 1
+
+    def setUp(self):
+        Page.setUp(self)
+
+    def test_none(self):
+        self.open("?cluster")
+        self.wait_text("#protected", "No archive, and no backup.")
+        self.assertEqual(self.browser.run("document.querySelector('#protection').dataset.severity"), "warn")
+        self.assertIn("Start the nodes with --archive, or run raftexample backup.", self.text("#protection"))
+
+    def test_archive_is_unusable(self):
+        archive = self.cluster.dir + "/archive"
+        self.restart_all(archive=archive)
+        tabs = self.open_tabs(self.node)
+        with self.hurried():
+            tabs[0].wait(lambda shown: "complete until" in shown["protection"], "the archive")
+            os.rename(archive, archive + ".unmounted")
+            for tab in tabs:
+                shown = tab.wait_headline("The only member is up, but the archive has a problem")
+                self.assertEqual(shown["severity"], "warn")
+        self.assertRegex(tabs[0].read()["protection"], r"has a problem, and was complete until \d\d:\d\d:\d\d \(")
+        status = status_at(self.node)
+        self.assertEqual((status["severity"], status["exit_code"]), ("warn", 0), "a rolling restart can go on")
