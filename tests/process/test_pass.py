@@ -8,6 +8,7 @@ import re
 import unittest
 
 from tests.lib.python.clock import TimedCluster
+from tests.lib.python.keys import encoded
 from tests.lib.python.raw_http import Conn, http, request_bytes
 from tests.lib.python.secret import SecretCluster
 from tests.lib.python.users import PASSWORD, add_user, basic, bearer, enable_users
@@ -48,12 +49,22 @@ class Passes(unittest.TestCase):
         self.assertIn(status, (200, 401))
         return status == 200
 
+    def assert_watch_is_refused(self, node, login):
+        """As in etcd, any token opens the stream, and each watch in it is checked."""
+        create = json.dumps({"create_request": {"key": encoded(routes.KEY), "start_revision": "1"}})
+        with Conn(node.port, tls=node.cluster.stranger) as c, c.sock.makefile("rb") as lines:
+            c.send(request_bytes("POST", "/v3/watch", create.encode(), login))
+            result = json.loads(next(line for line in lines if b'"result"' in line))["result"]
+        self.assertTrue(result["canceled"], result)
+        self.assertIn("invalid auth token", result["cancel_reason"])
+
     def assert_opens_nothing_else(self, node, login):
         """Each route must answer the pass as it answers a token that is not valid."""
         wrong = {"Authorization": "Bearer 1.2.3"}
         opened = set()
         for method, path, headers in routes.requests():
-            if path.startswith(("/health", "/readyz")):  # these are public, and wait for a majority
+            # The health checks are public, and wait for a majority. A stream of watches never ends.
+            if path.startswith(("/health", "/readyz", "/v3/watch")):
                 continue
             answer = ask(node, method, path, headers | login)
             self.assertNotRegex(answer.body, b"payroll|" + routes.VALUE.encode(), (method, path, headers))
@@ -68,6 +79,9 @@ class Passes(unittest.TestCase):
             self.assertEqual(ask(node, "PUT", routes.KEY, sent, "changed").status, 401)
         for (service, name, path), sent in itertools.product(routes.calls(), (login, bare)):
             if name in ("Authenticate", "AuthStatus", "Check"):  # strangers may call these, too
+                continue
+            if name == "Watch":
+                self.assert_watch_is_refused(node, sent)
                 continue
             method = "/%s/%s" % (service, name)
             self.assertTrue(routes.grpc_is_refused(node.port, node.cluster.stranger, method, sent), method)

@@ -1,7 +1,7 @@
 """Control a page in Firefox or in WebKit, the engine of Safari. For Chromium, see browser.py.
 
-WebKit needs Debian's packages webkit2gtk-driver and xvfb, and Firefox needs firefox-esr. Use
-either browser in a with statement, which stops it at the end.
+WebKit needs Debian's packages webkit2gtk-driver, xdotool and xvfb, and Firefox needs firefox-esr.
+Use either browser in a with statement, which stops it at the end.
 """
 
 import glob
@@ -11,6 +11,7 @@ import shutil
 import socket
 import subprocess
 import tempfile
+import urllib.error
 import urllib.request
 
 from tests.lib.python.ports import free_port
@@ -18,9 +19,20 @@ from tests.lib.python.settings import PATIENCE
 from tests.lib.python.waiting import wait_for
 
 WEBKIT = glob.glob("/usr/lib/*/webkit2gtk-4.1/MiniBrowser")
+SYSTEM_CAS = "/etc/ssl/certs/ca-certificates.crt"
+# A node with a secret offers to take a client certificate. WebKit then opens a dialog, which WebDriver cannot
+# reach. We cancel it, as a user with a password does.
+CANCEL_DIALOGS = """
+    while sleep 0.3; do
+        xdotool search --onlyvisible --name 'Certificate required' windowfocus && xdotool key Escape
+    done"""
 
 
 class OtherBrowser:
+    def __init__(self, ca=None):
+        """`ca` is a file with the certificate of a CA that the browser is to trust."""
+        self.ca = ca
+
     def __enter__(self):
         self.processes = []
         self.dir = tempfile.mkdtemp(prefix="raftexample-browser-")
@@ -41,6 +53,13 @@ class OtherBrowser:
                 process.wait()
         shutil.rmtree(self.dir, ignore_errors=True)
 
+    def has_text(self, text):
+        """Return whether the page shows `text`. A script fails if it arrives while one page replaces another."""
+        try:
+            return text in (self.run("document.body.innerText") or "")
+        except AssertionError, urllib.error.HTTPError:
+            return False
+
     def spawn(self, *command, **more):
         env = {**os.environ, "HOME": self.dir, "XDG_RUNTIME_DIR": self.dir, **more.pop("env", {})}
         self.processes.append(
@@ -53,7 +72,7 @@ class OtherBrowser:
 class WebKit(OtherBrowser):
     """WebKit, controlled by the WebDriver protocol over HTTP."""
 
-    can_run = bool(WEBKIT) and None not in map(shutil.which, ("WebKitWebDriver", "Xvfb"))
+    can_run = bool(WEBKIT) and None not in map(shutil.which, ("WebKitWebDriver", "xdotool", "Xvfb"))
 
     def start(self):
         display, their_display = os.pipe()
@@ -62,7 +81,12 @@ class WebKit(OtherBrowser):
         with os.fdopen(display) as f:
             number = f.readline().strip()
         self.port = free_port()
+        if self.ca:
+            self.spawn("sh", "-c", CANCEL_DIALOGS, env={"DISPLAY": ":" + number})
+        # WebKit trusts the CAs of the system, as Safari does. We replace them for its processes only, which needs root.
+        trusting = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" %s && exec "$@"' % SYSTEM_CAS, self.ca]
         self.spawn(
+            *(trusting if self.ca else []),
             "WebKitWebDriver",
             "--host=127.0.0.1",
             "--port=%d" % self.port,
@@ -136,6 +160,10 @@ class Firefox(OtherBrowser):
             f.writelines(
                 "user_pref(%s, %s);\n" % (json.dumps(name), json.dumps(value)) for name, value in PREFS.items()
             )
+        if self.ca:  # the dialog Authorities writes the same entry if you trust a CA to identify websites
+            store = ["certutil", "-d", "sql:" + self.dir]
+            subprocess.run([*store, "-N", "--empty-password"], check=True)
+            subprocess.run([*store, "-A", "-n", "cluster", "-t", "C,,", "-i", self.ca], check=True)
         self.spawn(self.program, "--headless", "--marionette", "--no-remote", "--profile", self.dir)
         port = os.path.join(self.dir, "MarionetteActivePort")
         wait_for(lambda: os.path.exists(port) and os.path.getsize(port) > 0, "Firefox")
