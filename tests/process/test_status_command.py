@@ -90,7 +90,7 @@ class Status(unittest.TestCase):
                 )
 
             lose_majority(c)
-            wait_for(lambda: look() == (["unhealthy", "waiting", "waiting"], 3), "the advice of all three")
+            wait_for(lambda: look() == (["unhealthy", "waiting", "waiting"], 1), "their advice, once")
             c[3].kill()
             wait_for(lambda: look() == (["unhealthy", "waiting", "down"], 0), "the end of that advice")
 

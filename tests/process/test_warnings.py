@@ -67,7 +67,7 @@ class Warnings(unittest.TestCase):
                 c[1].put("/%d" % i, value)
             c.wait_caught_up()
             near = details_of(c[1])["data_near_limit"]
-            self.assertRegex(near["cause"], r"take 85 % of the 3\.3 MiB that --max-data of member 1 allows")
+            self.assertRegex(near["cause"], r"take 85 % of the 3\.3 MiB that --max-data of all voters allows")
             self.assertEqual(near["remedy"], "raise --max-data, or delete keys")
             self.assertEqual(c[1].status()["warnings"], [line_of(near)])
             self.assertEqual(

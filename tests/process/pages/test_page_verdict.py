@@ -107,17 +107,18 @@ class DeadNodes(Accidents):
             self.assertEqual((before["headline"], safe_on_page(before)), ("Waiting for this node to answer", set()))
 
     def test_leader_dies(self):
-        """A follower learns of the new leader up to a second before it gets that leader's next status."""
+        """A follower learns of the new leader up to a second before it gets that leader's next status. We pause
+        the pages during the election, so that they ask right after it."""
         leader = self.cluster.wait_leader()
         tabs = [self.enterContext(Tab(self.browser, self.url("?cluster", node))) for node in self.cluster.followers()]
         self.wait_all_up(tabs)
         for tab in tabs:
-            tab.run("{ const wait = setTimeout; setTimeout = (act, ms) => wait(act, ms <= 1000 ? 20 : ms); }")
             tab.record()
-        n_asked = "performance.getEntriesByName(location.origin + '/').length"
-        before = tabs[0].run(n_asked)
-        wait_for(lambda: tabs[0].run(n_asked) > before + 3, "the page to ask often")
+            tab.run("document.querySelector('#pause').click()")
         leader.kill()
+        wait_for(self.cluster.leader, "the election")
+        for tab in tabs:
+            tab.run("document.querySelector('#pause').click()")
         for tab in tabs:
             tab.wait(
                 lambda shown: shown["headline"] == "Member %d is down" % leader.id and "leader" in shown["roles"],
