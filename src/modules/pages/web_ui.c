@@ -24,6 +24,7 @@ static const uint8_t keys_page_bytes[] = {
 #embed "verdict_view.js" suffix(, )
 #embed "node_access.js" suffix(, )
 #embed "writes.js" suffix(, )
+#embed "messages.js" suffix(, )
 #embed "actions.js" suffix(, )
 #embed "members_view.js" suffix(, )
 #embed "time_text.js" suffix(, )
@@ -32,9 +33,12 @@ static const uint8_t keys_page_bytes[] = {
 #embed "text_diff.js" suffix(, )
 #embed "readable.js" suffix(, )
 #embed "changes_view.js" suffix(, )
+#embed "latest_view.js" suffix(, )
+#embed "undo_plans.js" suffix(, )
 #embed "blame_view.js" suffix(, )
 #embed "value_view.js" suffix(, )
-#embed "place.js" suffix(, )
+#embed "page_url.js" suffix(, )
+#embed "copy_buttons.js" suffix(, )
 #embed "keys_page.js" suffix(, )
 #embed "page_end.html"
 };
