@@ -139,15 +139,18 @@ static enum access_verdict check_txn(const struct rpc_call *rpc,
     const struct txn_ops *branches[] = {&t->success, &t->failure};
     enum access_verdict v = ACCESS_GRANTED;
 
-    for (size_t i = 0; i < t->n_compares; i++) {
-        const struct txn_compare *c = &t->compares[i];
-
-        v = both(v, check(rpc, ACCESS_READ, c->key, c->range_end));
-    }
+    /* A refusal names the first right that is missing. We begin with the
+     * operations, because a client that makes a conditional write needs to hear
+     * that it may not write, and not that it may not read. */
     for (size_t k = 0; k < ARRAY_LEN(branches); k++) {
         for (size_t i = 0; i < branches[k]->n; i++) {
             v = both(v, check_op(rpc, &branches[k]->items[i]));
         }
+    }
+    for (size_t i = 0; i < t->n_compares; i++) {
+        const struct txn_compare *c = &t->compares[i];
+
+        v = both(v, check(rpc, ACCESS_READ, c->key, c->range_end));
     }
     return v;
 }
