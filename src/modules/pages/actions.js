@@ -5,7 +5,8 @@
  * that are on the screen, and carryOut sends exactly that. A plan has these fields:
  *
  * - One of `writes`, `deletion` and `undo` describes the write (see writes.js).
- * - `question` is set if the screen does not yet show all that the write replaces. We then ask first.
+ * - `question` is set for a deletion, and if the screen does not yet show all that the write replaces.
+ *   We then ask first.
  * - `onDone` shows the outcome, if the write has succeeded.
  * - `conflict` is the message for the case that somebody else was quicker.
  * - `key` is set if the plan is about one key. The user may choose another while we wait, so our
@@ -15,6 +16,7 @@
  * {prepare}, a function that returns the plan, or null if there is nothing to write. */
 
 let isActing = false; /* a plan is being prepared, confirmed or written */
+const ownRevisions = new Set(); /* the revisions that this page has written */
 
 /* Shows a button for a plan, and returns the button. If `plan` is null, the button is disabled. `action`
  * names the kind of plan. */
@@ -43,7 +45,13 @@ async function carryOut(offered) {
         const plan = await agreedPlan(offered);
         if (plan !== null) {
             showMessage('Waiting for the answer');
-            await sendPlan(plan).then(plan.onDone, (error) => showFailure(plan, error));
+            await sendPlan(plan).then(
+                (outcome) => {
+                    ownRevisions.add(outcome.last);
+                    return plan.onDone(outcome);
+                },
+                (error) => showFailure(plan, error),
+            );
             $('message').scrollIntoView({block: 'nearest'});
             checkChosen().catch(() => {}); /* the watch may be late, or down */
         }
@@ -59,7 +67,7 @@ async function agreedPlan(offered) {
         const plan = offered.prepare === undefined ? offered : await offered.prepare();
         return plan?.question === undefined || (await isConfirmed(plan.question)) ? plan : null;
     } catch (error) {
-        showMessage(`${error.message}. Nothing was written.`, 'bad');
+        showMessage(refusalText(error), 'bad');
         return null;
     }
 }
@@ -67,6 +75,10 @@ async function agreedPlan(offered) {
 /* --- reporting the outcome --- */
 
 const aboutKey = (key, text) => (key === undefined || key === chosen?.key ? text : `${shown(key)}: ${text}`);
+
+/* A denial comes last, because it may end with a command to copy. */
+const refusalText = (error) =>
+    isDenial(error) ? `Nothing was written. ${errorText(error)}` : `${errorText(error)}. Nothing was written.`;
 
 function showFailure({key, conflict}, error) {
     if (error instanceof Outdated && error.isDone) {
@@ -78,19 +90,14 @@ function showFailure({key, conflict}, error) {
         showMessage(aboutKey(key, `${conflict}. Nothing was written.`), 'warn');
     } else if (error.nWritten > 0) {
         showMessage(
-            `${error.message}. The undo has stopped after it wrote at least ${plural(error.nWritten, 'key')}: look at the latest changes.`,
+            `${errorText(error)}. The undo has stopped after it wrote at least ${plural(error.nWritten, 'key')}: look at the latest changes.`,
             'bad',
         );
+    } else if (error.wroteNothing) {
+        showMessage(aboutKey(key, refusalText(error)), 'bad');
     } else {
         showMessage(
-            aboutKey(
-                key,
-                `${error.message}. ${
-                    error.wroteNothing
-                        ? 'Nothing was written.'
-                        : 'It may have been written: look at the value before you try again.'
-                }`,
-            ),
+            aboutKey(key, `${errorText(error)}. It may have been written: look at the value before you try again.`),
             'bad',
         );
     }

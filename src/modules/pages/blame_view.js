@@ -261,7 +261,7 @@ async function findCompared() {
         all: [],
         writers: new Map(),
         hasMore: false,
-        fault: error.status === 404 ? 'This node has no versions of this key' : error.message,
+        fault: error.status === 404 ? 'This node has no versions of this key' : errorText(error),
     }));
     const versions = await chosen.versions;
     const indexAt = (revision) => {
@@ -318,25 +318,35 @@ function outcomeText({versions, newest, before, after}, texts, isToNow) {
 
 const hasLease = (...pairs) => pairs.some((pair) => (pair?.lease ?? '0') !== '0');
 
+/* Says who has made the versions in the range [newest, oldest), such as "by anna, ben". Returns '' if no
+ * version of the key has an author. A deletion is the work of its last author alone. */
+function authorsText({versions, newest, oldest, after}) {
+    const made = versions.all.slice(newest, oldest).reverse();
+    const nameOfAuthor = ({by, expired}) => (expired ? 'its expiry' : by || 'an unknown author');
+    const names = (some) => [...new Set(some.map(nameOfAuthor))].join(', ');
+    const others = oldest === versions.all.length && versions.hasMore ? ' and perhaps others' : '';
+
+    if (made.length === 0 || versions.all.every(({by}) => by === '')) {
+        return '';
+    }
+    return after === undefined && made.length > 1
+        ? `by ${nameOfAuthor(made.at(-1))}, after changes by ${names(made.slice(0, -1))}${others}`
+        : `by ${names(made)}${others}`;
+}
+
 /* Returns a short description of the change. */
 function comparedText(compared, texts) {
-    const {versions, newest, oldest, before, after} = compared;
+    const {before, after} = compared;
     const isToNow = chosen.selected === null && past.last === null;
     const isSame = before?.value === after?.value;
-    const authors = new Set(
-        versions.all
-            .slice(newest, oldest)
-            .reverse()
-            .map(({by}) => by)
-            .filter((by) => by !== ''),
-    );
-    const others = oldest === versions.all.length && versions.hasMore ? ' and perhaps others' : '';
 
     return [
         outcomeText(compared, texts, isToNow),
-        ...(isSame || authors.size === 0 || chosen.selected !== null ? [] : [`by ${[...authors].join(', ')}${others}`]),
-        ...(!isSame && hasLease(before, after) ? ['it expires, so only its client can restore it'] : []),
-    ].join(' · ');
+        isSame || chosen.selected !== null ? '' : authorsText(compared),
+        !isSame && hasLease(before, after) ? 'it expires, so only its client can restore it' : '',
+    ]
+        .filter((part) => part !== '')
+        .join(' · ');
 }
 
 /* Returns whether this is the oldest version that the node still has, so that its previous value is
@@ -455,6 +465,6 @@ function offerRestoring(key, {versions, before, after, present, isVersion, isUnk
         const plan = restoringPlan(key, present, before);
         offer('restore-key', $('restore'), labelOf(`Restore the state of ${timeText(past.second)}`, plan), plan);
     } else {
-        offer('undo-key', $('revert'), selectedLabel(), undoOfSelected({key}));
+        offer('undo-key', $('revert'), selectedLabel('for this key only'), undoOfSelected({key}));
     }
 }

@@ -13,7 +13,29 @@ function showMessage(text, style = '') {
     }
 }
 
-const showFault = (error) => showMessage(error.message, 'bad');
+const isDenial = (error) => error.status === 403;
+
+/* Says why a request has failed, as a sentence without its full stop. We avoid the words of the browser
+ * and of etcd's API, such as "Failed to fetch". */
+function errorText(error) {
+    const text = error.message.replace('etcdserver: ', '');
+
+    if (error instanceof TypeError || error.name === 'TimeoutError') {
+        return 'This node does not answer';
+    }
+    if (error.isCompacted) {
+        return 'This node has forgotten the values of that time';
+    }
+    if (text.startsWith('request timed out')) {
+        return 'The cluster has not answered in time';
+    }
+    return capital(text);
+}
+
+/* A denial may end with a command to copy, so we do not add a full stop to it. */
+const errorSentence = (error) => errorText(error) + (isDenial(error) ? '' : '.');
+
+const showFault = (error) => showMessage(errorSentence(error), 'bad');
 
 /* Shows what was done, with the button that undoes it. */
 function showDone(text, button) {

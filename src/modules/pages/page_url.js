@@ -3,8 +3,8 @@
  *
  *   #key=/config/a&version=17&at=2026-12-22T14:02:00Z&until=2026-12-22T14:03:00Z&by=anna&view=compare
  *
- * `version` is a revision, or "latest". `view` is "keys" for the tree, or "compare". `below`
- * limits the page to the keys with a prefix. */
+ * `version` is a revision, or "latest". If `key` is a folder, it selects a transaction. `view` is "keys"
+ * for the tree, or "compare". `below` limits the page to the keys with a prefix. */
 
 const PARTS = ['key', 'version', 'at', 'until', 'by', 'view', 'below'];
 
@@ -12,8 +12,8 @@ const encoded = (key) => key.replace(/[^\w.~/-]/g, (c) => `%${hex(c)}`);
 const decoded = (text) => text.replace(/%([0-9a-f]{2})/gi, (_, digits) => String.fromCharCode(parseInt(digits, 16)));
 
 function placeText() {
-    const name = chosen?.folder ?? chosen?.key;
-    const version = chosen?.linked ?? chosen?.selected ?? null;
+    const name = chosen?.folder || chosen?.key;
+    const version = name === undefined ? null : (chosen.linked ?? chosen.selected ?? null);
     const view = showsTree ? 'keys' : showsNet && until !== null ? 'compare' : null;
     const parts = [
         ...(name === undefined
@@ -123,7 +123,7 @@ async function showPlace(place) {
     /* The user may have clicked on another key while we were asking for the node's clock. */
     if (key !== '' && chosen === null && choosing === null) {
         chosen = place.get('key').endsWith('/')
-            ? {folder: key}
+            ? {folder: key, linked}
             : {key, asOf: 0, linked}; /* if a key itself ends in "/", the URL has %2f there */
     }
     await loadMissing(now, openFolders);
@@ -137,6 +137,8 @@ async function showPlace(place) {
     } else {
         await backToNow();
     }
+    drawNow();
+    revealChosenRow();
     if (
         Number.isFinite(linked) &&
         chosen?.selected === linked &&

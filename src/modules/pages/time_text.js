@@ -33,6 +33,16 @@ function parseAge(text, now) {
         : now - Number(days) * DAY - Math.floor(parts.reduce((sum, [, n, unit]) => sum + Number(n) * UNITS[unit], 0));
 }
 
+/* People who type into a field spell out the units of an age, as the page itself does. This turns "1 hour
+ * 5 min ago" into "1h5m ago", and leaves other text as it is. */
+const withShortUnits = (text) =>
+    text
+        .replace(
+            /(\d) *(d|days?|h|hours?|m|mins?|minutes?|s|secs?|seconds?)\b/gi,
+            (_, digit, unit) => digit + unit[0].toLowerCase(),
+        )
+        .replace(/(\d[dhm]) +(?=\d)/g, '$1');
+
 /* Returns NaN if the text is not a time. */
 function parseTime(text, now) {
     const [, date, time = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[Tt ](.+))?$/.exec(text) ?? [text, undefined, text];

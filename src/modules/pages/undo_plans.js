@@ -74,7 +74,7 @@ async function previewUndo(area, selected, keys) {
         try {
             return [await dryRun(area, selected)];
         } catch (error) {
-            if (error.status !== 403 || folder === undefined || keys.length === 0) {
+            if (!isDenial(error) || folder === undefined || keys.length === 0) {
                 throw error;
             }
         }
@@ -99,7 +99,9 @@ function leasedText(lines) {
     const names = lines.slice(0, 3).map(({key}) => shown(key));
     const rest = lines.length > names.length ? ` and ${lines.length - names.length} more` : '';
 
-    return lines.length === 0 ? '' : ` Locks and other keys that expire are not restored: ${names.join(', ')}${rest}.`;
+    return lines.length === 0
+        ? ''
+        : ` An undo does not restore locks and other keys that expire: ${names.join(', ')}${rest}.`;
 }
 
 /* Returns a plan that undoes the selected changes in an area, after it has shown them in a question.
@@ -141,18 +143,23 @@ const undoPlan = (area, selected, {keys, when, title}) => ({
                     `${capital(effectText(written, 'd'))}.${keptText(nKept)}`,
                     offer('take-back', make('button'), 'Take this back', back),
                 );
+                focusOn($('message'), {preventScroll: true}); /* the button was in a view that is now gone */
             },
         };
     },
 });
 
-const selectedLabel = () => (only === null ? 'Undo these changes' : `Undo the changes of ${shown(only) || 'unknown'}`);
+const selectedTitle = () => (only === null ? 'Undo these changes' : `Undo the changes of ${authorName(only)}`);
+
+/* The list and the details each have a button for the selected changes, so a label must say which keys
+ * it is about. */
+const selectedLabel = (whichKeys) => `${selectedTitle()} ${whichKeys}`;
 
 /* Returns a plan that undoes the changes in an area, for the time range and the author on display. */
 function undoOfSelected(area) {
     const listed = changes.of === past ? (changes.each ?? changes.all) : [];
     const keys = listed
-        .filter(({key, author}) => key.startsWith(area.folder ?? area.key) && (only === null || author === only))
+        .filter((change) => change.key.startsWith(area.folder ?? area.key) && isByPickedAuthor(change))
         .map(({key}) => key);
 
     return undoPlan(
@@ -160,10 +167,40 @@ function undoOfSelected(area) {
         {since: past.revision, last: past.last, author: only},
         {
             keys: [...new Set(keys)],
-            title: `${selectedLabel()}?`,
+            title: `${selectedTitle()}?`,
             when: only === null ? `at ${shortTime(past.second)}` : 'before these changes',
         },
     );
+}
+
+const BYTES_PER_KEY = 192; /* what a key takes besides its name and value (SPACE_PER_KEY in the store) */
+
+/* Finds out what an undo could bring back after the deletion of a folder, as `del --prefix` does. The
+ * cluster drops the deleted values within seconds if they exceed its history, and an undo leaves out the
+ * keys with a lease. Returns {canBeUndone, warning}. */
+async function deletionLoss(folder) {
+    const answer = await list(folder, {'X-Search': '*', 'X-Sizes': 'true'});
+    const limit = Number(answer.headers.get('X-Undo-Limit'));
+    const leased = [];
+    let [n, bytes] = [0, 0];
+
+    for await (const lines of linesOf(answer.body)) {
+        for (const line of lines) {
+            const key = bytesIn(line, 'key');
+            n++;
+            bytes += BYTES_PER_KEY + key.length + line.size;
+            if (line.leased) {
+                leased.push({key});
+            }
+        }
+    }
+    if (bytes > limit && leased.length < n) {
+        return {
+            canBeUndone: false,
+            warning: `This cannot be undone: the keys take ${sizeText(bytes)}, and the history has room for ${sizeText(limit)}.`,
+        };
+    }
+    return {canBeUndone: leased.length < n, warning: leasedText(leased).trim()};
 }
 
 /* Returns a plan that deletes the keys in a folder, after it has shown them in a question. */
@@ -181,13 +218,16 @@ const deletionPlan = (folder) => ({
             showMessage(`There are no keys below ${shown(folder)}.`);
             return null;
         }
+        const {canBeUndone, warning} = await deletionLoss(folder);
+
         return {
             deletion: {folder, asOf: Number(header.revision)},
             question: {
                 title: 'Delete this folder?',
                 text: `${plural(n, 'key')} below ${shown(folder)} will be deleted.`,
-                label: `Delete ${plural(n, 'key')}`,
+                label: `Delete ${plural(n, 'key')}${canBeUndone ? '' : ' for good'}`,
                 preview: [
+                    make('p', 'warn', warning),
                     previewList(
                         kvs.map(pairOf).map(({key, value}) => ({key, today: value})),
                         n,
@@ -200,7 +240,10 @@ const deletionPlan = (folder) => ({
                 if (chosen?.folder === folder) {
                     setText($('about'), '');
                 }
-                showDone(`Deleted ${plural(nDeleted, 'key')}.`, offer('undo-deletion', make('button'), 'Undo', back));
+                const text = `Deleted ${plural(nDeleted, 'key')}.`;
+                canBeUndone
+                    ? showDone(text, offer('undo-deletion', make('button'), 'Undo', back))
+                    : showMessage(text, 'good');
             },
         };
     },

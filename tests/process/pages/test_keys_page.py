@@ -10,6 +10,7 @@ import unittest
 
 import pytest
 
+from tests.lib.python.changes_page import ChangesPage
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.keys_page import Page, on_both_clusters
 from tests.lib.python.raw_http import http as ask
@@ -55,7 +56,7 @@ class Fields(unittest.TestCase):
         self.assertEqual(self.get(headers={}).body, b"v")
 
 
-class Keys(Page):
+class Keys(ChangesPage):
     @on_both_clusters
     def test_more_keeps_the_previews(self):
         for first in range(0, 300, 100):
@@ -110,7 +111,7 @@ class Keys(Page):
         self.wait_text("#message", "Nothing was written")
         self.assertEqual(self.node.get("/k").body, b"theirs")
         self.assertEqual(self.value(), "mine")
-        self.click("#reload")
+        self.click("#discard")
         self.wait_value("theirs")
 
         self.node.http("DELETE", "/k")
@@ -120,6 +121,7 @@ class Keys(Page):
         self.assertEqual(self.node.get("/k").body, b"theirs")
 
         self.click("#delete")
+        self.confirm()
         self.wait_text("#message", "Deleted.")
         self.assertEqual(self.node.get("/k").status, 404)
         self.click("#new")
@@ -170,10 +172,11 @@ class Keys(Page):
         self.browser.run("window.isHeld = false")
         self.node.put("/heard", "v")
         self.wait_rows("/heard", "/k", "/stays")
-        self.assertEqual(self.text("#message"), "")
+        self.assertEqual(self.text("#message"), "Not saved.")
 
         self.browser.run("window.isHeld = true")
         self.click("#delete")
+        self.confirm()
         self.wait_text("#message", "Deleted.")
         self.browser.run("window.isHeld = false")
         self.wait_rows("/heard", "/stays")
@@ -207,8 +210,8 @@ class Keys(Page):
         self.click("#save")
         self.fill("#value", "four")
         self.browser.run("window.isHeld = false")
-        self.wait_text("#message", "Saved.")
-        self.assertEqual(self.value(), "four")
+        wait_for(lambda: self.browser.run("!document.body.classList.contains('acting')"), "the response")
+        self.assertEqual((self.value(), self.text("#message")), ("four", "Not saved."))
         self.click("#save")
         wait_for(lambda: self.node.get("/b").body == b"four", "the second value")
 
@@ -269,7 +272,7 @@ class Keys(Page):
         self.choose("/a")
         self.wait_text("#message", "Somebody has changed this key")
         self.assertEqual(self.value(), "an hour of typing")
-        self.click("#reload")
+        self.click("#discard")
         self.wait_value("theirs")
 
     def test_json_is_checked(self):
@@ -352,7 +355,7 @@ class Keys(Page):
         self.node.start()
         self.node.put("/k", "theirs")
         self.wait_text("#message", "Somebody has changed this key")
-        self.click("#reload")
+        self.click("#discard")
         self.wait_value("theirs")
         self.node.stop()
         self.node.start()

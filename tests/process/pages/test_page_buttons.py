@@ -233,7 +233,7 @@ class Pressing(Page):
     def to_delete(self):
         self.go("a")
         self.wait_value("new")
-        return Button("#delete", {"b": "new"}, "Deleted.", False)
+        return Button("#delete", {"b": "new"}, "Deleted.", True)
 
     def to_undo_write(self):
         self.carry_out(self.to_save())
@@ -263,6 +263,14 @@ class Pressing(Page):
     def to_undo_list(self):
         self.go(at=self.begin, until=self.end, by="anna")
         return Button("#undo", OLD, "Changed 2 keys.", True)
+
+    def to_undo_transaction(self):
+        puts = [{"request_put": {"key": (self.folder + name).encode(), "value": b"both"}} for name in "ab"]
+        revision = self.node.call("kv/txn", basic("anna"), success=puts)["header"]["revision"]
+        end = self.next_second()
+        self.next_second()
+        self.go("", version=revision, at=self.begin, until=end)
+        return Button("#restore", NEW, "Changed 2 keys.", True)
 
     def to_take_back(self):
         self.carry_out(self.to_undo_list())
@@ -328,7 +336,7 @@ class EveryButton(Pressing):
         self.begin_write(button)
         self.mouse(0.05)
         self.browser.run(
-            "document.querySelectorAll('main [data-action]:not(#reload)').forEach((button) => button.click())"
+            "document.querySelectorAll('main [data-action]:not(#discard)').forEach((button) => button.click())"
         )
         self.end_write()
         self.expect(button.keys, 1, "^" + button.done)
@@ -425,7 +433,10 @@ class WhatIsWritten(Pressing):
         self.browser.run(
             "[...document.querySelectorAll('#authors button')].find((b) => b.textContent === 'anna').click()"
         )
-        self.assertEqual((self.on("#restore", "e.hidden"), self.text("#revert")), (True, "Undo the changes of anna"))
+        self.assertEqual(
+            (self.on("#restore", "e.hidden"), self.text("#revert")),
+            (True, "Undo the changes of anna for this key only"),
+        )
         self.press("#revert")
         self.wait_text("#question", "newest\u00a0\u2192 ben's")
         self.press(CONFIRM)
@@ -494,7 +505,7 @@ class WhatIsWritten(Pressing):
                 ("cut", "may have been written|has your value"),
                 ("timeout", "may have been written|has your value"),
                 ("repeated", "already as you wanted|has your value"),
-                ("refused", "no leader. Nothing was written"),
+                ("refused", "No leader. Nothing was written"),
             ):
                 self.new_folder()
                 button = way()
@@ -598,12 +609,12 @@ class LimitedRights(Pressing):
         add_user(self.node, "carla", read=["/"], write=["/1/"])
         self.change_folders(2)
         self.press("#undo")
-        self.assertRegex(self.text("#message"), r"carla may not write /2/a\b.* Nothing was written\.$")
+        self.assertRegex(self.text("#message"), r"^Nothing was written\. .*carla may not write /2/a\b")
         self.carry_out(self.to_delete_folder())
         self.assertRegex(
-            self.text("#message"), r"carla may not write all keys that begin with /2/.* Nothing was written\.$"
+            self.text("#message"), r"^Nothing was written\. .*carla may not write all keys that begin with /2/"
         )
         self.go("a")
-        self.press("#delete")
-        self.assertRegex(self.text("#message"), r"carla may not write /2/a\b.* Nothing was written\.$")
+        self.carry_out(Button("#delete", None, None, True))
+        self.assertRegex(self.text("#message"), r"^Nothing was written\. .*carla may not write /2/a\b")
         self.assertEqual(self.values(), [b"bad", b"bad"])

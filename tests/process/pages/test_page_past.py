@@ -113,7 +113,7 @@ class Time(Page):
                 self.click("#now")
                 self.wait_text("#moment", "Now")
         go("yesterday")
-        self.wait_text("#message", "yesterday: this is not a past time")
+        self.wait_text("#time-note", "yesterday: this is not a past time")
 
     def test_key_is_put_back(self):
         self.go_back()
@@ -271,11 +271,11 @@ class Time(Page):
         self.browser.run(
             "document.querySelector('#time').dispatchEvent(new KeyboardEvent('keydown', {key: 'Home', bubbles: true}))"
         )
-        wait_for(lambda: "has forgotten" in self.text("#message"), "a reason")
+        wait_for(lambda: "has forgotten" in self.text("#time-note"), "a reason")
         self.wait_text("#moment", "Now")
         self.assertTrue(self.browser.run("document.querySelector('#now').disabled"))
         self.wait_value("newest")
-        self.assertIn("has forgotten", self.text("#message"))
+        self.assertIn("has forgotten", self.text("#time-note"))
 
     def test_begin_of_the_history(self):
         """A link to a moment before the history leads to its beginning, and one to the future to now."""

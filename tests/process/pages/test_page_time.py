@@ -9,24 +9,14 @@ import time
 import pytest
 
 from tests.lib.python.archives import text_of
-from tests.lib.python.keys_page import Page, on_both_clusters
+from tests.lib.python.changes_page import STOP_THE_AXIS, ChangesPage
+from tests.lib.python.keys_page import on_both_clusters
 from tests.lib.python.settings import ROOT
-from tests.lib.python.users import basic
 from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 
 ZONES = {"UTC": "UTC", "JST-9": "Asia/Tokyo", "CET-1CEST,M3.5.0,M10.5.0/3": "Europe/Berlin"}
-
-# Stops the browser's clock, and repeats the first response with the node's clock.
-# Otherwise the bars can move between measuring their places and the click.
-STOP_THE_AXIS = """{
-    const [now, realFetch] = [Math.floor(Date.now() / 1000) * 1000, fetch];
-    let times;
-    Date.now = () => now;
-    window.fetch = (url, options) => (String(url).endsWith('/times')
-        ? (times ??= realFetch(url, options)).then((answer) => answer.clone()) : realFetch(url, options));
-}"""
 
 # Requests that contain a text wait from hold(text) until release(text). `held` has the texts for
 # which a request is waiting.
@@ -47,38 +37,12 @@ HOLD = """{
 }"""
 
 
-class Stretch(Page):
-    def go(self, text):
-        """Type a time into the page."""
-        self.fill("#go", text)
-        self.browser.run("document.querySelector('#go').dispatchEvent(new Event('change'))")
-
-    def changes(self):
-        """Return the name, the author and the difference of each row in the list. A hidden list
-        keeps its old rows, so we leave those out."""
-        return self.browser.run(
-            "[...document.querySelectorAll('#changed:not([hidden]) #changes li')].map((item) => ['.name', '.by', '.what'].map("
-            "(part) => item.querySelector(part)?.textContent.replaceAll('\\u00a0', ' ')).join('|'))"
-        )
-
-    def wait_changes(self, *rows):
-        wait_for(lambda: self.changes() == list(rows), rows)
-
-    def press(self, text):
-        """Click on the button with this text."""
-        button = "[...document.querySelectorAll('button')].find((b) => b.textContent === %s)" % json.dumps(text)
-        wait_for(lambda: self.browser.run("%s !== undefined" % button), "the button " + text)
-        self.browser.run("%s.click()" % button)
-
+class Stretch(ChangesPage):
     def txn(self, *changes):
         self.assertEqual(self.node.http("POST", "/v3/kv/txn", json.dumps({"success": changes})).status, 200)
 
     def put_many(self, prefix, n):
         self.txn(*({"request_put": {"key": base64.b64encode(b"%s%04d" % (prefix, i)).decode()}} for i in range(n)))
-
-    def write(self, author, key, value=None):
-        answer = self.node.http("DELETE" if value is None else "PUT", key, value, basic(author))
-        self.assertEqual(answer.status, 204)
 
     def test_what_happened(self):
         self.let_authors_write()
@@ -111,7 +75,7 @@ class Stretch(Page):
         # A value that was written after the stretch stays.
         self.press("ben")
         self.wait_changes("/new|ben|new: x", "/a|ben|2 → 3", "/a|ben|1 → 2")
-        self.press("Undo the changes of ben")
+        self.press("Undo the changes of ben for all keys")
         self.wait_text("#question h2", "Undo the changes of ben?")
         self.wait_text("#question", "1 key that was written later stays as it is.")
         self.press("Delete 1 key")
@@ -292,9 +256,6 @@ class Stretch(Page):
         self.open("#")
         self.wait_text("#latest", "only the line end")
 
-    def mouse(self, kind, place):
-        self.browser.call("Input.dispatchMouseEvent", type=kind, x=place[0], y=place[1], button="left", clickCount=1)
-
     def test_mouse_on_the_axis(self):
         """A click on a bar shows its changes. A drag over several bars shows those of all."""
         self.node.put("/first", "v")
@@ -392,7 +353,7 @@ class Stretch(Page):
         begin = self.next_second()
         last = int(self.node.put("/k", "v").headers["etag"].strip('"'))
         self.browser.open("http://127.0.0.1:%d/#at=%s" % (self.node.port, text_of(begin)))
-        self.press("Undo these changes")
+        self.press("Undo these changes for all keys")
         self.press("Delete 1 key")
         self.wait_text("#message", "Deleted 1 key.")
         self.click("#message button")
@@ -442,7 +403,7 @@ class Stretch(Page):
         )
         self.next_second()
         self.browser.open("http://127.0.0.1:%d/#key=/k&at=%s" % (self.node.port, text_of(begin)))
-        self.wait_text("#message", "This node has forgotten the state at ")
+        self.wait_text("#time-note", "This node has forgotten the state at ")
         self.wait_value("older")
 
     def test_times_as_in_commands(self):
