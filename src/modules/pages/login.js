@@ -482,6 +482,7 @@ $('login').addEventListener('submit', async (event) => {
             $('refused'),
             error instanceof TypeError || error.name === 'TimeoutError' ? 'This node does not answer.' : error.message,
         );
+        $('password').focus(); /* the disabled button has lost the focus */
     });
     $('submit').disabled = false;
 });
