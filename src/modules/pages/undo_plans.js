@@ -173,27 +173,12 @@ function undoOfSelected(area) {
     );
 }
 
-const BYTES_PER_KEY = 192; /* what a key takes besides its name and value (SPACE_PER_KEY in the store) */
-
 /* Finds out what an undo could bring back after the deletion of a folder, as `del --prefix` does. The
  * cluster drops the deleted values within seconds if they exceed its history, and an undo leaves out the
  * keys with a lease. Returns {canBeUndone, warning}. */
 async function deletionLoss(folder) {
-    const answer = await list(folder, {'X-Search': '*', 'X-Sizes': 'true'});
-    const limit = Number(answer.headers.get('X-Undo-Limit'));
-    const leased = [];
-    let [n, bytes] = [0, 0];
+    const {n, bytes, limit, leased} = await measureDeletion(folder);
 
-    for await (const lines of linesOf(answer.body)) {
-        for (const line of lines) {
-            const key = bytesIn(line, 'key');
-            n++;
-            bytes += BYTES_PER_KEY + key.length + line.size;
-            if (line.leased) {
-                leased.push({key});
-            }
-        }
-    }
     if (bytes > limit && leased.length < n) {
         return {
             canBeUndone: false,
@@ -241,9 +226,11 @@ const deletionPlan = (folder) => ({
                     setText($('about'), '');
                 }
                 const text = `Deleted ${plural(nDeleted, 'key')}.`;
-                canBeUndone
-                    ? showDone(text, offer('undo-deletion', make('button'), 'Undo', back))
-                    : showMessage(text, 'good');
+                if (canBeUndone) {
+                    showDone(text, offer('undo-deletion', make('button'), 'Undo', back));
+                } else {
+                    showMessage(text, 'good');
+                }
             },
         };
     },

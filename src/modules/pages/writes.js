@@ -95,6 +95,29 @@ async function deleteKeys({folder, asOf}) {
     return {...outcomeAt(header), nDeleted};
 }
 
+const BYTES_PER_KEY = 192; /* what a key takes besides its name and value (SPACE_PER_KEY in the store) */
+
+/* Measures what the deletion of a folder would remove: `n` keys that take `bytes`, of which those in
+ * `leased` have a lease. An undo can bring back up to `limit` bytes. */
+async function measureDeletion(folder) {
+    const answer = await list(folder, {'X-Search': '*', 'X-Sizes': 'true'});
+    const limit = Number(answer.headers.get('X-Undo-Limit'));
+    const leased = [];
+    let [n, bytes] = [0, 0];
+
+    for await (const lines of linesOf(answer.body)) {
+        for (const line of lines) {
+            const key = bytesIn(line, 'key');
+            n++;
+            bytes += BYTES_PER_KEY + key.length + line.size;
+            if (line.leased) {
+                leased.push({key});
+            }
+        }
+    }
+    return {n, bytes, limit, leased};
+}
+
 /* --- the node's undo --- */
 
 /* Returns the headers that select the changes after revision `since` in an area, which is {folder} or

@@ -95,6 +95,13 @@ class Editor(ChangesPage):
             self.wait_texts("#tree [aria-selected=true] .name", name)
             wait_for(lambda: self.browser.run(is_in_sight), "the row to be in sight")
 
+        # Such a key keeps its row as long as it has unsaved edits.
+        self.open("#key=/app/250")
+        self.wait_texts("#tree [aria-selected=true] .name", "250")
+        self.fill("#value", "draft")
+        self.choose("000")
+        self.wait_texts("#tree li:last-child span", "250", "not saved")
+
     def test_failures_in_plain_words(self):
         self.edit("/k", "one")
         self.fill("#value", "two")

@@ -148,7 +148,7 @@ class Stretch(ChangesPage):
         self.press("ben")
         self.click("#compare")
         self.reopen()
-        self.wait_changes("/a|ben|0 → 3")
+        self.wait_changes("/a|anna, ben|0 → 3")
         self.press("All keys")
         self.reopen()
         self.wait_text("#heading", "Keys as they were")
