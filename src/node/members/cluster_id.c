@@ -511,7 +511,9 @@ void identity_step(struct raftnode *rn)
         (rn->membership.identity.level >= CLUSTER_LEVEL_COMMANDS &&
          !cluster_identity_has_id(&rn->membership.identity))) {
         identity_tick(rn);
-    } else if (rn->membership.stage == CLUSTER_FORMING) {
-        confirm_identity(rn); /* clients are waiting for this */
+    } else if (rn->members->awaited.n > 0) {
+        /* Do not wait for a tick. Until we have confirmed the id, the others
+         * would take us back even if we lost our disk. */
+        confirm_identity(rn);
     }
 }

@@ -388,3 +388,16 @@ TEST(test_founded_beside_a_running_cluster)
     assert_int_equal(raftnode_get_condition(node, &why), RAFTNODE_FAILED);
     assert_contains(why, "this node created a new one");
 }
+
+/* Until a founder has confirmed the id, the others would take it back without
+ * its data. So that must not wait for a tick. */
+TEST(test_founders_confirm_the_id_at_once)
+{
+    struct sim_cluster *cluster = CLUSTER(.n = 3, .level = 3);
+    const struct raftnode *leader = cluster->nodes[sim_elect(cluster)].node;
+
+    assert_true(cluster_identity_has_id(members_identity(leader)));
+    for (uint64_t id = 1; id <= 3; id++) {
+        assert_false(members_awaits(leader, id));
+    }
+}
