@@ -65,9 +65,9 @@ static void append(struct staging *s, struct staged_part *part)
 /* Return the newest part of a transaction, or NULL if it has none. */
 static struct staged_part *newest_part(const struct staging *s, uint64_t id)
 {
-    for (size_t i = s->n; i-- > 0;) {
-        if (s->parts[i]->sender.id == id) {
-            return s->parts[i];
+    for (size_t i = s->n; i > 0; i--) {
+        if (s->parts[i - 1]->sender.id == id) {
+            return s->parts[i - 1];
         }
     }
     return nullptr;

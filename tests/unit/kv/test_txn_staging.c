@@ -155,8 +155,9 @@ TEST(test_wrong_part_drops_the_transaction)
         put("m", 1),
         put("a", 1),
         {.kind = TXN_OP_PUT, .put = {text_bytes("x"), .ignore_value = true}},
-        {.kind = TXN_OP_DELETE, .delete = {text_bytes("x"), text_bytes("y")}},
-        {.kind = TXN_OP_RANGE, .range = {text_bytes("x")}},
+        {.kind = TXN_OP_DELETE,
+         .delete = {.key = text_bytes("x"), .range_end = text_bytes("y")}},
+        {.kind = TXN_OP_RANGE, .range = {.key = text_bytes("x")}},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(wrong); i++) {
