@@ -18,8 +18,9 @@ struct reported_time {
 };
 
 struct protection_report {
-    /* These four fields count members. */
+    /* These five fields count members. */
     size_t n_archives;
+    size_t n_beginning;
     size_t n_failing;
     size_t n_encrypted;
     size_t n_plain;
@@ -57,7 +58,11 @@ static void add_member(struct protection_report *r,
         return;
     }
     r->n_archives++;
-    r->n_failing += !json_field_is_true(archive, "ok");
+    if (json_field_is_true(archive, "beginning")) {
+        r->n_beginning++;
+    } else if (!json_field_is_true(archive, "ok")) {
+        r->n_failing++;
+    }
     if (json_field_is_true(archive, "encrypted")) {
         r->n_encrypted++;
     } else if (json_field(archive, "encrypted").len > 0) {
@@ -107,6 +112,8 @@ static void put_archive(struct buf *b, const struct protection_report *r)
      * was complete. */
     if (r->n_failing > 0) {
         buf_append_str(b, " that has a problem");
+    } else if (r->n_beginning > 0 && r->archived.second == 0) {
+        buf_append_str(b, " that is just beginning");
     }
     if (r->archived.second != 0) {
         time_text_print(r->archived.second, time);

@@ -12,7 +12,7 @@ from tests.lib.python import machines
 from tests.lib.python.archives import new_key
 from tests.lib.python.bucket import Bucket
 from tests.lib.python.clock import TimedCluster
-from tests.lib.python.commands import client_url, command, etcdctl
+from tests.lib.python.commands import client_url, command, etcdctl, run
 from tests.lib.python.data_files import as_only_member
 from tests.lib.python.lost_disks import start, wait_ready
 from tests.lib.python.waiting import wait_for
@@ -56,6 +56,21 @@ class Case(unittest.TestCase):
             return archive and reason in archive["reason"] and archive["ok"] == (reason == "")
 
         node.cluster.hurry_until(is_so, "the archive to report: " + (reason or "ok"))
+
+
+class Beginning(Case):
+    def test_archive_that_has_yet_to_begin_is_no_problem(self):
+        c = self.cluster(3, archive="archive")
+        c[1].start()
+        self.assertEqual([status_of(c[1])["archive"][name] for name in ("ok", "beginning")], [False, True])
+        shown = run("status", client_url(c[1]), status=1).stdout
+        self.assertIn("archive that is just beginning", shown)
+        self.assertNotIn("check the disk", shown)
+
+        c[2].start()
+        c[3].start()
+        self.wait_archive(c[1])
+        self.assertFalse(status_of(c[1])["archive"]["beginning"])
 
 
 class Backups(Case):

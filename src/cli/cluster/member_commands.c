@@ -291,8 +291,9 @@ static int check_vote(const struct command_line *c, struct errmsg *em)
         rc = errmsg_prefix(em, rc, "cannot tell whether member %s votes", name);
     } else if (m != nullptr && strcmp(m->role, "learner") == 0) {
         rc = errmsg_text(em, ERR_PENDING,
-                         "member %s has to catch up: start it if it is not "
-                         "running",
+                         "member %s has to catch up, and then gets its vote, "
+                         "even if you end this command: start it if it is not "
+                         "running, or take this back with member demote",
                          name);
     } else if (m == nullptr || !m->is_voter || m->listed.is_copy) {
         rc = errmsg_text(

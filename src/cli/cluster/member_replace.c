@@ -157,8 +157,11 @@ static int take_url(struct replacement *r, struct errmsg *em)
     if (r->new_id == 0 && seat_list_parse(word, &list, nullptr) < 0) {
         return errmsg_text(em, ERR_USAGE,
                            "PEER-URL is missing: \"%s\" is not a URL that "
-                           "other members can dial, such as http://db4:12379",
-                           word);
+                           "other members can dial, such as %s://db4:12379",
+                           word,
+                           text_starts_with(text_bytes(r->c->to.url), "https:")
+                               ? "https"
+                               : "http");
     }
     seat_list_release(&list);
     int rc = cluster_members(&r->c->to, &r->members, em);

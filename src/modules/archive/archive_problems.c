@@ -5,6 +5,7 @@
 
 #include "src/base/log.h"
 #include "src/node/machine_services.h"
+#include "src/node/members/members.h"
 
 /* We report a problem if a change has waited longer than this. The value for a
  * bucket is higher, because we write to it less often, and it is slower. */
@@ -17,6 +18,13 @@
  * five minutes, so that monitoring notices. */
 #define ALARM_MS 300000
 
+static bool has_old_level(const struct archive *a)
+{
+    uint64_t level = members_identity(a->o.node)->level;
+
+    return level != 0 && level < CLUSTER_LEVEL_COMMANDS; /* 0 means unknown */
+}
+
 const char *archive_problem(const struct archive *a)
 {
     for (size_t i = 0; i < N_ARCHIVE_TROUBLES; i++) {
@@ -27,9 +35,26 @@ const char *archive_problem(const struct archive *a)
     if (!a->is_placed && a->lister.is_busy) {
         return "the files in the bucket are being listed";
     }
-    return a->is_placed
-               ? nullptr
-               : "it begins when the cluster has its id and uses --level 3";
+    if (a->is_placed) {
+        return nullptr;
+    }
+    return has_old_level(a) ? "it begins when the cluster uses --level 3"
+                            : "it begins as soon as this member is ready";
+}
+
+bool archive_is_beginning(const struct archive *a)
+{
+    for (size_t i = 0; i < N_ARCHIVE_TROUBLES; i++) {
+        if (i != ARCHIVE_DELAY && a->problems[i].text[0] != '\0') {
+            return false;
+        }
+    }
+    if (a->folder == nullptr) {
+        return !has_old_level(a);
+    }
+    return (!a->is_placed || a->lacks_base) &&
+           a->now_ms - a->began_ms <=
+               (a->is_bucket ? BUCKET_DELAY_MS : DELAY_MS);
 }
 
 uint64_t archive_delay_ms(const struct archive *a)
