@@ -79,7 +79,7 @@ void read_quorum_on_response(struct raftnode *rn, const struct raft_message *m)
 
 /* --- holding heartbeats back --- */
 
-static void start_timer(struct raftnode *rn)
+static void time_newest_read(struct raftnode *rn)
 {
     rn->read_quorum.timed = rn->read_quorum.newest;
     rn->cfg.read_timer.start(rn->cfg.read_timer.ctx, READ_QUORUM_DELAY_MS);
@@ -103,7 +103,7 @@ bool read_quorum_hold(struct raftnode *rn, struct raft_message *m)
     raft_message_release(m);
     q->newest = position;
     if (q->timed == 0) {
-        start_timer(rn);
+        time_newest_read(rn);
     }
     return true;
 }
@@ -141,7 +141,7 @@ void raftnode_on_read_timer(struct raftnode *rn)
         return;
     }
     if (is_confirmed(rn, timed)) {
-        start_timer(rn); /* only younger reads are waiting */
+        time_newest_read(rn); /* only younger reads are waiting */
     } else {
         q->is_overdue = true;
     }
